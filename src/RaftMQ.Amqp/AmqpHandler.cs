@@ -12,12 +12,6 @@ public sealed class AmqpHandler(MessageBroker broker, AmqpOptions options, ILogg
     private readonly NodeShares _shares = new(broker, options);
     private readonly CancellationTokenSource _stopping = new();
 
-    /// <summary>The number of bytes of <see cref="AmqpOptions.MaxMemoryBytes"/> that are in use.</summary>
-    internal long MemoryBytes => _shares.Memory.UsedBytes;
-
-    /// <summary>The memory, in bytes, of the publishes that are paused because the broker is full.</summary>
-    internal long PausedBytes => _shares.Publishes.PausedBytes;
-
     /// <summary>Drains a stopping node. The clients are closed one by one, so that they do not all reconnect at once.</summary>
     /// <param name="time">The time over which the closing of the clients is spread.</param>
     public async Task StopAsync(TimeSpan time)
@@ -45,7 +39,7 @@ public sealed class AmqpHandler(MessageBroker broker, AmqpOptions options, ILogg
     /// <summary>Middleware that applies <see cref="AmqpOptions.MaxHandshakes"/>. Put it before TLS.</summary>
     public ConnectionDelegate LimitHandshakes(ConnectionDelegate next) => async connection =>
     {
-        using UnfinishedHandshakes.Entry counted = _shares.Handshakes.Add(
+        using ConnectionGate.Handshake counted = _shares.Gate.BeginHandshake(
             () => connection.Abort(new ConnectionAbortedException("too many clients have not logged in")));
         connection.Features.Set(counted);
         await next(connection);

@@ -15,7 +15,7 @@ global using RaftMQ.Broker.Publishing;
 global using RaftMQ.Broker.Security;
 global using RaftMQ.Contracts;
 global using RaftMQ.Node;
-global using RaftMQ.Node.Connections;
+global using RaftMQ.Node.Limits;
 global using RaftMQ.Queues;
 global using RaftMQ.Queues.Entries;
 global using RaftMQ.Queues.Properties;

@@ -48,6 +48,9 @@ public sealed partial class MessageBroker
     /// </summary>
     public ConnectionLease? Serving => Node.Status.Serving;
 
+    /// <inheritdoc cref="IQueueService.Memory"/>
+    public ByteBudget Memory => Node.Memory;
+
     internal IQueueService Node { get; }
 
     internal SessionIds SessionIds { get; } = new();
@@ -64,7 +67,7 @@ public sealed partial class MessageBroker
     /// Limits the stream readers that read at the same time. One message can wake thousands of readers, and their reads must not
     /// fill the replica's thread or the memory.
     /// </summary>
-    internal Turns StreamReads { get; } = new(16, 12);
+    internal FairSemaphore StreamReads { get; } = new(16, 12);
 
     internal StreamGaps StreamGaps { get; }
 
@@ -72,7 +75,7 @@ public sealed partial class MessageBroker
     /// Limits the messages in flight that were published as part of a list of messages. A new list waits while its user has 4,000
     /// such messages in flight. Otherwise a few connections would fill the node's input queues, which all users share.
     /// </summary>
-    internal Turns ListedMessages { get; } = new(int.MaxValue, 4_000);
+    internal FairSemaphore ListedMessages { get; } = new(int.MaxValue, 4_000);
 
     /// <summary>Whether a linearizable read succeeds, so that a login can be checked. False if the node is cut off.</summary>
     public async Task<bool> ReachesLeaderAsync() =>
@@ -114,7 +117,8 @@ public interface IClientConnection
 
     /// <summary>
     /// Identifies the connection: all sessions of one connection return an equal object. The node uses it to keep the requests of
-    /// a connection in order, and to slow down only the connection that sends expensive requests.
+    /// a connection in order, and to slow down only the connection that sends expensive requests. If the object is a
+    /// <see cref="ByteBudget.Holder"/>, the messages that the client receives count there.
     /// </summary>
     object Id { get; }
 

@@ -15,8 +15,7 @@ public static class NodeLimitText
             $"the folder of this node, or of the leader, is limited to {limit.Value} bytes (budgets.diskBytes)",
         NodeLimit.NodesWithSpace =>
             $"fewer than {limit.Value} nodes have space for it on disk and in memory (budgets.diskBytes, budgets.memoryBytes)",
-        NodeLimit.ReceivedBytes =>
-            $"{limit.Value} bytes of messages over {BodyBudget.SmallBytes} bytes are on their way to clients",
+        NodeLimit.ReceivedBytes => $"unread messages fill this client's share of {limit.Value} bytes (budgets.clientBytes)",
         _ => null,
     };
 
@@ -26,6 +25,7 @@ public static class NodeLimitText
         NodeLimit.Requests => "budgets.maxRequests",
         NodeLimit.RequestBytes => "budgets.maxRequestBytes",
         NodeLimit.DiskBudget => "budgets.diskBytes",
+        NodeLimit.ReceivedBytes => "budgets.clientBytes",
         _ => null,
     };
 }

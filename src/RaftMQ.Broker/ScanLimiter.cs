@@ -21,7 +21,7 @@ internal sealed class ScanLimiter
     /// </summary>
     private static readonly TimeSpan _longestPause = TimeSpan.FromSeconds(1);
 
-    private readonly Turns _turns = new(1, 1);
+    private readonly FairSemaphore _turns = new(1, 1);
 
     /// <summary>The sum of the pauses that are not taken yet. Needs no lock, because only the current scan uses it.</summary>
     private TimeSpan _owedPause;

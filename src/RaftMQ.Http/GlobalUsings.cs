@@ -41,6 +41,7 @@ global using RaftMQ.Http.Users;
 global using RaftMQ.Http.VirtualHosts;
 global using RaftMQ.Http.WebConsole;
 global using RaftMQ.Node;
+global using RaftMQ.Node.Limits;
 global using RaftMQ.Queues;
 global using RaftMQ.Queues.Entries;
 global using RaftMQ.Queues.Properties;

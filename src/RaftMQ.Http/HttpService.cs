@@ -7,8 +7,7 @@ public sealed class HttpService : IHttpLoad
     public HttpService(MessageBroker broker, ClientConnections connections)
     {
         (Access, Connections) = (broker, connections);
-        Bodies = new RequestReader(connections.Options.MaxLargeBodyBytes, connections.Options.SlowClientTimeout, broker.Clock);
-        Lists = new ListGate(connections.Options, broker.Clock);
+        Bodies = new RequestReader(broker.Memory.Limit);
         broker.Monitor.Http = this;
     }
 
@@ -18,7 +17,7 @@ public sealed class HttpService : IHttpLoad
     /// <summary>
     /// Allows one import at a time, because each holds a copy of the definitions. The limit of connections bounds the queue.
     /// </summary>
-    internal Turns Imports { get; } = new(1, 1);
+    internal FairSemaphore Imports { get; } = new(1, 1);
 
     /// <summary>The broker, which logs in the clients and creates their sessions.</summary>
     public MessageBroker Access { get; }
@@ -32,7 +31,7 @@ public sealed class HttpService : IHttpLoad
     IReadOnlyList<LimitReport> IHttpLoad.Limits =>
     [
         new("http.maxConnections", Connections.Count, Connections.Options.MaxConnections),
-        new("http.maxLargeBodyBytes", Bodies.LargeBytes, Connections.Options.MaxLargeBodyBytes),
+        new("budgets.clientBytes", Access.Memory.UsedBytes, Access.Memory.Limit),
     ];
 
     internal NodeMonitor Monitor => Access.Monitor;
@@ -43,13 +42,11 @@ public sealed class HttpService : IHttpLoad
 
     internal RequestReader Bodies { get; }
 
-    internal ListGate Lists { get; }
-
     /// <summary>
     /// The maximum size of a JSON body in bytes. On a node with little memory, this is only about twice the size of the largest
     /// message.
     /// </summary>
-    internal int MaxJsonBytes => HttpLimits.MaxJsonBytes(Limits, Connections.Options);
+    internal int MaxJsonBytes => HttpLimits.MaxJsonBytes(Limits, Access.Memory.Limit);
 
     /// <inheritdoc cref="MessageBroker.Limits"/>
     internal EngineLimits Limits => Access.Limits;

@@ -9,6 +9,9 @@ public interface IQueueService
     /// <summary>The clock of everything that the broker does for its clients: heartbeats, timeouts, retries, tokens.</summary>
     TimeProvider Clock { get; }
 
+    /// <summary>The memory that the clients of all protocols hold on this node.</summary>
+    ByteBudget Memory { get; }
+
     /// <summary>The current state of the node. Never blocks.</summary>
     NodeStatus Status { get; }
 
@@ -20,7 +23,7 @@ public interface IQueueService
 
     /// <summary>
     /// Executes a request. The task ends at the latest at the request timeout, or when a long poll expires. Received messages
-    /// count against <see cref="NodeOptions.MaxReceivedBytes"/> until <see cref="Release"/> is called.
+    /// count in <see cref="Memory"/> until <see cref="Release"/>, if the request's connection is a holder of that budget.
     /// </summary>
     /// <param name="request">The request. The caller must not change its bytes afterwards.</param>
     /// <param name="cancellation">

@@ -37,8 +37,8 @@ public sealed record NodeOptions
     /// <summary>The maximum total size of the requests in flight on this node.</summary>
     public long MaxRequestBytes { get; init; } = 64L * 1024 * 1024;
 
-    /// <summary>The maximum total size of the large messages that are on their way to the clients of this node.</summary>
-    public long MaxReceivedBytes { get; init; } = 64L * 1024 * 1024;
+    /// <summary>The limit of the <see cref="ByteBudget"/>.</summary>
+    public long ClientBytes { get; init; } = 256L * 1024 * 1024;
 
     /// <summary>The maximum size of the data folder; null if the folder may use the whole disk.</summary>
     public long? DiskBudgetBytes { get; init; }

@@ -30,7 +30,6 @@ public sealed class RaftNode : IQueueService, IAsyncDisposable, IPeerEvents
     private readonly ThreadLoads _loads;
     private readonly StatusPublisher _status;
     private readonly TaskCompletionSource<NodeEnd> _completion = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly BodyBudget _received;
     private readonly ConcurrentDictionary<Utf8Text, Action<MessageContent>> _replies = [];
 
     /// <summary>
@@ -55,7 +54,7 @@ public sealed class RaftNode : IQueueService, IAsyncDisposable, IPeerEvents
         _report = report;
         _loads = new ThreadLoads(options.Clock);
         _inbox = new Inbox<ReplicaInput>(load: _loads.Replica);
-        _received = new BodyBudget(options.MaxReceivedBytes);
+        Memory = new ByteBudget(options.ClientBytes, options.Clock);
         _status = new StatusPublisher(options.Node, options.Clock);
         Inquiries = new PeerRpcChannel(network, () => Status.Identity, logger, options.Clock);
     }
@@ -68,6 +67,9 @@ public sealed class RaftNode : IQueueService, IAsyncDisposable, IPeerEvents
 
     /// <inheritdoc/>
     public TimeProvider Clock => _options.Clock;
+
+    /// <inheritdoc/>
+    public ByteBudget Memory { get; }
 
     /// <inheritdoc/>
     public NodeStatus Status => _status.Current;
@@ -107,22 +109,27 @@ public sealed class RaftNode : IQueueService, IAsyncDisposable, IPeerEvents
             });
         }
 
-        BodyReservation? reservation = request.Kind == OperationKind.Receive ? new BodyReservation(_received) : null;
+        ReceivedBytes? reservation = request is { Kind: OperationKind.Receive, Client.Connection: ByteBudget.Holder holder }
+            ? new ReceivedBytes(holder) : null;
         var operation = new PendingOperation(request) { BodyReservation = reservation, Consumer = consumer };
         ValueTask<OperationResult> result = PostLimitedAsync(operation, bytes, cancellation);
         return reservation is null ? result : SettleAsync(reservation, result);
 
-        static async ValueTask<OperationResult> SettleAsync(BodyReservation reservation, ValueTask<OperationResult> receive)
+        static async ValueTask<OperationResult> SettleAsync(ReceivedBytes reservation, ValueTask<OperationResult> receive)
         {
             OperationResult received = await receive.ConfigureAwait(false);
-            reservation.Settle(received);
+            if (received.Messages.Count > 0)
+            {
+                return received with { Reservation = reservation };
+            }
+
+            reservation.Dispose();
             return received;
         }
     }
 
     /// <inheritdoc/>
-    public void Release(in OperationResult result) =>
-        _received.Release(BodyBudget.CountedBytes(result.Messages.Sum(message => message.Delivery.Message.Length)));
+    public void Release(in OperationResult result) => result.Reservation?.Dispose();
 
     /// <inheritdoc/>
     public string BeginReplies(Utf8Text name, Action<MessageContent> receive)

@@ -27,7 +27,7 @@ global using RaftMQ.Http;
 global using RaftMQ.Http.Connections;
 global using RaftMQ.Http.Pipeline;
 global using RaftMQ.Node;
-global using RaftMQ.Node.Connections;
+global using RaftMQ.Node.Limits;
 global using RaftMQ.Queues;
 global using RaftMQ.Queues.Entries;
 global using RaftMQ.Queues.Users;

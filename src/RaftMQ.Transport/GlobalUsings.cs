@@ -7,7 +7,7 @@ global using Microsoft.Extensions.Logging;
 global using RaftMQ.Consensus;
 global using RaftMQ.Consensus.Messages;
 global using RaftMQ.Node;
-global using RaftMQ.Node.Connections;
+global using RaftMQ.Node.Limits;
 global using RaftMQ.Replica.Peers;
 global using RaftMQ.Storage.Identity;
 global using RaftMQ.Transport.Codec;

@@ -1,38 +1,43 @@
 namespace RaftMQ.Amqp.Channels;
 
 /// <summary>The part of a connection's memory that belongs to one channel, and is freed with it.</summary>
-internal sealed class ChannelMemory(AmqpConnection connection)
+internal sealed class ChannelMemory
 {
-    /// <summary>
-    /// The memory of the objects of a channel. This memory is counted only after the channel is closed; until then, the limit on
-    /// the number of channels bounds it.
-    /// </summary>
+    /// <summary>The fixed cost of a channel. After the channel is closed, no limit on channels bounds it any more.</summary>
     private const int ChannelBytes = 4 * 1024;
 
+    private readonly AmqpConnection _connection;
     private readonly Lock _gate = new();
     private long _reserved;
     private long _added;
     private bool _isClosed;
 
-    /// <inheritdoc cref="ClientMemory.Account.IsScarce"/>
-    public bool IsScarce => connection.Memory.IsScarce;
+    public ChannelMemory(AmqpConnection connection)
+    {
+        _connection = connection;
+        connection.Memory.Add(ChannelBytes, MemoryUse.Fixed);
+    }
+
+    /// <inheritdoc cref="ByteBudget.Holder.IsScarce"/>
+    public bool IsScarce => _connection.Memory.IsScarce;
 
     /// <summary>Reserves memory for a part of the incomplete message or of the open transaction.</summary>
     /// <exception cref="Wire.AmqpException">The virtual host has used up its share of the memory.</exception>
     public void Reserve(long bytes)
     {
-        connection.Memory.Reserve(bytes, _reserved);
+        if (!_connection.Memory.TryReserve(bytes, MemoryUse.Incoming, _reserved))
+        {
+            throw Refusals.Of(_connection.Memory);
+        }
+
         _reserved += bytes;
     }
 
     /// <summary>Frees memory that <see cref="Reserve"/> has reserved.</summary>
     public void Release(long bytes)
     {
-        if (bytes != 0)
-        {
-            _reserved -= bytes;
-            connection.Memory.Release(bytes);
-        }
+        _reserved -= bytes;
+        _connection.Memory.Add(-bytes, MemoryUse.Incoming);
     }
 
     /// <summary>Counts memory that is in use already. A negative amount frees memory. Thread-safe.</summary>
@@ -43,7 +48,7 @@ internal sealed class ChannelMemory(AmqpConnection connection)
             if (!_isClosed)
             {
                 _added += bytes;
-                connection.Memory.Add(bytes);
+                _connection.Memory.Add(bytes);
             }
         }
     }
@@ -55,7 +60,7 @@ internal sealed class ChannelMemory(AmqpConnection connection)
     public void FreeAfterOutbox(long bytes)
     {
         Add(-bytes);
-        connection.Outbox.CountUntilSent(bytes);
+        _connection.Outbox.CountUntilSent(bytes);
     }
 
     /// <summary>
@@ -69,7 +74,8 @@ internal sealed class ChannelMemory(AmqpConnection connection)
             _isClosed = true;
         }
 
-        connection.Memory.Add(-_added);
-        connection.Outbox.CountUntilSent(_added + ChannelBytes);
+        _connection.Memory.Add(-_added);
+        _connection.Memory.Add(-ChannelBytes, MemoryUse.Fixed);
+        _connection.Outbox.CountUntilSent(_added + ChannelBytes);
     }
 }

@@ -214,7 +214,7 @@ internal sealed class PublishMethods : IPublishListener
     private void ReleaseProperties()
     {
         _properties = default;
-        if (_largePropertyBytes > BodyBudget.SmallBytes)
+        if (_largePropertyBytes > ByteBudget.SmallBytes)
         {
             _channel.Memory.Release(_largePropertyBytes);
         }
@@ -298,7 +298,7 @@ internal sealed class PublishMethods : IPublishListener
     private byte[] KeepLarge(ReadOnlySpan<byte> properties)
     {
         // Reserve memory only for large properties, because a reservation can fail. Properties of a usual size are never refused.
-        if (properties.Length > BodyBudget.SmallBytes)
+        if (properties.Length > ByteBudget.SmallBytes)
         {
             _channel.Memory.Reserve(properties.Length);
         }

@@ -36,7 +36,7 @@ internal sealed class AmqpConnection : IConnectedClient, IDisposable
     public AmqpConnection(ConnectionContext socket, NodeShares shares, ILogger logger)
     {
         (_socket, _socketClosed, Shares, _logger) = (socket, socket.ConnectionClosed, shares, logger);
-        Memory = new ClientMemory.Account(shares.Memory, OnEvicted);
+        Memory = shares.Broker.Memory.Open(Options.ConnectionBytes, OnEvicted);
         Outbox = new Outbox(Memory);
         _frames = new FrameReader(socket.Transport.Input, this);
         _deadline = Clock.CreateTimer(
@@ -52,7 +52,7 @@ internal sealed class AmqpConnection : IConnectedClient, IDisposable
 
     public Outbox Outbox { get; }
 
-    public ClientMemory.Account Memory { get; }
+    public ByteBudget.Holder Memory { get; }
 
     /// <summary>The session with the broker. Null before the login; channels exist only after the login.</summary>
     public BrokerSession Session { get; set; } = null!;
@@ -85,7 +85,7 @@ internal sealed class AmqpConnection : IConnectedClient, IDisposable
 
     string IClientConnection.Protocol => "amqp";
 
-    object IClientConnection.Id => this;
+    object IClientConnection.Id => Memory;
 
     /// <summary>Never cancelled: a method that the client has sent is executed even if the client disconnects.</summary>
     CancellationToken IClientConnection.Aborted => CancellationToken.None;
@@ -176,7 +176,7 @@ internal sealed class AmqpConnection : IConnectedClient, IDisposable
     public void RecordUnconfirmedPublish()
     {
         PublishesWithoutConfirms = true;
-        if (Shares.UnconfirmedWarnings.MayLog(out int suppressed))
+        if (Shares.UnconfirmedWarnings.TryTake(out int suppressed))
         {
             Log.WithoutConfirms(_logger, _listed!.Remote, Session.Caller.Login.User, suppressed);
         }
@@ -273,7 +273,7 @@ internal sealed class AmqpConnection : IConnectedClient, IDisposable
             Outbox.Send(ProtocolHeader);
         }
 
-        if ((first.StartsWith("PROXY "u8) || first.StartsWith("\r\n\r\n\0"u8)) && Shares.ProxyWarnings.MayLog(out int suppressed))
+        if ((first.StartsWith("PROXY "u8) || first.StartsWith("\r\n\r\n\0"u8)) && Shares.ProxyWarnings.TryTake(out int suppressed))
         {
             Log.UnlistedBalancer(_logger, _socket.RemoteEndPoint, suppressed);
         }
@@ -288,7 +288,7 @@ internal sealed class AmqpConnection : IConnectedClient, IDisposable
         using CancellationTokenRegistration cutOff = Session.CloseWhenCutOff();
         await Shares.Limits.AddAsync(Session, Resource.Connections);
         _listed = new ListedClient(this, handshake, _socket, _frames);
-        _socket.Features.Get<UnfinishedHandshakes.Entry>()?.Dispose();
+        _socket.Features.Get<ConnectionGate.Handshake>()?.Dispose();
         Outbox.Send(FrameWriter.Method(0, AmqpMethod.ConnectionOpenOk, writer => writer.Octet(0)));
         lock (_gate)
         {
@@ -313,8 +313,8 @@ internal sealed class AmqpConnection : IConnectedClient, IDisposable
     /// </summary>
     private void OnEvicted()
     {
-        Close(Memory.Refusal());
-        Log.Evicted(_logger, _socket.RemoteEndPoint, Session.Caller.Login.User, Options.MaxMemoryBytes);
+        Close(Refusals.Of(Memory));
+        Log.Evicted(_logger, _socket.RemoteEndPoint, Session?.Caller.Login.User, Memory.Shortage);
         _socket.Transport.Input.CancelPendingRead();
         if (Memory.BlockedSince != 0)
         {

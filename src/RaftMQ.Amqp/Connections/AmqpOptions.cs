@@ -16,15 +16,7 @@ public sealed record AmqpOptions
     public long MaxPublishBytes { get; init; } = 32 * 1024 * 1024;
 
     /// <summary>
-    /// The maximum memory of all connections together: unsent frames, incomplete frames and messages, open transactions,
-    /// consumers and delivery tags. A single message or transaction may be larger. Paused publishes have a separate limit, which
-    /// is a quarter of this value.
-    /// </summary>
-    public long MaxMemoryBytes { get; init; } = 512 * 1024 * 1024;
-
-    /// <summary>
-    /// The bytes of each connection that do not count in <see cref="MaxMemoryBytes"/>, so that a small client always works. This
-    /// is also the size of one write to the socket.
+    /// The <see cref="MemoryUse.Fixed">fixed cost</see> of a connection, and the size of one write to the socket.
     /// </summary>
     public int ConnectionBytes { get; init; } = 64 * 1024;
 

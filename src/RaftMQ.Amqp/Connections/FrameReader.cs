@@ -8,7 +8,7 @@ internal sealed class FrameReader(PipeReader input, AmqpConnection connection)
 {
     private const int KeptCapacity = 128;
 
-    private readonly ClientMemory.Account _memory = connection.Memory;
+    private readonly ByteBudget.Holder _memory = connection.Memory;
     private readonly ConcurrentDictionary<ushort, AmqpChannel> _channels = new(concurrencyLevel: 1, capacity: 1);
 
     /// <summary>The channels that have had frames in the current read.</summary>
@@ -114,7 +114,7 @@ internal sealed class FrameReader(PipeReader input, AmqpConnection connection)
                 if (goesOn && _memory.IsEvicted)
                 {
                     buffer = buffer.Slice(buffer.End);
-                    throw _memory.Refusal();
+                    throw Refusals.Of(_memory);
                 }
 
                 restBytes = buffer.Length;

@@ -53,7 +53,11 @@ internal sealed class Handshake(AmqpConnection connection, FrameReader frames, C
         await OpenAsync(await frames.ReadMethodAsync(AmqpMethod.ConnectionOpen));
 
         // The memory of large frames is counted for a virtual host, so large frames are allowed only after connection.open.
-        connection.Memory.Open(connection.Session.VirtualHost.Id);
+        if (!connection.Memory.TryJoin(new Tenant(connection.Session.VirtualHost.Id)))
+        {
+            throw Refusals.Of(connection.Memory);
+        }
+
         connection.MaxFrameBytes = maxFrameBytes;
     }
 

@@ -20,9 +20,9 @@ internal static partial class Log
 
     [LoggerMessage(
         LogLevel.Warning,
-        "the AMQP client at {Remote} (user {User}) was disconnected, because its virtual host uses its share of the {Limit} "
-        + "bytes for AMQP connections; let the client read and acknowledge earlier, or give the node more memory")]
-    public static partial void Evicted(ILogger logger, EndPoint? remote, string user, long limit);
+        "the AMQP client at {Remote} (user {User}) was disconnected, because {Shortage}; let the client read and acknowledge "
+        + "earlier, or give the node more memory")]
+    public static partial void Evicted(ILogger logger, EndPoint? remote, string? user, string shortage);
 
     [LoggerMessage(
         LogLevel.Warning,

@@ -9,22 +9,22 @@ internal sealed class NodeShares(MessageBroker broker, AmqpOptions options)
 
     public ClientLimits Limits { get; } = new(broker, options);
 
-    public ClientMemory Memory { get; } = new(options.MaxMemoryBytes, options.ConnectionBytes, broker.Clock);
-
-    public PublishBudget Publishes { get; } = new(options.MaxPublishes, options.MaxPublishBytes, options.MaxMemoryBytes / 4);
+    public PublishWindow Publishes { get; } = new(options.MaxPublishes, options.MaxPublishBytes);
 
     /// <summary>
     /// The rate limit for the warning about publishes without confirms. Some clients open a connection for each message.
     /// </summary>
-    public LogLimiter UnconfirmedWarnings { get; } = new(10, TimeSpan.FromHours(1), broker.Clock);
+    public RateLimit UnconfirmedWarnings { get; } = new(10, TimeSpan.FromHours(1), broker.Clock);
 
     /// <summary>Limits the warnings about a PROXY header from an address that may not send one.</summary>
-    public LogLimiter ProxyWarnings { get; } = new();
+    public RateLimit ProxyWarnings { get; } = new();
 
     /// <summary>
     /// The connections that have not logged in yet. They must not fill the connection slots that are kept for other virtual
     /// hosts, so they get only half of the free slots.
     /// </summary>
-    public UnfinishedHandshakes Handshakes { get; } =
-        new(() => Math.Min(options.MaxHandshakes, (options.MaxConnections - broker.Clients.Count + 1) / 2));
+    public ConnectionGate Gate { get; } = new()
+    {
+        MaxHandshakes = () => Math.Min(options.MaxHandshakes, (options.MaxConnections - broker.Clients.Count + 1) / 2),
+    };
 }

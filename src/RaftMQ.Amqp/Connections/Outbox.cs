@@ -7,7 +7,7 @@ namespace RaftMQ.Amqp.Connections;
 /// pieces. All items count in the connection's memory. While memory is scarce, the outbox of a slow client drops its payloads,
 /// and later loads them from the log again.
 /// </summary>
-internal sealed class Outbox(ClientMemory.Account memory)
+internal sealed class Outbox(ByteBudget.Holder memory)
 {
     /// <summary>The maximum number of replies and messages that the loop takes from the queue at once.</summary>
     private const int MaxAtOnce = 256;
@@ -157,7 +157,7 @@ internal sealed class Outbox(ClientMemory.Account memory)
                     }
 
                     WritePiece(output, abort);
-                    if (_unflushedBytes >= memory.FreeBytes)
+                    if (_unflushedBytes >= memory.FixedBytes)
                     {
                         await FlushAsync(output);
                     }
@@ -232,7 +232,7 @@ internal sealed class Outbox(ClientMemory.Account memory)
                 _waiting.TrimExcess(Math.Max(2 * _waiting.Count, MaxAtOnce));
             }
 
-            _turnBegan = memory.Clock.GetTimestamp();
+            _turnBegan = memory.Budget.Clock.GetTimestamp();
             return Task.CompletedTask;
         }
     }
@@ -243,13 +243,13 @@ internal sealed class Outbox(ClientMemory.Account memory)
         EndLease();
         List<ConsumerMessage> missing = [.. _taken.Skip(_next).OfType<ConsumerMessage>().Where(message => message.MustLoad)];
         _hasLease = true;
-        if (missing.Count > 0 && !memory.TryLease(missing.Sum(message => message.BytesToLoad)))
+        if (missing.Count > 0 && !memory.TryAdd(missing.Sum(message => message.BytesToLoad), MemoryUse.Leased))
         {
             // Memory is scarce. Load small messages without a lease, so that they do not wait behind the large messages of other
             // connections.
             long bytes = 0;
-            missing = [.. missing.TakeWhile((message, at) => (bytes += message.BytesToLoad) <= BodyBudget.SmallBytes || at == 0)];
-            if (missing[0].BytesToLoad > BodyBudget.SmallBytes)
+            missing = [.. missing.TakeWhile((message, at) => (bytes += message.BytesToLoad) <= ByteBudget.SmallBytes || at == 0)];
+            if (missing[0].BytesToLoad > ByteBudget.SmallBytes)
             {
                 await memory.LeaseAsync(missing[0].BytesToLoad);
             }
@@ -260,14 +260,14 @@ internal sealed class Outbox(ClientMemory.Account memory)
             await load(missing);
         }
 
-        _turnBegan = memory.Clock.GetTimestamp();
+        _turnBegan = memory.Budget.Clock.GetTimestamp();
     }
 
     private void WritePiece(PipeWriter output, Action<string> abort)
     {
         FrameWriter frames = _frames ??= new FrameWriter();
         frames.Clear();
-        int maxBytes = memory.FreeBytes - _unflushedBytes;
+        int maxBytes = memory.FixedBytes - _unflushedBytes;
         bool isDone = _taken[_next] is ConsumerMessage message
             ? WritePiece(message, frames, maxBytes, abort)
             : WritePiece((Reply)_taken[_next]!, frames, maxBytes);
@@ -344,16 +344,16 @@ internal sealed class Outbox(ClientMemory.Account memory)
         }
 
         Task<FlushResult> blocked = flush.AsTask();
-        memory.BlockedSince = memory.Clock.GetTimestamp();
+        memory.BlockedSince = memory.Budget.Clock.GetTimestamp();
         memory.Add(bytes);
         while (!blocked.IsCompleted)
         {
-            if (memory.IsScarce && memory.Clock.GetElapsedTime(_turnBegan) >= Turn)
+            if (memory.IsScarce && memory.Budget.Clock.GetElapsedTime(_turnBegan) >= Turn)
             {
                 DropPayloads();
             }
 
-            await ((Task)blocked).WaitAsync(Turn, memory.Clock).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await ((Task)blocked).WaitAsync(Turn, memory.Budget.Clock).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
         memory.Add(-bytes);

@@ -24,11 +24,12 @@ internal static class Refusals
         SessionEnd.LoginEnded =>
             new(ReplyCode.ConnectionForced, $"the login of user '{session.Caller.Login.User}' has ended; log in again"),
         SessionEnd.VirtualHostDeleted => new(ReplyCode.ConnectionForced, $"vhost '{session.VirtualHost.Name}' is deleted"),
-        SessionEnd.PauseBufferOverflow => new(
-            ReplyCode.ResourceError,
-            "the broker is full, and this node cannot keep more paused messages; publish the unconfirmed ones again later"),
         _ => throw new ArgumentOutOfRangeException(nameof(end)),
     };
+
+    /// <summary>The error for a client that gets no memory, or is evicted.</summary>
+    public static AmqpException Of(ByteBudget.Holder memory) =>
+        new(ReplyCode.ResourceError, $"{memory.Shortage}; read, acknowledge and commit earlier, or try again later");
 
     /// <summary>
     /// The error that closes the connection when a message is not stored, or may not be stored, and a nack cannot report that.

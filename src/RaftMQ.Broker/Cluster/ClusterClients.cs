@@ -13,7 +13,7 @@ internal sealed class ClusterClients(PeerRpc peers, long heapBytes, TimeProvider
     private readonly long _maxListBytes = Math.Clamp(heapBytes / 16, 4 << 20, 128 << 20);
 
     /// <summary>Limits the concurrent requests, because their replies share the links between the nodes with the log.</summary>
-    private readonly Turns _turns = new(places: 32, placesOfUser: 16);
+    private readonly FairSemaphore _turns = new(permits: 32, permitsOfUser: 16);
 
     /// <summary>Runs a request of a user when it is that user's turn.</summary>
     public async Task<T> InTurnAsync<T>(string user, Func<ClusterClients, Task<T>> ask, CancellationToken cancellation)

@@ -4,7 +4,7 @@ namespace RaftMQ.Broker.Publishing;
 /// The state that a connection's publishers share while the broker has no space for their messages (docs/decisions/0036): the
 /// pause buffer, the wait for space, and the notification of the client. Thread-safe.
 /// </summary>
-internal sealed class PublishPause(BrokerSession session, PublishBudget budget)
+internal sealed class PublishPause(BrokerSession session, PublishWindow window)
 {
     /// <summary>How often a paused publisher checks for space.</summary>
     public static readonly TimeSpan Tick = TimeSpan.FromMilliseconds(100);
@@ -27,7 +27,7 @@ internal sealed class PublishPause(BrokerSession session, PublishBudget budget)
     private long _bytes;
     private int _blocked;
 
-    public PublishWindow Window => budget.Window;
+    public PublishWindow Window => window;
 
     /// <summary>
     /// The last known <see cref="VirtualHostInfo.Epoch"/>. The epoch of the virtual host is sent with each publish. A publish
@@ -42,10 +42,13 @@ internal sealed class PublishPause(BrokerSession session, PublishBudget budget)
     public long LastUnreadMs { get; private set; }
 
     /// <summary>Whether the node ran out of memory for paused messages. The paused messages are then dropped.</summary>
-    public bool HasOverflowed { get; private set; }
+    public bool HasOverflowed => Memory.IsEvicted;
 
-    /// <summary>Whether the pause buffer is full. The node then does not read the next publish from the socket.</summary>
-    public bool IsBufferFull => Volatile.Read(ref _bytes) >= MaxBytes || budget.IsPauseBufferFull(session.VirtualHost.Id);
+    /// <summary>Whether the node has no memory for another publish. The node then does not read it from the socket.</summary>
+    public bool IsBufferFull =>
+        Volatile.Read(ref _bytes) >= MaxBytes || Memory.IsPauseBufferFull || Memory.Budget.IsUnderPressure;
+
+    private ByteBudget.Holder Memory => session.Client.Memory;
 
     /// <summary>The resource that the broker lacks, if the publisher must pause; otherwise null.</summary>
     public static string? ShortageOf(RequestOutcome outcome, in RequestResult reply) => outcome switch
@@ -63,12 +66,8 @@ internal sealed class PublishPause(BrokerSession session, PublishBudget budget)
     /// <summary>Counts the memory of paused messages. A negative amount frees the memory.</summary>
     public void Count(long bytes)
     {
-        long before = Interlocked.Add(ref _bytes, bytes) - bytes;
-        if (!budget.AddPaused(session.VirtualHost.Id, bytes, before) && bytes > 0)
-        {
-            HasOverflowed = true;
-            session.Client.Close(SessionEnd.PauseBufferOverflow);
-        }
+        Interlocked.Add(ref _bytes, bytes);
+        Memory.Add(bytes, MemoryUse.Paused);
     }
 
     /// <summary>

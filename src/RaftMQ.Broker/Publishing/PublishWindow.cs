@@ -9,7 +9,7 @@ namespace RaftMQ.Broker.Publishing;
 /// <param name="maxCount">The maximum number of messages in the window. The reserve is not counted.</param>
 /// <param name="maxBytes">The size of the window, in bytes. A single message may be larger. The reserve is half this
 /// size.</param>
-internal sealed class PublishWindow(int maxCount, long maxBytes)
+public sealed class PublishWindow(int maxCount, long maxBytes)
 {
     private readonly Lock _gate = new();
     private readonly LinkedList<Waiter> _waiting = new();

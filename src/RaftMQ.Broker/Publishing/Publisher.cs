@@ -87,7 +87,7 @@ public sealed class Publisher
         bool isFull = _pause.IsBufferFull;
         if (isFull)
         {
-            _pause.Block("memory for paused messages");
+            _pause.Block("memory");
         }
 
         while (MustWait

@@ -18,14 +18,14 @@ public sealed partial class AuditLog
     /// The rate limit for refusals of unknown users. Existing users have a separate limit, so that a flood of unknown user names
     /// does not hide attacks on existing users.
     /// </summary>
-    private readonly LogLimiter _ofStrangers;
-    private readonly LogLimiter _ofUsers;
+    private readonly RateLimit _ofStrangers;
+    private readonly RateLimit _ofUsers;
 
     internal AuditLog(ILogger logger, IQueueService queues, TimeProvider clock)
     {
         (_logger, _queues) = (logger, queues);
-        _ofStrangers = new LogLimiter(RefusalsPerSecond, TimeSpan.FromSeconds(1), clock);
-        _ofUsers = new LogLimiter(RefusalsPerSecond, TimeSpan.FromSeconds(1), clock);
+        _ofStrangers = new RateLimit(RefusalsPerSecond, TimeSpan.FromSeconds(1), clock);
+        _ofUsers = new RateLimit(RefusalsPerSecond, TimeSpan.FromSeconds(1), clock);
     }
 
     /// <summary>Records a request that is not an operation of the queue engine.</summary>
@@ -40,7 +40,7 @@ public sealed partial class AuditLog
     /// <param name="user">The user that the client names; null for none.</param>
     public void RecordRefusal(string? user, IPAddress address, Problem problem)
     {
-        if ((user is null ? _ofStrangers : _ofUsers).MayLog(out int omitted))
+        if ((user is null ? _ofStrangers : _ofUsers).TryTake(out int omitted))
         {
             (string name, string detail) = (OneLine(user ?? "(unknown)"), OneLine(problem.What ?? ""));
             LogRefusal(_logger, name, address, problem.Reason.Token, detail, omitted);

@@ -40,7 +40,7 @@ internal sealed class FailedLogins(AccessOptions options, TimeProvider clock)
         {
             _failures.Update();
             _hasFailures = _failures.Keys > 0;
-            if (ReachedLimit(RemoteNetwork.Of(address), user) is var (setting, limit))
+            if (ReachedLimit(ConnectionGate.NetworkOf(address), user) is var (setting, limit))
             {
                 throw new ProblemException(new Problem(Reason.TooManyFailedLogins, $"{limit} in a minute (security.{setting})")
                 {
@@ -119,7 +119,7 @@ internal sealed class FailedLogins(AccessOptions options, TimeProvider clock)
         lock (_gate)
         {
             _counted.Update();
-            return _counted[((RemoteNetwork.Of(address), null), fingerprint)] > 0;
+            return _counted[((ConnectionGate.NetworkOf(address), null), fingerprint)] > 0;
         }
     }
 
@@ -144,7 +144,7 @@ internal sealed class FailedLogins(AccessOptions options, TimeProvider clock)
 
     public void RecordSuccess(IPAddress address, string user)
     {
-        (IPAddress, string) pair = (RemoteNetwork.Of(address), user);
+        (IPAddress, string) pair = (ConnectionGate.NetworkOf(address), user);
         if (!_succeeded.ContainsKey(pair) && _succeeded.TryAdd(pair, true) && _succeeded.Count > MaxEntries)
         {
             _succeeded.Clear();
@@ -153,14 +153,14 @@ internal sealed class FailedLogins(AccessOptions options, TimeProvider clock)
 
     private static (IPAddress?, string?)[] KeysOf(IPAddress address, string? user)
     {
-        IPAddress network = RemoteNetwork.Of(address);
+        IPAddress network = ConnectionGate.NetworkOf(address);
         return user is null ? [(network, null)] : [(network, null), (null, user), (network, user)];
     }
 
     private bool MayGuess(IPAddress address, string user)
     {
         RequireNotBlocked(address, user);
-        return _guessEnded is null || ReachedLimit(RemoteNetwork.Of(address), user, countsOpen: true) is null;
+        return _guessEnded is null || ReachedLimit(ConnectionGate.NetworkOf(address), user, countsOpen: true) is null;
     }
 
     private void ChangeOpen(IPAddress address, string user, int change)

@@ -10,7 +10,7 @@ internal sealed class LoginTokenLimits(TimeProvider clock)
 
     private const int MaxWaiting = 4;
 
-    private readonly Turns _turns = new(places: int.MaxValue, placesOfUser: 1);
+    private readonly FairSemaphore _turns = new(permits: int.MaxValue, permitsOfUser: 1);
     private readonly Lock _gate = new();
     private readonly MinuteCounts<string> _logins = new(clock);
 

@@ -6,7 +6,7 @@ internal sealed class Logins(AccessOptions options, KnownAccounts accounts, Pass
     private const string WrongPassword = "the user or the password is wrong";
     private const string NoCredentials = "the request has no credentials";
 
-    private readonly Turns _turns = new(places: int.MaxValue, placesOfUser: 1);
+    private readonly FairSemaphore _turns = new(permits: int.MaxValue, permitsOfUser: 1);
     private readonly FailedLogins _failures = new(options, clock);
 
     /// <summary>Verifies a client's credentials.</summary>
@@ -131,7 +131,7 @@ internal sealed class Logins(AccessOptions options, KnownAccounts accounts, Pass
             user = (await ReadAsync(shown, CancellationToken.None)).FindUser(name);
 
             // Hash one password at a time for each client network. So an attacker delays others by only one hash.
-            using IDisposable turn = await _turns.TakeAsync($"{RemoteNetwork.Of(shown.Address)}", CancellationToken.None);
+            using IDisposable turn = await _turns.TakeAsync($"{ConnectionGate.NetworkOf(shown.Address)}", CancellationToken.None);
             isWrong = _failures.HasFailed(shown.Address, passwords.FingerprintOf(name, user, password))
                 || !await passwords.VerifyAsync(user, password);
             return isWrong ? throw Refused(WrongPassword) : user!;

@@ -34,7 +34,7 @@ public sealed partial class BrokerSession
     /// virtual host is deleted. A changed password does not end the login, as in RabbitMQ.
     /// </summary>
     /// <exception cref="ProblemException">The virtual host is missing, or the user has no permission in it.</exception>
-    public async Task OpenAsync(Utf8Text virtualHost, PublishBudget budget)
+    public async Task OpenAsync(Utf8Text virtualHost, PublishWindow window)
     {
         Caller = Caller.ForConnection();
         VirtualHost = await ReadAsync(state => state.FindVirtualHost(virtualHost)) is { IsDeleted: false } host ? host
@@ -42,7 +42,7 @@ public sealed partial class BrokerSession
         await Caller.RequireVirtualHostAsync(host.Id, Aborted);
         (Id, _deadLetters) = (_broker.SessionIds.Reserve(), new LeavingDeadLetters(Node));
         _consumerIds = new HashSet<uint>(KeyedHash.ComparerOf<uint>());
-        _pause = new PublishPause(this, budget) { Epoch = host.Epoch };
+        _pause = new PublishPause(this, window) { Epoch = host.Epoch };
         _loginWatch = Clock.CreateTimer(_ => CheckLogin(), null, RightsWatch.Interval, RightsWatch.Interval);
     }
 
@@ -194,6 +194,9 @@ public interface IConnectedClient : IClientConnection
     /// <summary>Closes the connection, and tells the client why. Must not block.</summary>
     void Close(SessionEnd reason);
 
+    /// <summary>Everything that the session keeps for the client counts here.</summary>
+    ByteBudget.Holder Memory { get; }
+
     /// <summary>Logs an internal error, and closes the connection.</summary>
     void Fail(Exception error);
 
@@ -226,7 +229,4 @@ public enum SessionEnd
 
     /// <summary>The session's virtual host was deleted.</summary>
     VirtualHostDeleted,
-
-    /// <summary>The node has no memory for the paused messages, and drops them.</summary>
-    PauseBufferOverflow,
 }

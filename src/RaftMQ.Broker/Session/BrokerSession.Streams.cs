@@ -7,7 +7,7 @@ namespace RaftMQ.Broker;
 public sealed partial class BrokerSession
 {
     /// <summary>Limits the reads of this connection's cursors, so that many cursors do not starve other connections.</summary>
-    private Turns? _pageReads;
+    private FairSemaphore? _pageReads;
 
     /// <summary>Reads messages of a stream, at most 1 MiB or one larger message. Needs the read permission.</summary>
     /// <exception cref="ProblemException">The queue is no stream, or the start is not in this stream.</exception>
@@ -107,7 +107,7 @@ public sealed partial class BrokerSession
         uint stream, long offset, int maxMessages, StreamArguments arguments, CancellationToken stopped)
     {
         (StreamPage? page, string user) = (null, Caller.Login.User);
-        Turns ofConnection = LazyInitializer.EnsureInitialized(ref _pageReads, () => new Turns(places: 4, placesOfUser: 4));
+        FairSemaphore ofConnection = LazyInitializer.EnsureInitialized(ref _pageReads, () => new FairSemaphore(permits: 4, permitsOfUser: 4));
         while (true)
         {
             using (await ofConnection.TakeAsync(user, stopped))

@@ -11,13 +11,13 @@ internal static class ClusterEndpoints
         RouteGroupBuilder state = routes.MapGroup("").WithTags("Cluster").WithMetadata(_bodyLimit);
         state.MapGet("/v1/cluster", GetClusterAsync).AndHead().Requires(Requirement.Monitor with { NeedsNoLeader = true });
         state.MapGet("/v1/cluster/limits", GetLimits).AndHead().Requires(Requirement.User);
-        state.MapPatch("/v1/cluster/limits", ChangeLimitsAsync).Requires(Requirement.Operator);
+        state.MapPatch("/v1/cluster/limits", ChangeLimitsAsync).Requires(Requirement.Operator).Essential();
 
         RouteGroupBuilder changes = routes.MapFeature("Cluster")
             .WithMetadata(_bodyLimit, new ProducesResponseTypeMetadata(StatusCodes.Status307TemporaryRedirect, typeof(void)));
-        changes.MapPut("/v1/cluster/leader", TransferLeadershipAsync).Requires(Requirement.Operator);
-        changes.MapPut("/v1/cluster/members/{node}", AddMemberAsync).Requires(Requirement.Admin);
-        changes.MapPatch("/v1/cluster/members/{node}", MoveMemberAsync).Requires(Requirement.Admin);
+        changes.MapPut("/v1/cluster/leader", TransferLeadershipAsync).Requires(Requirement.Operator).Essential();
+        changes.MapPut("/v1/cluster/members/{node}", AddMemberAsync).Requires(Requirement.Admin).Essential();
+        changes.MapPatch("/v1/cluster/members/{node}", MoveMemberAsync).Requires(Requirement.Admin).Essential();
         changes.MapDelete("/v1/cluster/members/{node}", RemoveMemberAsync).Requires(Requirement.Admin);
     }
 

@@ -4,11 +4,14 @@ namespace RaftMQ.Http.Connections;
 /// Counts and limits the connections of clients. A connection over the limit gets an error response to its first request, and is
 /// closed. Only a few connections over the limit may wait for their first request at the same time.
 /// </summary>
-public sealed class ClientConnections(HttpOptions options)
+public sealed class ClientConnections(HttpOptions options, ByteBudget memory)
 {
     private readonly CancellationTokenSource _draining = new();
-    private readonly SilentConnections _silent = new(() => HttpLimits.MaxRefusedConnections);
-    private int _count;
+    private readonly ConnectionGate _gate = new()
+    {
+        MaxConnections = options.MaxConnections,
+        MaxHandshakes = () => HttpLimits.MaxRefusedConnections,
+    };
 
     /// <summary>The limits for clients.</summary>
     public HttpOptions Options => options;
@@ -23,14 +26,29 @@ public sealed class ClientConnections(HttpOptions options)
     public CancellationToken Draining => _draining.Token;
 
     /// <summary>The number of open connections.</summary>
-    public int Count => Volatile.Read(ref _count);
-
-    internal UserConnections Users { get; } = new(options.MaxConnections);
+    public int Count => _gate.Count;
 
     /// <summary>The whole response to a liveness probe on a connection over the limit.</summary>
     private static ReadOnlySpan<byte> Alive =>
         "HTTP/1.1 200 OK\r\nCache-Control: no-store\r\nConnection: close\r\n"u8
         + "Content-Type: application/json\r\nContent-Length: 16\r\n\r\n{\"success\":true}"u8;
+
+    /// <summary>Waits for the next bytes of a connection. Meanwhile the connection counts as a handshake of the gate.</summary>
+    /// <exception cref="OperationCanceledException">No bytes arrived in time.</exception>
+    /// <exception cref="IOException">The connection has ended, or was evicted.</exception>
+    public static async ValueTask<ReadResult> ReadFirstBytesAsync(
+        ConnectionGate gate, ConnectionContext connection, CancellationToken timeout)
+    {
+        PipeReader input = connection.Transport.Input;
+        if (input.TryRead(out ReadResult read))
+        {
+            return read;
+        }
+
+        using ConnectionGate.Handshake silent =
+            gate.BeginHandshake(() => connection.Abort(new ConnectionAbortedException("it has sent nothing, and others wait")));
+        return await input.ReadAsync(timeout);
+    }
 
     /// <summary>Called when the node is about to stop. Ends long polls, and makes each response close its connection.</summary>
     public void BeginDraining() => _draining.Cancel();
@@ -43,21 +61,15 @@ public sealed class ClientConnections(HttpOptions options)
     /// </summary>
     public ConnectionDelegate Bound(ConnectionDelegate next, ConnectionDelegate refuse) => async connection =>
     {
-        try
+        if (_gate.TryEnter(remote: null) is not { } ticket)
         {
-            if (Interlocked.Increment(ref _count) <= options.MaxConnections)
-            {
-                await next(connection);
-                return;
-            }
-        }
-        finally
-        {
-            Users.Forget(connection);
-            Interlocked.Decrement(ref _count);
+            await refuse(connection);
+            return;
         }
 
-        await refuse(connection);
+        using var metered = new MeteredConnection(connection, ticket, memory);
+        connection.Features.Set(metered);
+        await next(connection);
     };
 
     /// <summary>Responds to the first request of a connection over the limit.</summary>
@@ -68,7 +80,7 @@ public sealed class ClientConnections(HttpOptions options)
         try
         {
             // Read the request first. Closing a socket with unread bytes resets the connection, and the response may be lost.
-            ReadResult read = await _silent.ReadAsync(connection, timeout.Token);
+            ReadResult read = await ReadFirstBytesAsync(_gate, connection, timeout.Token);
             byte[] response = IsLivenessProbe(read.Buffer) ? Alive.ToArray() : Refusal(IsOfTheCourse(read.Buffer));
             connection.Transport.Input.AdvanceTo(read.Buffer.End);
             connection.Transport.Output.Write(response);

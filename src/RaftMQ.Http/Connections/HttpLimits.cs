@@ -28,11 +28,6 @@ public static class HttpLimits
     /// <summary>The maximum number of buffered bytes for each connection and direction.</summary>
     public const int MaxBufferBytes = 64 * 1024;
 
-    /// <summary>
-    /// The maximum size of a small body in bytes. Larger bodies count towards <see cref="HttpOptions.MaxLargeBodyBytes"/>.
-    /// </summary>
-    public const int SmallBodyBytes = BodyBudget.SmallBytes;
-
     /// <summary>The maximum nesting depth of the JSON in a request.</summary>
     public const int MaxJsonDepth = 16;
 
@@ -81,16 +76,16 @@ public static class HttpLimits
         LargestBodyBytes, (LongestEscape * (limits.MaxMessageBytes + QueueName.MaxBytes)) + BodyOverheadBytes);
 
     /// <summary>
-    /// Returns the maximum size of a definitions file in bytes: a quarter of the memory for large bodies, because the parsed file
+    /// Returns the maximum size of a definitions file in bytes: an eighth of the budget for clients, because the parsed file
     /// needs several times its size. The result is between <see cref="MaxBodyBytes"/> and <see cref="LargestBodyBytes"/>.
     /// </summary>
-    public static int MaxDefinitionBytes(EngineLimits limits, HttpOptions options) =>
-        (int)Math.Clamp(options.MaxLargeBodyBytes / 4, MaxBodyBytes(limits), LargestBodyBytes);
+    public static int MaxDefinitionBytes(EngineLimits limits, long clientBytes) =>
+        (int)Math.Clamp(clientBytes / 8, MaxBodyBytes(limits), LargestBodyBytes);
 
     /// <summary>
-    /// Returns the maximum size of a JSON body in bytes. This is <see cref="MaxBodyBytes"/>, capped at the memory for large
-    /// bodies, because a body is copied while it is parsed. The cap always allows twice the size of the largest message.
+    /// Returns the maximum size of a JSON body in bytes. This is <see cref="MaxBodyBytes"/>, capped at half of the budget for
+    /// clients, because a body is copied while it is parsed. The cap always allows twice the size of the largest message.
     /// </summary>
-    public static int MaxJsonBytes(EngineLimits limits, HttpOptions options) => (int)Math.Min(
-        MaxBodyBytes(limits), Math.Max(options.MaxLargeBodyBytes, (2L * limits.MaxMessageBytes) + BodyOverheadBytes));
+    public static int MaxJsonBytes(EngineLimits limits, long clientBytes) => (int)Math.Min(
+        MaxBodyBytes(limits), Math.Max(clientBytes / 2, (2L * limits.MaxMessageBytes) + BodyOverheadBytes));
 }

@@ -19,19 +19,4 @@ public sealed record HttpOptions
     /// The minimum transfer rate of a request body or a response body. It applies after <see cref="HttpLimits.DataRateGrace"/>.
     /// </summary>
     public int MinDataBytesPerSecond { get; init; } = 240;
-
-    /// <summary>
-    /// The memory for all bodies over <see cref="HttpLimits.SmallBodyBytes"/> together. A request that exceeds this limit is
-    /// refused with 429.
-    /// </summary>
-    public long MaxLargeBodyBytes { get; init; } = 128 * 1024 * 1024;
-
-    /// <summary>
-    /// The maximum number of lists and other large responses in memory at a time; at least 2. One user may have half of this
-    /// number, rounded up. Further requests wait.
-    /// </summary>
-    public int MaxLists { get; init; } = 16;
-
-    /// <summary>How long a slow client may keep a list or a large body in memory while other requests need that memory.</summary>
-    public TimeSpan SlowClientTimeout { get; init; } = TimeSpan.FromSeconds(5);
 }

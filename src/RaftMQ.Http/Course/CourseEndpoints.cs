@@ -95,7 +95,7 @@ internal static class CourseEndpoints
         HttpRequest request, HttpService service, bool hasMessage)
     {
         MediaType.RequireJson(request);
-        using RequestBody body = await service.Bodies.ReadAsync(request, service.MaxJsonBytes);
+        using RequestBody body = await RequestReader.ReadAsync(request, service.MaxJsonBytes);
         (string topic, byte[] message) = CourseBody.Read(body.Bytes, hasMessage);
         return (QueueName.Of(RoutePaths.NewName(topic)), message);
     }

@@ -78,11 +78,7 @@ internal static class BindingRoutes
     private static async Task GetAsync(HttpContext context)
     {
         BindingInfo binding = await FindByKeyAsync(context);
-
-        // Count this as a large response, because the arguments of a binding may have 100 KB as JSON.
-        await context.Service().Lists.EnterAsync(context);
-        await JsonResponse.SendJsonAsync(
-            context, ManagementResponse.Encode(QueueJson.Of(binding, context.RouteText("vhost"))).ToArray());
+        ManagementResponse.Write(context, QueueJson.Of(binding, context.RouteText("vhost")));
     }
 
     private static async Task DeleteAsync(HttpContext context)

@@ -13,7 +13,7 @@ internal readonly struct ManagementFields(JsonElement json)
     public static async Task<ManagementFields> ReadAsync(HttpContext context)
     {
         HttpService service = context.Service();
-        using RequestBody body = await service.Bodies.ReadAsync(context.Request, service.MaxJsonBytes);
+        using RequestBody body = await RequestReader.ReadAsync(context.Request, service.MaxJsonBytes);
         if (body.Bytes.IsEmpty)
         {
             return default;

@@ -6,7 +6,7 @@ internal static class MessageRoutes
     public static void Map(IEndpointRouteBuilder routes)
     {
         routes.MapPost("/exchanges/{vhost}/{exchange}/publish", PublishAsync).Requires(Requirement.UsesVirtualHost);
-        routes.MapPost("/queues/{vhost}/{queue}/get", GetAsync).Requires(Requirement.UsesVirtualHost);
+        routes.MapPost("/queues/{vhost}/{queue}/get", GetAsync).Requires(Requirement.UsesVirtualHost).Essential();
     }
 
     private static async Task PublishAsync(HttpContext context)

@@ -56,7 +56,7 @@ internal static class PublishEndpoints
         {
             MediaType.RequireNotEncoded(context.Request);
             using RequestBody body =
-                await ApiRequest.Of(context).Service.Bodies.ReadAsync(context.Request, session.Limits.MaxMessageBytes);
+                await RequestReader.ReadAsync(context.Request, session.Limits.MaxMessageBytes);
             return [messages.FromRaw(body.Bytes.ToArray())];
         }
 

@@ -6,7 +6,7 @@ internal static class ReceiveEndpoints
     public static void Map(IEndpointRouteBuilder routes)
     {
         RouteGroupBuilder api = routes.MapFeature("Messages").InVirtualHost();
-        api.MapPost("/v1/queues/{queue}/receive", ReceiveAsync).Requires(Requirement.UsesVirtualHost)
+        api.MapPost("/v1/queues/{queue}/receive", ReceiveAsync).Requires(Requirement.UsesVirtualHost).Essential()
             .Produces<ReceiveResponse>().Produces(StatusCodes.Status204NoContent);
     }
 

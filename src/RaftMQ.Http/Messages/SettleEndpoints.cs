@@ -6,7 +6,8 @@ internal static class SettleEndpoints
     public static void Map(IEndpointRouteBuilder routes)
     {
         RouteGroupBuilder api = routes.MapFeature("Messages").InVirtualHost();
-        api.MapPost("/v1/queues/{queue}/settle", SettleAsync).Requires(Requirement.ReadsQueue).Produces<SettleResponse>();
+        api.MapPost("/v1/queues/{queue}/settle", SettleAsync).Requires(Requirement.ReadsQueue).Essential()
+            .Produces<SettleResponse>();
         api.MapPost("/v1/transactions", CommitAsync).Requires(Requirement.UsesVirtualHost).Produces<PublishResponse>();
     }
 

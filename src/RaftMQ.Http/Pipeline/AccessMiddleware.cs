@@ -15,19 +15,14 @@ internal static class AccessMiddleware
         ApiRequest request = ApiRequest.Of(context);
         HttpService service = request.Service;
         BrokerSession session = request.Session = await service.Access.LogInAsync(ReadCredentials(context, requirement), request);
-        bool isAdmin = session.Caller.Role == UserRole.Admin;
-        if (!isAdmin)
-        {
-            service.Connections.Users.Count(context, session.Caller.Login.User);
-        }
-
+        MeteredConnection.Of(context).Admit(context, session.Caller);
         RoutePaths.DecodeValues(context);
         if (VirtualHostInQuery(context) is { } host)
         {
             await session.UseVirtualHostAsync(host);
         }
 
-        if (!isAdmin)
+        if (session.Caller.Role != UserRole.Admin)
         {
             await PermitAsync(context, session, requirement, role);
         }

@@ -29,12 +29,12 @@ internal sealed class ApiRequest : IClientConnection
     {
         ApiRequest request = context.RequestServices.GetRequiredService<ApiRequest>();
         (request._context, request.Service) = (context, service);
-        (request.Id, request.Aborted) = (context.Connection.Id, context.RequestAborted);
+        (request.Id, request.Aborted) = (MeteredConnection.Of(context).Memory, context.RequestAborted);
         context.Features.Set(request);
         context.Response.OnStarting(static state => ((ApiRequest)state).AddHeadersAsync(), request);
     }
 
-    public Task ReserveResponseAsync() => Service.Lists.EnterAsync(_context);
+    public Task ReserveResponseAsync() => MeteredConnection.Of(_context).ReserveListAsync(Aborted);
 
     /// <summary>
     /// Returns the method and the path of the request. The query is omitted, because a client might put a secret there.

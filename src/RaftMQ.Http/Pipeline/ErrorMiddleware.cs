@@ -4,7 +4,7 @@ using Microsoft.Extensions.Logging;
 
 namespace RaftMQ.Http.Pipeline;
 
-/// <summary>The first middleware. Turns exceptions into error responses, and frees what a request has reserved.</summary>
+/// <summary>Turns exceptions into error responses.</summary>
 /// <param name="logger">The logger for internal errors.</param>
 internal sealed partial class ErrorMiddleware(HttpService service, ILogger logger)
 {
@@ -60,8 +60,7 @@ internal sealed partial class ErrorMiddleware(HttpService service, ILogger logge
         }
         finally
         {
-            ListPlace.Release(context);
-            RequestReader.Release(context);
+            MeteredConnection.Of(context).FreeRequest(context);
         }
 
         CloseIfAnonymous(context);

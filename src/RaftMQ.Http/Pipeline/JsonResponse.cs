@@ -27,7 +27,7 @@ internal static class JsonResponse
         Write(response, status, JsonSerializer.SerializeToUtf8Bytes(value, HttpJson.TypeOf<T>()));
 
     /// <summary>Sets the status and the headers of a response whose body follows.</summary>
-    public static void Begin(HttpResponse response, int status, int length, string mediaType = MediaType.Json)
+    public static void Begin(HttpResponse response, int status, int? length, string mediaType = MediaType.Json)
     {
         response.StatusCode = status;
         response.ContentLength = length;
@@ -66,11 +66,11 @@ internal static class JsonResponse
         }
     }
 
-    /// <summary>Sends encoded JSON that may be large, with the status 200, as fast as the client reads.</summary>
-    public static async Task SendJsonAsync(HttpContext context, ReadOnlyMemory<byte> body)
+    /// <summary>Sends a record with a long list, as fast as the client reads. The JSON is never in memory as a whole.</summary>
+    public static Task SendRecordAsync<T>(HttpContext context, int status, T value, string mediaType = MediaType.Json)
     {
-        Begin(context.Response, StatusCodes.Status200OK, body.Length);
-        await SendAsync(context, body);
+        Begin(context.Response, status, length: null, mediaType);
+        return JsonSerializer.SerializeAsync(context.Response.BodyWriter, value, HttpJson.TypeOf<T>(), context.RequestAborted);
     }
 
     /// <summary>Sends bytes as fast as the client reads.</summary>

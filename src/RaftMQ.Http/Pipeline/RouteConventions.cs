@@ -25,6 +25,16 @@ internal static class RouteConventions
     public static T Requires<T>(this T route, Requirement requirement)
         where T : IEndpointConventionBuilder => route.WithMetadata(requirement);
 
+    /// <summary>
+    /// Lets a route work while the node is low on memory, because clients need it to consume, or operators to find and fix the
+    /// cause. <c>GET</c>, <c>HEAD</c> and <c>DELETE</c> are always essential. All other routes respond with 429 then.
+    /// </summary>
+    public static T Essential<T>(this T route)
+        where T : IEndpointConventionBuilder => route.WithMetadata(new EssentialRoute());
+
+    public static bool IsEssential(HttpContext context) => context.Request.Method is "GET" or "HEAD" or "DELETE"
+        || context.GetEndpoint()?.Metadata.GetMetadata<EssentialRoute>() is not null;
+
     /// <summary>Lets a <c>GET</c> route serve <c>HEAD</c>, too. Use this method only for a route that changes nothing.</summary>
     public static T AndHead<T>(this T route)
         where T : IEndpointConventionBuilder => route.WithMetadata(new HttpMethodMetadata(_getAndHead));
@@ -69,4 +79,6 @@ internal static class RouteConventions
     /// <summary>The methods of an endpoint; none if it accepts all methods.</summary>
     public static IReadOnlyList<string> MethodsOf(Endpoint endpoint) =>
         endpoint.Metadata.GetMetadata<IHttpMethodMetadata>()?.HttpMethods ?? [];
+
+    private sealed class EssentialRoute;
 }

@@ -26,10 +26,10 @@ internal static class QueueEndpoints
         api.MapPatch("/v1/queues/{queue}", ChangeQueueAsync).Requires(Requirement.UsesVirtualHost);
         api.MapDelete("/v1/queues/{queue}", DeleteQueueAsync).Requires(Requirement.UsesVirtualHost);
         api.MapDelete("/v1/queues/{queue}/overrides", RemoveOverridesAsync).Requires(Requirement.UsesVirtualHost);
-        api.MapPost("/v1/queues/{queue}/purge", PurgeQueueAsync).Requires(Requirement.UsesVirtualHost);
+        api.MapPost("/v1/queues/{queue}/purge", PurgeQueueAsync).Requires(Requirement.UsesVirtualHost).Essential();
         api.MapPost("/v1/queues/{queue}/redrive", RedriveQueueAsync).Requires(Requirement.UsesVirtualHost);
-        api.MapPost("/v1/queues/{queue}/pause", PauseQueueAsync).Requires(Requirement.UsesVirtualHost);
-        api.MapPost("/v1/queues/{queue}/resume", ResumeQueueAsync).Requires(Requirement.UsesVirtualHost);
+        api.MapPost("/v1/queues/{queue}/pause", PauseQueueAsync).Requires(Requirement.UsesVirtualHost).Essential();
+        api.MapPost("/v1/queues/{queue}/resume", ResumeQueueAsync).Requires(Requirement.UsesVirtualHost).Essential();
         api.MapGet("/v1/queues/{queue}/consumers", ListConsumersAsync).AndHead().Requires(Requirement.SeesVirtualHost);
     }
 

@@ -9,10 +9,11 @@ internal static class StreamEndpoints
     public static void Map(IEndpointRouteBuilder routes)
     {
         RouteGroupBuilder api = routes.MapFeature("Streams").InVirtualHost();
-        api.MapPost("/v1/queues/{queue}/read", ReadStreamAsync).Requires(Requirement.ReadsQueue).Produces<ReadStreamResponse>();
+        api.MapPost("/v1/queues/{queue}/read", ReadStreamAsync).Requires(Requirement.ReadsQueue).Essential()
+            .Produces<ReadStreamResponse>();
         api.MapGet("/v1/queues/{queue}/offsets", ListOffsetsAsync).AndHead().Requires(Requirement.SeesVirtualHost);
         api.MapGet("/v1/queues/{queue}/offsets/{reader}", GetOffsetAsync).AndHead().Requires(Requirement.SeesVirtualHost);
-        api.MapPut("/v1/queues/{queue}/offsets/{reader}", StoreOffsetAsync).Requires(Requirement.ReadsQueue);
+        api.MapPut("/v1/queues/{queue}/offsets/{reader}", StoreOffsetAsync).Requires(Requirement.ReadsQueue).Essential();
         api.MapDelete("/v1/queues/{queue}/offsets/{reader}", DeleteOffsetAsync).Requires(Requirement.ReadsQueue);
     }
 

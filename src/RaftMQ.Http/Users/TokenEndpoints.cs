@@ -6,7 +6,7 @@ internal static class TokenEndpoints
     public static void Map(IEndpointRouteBuilder routes)
     {
         RouteGroupBuilder api = routes.MapFeature("Users");
-        api.MapPost("/v1/login", LogInAsync).Requires(Requirement.User);
+        api.MapPost("/v1/login", LogInAsync).Requires(Requirement.User).Essential();
         api.MapDelete("/v1/login", LogOutAsync).Requires(Requirement.User);
         api.MapGet("/v1/tokens", ListTokensAsync).AndHead().Requires(Requirement.Admin);
         api.MapPost("/v1/tokens", CreateTokenAsync).Requires(Requirement.Admin);

@@ -12,8 +12,14 @@ public static class MessageSpans
     private const string Destination = "messaging.destination.name";
 
     private static readonly Stage[] _stages = Enum.GetValues<Stage>();
-    private static readonly SpanBudget _publishes = new(TimeProvider.System);
-    private static readonly SpanBudget _deliveries = new(TimeProvider.System);
+    /// <summary>
+    /// How many messages get spans. A client that samples every message must not slow down the node. With eight spans for each
+    /// message, the spans of one second fit into the exporter's queue of 2,048.
+    /// </summary>
+    private const int MessagesPerSecond = 200;
+
+    private static readonly RateLimit _publishes = new(MessagesPerSecond, TimeSpan.FromSeconds(1), TimeProvider.System);
+    private static readonly RateLimit _deliveries = new(MessagesPerSecond, TimeSpan.FromSeconds(1), TimeProvider.System);
 
     /// <summary>Records the span for a message that is sent to a client.</summary>
     /// <param name="protocol">The protocol of the client.</param>
@@ -91,9 +97,9 @@ public static class MessageSpans
     /// <summary>Starts a span as the semantic conventions for messaging describe it.</summary>
     private static Activity? Start(
         string operation, string type, ActivityKind kind, ReadOnlyMemory<byte> destination, in MessageContent content,
-        SpanBudget budget, DateTimeOffset start)
+        RateLimit limit, DateTimeOffset start)
     {
-        if (!TraceHeaders.MayBeSampled(content.Properties.Span) || !budget.TryTake()
+        if (!TraceHeaders.MayBeSampled(content.Properties.Span) || !limit.TryTake(out _)
             || !MessageProperties.TryRead(content.Properties, out MessageProperties properties)
             || TraceHeaders.SampledContextOf(properties) is not { } parent)
         {

@@ -44,12 +44,7 @@ internal static class MemoryShares
     public static int BufferBytes { get; } = BufferBytesOf(AvailableBytes);
 
     /// <summary>The limits for clients.</summary>
-    public static HttpOptions Http { get; } = new()
-    {
-        MaxConnections = ConnectionsOf(AvailableBytes, OpenFileLimit.OfProcess()),
-        MaxLargeBodyBytes = BodyBytesOf(AvailableBytes),
-        MaxLists = (int)Math.Clamp(AvailableBytes / (64 * Megabyte), 2, 16),
-    };
+    public static HttpOptions Http { get; } = new() { MaxConnections = ConnectionsOf(AvailableBytes, OpenFileLimit.OfProcess()) };
 
     /// <summary>The default for the maximum size of a message in a new cluster, in bytes.</summary>
     public static int MessageBytes { get; } = MessageBytesOf(AvailableBytes);
@@ -66,7 +61,7 @@ internal static class MemoryShares
         Node = default,
         Members = [],
         MaxRequestBytes = RequestBytes,
-        MaxReceivedBytes = ReceivedBytesOf(AvailableBytes),
+        ClientBytes = ClientBytesOf(AvailableBytes),
         Wal = new WalOptions { TailBytes = TailBytesOf(AvailableBytes) },
         Replica = ReplicaOptions.Default with
         {
@@ -76,9 +71,6 @@ internal static class MemoryShares
             Raft = ReplicaOptions.Default.Raft with { MaxUncommittedBytes = RequestBytes },
         },
     };
-
-    /// <summary>The memory for the incoming and outgoing data of all AMQP connections, in bytes.</summary>
-    public static long AmqpBytes { get; } = AmqpBytesOf(AvailableBytes);
 
     /// <summary>
     /// The maximum number of AMQP channels: as many as fit into 1/16 of the memory at 4 KiB each, from 4,096 to 65,536.
@@ -129,21 +121,11 @@ internal static class MemoryShares
     public static int MessageBytesOf(long available) =>
         (int)Math.Clamp(available / 64, Megabyte, MessageContent.MaxBodyBytes);
 
-    /// <summary>Returns the memory for large HTTP bodies: 1/16 of the available memory, from 8 to 128 MiB.</summary>
-    public static long BodyBytesOf(long available) => Math.Clamp(available / 16, MinShareBytes, 128 * Megabyte);
-
     /// <summary>
-    /// Returns the memory for AMQP connections: 1/8 of the available memory, from 8 to 512 MiB. This is enough for eight messages
-    /// of the maximum size. The share is large because AMQP cannot refuse a single message that does not fit: the node must close
-    /// the connection.
+    /// Returns the limit of the <see cref="ByteBudget"/>: 1/8 of the available memory, at least 16 MiB. This is enough for eight
+    /// messages of the maximum size.
     /// </summary>
-    public static long AmqpBytesOf(long available) => Math.Clamp(available / 8, MinShareBytes, 512 * Megabyte);
-
-    /// <summary>
-    /// Returns the memory for large messages being sent to clients: 1/16 of the available memory, at least 8 MiB. This share has
-    /// no upper bound, because receive requests are refused when it is used up.
-    /// </summary>
-    public static long ReceivedBytesOf(long available) => Math.Max(available / 16, MinShareBytes);
+    public static long ClientBytesOf(long available) => Math.Max(available / 8, 2 * MinShareBytes);
 
     /// <summary>The limits of the AMQP clients of a node.</summary>
     public static AmqpOptions AmqpOf(NodeOptions node) => new()
@@ -151,7 +133,6 @@ internal static class MemoryShares
         NodeName = $"{node.Node}",
         MaxNodeChannels = Channels,
         MaxPublishBytes = node.MaxRequestBytes / 2,
-        MaxMemoryBytes = AmqpBytes,
         ConnectionBytes = BufferBytes,
     };
 }

@@ -103,6 +103,7 @@ internal static class Settings
 
     private static IEnumerable<Setting> BudgetSettings() =>
     [
+        OfNode("budgets.clientBytes", Megabyte, Terabyte, n => n.ClientBytes, (n, v) => n with { ClientBytes = v }),
         OfNode("budgets.maxRequests", 1, 1_000_000, n => n.MaxRequests, (n, v) => n with { MaxRequests = (int)v }),
         OfNode(
             "budgets.maxRequestBytes", MemoryShares.MinShareBytes, Terabyte, n => n.MaxRequestBytes,
@@ -125,7 +126,6 @@ internal static class Settings
         Http("keepAliveMs", 1_000, Day, h => h.KeepAliveMs, (h, v) => h with { KeepAliveMs = (int)v }),
         Http("minDataBytesPerSecond", 1, Megabyte, h => h.MinDataBytesPerSecond,
         (h, v) => h with { MinDataBytesPerSecond = (int)v }),
-        Http("maxLargeBodyBytes", Megabyte, Terabyte, h => h.MaxLargeBodyBytes, (h, v) => h with { MaxLargeBodyBytes = v }),
     ];
 
     private static IEnumerable<Setting> TimeoutSettings() =>

@@ -59,6 +59,7 @@ internal sealed class ClientListener : IAsyncDisposable
         builder.WebHost.ConfigureKestrel(kestrel => SetLimits(kestrel, connections.Options));
 
         WebApplication app = builder.Build();
+        app.Use(MeteredConnection.HandleAsync);
         use(app);
         await KestrelHost.StartAsync(app, listeners);
         return new ClientListener(

@@ -15,7 +15,7 @@ internal sealed class HttpsPort(ClientConnections connections, ClientTls tls)
         $"HTTP/1.1 400 Bad Request\r\n{HeaderNames.Reason}: {Reason.BadRequest.Token}\r\nConnection: close\r\n"
         + $"Content-Type: text/plain\r\nContent-Length: {Advice.Length}\r\n\r\n{Advice}");
 
-    private readonly SilentConnections _overLimit = new(() => HttpLimits.MaxRefusedConnections);
+    private readonly ConnectionGate _overLimit = new() { MaxHandshakes = () => HttpLimits.MaxRefusedConnections };
 
     public void Use(ListenOptions listen)
     {
@@ -30,7 +30,8 @@ internal sealed class HttpsPort(ClientConnections connections, ClientTls tls)
         using var timeout = new CancellationTokenSource(2 * HttpLimits.RefusalTimeout, TimeProvider.System);
         using CancellationTokenRegistration end = timeout.Token.Register(() => connection.Abort());
         connection.Features.Set(new OverLimit());
-        await _overLimit.ServeAsync(connection, next);
+        using ConnectionGate.Handshake counted = _overLimit.BeginHandshake(connection.Abort);
+        await next(connection);
     }
 
     private sealed class OverLimit;

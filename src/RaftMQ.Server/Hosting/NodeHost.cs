@@ -49,7 +49,7 @@ internal sealed partial class NodeHost : IAsyncDisposable
             plan.Node, plan.WrapNetwork(_network), nodeLogger, happened => ReplicaLog.Write(nodeLogger, happened, plan.Scheme));
         _startup = new NodeStartup(plan, _logger);
         Broker = CreateBroker();
-        _connections = new ClientConnections(plan.Http);
+        _connections = new ClientConnections(plan.Http, Node.Memory);
         Http = new HttpService(Broker, _connections) { Scheme = plan.Scheme };
         Amqp = new AmqpHandler(
             Broker,

@@ -3,8 +3,8 @@ namespace RaftMQ.Server.Hosting;
 /// <summary>What all client ports share: TLS, the PROXY protocol, and the connection limit for each remote address.</summary>
 internal sealed partial class PortSecurity(NodePlan plan, ILogger logger)
 {
-    private readonly ConnectionsPerAddress _connections = new(plan.MaxConnectionsPerAddress);
-    private readonly LogLimiter _limiter = new();
+    private readonly ConnectionGate _gate = new() { MaxPerAddress = plan.MaxConnectionsPerAddress };
+    private readonly RateLimit _limiter = new();
 
     /// <summary>The TLS setup of the client ports; null if all ports use clear text.</summary>
     public ClientTls? Tls { get; } = plan.Certificates is null ? null : new ClientTls(plan.Certificates, logger);
@@ -32,24 +32,14 @@ internal sealed partial class PortSecurity(NodePlan plan, ILogger logger)
     /// <summary>Closes a connection at once if its remote address has too many connections.</summary>
     public ConnectionDelegate LimitPerAddress(ConnectionDelegate next) => async connection =>
     {
-        EndPoint? remote = connection.RemoteEndPoint;
-        if (!_connections.TryAdd(remote))
-        {
-            if (_limiter.MayLog(out int suppressed))
-            {
-                LogTooMany(logger, remote, _connections.Max, suppressed);
-            }
-
-            return;
-        }
-
-        try
+        using ConnectionGate.Ticket? ticket = _gate.TryEnter(connection.RemoteEndPoint);
+        if (ticket is not null)
         {
             await next(connection);
         }
-        finally
+        else if (_limiter.TryTake(out int suppressed))
         {
-            _connections.Remove(remote);
+            LogTooMany(logger, connection.RemoteEndPoint, _gate.MaxPerAddress, suppressed);
         }
     };
 

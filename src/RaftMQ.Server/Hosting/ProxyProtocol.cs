@@ -23,7 +23,7 @@ internal sealed partial class ProxyProtocol(IReadOnlyList<IPNetwork> balancers, 
     /// <summary>A balancer sends the header at once. Section 2 asks for at least three seconds, for a retransmission.</summary>
     private static readonly TimeSpan HeaderTimeout = TimeSpan.FromSeconds(5);
 
-    private readonly LogLimiter _limiter = new();
+    private readonly RateLimit _limiter = new();
 
     private static ReadOnlySpan<byte> LineSignature => "PROXY "u8;
 
@@ -56,7 +56,7 @@ internal sealed partial class ProxyProtocol(IReadOnlyList<IPNetwork> balancers, 
         }
         catch (Exception wrong) when (wrong is FormatException or TimeoutException)
         {
-            if (_limiter.MayLog(out int suppressed))
+            if (_limiter.TryTake(out int suppressed))
             {
                 LogRefused(logger, connection.RemoteEndPoint, wrong.Message, setting, suppressed);
             }

@@ -15,8 +15,10 @@ internal sealed partial class SharedPort(
     /// </summary>
     public const int MaxPeers = 82;
 
-    private readonly SilentConnections _silent =
-        new(() => Math.Max(HttpLimits.MaxRefusedConnections, clients.Options.MaxConnections - clients.Count));
+    private readonly ConnectionGate _silent = new()
+    {
+        MaxHandshakes = () => Math.Max(HttpLimits.MaxRefusedConnections, clients.Options.MaxConnections - clients.Count),
+    };
 
     private enum Kind
     {
@@ -59,7 +61,7 @@ internal sealed partial class SharedPort(
         {
             while (true)
             {
-                ReadResult read = await _silent.ReadAsync(connection, limit.Token);
+                ReadResult read = await ClientConnections.ReadFirstBytesAsync(_silent, connection, limit.Token);
                 Kind kind = KindOf(read.Buffer);
                 if (kind != Kind.Undecided)
                 {

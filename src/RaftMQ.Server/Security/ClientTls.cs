@@ -13,8 +13,8 @@ internal sealed partial class ClientTls(NodeCertificates certificates, ILogger l
     /// <summary>How long a handshake may take.</summary>
     public static readonly TimeSpan HandshakeTimeout = TimeSpan.FromSeconds(10);
 
-    private readonly LogLimiter _limiter = new();
-    private readonly LogLimiter _clearTextLimiter = new();
+    private readonly RateLimit _limiter = new();
+    private readonly RateLimit _clearTextLimiter = new();
 
     /// <summary>Adds TLS to a port.</summary>
     /// <param name="protocol">The ALPN name of the protocol (RFC 7301). It matters only for clients that use ALPN.</param>
@@ -83,7 +83,7 @@ internal sealed partial class ClientTls(NodeCertificates certificates, ILogger l
                 return hasByte;
             }
 
-            if (_clearTextLimiter.MayLog(out int suppressed))
+            if (_clearTextLimiter.TryTake(out int suppressed))
             {
                 LogClearText(logger, connection.RemoteEndPoint, connection.LocalEndPoint, suppressed);
             }
@@ -148,7 +148,7 @@ internal sealed partial class ClientTls(NodeCertificates certificates, ILogger l
 
     private bool Refuse(ConnectionContext connection, string problem)
     {
-        if (_limiter.MayLog(out int suppressed))
+        if (_limiter.TryTake(out int suppressed))
         {
             LogRefused(logger, connection.RemoteEndPoint, problem, suppressed);
         }

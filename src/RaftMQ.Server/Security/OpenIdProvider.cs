@@ -17,7 +17,7 @@ internal sealed partial class OpenIdProvider : IOptionsMonitor<JwtBearerOptions>
 
     private readonly string _userClaim;
     private readonly ILogger _logger;
-    private readonly LogLimiter _limiter = new();
+    private readonly RateLimit _limiter = new();
 
     /// <param name="settings">Must have an issuer and an audience.</param>
     /// <param name="logger">Gets the reasons why tokens are refused.</param>
@@ -63,7 +63,7 @@ internal sealed partial class OpenIdProvider : IOptionsMonitor<JwtBearerOptions>
         }
 
         // The text of the failure may quote the token, so only its kind is logged.
-        if (_limiter.MayLog(out int suppressed))
+        if (_limiter.TryTake(out int suppressed))
         {
             string why = result.Failure?.GetType().Name ?? $"it has no single claim \"{_userClaim}\"";
             LogRefused(_logger, why, CurrentValue.Authority!, suppressed);

@@ -5,7 +5,7 @@ namespace RaftMQ.Server.Telemetry;
 /// <summary>Logs a failed export. The SDK reports the failure only as an event.</summary>
 internal sealed partial class ExportFailures(ILogger logger) : EventListener
 {
-    private readonly LogLimiter _limiter = new(1, TimeSpan.FromMinutes(10), TimeProvider.System);
+    private readonly RateLimit _limiter = new(1, TimeSpan.FromMinutes(10), TimeProvider.System);
 
     protected override void OnEventSourceCreated(EventSource eventSource)
     {
@@ -20,7 +20,7 @@ internal sealed partial class ExportFailures(ILogger logger) : EventListener
     /// </summary>
     protected override void OnEventWritten(EventWrittenEventArgs eventData)
     {
-        if (_limiter.MayLog(out int suppressed))
+        if (_limiter.TryTake(out int suppressed))
         {
             LogFailed(logger, eventData.EventName, suppressed);
         }

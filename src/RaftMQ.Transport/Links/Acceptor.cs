@@ -7,10 +7,13 @@ internal sealed class Acceptor(LinkContext context)
 
     private const int MaxLoggedRefusals = 256;
 
-    private readonly LogLimiter _limiter = new();
+    private readonly RateLimit _limiter = new();
     private readonly HashSet<(NodeId Node, RefusalReason Reason)> _loggedRefusals = [];
-    private readonly ConnectionsPerAddress _handshakesPerAddress = new(MaxHalfOpenConnectionsPerAddress);
-    private readonly UnfinishedHandshakes _handshakes = new(() => context.Options.MaxHalfOpenConnections);
+    private readonly ConnectionGate _handshakes = new()
+    {
+        MaxPerAddress = MaxHalfOpenConnectionsPerAddress,
+        MaxHandshakes = () => context.Options.MaxHalfOpenConnections,
+    };
 
     /// <summary>Serves an accepted connection until the connection ends. Errors of the peer never cause an exception.</summary>
     public async Task ServeAsync(Stream stream, EndPoint? remote, CancellationToken cancellation)
@@ -40,28 +43,22 @@ internal sealed class Acceptor(LinkContext context)
 
     private async Task<InboundConnection?> HandshakeWithinLimitAsync(PeerConnection connection, EndPoint? remote)
     {
-        if (!_handshakesPerAddress.TryAdd(remote))
+        using ConnectionGate.Ticket? ticket = _handshakes.TryEnter(remote);
+        if (ticket is null)
         {
             LogInvalidConnection(
-                connection.Remote, $"{_handshakesPerAddress.Max} other connections from there have not completed the handshake");
+                connection.Remote, $"{_handshakes.MaxPerAddress} other connections from there have not completed the handshake");
             return null;
         }
 
-        try
+        using ConnectionGate.Handshake counted = _handshakes.BeginHandshake(() => CloseForNewer(connection));
+        if (await connection.AuthenticateAsync(isServer: true).ConfigureAwait(false) is { } problem)
         {
-            using UnfinishedHandshakes.Entry counted = _handshakes.Add(() => CloseForNewer(connection));
-            if (await connection.AuthenticateAsync(isServer: true).ConfigureAwait(false) is { } problem)
-            {
-                LogInvalidConnection(connection.Remote, problem);
-                return null;
-            }
+            LogInvalidConnection(connection.Remote, problem);
+            return null;
+        }
 
-            return await HandshakeAsync(connection).ConfigureAwait(false);
-        }
-        finally
-        {
-            _handshakesPerAddress.Remove(remote);
-        }
+        return await HandshakeAsync(connection).ConfigureAwait(false);
     }
 
     private async Task<InboundConnection?> HandshakeAsync(PeerConnection connection)
@@ -230,7 +227,7 @@ internal sealed class Acceptor(LinkContext context)
     {
         lock (_loggedRefusals)
         {
-            return _loggedRefusals.Count < MaxLoggedRefusals && _loggedRefusals.Add((node, reason)) && _limiter.MayLog(out _);
+            return _loggedRefusals.Count < MaxLoggedRefusals && _loggedRefusals.Add((node, reason)) && _limiter.TryTake(out _);
         }
     }
 
@@ -244,7 +241,7 @@ internal sealed class Acceptor(LinkContext context)
 
     private void LogInvalidConnection(string remote, string reason)
     {
-        if (_limiter.MayLog(out int suppressed))
+        if (_limiter.TryTake(out int suppressed))
         {
             context.Logger.InvalidConnection(remote, reason, suppressed);
         }

@@ -118,7 +118,7 @@ internal static class DefinitionRoutes
     {
         HttpService node = request.HttpContext.Service();
         using RequestBody body =
-            await node.Bodies.ReadAsync(request, HttpLimits.MaxDefinitionBytes(node.Limits, node.Connections.Options));
+            await RequestReader.ReadAsync(request, HttpLimits.MaxDefinitionBytes(node.Limits, node.Access.Memory.Limit));
         Range part = DefinitionImport.WithoutByteOrderMark(body.Bytes, FileIn(body.Bytes, request.ContentType));
         JsonElement document =
             await node.Bodies.ParseAsync(request, body, DefinitionImport.Example, HttpLimits.MaxDefinitionTokens, part);

@@ -42,7 +42,7 @@ internal static class JsonBody
         MediaType.RequireJson(context.Request);
         int maxBytes = context.GetEndpoint()!.Metadata.GetMetadata<BodyLimit>()?.Bytes ?? service.MaxJsonBytes;
         JsonElement json;
-        using (RequestBody body = await service.Bodies.ReadAsync(context.Request, maxBytes))
+        using (RequestBody body = await RequestReader.ReadAsync(context.Request, maxBytes))
         {
             json = body.Bytes.IsEmpty ? _empty
                 : await service.Bodies.ParseAsync(context.Request, body, Example<T>.Json, service.Bodies.MaxJsonTokens);

@@ -6,47 +6,29 @@ namespace RaftMQ.Http.Pipeline;
 /// </summary>
 internal struct RequestBody : IDisposable
 {
-    private readonly LargeBody? _large;
     private PipeReader? _reader;
     private byte[]? _rented;
     private ReadOnlySequence<byte> _buffer;
 
-    public RequestBody(LargeBody large) => _large = large;
+    /// <param name="rented">An array of <see cref="ByteBuffers"/>. The body returns it.</param>
+    public RequestBody(byte[] rented, int length) => (_rented, _buffer) = (rented, new ReadOnlySequence<byte>(rented, 0, length));
 
     public RequestBody(PipeReader reader, ReadOnlySequence<byte> buffer)
     {
         (_reader, _buffer) = (reader, buffer);
         if (!buffer.IsSingleSegment)
         {
-            _rented = ArrayPool<byte>.Shared.Rent((int)buffer.Length);
+            _rented = ByteBuffers.Rent((int)buffer.Length);
             buffer.CopyTo(_rented);
         }
     }
 
-    public readonly ReadOnlySpan<byte> Bytes =>
-        _large is not null ? _large.Bytes
-        : _rented is null ? _buffer.FirstSpan
-        : _rented.AsSpan(0, (int)_buffer.Length);
-
-    /// <summary>
-    /// Transfers the memory reservation of a large body to the caller, who must dispose it; null for a small body.
-    /// </summary>
-    public readonly BodyMemory.Share? KeepShare() => _large?.KeepShare();
+    public readonly ReadOnlySpan<byte> Bytes => _rented is null ? _buffer.FirstSpan : _rented.AsSpan(0, (int)_buffer.Length);
 
     public void Dispose()
     {
-        _large?.Dispose();
-        if (_rented is not null)
-        {
-            ArrayPool<byte>.Shared.Return(_rented);
-            _rented = null;
-        }
-
-        if (_reader is not null)
-        {
-            _reader.AdvanceTo(_buffer.End);
-            _reader = null;
-            _buffer = default;
-        }
+        ByteBuffers.Return(_rented ?? []);
+        _reader?.AdvanceTo(_buffer.End);
+        this = default;
     }
 }

@@ -2,12 +2,9 @@ using System.Runtime.CompilerServices;
 
 namespace RaftMQ.Http.Pipeline;
 
-/// <summary>Receives request bodies, with a limit for each body and a limit for all bodies together.</summary>
-/// <param name="maxLargeBytes">
-/// The maximum total size of all bodies over <see cref="HttpLimits.SmallBodyBytes"/>. A body that is alone may exceed it.
-/// </param>
-/// <param name="timeout">How long a slow request keeps memory that another user needs.</param>
-internal sealed class RequestReader(long maxLargeBytes, TimeSpan timeout, TimeProvider clock)
+/// <summary>Receives and parses request bodies. <see cref="MeteredConnection"/> counts their bytes.</summary>
+/// <param name="clientBytes">The limit of the <see cref="ByteBudget"/>.</param>
+internal sealed class RequestReader(long clientBytes)
 {
     /// <summary>
     /// The estimated memory for one JSON token. A token needs 12 bytes in the parsed document, and more as an object.
@@ -15,32 +12,21 @@ internal sealed class RequestReader(long maxLargeBytes, TimeSpan timeout, TimePr
     private const int TokenBytes = 32;
 
     /// <summary>
-    /// The size up to which parsed JSON does not count towards the memory limit. The limit on connections bounds the total memory
-    /// of these small bodies.
-    /// </summary>
-    private const int SmallJsonBytes = 16 * 1024;
-
-    /// <summary>
     /// The size from which a node with little memory parses a body on a separate thread, so that the parser's buffers do not stay
     /// in the shared pool.
     /// </summary>
     private const int UnpooledJsonBytes = 512 * 1024;
 
-    private const long AmpleBytes = 64 * 1024 * 1024;
+    private const long AmpleBytes = 128 * 1024 * 1024;
 
-    private readonly BodyMemory _budget = new(maxLargeBytes, timeout, clock);
-
-    /// <summary>The maximum number of JSON tokens in a body: as many as fit into the memory for large bodies.</summary>
-    public int MaxJsonTokens { get; } = (int)Math.Min(HttpLimits.MaxJsonTokens, maxLargeBytes / TokenBytes);
-
-    /// <summary>The memory that large bodies use now.</summary>
-    public long LargeBytes => _budget.UsedBytes;
+    /// <summary>The maximum number of JSON tokens in a body: as many as fit into half of the budget.</summary>
+    public int MaxJsonTokens { get; } = (int)Math.Min(HttpLimits.MaxJsonTokens, clientBytes / 2 / TokenBytes);
 
     /// <exception cref="ProblemException">The body is too large, or too many large bodies are in memory.</exception>
     /// <exception cref="BadHttpRequestException">The request ended early, was too slow, or broke a rule of HTTP.</exception>
     /// <exception cref="IOException">The client has disconnected.</exception>
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
-    public async ValueTask<RequestBody> ReadAsync(HttpRequest request, int maxBytes)
+    public static async ValueTask<RequestBody> ReadAsync(HttpRequest request, int maxBytes)
     {
         if (request.ContentLength > maxBytes)
         {
@@ -66,7 +52,7 @@ internal sealed class RequestReader(long maxLargeBytes, TimeSpan timeout, TimePr
                 return new RequestBody(reader, buffer);
             }
 
-            if ((request.ContentLength ?? buffer.Length) > HttpLimits.SmallBodyBytes)
+            if ((request.ContentLength ?? buffer.Length) > ByteBudget.SmallBytes)
             {
                 return await ReadLargeAsync(request, read, maxBytes);
             }
@@ -75,9 +61,7 @@ internal sealed class RequestReader(long maxLargeBytes, TimeSpan timeout, TimePr
         }
     }
 
-    /// <summary>
-    /// Parses a body. The parsed JSON counts towards the memory for large bodies until <see cref="Release"/> is called.
-    /// </summary>
+    /// <summary>Parses a body. Its tokens count in the budget until the request ends.</summary>
     /// <param name="part">Where the JSON is in the body; null for the whole body.</param>
     /// <exception cref="ProblemException">The body is not JSON, has too many tokens, or exceeds the free memory.</exception>
     public ValueTask<JsonElement> ParseAsync(
@@ -85,26 +69,14 @@ internal sealed class RequestReader(long maxLargeBytes, TimeSpan timeout, TimePr
     {
         Range json = part ?? Range.All;
 
-        // Estimate the memory for parsing. A body has at most as many tokens as bytes, so a very small body needs no counting.
-        long bytes = body.Bytes.Length;
-        bytes += bytes * (1 + TokenBytes) <= SmallJsonBytes ? 0
+        // A body has at most as many tokens as bytes, so a very small body needs no counting.
+        long tokenBytes = body.Bytes.Length * (1L + TokenBytes) <= MeteredConnection.FixedBytes ? 0
             : (long)TokenBytes * BoundedJson.CountTokens(body.Bytes[json], example, maxTokens);
-        if (bytes > SmallJsonBytes)
-        {
-            BodyMemory.Share share = body.KeepShare() ?? new BodyMemory.Share(_budget, request.HttpContext);
-            request.HttpContext.Features.Set(share);
-            if (!share.TryRaise(bytes))
-            {
-                throw TooMany();
-            }
-        }
-
-        return bytes < UnpooledJsonBytes || maxLargeBytes >= AmpleBytes ? new(BoundedJson.Parse(body.Bytes[json], example))
+        MeteredConnection.Of(request.HttpContext).Reserve(tokenBytes);
+        return body.Bytes.Length + tokenBytes < UnpooledJsonBytes || clientBytes >= AmpleBytes
+            ? new(BoundedJson.Parse(body.Bytes[json], example))
             : new(ParseOnOwnThreadAsync(body, json, example));
     }
-
-    /// <summary>Frees the memory share of a parsed body, at the end of its request.</summary>
-    public static void Release(HttpContext context) => context.Features.Get<BodyMemory.Share>()?.Dispose();
 
     /// <summary>
     /// Parses a body on a new thread. The parser rents buffers as large as the body, and the shared pool keeps one buffer of each
@@ -118,38 +90,45 @@ internal sealed class RequestReader(long maxLargeBytes, TimeSpan timeout, TimePr
     /// Receives a large body into a separate array. If the body first collected in the buffers of the connection, it would need
     /// twice the memory, and Kestrel would keep those buffers.
     /// </summary>
-    private async ValueTask<RequestBody> ReadLargeAsync(HttpRequest request, ReadResult read, int maxBytes)
+    private static async ValueTask<RequestBody> ReadLargeAsync(HttpRequest request, ReadResult read, int maxBytes)
     {
         PipeReader reader = request.BodyReader;
-        var body = new LargeBody(new BodyMemory.Share(_budget, request.HttpContext), request.ContentLength, maxBytes);
-        bool isWhole = false;
+        (byte[] bytes, int length) = ([], 0);
         try
         {
             while (true)
             {
-                bool isTooLarge = body.Length + read.Buffer.Length > maxBytes;
-                ProblemException? refused = isTooLarge ? TooLarge(maxBytes) : body.TryAdd(read.Buffer) ? null : TooMany();
-                reader.AdvanceTo(read.Buffer.End);
-                if (refused is not null)
+                int received = length + (int)read.Buffer.Length;
+                if (received > maxBytes)
                 {
-                    throw refused;
+                    reader.AdvanceTo(read.Buffer.End);
+                    throw TooLarge(maxBytes);
                 }
 
+                if (received > bytes.Length)
+                {
+                    // The buffer grows with the received bytes, not with the announced length.
+                    byte[] larger = ByteBuffers.Rent((int)Math.Min(request.ContentLength ?? maxBytes, 2L * received));
+                    bytes.AsSpan(0, length).CopyTo(larger);
+                    ByteBuffers.Return(bytes);
+                    bytes = larger;
+                }
+
+                read.Buffer.CopyTo(bytes.AsSpan(length));
+                length = received;
+                reader.AdvanceTo(read.Buffer.End);
                 if (read.IsCompleted)
                 {
-                    isWhole = true;
-                    return new RequestBody(body);
+                    return new RequestBody(bytes, length);
                 }
 
                 read = await ReadNextAsync(reader);
             }
         }
-        finally
+        catch
         {
-            if (!isWhole)
-            {
-                body.Dispose();
-            }
+            ByteBuffers.Return(bytes);
+            throw;
         }
     }
 
@@ -169,11 +148,6 @@ internal sealed class RequestReader(long maxLargeBytes, TimeSpan timeout, TimePr
             throw new BadHttpRequestException("a trailer of the body is not UTF-8", wrong);
         }
     }
-
-    private ProblemException TooMany() => new(new Problem(
-        Reason.Overloaded,
-        $"{maxLargeBytes} bytes of bodies over {HttpLimits.SmallBodyBytes} bytes are received at a time "
-            + "(http.maxLargeBodyBytes)"));
 
     private static ProblemException TooLarge(int maxBytes) => new(new Problem(
         Reason.BodyTooLarge,

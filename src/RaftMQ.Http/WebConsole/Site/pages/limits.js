@@ -34,7 +34,7 @@ const MEANINGS = {
     'budgets.maxUncommittedEntries': 'Uncommitted log entries',
     'budgets.maxUncommittedBytes': 'Size of these entries',
     'http.maxConnections': 'HTTP connections',
-    'http.maxLargeBodyBytes': 'Large bodies being received',
+    'budgets.clientBytes': 'Memory for clients',
 };
 
 const formatOf = name => (name.endsWith('Bytes') ? bytes : name.endsWith('Ms') ? duration : number);

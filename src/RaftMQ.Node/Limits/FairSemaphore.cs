@@ -1,19 +1,19 @@
-namespace RaftMQ.Broker;
+namespace RaftMQ.Node.Limits;
 
 /// <summary>A semaphore that is fair between users: they take turns. The requests of one user enter in order.</summary>
-/// <param name="places">The number of places (permits). A request occupies one place, unless it asks for more.</param>
-/// <param name="placesOfUser">How many places one user may occupy.</param>
-public sealed class Turns(int places, int placesOfUser)
+/// <param name="permits">The number of permits. A request occupies one permit, unless it asks for more.</param>
+/// <param name="permitsOfUser">How many permits one user may occupy.</param>
+public sealed class FairSemaphore(int permits, int permitsOfUser)
 {
     private readonly Dictionary<string, User> _users = [];
     private readonly Lock _gate = new();
     private int _inside;
     private long _lastTurn;
 
-    /// <summary>Waits for a place. Call <see cref="Leave"/> afterwards, unless the wait was cancelled.</summary>
+    /// <summary>Waits for a permit. Call <see cref="Leave"/> afterwards, unless the wait was cancelled.</summary>
     public Task EnterAsync(string name, CancellationToken cancellation) => EnterAsync(name, 1, cancellation);
 
-    /// <summary>Waits for several places. A request enters as soon as one place is free, so it may exceed the limits.</summary>
+    /// <summary>Waits for several permits. A request enters when one permit is free, so it may exceed the limits.</summary>
     public async Task EnterAsync(string name, int count, CancellationToken cancellation)
     {
         var entered = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -29,7 +29,7 @@ public sealed class Turns(int places, int placesOfUser)
             Admit();
         }
 
-        await using CancellationTokenRegistration registration = cancellation.Register(() =>
+        using CancellationTokenRegistration registration = cancellation.Register(() =>
         {
             lock (_gate)
             {
@@ -41,10 +41,10 @@ public sealed class Turns(int places, int placesOfUser)
                 }
             }
         });
-        await entered.Task;
+        await entered.Task.ConfigureAwait(false);
     }
 
-    /// <summary>Frees places of a user, and sends the user to the end of the line.</summary>
+    /// <summary>Frees permits of a user, and sends the user to the end of the line.</summary>
     public void Leave(string name, int count = 1)
     {
         lock (_gate)
@@ -56,19 +56,8 @@ public sealed class Turns(int places, int placesOfUser)
         }
     }
 
-    /// <summary>
-    /// Whether a request of this user is waiting, and whether a request of another user could use a freed place.
-    /// </summary>
-    public (bool SameUser, bool OtherUser) WhoWaitsFor(string name)
-    {
-        lock (_gate)
-        {
-            return (_users[name].Waiting.Count > 0, _users.Any(each => each.Key != name && MayEnter(each.Value)));
-        }
-    }
-
     /// <summary>How many requests of a user wait.</summary>
-    internal int WaitingOf(string name)
+    public int WaitingOf(string name)
     {
         lock (_gate)
         {
@@ -76,18 +65,18 @@ public sealed class Turns(int places, int placesOfUser)
         }
     }
 
-    /// <summary>Waits for a place, which is free again when the result is disposed.</summary>
-    internal async Task<IDisposable> TakeAsync(string name, CancellationToken cancellation)
+    /// <summary>Waits for a permit, which is free again when the result is disposed.</summary>
+    public async Task<IDisposable> TakeAsync(string name, CancellationToken cancellation)
     {
-        await EnterAsync(name, cancellation);
-        return new Place(this, name);
+        await EnterAsync(name, cancellation).ConfigureAwait(false);
+        return new Permit(this, name);
     }
 
-    private bool MayEnter(User user) => user.Waiting.Count > 0 && user.Inside < placesOfUser;
+    private bool MayEnter(User user) => user.Waiting.Count > 0 && user.Inside < permitsOfUser;
 
     private void Admit()
     {
-        while (_inside < places && _users.Values.Where(MayEnter).MinBy(user => (user.Inside, user.Turn)) is { } next)
+        while (_inside < permits && _users.Values.Where(MayEnter).MinBy(user => (user.Inside, user.Turn)) is { } next)
         {
             (TaskCompletionSource entered, int count) = next.Waiting.First!.Value;
             (_inside, next.Inside) = (_inside + count, next.Inside + count);
@@ -104,9 +93,9 @@ public sealed class Turns(int places, int placesOfUser)
         }
     }
 
-    private sealed class Place(Turns turns, string name) : IDisposable
+    private sealed class Permit(FairSemaphore semaphore, string name) : IDisposable
     {
-        public void Dispose() => turns.Leave(name);
+        public void Dispose() => semaphore.Leave(name);
     }
 
     private sealed class User

@@ -1,0 +1,347 @@
+namespace RaftMQ.Http.Connections;
+
+/// <summary>
+/// The one place where HTTP pays into the <see cref="ByteBudget"/>. Every request of a connection reads its body and writes its
+/// response through this class, so a route cannot escape. HTTP/1.1 serves one request at a time, so one object serves them all.
+/// </summary>
+public sealed class MeteredConnection : IDisposable
+{
+    /// <summary>The fixed cost of a connection: Kestrel's objects, the headers, and a small request or response.</summary>
+    internal const int FixedBytes = 16 * 1024;
+
+    /// <summary>How long a slow client may keep a list in memory while another request waits for that memory.</summary>
+    internal static readonly TimeSpan SlowClientTimeout = TimeSpan.FromSeconds(5);
+
+    /// <summary>A body is in memory twice: first in its buffer and as parsed JSON, later as JSON and as messages.</summary>
+    private const int BodyCopies = 2;
+
+    /// <summary>The most that an essential request gets as <see cref="MemoryUse.Consuming"/>. 1,000 receipts fit.</summary>
+    private const int MaxEssentialBytes = 512 * 1024;
+
+    /// <summary>What a response that waits for its client pays besides its bytes, for the objects of its handler.</summary>
+    private const int HandlerBytes = 64 * 1024;
+
+    private const long MaxListBytes = 16 * 1024 * 1024;
+
+    private readonly ConnectionGate.Ticket _ticket;
+    private readonly ResponseWriter _response;
+    private readonly Lock _gate = new();
+
+    // The fields below belong to the current request.
+    private PipeReader? _unmeteredBody;
+    private Task? _lease;
+    private bool _isEssential;
+    private long _requestBytes;
+    private long _incomingBytes;
+    private long _consumingBytes;
+
+    internal MeteredConnection(ConnectionContext socket, ConnectionGate.Ticket ticket, ByteBudget budget)
+    {
+        _ticket = ticket;
+        Memory = budget.Open(FixedBytes, () => socket.Abort(new ConnectionAbortedException("its memory was needed")));
+        _response = new ResponseWriter(this);
+    }
+
+    internal ByteBudget.Holder Memory { get; }
+
+    /// <summary>The first middleware of a listener.</summary>
+    public static async Task HandleAsync(HttpContext context, RequestDelegate next)
+    {
+        MeteredConnection connection = Of(context);
+        connection.BeginRequest(context);
+        try
+        {
+            await next(context);
+        }
+        finally
+        {
+            connection.FreeRequest(context);
+        }
+
+        await connection._response.FlushLargeRestAsync();
+    }
+
+    public void Dispose()
+    {
+        Memory.Dispose();
+        _ticket.Dispose();
+    }
+
+    internal static MeteredConnection Of(HttpContext context) => context.Features.GetRequiredFeature<MeteredConnection>();
+
+    /// <summary>Admits the request of a user who has logged in. From now on, the connection counts for this user.</summary>
+    /// <exception cref="ProblemException">The user has too many connections, or the node is low on memory.</exception>
+    internal void Admit(HttpContext context, Caller caller)
+    {
+        string user = caller.Login.User;
+        if (caller.Role != UserRole.Admin && !_ticket.TryAssign(user, out int own))
+        {
+            throw Closing(Overloaded($"{user} has {own} connections, its share of http.maxConnections"));
+        }
+
+        if (!Memory.TryJoin(new Tenant(User: user)))
+        {
+            throw Closing(Overloaded(Memory.Shortage));
+        }
+
+        _isEssential = RouteConventions.IsEssential(context);
+        if (Memory.Budget.IsUnderPressure && !_isEssential)
+        {
+            throw Overloaded(Memory.Shortage);
+        }
+
+        ProblemException Closing(ProblemException refusal)
+        {
+            context.Features.Get<IConnectionLifetimeNotificationFeature>()?.RequestClose();
+            return refusal;
+        }
+    }
+
+    /// <summary>Reserves memory until the handler has ended.</summary>
+    /// <exception cref="ProblemException">The user has its share of the memory.</exception>
+    internal void Reserve(long bytes)
+    {
+        _requestBytes += bytes;
+        long due = _requestBytes - _incomingBytes - _consumingBytes;
+        if (_requestBytes <= FixedBytes || due == 0)
+        {
+            return;
+        }
+
+        if (_isEssential && _requestBytes <= MaxEssentialBytes && Memory.TryReserve(due, MemoryUse.Consuming))
+        {
+            _consumingBytes += due;
+        }
+        else if (!Memory.Budget.IsUnderPressure && Memory.TryReserve(due, MemoryUse.Incoming, _requestBytes - due))
+        {
+            _incomingBytes += due;
+        }
+        else
+        {
+            throw Overloaded(Memory.Shortage);
+        }
+    }
+
+    /// <summary>
+    /// Waits for the memory of a response whose size grows with the state, such as a list. Its size is not known before it is
+    /// read, so each such response leases the same amount: a user can have at least two. Idempotent and thread-safe.
+    /// </summary>
+    internal async Task ReserveListAsync(CancellationToken aborted)
+    {
+        Task lease;
+        lock (_gate)
+        {
+            lease = _lease ??= Memory.LeaseAsync(Math.Min(Memory.Budget.Limit / 5, MaxListBytes));
+        }
+
+        await lease.WaitAsync(aborted);
+        if (Memory.IsEvicted)
+        {
+            throw new OperationCanceledException(aborted);
+        }
+    }
+
+    /// <summary>Frees what the handler has reserved. The rest of the body is free, because it is discarded. Idempotent.</summary>
+    internal void FreeRequest(HttpContext context)
+    {
+        if (_unmeteredBody is not null)
+        {
+            context.Features.Set<IRequestBodyPipeFeature>(new BodyFeature(_unmeteredBody));
+        }
+
+        if (_lease is not null)
+        {
+            Memory.CancelLease();
+            Memory.EndLease();
+        }
+
+        Memory.Add(-_incomingBytes, MemoryUse.Incoming);
+        Memory.Add(-_consumingBytes, MemoryUse.Consuming);
+        (_unmeteredBody, _lease, _isEssential, _requestBytes, _incomingBytes, _consumingBytes) = (null, null, false, 0, 0, 0);
+    }
+
+    private static ProblemException Overloaded(string what) => new(new Problem(Reason.Overloaded, what));
+
+    private void BeginRequest(HttpContext context)
+    {
+        _response.Begin(context);
+        if (context.Request.ContentLength is not <= ByteBudget.SmallBytes
+            && context.Features.Get<IHttpRequestBodyDetectionFeature>() is { CanHaveBody: true })
+        {
+            var body = new BodyReader(this, _unmeteredBody = context.Request.BodyReader);
+            context.Features.Set<IRequestBodyPipeFeature>(new BodyFeature(body));
+            context.Request.Body = body.AsStream(leaveOpen: true);
+        }
+    }
+
+    private sealed record BodyFeature(PipeReader Reader) : IRequestBodyPipeFeature;
+
+    /// <summary>Reserves memory for the bytes of a body as they arrive, not for the length that the client announces.</summary>
+    private sealed class BodyReader(MeteredConnection connection, PipeReader body) : PipeReader
+    {
+        private ReadOnlySequence<byte> _buffer;
+
+        /// <summary>The bytes at the start of the next read that are paid already, because they were not consumed.</summary>
+        private long _paidBytes;
+
+        public override async ValueTask<ReadResult> ReadAsync(CancellationToken cancellationToken = default) =>
+            Pay(await body.ReadAsync(cancellationToken));
+
+        public override bool TryRead(out ReadResult result)
+        {
+            bool hasRead = body.TryRead(out result);
+            result = hasRead ? Pay(result) : result;
+            return hasRead;
+        }
+
+        public override void AdvanceTo(SequencePosition consumed) => AdvanceTo(consumed, consumed);
+
+        public override void AdvanceTo(SequencePosition consumed, SequencePosition examined)
+        {
+            _paidBytes = _buffer.Slice(consumed).Length;
+            body.AdvanceTo(consumed, examined);
+        }
+
+        public override void CancelPendingRead() => body.CancelPendingRead();
+
+        public override void Complete(Exception? exception = null) => body.Complete(exception);
+
+        private ReadResult Pay(ReadResult read)
+        {
+            _buffer = read.Buffer;
+            try
+            {
+                connection.Reserve(BodyCopies * (_buffer.Length - _paidBytes));
+                return read;
+            }
+            catch (ProblemException)
+            {
+                body.AdvanceTo(_buffer.End);
+                throw;
+            }
+        }
+    }
+
+    /// <summary>Counts what a response holds while it waits for its client.</summary>
+    private sealed class ResponseWriter(MeteredConnection connection) : PipeWriter, IHttpResponseBodyFeature
+    {
+        private const int ChecksPerTimeout = 10;
+
+        private HttpContext _context = null!;
+        private IHttpResponseBodyFeature _body = null!;
+        private long _unflushedBytes;
+        private TimeSpan _waited;
+
+        public override bool CanGetUnflushedBytes => true;
+
+        public override long UnflushedBytes => _unflushedBytes;
+
+        Stream IHttpResponseBodyFeature.Stream => AsStream(leaveOpen: true);
+
+        PipeWriter IHttpResponseBodyFeature.Writer => this;
+
+        public void Begin(HttpContext context)
+        {
+            (_context, _unflushedBytes, _waited) = (context, 0, TimeSpan.Zero);
+            _body = context.Features.GetRequiredFeature<IHttpResponseBodyFeature>();
+            context.Features.Set<IHttpResponseBodyFeature>(this);
+        }
+
+        /// <summary>Kestrel would send the rest without counting it. A small rest is left to Kestrel, to save a write.</summary>
+        public Task FlushLargeRestAsync() =>
+            _unflushedBytes > ByteBudget.SmallBytes ? FlushAsync(heldBytes: 0, default).AsTask() : Task.CompletedTask;
+
+        /// <summary>Writes in pieces, so that a large source is never copied as a whole.</summary>
+        public override async ValueTask<FlushResult> WriteAsync(
+            ReadOnlyMemory<byte> source, CancellationToken cancellationToken = default)
+        {
+            FlushResult result;
+            ReadOnlyMemory<byte> rest = source;
+            do
+            {
+                int length = Math.Min(rest.Length, FixedBytes);
+                this.Write(rest.Span[..length]);
+                rest = rest[length..];
+                result = await FlushAsync(source.Length + HandlerBytes, cancellationToken);
+            }
+            while (!rest.IsEmpty && !result.IsCompleted && !result.IsCanceled);
+            return result;
+        }
+
+        public override ValueTask<FlushResult> FlushAsync(CancellationToken cancellationToken = default) =>
+            FlushAsync(HandlerBytes, cancellationToken);
+
+        public override void Advance(int bytes)
+        {
+            _body.Writer.Advance(bytes);
+            _unflushedBytes += bytes;
+        }
+
+        public override Memory<byte> GetMemory(int sizeHint = 0) => _body.Writer.GetMemory(sizeHint);
+
+        public override Span<byte> GetSpan(int sizeHint = 0) => _body.Writer.GetSpan(sizeHint);
+
+        public override void CancelPendingFlush() => _body.Writer.CancelPendingFlush();
+
+        public override void Complete(Exception? exception = null) => _body.Writer.Complete(exception);
+
+        void IHttpResponseBodyFeature.DisableBuffering() => _body.DisableBuffering();
+
+        Task IHttpResponseBodyFeature.StartAsync(CancellationToken cancellationToken) => _body.StartAsync(cancellationToken);
+
+        Task IHttpResponseBodyFeature.SendFileAsync(string path, long offset, long? count, CancellationToken cancellationToken) =>
+            SendFileFallback.SendFileAsync(AsStream(leaveOpen: true), path, offset, count, cancellationToken);
+
+        async Task IHttpResponseBodyFeature.CompleteAsync()
+        {
+            await FlushLargeRestAsync();
+            await _body.CompleteAsync();
+        }
+
+        /// <param name="heldBytes">The memory that the caller keeps during the wait.</param>
+        private ValueTask<FlushResult> FlushAsync(long heldBytes, CancellationToken cancellation)
+        {
+            (heldBytes, _unflushedBytes) = (heldBytes + _unflushedBytes, 0);
+            ValueTask<FlushResult> flush = _body.Writer.FlushAsync(cancellation);
+            return flush.IsCompleted ? flush : WaitForClientAsync(flush.AsTask(), heldBytes);
+        }
+
+        private async ValueTask<FlushResult> WaitForClientAsync(Task<FlushResult> flush, long heldBytes)
+        {
+            ByteBudget.Holder memory = connection.Memory;
+            memory.BlockedSince = memory.Budget.Clock.GetTimestamp();
+            memory.Add(heldBytes);
+            try
+            {
+                await (connection._lease is null ? Task.CompletedTask : YieldListAsync(flush, memory));
+                return await flush;
+            }
+            finally
+            {
+                memory.Add(-heldBytes);
+                memory.BlockedSince = 0;
+            }
+        }
+
+        /// <summary>
+        /// Disconnects a client that reads a list slowly while another user needs the memory, or that reads nothing while another
+        /// request of the same user needs it.
+        /// </summary>
+        private async Task YieldListAsync(Task flush, ByteBudget.Holder memory)
+        {
+            (TimeProvider clock, TimeSpan earlier) = (memory.Budget.Clock, _waited);
+            while (!flush.IsCompleted)
+            {
+                await flush.WaitAsync(SlowClientTimeout / ChecksPerTimeout, clock)
+                    .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                TimeSpan stalled = clock.GetElapsedTime(memory.BlockedSince);
+                _waited = earlier + stalled;
+                if (_waited >= SlowClientTimeout && memory.WhoWaits() is var (sameUser, otherUser)
+                    && (otherUser || (sameUser && stalled >= SlowClientTimeout)))
+                {
+                    _context.Abort();
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,161 @@
+using System.Net;
+using System.Net.Sockets;
+using RaftMQ.Queues.Limits;
+
+namespace RaftMQ.Node.Limits;
+
+/// <summary>
+/// Counts the connections of a port: all together, by remote address, by user, and those in their handshake. A limit that is not
+/// set does not apply. Thread-safe.
+/// </summary>
+public sealed class ConnectionGate
+{
+    private const int IPv6NetworkBytes = 8;
+
+    private readonly Lock _gate = new();
+    private readonly Dictionary<IPAddress, int> _ofAddresses = [];
+    private readonly Dictionary<string, int> _ofUsers = [];
+    private readonly LinkedList<Action> _handshakes = [];
+    private int _count;
+    private int _countOfUsers;
+
+    public int MaxConnections { get; init; } = int.MaxValue;
+
+    /// <summary>The limit for one <see cref="NetworkOf">network</see>. Loopback addresses are exempt.</summary>
+    public int MaxPerAddress { get; init; } = int.MaxValue;
+
+    /// <summary>Returns the current limit of <see cref="BeginHandshake"/>.</summary>
+    public Func<int> MaxHandshakes { get; init; } = () => int.MaxValue;
+
+    /// <summary>The number of connections that have entered.</summary>
+    public int Count => Volatile.Read(ref _count);
+
+    /// <summary>
+    /// Returns the address under which a client is counted: an IPv4 address unchanged, or the first 64 bits of an IPv6 address.
+    /// One machine can use any address of an IPv6 /64 network.
+    /// </summary>
+    public static IPAddress NetworkOf(IPAddress address)
+    {
+        if (address.AddressFamily == AddressFamily.InterNetwork)
+        {
+            return address;
+        }
+
+        if (address.IsIPv4MappedToIPv6)
+        {
+            return address.MapToIPv4();
+        }
+
+        byte[] bytes = address.GetAddressBytes();
+        bytes.AsSpan(IPv6NetworkBytes).Clear();
+        return new IPAddress(bytes);
+    }
+
+    /// <summary>Counts a connection until its ticket is disposed. Returns null if the port or the address is full.</summary>
+    public Ticket? TryEnter(EndPoint? remote)
+    {
+        // Check for loopback on the address itself, too: the /64 network of ::1 is not a loopback address.
+        IPAddress? network = remote is IPEndPoint { Address: var address } && !IPAddress.IsLoopback(address)
+            && NetworkOf(address) is var counted && !IPAddress.IsLoopback(counted) ? counted : null;
+        lock (_gate)
+        {
+            if (_count >= MaxConnections || (network is not null && _ofAddresses.GetValueOrDefault(network) >= MaxPerAddress))
+            {
+                return null;
+            }
+
+            _count++;
+            Add(_ofAddresses, network, 1);
+            return new Ticket(this, network);
+        }
+    }
+
+    /// <summary>
+    /// Counts a connection that has not completed its first step (its first bytes, a handshake or a login), until the result is
+    /// disposed. At the limit, the oldest such connection is evicted. So silent connections cannot keep real clients out.
+    /// </summary>
+    /// <param name="evict">Closes the connection.</param>
+    public Handshake BeginHandshake(Action evict)
+    {
+        Action? evictOldest = null;
+        LinkedListNode<Action> added;
+        lock (_gate)
+        {
+            if (_handshakes.Count >= MaxHandshakes() && _handshakes.First is { } oldest)
+            {
+                evictOldest = oldest.Value;
+                _handshakes.Remove(oldest);
+            }
+
+            added = _handshakes.AddLast(evict);
+        }
+
+        evictOldest?.Invoke();
+        return new Handshake(this, added);
+    }
+
+    private static void Add<TKey>(Dictionary<TKey, int> counts, TKey? key, int amount)
+        where TKey : class
+    {
+        if (key is not null && (counts[key] = counts.GetValueOrDefault(key) + amount) == 0)
+        {
+            counts.Remove(key);
+        }
+    }
+
+    /// <summary>A connection that has entered. Dispose the ticket once.</summary>
+    public sealed class Ticket(ConnectionGate owner, IPAddress? network) : IDisposable
+    {
+        private string? _user;
+
+        /// <summary>
+        /// Counts the connection for the first user who logs in on it, so that one user cannot occupy the port.
+        /// </summary>
+        /// <param name="own">The number of the user's other connections, if the result is false.</param>
+        /// <returns>False if the user has its share of <see cref="MaxConnections"/>.</returns>
+        public bool TryAssign(string user, out int own)
+        {
+            own = 0;
+            if (_user is not null)
+            {
+                return true;
+            }
+
+            lock (owner._gate)
+            {
+                own = owner._ofUsers.GetValueOrDefault(user);
+                if (own > 0 && own >= SharedLimit.ShareOf(owner.MaxConnections, owner._countOfUsers - own))
+                {
+                    return false;
+                }
+
+                owner._countOfUsers++;
+                Add(owner._ofUsers, _user = user, 1);
+                return true;
+            }
+        }
+
+        public void Dispose()
+        {
+            lock (owner._gate)
+            {
+                owner._count--;
+                owner._countOfUsers -= _user is null ? 0 : 1;
+                Add(owner._ofUsers, _user, -1);
+                Add(owner._ofAddresses, network, -1);
+            }
+        }
+    }
+
+    /// <summary>A connection in its handshake. Disposing is idempotent.</summary>
+    public sealed class Handshake(ConnectionGate owner, LinkedListNode<Action> entry) : IDisposable
+    {
+        public void Dispose()
+        {
+            lock (owner._gate)
+            {
+                entry.List?.Remove(entry);
+            }
+        }
+    }
+}

@@ -1,0 +1,35 @@
+namespace RaftMQ.Node.Limits;
+
+/// <summary>
+/// Who gets one share of the <see cref="ByteBudget"/>. An AMQP connection belongs to its virtual host. An HTTP connection can
+/// reach many virtual hosts, so it belongs to its user. The default value stands for all clients that have not logged in.
+/// </summary>
+public readonly record struct Tenant(uint? VirtualHost = null, string? User = null);
+
+/// <summary>What a connection holds memory for. The use decides what happens when the memory runs out.</summary>
+public enum MemoryUse
+{
+    /// <summary>Allocated already, such as unsent replies and delivery tags. Beyond the share, a connection is evicted.</summary>
+    Buffered,
+
+    /// <summary>Publishes that wait until the broker has space. Like <see cref="Buffered"/>, but at most a quarter.</summary>
+    Paused,
+
+    /// <summary>Incomplete messages, transactions and request bodies. Beyond the share, they are refused.</summary>
+    Incoming,
+
+    /// <summary>
+    /// Received messages and settlements. Like <see cref="Incoming"/>, but each tenant always gets a sixteenth of the limit, or
+    /// one reservation of any size. So a client can always drain its queues.
+    /// </summary>
+    Consuming,
+
+    /// <summary>Lent for a short time, to load payloads or to build a list. Beyond half of the share, the caller waits.</summary>
+    Leased,
+
+    /// <summary>
+    /// The objects and socket buffers of a connection and its channels. The limits on their numbers bound this memory, so it does
+    /// not count against the share. It does count when the node must shed its largest connection.
+    /// </summary>
+    Fixed,
+}
