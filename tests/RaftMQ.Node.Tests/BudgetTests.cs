@@ -139,7 +139,7 @@ public sealed class BudgetTests
     [Fact]
     public async Task A_large_message_is_taken_only_if_it_fits_into_memory()
     {
-        await using var cluster = new NodeCluster(1, options => options with { MaxReceivedBytes = 100_000 });
+        await using var cluster = new NodeCluster(1, options => options with { ClientBytes = 120_000 });
         await cluster.StartAllAsync();
         await cluster[1].SubmitAsync(Ask.Declare("large"), Never);
         await cluster[1].SubmitAsync(Ask.Declare("small"), Never);
@@ -149,13 +149,14 @@ public sealed class BudgetTests
             await cluster[1].SubmitAsync(Ask.Publish("small", new byte[500]), Never);
         }
 
-        QueueRequest receive = Ask.Receive("large");
+        using RaftMQ.Node.Limits.ByteBudget.Holder client = cluster[1].Memory.Open(0, () => { });
+        QueueRequest receive = Ask.Receive("large") with { Client = new RequestClient(0, client) };
         OperationResult first = await cluster[1].SubmitAsync(receive, Never);
         await cluster[1].SubmitAsync(receive, Never);
         OperationResult refused = await cluster[1].SubmitAsync(receive, Never);
 
         (refused.Outcome, refused.Limit)
-            .ShouldBe((RequestOutcome.Overloaded, new LimitReached(NodeLimit.ReceivedBytes, 100_000)));
+            .ShouldBe((RequestOutcome.Overloaded, new LimitReached(NodeLimit.ReceivedBytes, 120_000)));
         (await cluster[1].ConsumeAsync("small")).Length.ShouldBe(500);
         cluster[1].Release(first);
         (await cluster[1].ConsumeAsync("large")).Length.ShouldBe(50_000);

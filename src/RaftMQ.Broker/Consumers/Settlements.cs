@@ -17,6 +17,9 @@ public sealed class Settlements
     /// <summary>The maximum number of cancelled named readers whose late acknowledgements are still stored.</summary>
     private const int MaxStoppedCursors = 64;
 
+    /// <summary>The memory of a cursor with its tasks. It counts for as long as it is here, also after a cancellation.</summary>
+    private const int CursorBytes = 2_048;
+
     /// <summary>
     /// The pool of groups. A group keeps up to 16 KiB, and only a few of a node's channels need a group at the same time.
     /// </summary>
@@ -98,8 +101,12 @@ public sealed class Settlements
     }
 
     /// <summary>Stops all deliveries from streams, and stores the offsets of named readers. Call this at the end.</summary>
-    public Task EndStreamsAsync() =>
-        Task.WhenAll(Interlocked.Exchange(ref _cursors, []).Values.Select(cursor => cursor.StopAsync()));
+    public Task EndStreamsAsync()
+    {
+        StreamCursor[] ended = [.. Interlocked.Exchange(ref _cursors, []).Values];
+        _session.Client.Memory.Add(-ended.Length * CursorBytes);
+        return Task.WhenAll(ended.Select(cursor => cursor.StopAsync()));
+    }
 
     /// <summary>
     /// Returns the id for the receipts of a new cursor. Forgets the stopped cursors that are no longer needed.
@@ -109,7 +116,9 @@ public sealed class Settlements
     {
         ILookup<bool, int> isNeeded = _cursors.Where(each => each.Value.IsStopped)
             .ToLookup(each => each.Value.IsNeededBeside(cursor), each => each.Key);
+        int before = _cursors.Count;
         _cursors = _cursors.RemoveRange(isNeeded[false].Concat(isNeeded[true].Order().SkipLast(MaxStoppedCursors)));
+        _session.Client.Memory.Add((_cursors.Count + 1 - before) * CursorBytes);
         do
         {
             _lastCursor = (_lastCursor + 1) | int.MinValue;

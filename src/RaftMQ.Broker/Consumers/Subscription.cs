@@ -7,9 +7,6 @@ namespace RaftMQ.Broker.Consumers;
 /// </summary>
 public sealed class Subscription
 {
-    /// <summary>The memory of a cursor with its tasks, in bytes.</summary>
-    private const int CursorBytes = 2_048;
-
     private readonly BrokerSession _session;
     private readonly IConsumer _consumer;
     private readonly Settlements _settlements;
@@ -26,7 +23,7 @@ public sealed class Subscription
     /// <summary>The id of the consumer within the run of this node.</summary>
     public uint Id => _target.Id;
 
-    /// <summary>The memory that <see cref="StartAsync"/> has added for reading a stream, in bytes; otherwise 0.</summary>
+    /// <summary>The memory that <see cref="StartAsync"/> has added for the filter of a stream, in bytes; otherwise 0.</summary>
     public int StreamBytes { get; private set; }
 
     /// <summary>Subscribes to a queue.</summary>
@@ -134,7 +131,7 @@ public sealed class Subscription
         {
             StreamCursor cursor = await _session.OpenCursorAsync(queue, subscribed, arguments, prefetch);
             _cursorId = _settlements.Register(cursor);
-            StreamBytes = CursorBytes + arguments.MemoryBytes;
+            StreamBytes = arguments.MemoryBytes;
             _target.Begin(cursor);
             _ = cursor.RunAsync(_consumer, arguments);
         }

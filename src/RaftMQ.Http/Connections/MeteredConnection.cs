@@ -1,3 +1,5 @@
+using Microsoft.AspNetCore.Connections.Features;
+
 namespace RaftMQ.Http.Connections;
 
 /// <summary>

@@ -3,6 +3,15 @@ namespace RaftMQ.Http.Messages;
 /// <summary>Publishes a raw payload, one message in JSON, or a list. The handlers read the body by its media type.</summary>
 internal static class PublishEndpoints
 {
+    /// <summary>
+    /// How many different errors of one list have their details. Later errors have only their code and its general text.
+    /// Otherwise a small request could make the node keep megabytes of text for a client that does not read.
+    /// </summary>
+    private const int MaxDetailedErrors = 50;
+
+    /// <summary>The response for up to this many messages is one write to the socket. A longer one is streamed.</summary>
+    private const int MaxUnstreamedResults = 100;
+
     public static void Map(IEndpointRouteBuilder routes)
     {
         RouteGroupBuilder api = routes.MapFeature("Messages").InVirtualHost();
@@ -89,23 +98,39 @@ internal static class PublishEndpoints
             return;
         }
 
-        PublishResult[] results = await session.PublishAsync(messages, key.Text);
+        bool isExchange = !messages[0].Content.Exchange.IsEmpty;
+        await RespondAsync(context, await session.PublishAsync(messages, key.Text), isExchange);
+    }
+
+    /// <summary>Not async, so that the results are not kept while the response waits for its client.</summary>
+    private static Task RespondAsync(HttpContext context, PublishResult[] results, bool isExchange)
+    {
         if (results is [{ Problem: { } only }])
         {
             throw new ProblemException(only);
         }
 
-        bool isExchange = !messages[0].Content.Exchange.IsEmpty;
-        PublishedMessageResponse[] each = Array.ConvertAll(results, result => result.Problem is { } problem
-            ? new PublishedMessageResponse(Error: ProblemWriter.BodyOf(context, problem))
+        Dictionary<Problem, PublishedMessageResponse>? errors = null;
+        PublishedMessageResponse[] each = Array.ConvertAll(results, result => result.Problem is { } problem ? ErrorOf(problem)
             : new PublishedMessageResponse(IdOf(result), result.IsDuplicate, isExchange ? result.Queues : null));
         if (SummaryOf(results) is { } summary)
         {
-            ProblemWriter.WriteWithParts(context, summary, body => body with { Messages = each });
+            return ProblemWriter.SendWithPartsAsync(context, summary, body => body with { Messages = each });
         }
-        else
+
+        if (each.Length > MaxUnstreamedResults)
         {
-            JsonResponse.WriteRecord(context.Response, StatusCodes.Status200OK, new PublishResponse(each));
+            return JsonResponse.SendRecordAsync(context, StatusCodes.Status200OK, new PublishResponse(each));
+        }
+
+        JsonResponse.WriteRecord(context.Response, StatusCodes.Status200OK, new PublishResponse(each));
+        return Task.CompletedTask;
+
+        PublishedMessageResponse ErrorOf(Problem problem)
+        {
+            errors ??= [];
+            problem = errors.Count < MaxDetailedErrors || errors.ContainsKey(problem) ? problem : new Problem(problem.Reason);
+            return errors[problem] = errors.GetValueOrDefault(problem) ?? new(Error: ProblemWriter.BodyOf(context, problem));
         }
     }
 

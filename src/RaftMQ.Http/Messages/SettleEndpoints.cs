@@ -29,7 +29,7 @@ internal static class SettleEndpoints
         if (failed > 0)
         {
             var stale = new Problem(Reason.StaleReceipt, $"{failed} of {settled.Length} receipts");
-            ProblemWriter.WriteWithParts(context, stale, problem => problem with { Results = results });
+            await ProblemWriter.SendWithPartsAsync(context, stale, problem => problem with { Results = results });
         }
         else
         {

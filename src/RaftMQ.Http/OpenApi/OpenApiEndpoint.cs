@@ -12,7 +12,11 @@ internal static class OpenApiEndpoint
 
     /// <summary>Get this document.</summary>
     /// <response code="200">OpenAPI 3.1.</response>
-    internal static async Task GetOpenApiAsync(HttpContext context, HttpService service) =>
-        await JsonResponse.SendJsonAsync(context, await LazyInitializer.EnsureInitialized(
-            ref _document, ref _gate, () => Task.Run(() => DocumentGenerator.GenerateAsync(service.Version))));
+    internal static async Task GetOpenApiAsync(HttpContext context, HttpService service)
+    {
+        ReadOnlyMemory<byte> document = await LazyInitializer.EnsureInitialized(
+            ref _document, ref _gate, () => Task.Run(() => DocumentGenerator.GenerateAsync(service.Version)));
+        JsonResponse.Begin(context.Response, StatusCodes.Status200OK, document.Length);
+        await JsonResponse.SendAsync(context, document);
+    }
 }

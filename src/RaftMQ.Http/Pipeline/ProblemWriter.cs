@@ -21,11 +21,11 @@ internal static class ProblemWriter
         JsonResponse.Write(context.Response, problem.Reason.Status, body, mediaType);
     }
 
-    /// <summary>Writes an error response that also lists a result for each part of the request, such as each message.</summary>
-    public static void WriteWithParts(HttpContext context, Problem problem, Func<ProblemResponse, ProblemResponse> addResults)
+    /// <summary>Sends an error response that also lists a result for each part of the request, such as each message.</summary>
+    public static Task SendWithPartsAsync(HttpContext context, Problem problem, Func<ProblemResponse, ProblemResponse> addResults)
     {
         SetReason(context.Response, problem);
-        JsonResponse.Write(context.Response, problem.Reason.Status, Encode(addResults(BodyOf(context, problem))), ProblemJson);
+        return JsonResponse.SendRecordAsync(context, problem.Reason.Status, addResults(BodyOf(context, problem)), ProblemJson);
     }
 
     public static ProblemResponse BodyOf(HttpContext context, Problem problem) => BodyOf(InVirtualHost(context, problem));

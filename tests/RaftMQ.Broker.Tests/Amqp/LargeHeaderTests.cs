@@ -76,7 +76,7 @@ public sealed class LargeHeaderTests
     }
 
     private static Task<TestCluster> StartAsync(long maxMemoryBytes) =>
-        TestCluster.StartAsync(limits: options => options with { MaxMemoryBytes = maxMemoryBytes });
+        TestCluster.StartAsync(configure: node => node with { ClientBytes = maxMemoryBytes });
 
     private static void AddWithoutBody(FrameWriter frames, ushort channel)
     {

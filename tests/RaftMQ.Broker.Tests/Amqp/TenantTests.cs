@@ -105,7 +105,7 @@ public sealed class TenantTests
     public async Task Open_transactions_of_a_virtual_host_leave_memory_to_others()
     {
         await using TestCluster cluster =
-            await TestCluster.StartAsync(limits: options => options with { MaxMemoryBytes = 11_500 });
+            await TestCluster.StartAsync(configure: node => node with { ClientBytes = 11_500 });
         await cluster.CreateHostAsync("other");
         async Task<IConnection> HoldAsync(string host, int bytes)
         {

@@ -1,19 +1,18 @@
-using RaftMQ.Amqp.Connections;
-using RaftMQ.Amqp.Wire;
+using RaftMQ.Node.Limits;
 
-namespace RaftMQ.Amqp.Tests.Connections;
+namespace RaftMQ.Node.Tests.Limits;
 
 /// <summary>The limit is 1,000 bytes, so a virtual host that is alone has a share of 900.</summary>
-public sealed class ClientMemoryTests
+public sealed class ByteBudgetTests
 {
     private const long LongAgo = 1;
 
-    private readonly ClientMemory _memory = new(1_000, freeBytes: 0, TimeProvider.System);
+    private readonly ByteBudget _memory = new(1_000, TimeProvider.System);
 
     [Fact]
     public void The_largest_connection_is_evicted_and_not_the_one_that_came_last()
     {
-        ClientMemory.Account large = Open(1, 600), medium = Open(1, 290), last = Open(1, 20);
+        ByteBudget.Holder large = Open(1, 600), medium = Open(1, 290), last = Open(1, 20);
 
         (large.IsEvicted, medium.IsEvicted, last.IsEvicted).ShouldBe((true, false, false));
     }
@@ -21,7 +20,7 @@ public sealed class ClientMemoryTests
     [Fact]
     public void A_virtual_host_that_uses_little_is_not_evicted_for_one_that_uses_much()
     {
-        ClientMemory.Account[] many = [.. Enumerable.Range(0, 9).Select(_ => Open(1, 100))];
+        ByteBudget.Holder[] many = [.. Enumerable.Range(0, 9).Select(_ => Open(1, 100))];
 
         Open(2, 150).IsEvicted.ShouldBeFalse();
 
@@ -31,10 +30,10 @@ public sealed class ClientMemoryTests
     [Fact]
     public void Stalled_connections_that_have_most_of_the_memory_make_room_for_a_larger_publisher()
     {
-        ClientMemory.Account[] stalled = [.. Enumerable.Range(0, 8).Select(_ => Open(1, 100))];
+        ByteBudget.Holder[] stalled = [.. Enumerable.Range(0, 8).Select(_ => Open(1, 100))];
         Array.ForEach(stalled, account => account.PartialFrameSince = LongAgo);
 
-        Open(1, 0).Reserve(250, 0);
+        Open(1, 0).TryReserve(250, MemoryUse.Incoming).ShouldBeTrue();
 
         stalled.Count(account => account.IsEvicted).ShouldBe(2);
     }
@@ -42,11 +41,11 @@ public sealed class ClientMemoryTests
     [Fact]
     public void A_slow_consumer_stays_when_publishers_fill_the_share()
     {
-        ClientMemory.Account slow = Open(1, 30);
+        ByteBudget.Holder slow = Open(1, 30);
         slow.BlockedSince = LongAgo;
-        Open(1, 0).Reserve(870, 0);
+        Open(1, 0).TryReserve(870, MemoryUse.Incoming).ShouldBeTrue();
 
-        Should.Throw<AmqpException>(() => Open(1, 0).Reserve(10, 0)).Code.ShouldBe(ReplyCode.ResourceError);
+        Open(1, 0).TryReserve(10, MemoryUse.Incoming).ShouldBeFalse();
         slow.Add(10);
 
         slow.IsEvicted.ShouldBeFalse();
@@ -55,8 +54,8 @@ public sealed class ClientMemoryTests
     [Fact]
     public void A_lease_waits_for_its_own_virtual_host_only()
     {
-        ClientMemory.Account holder = Open(1, 0);
-        holder.TryLease(400).ShouldBeTrue();
+        ByteBudget.Holder holder = Open(1, 0);
+        holder.TryAdd(400, MemoryUse.Leased).ShouldBeTrue();
         Task waiting = Open(1, 0).LeaseAsync(400);
 
         (waiting.IsCompleted, holder.IsScarce).ShouldBe((false, true));
@@ -67,11 +66,73 @@ public sealed class ClientMemoryTests
         _memory.UsedBytes.ShouldBe(800);
     }
 
-    private ClientMemory.Account Open(uint virtualHost, long bytes)
+    [Fact]
+    public void Two_full_tenants_do_not_starve_a_third_one()
     {
-        var account = new ClientMemory.Account(_memory, () => { });
-        account.Open(virtualHost);
-        account.Add(bytes);
-        return account;
+        ByteBudget.Holder[] first = [.. Enumerable.Range(0, 9).Select(_ => Open(1, 100))];
+        ByteBudget.Holder second = Open(2, 90);
+
+        Open(3, 0).TryReserve(250, MemoryUse.Incoming).ShouldBeTrue();
+
+        (first.Count(holder => holder.IsEvicted), second.IsEvicted).ShouldBe((3, false));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_full_tenant_can_always_consume_a_little(bool isUnderPressure)
+    {
+        Open(1, 0).TryReserve(900, MemoryUse.Incoming).ShouldBeTrue();
+        _memory.IsUnderPressure = isUnderPressure;
+
+        Enumerable.Range(0, 10).Count(_ => Open(1, 0).TryReserve(20, MemoryUse.Consuming)).ShouldBe(3);
+    }
+
+    [Fact]
+    public void Paused_publishes_count_after_their_connection_has_ended()
+    {
+        ByteBudget.Holder gone = Open(1, 50);
+        gone.Add(100, MemoryUse.Paused);
+        gone.Dispose();
+        gone.Add(130, MemoryUse.Paused);
+
+        (_memory.UsedBytes, Open(1, 0).IsPauseBufferFull, Open(2, 0).IsPauseBufferFull).ShouldBe((230, true, false));
+        gone.Add(-230, MemoryUse.Paused);
+        _memory.UsedBytes.ShouldBe(0);
+    }
+
+    [Fact]
+    public void Shedding_begins_with_the_largest_tenant_and_counts_fixed_costs()
+    {
+        ByteBudget.Holder single = Open(1, 250);
+        ByteBudget.Holder[] many = [.. Enumerable.Range(0, 3).Select(i => Open(2, 0, fixedBytes: 100 + i))];
+
+        _memory.EndLargestHolder().ShouldBeTrue();
+
+        many.Append(single).Select(holder => holder.IsEvicted).ShouldBe([false, false, true, false]);
+        Enumerable.Range(0, 10).Count(_ => _memory.EndLargestHolder()).ShouldBe(3);
+        Array.ForEach([.. many, single], holder => holder.Dispose());
+        (_memory.UsedBytes, _memory.BytesOf(MemoryUse.Fixed)).ShouldBe((0, 0));
+    }
+
+    [Fact]
+    public void Under_pressure_each_tenant_opens_only_a_few_more_connections()
+    {
+        int Join(uint host) => Enumerable.Range(0, 100).Count(_ => _memory.Open(0, () => { }).TryJoin(new Tenant(host)));
+        Join(1).ShouldBe(100);
+
+        _memory.IsUnderPressure = true;
+
+        (Join(1), Join(2)).ShouldBe((ByteBudget.MaxConnectionsUnderPressure, ByteBudget.MaxConnectionsUnderPressure));
+        _memory.IsUnderPressure = false;
+        Join(1).ShouldBe(100);
+    }
+
+    private ByteBudget.Holder Open(uint virtualHost, long bytes, int fixedBytes = 0)
+    {
+        ByteBudget.Holder holder = _memory.Open(fixedBytes, () => { });
+        holder.TryJoin(new Tenant(virtualHost));
+        holder.Add(bytes);
+        return holder;
     }
 }

@@ -1,9 +1,9 @@
 using System.Net;
+using RaftMQ.Node.Limits;
 
-namespace RaftMQ.Transport.Tests;
+namespace RaftMQ.Node.Tests.Limits;
 
-/// <summary>Which connections count as those of one address.</summary>
-public sealed class ConnectionsPerAddressTests
+public sealed class ConnectionGateTests
 {
     [Theory]
     [InlineData("10.0.0.1:1", "10.0.0.1:2", false)]
@@ -16,12 +16,25 @@ public sealed class ConnectionsPerAddressTests
     [InlineData("[::1]:1", "[::1]:2", true)]
     public void A_second_connection_waits_only_for_one_of_the_same_address(string first, string second, bool isAdded)
     {
-        var connections = new ConnectionsPerAddress(1);
-        connections.TryAdd(IPEndPoint.Parse(first)).ShouldBeTrue();
+        var gate = new ConnectionGate { MaxPerAddress = 1 };
+        ConnectionGate.Ticket ticket = gate.TryEnter(IPEndPoint.Parse(first)).ShouldNotBeNull();
 
-        connections.TryAdd(IPEndPoint.Parse(second)).ShouldBe(isAdded);
+        (gate.TryEnter(IPEndPoint.Parse(second)) is not null).ShouldBe(isAdded);
 
-        connections.Remove(IPEndPoint.Parse(first));
-        connections.TryAdd(IPEndPoint.Parse(first)).ShouldBeTrue();
+        ticket.Dispose();
+        gate.TryEnter(IPEndPoint.Parse(first)).ShouldNotBeNull();
+    }
+
+    [Fact]
+    public void A_new_handshake_evicts_the_oldest_unfinished_one()
+    {
+        var gate = new ConnectionGate { MaxHandshakes = () => 2 };
+        List<int> evicted = [];
+        gate.BeginHandshake(() => evicted.Add(0)).Dispose();
+
+        ConnectionGate.Handshake[] open = [.. Enumerable.Range(1, 4).Select(i => gate.BeginHandshake(() => evicted.Add(i)))];
+
+        evicted.ShouldBe([1, 2]);
+        Array.ForEach(open, handshake => handshake.Dispose());
     }
 }

@@ -142,12 +142,12 @@ public sealed class MessageSpansTests : IDisposable
     public void Only_some_messages_of_each_second_get_spans()
     {
         var clock = new FakeTimeProvider();
-        var budget = new SpanBudget(clock);
+        var budget = new RaftMQ.Node.Limits.RateLimit(200, TimeSpan.FromSeconds(1), clock);
 
         for (int second = 0; second < 2; second++, clock.Advance(TimeSpan.FromSeconds(1)))
         {
             budget.HasMore.ShouldBeTrue();
-            Enumerable.Range(0, 1_000).Count(_ => budget.TryTake()).ShouldBe(SpanBudget.MessagesPerSecond);
+            Enumerable.Range(0, 1_000).Count(each => budget.TryTake(out _)).ShouldBe(200);
             budget.HasMore.ShouldBeFalse();
         }
     }

@@ -26,7 +26,7 @@ internal sealed class SecuredService : IAsyncDisposable
 
     /// <summary>Starts the service. Requests log in as admin.</summary>
     public static async Task<SecuredService> StartAsync(
-        Func<AccessOptions, AccessOptions>? configure = null, HttpOptions? http = null)
+        Func<AccessOptions, AccessOptions>? configure = null, HttpOptions? http = null, long clientBytes = Service.ClientBytes)
     {
         var options = new AccessOptions
         {
@@ -36,7 +36,7 @@ internal sealed class SecuredService : IAsyncDisposable
         };
         var secured = new SecuredService
         {
-            Http = await Service.StartAsync(new EngineLimits(), http, configure?.Invoke(options) ?? options),
+            Http = await Service.StartAsync(new EngineLimits(), http, configure?.Invoke(options) ?? options, clientBytes),
         };
         secured.Clock.Freeze();
         secured.As("admin");

@@ -26,6 +26,8 @@ internal sealed class Service(TestCluster cluster, uint node = 1) : IAsyncDispos
 
     public const long MemoryBudgetBytes = 700_000_000;
 
+    public const long ClientBytes = 256 * 1024 * 1024;
+
     public static readonly EngineLimits SmallLimits = new()
     {
         MaxQueues = 4,
@@ -49,21 +51,22 @@ internal sealed class Service(TestCluster cluster, uint node = 1) : IAsyncDispos
     /// <summary>Starts a cluster of one node. Its log time stands still, except for <see cref="SkipTimeAsync"/>.</summary>
     /// <param name="limits">Null for <see cref="SmallLimits"/>.</param>
     public static async Task<Service> StartAsync(
-        EngineLimits? limits = null, HttpOptions? http = null, AccessOptions? access = null)
+        EngineLimits? limits = null, HttpOptions? http = null, AccessOptions? access = null, long clientBytes = ClientBytes)
     {
-        TestCluster cluster = await StartClusterAsync(1, limits ?? SmallLimits, http, access);
+        TestCluster cluster = await StartClusterAsync(1, limits ?? SmallLimits, http, access, clientBytes);
         cluster.FreezeLogTime();
         return new Service(cluster);
     }
 
     /// <summary>Starts nodes with a long election timeout. So node 1 stays the leader, even on a busy machine.</summary>
     public static async Task<TestCluster> StartClusterAsync(
-        int nodes, EngineLimits limits, HttpOptions? http = null, AccessOptions? access = null)
+        int nodes, EngineLimits limits, HttpOptions? http = null, AccessOptions? access = null, long clientBytes = ClientBytes)
     {
         TestCluster cluster = await TestCluster.StartWithAsync(nodes, plan => plan with
         {
             Node = plan.Node with
             {
+                ClientBytes = clientBytes,
                 Replica = plan.Node.Replica with
                 {
                     Limits = limits,

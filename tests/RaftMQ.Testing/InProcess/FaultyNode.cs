@@ -209,6 +209,8 @@ public sealed class FaultyNode(RaftNode node, TimeProvider clock) : IQueueServic
         return losesResult ? new OperationResult(RequestOutcome.OutcomeUnknown, null) : result;
     }
 
+    public RaftMQ.Node.Limits.ByteBudget Memory => node.Memory;
+
     public void Release(in OperationResult result)
     {
         Interlocked.Add(ref _receivedBytes, -BytesOf(result));

@@ -63,10 +63,10 @@ public sealed class TestCluster : IAsyncDisposable, ILoggerFactory
     public ClientDirectory Clients => BrokerOf(1).Clients;
 
     /// <summary>The counted memory of the connections of the first node, in bytes.</summary>
-    public long MemoryBytes => HostOf(1).Amqp.MemoryBytes;
+    public long MemoryBytes => BrokerOf(1).Memory.UsedBytes;
 
     /// <summary>The memory of the paused publishes of the first node, in bytes.</summary>
-    public long PausedBytes => HostOf(1).Amqp.PausedBytes;
+    public long PausedBytes => BrokerOf(1).Memory.BytesOf(RaftMQ.Node.Limits.MemoryUse.Paused);
 
     public static Task<TestCluster> StartAsync(
         int nodes = 1, Func<NodeOptions, NodeOptions>? configure = null, Func<AmqpOptions, AmqpOptions>? limits = null,

@@ -160,7 +160,8 @@ public sealed class PausedPublisherTests : ChannelTest
     public async Task A_long_pause_takes_bounded_memory_and_no_log_entries_and_disturbs_no_other_virtual_host()
     {
         await using TestCluster cluster = await TestCluster.StartAsync(
-            limits: options => options with { MaxPublishes = 4, MaxMemoryBytes = 4_000_000, PublishMs = 500 });
+            configure: node => node with { ClientBytes = 4_000_000 },
+            limits: options => options with { MaxPublishes = 4, PublishMs = 500 });
         await cluster.CreateHostAsync("other");
         await cluster.DoAsync(new DeclareQueue(QueueName.Of("a"), QueueSettings.Default));
         await cluster.DoAsync(new ChangeVirtualHostLimits(0, ResourceLimits.None.With(Resource.Messages, 0)));

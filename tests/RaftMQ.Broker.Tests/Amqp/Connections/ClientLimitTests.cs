@@ -124,7 +124,7 @@ public sealed class ClientLimitTests
     public async Task Unfinished_messages_of_all_channels_share_a_limit_and_free_it_again(bool isTransaction)
     {
         await using TestCluster cluster = await TestCluster.StartAsync(
-            limits: options => options with { MaxMemoryBytes = 3_200 });
+            configure: node => node with { ClientBytes = 3_200 });
 
         (await SendOnChannelsAsync(3)).ShouldStartWith("ConnectionClose 506");
         (await SendOnChannelsAsync(2)).ShouldBe("ConnectionCloseOk");
@@ -162,7 +162,7 @@ public sealed class ClientLimitTests
     [Fact]
     public void Small_messages_for_a_stalled_consumer_keep_few_log_entries_in_memory()
     {
-        using var memory = new ClientMemory.Account(new ClientMemory(long.MaxValue, 0, TimeProvider.System), () => { });
+        using ByteBudget.Holder memory = new ByteBudget(int.MaxValue, TimeProvider.System).Open(0, () => { });
         var outbox = new Outbox(memory);
         WeakReference[] entries = [.. Enumerable.Range(0, 100).Select(_ => SendPartOfLargeEntry(outbox))];
 

@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using System.IO.Pipelines;
 using RabbitMQ.Client;
+using RabbitMQ.Client.Events;
 using RaftMQ.Amqp.Connections;
 using RaftMQ.Amqp.Wire;
 using RaftMQ.Queues.Properties;
@@ -16,9 +17,8 @@ public sealed class ConnectionMemoryTests
     [Fact]
     public async Task Unread_replies_count_with_their_objects_and_stop_the_reader()
     {
-        var memory = new ClientMemory(Limit, 1_000, TimeProvider.System);
-        using var account = new ClientMemory.Account(memory, () => { });
-        account.Open(1);
+        var memory = new ByteBudget(Limit, TimeProvider.System);
+        using ByteBudget.Holder account = memory.Open(1_000, () => { });
         var outbox = new Outbox(account);
         int replies = 0;
         for (; outbox.WhenSpaceAsync().IsCompleted; replies++)
@@ -120,8 +120,80 @@ public sealed class ConnectionMemoryTests
         (await RawClient.SendAsync(cluster, frames.Written.ToArray())).ShouldStartWith("ConnectionClose 506");
     }
 
+    [Fact]
+    public async Task Cancelled_named_readers_count_until_their_channel_ends()
+    {
+        const int Readers = 20;
+        await using TestCluster cluster = await StartAsync();
+        await using IConnection connection = await cluster.ConnectAsync();
+        IChannel channel = await connection.CreateChannelAsync(new CreateChannelOptions(true, true));
+        await channel.QueueDeclareAsync("s", true, false, false, new Dictionary<string, object?> { ["x-queue-type"] = "stream" });
+        await channel.BasicPublishAsync("", "s", new byte[1]);
+        await channel.BasicQosAsync(0, 1, global: false);
+        Dictionary<string, object?> named =
+            new() { ["x-stream-offset"] = "first", ["x-stream-automatic-offset-tracking"] = true };
+        for (int i = 0; i < Readers; i++)
+        {
+            await ConsumeOneAsync(channel, "s", $"reader{i}", named);
+            await channel.BasicCancelAsync($"reader{i}");
+        }
+
+        cluster.MemoryBytes.ShouldBeGreaterThan(Readers * 1_000);
+        await channel.CloseAsync();
+        await TestCluster.EventuallyAsync(() => cluster.MemoryBytes == 0);
+    }
+
+    [Fact]
+    public async Task Under_pressure_publishers_wait_and_consumers_go_on()
+    {
+        await using TestCluster cluster = await StartAsync();
+        await using IConnection publisher = await cluster.ConnectAsync();
+        IChannel channel = await publisher.CreateChannelAsync(new CreateChannelOptions(true, true));
+        await channel.QueueDeclareAsync("a", true, false, false);
+        await channel.BasicPublishAsync("", "a", new byte[50_000]);
+        var blocked = new TaskCompletionSource<string>();
+        publisher.ConnectionBlockedAsync += (_, reason) => Task.FromResult(blocked.TrySetResult(reason.Reason));
+
+        cluster.BrokerOf(1).Memory.IsUnderPressure = true;
+        Task published = channel.BasicPublishAsync("", "a", new byte[1]).AsTask();
+
+        (await blocked.Task.WaitAsync(TestCluster.Patience)).ShouldStartWith("low on memory");
+        await using IConnection consumer = await cluster.ConnectAsync();
+        IChannel consuming = await consumer.CreateChannelAsync();
+        await consuming.BasicAckAsync(await ConsumeOneAsync(consuming, "a", "c"), multiple: false);
+        (await consuming.QueueDeleteAsync("a"), published.IsCompleted).ShouldBe((0u, false));
+        cluster.BrokerOf(1).Memory.IsUnderPressure = false;
+        await published.WaitAsync(TestCluster.Patience);
+    }
+
+    [Fact]
+    public async Task The_connection_with_the_most_channels_is_shed_and_is_told_why()
+    {
+        await using TestCluster cluster = await StartAsync();
+        await using IConnection small = await cluster.ConnectAsync(), large = await cluster.ConnectAsync();
+        await large.CreateChannelAsync();
+
+        cluster.BrokerOf(1).Memory.EndLargestHolder().ShouldBeTrue();
+
+        await TestCluster.EventuallyAsync(() => large.CloseReason is not null);
+        $"{large.CloseReason!.ReplyCode} {large.CloseReason.ReplyText}".ShouldMatch("^506 .*low on memory");
+        await small.CreateChannelAsync();
+    }
+
+    /// <returns>The tag of the first delivery.</returns>
+    private static async Task<ulong> ConsumeOneAsync(
+        IChannel channel, string queue, string tag, Dictionary<string, object?>? arguments = null)
+    {
+        var delivered = new TaskCompletionSource<ulong>(TaskCreationOptions.RunContinuationsAsynchronously);
+        var consumer = new AsyncEventingBasicConsumer(channel);
+        consumer.ReceivedAsync += (_, delivery) => Task.FromResult(delivered.TrySetResult(delivery.DeliveryTag));
+        await channel.BasicConsumeAsync(queue, autoAck: false, tag, arguments, consumer);
+        return await delivered.Task.WaitAsync(TestCluster.Patience);
+    }
+
     private static Task<TestCluster> StartAsync(int frameBytes = FrameBytes) => TestCluster.StartAsync(
-        limits: options => options with { MaxMemoryBytes = Limit, ConnectionBytes = 10_000, MaxFrameBytes = frameBytes });
+        configure: node => node with { ClientBytes = Limit },
+        limits: options => options with { ConnectionBytes = 10_000, MaxFrameBytes = frameBytes });
 
     private static void AddConsumer(FrameWriter frames, string queue)
     {

@@ -47,7 +47,7 @@ public sealed class PlaygroundPageTests
     {
         await using ClientListener listener = await ClientListener.StartAsync(
             [new Listener(ListenerKind.Client, new IPEndPoint(IPAddress.Loopback, 0))],
-            new ClientConnections(new HttpOptions()),
+            new ClientConnections(new HttpOptions(), new ByteBudget(int.MaxValue, TimeProvider.System)),
             app =>
             {
                 PlaygroundPage.Use(app, archive);

@@ -18,7 +18,7 @@ public sealed partial class ReferencePageTests
     {
         await using ClientListener listener = await ClientListener.StartAsync(
             [new Listener(ListenerKind.Client, new IPEndPoint(IPAddress.Loopback, 0))],
-            new ClientConnections(new HttpOptions()),
+            new ClientConnections(new HttpOptions(), new ByteBudget(int.MaxValue, TimeProvider.System)),
             app =>
             {
                 ReferencePage.Use(app);

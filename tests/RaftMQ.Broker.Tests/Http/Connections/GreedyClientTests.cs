@@ -14,12 +14,16 @@ public sealed class GreedyClientTests : IAsyncDisposable
 {
     private const int Bindings = 100;
 
-    private static readonly HttpOptions _patient = new() { MaxLists = 2, SlowClientTimeout = TimeSpan.FromHours(1) };
-    private static readonly HttpOptions _impatient = _patient with { SlowClientTimeout = TimeSpan.FromMilliseconds(200) };
+    /// <summary>Five lists fill this budget. The first user gets two of them.</summary>
+    private const long FiveListsBytes = 64_000_000;
+
+    private static readonly string[] _users = ["eve", "bob", "carol", "dan"];
 
     private readonly List<TcpClient> _clients = [];
     private readonly CancellationTokenSource _limit = new(TimeSpan.FromSeconds(120));
     private SecuredService _node = null!;
+
+    private long UsedBytes => _node.Access.Memory.UsedBytes;
 
     [CiTheory]
     [InlineData("/api/bindings/%2F")]
@@ -28,8 +32,9 @@ public sealed class GreedyClientTests : IAsyncDisposable
     [InlineData("/v1/queues/jobs/bindings")]
     public async Task An_unread_list_delays_only_the_lists_of_its_own_user(string path)
     {
-        await StartWithLargeListAsync(_patient);
+        await StartWithLargeListAsync();
         TcpClient unread = await BeginReadingAsync("eve", path);
+        await BeginReadingAsync("eve", path);
         Task<Reply> own = _node.As("eve").Get("/v1/queues");
 
         (await _node.As("bob").Get(path)).Json.GetRawText().Length.ShouldBeGreaterThan(Bindings * 96_000);
@@ -44,18 +49,21 @@ public sealed class GreedyClientTests : IAsyncDisposable
     [InlineData("admin")]
     public async Task A_client_that_does_not_read_gives_way_to_a_waiting_list(string waiting)
     {
-        await StartWithLargeListAsync(_impatient);
-        await BeginReadingAsync("eve", "/v1/bindings");
-        await BeginReadingAsync("bob", "/v1/bindings");
+        await StartWithLargeListAsync();
+        foreach (string user in _users.Prepend("eve"))
+        {
+            await BeginReadingAsync(user, "/v1/bindings");
+        }
 
-        (await _node.Clock.AdvanceUntilAsync(_node.As(waiting).Get("/v1/queues"), _impatient.SlowClientTimeout))
+        _node.Access.Memory.BytesOf(MemoryUse.Leased).ShouldBe(FiveListsBytes);
+        (await _node.Clock.AdvanceUntilAsync(_node.As(waiting).Get("/v1/queues"), MeteredConnection.SlowClientTimeout))
             .Status.ShouldBe(200);
     }
 
     [Fact]
     public async Task A_scan_is_followed_by_a_rest()
     {
-        await StartAsync(_patient);
+        await StartAsync();
         BrokerSession session = await _node.Access.LogInAsync(
             new Credentials(System.Net.IPAddress.Loopback) { User = "eve", Secret = SecuredService.Password },
             new Connection(_limit.Token));
@@ -81,18 +89,17 @@ public sealed class GreedyClientTests : IAsyncDisposable
     [Fact]
     public async Task An_unfinished_upload_leaves_memory_for_a_smaller_body_of_another_user()
     {
-        await StartWithFullUploadAsync(_patient);
+        await StartWithFullUploadAsync();
 
         (await PublishAsync("eve", 100_000)).Reason.ShouldBe("overloaded");
         (await PublishAsync("bob", 100_000)).Status.ShouldBe(200);
-        (await PublishAsync("bob", 900_000)).Reason.ShouldBe("overloaded");
+        await UntilAsync(() => Task.FromResult(UsedBytes == 2 * 999_000));
     }
 
     [Fact]
     public async Task An_unfinished_upload_gives_way_to_a_large_body_of_another_user()
     {
-        await StartWithFullUploadAsync(_impatient);
-        _node.Clock.Advance(_impatient.SlowClientTimeout);
+        await StartWithFullUploadAsync();
 
         await UntilAsync(async () => (await PublishAsync("bob", 900_000)).Status == 200);
     }
@@ -100,20 +107,20 @@ public sealed class GreedyClientTests : IAsyncDisposable
     [Fact]
     public async Task Parsed_json_counts_until_its_request_ends()
     {
-        await StartAsync(_patient with { MaxLargeBodyBytes = 1_000_000 });
+        await StartAsync(clientBytes: 2_000_000);
         Task<Reply> poll = _node.As("eve").Post("/v1/queues/jobs/receive", """{"waitMs":60000}""".PadRight(600_000));
         await _node.Http.Node.Polled;
 
-        _node.Http.Api.Bodies.LargeBytes.ShouldBeGreaterThan(600_000);
+        UsedBytes.ShouldBeGreaterThan(600_000);
         await PublishAsync("bob", 1);
         await poll;
-        await UntilAsync(() => Task.FromResult(_node.Http.Api.Bodies.LargeBytes == 0));
+        await UntilAsync(() => Task.FromResult(UsedBytes == 0));
     }
 
     [Fact]
     public async Task A_node_with_little_memory_accepts_fewer_tokens()
     {
-        await StartAsync(_patient with { MaxLargeBodyBytes = 320_000 });
+        await StartAsync(clientBytes: 640_000);
 
         Reply refused = await _node.As("eve").Post("/api/queues/%2F/jobs/get", JsonSerializer.Serialize(new int[10_000]));
 
@@ -123,7 +130,7 @@ public sealed class GreedyClientTests : IAsyncDisposable
     [Fact]
     public async Task Lists_to_publish_wait_for_the_earlier_lists_of_their_user()
     {
-        await StartAsync(_patient);
+        await StartAsync();
         var commit = new TaskCompletionSource();
         (_node.Http.Node.Pause, int before) = (commit.Task, _node.Http.Node.Submitted.Count);
         const string Path = "/v1/queues/jobs/messages?confirm=none";
@@ -134,7 +141,7 @@ public sealed class GreedyClientTests : IAsyncDisposable
         }
 
         Task<Reply> fifth = _node.As("eve").Post(Path, list);
-        await UntilAsync(() => Task.FromResult(_node.Http.Api.Bodies.LargeBytes > 0));
+        await UntilAsync(() => Task.FromResult(UsedBytes > 0));
 
         (await _node.As("bob").Post(Path, list)).Status.ShouldBe(202);
         (_node.Http.Node.Submitted.Count - before).ShouldBe(5_000);
@@ -143,9 +150,46 @@ public sealed class GreedyClientTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task Unread_errors_of_lists_count_and_leave_memory_to_another_user()
+    {
+        const long Limit = 2_000_000;
+        await StartAsync(clientBytes: Limit);
+        byte[] list = JsonSerializer.SerializeToUtf8Bytes(new { messages = Enumerable.Repeat(new { body = "" }, 1_000) });
+        string firstLine = $"POST /v1/queues/{string.Concat(Enumerable.Repeat("%22", 255))}/messages";
+
+        // The responses of one client have about 10 MB, more than the buffers of the operating system hold.
+        for (int i = 1; i <= 3; i++)
+        {
+            byte[] request = [.. HeadOf("eve", firstLine, list.Length), .. list];
+            _ = (await ConnectAsync()).GetStream().WriteAsync((byte[])[.. Enumerable.Repeat(request, 8).SelectMany(all => all)])
+                .AsTask();
+            await UntilAsync(() => Task.FromResult(_node.Access.Memory.BytesOf(MemoryUse.Buffered) > i * 50_000));
+        }
+
+        UsedBytes.ShouldBeLessThan(Limit / 2);
+        (await PublishAsync("bob", 400_000)).Status.ShouldBe(200);
+        _clients.ForEach(client => client.Dispose());
+        await UntilAsync(() => Task.FromResult(UsedBytes == 0));
+    }
+
+    [Fact]
+    public async Task A_user_whose_uploads_fill_its_share_still_receives_and_settles()
+    {
+        await StartWithFullUploadAsync();
+        await PublishAsync("bob", 170_000);
+
+        Reply received = await _node.As("eve").Post("/v1/queues/jobs/receive");
+
+        string receipt = received.Json.GetProperty("messages")[0].GetProperty("receipt").GetString()!;
+        await UntilAsync(() => Task.FromResult(_node.Access.Memory.BytesOf(MemoryUse.Consuming) == 0));
+        string settle = $$"""{"outcome":"accept","receipts":["{{receipt}}"]}""".PadRight(100_000);
+        (await _node.As("eve").Post("/v1/queues/jobs/settle", settle)).Status.ShouldBe(200);
+    }
+
+    [Fact]
     public async Task One_user_cannot_take_all_connections()
     {
-        await StartAsync(_patient with { MaxConnections = 40 });
+        await StartAsync(new HttpOptions { MaxConnections = 40 });
         var statuses = new List<string>();
 
         // The connection of admin is not counted.
@@ -167,11 +211,11 @@ public sealed class GreedyClientTests : IAsyncDisposable
         await _node.DisposeAsync();
     }
 
-    private async Task StartAsync(HttpOptions options)
+    private async Task StartAsync(HttpOptions? options = null, long clientBytes = Service.ClientBytes)
     {
-        _node = await SecuredService.StartAsync(http: options);
+        _node = await SecuredService.StartAsync(http: options, clientBytes: clientBytes);
         await _node.Http.Put("/v1/queues/jobs");
-        foreach (string user in (string[])["eve", "bob"])
+        foreach (string user in _users)
         {
             await _node.AddUserAsync(user);
             await _node.PermitAsync(user, ".*", ".*", ".*");
@@ -179,9 +223,9 @@ public sealed class GreedyClientTests : IAsyncDisposable
     }
 
     /// <summary>The list has about 10 MB, more than the buffers of a connection.</summary>
-    private async Task StartWithLargeListAsync(HttpOptions options)
+    private async Task StartWithLargeListAsync()
     {
-        await StartAsync(options);
+        await StartAsync(clientBytes: FiveListsBytes);
         await _node.Http.Put("/v1/exchanges/x", """{"type":"headers"}""");
         for (int i = 0; i < Bindings; i++)
         {
@@ -191,12 +235,12 @@ public sealed class GreedyClientTests : IAsyncDisposable
         }
     }
 
-    private async Task StartWithFullUploadAsync(HttpOptions options)
+    private async Task StartWithFullUploadAsync()
     {
-        await StartAsync(options with { MaxLargeBodyBytes = 1_000_000 });
+        await StartAsync(clientBytes: 2_400_000);
         TcpClient upload = await SendAsync("eve", "POST /v1/queues/jobs/messages", contentLength: 1_000_000);
         await upload.GetStream().WriteAsync(new byte[999_000], _limit.Token);
-        await UntilAsync(() => Task.FromResult(_node.Http.Api.Bodies.LargeBytes == 1_000_000));
+        await UntilAsync(() => Task.FromResult(UsedBytes == 2 * 999_000));
     }
 
     private Task<Reply> PublishAsync(string user, int bytes) =>
@@ -211,14 +255,24 @@ public sealed class GreedyClientTests : IAsyncDisposable
 
     private async Task<TcpClient> SendAsync(string user, string firstLine, int contentLength = 0)
     {
+        TcpClient client = await ConnectAsync();
+        await client.GetStream().WriteAsync(HeadOf(user, firstLine, contentLength), _limit.Token);
+        return client;
+    }
+
+    private async Task<TcpClient> ConnectAsync()
+    {
         var client = new TcpClient { ReceiveBufferSize = 4_096 };
         _clients.Add(client);
         await client.ConnectAsync(_node.Http.Address, _limit.Token);
-        string login = Convert.ToBase64String(Encoding.UTF8.GetBytes($"{user}:{SecuredService.Password}"));
-        string head = $"{firstLine} HTTP/1.1\r\nHost: localhost\r\nAuthorization: Basic {login}\r\n"
-            + $"Content-Type: application/json\r\nContent-Length: {contentLength}\r\n\r\n";
-        await client.GetStream().WriteAsync(Encoding.UTF8.GetBytes(head), _limit.Token);
         return client;
+    }
+
+    private static byte[] HeadOf(string user, string firstLine, int contentLength)
+    {
+        string login = Convert.ToBase64String(Encoding.UTF8.GetBytes($"{user}:{SecuredService.Password}"));
+        return Encoding.UTF8.GetBytes($"{firstLine} HTTP/1.1\r\nHost: localhost\r\nAuthorization: Basic {login}\r\n"
+            + $"Content-Type: application/json\r\nContent-Length: {contentLength}\r\n\r\n");
     }
 
     private async Task<string> StatusOfAsync(TcpClient client)

@@ -97,7 +97,7 @@ public sealed class DiagnosticsTests
                 "budgets.maxUncommittedEntries 6 of 65536",
                 "budgets.maxUncommittedBytes 7 of 67108864",
                 "http.maxConnections 1 of 9",
-                "http.maxLargeBodyBytes 0 of 134217728",
+                "budgets.clientBytes 0 of 268435456",
             ]);
         string[] settings = [.. Server.Configuration.Settings.All.Select(setting => setting.Key)];
         document

@@ -22,25 +22,24 @@ public sealed class MemorySharesTests
     {
         long state = new Heap(available).DefaultBudgetBytes;
         long requests = MemoryShares.RequestBytesOf(available);
-        long bodies = MemoryShares.BodyBytesOf(available);
+        long clients = MemoryShares.ClientBytesOf(available);
         long connection = Math.Max(20 * 1024, 2 * MemoryShares.BufferBytesOf(available));
         long connections = connection * MemoryShares.ConnectionsOf(available);
         const long Program = 32 * Megabyte;
-        long popped = MemoryShares.ReceivedBytesOf(available);
 
         // The node's own requests, those of other nodes, those on their way to other nodes, and the uncommitted end of the log
         // each have the same share. The uncommitted entries count towards the tail.
         long log = Math.Max(requests, MemoryShares.TailBytesOf(available));
-        (state + bodies + popped + (3 * requests) + log + connections + Program)
+        (state + clients + (3 * requests) + log + connections + Program)
             .ShouldBeLessThanOrEqualTo(available - (available / 8));
     }
 
     [Theory]
     [InlineData(192, 24)]
     [InlineData(1_024, 128)]
-    [InlineData(65_536, 512)]
-    public void AMQP_connections_get_an_eighth_of_the_memory(long availableMegabytes, long megabytes) =>
-        MemoryShares.AmqpBytesOf(availableMegabytes * Megabyte).ShouldBe(megabytes * Megabyte);
+    [InlineData(65_536, 8_192)]
+    public void Clients_get_an_eighth_of_the_memory(long availableMegabytes, long megabytes) =>
+        MemoryShares.ClientBytesOf(availableMegabytes * Megabyte).ShouldBe(megabytes * Megabyte);
 
     [Theory]
     [InlineData(192, 8, 4_000_000, 1_228)]
@@ -66,7 +65,7 @@ public sealed class MemorySharesTests
     public void Most_limits_reach_their_maximum_with_two_gibibytes_of_memory()
     {
         MemoryShares.RequestBytesOf(2048 * Megabyte).ShouldBe(64 * Megabyte);
-        MemoryShares.BodyBytesOf(2048 * Megabyte).ShouldBe(128 * Megabyte);
+        MemoryShares.ClientBytesOf(2048 * Megabyte).ShouldBe(256 * Megabyte);
         MemoryShares.ConnectionsOf(2048 * Megabyte).ShouldBe(4_096);
         MemoryShares.MessageBytesOf(1024 * Megabyte).ShouldBe(MessageContent.MaxBodyBytes);
         MemoryShares.MessageBytesOf(192 * Megabyte).ShouldBe((int)(3 * Megabyte));

@@ -24,7 +24,7 @@ public sealed class LoopbackClientTests
 
         await using ClientListener listener = await ClientListener.StartAsync(
             [new Listener(ListenerKind.Client, new IPEndPoint(IPAddress.Loopback, port))],
-            new ClientConnections(new HttpOptions()),
+            new ClientConnections(new HttpOptions(), new ByteBudget(int.MaxValue, TimeProvider.System)),
             app => app.Run(_ => Task.CompletedTask),
             NullLoggerFactory.Instance);
 

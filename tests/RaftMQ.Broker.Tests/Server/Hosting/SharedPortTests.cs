@@ -26,7 +26,8 @@ public sealed class SharedPortTests : IAsyncLifetime
 
     public async ValueTask InitializeAsync()
     {
-        var connections = new ClientConnections(new HttpOptions { MaxConnections = MaxClients });
+        var connections = new ClientConnections(
+            new HttpOptions { MaxConnections = MaxClients }, new ByteBudget(int.MaxValue, TimeProvider.System));
         _node = await Service.StartAsync();
         var service = new HttpService(_node.Broker, connections);
         var port = new SharedPort(connections, RespondToPeerAsync, NullLogger.Instance);
@@ -59,7 +60,8 @@ public sealed class SharedPortTests : IAsyncLifetime
             "half closed", pipes, pipes)
         { ConnectionClosed = new CancellationToken(canceled: true) };
         bool isHttp = false;
-        var port = new SharedPort(new ClientConnections(new HttpOptions()), RespondToPeerAsync, NullLogger.Instance);
+        var connections = new ClientConnections(new HttpOptions(), new ByteBudget(int.MaxValue, TimeProvider.System));
+        var port = new SharedPort(connections, RespondToPeerAsync, NullLogger.Instance);
 
         await port.Route(_ => Task.FromResult(isHttp = true))(connection);
 

@@ -154,7 +154,8 @@ public sealed class TlsPortTests : IAsyncDisposable
     {
         string folder = _authority.WriteFolder(Path.Combine(_root, "node"), _authority.Node());
         _certificates = new NodeCertificates(folder, publicFolder, NullLogger.Instance);
-        var connections = new ClientConnections(new HttpOptions { MaxConnections = maxConnections });
+        var connections = new ClientConnections(
+            new HttpOptions { MaxConnections = maxConnections }, new ByteBudget(int.MaxValue, TimeProvider.System));
         _listener = await ClientListener.StartAsync(
             [new Listener(ListenerKind.Client, AnyPort, UsesTls: true)],
             connections, app => app.Run(RespondAsync), NullLoggerFactory.Instance,

@@ -37,7 +37,7 @@ internal sealed class MemoryPort : IAsyncDisposable, ILoggerFactory, ILogger
 
     public FaultyNode Node => _service.Node;
 
-    public ClientConnections Connections { get; } = new(new HttpOptions());
+    public ClientConnections Connections => _service.Connections;
 
     /// <summary>The errors in the log of the API and of Kestrel.</summary>
     public ConcurrentQueue<string> Errors { get; } = new();
