@@ -104,7 +104,7 @@ internal static class LimitRoutes
     private static async Task ListHostsAsync(HttpContext context, Func<VirtualHostInfo, string, JsonObject> describe)
     {
         IEnumerable<VirtualHostInfo> limited = (await context.HostsAsync()).Where(host => host.Limits.Resources.Any());
-        ManagementResponse.Write(context, new JsonArray([.. limited.Select(host => describe(host, host.Name.ToString()))]));
+        await ManagementResponse.SendListAsync(context, limited.Select(host => describe(host, host.Name.ToString())));
     }
 
     /// <summary>Lists the limits of users. A user without a role sees only its own limits.</summary>
@@ -112,11 +112,8 @@ internal static class LimitRoutes
     {
         string? only = context.Request.RouteValues.ContainsKey("user") ? context.RouteText("user") : null;
         (string User, ResourceLimits Limits)[] users = await context.Session().ListUserLimitsAsync(only);
-        ManagementResponse.Write(context, new JsonArray(
-        [
-            .. users.Where(each => each.Limits.Resources.Any())
-                .Select(each => new JsonObject { ["user"] = each.User, ["value"] = Describe(each.Limits) }),
-        ]));
+        await ManagementResponse.SendListAsync(context, users.Where(each => each.Limits.Resources.Any())
+            .Select(each => new JsonObject { ["user"] = each.User, ["value"] = Describe(each.Limits) }));
     }
 
     private static async Task ChangeHostAsync(HttpContext context, bool removes)

@@ -10,7 +10,7 @@ internal static class ManagementResponse
 
     private static readonly JsonWriterOptions _readable = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
-    /// <summary>Writes an object or a short list.</summary>
+    /// <summary>Writes one object. A list that grows with the state must be streamed instead.</summary>
     public static void Write(HttpContext context, JsonNode response, int status = StatusCodes.Status200OK) =>
         JsonResponse.Write(context.Response, status, Encode(response));
 
@@ -80,6 +80,13 @@ internal static class ManagementResponse
         {
             writer.WriteEndObject();
         }
+    }
+
+    /// <summary>Sends a list that has no pages and no filter, as fast as the client reads it.</summary>
+    public static async Task SendListAsync(HttpContext context, IEnumerable<JsonObject> items)
+    {
+        await using Utf8JsonWriter writer = Begin(context);
+        await WriteListAsync(context, writer, items);
     }
 
     /// <summary>Begins a response that may be large. Dispose the writer at the end.</summary>

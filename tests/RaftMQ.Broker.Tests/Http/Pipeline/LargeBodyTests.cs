@@ -1,8 +1,10 @@
 using System.IO.Pipelines;
+using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using RaftMQ.Broker;
 using RaftMQ.Contracts;
+using RaftMQ.Http.Connections;
 using RaftMQ.Http.Pipeline;
 
 namespace RaftMQ.Http.Tests.Pipeline;
@@ -12,18 +14,19 @@ public sealed class LargeBodyTests
 {
     private const int MaxBytes = 300_000;
 
-    private readonly RequestReader _reader = new(maxLargeBytes: 500_000, timeout: TimeSpan.MaxValue, TimeProvider.System);
+    /// <summary>A body counts twice, so the share of 90 % is enough for bodies of 450,000 bytes.</summary>
+    private readonly ByteBudget _budget = new(1_000_000, TimeProvider.System);
 
     [Fact]
     public async Task A_body_beyond_the_budget_is_refused_until_memory_is_released()
     {
-        var first = new Upload(contentLength: 300_000);
+        var first = new Upload(_budget, contentLength: 300_000);
         await first.WriteAsync(200_000);
-        ValueTask<RequestBody> receiving = _reader.ReadAsync(first.Request, MaxBytes);
+        Task<RequestBody> receiving = first.ReadAsync(MaxBytes);
         receiving.IsCompleted.ShouldBeFalse();
 
-        var second = new Upload(contentLength: 300_000);
-        await second.WriteAsync(200_000);
+        var second = new Upload(_budget, contentLength: 300_000);
+        await second.WriteAsync(260_000);
         (await RefusalOfAsync(second)).ShouldBe(Reason.Overloaded);
 
         await first.WriteAsync(100_000, last: true);
@@ -32,8 +35,9 @@ public sealed class LargeBodyTests
             whole.Bytes.Length.ShouldBe(300_000);
         }
 
-        var third = new Upload(contentLength: 300_000);
-        receiving = _reader.ReadAsync(third.Request, MaxBytes);
+        await first.EndAsync();
+        var third = new Upload(_budget, contentLength: 300_000);
+        receiving = third.ReadAsync(MaxBytes);
         await third.WriteAsync(300_000, last: true);
         using RequestBody taken = await receiving;
         taken.Bytes.Length.ShouldBe(300_000);
@@ -42,11 +46,11 @@ public sealed class LargeBodyTests
     [Fact]
     public async Task A_body_larger_than_the_budget_is_accepted_alone_and_blocks_others()
     {
-        var large = new Upload(contentLength: 600_000);
+        var large = new Upload(_budget, contentLength: 600_000);
         await large.WriteAsync(500_000);
-        ValueTask<RequestBody> receiving = _reader.ReadAsync(large.Request, 600_000);
-        var second = new Upload(contentLength: 70_000);
-        await second.WriteAsync(1);
+        Task<RequestBody> receiving = large.ReadAsync(600_000);
+        var second = new Upload(_budget, contentLength: 70_000);
+        await second.WriteAsync(10_000);
         (await RefusalOfAsync(second)).ShouldBe(Reason.Overloaded);
 
         await large.WriteAsync(100_000, last: true);
@@ -57,25 +61,25 @@ public sealed class LargeBodyTests
     [Fact]
     public async Task An_announced_length_takes_no_memory_and_some_of_many_bodies_come_whole()
     {
-        Upload[] uploads = [.. Enumerable.Range(0, 19).Select(_ => new Upload(contentLength: MaxBytes))];
+        Upload[] uploads = [.. Enumerable.Range(0, 19).Select(_ => new Upload(_budget, contentLength: MaxBytes))];
         await Task.WhenAll(uploads.Select(upload => upload.WriteAsync(4_000)));
-        Task<RequestBody>[] receiving = [.. uploads.Select(upload => _reader.ReadAsync(upload.Request, MaxBytes).AsTask())];
+        Task<RequestBody>[] receiving = [.. uploads.Select(upload => upload.ReadAsync(MaxBytes))];
 
         receiving.ShouldAllBe(body => !body.IsCompleted);
-        _reader.LargeBytes.ShouldBe(19 * 2 * 4_000);
+        _budget.UsedBytes.ShouldBe(0);
 
         await Task.WhenAll(uploads.Select(upload => upload.WriteAsync(MaxBytes - 4_000, last: true)));
         await Should.ThrowAsync<ProblemException>(Task.WhenAll(receiving));
         receiving.Count(body => body.IsCompletedSuccessfully).ShouldBe(1);
-        _reader.LargeBytes.ShouldBe(MaxBytes);
+        await TestCluster.EventuallyAsync(() => _budget.UsedBytes == 2 * MaxBytes);
     }
 
     [Fact]
     public async Task A_large_body_of_unknown_length_comes_whole()
     {
         byte[] bytes = [.. Enumerable.Range(0, 250_000).Select(i => (byte)i)];
-        var upload = new Upload(contentLength: null);
-        ValueTask<RequestBody> receiving = _reader.ReadAsync(upload.Request, MaxBytes);
+        var upload = new Upload(_budget, contentLength: null);
+        Task<RequestBody> receiving = upload.ReadAsync(MaxBytes);
         foreach (byte[] part in bytes.Chunk(70_000))
         {
             await upload.WriteAsync(part);
@@ -92,22 +96,24 @@ public sealed class LargeBodyTests
     {
         for (int i = 0; i < 1_000; i++)
         {
-            var upload = new Upload(contentLength: 4_000);
+            var upload = new Upload(_budget, contentLength: 4_000);
             await upload.WriteAsync(3_000);
-            ValueTask<RequestBody> receiving = _reader.ReadAsync(upload.Request, MaxBytes);
+            Task<RequestBody> receiving = upload.ReadAsync(MaxBytes);
             await upload.WriteAsync(1_000, last: true);
             (await receiving).Bytes.Length.ShouldBe(4_000, "never disposed, and still nothing is taken");
         }
+
+        _budget.UsedBytes.ShouldBe(0);
     }
 
     [Fact]
     public async Task A_body_of_unknown_length_is_cut_at_the_limit()
     {
-        var upload = new Upload(contentLength: null);
-        ValueTask<RequestBody> receiving = _reader.ReadAsync(upload.Request, MaxBytes);
+        var upload = new Upload(_budget, contentLength: null);
+        Task<RequestBody> receiving = upload.ReadAsync(MaxBytes);
         await upload.WriteAsync(MaxBytes + 1);
 
-        (await Should.ThrowAsync<ProblemException>(receiving.AsTask())).Problem.Reason.ShouldBe(Reason.BodyTooLarge);
+        (await Should.ThrowAsync<ProblemException>(receiving)).Problem.Reason.ShouldBe(Reason.BodyTooLarge);
     }
 
     [Fact]
@@ -115,33 +121,60 @@ public sealed class LargeBodyTests
     {
         for (int i = 0; i < 10; i++)
         {
-            var upload = new Upload(contentLength: null);
+            var upload = new Upload(_budget, contentLength: null);
             await upload.WriteAsync(200_000);
-            ValueTask<RequestBody> receiving = _reader.ReadAsync(upload.Request, MaxBytes);
-            await upload.WriteAsync(MaxBytes);
+            Task<RequestBody> receiving = upload.ReadAsync(MaxBytes);
+            await upload.WriteAsync(MaxBytes - 190_000);
 
-            (await Should.ThrowAsync<ProblemException>(receiving.AsTask())).Problem.Reason.ShouldBe(Reason.BodyTooLarge);
+            (await Should.ThrowAsync<ProblemException>(receiving)).Problem.Reason.ShouldBe(Reason.BodyTooLarge);
+            await upload.EndAsync();
         }
+
+        _budget.UsedBytes.ShouldBe(0);
     }
 
-    private async Task<Reason> RefusalOfAsync(Upload upload) =>
-        (await Should.ThrowAsync<ProblemException>(_reader.ReadAsync(upload.Request, MaxBytes).AsTask())).Problem.Reason;
+    private static async Task<Reason> RefusalOfAsync(Upload upload) =>
+        (await Should.ThrowAsync<ProblemException>(upload.ReadAsync(MaxBytes))).Problem.Reason;
 
-    private sealed class Upload : IRequestBodyPipeFeature
+    /// <summary>A request whose handler keeps its body until <see cref="EndAsync"/>.</summary>
+    private sealed class Upload : IRequestBodyPipeFeature, IHttpRequestBodyDetectionFeature
     {
-        private readonly Pipe _pipe = new(new PipeOptions(pauseWriterThreshold: 0));
+        private readonly Pipe _pipe = new(
+            new PipeOptions(readerScheduler: PipeScheduler.Inline, pauseWriterThreshold: 0, useSynchronizationContext: false));
 
-        public Upload(long? contentLength)
+        private readonly DefaultHttpContext _context = new();
+        private readonly TaskCompletionSource _end = new();
+        private Task _handling = Task.CompletedTask;
+
+        public Upload(ByteBudget budget, long? contentLength)
         {
-            var context = new DefaultHttpContext();
-            context.Features.Set<IRequestBodyPipeFeature>(this);
-            context.Request.ContentLength = contentLength;
-            Request = context.Request;
+            _context.Features.Set<IRequestBodyPipeFeature>(this);
+            _context.Features.Set<IHttpRequestBodyDetectionFeature>(this);
+            _context.Features.Set(
+                new MeteredConnection(new DefaultConnectionContext(), new ConnectionGate().TryEnter(null)!, budget));
+            _context.Request.ContentLength = contentLength;
         }
 
-        public HttpRequest Request { get; }
-
         public PipeReader Reader => _pipe.Reader;
+
+        public bool CanHaveBody => true;
+
+        public Task<RequestBody> ReadAsync(int maxBytes)
+        {
+            Task<RequestBody> body = null!;
+            _handling = MeteredConnection.HandleAsync(_context, async context =>
+            {
+                await (body = RequestReader.ReadAsync(context.Request, maxBytes).AsTask()).ConfigureAwait(false);
+                await _end.Task;
+            });
+            return body;
+        }
+
+        public async Task EndAsync()
+        {
+            _end.SetResult();
+            await Task.WhenAny(_handling);
+        }
 
         public Task WriteAsync(int bytes, bool last = false) => WriteAsync(new byte[bytes], last);
 

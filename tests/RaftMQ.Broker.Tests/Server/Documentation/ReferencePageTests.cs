@@ -207,11 +207,12 @@ public sealed partial class ReferencePageTests
         }
     }
 
-    /// <summary>Three defaults grow beyond 2 GiB of memory. The page has their values for 2 GiB.</summary>
+    /// <summary>Four defaults grow beyond 2 GiB of memory. The page has their values for 2 GiB.</summary>
     private static long DefaultOf(NumberSetting setting)
     {
         Func<long, long>? ofMemory = setting.Key switch
         {
+            "budgets.clientBytes" => MemoryShares.ClientBytesOf,
             "wal.tailBytes" => MemoryShares.TailBytesOf,
             "limits.maxKeys" => bytes => MemoryShares.KeysOf(bytes),
             "http.maxConnections" => bytes => MemoryShares.ConnectionsOf(bytes, OpenFileLimit.OfProcess()),
