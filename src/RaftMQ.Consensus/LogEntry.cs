@@ -25,7 +25,6 @@ public enum EntryKind : byte
 /// </summary>
 public readonly record struct LogTime(long Milliseconds)
 {
-    /// <inheritdoc/>
     public override string ToString() => Milliseconds.ToString(System.Globalization.CultureInfo.InvariantCulture);
 }
 
@@ -41,6 +40,5 @@ public readonly record struct LogEntry(LogIndex Index, Term Term, EntryKind Kind
     /// </summary>
     public const int MaxPayloadBytes = (16 * 1024 * 1024) + (512 * 1024);
 
-    /// <summary>The index and the term.</summary>
     public LogPosition Position => new(Index, Term);
 }

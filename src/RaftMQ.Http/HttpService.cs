@@ -4,15 +4,12 @@ namespace RaftMQ.Http;
 public sealed class HttpService : IHttpLoad
 {
     /// <summary>Creates the service, and adds its load to the status of the node.</summary>
-    public HttpService(MessageBroker broker, ClientConnections connections)
+    public HttpService(MessageBroker broker, NodeMonitor monitor, ClientConnections connections)
     {
-        (Access, Connections) = (broker, connections);
+        (Access, Monitor, Connections) = (broker, monitor, connections);
         Bodies = new RequestReader(broker.Memory.Limit);
-        broker.Monitor.Http = this;
+        monitor.Http = this;
     }
-
-    /// <summary>The scheme of the client addresses of all members.</summary>
-    public string Scheme { get; init; } = Uri.UriSchemeHttp;
 
     /// <summary>
     /// Allows one import at a time, because each holds a copy of the definitions. The limit of connections bounds the queue.
@@ -34,7 +31,7 @@ public sealed class HttpService : IHttpLoad
         new("budgets.clientBytes", Access.Memory.UsedBytes, Access.Memory.Limit),
     ];
 
-    internal NodeMonitor Monitor => Access.Monitor;
+    internal NodeMonitor Monitor { get; }
 
     internal ClientConnections Connections { get; }
 

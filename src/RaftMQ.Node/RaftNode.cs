@@ -54,7 +54,6 @@ public sealed class RaftNode : IQueueService, IAsyncDisposable, IPeerEvents
         _report = report;
         _loads = new ThreadLoads(options.Clock);
         _inbox = new Inbox<ReplicaInput>(load: _loads.Replica);
-        Memory = new ByteBudget(options.ClientBytes, options.Clock);
         _status = new StatusPublisher(options.Node, options.Clock);
         Inquiries = new PeerRpcChannel(network, () => Status.Identity, logger, options.Clock);
     }
@@ -67,9 +66,6 @@ public sealed class RaftNode : IQueueService, IAsyncDisposable, IPeerEvents
 
     /// <inheritdoc/>
     public TimeProvider Clock => _options.Clock;
-
-    /// <inheritdoc/>
-    public ByteBudget Memory { get; }
 
     /// <inheritdoc/>
     public NodeStatus Status => _status.Current;

@@ -139,7 +139,7 @@ public sealed class BudgetTests
     [Fact]
     public async Task A_large_message_is_taken_only_if_it_fits_into_memory()
     {
-        await using var cluster = new NodeCluster(1, options => options with { ClientBytes = 120_000 });
+        await using var cluster = new NodeCluster(1);
         await cluster.StartAllAsync();
         await cluster[1].SubmitAsync(Ask.Declare("large"), Never);
         await cluster[1].SubmitAsync(Ask.Declare("small"), Never);
@@ -149,7 +149,7 @@ public sealed class BudgetTests
             await cluster[1].SubmitAsync(Ask.Publish("small", new byte[500]), Never);
         }
 
-        using RaftMQ.Node.Limits.ByteBudget.Holder client = cluster[1].Memory.Open(0, () => { });
+        using var client = new RaftMQ.Node.Limits.ByteBudget(120_000, TimeProvider.System).Open(0, () => { });
         QueueRequest receive = Ask.Receive("large") with { Client = new RequestClient(0, client) };
         OperationResult first = await cluster[1].SubmitAsync(receive, Never);
         await cluster[1].SubmitAsync(receive, Never);

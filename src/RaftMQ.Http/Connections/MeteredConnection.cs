@@ -110,7 +110,7 @@ public sealed class MeteredConnection : IDisposable
             return;
         }
 
-        if (_isEssential && _requestBytes <= MaxEssentialBytes && Memory.TryReserve(due, MemoryUse.Consuming))
+        if (_isEssential && _requestBytes <= MaxEssentialBytes && Memory.TryReserve(due, MemoryUse.Consuming, _consumingBytes))
         {
             _consumingBytes += due;
         }

@@ -281,7 +281,7 @@ public sealed class ByteBudget(long limit, TimeProvider clock)
             lock (_budget._gate)
             {
                 bool isGuaranteed = use == MemoryUse.Consuming && _budget._all[use] < _budget.Limit
-                    && Account?.Usage[use] is long own && (own == 0 || own + bytes <= _budget.Limit / 16);
+                    && Account?.Usage[use] is long own && (own <= earlierBytes || own + bytes <= _budget.Limit / 16);
                 bool mayGrow = use != MemoryUse.Consuming || !_budget.IsUnderPressure;
                 bool fits = isGuaranteed || (mayGrow && _budget.TryMakeRoom(this, bytes, earlierBytes));
                 Count(use, fits ? bytes : 0);

@@ -7,7 +7,6 @@ namespace RaftMQ.Transport.Tls;
 /// The certificate authorities that are trusted to sign the certificates of nodes and users. The system's trust store is never
 /// used. No certificates or revocation lists are downloaded, because a certificate could make this node contact any address.
 /// </summary>
-/// <param name="certificates">The certificates of the authorities.</param>
 public sealed class TrustedAuthorities(X509Certificate2Collection certificates)
 {
     /// <summary>The extended key usage of a TLS server (RFC 5280, section 4.2.1.12).</summary>
@@ -18,7 +17,6 @@ public sealed class TrustedAuthorities(X509Certificate2Collection certificates)
 
     private const string CommonName = "2.5.4.3";
 
-    /// <summary>The certificates of the authorities.</summary>
     public IReadOnlyList<X509Certificate2> Certificates { get; } = [.. certificates];
 
     /// <summary>The common name of a certificate; null if it has none or several.</summary>
@@ -34,10 +32,13 @@ public sealed class TrustedAuthorities(X509Certificate2Collection certificates)
             .Aggregate(X509ChainStatusFlags.NoError, (all, status) => all | status.Status);
         const X509ChainStatusFlags Foreign =
             X509ChainStatusFlags.UntrustedRoot | X509ChainStatusFlags.PartialChain | X509ChainStatusFlags.NotSignatureValid;
-        return (flags & Foreign) != 0 ? "is not signed by an authority in ca.crt"
-            : flags.HasFlag(X509ChainStatusFlags.NotTimeValid) ? "or its authority has expired or is not valid yet"
-            : flags.HasFlag(X509ChainStatusFlags.NotValidForUsage) ? "does not have the right extended key usage"
-            : $"is invalid ({flags})";
+        return flags switch
+        {
+            _ when (flags & Foreign) != 0 => "is not signed by an authority in ca.crt",
+            _ when flags.HasFlag(X509ChainStatusFlags.NotTimeValid) => "or its authority has expired or is not valid yet",
+            _ when flags.HasFlag(X509ChainStatusFlags.NotValidForUsage) => "does not have the right extended key usage",
+            _ => $"is invalid ({flags})",
+        };
     }
 
     /// <summary>Returns the rules by which a certificate is checked.</summary>

@@ -1,5 +1,6 @@
 using RaftMQ.Consensus;
 using RaftMQ.Simulation.Disk;
+using RaftMQ.Storage.Files;
 using RaftMQ.Storage.Identity;
 using RaftMQ.Storage.Inspection;
 using RaftMQ.Storage.Snapshots;
@@ -55,8 +56,8 @@ internal sealed class Folder
     {
         foreach (string name in Disk.List().Where(SegmentName.IsSegment))
         {
-            SegmentRules.ReadHeader(Disk, name, SegmentName.SequenceOf(name)!.Value, out SegmentHeader? header);
-            var reader = new SegmentReader(Disk.Open(name), header!.Value, 4_096);
+            IFile file = Disk.Open(name);
+            var reader = new SegmentReader(file, SegmentRules.HeaderOf(file, name, Disk.Description)!.Value, 4_096);
             int before = reader.End;
             while (reader.TryNext(out RecordHeader record, out _))
             {
@@ -85,7 +86,7 @@ internal sealed class Folder
         store.Step(stepBytes: 10_000, out _).ShouldBeTrue();
     }
 
-    public FolderInspection Inspect(IJournalVisitor? visitor = null) => FolderInspection.Run(Disk, Log.Options, visitor);
+    public FolderInspection Inspect(ILogVisitor? visitor = null) => FolderInspection.Run(Disk, Log.Options, visitor);
 
     /// <summary>Returns the damaged places as file@offset.</summary>
     public string[] Damaged() =>

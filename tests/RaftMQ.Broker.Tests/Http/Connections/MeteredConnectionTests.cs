@@ -53,7 +53,7 @@ public sealed class MeteredConnectionTests
 
         using (await SendAsync(listener, "GET / HTTP/1.1\r\nHost: t\r\n\r\n"))
         {
-            await TestCluster.EventuallyAsync(() => _budget.UsedBytes >= Bytes);
+            await TestCluster.EventuallyAsync(() => _budget.UsedBytes + MeteredConnection.FixedBytes >= Bytes);
         }
 
         await TestCluster.EventuallyAsync(() => _budget.UsedBytes + _budget.BytesOf(MemoryUse.Fixed) == 0);
@@ -125,9 +125,13 @@ public sealed class MeteredConnectionTests
     {
         await using Service service = await Service.StartAsync(new EngineLimits { MaxMessageBytes = 1_000 });
         await service.Put("/v1/exchanges/x", """{"type":"direct"}""");
-        await service.Put("/v1/queues/a");
-        await service.Post("/v1/exchanges/x/bindings", """{"queue":"a","routingKey":"0"}""");
-        var messages = Enumerable.Range(0, 120).Select(i => new { body = "", routingKey = $"{i % 2 * i}", mustRoute = true });
+        for (int i = 0; i < 60; i++)
+        {
+            await service.Put($"/v1/queues/q{i}", """{"maxMessages":1}""");
+            await service.Post("/v1/exchanges/x/bindings", $$"""{"queue":"q{{i}}","routingKey":"{{i}}"}""");
+        }
+
+        var messages = Enumerable.Range(0, 120).Select(i => new { body = "", routingKey = $"{i / 2}" });
 
         Reply reply = await service.Post("/v1/exchanges/x/messages", JsonSerializer.Serialize(new { messages }));
 
