@@ -21,7 +21,7 @@ global using RaftMQ.Monitoring.History;
 global using RaftMQ.Monitoring.Metrics;
 global using RaftMQ.Monitoring.Status;
 global using RaftMQ.Node;
-global using RaftMQ.Node.Connections;
+global using RaftMQ.Node.Limits;
 global using RaftMQ.Node.Telemetry;
 global using RaftMQ.Queues;
 global using RaftMQ.Queues.Entries;

@@ -23,7 +23,7 @@ public interface IQueueService
 
     /// <summary>
     /// Executes a request. The task ends at the latest at the request timeout, or when a long poll expires. Received messages
-    /// count against <see cref="NodeOptions.MaxReceivedBytes"/> until <see cref="Release"/> is called.
+    /// count for the request's connection until <see cref="Release"/>, if that is a <see cref="ByteBudget.Holder"/>.
     /// </summary>
     /// <param name="request">The request. The caller must not change its bytes afterwards.</param>
     /// <param name="cancellation">

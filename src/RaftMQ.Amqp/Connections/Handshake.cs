@@ -53,7 +53,11 @@ internal sealed class Handshake(AmqpConnection connection, FrameReader frames, C
         connection.Session = await OpenAsync(login, await frames.ReadMethodAsync(AmqpMethod.ConnectionOpen));
 
         // The memory of large frames is counted for a virtual host, so large frames are allowed only after connection.open.
-        connection.Memory.Open(connection.Session.VirtualHost.Id);
+        if (!connection.Memory.TryJoin(new Tenant(connection.Session.VirtualHost.Id)))
+        {
+            throw Refusals.Of(connection.Memory);
+        }
+
         connection.MaxFrameBytes = maxFrameBytes;
     }
 
@@ -135,7 +139,7 @@ internal sealed class Handshake(AmqpConnection connection, FrameReader frames, C
         var name = new Utf8Text(new ArgumentReader(arguments).ShortBytes().ToArray());
         try
         {
-            return await login.OpenAsync(connection, name, connection.Shares.Publishes);
+            return await login.OpenAsync(connection, name);
         }
         catch (ProblemException refused) when (
             refused.Problem.IsAccessDenied || refused.Problem.Reason == Reason.NoSuchVirtualHost)

@@ -4,7 +4,7 @@ namespace RaftMQ.Broker.Publishing;
 /// The state that a connection's publishers share while the broker has no space for their messages (docs/decisions/0036): the
 /// pause buffer, the wait for space, and the notification of the client. Thread-safe.
 /// </summary>
-internal sealed class PublishPause(ConnectedSession session, PublishBudget budget)
+internal sealed class PublishPause(ConnectedSession session)
 {
     /// <summary>How often a paused publisher checks for space.</summary>
     public static readonly TimeSpan Tick = TimeSpan.FromMilliseconds(100);
@@ -40,10 +40,13 @@ internal sealed class PublishPause(ConnectedSession session, PublishBudget budge
     public long LastUnreadMs { get; private set; }
 
     /// <summary>Whether the node ran out of memory for paused messages. The paused messages are then dropped.</summary>
-    public bool HasOverflowed { get; private set; }
+    public bool HasOverflowed => Memory.IsEvicted;
 
-    /// <summary>Whether the pause buffer is full. The node then does not read the next publish from the socket.</summary>
-    public bool IsBufferFull => Volatile.Read(ref _bytes) >= MaxBytes || budget.IsPauseBufferFull(session.VirtualHost.Id);
+    /// <summary>Whether the node has no memory for another publish. The node then does not read it from the socket.</summary>
+    public bool IsBufferFull =>
+        Volatile.Read(ref _bytes) >= MaxBytes || Memory.IsPauseBufferFull || Memory.Budget.IsUnderPressure;
+
+    private ByteBudget.Holder Memory => session.Client.Memory;
 
     /// <summary>The resource that the broker lacks, if the publisher must pause; otherwise null.</summary>
     public static string? ShortageOf(RequestOutcome outcome, in RequestResult reply) => outcome switch
@@ -61,12 +64,8 @@ internal sealed class PublishPause(ConnectedSession session, PublishBudget budge
     /// <summary>Counts the memory of paused messages. A negative amount frees the memory.</summary>
     public void Count(long bytes)
     {
-        long before = Interlocked.Add(ref _bytes, bytes) - bytes;
-        if (!budget.AddPaused(session.VirtualHost.Id, bytes, before) && bytes > 0)
-        {
-            HasOverflowed = true;
-            session.Client.Close(SessionEnd.PauseBufferOverflow);
-        }
+        Interlocked.Add(ref _bytes, bytes);
+        Memory.Add(bytes, MemoryUse.Paused);
     }
 
     /// <summary>

@@ -81,13 +81,13 @@ public class BrokerSession
 
     /// <summary>Opens a virtual host for a client that stays connected. The new session replaces this session.</summary>
     /// <exception cref="ProblemException">The virtual host is missing, or the user has no permission in it.</exception>
-    public async Task<ConnectedSession> OpenAsync(IConnectedClient client, Utf8Text virtualHost, PublishBudget budget)
+    public async Task<ConnectedSession> OpenAsync(IConnectedClient client, Utf8Text virtualHost)
     {
         Caller caller = Caller.ForConnection();
         VirtualHostInfo host = await ReadAsync(state => state.FindVirtualHost(virtualHost)) is { IsDeleted: false } found ? found
             : throw new ProblemException(Outcomes.NoSuchVirtualHost($"{virtualHost}"));
         await caller.RequireVirtualHostAsync(host.Id, Aborted);
-        return new ConnectedSession(Broker, caller, client, host, budget);
+        return new ConnectedSession(Broker, caller, client, host);
     }
 
     /// <summary>

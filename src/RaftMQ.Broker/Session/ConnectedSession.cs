@@ -48,13 +48,12 @@ public sealed class ConnectedSession : BrokerSession, IHoldingSession
     private HashSet<int>? _exchanges;
     private long _exchangesExpireAtMs;
 
-    internal ConnectedSession(
-        MessageBroker broker, Caller caller, IConnectedClient client, VirtualHostInfo host, PublishBudget budget)
+    internal ConnectedSession(MessageBroker broker, Caller caller, IConnectedClient client, VirtualHostInfo host)
         : base(broker, caller, client)
     {
         (VirtualHost, Client, Id) = (host, client, Broker.SessionIds.Reserve());
         Consumers = new ConsumerSession(this);
-        _pause = new PublishPause(this, budget) { Epoch = host.Epoch };
+        _pause = new PublishPause(this) { Epoch = host.Epoch };
         _loginWatch = Clock.CreateTimer(_ => CheckLogin(), null, RightsWatch.Interval, RightsWatch.Interval);
     }
 

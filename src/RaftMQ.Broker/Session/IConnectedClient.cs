@@ -9,6 +9,9 @@ public interface IConnectedClient : IClientConnection
     /// <summary>Whether the connection has ended, or its socket is closed or broken.</summary>
     bool IsDisconnected { get; }
 
+    /// <summary>Everything that the session keeps for the client counts here.</summary>
+    ByteBudget.Holder Memory { get; }
+
     /// <summary>Closes the connection, and tells the client why. Must not block.</summary>
     void Close(SessionEnd reason);
 
@@ -44,7 +47,4 @@ public enum SessionEnd
 
     /// <summary>The session's virtual host was deleted.</summary>
     VirtualHostDeleted,
-
-    /// <summary>The node has no memory for the paused messages, and drops them.</summary>
-    PauseBufferOverflow,
 }

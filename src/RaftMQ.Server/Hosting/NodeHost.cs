@@ -56,7 +56,7 @@ internal sealed partial class NodeHost : IAsyncDisposable
             Threads = Node.Threads,
             MaxOpenFiles = OpenFileLimit.OfProcess(),
         };
-        _connections = new ClientConnections(plan.Http);
+        _connections = new ClientConnections(plan.Http, Broker.Memory);
         Http = new HttpService(Broker, Monitor, _connections);
         Amqp = new AmqpHandler(
             Broker,

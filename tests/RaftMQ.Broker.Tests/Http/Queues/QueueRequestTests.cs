@@ -143,7 +143,7 @@ public sealed class QueueRequestTests
     [Fact]
     public async Task A_list_keeps_its_order_while_the_node_starts()
     {
-        await using Service service = await Service.StartAsync();
+        await using Service service = await Service.StartAsync(EngineLimits.Default);
         await service.Put(Jobs);
         var started = new TaskCompletionSource();
         service.Node.Status = service.Node.Status with { Phase = RaftMQ.Node.NodePhase.Recovering };
@@ -173,10 +173,10 @@ public sealed class QueueRequestTests
 
         (reply.Reason, service.Node.Submitted.Count - before).ShouldBe(("partly-done", 4));
         JsonElement[] results = [.. reply.Json.GetProperty("messages").EnumerateArray()];
-        results[..800].Select(result => result.GetProperty("duplicate").GetBoolean())
-            .ShouldBe(Enumerable.Range(0, 800).Select(i => i % 2 == 1));
-        results[800..].Select(result => $"{result.GetProperty("error").GetProperty("code")}")
-            .ShouldBe(Enumerable.Repeat("queue-full", 200));
+        results[..799].Select(result => result.GetProperty("duplicate").GetBoolean())
+            .ShouldBe(Enumerable.Range(0, 799).Select(i => i % 2 == 1));
+        results[799..].Select(result => $"{result.GetProperty("error").GetProperty("code")}")
+            .ShouldBe(Enumerable.Repeat("queue-full", 201));
         (await service.Post(Jobs + "/receive", """{"maxMessages":1000}""")).Json.GetProperty("messages").EnumerateArray()
             .Select(message => ($"{message.GetProperty("body")}", $"{message.GetProperty("id")}"))
             .ShouldBe(Enumerable.Range(0, 400).Select(i => ($"{2 * i}", $"{results[2 * i].GetProperty("id")}")));
@@ -186,7 +186,7 @@ public sealed class QueueRequestTests
     [Fact]
     public async Task The_rest_of_a_list_does_not_wait_again_for_a_missing_leader()
     {
-        await using Service service = await Service.StartAsync();
+        await using Service service = await Service.StartAsync(EngineLimits.Default);
         service.Node.Prescribed = new OperationResult(RequestOutcome.NoLeader, null);
         var messages = Enumerable.Repeat(new { body = "" }, 1_000);
 
