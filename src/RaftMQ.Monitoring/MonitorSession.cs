@@ -55,7 +55,6 @@ public sealed class MonitorSession
             .SelectMany(node => node.Process?.Ports ?? [], (node, port) => (node.Node, port)));
     }
 
-    /// <summary>The nodes that refuse publishes because their disks are full.</summary>
     public async Task<uint[]> ListFullDisksAsync() =>
     [
         .. (await _monitor.Poll.GetAsync(TimeSpan.Zero, Aborted)).States
@@ -77,7 +76,6 @@ public sealed class MonitorSession
 
     /// <summary>Streams the overview each second, until the client loses its rights or the node stops.</summary>
     /// <param name="queue">The name of a queue whose counts are also sent; null for none.</param>
-    /// <param name="virtualHost">The name of the queue's virtual host.</param>
     /// <param name="hasHistory">Whether the first event has the samples of the last hour.</param>
     /// <param name="send">Sends the events to the client. The data of each event is a record of RaftMQ.Contracts. Not called if
     /// the stream is refused.</param>

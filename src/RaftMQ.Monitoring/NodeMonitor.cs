@@ -28,13 +28,11 @@ public sealed class NodeMonitor
     /// <summary>The configured ports, for clients and for other nodes.</summary>
     public IReadOnlyList<OpenPort> Ports { get; set; } = [];
 
-    /// <summary>The dedicated threads of the node.</summary>
     public IReadOnlyList<ThreadLoad> Threads { get; set; } = [];
 
     /// <summary>How many files the process may have open; null if unknown.</summary>
     public int? MaxOpenFiles { get; set; }
 
-    /// <summary>Whether this node refuses publishes because its disk is full.</summary>
     public bool IsDiskFull => !Status.AcceptsPublishes;
 
     public uint Node => Options.Node.Value;
@@ -42,7 +40,6 @@ public sealed class NodeMonitor
     /// <summary>The node's role in Raft (Leader, Follower or Candidate) and its term, both from the same moment.</summary>
     public (string Role, ulong Term) RoleAndTerm => Status is var status ? ($"{status.Role}", status.Term.Value) : default;
 
-    /// <summary>The members and the leader, as this node knows them.</summary>
     public ClusterReport Cluster => StatusReports.OfCluster(Status);
 
     /// <summary>Whether this node has no space for publishes, and whether the leader refuses them for lack of space.</summary>
@@ -71,7 +68,7 @@ public sealed class NodeMonitor
 
     internal int? WholeCertificateDays => CertificateDaysLeft() is { } days ? (int)Math.Floor(days) : null;
 
-    /// <summary>Cancelled when the node begins to drain its _broker.Clients.</summary>
+    /// <summary>Cancelled when the node begins to drain its clients.</summary>
     internal CancellationToken Draining => Http?.Draining ?? default;
 
     private NodeOptions Options => _broker.Configuration;
@@ -79,7 +76,6 @@ public sealed class NodeMonitor
     private bool IsStopping => Draining.IsCancellationRequested || Status.Phase is NodePhase.Stopping or NodePhase.Stopped;
 
     /// <summary>Starts recording metrics for <c>/metrics</c>. Dispose the returned object to stop.</summary>
-    /// <param name="withRabbitMqNames">Whether the node also offers metrics with the names of RabbitMQ.</param>
     public IDisposable StartMetrics(bool withRabbitMqNames = false) =>
         Metrics = new NodeMetrics(_broker.Node, this, _broker.Clients, withRabbitMqNames);
 
@@ -159,13 +155,12 @@ public sealed class NodeMonitor
 /// <summary>The part of a node's status that comes from the HTTP listener.</summary>
 public interface IHttpLoad
 {
-    /// <summary>The number of open HTTP connections.</summary>
     int ConnectionCount { get; }
 
     /// <summary>The maximum number of connections of each protocol.</summary>
     int MaxConnections { get; }
 
-    /// <summary>Cancelled when the node begins to drain its _broker.Clients.</summary>
+    /// <summary>Cancelled when the node begins to drain its clients.</summary>
     CancellationToken Draining { get; }
 
     /// <summary>The limits of the <c>http</c> settings, with their usage.</summary>
@@ -177,9 +172,7 @@ public interface IHttpLoad
 /// <param name="IsCurrent">Whether the node has a leader and is caught up.</param>
 /// <param name="AcceptsPublishes">False if the node's disk is full.</param>
 /// <param name="Connections">The number of AMQP connections.</param>
-/// <param name="Version">The version of the program.</param>
 /// <param name="Limits">The virtual hosts that use nearly their whole share of this node's connections or channels.</param>
-/// <param name="DiskShare">How the virtual hosts share the node's disk.</param>
 internal sealed record NodeFacts(
     ClusterReport Cluster, string Role, bool IsCurrent, bool AcceptsPublishes, NodeGauges Gauges, long? MemoryBudgetBytes,
     ProcessFacts Process, int Connections, string Version, int? CertificateDaysLeft, LimitUse[]? Limits = null,

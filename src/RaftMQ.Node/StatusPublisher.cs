@@ -48,12 +48,15 @@ internal sealed class StatusPublisher(NodeId node, TimeProvider clock)
     public void OnTurn(QueueReplica replica, DiskGauges disk)
     {
         RaftCore core = replica.Core;
-        NodePhase phase = replica.IsStopping ? NodePhase.Stopping
-            : core.OlderCopy is not null ? NodePhase.OlderCopy
-            : !replica.Identity.Cluster.IsSet ? NodePhase.Uninitialised
-            : replica.IsMember ? NodePhase.Member
-            : replica.IsRemoved ? NodePhase.Removed
-            : NodePhase.AwaitingPromotion;
+        NodePhase phase = replica switch
+        {
+            { IsStopping: true } => NodePhase.Stopping,
+            { Core.OlderCopy: not null } => NodePhase.OlderCopy,
+            { Identity.Cluster.IsSet: false } => NodePhase.Uninitialised,
+            { IsMember: true } => NodePhase.Member,
+            { IsRemoved: true } => NodePhase.Removed,
+            _ => NodePhase.AwaitingPromotion,
+        };
         NodeStatus before = Current;
         ConnectionLease serving = before.Serving!.Continue(replica.ServesUntilMs);
         bool isNews = before.Phase != phase || before.Role != core.Role || before.Term != core.CurrentTerm

@@ -1,6 +1,5 @@
 namespace RaftMQ.Broker.Cluster;
 
-/// <summary>Explains why a change of the cluster is not possible.</summary>
 internal static class ChangeRefusalText
 {
     /// <summary>The reason and what to do, as a sentence without its full stop.</summary>

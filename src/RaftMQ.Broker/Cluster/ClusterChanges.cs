@@ -46,8 +46,6 @@ internal sealed class ClusterChanges(IQueueService queues, NodeOptions options, 
 /// <summary>A change that a follower forwards to the leader.</summary>
 /// <param name="Kind">transfer, add, replace, move or remove.</param>
 /// <param name="Node">The affected node; 0 for a transfer to any voter.</param>
-/// <param name="Client">The node's address for clients.</param>
-/// <param name="Peer">The node's address for peers.</param>
 /// <param name="Replaces">The member that leaves.</param>
 internal sealed record ForwardedChange(string Kind, uint Node, string Client = "", string Peer = "", uint Replaces = 0)
 {

@@ -36,7 +36,6 @@ public sealed class ClusterSession
         return new MemberMove(new NodeId(node), peer, client);
     });
 
-    /// <summary>Needs the role admin.</summary>
     public Task RemoveMemberAsync(uint node) => ChangeAsync(UserRole.Admin, () => new MemberRemoval(new NodeId(node)));
 
     /// <summary>The limits of the cluster, from the log entries that this node has applied. Never waits.</summary>

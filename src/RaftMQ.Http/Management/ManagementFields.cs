@@ -35,10 +35,12 @@ internal readonly struct ManagementFields(JsonElement json)
 
     /// <summary>A string as UTF-8 bytes; null if the field is missing.</summary>
     /// <exception cref="ProblemException">The field has another type.</exception>
-    public byte[]? Utf8(string name) => Find(name) is not { } value ? null
-        : value.ValueKind is JsonValueKind.String ? BoundedJson.Utf8Of(value)
-        : value.ValueKind is JsonValueKind.Null ? null
-        : throw Refused(name, "a string");
+    public byte[]? Utf8(string name) => Find(name) switch
+    {
+        null or { ValueKind: JsonValueKind.Null } => null,
+        { ValueKind: JsonValueKind.String } value => BoundedJson.Utf8Of(value),
+        _ => throw Refused(name, "a string"),
+    };
 
     /// <summary>A required string.</summary>
     /// <exception cref="ProblemException">The field is missing, or has another type.</exception>
@@ -70,10 +72,13 @@ internal readonly struct ManagementFields(JsonElement json)
 
     /// <summary>An integer; null if the field is missing.</summary>
     /// <exception cref="ProblemException">The field has another type.</exception>
-    public long? Number(string name) => Find(name) is not { } value ? null
-        : value.ValueKind == JsonValueKind.Number && value.TryGetInt64(out long number) ? number
-        : value.ValueKind == JsonValueKind.String && long.TryParse(BoundedJson.Utf8Of(value), out long written) ? written
-        : throw Refused(name, "a whole number");
+    public long? Number(string name) => Find(name) switch
+    {
+        null => null,
+        { ValueKind: JsonValueKind.Number } value when value.TryGetInt64(out long number) => number,
+        { ValueKind: JsonValueKind.String } value when long.TryParse(BoundedJson.Utf8Of(value), out long written) => written,
+        _ => throw Refused(name, "a whole number"),
+    };
 
     /// <summary>An object as an AMQP field table; empty if the field is missing.</summary>
     /// <exception cref="ProblemException">The field has another type.</exception>
@@ -87,10 +92,13 @@ internal readonly struct ManagementFields(JsonElement json)
 
     /// <summary>An object; empty if the field is missing.</summary>
     /// <exception cref="ProblemException">The field has another type.</exception>
-    public ManagementFields Object(string name) => Find(name) is not { } value ? default
-        : value.ValueKind == JsonValueKind.Object ? new ManagementFields(value)
-        : value.ValueKind == JsonValueKind.Array && value.GetArrayLength() == 0 ? default
-        : throw Refused(name, "an object");
+    public ManagementFields Object(string name) => Find(name) switch
+    {
+        null => default,
+        { ValueKind: JsonValueKind.Object } value => new ManagementFields(value),
+        { ValueKind: JsonValueKind.Array } value when value.GetArrayLength() == 0 => default,
+        _ => throw Refused(name, "an object"),
+    };
 
     /// <summary>An object in the format of <c>/v1</c>; null if the field is missing.</summary>
     /// <exception cref="ProblemException">The field has another type, or the object has an unknown field.</exception>

@@ -1,6 +1,5 @@
 namespace RaftMQ.Monitoring.Clients;
 
-/// <summary>How deep a list of clients goes.</summary>
 public enum ClientDepth
 {
     /// <summary>Connections, without their client properties.</summary>
@@ -22,10 +21,8 @@ public sealed record ClientQuery(ClientDepth Depth)
     /// <summary>The ids of virtual hosts.</summary>
     public uint[]? VirtualHosts { get; init; }
 
-    /// <summary>The name of a connection.</summary>
     public string? Connection { get; init; }
 
-    /// <summary>The number of a channel.</summary>
     public int? Channel { get; init; }
 
     /// <summary>The name of a queue. Only its consumers are listed, with their channels and connections.</summary>
@@ -38,7 +35,6 @@ public sealed record ClientQuery(ClientDepth Depth)
     public int? Limit { get; init; }
 }
 
-/// <summary>The AMQP clients of several nodes.</summary>
 /// <param name="Connections">Ordered by node and name. A connection, and one of its channels, may be there several times, each
 /// time with other channels or consumers.</param>
 /// <param name="Warnings">Names each node whose clients are missing.</param>
@@ -47,7 +43,6 @@ public sealed record ClientList(IReadOnlyList<ConnectionDetails> Connections, IR
     /// <summary>How many connections match the query, including those beyond its limit.</summary>
     public int Total { get; init; }
 
-    /// <summary>The nodes that have not responded.</summary>
     public IReadOnlyList<uint> Unreachable { get; init; } = [];
 }
 
@@ -74,7 +69,6 @@ public sealed record ConnectionDetails(
 
     public bool WithoutConfirms { get; init; }
 
-    /// <summary>The connection as <c>/v1</c> shows it.</summary>
     public ConnectionReport ToReport() => new(
         RemoteClients.IdOf(Node, Session, ConnectedMs), $"{Node}-{Session}", Node, Name, ClientName, Product, User, VirtualHost,
         IsEncrypted, ConnectedMs, ChannelCount, FirstChannels, Consumers, Unsettled, WithoutConfirms);
@@ -84,11 +78,9 @@ public sealed record ConnectionDetails(
 /// <param name="Churn">How many were opened and closed in all virtual hosts.</param>
 public sealed record ClientTotals(long Connections, long Channels, ChurnCount[] Churn);
 
-/// <summary>A counter of opened or closed connections or channels.</summary>
 /// <param name="Rate">Per second; null if unknown.</param>
 public sealed record ChurnCount(Figure Figure, long Count, double? Rate);
 
-/// <summary>Asks a node for its next page of clients.</summary>
 /// <param name="From">Where the page begins; null for the first page.</param>
 internal sealed record ClientPageRequest(ClientQuery Query, ClientPosition? From);
 

@@ -15,7 +15,6 @@ public enum Figure
     /// <summary>The length; see <see cref="Depth.Total"/>.</summary>
     Messages,
 
-    /// <summary>The ready messages.</summary>
     Ready,
 
     /// <summary>The messages that clients hold.</summary>
@@ -60,22 +59,16 @@ public enum Figure
     /// <summary>See <see cref="HostCounters.Returned"/>.</summary>
     Returned,
 
-    /// <summary>Queues that were created in a virtual host.</summary>
     QueuesCreated,
 
-    /// <summary>Queues that were deleted in a virtual host.</summary>
     QueuesDeleted,
 
-    /// <summary>AMQP connections that were opened on a node.</summary>
     ConnectionsOpened,
 
-    /// <summary>AMQP connections that were closed on a node.</summary>
     ConnectionsClosed,
 
-    /// <summary>AMQP channels that were opened on a node.</summary>
     ChannelsOpened,
 
-    /// <summary>AMQP channels that were closed on a node.</summary>
     ChannelsClosed,
 }
 
@@ -152,7 +145,6 @@ internal readonly struct Figures
 }
 
 /// <summary>The counters of a virtual host, and the sums over its queues, at one moment.</summary>
-/// <param name="Id">The id of the virtual host.</param>
 /// <param name="CountedSince">See <see cref="QueueEngine.CountedSince"/>.</param>
 public readonly record struct HostStatistics(uint Id, HostCounters Counters, Depth Messages, ulong CountedSince)
 {

@@ -30,13 +30,10 @@ public sealed class HistoryView
     /// <summary>The difference between the wall clock and log time, in milliseconds; null if unknown.</summary>
     private long? LogTimeToUnixMs { get; }
 
-    /// <summary>The trend of a queue.</summary>
     public Trend Of(in QueueStatistics queue) => new(this, [PartOf(Figures.Of(queue), queue.CountedSince)]);
 
-    /// <summary>The trend of an exchange.</summary>
     public Trend Of(in ExchangeStatistics exchange) => new(this, [PartOf(Figures.Of(exchange), exchange.CountedSince)]);
 
-    /// <summary>The trend of the sum over some virtual hosts.</summary>
     public Trend Of(IEnumerable<HostStatistics> hosts) =>
         new(this, [.. hosts.Select(host => PartOf(Figures.Of(host), host.CountedSince))]);
 
@@ -73,7 +70,6 @@ public sealed class Trend
 
     internal Trend(HistoryView view, (Figures Now, Point[]? Series)[] parts) => (_view, _parts) = (view, parts);
 
-    /// <summary>The current value of a figure.</summary>
     public long this[Figure figure] => _parts.Sum(part => part.Now[figure]);
 
     /// <summary>

@@ -1,6 +1,5 @@
 namespace RaftMQ.Monitoring.History;
 
-/// <summary>A moment at which a node took a sample.</summary>
 /// <param name="Number">Counts the samples of this history, from 0.</param>
 /// <param name="Timestamp">On the monotonic clock. Rates use this time, so that a step of the wall clock changes no rate.</param>
 /// <param name="UnixMs">In milliseconds since 1970.</param>

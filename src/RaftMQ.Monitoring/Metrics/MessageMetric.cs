@@ -41,7 +41,6 @@ internal sealed record MessageMetric(string Name, string Unit, string Help, para
 
     private static KeyValuePair<string, object?> Reason(string reason) => new("reason", reason);
 
-    /// <summary>One series of the metric.</summary>
     public sealed record Value(Func<MessageCounts, long> Of, params KeyValuePair<string, object?>[] Tags)
     {
         /// <inheritdoc cref="MessageMetric.IsRare"/>

@@ -26,7 +26,6 @@ internal sealed class MetricStore : IDisposable
         _listener.Start();
     }
 
-    /// <summary>Writes all metrics in the order of their names.</summary>
     public void Write(IBufferWriter<byte> output)
     {
         lock (_writing)

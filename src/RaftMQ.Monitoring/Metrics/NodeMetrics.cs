@@ -31,7 +31,6 @@ internal sealed class NodeMetrics : IDisposable
         RabbitMq?.Write(output);
     }
 
-    /// <summary>Writes the metrics of single queues.</summary>
     /// <exception cref="ProblemException">The queues cannot be read now.</exception>
     public Task WriteAsync(QueueSelection selection, PipeWriter output, CancellationToken cancellation) =>
         QueueMetrics.WriteAsync(_totals, selection, output, cancellation);

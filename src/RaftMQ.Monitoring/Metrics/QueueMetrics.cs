@@ -6,7 +6,6 @@ internal static class QueueMetrics
     /// <summary>The size of one chunk of the response. The whole response may have many megabytes.</summary>
     private const int ChunkBytes = 64 * 1024;
 
-    /// <summary>Writes RaftMQ's own metrics.</summary>
     public static Task WriteAsync(
         MessageTotals source, QueueSelection selection, PipeWriter output, CancellationToken cancellation)
     {
@@ -15,7 +14,6 @@ internal static class QueueMetrics
         return WriteAsync(source, selection, "messaging_destination_name", metrics, output, cancellation);
     }
 
-    /// <param name="label">The label for the name of a queue.</param>
     /// <param name="metrics">Each metric with its name in Prometheus.</param>
     public static async Task WriteAsync(
         MessageTotals source, QueueSelection selection, string label, IEnumerable<(string, MessageMetric)> metrics,
@@ -87,7 +85,6 @@ internal static class QueueMetrics
 
 /// <summary>The queues whose metrics a client asks for. An empty list selects everything.</summary>
 /// <param name="names">Names of queues. A name that ends with <c>*</c> is a prefix.</param>
-/// <param name="virtualHosts">Names of virtual hosts.</param>
 public sealed class QueueSelection(IEnumerable<string> names, IReadOnlyCollection<string> virtualHosts)
 {
     private readonly (byte[] Text, bool IsPrefix)[] _names =

@@ -40,7 +40,6 @@ internal sealed class ClusterPoll(NodeMonitor monitor, PeerRpc peers, TimeProvid
 
 internal sealed record FactsRequest;
 
-/// <summary>The requests and replies of monitoring, for <see cref="PeerRpc"/>.</summary>
 [JsonSerializable(typeof(FactsRequest))]
 [JsonSerializable(typeof(NodeFacts))]
 [JsonSerializable(typeof(ClientPageRequest))]

@@ -3,7 +3,6 @@ using static RaftMQ.Contracts.OverviewProblem;
 
 namespace RaftMQ.Monitoring.Status;
 
-/// <summary>The condition of a member, as far as the reporting node knows.</summary>
 public enum MemberState
 {
     /// <summary>A learner that has no link with the reporting node, and has never replied.</summary>
@@ -28,7 +27,6 @@ public enum MemberState
 /// <summary>What is wrong with a cluster and its members. <c>raftmq cluster status</c> and the overview use this.</summary>
 public static class ClusterProblems
 {
-    /// <summary>Classifies a member of a report.</summary>
     public static MemberState StateOf(ClusterMember member, ClusterReport report) => member switch
     {
         { Suffrage: ClusterMember.Learner, MatchIndex: null } when !IsLinked(member, report) => MemberState.Absent,
@@ -117,7 +115,6 @@ public static class ClusterProblems
     internal static ulong? LagOf(ClusterMember member, ClusterReport report) =>
         member.MatchIndex is { } match ? report.CommitIndex - Math.Min(match, report.CommitIndex) : null;
 
-    /// <summary>The problems of all members, for the overview.</summary>
     internal static IEnumerable<OverviewProblem> Of(ClusterSurvey survey)
     {
         foreach (OverviewNode node in survey.Nodes)

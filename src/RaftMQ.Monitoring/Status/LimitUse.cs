@@ -1,7 +1,6 @@
 namespace RaftMQ.Monitoring.Status;
 
 /// <summary>A virtual host that uses at least 90 % of its own limit, or of its share of a shared limit.</summary>
-/// <param name="VirtualHost">The id of the virtual host.</param>
 /// <param name="Limit">The virtual host's own limit, or the limit that all virtual hosts share.</param>
 /// <param name="IsOwn">Whether the limit is set for this virtual host alone.</param>
 /// <param name="IsReached">Whether further requests for the resource are refused, for the virtual host or for one of its
@@ -71,30 +70,32 @@ internal sealed record LimitUse(
         .GroupBy(use => (use.Resource, use.IsOwn, use.Node))
         .SelectMany(same => same.OrderByDescending(use => use.Used).Take(MaxNamed));
 
-    /// <summary>What is wrong and what to do, for the overview.</summary>
     public OverviewProblem ToProblem(string hostName)
     {
         var row = ResourceRow.Of(Resource);
-        string? setting = IsOwn ? row.LimitName
-            : Node is null ? ClusterLimits.SettingOf(row)
-            : Resource == Resource.Connections ? "http.maxConnections"
-            : null;
+        (string? setting, string remedy) = SettingAndRemedy(row, hostName);
         bool isDisk = Node is not null && Resource == Resource.Bytes;
         string whose = IsOwn ? "its" : Node is { } node ? $"node {node}'s" : "the cluster's";
         string end = !IsReached ? "" : IsOwn ? ", and gets no more" : ", and gets no more; what is left is kept for others";
-        string remedy = IsOwn
-                ? $", or raise the limit: raftmq vhost limits {QueueProblems.Quoted(hostName)} --set {setting}=NUMBER"
-            : isDisk ? ", or give the node more disk (docs/operations/full-disks.md)"
-            : Node is not null ? ", or connect to other nodes"
-            : Resource == Resource.MemoryBytes ? ", or give the smallest node more memory"
-            : setting is null ? ""
-            : $", or raise the limit: raftmq cluster limits --set {ClusterLimits.NameOf(row.ClusterLimit)}=NUMBER";
         return new OverviewProblem(
             IsAlarm ? OverviewProblem.Critical : OverviewProblem.Warning, "limit",
             $"the virtual host {hostName} uses {Used:N0} of {whose} {Limit:N0} {row.Unit}{(isDisk ? " of disk" : "")}"
                 + (setting is null ? "" : $" ({setting})") + Remark + end,
             $"use less{remedy}", Node, hostName);
     }
+
+    private (string? Setting, string Remedy) SettingAndRemedy(ResourceRow row, string hostName) => this switch
+    {
+        { IsOwn: true } => (
+            row.LimitName,
+            $", or raise the limit: raftmq vhost limits {QueueProblems.Quoted(hostName)} --set {row.LimitName}=NUMBER"),
+        { Node: not null, Resource: Resource.Bytes } => (null, ", or give the node more disk (docs/operations/full-disks.md)"),
+        { Node: not null } => (Resource == Resource.Connections ? "http.maxConnections" : null, ", or connect to other nodes"),
+        { Resource: Resource.MemoryBytes } => (ClusterLimits.SettingOf(row), ", or give the smallest node more memory"),
+        _ when ClusterLimits.SettingOf(row) is { } setting =>
+            (setting, $", or raise the limit: raftmq cluster limits --set {ClusterLimits.NameOf(row.ClusterLimit)}=NUMBER"),
+        _ => (null, ""),
+    };
 
     private static LimitUse? Of(QueueEngine queues, VirtualHostInfo host, ResourceRow row, Lazy<ILookup<ulong, string>> users)
     {

@@ -12,7 +12,6 @@ internal sealed class OverviewSampler(IQueueService queues, ClusterPoll poll, Sa
     private readonly Lock _gate = new();
     private Task<OverviewSample>? _latest;
 
-    /// <summary>The start time of the latest sample.</summary>
     private long _latestTimestamp;
 
     /// <summary>A sample that is at most a second old.</summary>
@@ -67,7 +66,6 @@ internal sealed class OverviewSample(long timeMs, ClusterSurvey cluster, NodeSta
 
     public List<HistoryPoint> HistoryFor(Caller caller) => queues?.Sum(caller.MaySee).Trend.Points() ?? [];
 
-    /// <summary>The part of the sample that a client may see.</summary>
     public Overview For(Caller caller)
     {
         bool seesAll = caller.Role >= UserRole.Monitor;

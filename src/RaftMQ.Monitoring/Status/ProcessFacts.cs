@@ -1,15 +1,11 @@
 namespace RaftMQ.Monitoring.Status;
 
-/// <summary>What the process of a node uses of its machine.</summary>
 public sealed record ProcessFacts
 {
-    /// <summary>The process id.</summary>
     public int Pid { get; init; }
 
-    /// <summary>How long the process has run.</summary>
     public long UptimeMs { get; init; }
 
-    /// <summary>The number of processors that the process may use.</summary>
     public int Processors { get; init; }
 
     /// <summary>Whether the node sends its clients away because it is about to stop.</summary>
@@ -27,7 +23,6 @@ public sealed record ProcessFacts
     /// <summary>The client connections of all protocols.</summary>
     public Usage Sockets { get; init; }
 
-    /// <summary>The threads of the thread pool.</summary>
     public Usage Threads { get; init; }
 
     /// <summary>The work items that wait for a thread of the pool.</summary>
@@ -39,18 +34,14 @@ public sealed record ProcessFacts
     /// <summary>Whether the node refuses publishes because its disk is full.</summary>
     public bool IsDiskFull { get; init; }
 
-    /// <summary>The ports that are open now.</summary>
     public IReadOnlyList<OpenPort> Ports { get; init; } = [];
 }
 
-/// <summary>How much of a resource is in use.</summary>
 /// <param name="Limit">Null if the limit is unknown.</param>
 public readonly record struct Usage(long Used, long? Limit);
 
-/// <summary>What a port is for.</summary>
 public enum PortUse
 {
-    /// <summary>AMQP clients.</summary>
     Amqp,
 
     /// <summary>The HTTP port on which RabbitMQ's tools expect the management API.</summary>
@@ -59,10 +50,7 @@ public enum PortUse
     /// <summary>Any other HTTP port.</summary>
     Http,
 
-    /// <summary>The other nodes.</summary>
     Peers,
 }
 
-/// <summary>A port on which a node listens.</summary>
-/// <param name="Address">The IP address.</param>
 public sealed record OpenPort(PortUse Use, string Address, int Port, bool UsesTls);

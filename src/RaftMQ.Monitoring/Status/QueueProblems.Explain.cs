@@ -196,7 +196,6 @@ public static partial class QueueProblems
 }
 
 /// <summary>The facts that are needed to explain why the messages of a queue are not received.</summary>
-/// <param name="Queue">The name of the queue.</param>
 public sealed record QueueFacts(string Queue)
 {
     /// <summary>

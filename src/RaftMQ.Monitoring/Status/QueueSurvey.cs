@@ -60,7 +60,6 @@ internal sealed record QueueSurvey(
         return new QueueSurvey(hosts, queues.CountsOfDeleted, LimitUse.OfCluster(queues), history.View());
     }
 
-    /// <summary>The virtual hosts that a client may see.</summary>
     /// <param name="maySee">Null if the client may see all virtual hosts.</param>
     public IEnumerable<HostSurvey> Visible(Func<uint, bool>? maySee) =>
         Hosts.Values.Where(host => maySee?.Invoke(host.Host.Id) ?? true);

@@ -61,13 +61,15 @@ internal sealed record FieldRule(string Name, FieldKind Kind)
     /// <summary>
     /// Returns the rules for a body type whose fields come from a table of settings or limits; null for an ordinary record.
     /// </summary>
-    public static FieldRule[]? FieldsOfTable(Type type) =>
-        type == typeof(QueueSettingValues) ? SettingValues.Rules()
-        : type == typeof(VirtualHostLimitChanges) ? LimitRules(ResourceRow.OfVirtualHost)
-        : type == typeof(UserLimitChanges) ? LimitRules(ResourceRow.OfUser)
-        : type == typeof(ClusterLimitValues) ?
-            [.. ClusterLimits.All.Select(limit => Number(ClusterLimits.NameOf(limit), ClusterLimits.RangeOf(limit)))]
-        : null;
+    public static FieldRule[]? FieldsOfTable(Type type) => type.Name switch
+    {
+        nameof(QueueSettingValues) => SettingValues.Rules(),
+        nameof(VirtualHostLimitChanges) => LimitRules(ResourceRow.OfVirtualHost),
+        nameof(UserLimitChanges) => LimitRules(ResourceRow.OfUser),
+        nameof(ClusterLimitValues) =>
+            [.. ClusterLimits.All.Select(limit => Number(ClusterLimits.NameOf(limit), ClusterLimits.RangeOf(limit)))],
+        _ => null,
+    };
 
     public static FieldRule[] FieldsOf(Type type) => _fieldsOfTypes.GetOrAdd(type, static type => FieldsOfTable(type) ??
     [

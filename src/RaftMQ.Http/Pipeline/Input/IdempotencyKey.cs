@@ -16,10 +16,13 @@ internal sealed record IdempotencyKey(string? Text)
 
         string text = values[0] ?? "";
         int wrong = text.AsSpan().IndexOfAnyExceptInRange('!', '~');
-        string? fault = values.Count != 1 ? $"the header stands {values.Count} times"
-            : text.Length is 0 or > FieldBounds.MaxTextBytes ? $"it has {text.Length} characters"
-            : wrong >= 0 ? $"it holds {(text[wrong] == ' ' ? "a space" : $"U+{(int)text[wrong]:X4}")}"
-            : null;
+        string? fault = text switch
+        {
+            _ when values.Count != 1 => $"the header stands {values.Count} times",
+            { Length: 0 or > FieldBounds.MaxTextBytes } => $"it has {text.Length} characters",
+            _ when wrong >= 0 => $"it holds {(text[wrong] == ' ' ? "a space" : $"U+{(int)text[wrong]:X4}")}",
+            _ => null,
+        };
         return fault is null ? new(new IdempotencyKey(text))
             : throw new ProblemException(new Problem(Reason.BadIdempotencyKey, fault));
     }
