@@ -133,15 +133,17 @@ internal sealed record FieldRule(string Name, FieldKind Kind)
     private static FieldRule[] LimitRules(IEnumerable<ResourceRow> rows) =>
         [.. rows.Select(row => Number(row.LimitName, ResourceLimits.Range))];
 
-    private static FieldRule OfType(string name, Type type) =>
-        type == typeof(bool) ? new(name, FieldKind.Flag)
-        : type == typeof(string) ? new(name, FieldKind.Text)
-        : type == typeof(JsonValue) ? new(name, FieldKind.NumberOrText) { Max = FieldBounds.MaxTextBytes }
-        : type == typeof(Utf8String) ? new(name, FieldKind.Payload)
-        : type == typeof(JsonElement) ? new(name, FieldKind.Headers)
-        : type == typeof(int) ? new(name, FieldKind.Number) { Max = int.MaxValue }
-        : type == typeof(uint) ? new(name, FieldKind.Number) { Max = uint.MaxValue }
-        : type == typeof(long) ? new(name, FieldKind.Number)
-        : type.IsGenericType ? new(name, FieldKind.List) { Element = OfType(name, type.GenericTypeArguments[0]) }
-        : new(name, FieldKind.Object) { Fields = FieldsOf(type) };
+    private static FieldRule OfType(string name, Type type) => type.Name switch
+    {
+        nameof(Boolean) => new(name, FieldKind.Flag),
+        nameof(String) => new(name, FieldKind.Text),
+        nameof(JsonValue) => new(name, FieldKind.NumberOrText) { Max = FieldBounds.MaxTextBytes },
+        nameof(Utf8String) => new(name, FieldKind.Payload),
+        nameof(JsonElement) => new(name, FieldKind.Headers),
+        nameof(Int32) => new(name, FieldKind.Number) { Max = int.MaxValue },
+        nameof(UInt32) => new(name, FieldKind.Number) { Max = uint.MaxValue },
+        nameof(Int64) => new(name, FieldKind.Number),
+        _ when type.IsGenericType => new(name, FieldKind.List) { Element = OfType(name, type.GenericTypeArguments[0]) },
+        _ => new(name, FieldKind.Object) { Fields = FieldsOf(type) },
+    };
 }
