@@ -28,7 +28,7 @@ global using RaftMQ.Http.Pipeline;
 global using RaftMQ.Monitoring;
 global using RaftMQ.Monitoring.Status;
 global using RaftMQ.Node;
-global using RaftMQ.Node.Connections;
+global using RaftMQ.Node.Limits;
 global using RaftMQ.Queues;
 global using RaftMQ.Queues.Entries;
 global using RaftMQ.Queues.Users;

@@ -18,7 +18,7 @@ internal sealed class ClusterClients(MessageBroker broker, NodeClients own)
         "totals", MonitoringJson.Default, hosts => Task.FromResult<ClientTotals?>(own.Count(hosts)));
 
     /// <summary>Limits the concurrent requests, because their replies share the links between the nodes with the log.</summary>
-    private readonly Turns _turns = new(places: 32, placesOfUser: 16);
+    private readonly FairSemaphore _turns = new(permits: 32, permitsOfUser: 16);
 
     /// <summary>Runs a request of a user when it is that user's turn.</summary>
     public async Task<T> InTurnAsync<T>(string user, Func<ClusterClients, Task<T>> ask, CancellationToken cancellation)

@@ -56,7 +56,7 @@ internal sealed partial class NodeHost : IAsyncDisposable
             Threads = Node.Threads,
             MaxOpenFiles = OpenFileLimit.OfProcess(),
         };
-        _connections = new ClientConnections(plan.Http);
+        _connections = new ClientConnections(plan.Http, Broker.Memory);
         Http = new HttpService(Broker, Monitor, _connections);
         Amqp = new AmqpHandler(
             Broker,
@@ -154,7 +154,7 @@ internal sealed partial class NodeHost : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        // The last line is disposed first. A failure of one part does not keep the other parts open.
+        // Disposed in reverse order. A failure of one part does not keep the other parts open.
         await using PeerNetwork network = _network;
         await using RaftNode node = Node;
         using NodeStartup startup = _startup;

@@ -23,7 +23,7 @@ internal sealed partial class ProxyProtocol(IReadOnlyList<IPNetwork> balancers, 
     /// <summary>A balancer sends the header at once. Section 2 asks for at least three seconds, for a retransmission.</summary>
     private static readonly TimeSpan HeaderTimeout = TimeSpan.FromSeconds(5);
 
-    private readonly LogLimiter _limiter = new();
+    private readonly RateLimit _limiter = new();
 
     private static ReadOnlySpan<byte> LineSignature => "PROXY "u8;
 
@@ -56,7 +56,7 @@ internal sealed partial class ProxyProtocol(IReadOnlyList<IPNetwork> balancers, 
         }
         catch (Exception wrong) when (wrong is FormatException or TimeoutException)
         {
-            if (_limiter.MayLog(out int suppressed))
+            if (_limiter.TryTake(out int suppressed))
             {
                 LogRefused(logger, connection.RemoteEndPoint, wrong.Message, setting, suppressed);
             }
@@ -105,10 +105,18 @@ internal sealed partial class ProxyProtocol(IReadOnlyList<IPNetwork> balancers, 
     private static int Parse(ReadOnlySpan<byte> bytes, out IPEndPoint? client)
     {
         client = null;
-        return bytes.StartsWith(LineSignature) ? ParseLine(bytes, out client)
-            : bytes.StartsWith(BinarySignature) ? ParseBinary(bytes, out client)
-            : LineSignature.StartsWith(bytes) || BinarySignature.StartsWith(bytes) ? 0
-            : throw new FormatException("it does not begin with a PROXY header");
+        if (bytes.StartsWith(LineSignature))
+        {
+            return ParseLine(bytes, out client);
+        }
+
+        if (bytes.StartsWith(BinarySignature))
+        {
+            return ParseBinary(bytes, out client);
+        }
+
+        bool isIncomplete = LineSignature.StartsWith(bytes) || BinarySignature.StartsWith(bytes);
+        return isIncomplete ? 0 : throw new FormatException("it does not begin with a PROXY header");
     }
 
     private static int ParseLine(ReadOnlySpan<byte> bytes, out IPEndPoint? client)

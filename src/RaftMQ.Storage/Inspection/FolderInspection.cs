@@ -32,16 +32,13 @@ public sealed record FolderInspection
     /// <summary>The segments of the log in order.</summary>
     public IReadOnlyList<InspectedSegment> Segments { get; private init; } = [];
 
-    /// <summary>A summary of the log.</summary>
     public InspectedLog Log { get; private init; } = new() { IsWhole = true };
 
-    /// <summary>The snapshots, oldest first.</summary>
     public IReadOnlyList<InspectedSnapshot> Snapshots { get; private init; } = [];
 
     /// <summary>The body files, in the order of their ranges.</summary>
     public IReadOnlyList<InspectedBodyFile> BodyFiles { get; private init; } = [];
 
-    /// <summary>All other files.</summary>
     public IReadOnlyList<InspectedFile> OtherFiles { get; private init; } = [];
 
     /// <summary>All problems that were found, in this order: identity, log, snapshots, body files.</summary>
@@ -73,7 +70,7 @@ public sealed record FolderInspection
     /// <exception cref="StorageRefusedException">A file has a newer format.</exception>
     /// <exception cref="IOException">The files cannot be listed.</exception>
     public static FolderInspection Run(
-        IFileSystem files, WalOptions options, IJournalVisitor? visitor = null, Action<RecoveryProgress>? progress = null)
+        IFileSystem files, WalOptions options, ILogVisitor? visitor = null, Action<RecoveryProgress>? progress = null)
     {
         IReadOnlyList<string> names = files.List();
         bool isBeingEmptied = names.Contains(DataFolder.DiscardMark);
@@ -107,7 +104,7 @@ public sealed record FolderInspection
         bodies.Run();
         if (found.IsWhole)
         {
-            snapshots.CompareWith(log.Journal);
+            snapshots.CompareWith(log.LogState);
         }
 
         // Compare the identity with the log only if the log's cluster id is known. The id comes from the bootstrap entry, and the
@@ -141,12 +138,13 @@ public sealed record FolderInspection
         using IFile file = files.Open(name);
         bool isUnfinished = name.EndsWith(".tmp", StringComparison.Ordinal)
             || name.StartsWith(InstallFiles.Prefix, StringComparison.Ordinal);
-        FileUse use =
-            DataFolder.IsAside(name) ? FileUse.SetAside
-            : name == ReserveFile.Name ? FileUse.Reserve
-            : SpareSegments.IsSpare(name) ? FileUse.Spare
-            : isUnfinished ? FileUse.Temporary
-            : FileUse.Unknown;
+        FileUse use = name switch
+        {
+            _ when DataFolder.IsAside(name) => FileUse.SetAside,
+            ReserveFile.Name => FileUse.Reserve,
+            _ when SpareSegments.IsSpare(name) => FileUse.Spare,
+            _ => isUnfinished ? FileUse.Temporary : FileUse.Unknown,
+        };
         return new InspectedFile(name, file.Length, use);
     }
 

@@ -30,12 +30,12 @@ public sealed class LogWriter : IDisposable
 
     /// <summary>Creates a writer that appends to a recovered log.</summary>
     /// <param name="drawId">Returns a new random segment id with each call.</param>
-    /// <param name="journal">The recovered log.</param>
+    /// <param name="logState">The recovered log.</param>
     /// <param name="segment">The last segment. If null, <see cref="BeginFirstSegment"/> must be called first.</param>
-    internal LogWriter(IFileSystem files, WalOptions options, Func<ulong> drawId, Journal journal, SegmentWriter? segment)
+    internal LogWriter(IFileSystem files, WalOptions options, Func<ulong> drawId, LogState logState, SegmentWriter? segment)
     {
         (_files, _options, _drawId, _segment) = (files, options, drawId, segment);
-        (_hardState, _last) = (journal.HardState, journal.Last);
+        (_hardState, _last) = (logState.HardState, logState.Last);
     }
 
     /// <summary>
@@ -44,7 +44,6 @@ public sealed class LogWriter : IDisposable
     /// </summary>
     public long PaddingBytes { get; private set; }
 
-    /// <summary>The number of spare segments that are ready for use.</summary>
     public int SpareCount => _spares.Count;
 
     /// <summary>The number of bytes that are left for records in the last segment.</summary>
@@ -171,7 +170,6 @@ public sealed class LogWriter : IDisposable
         return update;
     }
 
-    /// <inheritdoc/>
     public void Dispose() => _segment?.Dispose();
 
     /// <summary>Begins the first segment of a new log. A spare segment must be ready.</summary>

@@ -5,7 +5,7 @@ namespace RaftMQ.Server.Hosting;
 /// the name service, the network and the time synchronisation may start later than the node. Another process may use the port for
 /// a short time.
 /// </summary>
-internal static partial class StartWait
+internal static partial class StartRetry
 {
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan NoticeInterval = TimeSpan.FromMinutes(10);
@@ -19,7 +19,6 @@ internal static partial class StartWait
 
     /// <summary>Starts and runs the node. If the obstacle can end by itself, waits and retries.</summary>
     /// <param name="run">Starts and runs the node. Each attempt looks up names again.</param>
-    /// <param name="stop">Ends the wait.</param>
     public static async Task RunAsync(Func<Task> run, ILogger logger, StopSignal stop)
     {
         string? notice = null;
