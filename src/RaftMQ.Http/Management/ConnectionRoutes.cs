@@ -53,7 +53,8 @@ internal static class ConnectionRoutes
         int open = name.LastIndexOf(" (", StringComparison.Ordinal);
         ClientList found = open >= 0 && name.EndsWith(')')
             && int.TryParse(name.AsSpan()[(open + 2)..^1], NumberStyles.None, CultureInfo.InvariantCulture, out int number)
-            ? await context.Monitor().Clients.ListAsync(new(ClientDepth.Consumers) { Connection = name[..open], Channel = number })
+            ? await context.Monitor().Clients.ListAsync(
+                new(ClientDepth.Consumers) { Connection = name[..open], Channel = number })
             : new([], []);
         if (ClientJson.ChannelsOf(context, found).ToArray() is not [var first, ..] parts)
         {

@@ -26,8 +26,9 @@ internal sealed class ClusterSurvey
     public IReadOnlyList<OverviewNode> Nodes { get; }
 
     /// <summary>All members and this node. A node that still reads its disk knows no members, not even itself.</summary>
-    public IEnumerable<NodeState> States => Nodes.Select(member => member.Node).Append(Self).Distinct().Select(node => new NodeState(
-        node, MemberOf(node), Facts.ContainsKey(node) || IsHeardByLeader(node), Facts.GetValueOrDefault(node)?.Process));
+    public IEnumerable<NodeState> States => Nodes.Select(member => member.Node).Append(Self).Distinct()
+        .Select(node => new NodeState(
+            node, MemberOf(node), Facts.ContainsKey(node) || IsHeardByLeader(node), Facts.GetValueOrDefault(node)?.Process));
 
     private uint Self => Own.Cluster.Node;
 
