@@ -63,7 +63,10 @@ public sealed partial class QueueEngine
     /// An upper bound for the size of a snapshot, known without taking the snapshot. The real size is usually a quarter of the
     /// bound.
     /// </summary>
-    public long MaxSnapshotBytes => SnapshotEncoder.MaxBytesOf(_state);
+    public long MaxSnapshotBytes => SnapshotSize.Of(_state);
+
+    /// <summary>The part of <see cref="MaxSnapshotBytes"/> that a virtual host causes.</summary>
+    public long MaxSnapshotBytesOf(uint virtualHost) => _state.VirtualHosts.Find(virtualHost)?.SnapshotBytes ?? 0;
 
     /// <summary>
     /// A hash of the whole state. Equal states have equal hashes on every node. Reading the hash takes time in proportion to the

@@ -33,6 +33,11 @@ internal static class DerivedState
 
         yield return new { Keys = state.Memory.RequestKeys.Items, Ids = state.Memory.MessageIds.Items };
         yield return new { state.Queues.NextDueMs, Remains = state.Queues.Remains.Count };
+        yield return new
+        {
+            state.VirtualHosts.SnapshotBytes,
+            OfHosts = string.Join(',', state.VirtualHosts.States.Select(host => host.SnapshotBytes)),
+        };
         foreach (Resource resource in ResourceRow.OfEngine.Select(row => row.Resource))
         {
             IEnumerable<long> ofHosts =

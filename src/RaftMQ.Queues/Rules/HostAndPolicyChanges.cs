@@ -138,7 +138,8 @@ internal sealed class HostAndPolicyChanges(EngineState state, RequestScope scope
         foreach ((Queue queue, Policy? found) in queues)
         {
             SettingLayers layers = queue.Layers;
-            queue.Change(isOperator ? layers with { OperatorPolicy = found } : layers with { Policy = found }, state.NowMs);
+            layers = isOperator ? layers with { OperatorPolicy = found } : layers with { Policy = found };
+            state.Queues.Change(queue, layers, state.NowMs);
             scope.Change(queue);
         }
 

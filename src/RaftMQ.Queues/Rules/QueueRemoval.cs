@@ -35,7 +35,6 @@ internal sealed class QueueRemoval(EngineState state, RequestScope scope)
         queue.Ids.Clear();
         queue.Offsets = StoredOffsets.None;
         state.Topology.RemoveBindings(queue);
-        queue.IsDeleted = true;
         state.Queues.Remove(queue);
     }
 }

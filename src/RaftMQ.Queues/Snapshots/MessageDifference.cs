@@ -9,7 +9,7 @@ internal struct MessageDifference
     /// <summary>
     /// The maximum size of an encoded message, in bytes. The terms of the sum are in the order of the fields. The sum assumes
     /// that the sequence numbers of consecutive messages differ by at most 17 billion. For the rare larger difference, as after a
-    /// restore, <see cref="SnapshotEncoder.MaxBytesOf"/> reserves extra space in each queue.
+    /// restore, <see cref="SnapshotSize.Queue"/> has extra space in each queue.
     /// </summary>
     public const int MaxBytes = 5 + 7 + 4 + 4 + 6 + 4 + 6 + 4 + 3 + 3;
 

@@ -11,56 +11,7 @@ internal sealed class SnapshotEncoder(CapturedState state, int chunkBytes)
 {
     public const byte Format = 1;
 
-    // The maximum lengths of records. A number takes one byte for each 7 bits.
-    private const int MaxHeadBytes = 264 + LogCalendar.MaxEncodedBytes;
-    private const int MaxAccountHeadBytes = 24;
-    private const int MaxRunBytes = 27;
-    private const int ConsumerBytes = 64;
-    private const int MaxQueueBytes = 429 + OffsetGaps.MaxEncodedBytes;
-    private const int MaxGroupBytes = 10 + 8;
-    private const int MaxOffsetBytes = 256 + 9;
-
-    /// <summary>The maximum size of a policy without its name and its <see cref="Policy.TextBytes"/>.</summary>
-    private const int MaxPolicyBytes = 24;
-
-    /// <summary>
-    /// The maximum size of a virtual host: the id, the name, the deletion flag, a limit for each resource, and the lengths of the
-    /// description and the tags.
-    /// </summary>
-    private static readonly int MaxHostBytes = 5 + 256 + 3 + 5 + 5 + (9 * ResourceRow.All.Count) + 4;
-
-    /// <summary>The maximum size of the holder and the deadline of a held message.</summary>
-    private const int MaxHoldBytes = 20;
-
-    /// <summary>
-    /// The maximum size of a key. The size includes the header of a generation (a group of keys of similar age) and the key count
-    /// of a virtual host, because any key may be the first that needs them.
-    /// </summary>
-    private const int MaxKeyBytes = 32 + 16 + 8;
-
     private readonly PayloadWriter _writer = new(chunkBytes);
-
-    /// <summary>
-    /// An upper bound for the bytes that <see cref="Encode"/> writes: assumes the maximum length for each record.
-    /// </summary>
-    public static long MaxBytesOf(EngineState state)
-    {
-        EngineMemory memory = state.Memory;
-        return MaxHeadBytes
-            + (state.Runs.InOrder.Count * MaxRunBytes)
-            + (state.Consumers.Count * ConsumerBytes)
-            + (state.VirtualHosts.All.Count * MaxHostBytes) + state.VirtualHosts.TextBytes
-            + (state.Policies.InOrder.Count * (MaxPolicyBytes + state.Policies.MaxNameBytes)) + state.Policies.TextBytes
-            + state.Topology.EncodedBytes
-            + (state.Accounts.Version == 0 ? 0 : MaxAccountHeadBytes + state.Accounts.EncodedBytes)
-            + memory.EncodedOriginBytes
-            + ((state.Queues.Count + state.Queues.Remains.Count) * MaxQueueBytes) + state.Queues.NameBytes
-            + ((state.Queues.Count + state.Queues.Remains.Count) * 2L * (1 + state.Policies.MaxNameBytes))
-            + (memory.GroupMembers.Items * MaxGroupBytes) + (state.VirtualHosts.Used(Resource.Offsets) * MaxOffsetBytes)
-            + (memory.Ready.Items * MessageDifference.MaxBytes)
-            + (memory.Held.Items * (MessageDifference.MaxBytes + MaxHoldBytes))
-            + ((memory.RequestKeys.Items + memory.MessageIds.Items) * MaxKeyBytes);
-    }
 
     public IEnumerable<ReadOnlyMemory<byte>> Encode()
     {

@@ -38,9 +38,6 @@ internal sealed class EngineMemory
 
     public PageStore<ulong, OriginPages.Reference> Origins { get; }
 
-    /// <summary>An upper bound for the size of all origins in a snapshot, in bytes.</summary>
-    public long EncodedOriginBytes { get; set; }
-
     public PageStore<ulong, GroupMember> GroupMembers { get; }
 
     public PageStore<ulong, QueueGroups.ActiveCount> GroupCounts { get; }

@@ -100,7 +100,7 @@ internal sealed class KeyTable(PageStore<ulong, KeyRecord> store, long identity,
         _hashOfOwners += HashOf(_generations[^1], (host, before + keys));
         owners[host.Id] = (host, before + keys);
         host.Count(resource, keys);
-        host.Count(Resource.MemoryBytes, (keys * Footprint.Key) + (before == 0 ? Footprint.KeyGeneration : 0));
+        host.CountSize((keys * Footprint.Key) + (before == 0 ? Footprint.KeyGeneration : 0), keys * SnapshotSize.Key);
     }
 
     /// <summary>Adds a generation. Also used to restore a snapshot.</summary>
@@ -119,7 +119,7 @@ internal sealed class KeyTable(PageStore<ulong, KeyRecord> store, long identity,
             foreach ((VirtualHostState host, long keys) in _generations[0].Owners.Values)
             {
                 host.Count(resource, -keys);
-                host.Count(Resource.MemoryBytes, -(keys * Footprint.Key) - Footprint.KeyGeneration);
+                host.CountSize(-(keys * Footprint.Key) - Footprint.KeyGeneration, -keys * SnapshotSize.Key);
             }
 
             _hashOfOwners -= HashOfOwners(_generations[0]);

@@ -6,13 +6,10 @@ namespace RaftMQ.Queues.State;
 /// </summary>
 internal sealed class OriginPages(EngineMemory memory, VirtualHostState host, uint queue)
 {
-    /// <summary>The maximum size of the position and the length that a snapshot writes before each origin, in bytes.</summary>
-    private const int HeadBytes = 12;
-
     // The pages contain references, which cannot be hashed as bytes. So this class keeps the hash itself.
     private readonly SortedPages<ulong, Reference> _pages = new(memory.Origins, identity: 0);
-    private long _bytes;
-    private long _encodedBytes;
+    private long _memoryBytes;
+    private long _snapshotBytes;
 
     /// <summary>The sum of the hashes of all origins with their positions.</summary>
     public ulong Hash { get; private set; }
@@ -28,9 +25,7 @@ internal sealed class OriginPages(EngineMemory memory, VirtualHostState host, ui
     {
         Origin origin = reference.Origin;
         _pages.Add(position, reference);
-        Count(
-            Footprint.OriginReference + (reference.Group == position ? origin.MemoryBytes : 0),
-            HeadBytes + origin.Encoded.Length);
+        Count(reference.Group == position ? origin : null, 1);
         Hash += HashOf(position, origin);
     }
 
@@ -38,7 +33,7 @@ internal sealed class OriginPages(EngineMemory memory, VirtualHostState host, ui
     {
         (Origin origin, ulong group) = _pages.Remove(position);
         bool wasLast = !_pages.TryGetFrom(group, out _, out Reference left) || left.Group != group;
-        Count(-Footprint.OriginReference - (wasLast ? origin.MemoryBytes : 0), -HeadBytes - origin.Encoded.Length);
+        Count(wasLast ? origin : null, -1);
         Hash -= HashOf(position, origin);
     }
 
@@ -48,8 +43,8 @@ internal sealed class OriginPages(EngineMemory memory, VirtualHostState host, ui
     public void Clear()
     {
         _pages.Clear();
-        Count(-_bytes, -_encodedBytes);
-        Hash = 0;
+        host.CountSize(-_memoryBytes, -_snapshotBytes);
+        (_memoryBytes, _snapshotBytes, Hash) = (0, 0, 0);
     }
 
     public CapturedPages<ulong, Reference> Capture() => _pages.Capture();
@@ -66,12 +61,14 @@ internal sealed class OriginPages(EngineMemory memory, VirtualHostState host, ui
         return sum;
     }
 
-    private void Count(long bytes, long encodedBytes)
+    /// <param name="ofGroup">The origin if the message begins or ends its group; otherwise null.</param>
+    private void Count(Origin? ofGroup, int sign)
     {
-        _bytes += bytes;
-        _encodedBytes += encodedBytes;
-        host.Count(Resource.MemoryBytes, bytes);
-        memory.EncodedOriginBytes += encodedBytes;
+        int memoryBytes = sign * (Footprint.OriginReference + (ofGroup?.MemoryBytes ?? 0));
+        int snapshotBytes = sign * (SnapshotSize.OriginReference + (ofGroup?.Encoded.Length ?? 0));
+        _memoryBytes += memoryBytes;
+        _snapshotBytes += snapshotBytes;
+        host.CountSize(memoryBytes, snapshotBytes);
     }
 
     private ulong HashOf(ulong position, Origin origin) =>

@@ -13,22 +13,13 @@ internal sealed class PolicyTable(VirtualHostTable hosts)
     /// other patterns are under null. So a virtual host can have a policy for each queue, and a name still meets only a few.
     /// </summary>
     private readonly Dictionary<(uint Host, Utf8Text? ExactName), List<Policy>> _candidates = [];
-
-    /// <summary>How many policies have a name of each length.</summary>
-    private readonly int[] _nameLengths = new int[QueueName.MaxBytes + 1];
     private readonly PayloadWriter _writer = new();
 
     /// <summary>All policies by virtual host, and then in the order in which they are tried.</summary>
     public IReadOnlyCollection<Policy> InOrder => _all;
 
-    /// <summary>The sum of <see cref="Policy.TextBytes"/>.</summary>
-    public long TextBytes { get; private set; }
-
     /// <summary>The sum of the hashes of all policies.</summary>
     public ulong Hash { get; private set; }
-
-    /// <summary>The length of the longest policy name, in bytes.</summary>
-    public int MaxNameBytes => Math.Max(0, _nameLengths.AsSpan().LastIndexOfAnyExcept(0));
 
     /// <summary>Negative if the first policy is tried before the second.</summary>
     public static int Compare(Policy one, Policy other) =>
@@ -156,9 +147,7 @@ internal sealed class PolicyTable(VirtualHostTable hosts)
     {
         VirtualHostState host = hosts.FindOrDeleted(policy.VirtualHost);
         host.Count(Resource.Policies, sign);
-        host.Count(Resource.MemoryBytes, sign * policy.MemoryBytes);
-        _nameLengths[policy.Name.Bytes.Length] += sign;
-        TextBytes += sign * policy.TextBytes;
+        host.CountSize(sign * policy.MemoryBytes, sign * (SnapshotSize.Policy + policy.Name.Bytes.Length + policy.TextBytes));
         Hash += (ulong)sign * HashOf(policy);
     }
 }

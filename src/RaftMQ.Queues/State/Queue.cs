@@ -122,7 +122,7 @@ internal sealed class Queue(
         set
         {
             Host.Count(Resource.Offsets, value.ByName.Count - field.ByName.Count);
-            Host.Count(Resource.MemoryBytes, value.MemoryBytes - field.MemoryBytes);
+            Host.CountSize(value.MemoryBytes - field.MemoryBytes, value.SnapshotBytes - field.SnapshotBytes);
             field = value;
         }
     } = StoredOffsets.None;

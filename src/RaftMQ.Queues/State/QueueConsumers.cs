@@ -127,7 +127,7 @@ internal sealed class QueueConsumers(EngineMemory memory, VirtualHostState host)
         }
     }
 
-    private void CountIndexes(int sign) => host.Count(Resource.MemoryBytes, sign * Footprint.FirstConsumer);
+    private void CountIndexes(int sign) => host.CountSize(sign * Footprint.FirstConsumer, 0);
 
     private static ConsumerStates StatesOf(Consumer consumer)
     {

@@ -44,7 +44,7 @@ internal sealed class QueueGroups(EngineMemory memory, VirtualHostState host, ui
 
     public void Add(ulong position, GroupMember member)
     {
-        host.Count(Resource.MemoryBytes, BytesOf(Count + 1) - BytesOf(Count));
+        CountMembers(1);
         _members.Add(position, member);
         IndexActive(position, member, 1);
     }
@@ -54,7 +54,7 @@ internal sealed class QueueGroups(EngineMemory memory, VirtualHostState host, ui
     {
         if (Find(position) is { } member)
         {
-            host.Count(Resource.MemoryBytes, BytesOf(Count - 1) - BytesOf(Count));
+            CountMembers(-1);
             _members.Remove(position);
             IndexActive(position, member, -1);
         }
@@ -76,7 +76,7 @@ internal sealed class QueueGroups(EngineMemory memory, VirtualHostState host, ui
     /// <summary>Removes everything at once.</summary>
     public void Clear()
     {
-        host.Count(Resource.MemoryBytes, -BytesOf(Count));
+        CountMembers(-Count);
         _members.Clear();
         _activeCounts.Clear();
         _blocked.Clear();
@@ -104,6 +104,9 @@ internal sealed class QueueGroups(EngineMemory memory, VirtualHostState host, ui
             index.Remove(group, OrderOf(position));
         }
     }
+
+    private void CountMembers(long added) =>
+        host.CountSize(BytesOf(Count + added) - BytesOf(Count), added * SnapshotSize.GroupMember);
 
     private void IndexActive(ulong position, GroupMember member, int sign)
     {

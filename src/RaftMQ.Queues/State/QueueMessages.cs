@@ -108,6 +108,7 @@ internal sealed class QueueMessages
     {
         _held.Add(position, new Hold(message, holder, untilMs));
         _byHolder.Add(holder, position);
+        _host.CountSize(0, SnapshotSize.Hold);
         if (untilMs != long.MaxValue)
         {
             _deadlines.Add((ulong)untilMs, position);
@@ -135,6 +136,7 @@ internal sealed class QueueMessages
 
         _held.Remove(stored.Position);
         _byHolder.Remove(stored.Holder, stored.Position);
+        _host.CountSize(0, -SnapshotSize.Hold);
         if (stored.UntilMs != long.MaxValue)
         {
             _deadlines.Remove((ulong)stored.UntilMs, stored.Position);
@@ -188,7 +190,7 @@ internal sealed class QueueMessages
         Invariant.Require(Shared == 0, "shared bodies are released one by one");
         _host.Count(Resource.Messages, -Count);
         _host.Count(Resource.Bytes, -Bytes);
-        _host.Count(Resource.MemoryBytes, -BytesOf(_counted));
+        _host.CountSize(-BytesOf(_counted), -(_counted * SnapshotSize.Message) - (_held.Count * SnapshotSize.Hold));
         _ready.Clear();
         _held.Clear();
         _deadlines.Clear();
@@ -371,13 +373,13 @@ internal sealed class QueueMessages
     private void CountInHost(in Message message, int sign)
     {
         _host.Count(Resource.Messages, sign);
-        _host.Count(Resource.MemoryBytes, BytesOf(_counted + sign) - BytesOf(_counted));
+        _host.CountSize(BytesOf(_counted + sign) - BytesOf(_counted), sign * SnapshotSize.Message);
         _counted += sign;
         Shared += message.IsShared ? sign : 0;
         if (!message.IsShared || _memory.SharedBodies.Count(message, sign))
         {
             _host.Count(Resource.Bytes, sign * (long)message.Length);
-            _host.Count(Resource.MemoryBytes, message.IsShared ? sign * Footprint.SharedBody : 0);
+            _host.CountSize(message.IsShared ? sign * Footprint.SharedBody : 0, 0);
         }
     }
 

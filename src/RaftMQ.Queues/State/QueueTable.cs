@@ -23,9 +23,6 @@ internal sealed class QueueTable(EngineMemory memory)
 
     public int Count => _byId.Count;
 
-    /// <summary>The total bytes of all queue names, including the names in arguments and dead-letter targets.</summary>
-    public long NameBytes { get; private set; }
-
     /// <summary>Where the search for the next queue id begins.</summary>
     public uint NextId { get; set; } = 1;
 
@@ -62,7 +59,7 @@ internal sealed class QueueTable(EngineMemory memory)
     public void Add(Queue queue)
     {
         _changed.Add(queue);
-        CountMemory(queue, 1);
+        CountSize(queue, 1);
         if (queue.IsDeleted)
         {
             _remains.Add(queue.Id, queue);
@@ -80,9 +77,12 @@ internal sealed class QueueTable(EngineMemory memory)
         }
     }
 
-    /// <summary>Removes a deleted queue. If it still has messages or bindings, it goes to the <see cref="Remains"/>.</summary>
+    /// <summary>Deletes a queue. If it still has messages or bindings, it goes to the <see cref="Remains"/>.</summary>
     public void Remove(Queue queue)
     {
+        CountSize(queue, -1);
+        queue.IsDeleted = true;
+        CountSize(queue, 1);
         Reindex(queue, QueueIndexEntry.Nothing);
         queue.Host.Count(ResourceOf(queue), -1);
         _byHost.Remove(queue.Host.Id, queue.Id);
@@ -117,15 +117,15 @@ internal sealed class QueueTable(EngineMemory memory)
         _remains.Remove(queue.Id);
         _changed.Remove(queue);
         _hash -= queue.Hash;
-        CountMemory(queue, -1);
+        CountSize(queue, -1);
     }
 
-    /// <summary>Gives a queue layers with other overrides.</summary>
-    public void Override(Queue queue, SettingLayers layers, long nowMs)
+    /// <summary>Gives a queue other overrides or policies.</summary>
+    public void Change(Queue queue, SettingLayers layers, long nowMs)
     {
-        CountMemory(queue, -1);
+        CountSize(queue, -1);
         queue.Change(layers, nowMs);
-        CountMemory(queue, 1);
+        CountSize(queue, 1);
     }
 
     /// <summary>Brings the indexes up to date after a queue has changed.</summary>
@@ -214,16 +214,22 @@ internal sealed class QueueTable(EngineMemory memory)
         }
     }
 
-    private void CountMemory(Queue queue, int sign)
+    private static void CountSize(Queue queue, int sign)
     {
-        NameBytes += sign * NameBytesOf(queue.Name, queue.Layers);
-        queue.Host.Count(Resource.MemoryBytes, sign * MemoryBytesOf(queue.Name, queue.Layers));
+        SettingLayers layers = queue.Layers;
+
+        // A snapshot does not name the policies of a deleted queue.
+        int policyBytes = queue.IsDeleted ? 0 : NameBytesOf(layers.Policy) + NameBytesOf(layers.OperatorPolicy);
+        int snapshotBytes = SnapshotSize.Queue + NameBytesOf(queue.Name, layers) + policyBytes;
+        queue.Host.CountSize(sign * MemoryBytesOf(queue.Name, layers), sign * snapshotBytes);
     }
 
     private static Resource ResourceOf(Queue queue) => queue.IsDelayQueue ? Resource.Exchanges : Resource.Queues;
 
     private static int NameBytesOf(QueueName name, SettingLayers layers) =>
         name.Utf8.Length + layers.Declaration.TextBytes + layers.Overrides.TextBytes;
+
+    private static int NameBytesOf(Policy? policy) => policy?.Name.Bytes.Length ?? 0;
 
     private static long First(PairSet times) => times.TryGetFirst(out Pair pair) ? (long)pair.First : long.MaxValue;
 

@@ -3,13 +3,16 @@ namespace RaftMQ.Queues.State;
 /// <summary>The offsets of the named readers of a stream. Immutable, so a snapshot needs no copy.</summary>
 /// <param name="ByName">The offsets, sorted by the bytes of the names.</param>
 /// <param name="Hash">The sum of the hashes of all offsets with their names.</param>
-/// <param name="MemoryBytes">The <see cref="Footprint"/> of all offsets.</param>
-internal sealed record StoredOffsets(ImmutableSortedDictionary<Utf8Text, long> ByName, ulong Hash, long MemoryBytes)
+internal sealed record StoredOffsets(ImmutableSortedDictionary<Utf8Text, long> ByName, ulong Hash, long NameBytes)
 {
     public static StoredOffsets None { get; } = new(
         ImmutableSortedDictionary.Create<Utf8Text, long>(
             Comparer<Utf8Text>.Create((one, other) => one.Bytes.Span.SequenceCompareTo(other.Bytes.Span))),
         0, 0);
+
+    public long MemoryBytes => NameBytes + ((long)ByName.Count * Footprint.Offset);
+
+    public long SnapshotBytes => NameBytes + ((long)ByName.Count * SnapshotSize.Offset);
 
     public static int BytesOf(Utf8Text name) => Footprint.Offset + name.Bytes.Length;
 
@@ -21,8 +24,8 @@ internal sealed record StoredOffsets(ImmutableSortedDictionary<Utf8Text, long> B
     {
         ImmutableSortedDictionary<Utf8Text, long> changed =
             offset is { } value ? ByName.SetItem(name.Copy(), value) : ByName.Remove(name);
-        return new StoredOffsets(
-            changed, Hash - HashOf(Find(name)) + HashOf(offset), MemoryBytes + ((changed.Count - ByName.Count) * BytesOf(name)));
+        long nameBytes = NameBytes + ((changed.Count - ByName.Count) * name.Bytes.Length);
+        return new StoredOffsets(changed, Hash - HashOf(Find(name)) + HashOf(offset), nameBytes);
 
         ulong HashOf(long? stored) => stored is null ? 0
             : RecordHash.Of(Identity.Of(Identity.Offset, queue), (ulong)stored, RecordHash.OfBytes(0, name.Bytes.Span));

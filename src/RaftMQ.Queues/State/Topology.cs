@@ -61,9 +61,6 @@ internal sealed class Topology(EngineMemory memory)
     /// <summary>The sum of the hashes of all exchanges and bindings.</summary>
     public ulong Hash { get; private set; }
 
-    /// <summary>An upper bound for the size of all exchanges and bindings in a snapshot, in bytes.</summary>
-    public long EncodedBytes { get; private set; }
-
     /// <summary>
     /// The running total of the <see cref="Queues.Work"/> steps of all changes in this process. The total is not replicated, so
     /// only the difference between two readings is meaningful.
@@ -150,9 +147,9 @@ internal sealed class Topology(EngineMemory memory)
     /// <summary>Gives an exchange another policy.</summary>
     public void SetPolicy(Exchange exchange, Policy? policy)
     {
-        Count(HashOf(exchange, out int bytes), bytes, -1);
+        Count(exchange, -1);
         exchange.Policy = policy;
-        Count(HashOf(exchange, out bytes), bytes, 1);
+        Count(exchange, 1);
     }
 
     /// <summary>Gives the next request its budget for removing bindings.</summary>
@@ -280,24 +277,22 @@ internal sealed class Topology(EngineMemory memory)
     private void Count(Exchange exchange, int sign)
     {
         exchange.Host.Count(Resource.Exchanges, IsPredefined(exchange.Name) ? 0 : sign);
-        exchange.Host.Count(Resource.MemoryBytes, sign * exchange.MemoryBytes);
-        Count(HashOf(exchange, out int bytes), bytes, sign);
+        Count(exchange.Host, HashOf(exchange, out int bytes), exchange.MemoryBytes, bytes, sign);
     }
 
     private void Count(Binding binding, int sign)
     {
         binding.Source.Host.Count(Resource.Bindings, sign * binding.Amount);
-        binding.Source.Host.Count(Resource.MemoryBytes, sign * binding.MemoryBytes);
         Work += binding.Words * Queues.Work.Comparison;
-        Count(HashOf(binding), NumberBytes + binding.Identity.Bytes.Length, sign);
+        Count(binding.Source.Host, HashOf(binding), binding.MemoryBytes, NumberBytes + binding.Identity.Bytes.Length, sign);
     }
 
-    private void Count(ulong hash, int bytes, int sign)
+    private void Count(VirtualHostState host, ulong hash, int memoryBytes, int snapshotBytes, int sign)
     {
         Version++;
-        Work += Queues.Work.Definition + (bytes / Queues.Work.BytesPerStep);
+        Work += Queues.Work.Definition + (snapshotBytes / Queues.Work.BytesPerStep);
         Hash += (ulong)sign * hash;
-        EncodedBytes += sign * bytes;
+        host.CountSize(sign * memoryBytes, sign * snapshotBytes);
     }
 
     private static ulong HashOf(Exchange exchange, out int bytes)

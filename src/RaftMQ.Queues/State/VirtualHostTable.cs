@@ -22,6 +22,9 @@ internal sealed class VirtualHostTable
     /// <summary>The bytes of all descriptions and tags.</summary>
     public long TextBytes { get; private set; }
 
+    /// <summary>The sum of all <see cref="VirtualHostState.SnapshotBytes"/>.</summary>
+    public long SnapshotBytes { get; set; }
+
     /// <summary>The sum of the hashes of all virtual hosts.</summary>
     public ulong Hash { get; private set; }
 
@@ -55,7 +58,7 @@ internal sealed class VirtualHostTable
     /// deleted queues can outlive their virtual host. Through the placeholder, they still count towards the usage of the cluster.
     /// </summary>
     public VirtualHostState FindOrDeleted(uint id) =>
-        Find(id) ?? new VirtualHostState(new VirtualHostInfo(id, default) { IsDeleted = true }, _used);
+        Find(id) ?? new VirtualHostState(new VirtualHostInfo(id, default) { IsDeleted = true }, this);
 
     /// <summary>Appends a virtual host, or updates the virtual host with the same id.</summary>
     public VirtualHostState Set(VirtualHostInfo info)
@@ -69,7 +72,7 @@ internal sealed class VirtualHostTable
         }
         else
         {
-            host = _byId[info.Id] = _byName[info.Name] = new VirtualHostState(info, _used);
+            host = _byId[info.Id] = _byName[info.Name] = new VirtualHostState(info, this);
             All = new([.. All, info]);
         }
 
@@ -117,11 +120,9 @@ internal sealed class VirtualHostTable
 /// <summary>
 /// A virtual host and its resource usage. The usage is derived: each collection counts what it adds and removes.
 /// </summary>
-/// <param name="info">The name and the limits.</param>
-/// <param name="usedByCluster">The usage of all virtual hosts, by resource.</param>
-internal sealed class VirtualHostState(VirtualHostInfo info, long[] usedByCluster)
+internal sealed class VirtualHostState(VirtualHostInfo info, VirtualHostTable cluster)
 {
-    private readonly long[] _used = new long[usedByCluster.Length];
+    private readonly long[] _used = new long[ResourceRow.All.Count + 1];
     private readonly Dictionary<ulong, int> _consumersByUser = [];
     private HostCounters _counters;
 
@@ -144,6 +145,9 @@ internal sealed class VirtualHostState(VirtualHostInfo info, long[] usedByCluste
     /// <summary>Pairs of due time and queue id, for the queues of this virtual host; derived.</summary>
     public PairSet? Due { get; set; }
 
+    /// <summary>The <see cref="SnapshotSize"/> of all contents.</summary>
+    public long SnapshotBytes { get; private set; }
+
     public long Used(Resource resource) => _used[(int)resource];
 
     /// <param name="user">See <see cref="Users.User.TagOf"/>.</param>
@@ -156,7 +160,17 @@ internal sealed class VirtualHostState(VirtualHostInfo info, long[] usedByCluste
     public void Count(Resource resource, long amount)
     {
         _used[(int)resource] += amount;
-        usedByCluster[(int)resource] += amount;
+        cluster.CountForCluster(resource, amount);
+    }
+
+    /// <summary>Counts the two sizes that each part of the state has. Negative amounts free them.</summary>
+    /// <param name="memoryBytes">See <see cref="Footprint"/>.</param>
+    /// <param name="snapshotBytes">See <see cref="SnapshotSize"/>.</param>
+    public void CountSize(long memoryBytes, long snapshotBytes)
+    {
+        Count(Resource.MemoryBytes, memoryBytes);
+        SnapshotBytes += snapshotBytes;
+        cluster.SnapshotBytes += snapshotBytes;
     }
 
     /// <param name="consumer">A consumer that was added or removed.</param>
@@ -164,10 +178,10 @@ internal sealed class VirtualHostState(VirtualHostInfo info, long[] usedByCluste
     public void Count(Consumer consumer, int sign)
     {
         Count(Resource.Consumers, sign);
-        Count(Resource.MemoryBytes, sign * Footprint.Consumer);
+        CountSize(sign * Footprint.Consumer, sign * SnapshotSize.Consumer);
         if ((_consumersByUser[consumer.User] = ConsumersOf(consumer.User) + sign) == 0)
         {
-            _consumersByUser.Remove(consumer.User);
+            _consumersByUser.RemoveAndShrink(consumer.User);
         }
     }
 }

@@ -75,8 +75,12 @@ internal sealed class DiskCapacity(ReplicaContext context)
 
         // Accepted entries that are not on the disk yet need space, too.
         bool fits = !IsFull && context.Core.Uncommitted.Bytes + bytes <= FreeBytes;
-        return !fits ? (RequestOutcome.DiskFull, Limit)
-            : context.Core.MajorityAcceptsPublishes ? null
+        if (!fits)
+        {
+            return (RequestOutcome.DiskFull, Limit);
+        }
+
+        return context.Core.MajorityAcceptsPublishes ? null
             : (RequestOutcome.DiskFull, new LimitReached(NodeLimit.NodesWithSpace, context.Core.Membership!.Majority));
     }
 
@@ -102,16 +106,12 @@ internal sealed class DiskCapacity(ReplicaContext context)
         });
     }
 
-    /// <summary>
-    /// Tells the disk how much space the next snapshot needs. The reported size includes a margin, so that it does not change
-    /// with every tick.
-    /// </summary>
     private void ReportSnapshotSize()
     {
         long bytes = SnapshotStore.FileBytesOf(context.Machine.MaxSnapshotBytes);
         if (bytes > _snapshotBytes || bytes < _snapshotBytes / 2)
         {
-            _snapshotBytes = bytes + (bytes / 8);
+            _snapshotBytes = DiskShare.ReserveFor(context.Machine);
             context.Ports.AskDisk(new NextSnapshotSize(_snapshotBytes));
         }
     }

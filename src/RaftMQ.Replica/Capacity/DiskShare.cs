@@ -7,12 +7,15 @@ namespace RaftMQ.Replica.Capacity;
 /// <param name="UnusedBytes">The space that is left on the disk; null if the rule is not in force on this node now.</param>
 public readonly record struct DiskShare(long? UnusedBytes)
 {
-    /// <summary>The approximate overhead of a message in the log and in two snapshots, without its payload.</summary>
-    private const int BytesPerMessage = 64;
+    /// <summary>The space that a node keeps free for its next snapshot. The margin saves a new value with each tick.</summary>
+    public static long ReserveFor(QueueEngine queues) => SnapshotStore.FileBytesOf(queues.MaxSnapshotBytes) / 8 * 9;
 
-    /// <summary>Estimates how many bytes a virtual host uses on the disk of each node.</summary>
+    /// <summary>
+    /// Estimates how many bytes a virtual host takes on the disk of each node. Its part of a snapshot counts twice: once for the
+    /// reserve, and once for the two snapshots on disk, which are usually far below their upper bound.
+    /// </summary>
     public static long UsedBy(QueueEngine queues, uint virtualHost) =>
-        queues.Used(virtualHost, Resource.Bytes) + (queues.Used(virtualHost, Resource.Messages) * BytesPerMessage);
+        queues.Used(virtualHost, Resource.Bytes) + (2 * queues.MaxSnapshotBytesOf(virtualHost));
 
     /// <summary>The limit in bytes for a virtual host with the given usage.</summary>
     public long MostFor(long usedBytes) => UnusedBytes is { } unused ? SharedLimit.ShareOf(usedBytes + unused, 0) : long.MaxValue;

@@ -168,6 +168,33 @@ public sealed class FootprintTests
         _engine.MaxSnapshotBytes.ShouldBeInRange(bytes, 67 * bytes / 10);
     }
 
+    [Theory]
+    [InlineData(1)]
+    [InlineData(300)]
+    public void A_dead_letter_history_is_reserved_as_often_as_it_is_written_and_is_charged_to_its_virtual_host(int routingKeys)
+    {
+        Send(1, _ => Request.Encode(new CreateVirtualHost(Utf8Text.Of("tenant"))));
+        static Utf8Text Hop(int i) => Utf8Text.Of($"{i}".PadRight(255, 'x'));
+        for (int i = 0; i <= 8; i++)
+        {
+            QueueSettings settings = i == 8 ? QueueSettings.Default
+                : QueueSettings.Default with { TimeToLiveMs = 0, DeadLetters = new DeadLetterTarget(Hop(i + 1), null) };
+            Send(1, _ => Request.Encode(new DeclareExchange(1, Hop(i), new ExchangeSettings(ExchangeType.Fanout))));
+            Send(1, _ => Request.Encode(new DeclareQueue(new QueueName(Hop(i).Bytes, 1), settings)));
+            Send(1, _ => Request.Encode(new Bind(1, Hop(i), Hop(i), default)));
+        }
+
+        (long ofAll, long ofTenant) = (_engine.MaxSnapshotBytes, _engine.MaxSnapshotBytesOf(1));
+        Send(300, i => Request.Encode(
+            new Publish(new MessageContent(Hop(0).Bytes, Hop(i % routingKeys).Bytes, default)) { VirtualHost = 1 }));
+
+        _engine.CountsOf(new QueueName(Hop(8).Bytes, 1))!.Value.Ready.ShouldBe(300);
+        using EngineSnapshot snapshot = _engine.Capture();
+        long bytes = snapshot.Encode(10_000).Sum(chunk => (long)chunk.Length);
+        _engine.MaxSnapshotBytes.ShouldBeInRange(bytes, 2 * bytes);
+        (_engine.MaxSnapshotBytesOf(1) - ofTenant).ShouldBe(_engine.MaxSnapshotBytes - ofAll);
+    }
+
     private void Fill(int queues, int messages, int held, int keys, int consumers)
     {
         Send(queues, i => Request.Encode(new DeclareQueue(Name(i), QueueSettings.Default)));

@@ -39,4 +39,37 @@ public sealed class DiskShareTests
             cluster.Do(asked, QueueRequest.Of(publish)).Reply.Published.QueueCount.ShouldBe(1);
         }
     }
+
+    [Fact]
+    public void A_virtual_host_pays_for_the_space_that_its_snapshots_need()
+    {
+        var cluster = new TestCluster(seed: 3, nodes: 1);
+        TestNode node = cluster.StartAndElect();
+        uint other = cluster.Do(1, QueueRequest.Of(new CreateVirtualHost(Utf8Text.Of("other")))).Reply.Declared.Id;
+        var queue = QueueName.Of("orders", other);
+        cluster.Do(1, QueueRequest.Of(new DeclareQueue(queue, QueueSettings.Default)));
+        for (int i = 0; i < 20; i++)
+        {
+            cluster.Do(1, Ask.Create($"copy-{i}"));
+            cluster.Do(1, QueueRequest.Of(new Bind(0, Utf8Text.Of("amq.fanout"), Utf8Text.Of($"copy-{i}"), default)));
+        }
+
+        node.Disk.CapacityBytes = node.Disk.UsedBytes + (4 * 1024 * 1024);
+
+        // The log has each routing key once, and a snapshot has it once for each queue.
+        OperationResult refused = Enumerable.Range(0, 1_000).Select(i =>
+        {
+            cluster.Pass();
+            var content = new MessageContent("amq.fanout"u8.ToArray(), Utf8Text.Of($"{i}".PadRight(255)).Bytes, default);
+            return cluster.Do(1, QueueRequest.Of(new Publish(content)));
+        }).First(result => result.Outcome != RequestOutcome.Replied);
+
+        refused.Limit.Limit.ShouldBe(NodeLimit.DiskShare);
+        var publish = new Publish(MessageContent.For(queue, new byte[4_000])) { VirtualHost = other };
+        for (int i = 0; i < 25; i++)
+        {
+            cluster.Pass();
+            cluster.Do(1, QueueRequest.Of(publish)).Reply.Published.QueueCount.ShouldBe(1);
+        }
+    }
 }

@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.CommandLine.Help;
 using RaftMQ.Simulation.Runs;
 using RaftMQ.Simulator.Runs;
+using RaftMQ.Simulator.Search;
 
 namespace RaftMQ.Simulator.Commands;
 
@@ -56,6 +57,7 @@ internal sealed class CommandLine(
             root.Add(option);
         }
 
+        root.Add(new SearchCommand(output, errors, stop.Token).Build());
         root.SetAction(Simulate);
         return root;
     }

@@ -96,7 +96,7 @@ internal sealed class SharedOptions
     private static Option<T> Parsed<T>(string name, string helpName, string description, Func<ArgumentResult, T> parse) =>
         new(name) { HelpName = helpName, Description = description, CustomParser = result => parse(result)! };
 
-    private static Option<int?> Bounded(string name, string helpName, string description, int min, int max) =>
+    public static Option<int?> Bounded(string name, string helpName, string description, int min, int max) =>
         Parsed<int?>(name, helpName, description, result =>
         {
             string text = result.Tokens[0].Value;

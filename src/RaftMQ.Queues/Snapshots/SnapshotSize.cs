@@ -1,0 +1,47 @@
+namespace RaftMQ.Queues.Snapshots;
+
+/// <summary>
+/// The maximum sizes of the records that <see cref="SnapshotEncoder"/> writes, in bytes. A number takes one byte for each 7 bits.
+/// Each collection counts its records in <see cref="VirtualHostState.SnapshotBytes"/>. A node reserves the sum on its disk, so
+/// all that a virtual host makes the node reserve is charged to that virtual host (docs/decisions/0033).
+/// </summary>
+internal static class SnapshotSize
+{
+    public const int Message = MessageDifference.MaxBytes;
+
+    /// <summary>The holder and the deadline of a held message.</summary>
+    public const int Hold = 20;
+
+    /// <summary>The position and the length before an origin. The origin itself is written once for a group.</summary>
+    public const int OriginReference = 12;
+
+    public const int GroupMember = 10 + 8;
+
+    /// <summary>Without the name of the reader.</summary>
+    public const int Offset = 1 + 9;
+
+    /// <summary>With the header of a generation and the count of a virtual host, because any key may be the first.</summary>
+    public const int Key = 32 + 16 + 8;
+
+    public const int Consumer = 64;
+
+    /// <summary>Without its name, its arguments, and the names in its overrides and of its policies.</summary>
+    public const int Queue = 431 + OffsetGaps.MaxEncodedBytes;
+
+    /// <summary>Without its name, its pattern and its definition.</summary>
+    public const int Policy = 24;
+
+    private const int Head = 264 + LogCalendar.MaxEncodedBytes;
+    private const int AccountHead = 24;
+    private const int Run = 27;
+
+    /// <summary>The id, the name, the deletion flag, a limit for each resource, and the lengths of description and tags.</summary>
+    private static readonly int VirtualHost = 5 + 256 + 3 + 5 + 5 + (9 * ResourceRow.All.Count) + 4;
+
+    /// <summary>An upper bound for a whole snapshot: the contents of the virtual hosts, and what administrators create.</summary>
+    public static long Of(EngineState state) => Head
+        + (state.Runs.InOrder.Count * Run)
+        + (state.VirtualHosts.All.Count * VirtualHost) + state.VirtualHosts.TextBytes
+        + (state.Accounts.Version == 0 ? 0 : AccountHead + state.Accounts.EncodedBytes)
+        + state.VirtualHosts.SnapshotBytes;
+}

@@ -1,0 +1,97 @@
+using RaftMQ.Queues;
+using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Limits;
+using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Results;
+
+namespace RaftMQ.Simulator.Search;
+
+/// <summary>An engine that gets its entries as from a leader, and the processor time that they take.</summary>
+internal sealed class MeasuredEngine
+{
+    /// <summary>Large enough to show a wrong estimate, and small enough for many sequences in a second.</summary>
+    private const long MaxMemoryBytes = 12 * 1024 * 1024;
+
+    /// <summary>The rest of a sequence is left out after these steps of <see cref="Work"/>.</summary>
+    private const long MaxWork = 2_000_000;
+
+    private const int RequestsPerEntry = 256;
+    private const uint Run = 1;
+
+    private readonly EngineResults _results = new();
+    private readonly BatchWriter _writer = new() { MaxBytes = int.MaxValue };
+    private long _nowMs = 1_700_000_000_000;
+
+    public MeasuredEngine()
+    {
+        Apply(BatchWriter.Alone(new OpenRun(Node: 1, Former: 0, Nonce: 1)));
+        Apply(BatchWriter.Alone(new ChangeLimits(new LimitChanges().Set(EngineLimit.MaxMemoryBytes, MaxMemoryBytes))));
+    }
+
+    public QueueEngine Engine { get; } = new();
+
+    /// <summary>The deliveries that the caller has not taken out of this list.</summary>
+    public List<Delivery> Deliveries { get; } = [];
+
+    public long CountedSteps { get; private set; }
+
+    public TimeSpan ProcessorTime { get; private set; }
+
+    public bool IsSpent => CountedSteps >= MaxWork;
+
+    /// <summary>Applies requests until a whole entry is refused, and then everything that is due.</summary>
+    public void Send(IEnumerable<byte[]> requests)
+    {
+        foreach (byte[][] batch in requests.Chunk(RequestsPerEntry))
+        {
+            // An entry that is cut executes only its first requests.
+            for (int done = 0; done < batch.Length && !IsSpent; done += _results.Requests.Count)
+            {
+                Array.ForEach(batch[done..], request => _writer.TryAdd(request));
+                Apply(_writer.Complete(Run, Engine.FindRun(Run)!.Value.LastBatch + 1));
+            }
+
+            if (IsSpent || _results.Requests.All(result => result.Refusal != Refusal.None))
+            {
+                break;
+            }
+
+            Wait(0);
+        }
+    }
+
+    public void Wait(long milliseconds)
+    {
+        _nowMs += milliseconds;
+        while (!IsSpent && NextEntryOfLeader() is { } entry)
+        {
+            Apply(entry);
+        }
+    }
+
+    private byte[]? NextEntryOfLeader()
+    {
+        if (Engine.NextHostWithoutHeaders(0) is not { } host)
+        {
+            return Engine.NextAdvanceMs <= _nowMs + 1 ? BatchWriter.Alone(default(AdvanceTime)) : null;
+        }
+
+        IEnumerable<Delivery> letters = Engine.DeadLettersWithoutHeaders(host, 0).Take(RouteDeadLetters.MaxLetters);
+        return BatchWriter.Alone(
+            new RouteDeadLetters([.. letters.Select(letter => new DeadLetterHeaders(letter.Queue, letter.Position, default))]));
+    }
+
+    private void Apply(byte[] payload)
+    {
+        // A node checks an entry on another thread, so the check is not measured.
+        var entry = new CommittedEntry(Engine.LastIndex + 1, ++_nowMs, payload) { IsChecked = Batch.TryRead(payload, out _) };
+        TimeSpan before = Environment.CpuUsage.TotalTime;
+        Engine.Apply(entry, _results);
+        ProcessorTime += Environment.CpuUsage.TotalTime - before;
+        CountedSteps += _results.Work;
+        Deliveries.AddRange(_results.Deliveries);
+
+        // A node reads the hash after each turn, which empties the set of changed queues.
+        _ = Engine.StateHash;
+    }
+}

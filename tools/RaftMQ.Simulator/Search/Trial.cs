@@ -1,0 +1,96 @@
+using System.Runtime.CompilerServices;
+using RaftMQ.Queues;
+using RaftMQ.Replica.Capacity;
+
+namespace RaftMQ.Simulator.Search;
+
+/// <summary>A real cost divided by its estimate.</summary>
+internal enum Ratio
+{
+    /// <summary>The live heap for each counted byte of memory.</summary>
+    Heap,
+
+    /// <summary>The disk that a virtual host occupies or reserves, for each byte that its share of the disk counts.</summary>
+    Disk,
+
+    /// <summary>The disk that is reserved for a snapshot, for each counted byte of memory, which apply limits.</summary>
+    Reserve,
+
+    /// <summary>The processor time for each counted step of 50 ns, in the worst part of the sequence.</summary>
+    Time,
+}
+
+/// <summary>A sequence that was executed in a new engine, with its ratios.</summary>
+/// <param name="Niche">The kind of the last step that has changed the counted memory much.</param>
+internal sealed record Trial(IReadOnlyList<Step> Steps, StepKind Niche, IReadOnlyDictionary<Ratio, double> Ratios)
+{
+    /// <summary>The highest ratio of bytes that is no defect.</summary>
+    public const double MaxRatioOfBytes = 2;
+
+    /// <summary>Nobody pays for the 6 MiB of pooled pages and cached routes. So they are allowed in addition.</summary>
+    private const double FreeMemoryBytes = 6 * 1024 * 1024 / MaxRatioOfBytes;
+
+    /// <summary>Added to the other estimates, so that the fixed costs of a tiny state are no finding.</summary>
+    private const double FreeDiskBytes = 64 * 1024;
+
+    private const double FreeSteps = 200_000;
+    private const double StepNs = 50;
+
+    /// <summary>Measures the heap of the whole process, so no other thread may allocate meanwhile.</summary>
+    public static Trial Of(IReadOnlyList<Step> steps)
+    {
+        long before = LiveBytes();
+        QueueEngine engine = Execute(steps, out double time, out StepKind niche);
+        long snapshotBytes = SnapshotBytesOf(engine);
+        long heapBytes = LiveBytes() - before;
+
+        // A node keeps two snapshots, and space for a third.
+        long reserveBytes = DiskShare.ReserveFor(engine);
+        long diskBytes = engine.MessageBytes + (2 * snapshotBytes) + reserveBytes;
+        long memoryBytes = engine.Used(Tenant.VirtualHost, Resource.MemoryBytes);
+        return new Trial(steps, niche, new Dictionary<Ratio, double>
+        {
+            [Ratio.Heap] = Math.Round(heapBytes / (memoryBytes + FreeMemoryBytes), 2),
+            [Ratio.Disk] = Math.Round(diskBytes / (DiskShare.UsedBy(engine, Tenant.VirtualHost) + FreeDiskBytes), 2),
+            [Ratio.Reserve] = Math.Round(reserveBytes / (memoryBytes + FreeDiskBytes), 2),
+            [Ratio.Time] = Math.Round(time, 2),
+        });
+    }
+
+    /// <summary>The time depends on the machine and its load, so it is never a failure.</summary>
+    public bool Exceeds(Ratio ratio) => ratio != Ratio.Time && Ratios[ratio] > MaxRatioOfBytes;
+
+    /// <summary>Not inlined, so that only the engine is alive afterwards.</summary>
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private static QueueEngine Execute(IReadOnlyList<Step> steps, out double timeRatio, out StepKind niche)
+    {
+        var engine = new MeasuredEngine();
+        var tenant = new Tenant(engine);
+        (timeRatio, niche, long largestChange) = (0, default, 0);
+        foreach (Step step in steps.TakeWhile(_ => !engine.IsSpent))
+        {
+            (TimeSpan time, long counted, long bytes) = (engine.ProcessorTime, engine.CountedSteps, engine.Engine.MemoryBytes);
+            tenant.Execute(step);
+            long change = Math.Abs(engine.Engine.MemoryBytes - bytes);
+            largestChange = Math.Max(change, largestChange);
+            niche = change >= largestChange / 2 ? step.Kind : niche;
+            double countedNs = (engine.CountedSteps - counted + FreeSteps) * StepNs;
+            timeRatio = Math.Max(timeRatio, (engine.ProcessorTime - time).TotalNanoseconds / countedNs);
+        }
+
+        return engine.Engine;
+    }
+
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private static long SnapshotBytesOf(QueueEngine engine)
+    {
+        using EngineSnapshot snapshot = engine.Capture();
+        return snapshot.Encode(chunkBytes: 64 * 1024).Sum(chunk => (long)chunk.Length);
+    }
+
+    private static long LiveBytes()
+    {
+        GC.Collect();
+        return GC.GetGCMemoryInfo(GCKind.FullBlocking).PromotedBytes;
+    }
+}
