@@ -1,9 +1,5 @@
 namespace RaftMQ.Queues.Rules;
 
-/// <summary>
-/// Executes the operations on whole queues, such as <see cref="DeclareQueue"/>, <see cref="ChangeQueue"/> and
-/// <see cref="DeleteQueue"/>.
-/// </summary>
 internal sealed class QueueChanges(EngineState state, RequestScope scope, QueueRemoval removal)
 {
     public RequestResult Execute(in DeclareQueue declare)
@@ -39,7 +35,6 @@ internal sealed class QueueChanges(EngineState state, RequestScope scope, QueueR
         return new RequestResult { Declared = new(queue.Id, isNew) };
     }
 
-    /// <summary>Checks an operation on an existing queue.</summary>
     public RequestResult Check(QueueName name, uint session) => new()
     {
         Refusal = state.Queues.Find(name) is not { } queue ? Refusal.NoSuchQueue
@@ -111,11 +106,13 @@ internal sealed class QueueChanges(EngineState state, RequestScope scope, QueueR
 
         long next = (long)queue.NextSequence - 1;
         bool isNew = queue.Offsets.Find(store.Reader) is null;
-        RequestResult refused = !queue.IsStream ? new RequestResult { Refusal = Refusal.NotStream }
-            : store.Offset > next ? new RequestResult { Refusal = Refusal.OffsetAfterEnd, Limit = next }
-            : !isNew ? default
-            : store.Offset is null ? new RequestResult { Refusal = Refusal.NoSuchOffset }
-            : state.CheckDefinition(queue.Host, Resource.Offsets, 1, StoredOffsets.BytesOf(store.Reader));
+        RequestResult refused = store.Offset switch
+        {
+            _ when !queue.IsStream => new RequestResult { Refusal = Refusal.NotStream },
+            { } offset when offset > next => new RequestResult { Refusal = Refusal.OffsetAfterEnd, Limit = next },
+            null when isNew => new RequestResult { Refusal = Refusal.NoSuchOffset },
+            _ => isNew ? state.CheckDefinition(queue.Host, Resource.Offsets, 1, StoredOffsets.BytesOf(store.Reader)) : default,
+        };
         if (refused.Refusal != Refusal.None)
         {
             return refused;
@@ -142,7 +139,7 @@ internal sealed class QueueChanges(EngineState state, RequestScope scope, QueueR
         }
 
         // These ids have only 32 bits, and wrap. So they cannot follow the date, and skip 2²⁷ to 2²⁸ values instead.
-        uint skipped = (1U << 27) + (uint)(RecordHash.Of(Identity.Engine, state.LastIndex) >> 37);
+        uint skipped = (1U << 27) + (uint)(RecordHash.Of(HashSeeds.Engine, state.LastIndex) >> 37);
         state.Queues.NextId += skipped;
         state.Topology.NextBinding += skipped;
         return default;

@@ -153,7 +153,7 @@ internal sealed class SnapshotEncoder(CapturedState state, int chunkBytes)
         _writer.Number(queue.Held.Count);
         _writer.Number(queue.Origins.Count);
         yield return default;
-        var difference = default(MessageDifference);
+        var difference = default(MessageDelta);
         foreach ((ulong position, Message message) in queue.Ready.Items())
         {
             difference.Write(_writer, position, message);

@@ -7,7 +7,7 @@ namespace RaftMQ.Queues.Snapshots;
 /// </summary>
 internal static class SnapshotSize
 {
-    public const int Message = MessageDifference.MaxBytes;
+    public const int Message = MessageDelta.MaxBytes;
 
     /// <summary>The holder and the deadline of a held message.</summary>
     public const int Hold = 20;

@@ -70,7 +70,6 @@ internal sealed class Applier(ReplicaContext context, SnapshotScheduler snapshot
         requests.OnSnapshotInstalled();
     }
 
-    /// <summary>Continues from a snapshot.</summary>
     public void Restore(RestoredState restored)
     {
         context.Applied = restored.Metadata.Last;
@@ -96,7 +95,7 @@ internal sealed class Applier(ReplicaContext context, SnapshotScheduler snapshot
         Invariant.Require(context.Core.Log.TermAt(entry.Index) == entry.Term, "what is applied is what is committed");
         if (entry.Time != stored.Time)
         {
-            context.WrongMessages.OnApplied(entry.Index, "its time is earlier than that of an entry before it");
+            context.InvalidMessages.OnApplied(entry.Index, "its time is earlier than that of an entry before it");
         }
 
         context.Applied = entry.Position;
@@ -106,7 +105,6 @@ internal sealed class Applier(ReplicaContext context, SnapshotScheduler snapshot
         return true;
     }
 
-    /// <summary>Called when the disk has read the entries that are to be applied next.</summary>
     public void OnLoaded(ApplyEntriesLoadedInput loaded)
     {
         Invariant.Require(_isLoading, "what is loaded was asked for");

@@ -20,7 +20,7 @@ public sealed class ReplicaDisk : IDiskWorker, IDisposable
 
     /// <summary>A snapshot that waits to be written, because its last entry is not durable in this node's log yet.</summary>
     private SnapshotSave? _early;
-    private int _scrubRests;
+    private int _scrubPause;
     private long _ticksWithoutWrite;
     private DiskSpaceInput? _reportedSpace;
     private LogIndex _reportedRelease;
@@ -28,7 +28,6 @@ public sealed class ReplicaDisk : IDiskWorker, IDisposable
     /// <summary>How many spare segments the log worker waits for. 0 if it does not wait.</summary>
     private int _requiredSpares;
 
-    /// <summary>Continues with an opened folder.</summary>
     public ReplicaDisk(IFileSystem files, ReplicaFolder folder)
     {
         (_files, _folder) = (files, folder);
@@ -43,7 +42,7 @@ public sealed class ReplicaDisk : IDiskWorker, IDisposable
     public int ScrubStepBytes { get; init; } = 192 * 1024;
 
     /// <summary>How many ticks to wait after everything was checked. Default 72,000: with ticks of 50 ms, an hour.</summary>
-    public int ScrubRestTicks { get; init; } = 72_000;
+    public int ScrubPauseTicks { get; init; } = 72_000;
 
     /// <summary>How many bytes of a snapshot one checksum covers. Default 64 KiB. Smaller only in tests.</summary>
     public int SnapshotChunkBytes { get; init; } = 64 * 1024;
@@ -55,14 +54,15 @@ public sealed class ReplicaDisk : IDiskWorker, IDisposable
     public int SnapshotStepBytes { get; init; } = 256 * 1024;
 
     /// <summary>
-    /// How many bytes the log may grow for each step of a snapshot. Default 512 KiB. A large snapshot needs two steps of listing
-    /// for each step of writing, so it ends before the log has grown by six times its size. Smaller only in tests.
+    /// How many bytes the log may grow for each step of a snapshot. Default 512 KiB; smaller only in tests. A large snapshot
+    /// takes three steps for each 256 KiB: two to list its bodies, and one to write. So it is complete before the log has grown
+    /// by six times its size.
     /// </summary>
     public int LogBytesPerStep { get; init; } = 512 * 1024;
 
     /// <summary>
-    /// After how many ticks without a write the disk frees the space that it kept for speed. Default 300: with ticks of 50 ms,
-    /// 15 seconds. So the snapshot after <see cref="ReplicaOptions.ShrinkAfterMilliseconds"/> comes first.
+    /// Idle ticks before spare segments and dead bodies are freed. Default 300 (15 seconds), so that the snapshot after
+    /// <see cref="ReplicaOptions.ShrinkAfterMilliseconds"/> comes first.
     /// </summary>
     public int IdleTicks { get; init; } = 300;
 
@@ -204,13 +204,13 @@ public sealed class ReplicaDisk : IDiskWorker, IDisposable
 
     private void CheckForDamage()
     {
-        if (_scrubRests > 0)
+        if (_scrubPause > 0)
         {
-            _scrubRests--;
+            _scrubPause--;
         }
         else if (_scrub.Step(ScrubStepBytes))
         {
-            _scrubRests = ScrubRestTicks;
+            _scrubPause = ScrubPauseTicks;
         }
     }
 
@@ -353,7 +353,7 @@ public sealed class ReplicaDisk : IDiskWorker, IDisposable
 
         // Nothing has read the kept files, so check them for damage soon.
         _scrub.Restart();
-        _scrubRests = 0;
+        _scrubPause = 0;
         if (isSaving)
         {
             results.Add(new SnapshotSavedInput(0));

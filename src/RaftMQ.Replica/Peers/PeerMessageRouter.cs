@@ -1,10 +1,6 @@
 namespace RaftMQ.Replica.Peers;
 
 /// <summary>Checks each message from another node, and passes it to the part of the replica that handles it.</summary>
-/// <param name="bootstrap">Gets the first entry of a cluster.</param>
-/// <param name="intake">Gets batches.</param>
-/// <param name="reports">Gets status reports.</param>
-/// <param name="version">Refuses entries of a cluster version that is not supported.</param>
 /// <param name="onOlderCopy">Is called if a message shows that the data folder is an older copy.</param>
 internal sealed class PeerMessageRouter(
     ReplicaContext context, Bootstrap bootstrap, BatchIntake intake, StatusReports reports, VersionController version,
@@ -34,7 +30,7 @@ internal sealed class PeerMessageRouter(
                 OnRaftMessage(raft.Message, input.AreBatchesReadable);
                 break;
             case BatchMessage batch:
-                context.WrongMessages.OnDropped(message.From.Node, intake.Receive(batch, input.AreBatchesReadable));
+                context.InvalidMessages.OnDropped(message.From.Node, intake.Receive(batch, input.AreBatchesReadable));
                 break;
             case StatusReport report:
                 reports.OnReport(report);
@@ -60,7 +56,7 @@ internal sealed class PeerMessageRouter(
         }
 
         bool wasOlderCopy = context.Core.OlderCopy is not null;
-        context.WrongMessages.OnDropped(message.From.Node, wrong ?? context.Core.Receive(message));
+        context.InvalidMessages.OnDropped(message.From.Node, wrong ?? context.Core.Receive(message));
         if (!wasOlderCopy && context.Core.OlderCopy is { } evidence)
         {
             onOlderCopy(evidence);
@@ -78,7 +74,7 @@ internal sealed class PeerMessageRouter(
         ClusterVersions understands = context.Options.Understands;
         if ((MessageRules.Broken(message.Entry, understands) ?? EntryRules.Broken([message.Entry], understands)) is { } rule)
         {
-            context.WrongMessages.OnDropped(message.From.Node, rule);
+            context.InvalidMessages.OnDropped(message.From.Node, rule);
         }
         else if (!version.Refuses(message.From.Node, message.Entry))
         {

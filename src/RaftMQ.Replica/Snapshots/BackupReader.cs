@@ -20,26 +20,20 @@ internal sealed class BackupReader(ReplicaContext context, SnapshotScheduler sna
     /// <summary>Whether the backup waits for a new snapshot.</summary>
     public bool WantsSnapshot => _backup is { Snapshot: null } backup && snapshots.Newest.Index < backup.From;
 
-    /// <summary>The snapshot that is read.</summary>
     public LogPosition? Snapshot => _backup?.Snapshot;
 
-    /// <summary>Whether a piece was read for a backup, not for a follower.</summary>
     public static bool IsForBackup(SnapshotLoad load) => load.For.Node == default;
 
     /// <summary>Starts a client's request for the next piece, or for the first piece of a new backup.</summary>
     public void Start(PendingBackup request)
     {
-        RequestOutcome outcome = !request.IsFirst
-            ? _backup == request.Progress
-                ? RequestOutcome.Replied
-                : RequestOutcome.OutcomeUnknown
-            : context.IsStopping
-                ? RequestOutcome.Stopping
-                : _backup is not null
-                    ? RequestOutcome.Overloaded
-                    : context.Applied.Index == LogIndex.Zero
-                        ? RequestOutcome.NoLeader
-                        : RequestOutcome.Replied;
+        RequestOutcome outcome = request.IsFirst switch
+        {
+            false => _backup == request.Progress ? RequestOutcome.Replied : RequestOutcome.OutcomeUnknown,
+            true when context.IsStopping => RequestOutcome.Stopping,
+            true when _backup is not null => RequestOutcome.Overloaded,
+            true => context.Applied.Index == LogIndex.Zero ? RequestOutcome.NoLeader : RequestOutcome.Replied,
+        };
         if (outcome != RequestOutcome.Replied)
         {
             End(request, new BackupPiece(outcome));

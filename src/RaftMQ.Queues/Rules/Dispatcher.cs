@@ -4,10 +4,8 @@ namespace RaftMQ.Queues.Rules;
 /// Serves queues: delivers messages to consumers, then drops or dead-letters messages over the length limit. Each queue that a
 /// request changed is served after the request.
 /// </summary>
-internal sealed class Assignment(EngineState state, RequestScope scope, MessageMoves moves, QueueRemoval removal)
+internal sealed class Dispatcher(EngineState state, RequestScope scope, MessageMoves moves, QueueRemoval removal)
 {
-    /// <summary>Serves the queues that the request changed.</summary>
-    /// <param name="work">The budget, in units of work.</param>
     public void ServeChanged(int work)
     {
         while (scope.TryTakeChanged(out Queue? queue))
