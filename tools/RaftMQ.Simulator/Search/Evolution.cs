@@ -4,7 +4,7 @@ namespace RaftMQ.Simulator.Search;
 
 /// <summary>
 /// Mutates the sequences with the highest ratios, as PerfFuzz does (Lemieux and others, 2018). Each ratio has a population with
-/// the best sequence of each niche, so that one idea does not crowd out the others (MAP-Elites: Mouret and Clune, 2015).
+/// the best sequence for each kind of main step, so that one idea does not crowd out the others.
 /// Without <see cref="Ratio.Time"/>, a seed gives the same sequences again.
 /// </summary>
 internal sealed class Evolution(ulong seed, IReadOnlyList<Ratio> ratios)
@@ -13,7 +13,7 @@ internal sealed class Evolution(ulong seed, IReadOnlyList<Ratio> ratios)
     private const int MinPopulation = 4;
 
     /// <summary>The populations converge. So they are emptied after this many trials.</summary>
-    private const int TrialsPerEpoch = 1_500;
+    private const int TrialsPerEpoch = 3_000;
 
     /// <summary>Of two sequences with nearly the same ratio, the shorter one is easier to understand.</summary>
     private const double PenaltyPerStep = 0.01;
@@ -22,6 +22,10 @@ internal sealed class Evolution(ulong seed, IReadOnlyList<Ratio> ratios)
     private readonly Dictionary<Ratio, Trial[]> _populations = [];
     private readonly SortedDictionary<Ratio, Trial> _worst = [];
 
+    /// <summary>The last trial, if it was new and only a larger state can show whether its heap is too large.</summary>
+    private Trial? _suspect;
+    private bool _isNew;
+
     public int Trials { get; private set; }
 
     public IReadOnlyDictionary<Ratio, Trial> Worst => _worst;
@@ -29,10 +33,16 @@ internal sealed class Evolution(ulong seed, IReadOnlyList<Ratio> ratios)
     public IReadOnlyList<Step> NextSequence()
     {
         Trial[] population = _populations.GetValueOrDefault(ratios[Trials % ratios.Count], []);
-        if (population.Length < MinPopulation || _random.Percent(40))
+        _isNew = _suspect is null && (population.Length < MinPopulation || _random.Percent(75));
+        if (_suspect is { } small)
         {
-            // Most costs need messages, so a new sequence has a large publish between its other steps.
-            Step publish = Step.Draw(_random) with { Kind = StepKind.Publish, Family = 0, Count = 1 << (10 + _random.Below(6)) };
+            return [.. small.Steps.Select(step => step == small.MainStep ? step.Times(16) : step)];
+        }
+
+        if (_isNew)
+        {
+            // Most costs need messages, so a new sequence has a publish between its other steps.
+            Step publish = Step.Draw(_random) with { Kind = StepKind.Publish, Family = 0, Count = 1 << (8 + _random.Below(4)) };
             return [.. DrawSteps(_random.Below(4)), publish, .. DrawSteps(_random.Below(4))];
         }
 
@@ -47,6 +57,7 @@ internal sealed class Evolution(ulong seed, IReadOnlyList<Ratio> ratios)
 
     public void Add(Trial trial)
     {
+        _suspect = _isNew && trial.IsSuspect ? trial : null;
         if (++Trials % TrialsPerEpoch == 0)
         {
             _populations.Clear();
@@ -55,7 +66,7 @@ internal sealed class Evolution(ulong seed, IReadOnlyList<Ratio> ratios)
         foreach (Ratio ratio in ratios)
         {
             Trial[] population = [trial, .. _populations.GetValueOrDefault(ratio, [])];
-            _populations[ratio] = [.. population.OrderByDescending(each => Fitness(each, ratio)).DistinctBy(each => each.Niche)];
+            _populations[ratio] = [.. population.OrderByDescending(each => Fitness(each, ratio)).DistinctBy(each => each.MainStep.Kind)];
             if (IsRecord(trial, ratio))
             {
                 _worst[ratio] = trial;

@@ -23,16 +23,17 @@ internal sealed record Step(
         RespectRequiredConstructorParameters = true,
     };
 
+    /// <summary>A new step is small, so that it is cheap to try.</summary>
     public static Step Draw(RandomSource random) => new(
         random.OneOf<StepKind>(Enum.GetValues<StepKind>()),
         Family: random.Percent(80) ? 0 : random.Below(Families),
-        Count: (int)random.Between(1, 1 << (2 + random.Below(15))),
+        Count: (int)random.Between(1, 1 << (2 + random.Below(10))),
         Percent: random.OneOf([10, 50, 66, 75, 90, 99, 100]),
         random.OneOf<KeyOrder>(Enum.GetValues<KeyOrder>()),
-        Width: 1 << random.Below(12),
+        Width: random.OneOf([1, 2, 8, 64, 256, 512, 2_048]),
         NameBytes: random.OneOf([0, 16, 64, byte.MaxValue]),
         Variant: random.Below(1_000),
-        Enum.GetValues<Features>().Where(_ => random.Percent(25)).Aggregate(Features.None, (all, each) => all | each));
+        Enum.GetValues<Features>().Where(_ => random.Percent(30)).Aggregate(Features.None, (all, each) => all | each));
 
     /// <summary>Reads the result of <see cref="ToString"/>.</summary>
     /// <exception cref="JsonException">The text is no step.</exception>
@@ -50,7 +51,7 @@ internal sealed record Step(
         {
             0 => this with { Family = other.Family },
             1 => this with { Count = other.Count },
-            2 => this with { Count = (int)random.Between((Count / 2) + 1, Math.Min(4 * Count, MaxCount)) },
+            2 => Times(2 + random.Below(7)),
             3 => this with { Percent = other.Percent },
             4 => this with { Order = other.Order },
             5 => this with { Width = other.Width },
@@ -59,6 +60,8 @@ internal sealed record Step(
             _ => this with { Features = Features ^ random.OneOf<Features>(Enum.GetValues<Features>()) },
         };
     }
+
+    public Step Times(int factor) => this with { Count = Math.Min(Count * factor, MaxCount) };
 
     public bool Has(Features feature) => Features.HasFlag(feature);
 

@@ -21,8 +21,9 @@ internal enum Ratio
 }
 
 /// <summary>A sequence that was executed in a new engine, with its ratios.</summary>
-/// <param name="Niche">The kind of the last step that has changed the counted memory much.</param>
-internal sealed record Trial(IReadOnlyList<Step> Steps, StepKind Niche, IReadOnlyDictionary<Ratio, double> Ratios)
+/// <param name="MainStep">The step that has added the most counted memory.</param>
+/// <param name="IsSuspect">Whether the heap is too large for the estimate, but may consist of pools and caches.</param>
+internal sealed record Trial(IReadOnlyList<Step> Steps, Step MainStep, bool IsSuspect, IReadOnlyDictionary<Ratio, double> Ratios)
 {
     /// <summary>The highest ratio of bytes that is no defect.</summary>
     public const double MaxRatioOfBytes = 2;
@@ -40,7 +41,7 @@ internal sealed record Trial(IReadOnlyList<Step> Steps, StepKind Niche, IReadOnl
     public static Trial Of(IReadOnlyList<Step> steps)
     {
         long before = LiveBytes();
-        QueueEngine engine = Execute(steps, out double time, out StepKind niche);
+        QueueEngine engine = Execute(steps, out double time, out Step mainStep);
         long snapshotBytes = SnapshotBytesOf(engine);
         long heapBytes = LiveBytes() - before;
 
@@ -48,7 +49,8 @@ internal sealed record Trial(IReadOnlyList<Step> Steps, StepKind Niche, IReadOnl
         long reserveBytes = DiskShare.ReserveFor(engine);
         long diskBytes = engine.MessageBytes + (2 * snapshotBytes) + reserveBytes;
         long memoryBytes = engine.Used(Tenant.VirtualHost, Resource.MemoryBytes);
-        return new Trial(steps, niche, new Dictionary<Ratio, double>
+        bool isSuspect = heapBytes > MaxRatioOfBytes * (memoryBytes + (FreeMemoryBytes / 16));
+        return new Trial(steps, mainStep, isSuspect, new Dictionary<Ratio, double>
         {
             [Ratio.Heap] = Math.Round(heapBytes / (memoryBytes + FreeMemoryBytes), 2),
             [Ratio.Disk] = Math.Round(diskBytes / (DiskShare.UsedBy(engine, Tenant.VirtualHost) + FreeDiskBytes), 2),
@@ -62,18 +64,17 @@ internal sealed record Trial(IReadOnlyList<Step> Steps, StepKind Niche, IReadOnl
 
     /// <summary>Not inlined, so that only the engine is alive afterwards.</summary>
     [MethodImpl(MethodImplOptions.NoInlining)]
-    private static QueueEngine Execute(IReadOnlyList<Step> steps, out double timeRatio, out StepKind niche)
+    private static QueueEngine Execute(IReadOnlyList<Step> steps, out double timeRatio, out Step mainStep)
     {
         var engine = new MeasuredEngine();
         var tenant = new Tenant(engine);
-        (timeRatio, niche, long largestChange) = (0, default, 0);
+        (timeRatio, mainStep, long mostAdded) = (0, steps[0], 0);
         foreach (Step step in steps.TakeWhile(_ => !engine.IsSpent))
         {
             (TimeSpan time, long counted, long bytes) = (engine.ProcessorTime, engine.CountedSteps, engine.Engine.MemoryBytes);
             tenant.Execute(step);
-            long change = Math.Abs(engine.Engine.MemoryBytes - bytes);
-            largestChange = Math.Max(change, largestChange);
-            niche = change >= largestChange / 2 ? step.Kind : niche;
+            long added = engine.Engine.MemoryBytes - bytes;
+            (mainStep, mostAdded) = added > mostAdded ? (step, added) : (mainStep, mostAdded);
             double countedNs = (engine.CountedSteps - counted + FreeSteps) * StepNs;
             timeRatio = Math.Max(timeRatio, (engine.ProcessorTime - time).TotalNanoseconds / countedNs);
         }
