@@ -5,10 +5,8 @@ namespace RaftMQ.Consensus;
 /// <summary>The id of a node, 1 or more, chosen by the operator. The id stays the same when the node gets a new disk.</summary>
 public readonly record struct NodeId(uint Value) : IComparable<NodeId>
 {
-    /// <inheritdoc/>
     public int CompareTo(NodeId other) => Value.CompareTo(other.Value);
 
-    /// <inheritdoc/>
     public override string ToString() => Value.ToString(CultureInfo.InvariantCulture);
 }
 
@@ -30,7 +28,6 @@ public readonly record struct ClusterId(UInt128 Value)
     /// <summary>No cluster: the node is uninitialised.</summary>
     public static readonly ClusterId None;
 
-    /// <summary>Whether this id is not <see cref="None"/>.</summary>
     public bool IsSet => Value != 0;
 
     /// <summary>Reads the result of <see cref="ToString"/>.</summary>

@@ -6,7 +6,7 @@ using RabbitMQ.Client.Exceptions;
 namespace RaftMQ.Cli.Migrate;
 
 /// <summary>A message that was received from the source and is not acknowledged yet.</summary>
-internal sealed record TakenMessage(ulong Tag, string Exchange, string RoutingKey, BasicProperties Properties, byte[] Body)
+internal sealed record UnackedMessage(ulong Tag, string Exchange, string RoutingKey, BasicProperties Properties, byte[] Body)
 {
     /// <summary>Whether the message was sent before, without a confirm.</summary>
     public bool IsRepeated { get; init; }
@@ -18,20 +18,22 @@ internal sealed record TakenMessage(ulong Tag, string Exchange, string RoutingKe
 /// </summary>
 internal sealed class SourceQueue(IChannel channel, string name)
 {
-    /// <summary>The most messages of a queue that are on their way.</summary>
+    /// <summary>The maximum number of messages of one queue in flight.</summary>
     public const int WindowMessages = 256;
 
     /// <summary>The most bytes of a queue that wait for their confirm, unless a single message is larger.</summary>
     public const int WindowBytes = 4 * 1024 * 1024;
 
-    /// <summary>The most bytes that wait here. A prefetch limits only the count, and messages may suddenly be larger.</summary>
+    /// <summary>
+    /// The maximum size of the buffered messages. A prefetch limits only their count, and messages may suddenly be larger.
+    /// </summary>
     private const int MaxWaitingBytes = 16 * WindowBytes;
 
-    /// <summary>A consumer that gets nothing for so long has emptied the queue.</summary>
+    /// <summary>If a consumer gets no delivery for this long, the queue counts as empty.</summary>
     private static readonly TimeSpan IdleTime = TimeSpan.FromSeconds(2);
 
     private readonly ChannelSender _sender = new(channel);
-    private readonly Stack<TakenMessage> _front = [];
+    private readonly Stack<UnackedMessage> _front = [];
     private Subscription? _subscription;
     private int _largestBytes = 1;
 
@@ -40,13 +42,11 @@ internal sealed class SourceQueue(IChannel channel, string name)
 
     public bool IsOpen => channel.IsOpen;
 
-    /// <summary>Whether messages are still with the consumer, or may be on their way to it.</summary>
     public bool IsSubscribed => _subscription is not null;
 
     /// <summary>Whether deliveries were dropped to bound the memory. Only closing the channel brings them back.</summary>
     public bool HasOverflowed { get; private set; }
 
-    /// <summary>Whether <see cref="TakeAsync"/> returns a message at once.</summary>
     public bool HasWaiting => _front.Count > 0 || _subscription?.Messages.Reader.Count > 0;
 
     /// <summary>The prefetch with which messages of the sizes seen so far fill one window.</summary>
@@ -54,9 +54,9 @@ internal sealed class SourceQueue(IChannel channel, string name)
 
     /// <summary>Returns the next message; null if there is none.</summary>
     /// <param name="mayAsk">False to get only messages that have left the source already.</param>
-    public async Task<TakenMessage?> TakeAsync(bool mayAsk)
+    public async Task<UnackedMessage?> TakeAsync(bool mayAsk)
     {
-        if (_front.TryPop(out TakenMessage? message))
+        if (_front.TryPop(out UnackedMessage? message))
         {
             return message;
         }
@@ -75,7 +75,7 @@ internal sealed class SourceQueue(IChannel channel, string name)
     }
 
     /// <summary>Makes a message the next one again.</summary>
-    public void PutBack(TakenMessage message) => _front.Push(message);
+    public void PutBack(UnackedMessage message) => _front.Push(message);
 
     /// <summary>Starts a consumer, which is faster than <c>basic.get</c>.</summary>
     /// <param name="isCareful">Whether to receive one message at a time.</param>
@@ -97,13 +97,19 @@ internal sealed class SourceQueue(IChannel channel, string name)
         }
     }
 
-    public Task AcknowledgeAsync(TakenMessage message)
+    public async Task AcknowledgeAsync(IReadOnlyCollection<UnackedMessage> messages)
     {
-        _unprovenAcks++;
-        return _sender.SendAsync(channel.BasicAckAsync(message.Tag, multiple: false));
+        // Count all of them first, because the channel may fail in the middle.
+        _unprovenAcks += messages.Count;
+        foreach (UnackedMessage message in messages)
+        {
+            await _sender.SendAsync(channel.BasicAckAsync(message.Tag, multiple: false));
+        }
     }
 
-    /// <summary>After the end of the channel: how many moved messages the source may deliver again. Counts each once.</summary>
+    /// <summary>
+    /// Call after the channel has closed. Returns how many moved messages the source may redeliver, and resets the count.
+    /// </summary>
     /// <param name="inFlight">The messages that were sent to the target, and are not acknowledged.</param>
     public long TakeMaybeTwice(int inFlight = 0) =>
         Math.Min(Interlocked.Exchange(ref _unprovenAcks, 0) + inFlight, WindowMessages);
@@ -127,9 +133,9 @@ internal sealed class SourceQueue(IChannel channel, string name)
         }
     }
 
-    private async Task<TakenMessage?> ReceiveAsync(Subscription subscription, bool mayAsk)
+    private async Task<UnackedMessage?> ReceiveAsync(Subscription subscription, bool mayAsk)
     {
-        ChannelReader<TakenMessage> messages = subscription.Messages.Reader;
+        ChannelReader<UnackedMessage> messages = subscription.Messages.Reader;
         if (!mayAsk || subscription.HasOverflowed)
         {
             await UnsubscribeAsync();
@@ -137,7 +143,7 @@ internal sealed class SourceQueue(IChannel channel, string name)
 
         while (true)
         {
-            if (messages.TryRead(out TakenMessage? message))
+            if (messages.TryRead(out UnackedMessage? message))
             {
                 Interlocked.Add(ref subscription.WaitingBytes, -message.Body.Length);
                 return message;
@@ -164,11 +170,11 @@ internal sealed class SourceQueue(IChannel channel, string name)
     {
         public long WaitingBytes;
 
-        public Channel<TakenMessage> Messages { get; } = System.Threading.Channels.Channel.CreateUnbounded<TakenMessage>();
+        public Channel<UnackedMessage> Messages { get; } = System.Threading.Channels.Channel.CreateUnbounded<UnackedMessage>();
 
         public ushort Prefetch => prefetch;
 
-        /// <summary>Null after the cancellation.</summary>
+        /// <summary>The consumer tag; null once the consumer is cancelled.</summary>
         public string? Tag { get; set; }
 
         public bool HasOverflowed { get; private set; }

@@ -16,8 +16,8 @@ internal sealed class TargetQueue : IAsyncDisposable
     private readonly Channel<(ulong Number, bool IsMultiple, string? Refusal)> _results =
         Channel.CreateUnbounded<(ulong, bool, string?)>();
 
-    private readonly SortedDictionary<ulong, TakenMessage> _sent = [];
-    private readonly SortedDictionary<ulong, TakenMessage> _refused = [];
+    private readonly SortedDictionary<ulong, UnackedMessage> _sent = [];
+    private readonly SortedDictionary<ulong, UnackedMessage> _refused = [];
     private ulong _lastNumber;
     private long _sentBytes;
     private string? _exchange;
@@ -25,7 +25,6 @@ internal sealed class TargetQueue : IAsyncDisposable
     /// <summary>Set by a <c>basic.return</c>. A returned message gets a confirm, too, but is not stored.</summary>
     private string? _returned;
 
-    /// <param name="channel">A new channel with confirms.</param>
     public TargetQueue(IChannel channel, string name)
     {
         (_channel, _name) = (channel, name);
@@ -47,13 +46,13 @@ internal sealed class TargetQueue : IAsyncDisposable
     public bool UsesExchange => _exchange is not null;
 
     /// <summary>The messages without a confirm, the newest first.</summary>
-    public IEnumerable<TakenMessage> Unconfirmed =>
+    public IEnumerable<UnackedMessage> Unconfirmed =>
         _sent.Concat(_refused).OrderByDescending(each => each.Key).Select(each => each.Value);
 
     /// <summary>
-    /// Whether the window has space for a message. A repeated message goes alone: if it fails again, it takes no others along.
+    /// Whether the window has space for a message. A retried message is sent alone, so that no other message fails with it.
     /// </summary>
-    public bool HasSpaceFor(TakenMessage message) => _sent.Count == 0
+    public bool HasSpaceFor(UnackedMessage message) => _sent.Count == 0
         || (!message.IsRepeated && _sent.Count < SourceQueue.WindowMessages
             && _sentBytes + message.Body.Length <= SourceQueue.WindowBytes);
 
@@ -61,7 +60,7 @@ internal sealed class TargetQueue : IAsyncDisposable
     /// Publishes a message with its routing key. Its own exchange could route it to further queues, and so could the default
     /// exchange if it has the header CC. Such a message goes through a fanout exchange that only this queue is bound to.
     /// </summary>
-    public async Task SendAsync(TakenMessage message)
+    public async Task SendAsync(UnackedMessage message)
     {
         bool isDirect = message.Exchange.Length == 0 && message.RoutingKey == _name
             && message.Properties.Headers?.Keys.Any(header => header is "CC" or "BCC") != true;
@@ -72,15 +71,15 @@ internal sealed class TargetQueue : IAsyncDisposable
             _channel.BasicPublishAsync(exchange, message.RoutingKey, mandatory: true, message.Properties, message.Body));
     }
 
-    /// <summary>Returns the next message that the target has confirmed, of the results that have arrived.</summary>
-    public IEnumerable<TakenMessage> TakeConfirmed()
+    /// <summary>Returns the messages whose confirms have arrived, without waiting.</summary>
+    public IEnumerable<UnackedMessage> TakeConfirmed()
     {
         while (_results.Reader.TryRead(out (ulong Number, bool IsMultiple, string? Refusal) result))
         {
             ulong[] numbers = result.IsMultiple ? [.. _sent.Keys.TakeWhile(number => number <= result.Number)] : [result.Number];
             foreach (ulong number in numbers)
             {
-                if (!_sent.Remove(number, out TakenMessage? message))
+                if (!_sent.Remove(number, out UnackedMessage? message))
                 {
                     continue;
                 }

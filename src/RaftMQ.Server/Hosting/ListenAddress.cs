@@ -40,7 +40,7 @@ internal static class ListenAddress
         IPAddress[] found = await FindAsync(address.Host, lookup);
         if (found.Length == 0)
         {
-            throw StartWait.Unavailable($"{place}: the name {address.Host} is not known on this machine", key);
+            throw StartRetry.Unavailable($"{place}: the name {address.Host} is not known on this machine", key);
         }
 
         IPAddress ip = mayBePublic && IsName(address.Host) && Array.TrueForAll(found, IPAddress.IsLoopback)
@@ -54,7 +54,6 @@ internal static class ListenAddress
                 + (advice ?? "listen on 127.0.0.1, or accept that with --allow-insecure"));
     }
 
-    /// <summary>Whether a host is a name that has to be looked up.</summary>
     public static bool IsName(string host) =>
         !IPAddress.TryParse(host, out _) && !host.Equals("localhost", StringComparison.OrdinalIgnoreCase);
 
@@ -109,13 +108,13 @@ internal static class ListenAddress
         bool taken = failure.InnerException is AddressInUseException || error == SocketError.AddressAlreadyInUse;
         if (taken)
         {
-            return StartWait.Unavailable(
+            return StartRetry.Unavailable(
                 $"port {endPoint.Port} of {endPoint.Address} is in use by another process; stop that one", key);
         }
 
         if (error == SocketError.AddressNotAvailable)
         {
-            return StartWait.Unavailable($"no network interface of this machine has {endPoint.Address}", key);
+            return StartRetry.Unavailable($"no network interface of this machine has {endPoint.Address}", key);
         }
 
         string why = error == SocketError.AccessDenied
