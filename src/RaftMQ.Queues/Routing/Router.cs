@@ -61,12 +61,7 @@ internal sealed class Router(EngineState state)
             return default;
         }
 
-        if (_version != state.Topology.Version || _cacheBytes > MaxCacheBytes)
-        {
-            _cache.Clear();
-            (_cacheBytes, _version) = (0, state.Topology.Version);
-        }
-
+        DropStaleRoutes();
         (long maxSteps, bool needsHeaders, long delayMs) = (state.Limits.MaxWorkPerRequest, false, 0);
         if (envelope.HasMoreKeys || !_cache.TryGetValue((first!.Id, envelope.RoutingKey, envelope.MayWait), out var found))
         {
@@ -85,6 +80,15 @@ internal sealed class Router(EngineState state)
         // differ between nodes.
         queues.AddRange(found.Steps <= maxSteps && !needsHeaders ? found.Queues : []);
         return new Route(HasExchange: true, Math.Min(found.Steps, maxSteps + 1), needsHeaders, delayMs);
+    }
+
+    public void DropStaleRoutes()
+    {
+        if (_version != state.Topology.Version || _cacheBytes > MaxCacheBytes)
+        {
+            _cache.Clear();
+            (_cacheBytes, _version) = (0, state.Topology.Version);
+        }
     }
 
     private static Queue[] InOrder(HashSet<Queue> queues)

@@ -102,6 +102,12 @@ internal sealed class DeadLetters(
         return result;
     }
 
+    public void ForgetTargets()
+    {
+        _targets.Clear();
+        _fullTargets.Clear();
+    }
+
     private static ulong? GroupOf(Queue queue, ulong position) => queue.Messages.Groups?.Find(position)?.Group;
 
     /// <summary>Finds the target queues, with the same router that publishes use.</summary>

@@ -83,6 +83,8 @@ internal sealed class Publishing(
         return refused.Refusal != Refusal.None ? refused : Store(publish);
     }
 
+    public void ForgetTargets() => _targets.Clear();
+
     public RequestResult Check(in Publish publish)
     {
         RequestResult refused = Plan(publish);

@@ -10,20 +10,22 @@ internal sealed class RequestRules
     private readonly RequestScope _scope;
     private readonly KeyedRequests _keys;
     private readonly Dispatcher _dispatcher;
+    private readonly Router _router;
+    private readonly DeadLetters _deadLetters;
 
     public RequestRules(EngineState state, RequestScope scope)
     {
         (_state, _scope) = (state, scope);
         var grouping = new Grouping(state, scope);
-        (var router, var space, var arrivals) = (new Router(state), new Space(state), new Arrivals(state, scope, grouping));
+        (_router, var space, var arrivals) = (new Router(state), new Space(state), new Arrivals(state, scope, grouping));
         var deduplication = new Deduplication(state, scope);
-        var deadLetters = new DeadLetters(state, scope, router, space, arrivals, deduplication);
+        _deadLetters = new DeadLetters(state, scope, _router, space, arrivals, deduplication);
         var removal = new QueueRemoval(state, scope);
         var cleanup = new Cleanup(state, scope, removal);
-        Moves = new MessageMoves(state, scope, deadLetters, grouping);
+        Moves = new MessageMoves(state, scope, _deadLetters, grouping);
         _dispatcher = new Dispatcher(state, scope, Moves, removal);
         _keys = new KeyedRequests(state, scope);
-        Publishing = new Publishing(state, scope, router, space, arrivals, deduplication);
+        Publishing = new Publishing(state, scope, _router, space, arrivals, deduplication);
         Receiving = new Receiving(state, scope, Moves, grouping);
         Subscribing = new Subscribing(state, scope, Moves);
         Settling = new Settling(state, scope, Moves, Subscribing);
@@ -33,7 +35,7 @@ internal sealed class RequestRules
         Accounts = new AccountChanges(state, scope);
         Hosts = new HostAndPolicyChanges(state, scope, Accounts, cleanup);
         Transactions = new Transactions(state, scope, Settling, Publishing, space);
-        Purging = new Purging(state, scope, Moves, deadLetters, Queues);
+        Purging = new Purging(state, scope, Moves, _deadLetters, Queues);
         Runs = new Runs(state, scope, Subscribing, removal);
         Time = new TimeSteps(state, scope, Moves, _dispatcher, removal, cleanup);
     }
@@ -73,6 +75,11 @@ internal sealed class RequestRules
         long topologyWork = _state.Topology.Work;
         RequestResult result = ApplyOnce(request);
         work = _scope.Work + _state.Topology.Work - topologyWork;
+
+        // The last routes would keep thousands of deleted queues in memory, for which nobody pays.
+        _router.DropStaleRoutes();
+        Publishing.ForgetTargets();
+        _deadLetters.ForgetTargets();
         return result;
     }
 

@@ -35,7 +35,7 @@ internal static class SnapshotSize
     private const int AccountHead = 24;
     private const int Run = 27;
 
-    /// <summary>The id, the name, the deletion flag, a limit for each resource, and the lengths of description and tags.</summary>
+    /// <summary>Without its description and its tags, but with the longest name and all limits.</summary>
     private static readonly int VirtualHost = 5 + 256 + 3 + 5 + 5 + (9 * ResourceRow.All.Count) + 4;
 
     /// <summary>An upper bound for a whole snapshot: the contents of the virtual hosts, and what administrators create.</summary>

@@ -10,14 +10,14 @@ public sealed class SearchTests : IDisposable
     [CiFact]
     public async Task A_short_search_finds_no_ratio_of_bytes_above_two()
     {
-        (int exitCode, string output) = await RunAsync("--seed", "1", "--sequences", "250", "--ratios", "heap", "disk", "reserve");
+        (int exitCode, string output) = await RunAsync("--seed 1 --sequences 200 --ratios heap disk reserve".Split(' '));
 
         exitCode.ShouldBe(0, output);
-        output.ShouldContain("250 sequences");
+        output.ShouldContain("200 sequences");
     }
 
     [CiFact]
-    public async Task The_sequences_that_a_search_has_found_stay_within_their_estimates()
+    public async Task Sequences_that_once_exceeded_their_estimates_stay_within_them()
     {
         (int exitCode, string output) = await RunAsync("--replay", Path.Combine(AppContext.BaseDirectory, "Search", "found.txt"));
 

@@ -66,7 +66,8 @@ internal sealed class Evolution(ulong seed, IReadOnlyList<Ratio> ratios)
         foreach (Ratio ratio in ratios)
         {
             Trial[] population = [trial, .. _populations.GetValueOrDefault(ratio, [])];
-            _populations[ratio] = [.. population.OrderByDescending(each => Fitness(each, ratio)).DistinctBy(each => each.MainStep.Kind)];
+            _populations[ratio] =
+                [.. population.OrderByDescending(each => Fitness(each, ratio)).DistinctBy(each => each.MainStep.Kind)];
             if (IsRecord(trial, ratio))
             {
                 _worst[ratio] = trial;

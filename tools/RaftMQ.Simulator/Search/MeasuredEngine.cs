@@ -10,7 +10,7 @@ namespace RaftMQ.Simulator.Search;
 internal sealed class MeasuredEngine
 {
     /// <summary>Large enough to show a wrong estimate, and small enough for many sequences in a second.</summary>
-    private const long MaxMemoryBytes = 12 * 1024 * 1024;
+    private const long MaxMemoryBytes = 24 * 1024 * 1024;
 
     /// <summary>The rest of a sequence is left out after these steps of <see cref="Work"/>.</summary>
     private const long MaxWork = 2_000_000;

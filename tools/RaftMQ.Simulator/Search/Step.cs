@@ -4,7 +4,7 @@ using RaftMQ.Simulation;
 
 namespace RaftMQ.Simulator.Search;
 
-/// <summary>One part of a sequence: many similar requests. <see cref="Tenant"/> says what each kind makes of the values.</summary>
+/// <summary>One part of a sequence: many similar requests. <see cref="Tenant"/> turns the values into requests.</summary>
 /// <param name="Family">Selects one of a few sets of queues. All queues of a family get what is published to it.</param>
 /// <param name="Count">How many objects or messages the step adds.</param>
 /// <param name="Percent">How many of the existing objects or deliveries the step removes or settles.</param>
