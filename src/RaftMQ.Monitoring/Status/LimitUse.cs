@@ -60,7 +60,7 @@ internal sealed record LimitUse(
     {
         long limit = hosts.Sum(host => host.DiskBytes) + (disk.UnusedBytes ?? 0);
         return from host in hosts
-               let most = disk.MostFor(host.DiskBytes)
+               let most = disk.MostFor(host.DiskBytes, host.SnapshotBytes)
                where host.DiskBytes >= most * Nearly
                let isReached = host.DiskBytes + NeededSpace(host.DiskBytes, host.Counts.Total, most) > most
                select new LimitUse(Resource.Bytes, host.Host.Id, host.DiskBytes, limit, IsOwn: false, isReached, node);

@@ -22,7 +22,10 @@ internal sealed record QueueSurvey(
         long idleMs = Math.Max(0, logTimeMs - queues.LastTimeMs ?? 0);
         var hosts = queues.VirtualHosts().ToDictionary(
             host => host.Id,
-            host => new HostSurvey(host, DiskShare.UsedBy(queues, host.Id), HostStatistics.Of(queues, host.Id, default)));
+            host => new HostSurvey(host, DiskShare.UsedBy(queues, host.Id), HostStatistics.Of(queues, host.Id, default))
+            {
+                SnapshotBytes = queues.MaxSnapshotBytesOf(host.Id),
+            });
         foreach ((QueueName name, MessageCounts counts) in queues.Counts())
         {
             HostSurvey host = hosts[name.VirtualHost];
@@ -99,6 +102,8 @@ internal sealed class HostSurvey(VirtualHostInfo host, long diskBytes, HostStati
 
     /// <inheritdoc cref="DiskShare.UsedBy"/>
     public long DiskBytes => diskBytes;
+
+    public long SnapshotBytes { get; init; }
 
     public MessageCounts Counts { get; set; }
 

@@ -17,10 +17,14 @@ public readonly record struct DiskShare(long? UnusedBytes)
     public static long UsedBy(QueueEngine queues, uint virtualHost) =>
         queues.Used(virtualHost, Resource.Bytes) + (2 * queues.MaxSnapshotBytesOf(virtualHost));
 
-    /// <summary>The limit in bytes for a virtual host with the given usage.</summary>
-    public long MostFor(long usedBytes) => UnusedBytes is { } unused ? SharedLimit.ShareOf(usedBytes + unused, 0) : long.MaxValue;
+    /// <summary>
+    /// The limit in bytes for a virtual host. The two snapshots on disk may be older than its messages. So it leaves room for
+    /// them to grow, or they would later take the part of the other virtual hosts.
+    /// </summary>
+    /// <param name="snapshotBytes">See <see cref="QueueEngine.MaxSnapshotBytesOf"/>.</param>
+    public long MostFor(long usedBytes, long snapshotBytes) =>
+        UnusedBytes is { } unused ? Math.Max(0, SharedLimit.ShareOf(usedBytes + unused, 0) - (2 * snapshotBytes)) : long.MaxValue;
 
-    /// <summary>Whether a virtual host may add the given bytes.</summary>
-    public bool Allows(QueueEngine queues, uint virtualHost, long bytes) =>
-        UnusedBytes is null || (UsedBy(queues, virtualHost) is var used && used + bytes <= MostFor(used));
+    public bool Allows(QueueEngine queues, uint virtualHost, long bytes) => UnusedBytes is null
+        || (UsedBy(queues, virtualHost) is var used && used + bytes <= MostFor(used, queues.MaxSnapshotBytesOf(virtualHost)));
 }

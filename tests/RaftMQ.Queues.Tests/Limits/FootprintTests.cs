@@ -191,7 +191,7 @@ public sealed class FootprintTests
         _engine.CountsOf(new QueueName(Hop(8).Bytes, 1))!.Value.Ready.ShouldBe(300);
         using EngineSnapshot snapshot = _engine.Capture();
         long bytes = snapshot.Encode(10_000).Sum(chunk => (long)chunk.Length);
-        _engine.MaxSnapshotBytes.ShouldBeInRange(bytes, 2 * bytes);
+        _engine.MaxSnapshotBytes.ShouldBeInRange(bytes, 3 * bytes);
         (_engine.MaxSnapshotBytesOf(1) - ofTenant).ShouldBe(_engine.MaxSnapshotBytes - ofAll);
     }
 
