@@ -23,6 +23,7 @@ public sealed partial class MessageBroker
         Peers = new PeerRpc(node, configuration.Node.Value);
         Changes = new ClusterChanges(node, configuration, Peers);
         RemoteClients = new RemoteClients(Peers, Clients, configuration.Node.Value);
+        Memory = new ByteBudget(Configuration.ClientBytes, Clock);
         StreamGaps = new StreamGaps(Clock);
         Audit = new AuditLog(auditLog, node, Clock);
         Passwords = new Passwords(options.PasswordIterations);
@@ -60,6 +61,9 @@ public sealed partial class MessageBroker
     /// <summary>The id of the cluster in 32 hexadecimal digits; null while the node is uninitialised.</summary>
     public string? ClusterId => Node.Status.Cluster is { IsSet: true } id ? id.ToString() : null;
 
+    /// <summary>The memory that the clients of all protocols hold on this node.</summary>
+    public ByteBudget Memory { get; }
+
     internal IQueueService Node { get; }
 
     /// <summary>The limits in these options apply until the node knows the cluster's limits.</summary>
@@ -85,7 +89,7 @@ public sealed partial class MessageBroker
     /// Limits the stream readers that read at the same time. One message can wake thousands of readers, and their reads must not
     /// fill the replica's thread or the memory.
     /// </summary>
-    internal Turns StreamReads { get; } = new(16, 12);
+    internal FairSemaphore StreamReads { get; } = new(16, 12);
 
     internal StreamGaps StreamGaps { get; }
 
@@ -93,7 +97,7 @@ public sealed partial class MessageBroker
     /// Limits the messages in flight that were published as part of a list of messages. A new list waits while its user has 4,000
     /// such messages in flight. Otherwise a few connections would fill the node's input queues, which all users share.
     /// </summary>
-    internal Turns ListedMessages { get; } = new(int.MaxValue, 4_000);
+    internal FairSemaphore ListedMessages { get; } = new(int.MaxValue, 4_000);
 
     /// <summary>Calls other nodes through a channel, and responds to their calls. Call this once the node has started.</summary>
     public void Connect(PeerRpcChannel channel) => (Peers.Send, channel.Responder) = (channel.AskAsync, Peers.RespondAsync);
@@ -138,7 +142,8 @@ public interface IClientConnection
 
     /// <summary>
     /// Identifies the connection: all sessions of one connection return an equal object. The node uses it to keep the requests of
-    /// a connection in order, and to slow down only the connection that sends expensive requests.
+    /// a connection in order, and to slow down only the connection that sends expensive requests. If the object is a
+    /// <see cref="ByteBudget.Holder"/>, the messages that the client receives count there.
     /// </summary>
     object Id { get; }
 

@@ -1,0 +1,40 @@
+using System.Net;
+using RaftMQ.Node.Limits;
+
+namespace RaftMQ.Node.Tests.Limits;
+
+public sealed class ConnectionGateTests
+{
+    [Theory]
+    [InlineData("10.0.0.1:1", "10.0.0.1:2", false)]
+    [InlineData("10.0.0.1:1", "[::ffff:10.0.0.1]:2", false)]
+    [InlineData("[2001:db8::1]:1", "[2001:db8::ffff:0:0:2]:1", false)]
+    [InlineData("10.0.0.1:1", "10.0.0.2:1", true)]
+    [InlineData("[::ffff:10.0.0.1]:1", "[::ffff:10.0.0.2]:1", true)]
+    [InlineData("[2001:db8::1]:1", "[2001:db8:0:1::1]:1", true)]
+    [InlineData("127.0.0.1:1", "127.0.0.1:2", true)]
+    [InlineData("[::1]:1", "[::1]:2", true)]
+    public void A_second_connection_waits_only_for_one_of_the_same_address(string first, string second, bool isAdded)
+    {
+        var gate = new ConnectionGate { MaxPerAddress = 1 };
+        ConnectionGate.Ticket ticket = gate.TryEnter(IPEndPoint.Parse(first)).ShouldNotBeNull();
+
+        (gate.TryEnter(IPEndPoint.Parse(second)) is not null).ShouldBe(isAdded);
+
+        ticket.Dispose();
+        gate.TryEnter(IPEndPoint.Parse(first)).ShouldNotBeNull();
+    }
+
+    [Fact]
+    public void A_new_handshake_evicts_the_oldest_unfinished_one()
+    {
+        var gate = new ConnectionGate { MaxHandshakes = () => 2 };
+        List<int> evicted = [];
+        gate.BeginHandshake(() => evicted.Add(0)).Dispose();
+
+        ConnectionGate.Handshake[] open = [.. Enumerable.Range(1, 4).Select(i => gate.BeginHandshake(() => evicted.Add(i)))];
+
+        evicted.ShouldBe([1, 2]);
+        Array.ForEach(open, handshake => handshake.Dispose());
+    }
+}
