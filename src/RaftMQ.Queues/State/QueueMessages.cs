@@ -106,6 +106,7 @@ internal sealed class QueueMessages
     {
         _held.Add(position, new Hold(message, holder, untilMs));
         _byHolder.Add(holder, position);
+        _host.CountSize(0, SnapshotSize.Hold);
         if (untilMs != long.MaxValue)
         {
             _deadlines.Add((ulong)untilMs, position);
@@ -133,6 +134,7 @@ internal sealed class QueueMessages
 
         _held.Remove(stored.Position);
         _byHolder.Remove(stored.Holder, stored.Position);
+        _host.CountSize(0, -SnapshotSize.Hold);
         if (stored.UntilMs != long.MaxValue)
         {
             _deadlines.Remove((ulong)stored.UntilMs, stored.Position);
@@ -185,7 +187,7 @@ internal sealed class QueueMessages
         Invariant.Require(Shared == 0, "shared bodies are released one by one");
         _host.Count(Resource.Messages, -Count);
         _host.Count(Resource.Bytes, -Bytes);
-        _host.Count(Resource.MemoryBytes, -BytesOf(_counted));
+        _host.CountSize(-BytesOf(_counted), -(_counted * SnapshotSize.Message) - (_held.Count * SnapshotSize.Hold));
         _ready.Clear();
         _held.Clear();
         _deadlines.Clear();
@@ -363,13 +365,13 @@ internal sealed class QueueMessages
     private void CountInHost(in Message message, int sign)
     {
         _host.Count(Resource.Messages, sign);
-        _host.Count(Resource.MemoryBytes, BytesOf(_counted + sign) - BytesOf(_counted));
+        _host.CountSize(BytesOf(_counted + sign) - BytesOf(_counted), sign * SnapshotSize.Message);
         _counted += sign;
         Shared += message.IsShared ? sign : 0;
         if (!message.IsShared || _memory.SharedBodies.Count(message, sign))
         {
             _host.Count(Resource.Bytes, sign * (long)message.Length);
-            _host.Count(Resource.MemoryBytes, message.IsShared ? sign * Footprint.SharedBody : 0);
+            _host.CountSize(message.IsShared ? sign * Footprint.SharedBody : 0, 0);
         }
     }
 
