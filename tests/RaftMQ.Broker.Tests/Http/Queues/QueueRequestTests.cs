@@ -173,13 +173,17 @@ public sealed class QueueRequestTests
 
         (reply.Reason, service.Node.Submitted.Count - before).ShouldBe(("partly-done", 4));
         JsonElement[] results = [.. reply.Json.GetProperty("messages").EnumerateArray()];
-        results[..799].Select(result => result.GetProperty("duplicate").GetBoolean())
-            .ShouldBe(Enumerable.Range(0, 799).Select(i => i % 2 == 1));
-        results[799..].Select(result => $"{result.GetProperty("error").GetProperty("code")}")
-            .ShouldBe(Enumerable.Repeat("queue-full", 201));
-        (await service.Post(Jobs + "/receive", """{"maxMessages":1000}""")).Json.GetProperty("messages").EnumerateArray()
-            .Select(message => ($"{message.GetProperty("body")}", $"{message.GetProperty("id")}"))
-            .ShouldBe(Enumerable.Range(0, 400).Select(i => ($"{2 * i}", $"{results[2 * i].GetProperty("id")}")));
+        results[..800].Select(result => result.GetProperty("duplicate").GetBoolean())
+            .ShouldBe(Enumerable.Range(0, 800).Select(i => i % 2 == 1));
+        results[800..].Select(result => $"{result.GetProperty("error").GetProperty("code")}")
+            .ShouldBe(Enumerable.Repeat("queue-full", 200));
+        foreach (int[] numbers in Enumerable.Range(0, 400).Select(i => 2 * i).Chunk(100))
+        {
+            (await service.Post(Jobs + "/receive", """{"maxMessages":100}""")).Json.GetProperty("messages").EnumerateArray()
+                .Select(message => ($"{message.GetProperty("body")}", $"{message.GetProperty("id")}"))
+                .ShouldBe(numbers.Select(i => ($"{i}", $"{results[i].GetProperty("id")}")));
+        }
+
         service.Node.Window.InFlight.ShouldBe((0, 0));
     }
 
