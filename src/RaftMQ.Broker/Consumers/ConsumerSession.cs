@@ -110,6 +110,5 @@ public sealed class ReplyAddress : IDisposable
     /// <summary>The routing key of the replies, on the default exchange.</summary>
     public string RoutingKey { get; }
 
-    /// <summary>Stops the replies.</summary>
     public void Dispose() => _end();
 }

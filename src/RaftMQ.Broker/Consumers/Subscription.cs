@@ -26,7 +26,6 @@ public sealed class Subscription
     /// <summary>The memory that <see cref="StartAsync"/> has added for the filter of a stream, in bytes; otherwise 0.</summary>
     public int StreamBytes { get; private set; }
 
-    /// <summary>Subscribes to a queue.</summary>
     /// <param name="priority">Consumers with a higher priority are served first.</param>
     /// <param name="isExclusive">Whether the queue may have no other consumer.</param>
     /// <param name="autoAck">Whether the protocol accepts each message for the client.</param>

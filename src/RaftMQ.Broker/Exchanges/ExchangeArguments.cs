@@ -67,8 +67,12 @@ public static class ExchangeArguments
             ? (name, Show(get(received)), Show(get(current)))
             : null;
 
-        static string Show(object? value) =>
-            value is null ? "none" : value is bool flag ? flag ? "'true'" : "'false'" : $"'{value}'";
+        static string Show(object? value) => value switch
+        {
+            null => "none",
+            bool flag => flag ? "'true'" : "'false'",
+            _ => $"'{value}'",
+        };
     }
 
     /// <summary>The type as it was declared.</summary>

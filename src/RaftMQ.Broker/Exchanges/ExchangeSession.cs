@@ -159,7 +159,6 @@ public readonly record struct Binding(uint VirtualHost, Utf8Text Exchange, Utf8T
     /// <summary>The maximum size of <see cref="Arguments"/>, in bytes.</summary>
     public const int MaxArgumentBytes = Bind.MaxArgumentBytes;
 
-    /// <summary>Whether the target is an exchange.</summary>
     public bool ToExchange { get; init; }
 
     /// <summary>For a headers exchange: the headers that a message must have, and <c>x-match</c>.</summary>

@@ -29,26 +29,21 @@ public static class Outcomes
     }
 
     /// <summary>Why a request that names an exchange was not executed; null if the request was executed.</summary>
-    public static Problem? ProblemOfExchange(in OperationResult result, string exchange, NodeStatus status)
-    {
-        Reason? reason = result.Outcome != RequestOutcome.Replied ? null : result.Reply.Refusal switch
+    public static Problem? ProblemOfExchange(in OperationResult result, string exchange, NodeStatus status) =>
+        (result.Outcome == RequestOutcome.Replied ? result.Reply.Refusal : Refusal.None) switch
         {
-            Refusal.NoRoute => Reason.NoRoute,
-            Refusal.SettingsDiffer => Reason.ExchangeDiffers,
-            Refusal.InUse => Reason.ExchangeInUse,
-            Refusal.NoSuchExchange => Reason.NoSuchExchange,
-            _ => null,
-        };
-        bool isTooLargeForCluster = result.Reply is { Refusal: Refusal.MessageTooLarge, Setting: QueueSetting.None };
-        return reason is null ? ProblemOf(result, isTooLargeForCluster ? "" : exchange, status)
-            : reason == Reason.NoSuchExchange ? NoSuchExchange(exchange)
-            : new Problem(reason, $"\"{exchange}\"");
-    }
+            Refusal.NoRoute => new Problem(Reason.NoRoute, $"\"{exchange}\""),
+            Refusal.SettingsDiffer => new Problem(Reason.ExchangeDiffers, $"\"{exchange}\""),
+            Refusal.InUse => new Problem(Reason.ExchangeInUse, $"\"{exchange}\""),
+            Refusal.NoSuchExchange => NoSuchExchange(exchange),
 
-    /// <summary>Creates the <see cref="Problem"/> for an exchange that does not exist.</summary>
+            // The limit of the cluster concerns no queue.
+            Refusal.MessageTooLarge when result.Reply.Setting == QueueSetting.None => ProblemOf(result, "", status),
+            _ => ProblemOf(result, exchange, status),
+        };
+
     public static Problem NoSuchExchange(string name) => new(Reason.NoSuchExchange, $"\"{name}\"") { Exchange = name };
 
-    /// <summary>Creates the <see cref="Problem"/> for a queue that does not exist.</summary>
     public static Problem NoSuchQueue(string queue) => new(Reason.NoSuchQueue, $"\"{queue}\"") { Queue = queue };
 
     /// <summary>RabbitMQ's error text for a virtual host that has reached its queue limit; null for any other reply.</summary>
@@ -57,10 +52,8 @@ public static class Outcomes
             ? $"cannot declare queue '{queue}': queue limit in vhost '{virtualHost}' ({reply.Limit}) is reached"
             : null;
 
-    /// <summary>Creates the <see cref="Problem"/> for a user that does not exist.</summary>
     public static Problem NoSuchUser(string name) => new(Reason.NoSuchUser, $"\"{name}\"");
 
-    /// <summary>Creates the <see cref="Problem"/> for a virtual host that does not exist.</summary>
     public static Problem NoSuchVirtualHost(string name) => new(Reason.NoSuchVirtualHost, $"\"{name}\"")
     {
         Advice = $"create it with PUT /v1/vhosts/{Uri.EscapeDataString(name)}",
@@ -210,10 +203,15 @@ public static class Outcomes
         string? setting = isOwn ? row.LimitName : ClusterLimits.SettingOf(row);
         string limit = $"{reply.Limit} {row.Unit}{(setting is null ? "" : $" ({setting})")}";
         bool isBudget = !isOwn && row.Resource == Resource.MemoryBytes;
-        (Reason reason, string remedy) = isBudget ? (Reason.MemoryFull, Reason.FreeSpace)
-            : row.IsSpace ? (Reason.ClusterFull, Reason.FreeSpace)
-            : row.ClusterLimit == EngineLimit.MaxKeys ? (Reason.IdempotencyKeysFull, "try again later")
-            : (Reason.LimitReached, "delete some");
+        (Reason reason, string remedy) = row switch
+        {
+            _ when isBudget => (Reason.MemoryFull, Reason.FreeSpace),
+            { IsSpace: true } => (Reason.ClusterFull, Reason.FreeSpace),
+            { ClusterLimit: EngineLimit.MaxKeys } => (Reason.IdempotencyKeysFull, "try again later"),
+            _ => (Reason.LimitReached, "delete some"),
+        };
+        string raise = isBudget ? "give the smallest node more memory"
+            : $"raise the limit with raftmq {(isOwn ? "vhost" : "cluster")} limits";
         string what = reply.Scope switch
         {
             LimitScope.VirtualHost => $"the virtual host may have {limit}",
@@ -225,9 +223,7 @@ public static class Outcomes
         {
             Limit = reply.Limit,
             Setting = setting,
-            Advice = setting is null ? remedy
-                : isBudget ? $"{remedy}, or give the smallest node more memory"
-                : $"{remedy}, or raise the limit with raftmq {(isOwn ? "vhost" : "cluster")} limits",
+            Advice = setting is null ? remedy : $"{remedy}, or {raise}",
             RetryAfterSeconds = reason == Reason.IdempotencyKeysFull ? (int)Math.Max(1, (reply.RetryAfterMs + 999) / 1_000)
                 : reason.RetryAfterSeconds,
         };

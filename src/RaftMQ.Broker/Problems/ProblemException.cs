@@ -3,6 +3,5 @@ namespace RaftMQ.Broker;
 /// <summary>Ends the handling of a request. The client gets the problem as its response.</summary>
 public sealed class ProblemException(Problem problem) : Exception(problem.Text)
 {
-    /// <summary>Why the request was not executed.</summary>
     public Problem Problem => problem;
 }

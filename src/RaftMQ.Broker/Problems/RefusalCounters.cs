@@ -22,10 +22,8 @@ public static class RefusalCounters
         _amqpErrors.Add(0, new KeyValuePair<string, object?>(ErrorType, "541"));
     }
 
-    /// <summary>Counts a refused HTTP request.</summary>
     public static void RecordHttp(Reason reason) => _refusals.Add(1, new(Signals.Protocol, "http"), new(ErrorType, reason.Token));
 
-    /// <summary>Counts a refused AMQP publish.</summary>
     public static void RecordAmqpPublish(Reason reason) =>
         _refusals.Add(1, new(Signals.Protocol, "amqp"), new(ErrorType, reason.Token));
 

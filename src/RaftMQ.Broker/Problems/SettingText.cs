@@ -6,11 +6,11 @@ public static class SettingText
     /// <summary>The name of a setting, for example <c>maxFailures</c>; <c>none</c> for no setting.</summary>
     public static string NameOf(QueueSetting setting) => setting == QueueSetting.None ? "none" : SettingTable.Of(setting).Name;
 
-    /// <summary>The value of a setting as text.</summary>
-    /// <param name="value">−1 stands for null.</param>
-    public static string ValueOf(QueueSetting setting, long value) => setting == QueueSetting.None ? $"{value}"
-        : SettingTable.Of(setting) is { Words.IsEmpty: false } choice ? choice.Words[(int)value]
-        : SettingTable.Of(setting).IsFlag ? value == 0 ? "false" : "true"
-        : value < 0 ? "null"
-        : value.ToString(CultureInfo.InvariantCulture);
+    public static string ValueOf(QueueSetting setting, long value) => setting switch
+    {
+        QueueSetting.None => $"{value}",
+        _ when SettingTable.Of(setting) is { Words.IsEmpty: false } choice => choice.Words[(int)value],
+        _ when SettingTable.Of(setting).IsFlag => value == 0 ? "false" : "true",
+        _ => value < 0 ? "null" : value.ToString(CultureInfo.InvariantCulture),
+    };
 }

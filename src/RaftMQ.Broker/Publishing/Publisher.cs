@@ -24,7 +24,7 @@ public sealed class Publisher
         new UnboundedChannelOptions { SingleReader = true, SingleWriter = true });
 
     private RequestList? _collected;
-    private PublishFence _chain = new(0);
+    private PublishFence _fence = new(0);
     private TaskCompletionSource? _idle;
 
     /// <summary>
@@ -76,7 +76,7 @@ public sealed class Publisher
             return ValueTask.CompletedTask;
         }
 
-        QueueRequest list = QueueRequest.Of(collected) with { Client = Client, Chain = _chain };
+        QueueRequest list = QueueRequest.Of(collected) with { Client = Client, Fence = _fence };
         _collected = null;
         Lists.Return(collected);
         return SubmitAsync(list);
@@ -111,7 +111,7 @@ public sealed class Publisher
         await SendAsync();
         while (WhenReportedAsync() is { IsCompleted: false } reported)
         {
-            if (!_chain.IsBroken)
+            if (!_fence.IsBroken)
             {
                 await reported.WaitAsync(PublishPause.Tick, _session.Clock)
                     .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -145,21 +145,21 @@ public sealed class Publisher
 
     private ValueTask CollectAsync(in NewMessage message)
     {
-        if (IsIdle && (_chain.IsBroken || _chain.Epoch != _pause.Epoch))
+        if (IsIdle && (_fence.IsBroken || _fence.Epoch != _pause.Epoch))
         {
-            _chain = new PublishFence(_pause.Epoch);
+            _fence = new PublishFence(_pause.Epoch);
         }
 
         _added++;
         bool isFull = _collected is not null && !HasSpace(_collected, message.Content);
         ValueTask sent = isFull ? SendAsync() : ValueTask.CompletedTask;
-        (_collected ??= Lists.Get()).Add(message.ToOperation(), _chain.Epoch);
+        (_collected ??= Lists.Get()).Add(message.ToOperation(), _fence.Epoch);
         return sent;
     }
 
     private async ValueTask SubmitAsync(QueueRequest list)
     {
-        if (list.Chain!.IsBroken)
+        if (list.Fence!.IsBroken)
         {
             // The PublishFence is broken, which means that earlier messages are paused. This list must wait behind those
             // messages.
@@ -217,7 +217,7 @@ public sealed class Publisher
                 OnReported(done);
                 if (isPaused)
                 {
-                    next.Request.Chain!.Break();
+                    next.Request.Fence!.Break();
                     using var paused = new PausedPublishes(_pause);
                     paused.Add(next.Request, done, isCounted: !next.IsSubmitted);
                     await RetryAsync(paused, shortage);
@@ -308,7 +308,7 @@ public sealed class Publisher
     /// <returns>Whether there are paused messages, and they should still be retried.</returns>
     private async ValueTask<bool> JoinAsync(PausedPublishes paused)
     {
-        // If no message is paused any more, leave a submitted list alone: it may belong to a new chain, and so may be stored.
+        // If no message is paused any more, leave a submitted list alone: it may belong to a new fence, and so may be stored.
         while (_pending.Reader.TryPeek(out PendingList? next) && (paused.Count > 0 || !next.IsSubmitted))
         {
             _pending.Reader.TryRead(out _);

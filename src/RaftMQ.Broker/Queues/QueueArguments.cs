@@ -17,8 +17,13 @@ public static class QueueArguments
         QueueName name, FieldTable arguments, (bool Durable, bool AutoDelete, uint Owner) flags, QueueType defaultType,
         out string? fault)
     {
-        string? property = flags.AutoDelete ? "auto-delete" : flags.Owner != 0 ? "exclusive-owner"
-            : !flags.Durable ? "non-durable" : null;
+        string? property = flags switch
+        {
+            { AutoDelete: true } => "auto-delete",
+            { Owner: not 0 } => "exclusive-owner",
+            { Durable: false } => "non-durable",
+            _ => null,
+        };
         if (Find(arguments, TypeArgument) is not { } written || written.ToObject() is "undefined")
         {
             List<Field> others = [.. arguments];

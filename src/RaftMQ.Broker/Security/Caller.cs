@@ -130,11 +130,16 @@ public sealed class Caller
             await _access.Accounts.ReadAsync(cancellation);
         }
 
-        Problem? problem = Current is not { } rights ? new Problem(Reason.NotAuthenticated, "the login has ended")
-            : findMissing(rights with { IsVoid = _ => true }, wanted) is { } missing ? new Problem(Reason.NotPermitted, missing)
-            : findMissing(await WithExchangeTypesAsync(rights, wanted, findMissing, cancellation), wanted) is { } topic
-                ? Problem.Of(Reason.NotPermitted, topic)
-            : null;
+        Problem? problem = Current switch
+        {
+            null => new Problem(Reason.NotAuthenticated, "the login has ended"),
+            { } rights when findMissing(rights with { IsVoid = _ => true }, wanted) is { } missing =>
+                new Problem(Reason.NotPermitted, missing),
+            { } rights =>
+                findMissing(await WithExchangeTypesAsync(rights, wanted, findMissing, cancellation), wanted) is { } topic
+                    ? Problem.Of(Reason.NotPermitted, topic)
+                    : null,
+        };
         if (problem is not null)
         {
             _access.Audit.RecordRefusal(Login.User, Address, problem);

@@ -181,11 +181,18 @@ internal sealed class FailedLogins(AccessOptions options, TimeProvider clock)
             return ("maxFailedLogins", options.MaxFailedLogins);
         }
 
-        return user is not null && _succeeded.ContainsKey((network, user)) ? null
-            : _failures.Keys >= MaxEntries || Count((network, null)) >= options.MaxFailedLoginsPerAddress
-                ? ("maxFailedLoginsPerAddress", options.MaxFailedLoginsPerAddress)
-            : Count((null, user)) >= options.MaxFailedLoginsPerUser
-                ? ("maxFailedLoginsPerUser", options.MaxFailedLoginsPerUser)
+        if (user is not null && _succeeded.ContainsKey((network, user)))
+        {
+            return null;
+        }
+
+        if (_failures.Keys >= MaxEntries || Count((network, null)) >= options.MaxFailedLoginsPerAddress)
+        {
+            return ("maxFailedLoginsPerAddress", options.MaxFailedLoginsPerAddress);
+        }
+
+        return Count((null, user)) >= options.MaxFailedLoginsPerUser
+            ? ("maxFailedLoginsPerUser", options.MaxFailedLoginsPerUser)
             : null;
 
         int Count((IPAddress?, string?) key) => _failures[key] + (countsOpen ? _open.GetValueOrDefault(key) : 0);

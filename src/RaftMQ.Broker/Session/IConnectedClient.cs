@@ -45,6 +45,5 @@ public enum SessionEnd
     /// <summary>The user was removed or has lost access to the virtual host, or the token or certificate has expired.</summary>
     LoginEnded,
 
-    /// <summary>The session's virtual host was deleted.</summary>
     VirtualHostDeleted,
 }

@@ -10,7 +10,6 @@ public sealed record PageQuery(int Limit)
     /// <summary>The last name of the previous page; empty for the first page. Valid only in ascending order by name.</summary>
     public ReadOnlyMemory<byte> After { get; init; }
 
-    /// <summary>How many items are skipped.</summary>
     public int Offset { get; init; }
 
     /// <summary>Whether the highest item comes first.</summary>

@@ -37,7 +37,6 @@ public sealed record StreamArguments
     /// <summary>Whether the arguments have a consumer priority, which a stream refuses.</summary>
     public static bool HasPriority(FieldTable arguments) => QueueArguments.Find(arguments, Priority) is not null;
 
-    /// <summary>Reads and checks the arguments.</summary>
     /// <param name="consumerTag">The tag that the client has chosen; empty for none.</param>
     /// <exception cref="ProblemException">An argument has a value that is not allowed.</exception>
     public static StreamArguments Read(QueueName queue, FieldTable arguments, string consumerTag)

@@ -218,11 +218,11 @@ internal sealed class ClientRequests(
             case OperationStage.Waiting when batches.IsSlowedDown(operation):
                 operation.BeginWait(context, deadlines);
                 break;
-            case OperationStage.Waiting when operation.Request.Chain is not null && batches.CanSend:
+            case OperationStage.Waiting when operation.Request.Fence is not null && batches.CanSend:
                 // Keep waiting. If this publish were refused, the later publishes of its fence would overtake it.
                 operation.BeginWait(context, deadlines);
                 break;
-            case OperationStage.Waiting when operation.Request.Chain is not null && context.Core.Leader is not null:
+            case OperationStage.Waiting when operation.Request.Fence is not null && context.Core.Leader is not null:
                 GiveUp(operation, RequestOutcome.NotReady);
                 break;
             case OperationStage.Waiting:
@@ -231,7 +231,7 @@ internal sealed class ClientRequests(
             case var _ when operation.DeadlineMs > context.NowMs:
                 deadlines.Set(operation, operation.DeadlineMs);
                 break;
-            case OperationStage.Sent when operation.Request.Chain is not null && batches.MakesProgress:
+            case OperationStage.Sent when operation.Request.Fence is not null && batches.MakesProgress:
                 // Keep waiting, because a slow cluster should only slow the publisher down. An unknown outcome would close the
                 // publisher's connection.
                 operation.BeginWait(context, deadlines);
@@ -301,7 +301,7 @@ internal sealed class ClientRequests(
             return (outcome, default);
         }
 
-        if (operation.Request.Chain is { IsBroken: true })
+        if (operation.Request.Fence is { IsBroken: true })
         {
             return (RequestOutcome.Overloaded, default);
         }

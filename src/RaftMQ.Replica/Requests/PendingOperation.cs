@@ -109,7 +109,7 @@ public sealed class PendingOperation(QueueRequest request) : PendingRequest<Oper
         Invariant.Require(Stage != OperationStage.Done, "a request ends once");
         if (result.Outcome is RequestOutcome.Overloaded or RequestOutcome.DiskFull)
         {
-            request.Chain?.Break();
+            request.Fence?.Break();
         }
 
         (Stage, Received, _result) = (OperationStage.Done, [], result);

@@ -23,7 +23,7 @@ public readonly record struct QueueRequest
     public RequestClient Client { get; init; }
 
     /// <summary>The earlier publishes that the request must not overtake; null for none.</summary>
-    public PublishFence? Chain { get; init; }
+    public PublishFence? Fence { get; init; }
 
     /// <summary>The number of publishes in a list; 0 for a single request.</summary>
     public int ListCount { get; private init; }

@@ -101,7 +101,7 @@ public sealed class FullDiskTests
         await cluster.DoAsync(new DeclareQueue(QueueName.Of("a"), QueueSettings.Default));
         var chain = new PublishFence(0);
         async Task<RequestOutcome> PublishAsync(int bytes, PublishFence after) => (await cluster.QueuesOf(1).SubmitAsync(
-            QueueRequest.Of(new Publish(new MessageContent(default, "a"u8.ToArray(), new byte[bytes]))) with { Chain = after },
+            QueueRequest.Of(new Publish(new MessageContent(default, "a"u8.ToArray(), new byte[bytes]))) with { Fence = after },
             default)).Outcome;
 
         RequestOutcome outcome;

@@ -26,7 +26,7 @@ public sealed class PublishFenceTests
         PendingOperation last = null!;
         for (int i = 0; i < 8; i++)
         {
-            last = follower.Submit(Ask.Publish("orders", "m"u8) with { Chain = chain });
+            last = follower.Submit(Ask.Publish("orders", "m"u8) with { Fence = chain });
             follower.EndTurn();
         }
 
