@@ -26,9 +26,14 @@ updates:
       interval: monthly
 
   - package-ecosystem: npm
-    directories: [/tools/biome, /tools/site]
+    directories: [/tools/lint-web, /tools/site]
     schedule:
       interval: monthly
+    ignore:
+      # These have the versions of the files in the console's folder vendor.
+      - dependency-name: htm
+      - dependency-name: preact
+      - dependency-name: uplot
     groups:
       npm:
         update-types: [minor, patch]

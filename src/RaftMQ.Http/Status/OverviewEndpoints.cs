@@ -11,7 +11,7 @@ internal static class OverviewEndpoints
     {
         RouteGroupBuilder api = routes.MapFeature("Cluster").Requires(Requirement.User with { NeedsNoLeader = true });
         api.MapGet("/v1/overview", GetOverviewAsync).AndHead();
-        api.MapGet("/v1/events", StreamOverviewAsync).Produces<string>(contentType: EventStreamType);
+        api.MapGet("/v1/events", StreamOverviewAsync).Produces<OverviewEvents>(contentType: EventStreamType);
     }
 
     /// <summary>Show the problems, the nodes, and the message counts of the cluster.</summary>
@@ -20,7 +20,10 @@ internal static class OverviewEndpoints
         TypedResults.Ok(await session.GetOverviewAsync());
 
     /// <summary>Stream the overview, once a second.</summary>
-    /// <remarks>The server-sent events are named "overview" and "queue". The last event is named "end".</remarks>
+    /// <remarks>
+    /// The server-sent events are named "overview" and "queue". The last event is named "end". The schema of the response has
+    /// the data of each event under its name.
+    /// </remarks>
     /// <param name="queue">Send the counts of this queue, too.</param>
     /// <param name="vhost">The virtual host of the queue.</param>
     /// <param name="history">Begin with the event "history", which has the samples of the last hour.</param>
@@ -49,3 +52,6 @@ internal static class OverviewEndpoints
     private static void WriteData(SseItem<object> item, IBufferWriter<byte> output) =>
         output.Write(JsonSerializer.SerializeToUtf8Bytes(item.Data, HttpJson.Options.GetTypeInfo(item.Data.GetType())));
 }
+
+/// <summary>The data of each server-sent event, by the name of the event. The stream never contains this object.</summary>
+internal sealed record OverviewEvents(OverviewHistory History, Overview Overview, QueueOverview Queue, StreamEnd End);

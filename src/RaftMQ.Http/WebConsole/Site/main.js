@@ -19,6 +19,7 @@ import { UsersPage } from './pages/users.js';
 import { VirtualHostsPage } from './pages/vhosts.js';
 
 // `role` only hides a page. The node checks each request.
+/** @type {Page[]} */
 const pages = [
     { id: 'overview', title: 'Overview', view: OverviewPage },
     { id: 'queues', title: 'Queues', view: QueuesPage, detail: QueuePage, isInHost: true },

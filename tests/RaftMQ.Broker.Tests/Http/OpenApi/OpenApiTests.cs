@@ -153,6 +153,24 @@ public sealed class OpenApiTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task It_has_every_field_of_each_event()
+    {
+        await _service.Put("/v1/queues/jobs");
+        JsonElement schemas = Resolve(_document.GetProperty("paths").GetProperty("/v1/events").GetProperty("get")
+            .GetProperty("responses").GetProperty("200").GetProperty("content").GetProperty("text/event-stream")
+            .GetProperty("schema")).GetProperty("properties");
+        using EventReader events = await _service.Listen("?history=true&queue=jobs");
+
+        foreach (string name in (string[])["history", "overview", "queue"])
+        {
+            ShouldMatch(await events.NextAsync(name), schemas.GetProperty(name), name);
+        }
+
+        _service.Connections.BeginDraining();
+        ShouldMatch(await events.NextAsync("end"), schemas.GetProperty("end"), "end");
+    }
+
+    [Fact]
     public void It_has_the_reasons_and_the_settings_with_their_ranges_and_defaults()
     {
         JsonElement schemas = _document.GetProperty("components").GetProperty("schemas");

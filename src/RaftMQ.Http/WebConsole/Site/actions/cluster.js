@@ -1,27 +1,29 @@
-import { ApiError, open, save } from '../lib/api.js';
+import { ApiError, api, open, save } from '../lib/api.js';
 import { raftmq } from '../lib/command.js';
 import { bytes, time } from '../lib/format.js';
+import { defineAction } from '../lib/submission.js';
 
 // A follower would redirect to the leader, which is another origin for the browser.
-const memberPath = node => `/v1/cluster/members/${node}?forward=true`;
+const forward = true;
 
-const NEW_NODE = [
+const NEW_NODE = /** @type {const} */ ([
     { id: 'node', label: 'Number of the new node', kind: 'number', isRequired: true, isWide: true },
     { id: 'client', label: 'Client address', placeholder: '10.0.0.4:8080', isRequired: true },
     { id: 'peer', label: 'Peer address', placeholder: '10.0.0.4:7001', isRequired: true },
-];
+]);
 
-export const addMember = () => ({
+export const addMember = () => defineAction({
     title: 'Add a node',
     verb: 'Add',
     text: 'Start the new node with an empty data folder and --join. It copies the log, and votes when it has caught up.',
     fields: NEW_NODE,
-    request: ({ node = 'NODE', ...body }) => ({ method: 'PUT', path: memberPath(node), body }),
+    request: ({ node = 'NODE', ...body }) => api('PUT /v1/cluster/members/{node}', { node, forward }, body),
     command: ({ node = 'NODE', ...addresses }) => raftmq('cluster add', [node], addresses),
     done: (_, { node }) => `Node ${node} is a learner until it has caught up.`,
 });
 
-export const replaceMember = old => ({
+/** @param {number} old */
+export const replaceMember = old => defineAction({
     title: `Replace node ${old}`,
     verb: 'Replace',
     text: 'Start the new node with an empty data folder and --join.',
@@ -29,44 +31,46 @@ export const replaceMember = old => ({
     name: `node ${old}`,
     fields: NEW_NODE,
     request: ({ node = 'NODE', ...addresses }) =>
-        ({ method: 'PUT', path: memberPath(node), body: { ...addresses, replaces: old } }),
+        api('PUT /v1/cluster/members/{node}', { node, forward }, { ...addresses, replaces: old }),
     command: ({ node = 'NODE', ...addresses }) => raftmq('cluster replace', [old, node], addresses),
     done: (_, { node }) => `Node ${node} will replace node ${old} when it has caught up.`,
 });
 
+/** @param {Api.OverviewNode} member @param {Api.OverviewNode[]} nodes */
 export function removeMember({ node, suffrage }, nodes) {
     const voters = nodes.filter(other => other.suffrage === 'voter' && other.node !== node).length;
     const spare = Math.floor((voters - 1) / 2);
-    return {
+    return defineAction({
         title: `Remove node ${node}`,
         verb: 'Remove',
         loss: suffrage === 'learner' ? `Node ${node} will stop copying the log, and will not become a voter.`
             : `The cluster will lose this copy of its data, and node ${node} will refuse its clients. `
                 + `Voters that remain: ${voters}. ${spare > 0 ? `Of these, ${spare} may fail.` : 'None of these may fail.'}`,
         name: `node ${node}`,
-        request: () => ({ method: 'DELETE', path: memberPath(node) }),
+        request: () => api('DELETE /v1/cluster/members/{node}', { node, forward }),
         command: () => raftmq('cluster remove', [node]),
         done: () => `Node ${node} is being removed.`,
-    };
+    });
 }
 
-export const transferLeadership = node => ({
+/** @param {number} node */
+export const transferLeadership = node => defineAction({
     title: `Transfer leadership to node ${node}`,
     verb: 'Transfer',
     text: 'Requests wait for a moment. No message is lost.',
-    request: () => ({ method: 'PUT', path: '/v1/cluster/leader?forward=true', body: { node } }),
+    request: () => api('PUT /v1/cluster/leader', { forward }, { node }),
     command: () => raftmq('cluster transfer', [node]),
     done: () => `Node ${node} takes over.`,
 });
 
 export function downloadBackup() {
     const file = `raftmq-${time(Date.now()).replace(/\D/g, '-')}.backup`;
-    return {
+    return defineAction({
         title: 'Download a backup',
         verb: 'Download',
         text: 'The file has all messages and the hashes of all passwords, and is not encrypted. The browser saves it only '
             + 'when it is complete. For a large or an encrypted backup, use the command.',
-        request: () => ({ path: '/v1/backup', file }),
+        request: () => ({ ...api('GET /v1/backup'), file }),
         command: () => raftmq('backup', [file]),
         send: async request => (await open(request)).blob().catch(() => {
             throw new ApiError(500, 'The backup is incomplete, and was not saved', 'Try again, or use the command.');
@@ -75,5 +79,5 @@ export function downloadBackup() {
             save(backup, file);
             return `Downloaded ${bytes(backup.size)}.`;
         },
-    };
+    });
 }

@@ -1,8 +1,9 @@
 import { conditionOf } from '../components/routing-picture.js';
-import { inHost, path } from '../lib/api.js';
+import { inHost } from '../lib/api.js';
 import { hostOption, raftmq } from '../lib/command.js';
 import { count } from '../lib/format.js';
 import { link, route } from '../lib/route.js';
+import { defineAction } from '../lib/submission.js';
 import { headersField, readHeaders } from './messages.js';
 
 const TYPES = {
@@ -16,12 +17,13 @@ const TYPES = {
 
 const HASH_PROPERTIES = { '': 'None', message_id: 'Message id', correlation_id: 'Correlation id', timestamp: 'Timestamp' };
 
+/** @param {Partial<Api.CreateExchangeRequest>} values */
 const settingsOf = ({ type, hashHeader, hashProperty, alternateExchange, autoDelete, internal, delayed }) => ({
     type, hashHeader, hashProperty, alternateExchange, autoDelete: autoDelete || undefined, internal: internal || undefined,
     delayed: delayed || undefined,
 });
 
-export const createExchange = () => ({
+export const createExchange = () => defineAction({
     title: 'Create an exchange',
     verb: 'Create',
     fields: [
@@ -35,22 +37,22 @@ export const createExchange = () => ({
         { id: 'delayed', label: 'Hold delayed messages until they are due', kind: 'flag', isAdvanced: true },
     ],
     takesKey: true,
-    request: ({ name = 'NAME', ...values }) =>
-        ({ method: 'PUT', path: inHost(path`/v1/exchanges/${name}`), body: settingsOf(values) }),
+    request: ({ name = 'NAME', ...values }) => inHost('PUT /v1/exchanges/{exchange}', { exchange: name }, settingsOf(values)),
     command: ({ name = 'NAME', ...values }) => raftmq('exchange create', [name], { ...settingsOf(values), ...hostOption() }),
     done: ({ exchange, created }) => (created ? `Created ${exchange}.` : `${exchange} exists already, with these settings.`),
 });
 
-export const deleteExchange = exchange => ({
+/** @param {string} exchange */
+export const deleteExchange = exchange => defineAction({
     title: `Delete ${exchange}`,
     verb: 'Delete',
-    reads: inHost(path`/v1/exchanges/${exchange}`),
+    reads: inHost('GET /v1/exchanges/{exchange}', { exchange }),
     loss: (_, now) => 'The exchange and its bindings will be lost, and publishes to it will be refused. '
         + (now?.messages > 0 ? `It holds ${count(now.messages, 'delayed message')}, which will be lost, too. ` : '')
         + 'Queues keep their messages.',
     name: exchange,
     takesKey: true,
-    request: () => ({ method: 'DELETE', path: inHost(path`/v1/exchanges/${exchange}`) }),
+    request: () => inHost('DELETE /v1/exchanges/{exchange}', { exchange }),
     command: () => raftmq('exchange delete', [exchange], hostOption()),
     done({ bindings }) {
         if (route.value.page === 'exchanges' && route.value.name === exchange) {
@@ -61,8 +63,8 @@ export const deleteExchange = exchange => ({
     },
 });
 
-/** `known` may have `exchange` or `queue`. */
-export const bind = known => ({
+/** @param {{exchange?: string, queue?: string}} known */
+export const bind = known => defineAction({
     title: 'Add a binding',
     verb: 'Bind',
     fields: [
@@ -81,8 +83,9 @@ export const bind = known => ({
     takesKey: true,
     request({ exchange = 'EXCHANGE', target = 'QUEUE', routingKey, toExchange, match, headers: lines }) {
         const { headers } = readHeaders(lines);
-        const body = { [toExchange ? 'toExchange' : 'queue']: target, routingKey, headers, match: headers && match };
-        return { method: 'POST', path: inHost(path`/v1/exchanges/${exchange}/bindings`), body };
+        const destination = { queue: toExchange ? undefined : target, toExchange: toExchange ? target : undefined };
+        const body = { ...destination, routingKey, headers, match: headers ? match : undefined };
+        return inHost('POST /v1/exchanges/{exchange}/bindings', { exchange }, body);
     },
     command({ exchange = 'EXCHANGE', target = 'QUEUE', routingKey, toExchange, match, headers: lines }) {
         const { headers, header } = readHeaders(lines);
@@ -92,15 +95,16 @@ export const bind = known => ({
     done: ({ created }) => (created ? 'Bound.' : 'This binding exists already.'),
 });
 
-export const unbind = ({ id, exchange, queue, toExchange, routingKey, headers, match }) => ({
+/** @param {Api.BindingResponse} binding */
+export const unbind = ({ id, exchange, queue, toExchange, routingKey, headers, match }) => defineAction({
     title: 'Remove a binding',
     verb: 'Unbind',
-    reads: inHost(path`/v1/exchanges/${exchange}`),
+    reads: inHost('GET /v1/exchanges/{exchange}', { exchange }),
     loss: (_, now) => `${queue ?? toExchange} will no longer get messages from ${exchange} through the binding with `
         + `the routing key "${routingKey}"${headers ? ` and ${conditionOf({ headers, match }) ?? 'no headers'}` : ''}.`
         + (now?.autoDelete ? ` If it is the last binding of ${exchange}, this exchange will be deleted, too.` : ''),
     takesKey: true,
-    request: () => ({ method: 'DELETE', path: inHost(path`/v1/bindings/${id}`) }),
+    request: () => inHost('DELETE /v1/bindings/{binding}', { binding: id }),
     command: () => !headers && raftmq('bind', [exchange, queue ?? toExchange],
         { routingKey: routingKey || undefined, toExchange: toExchange && true, remove: true, ...hostOption() }),
     done: () => 'Unbound.',

@@ -1,9 +1,10 @@
 import { Message } from '../components/message.js';
-import { inHost, path, send } from '../lib/api.js';
+import { api, inHost, send } from '../lib/api.js';
 import { hostOption, raftmq } from '../lib/command.js';
 import { clock, count } from '../lib/format.js';
 import { html } from '../lib/preact.js';
 import { refresh } from '../lib/resource.js';
+import { defineAction } from '../lib/submission.js';
 
 const HOLD_MS = 60_000;
 
@@ -14,9 +15,14 @@ const OUTCOMES = {
     reject: ['Reject it: it is parked, or becomes a dead letter', 'The message is rejected.'],
 };
 
-export const headersField = { id: 'headers', label: 'Headers', kind: 'lines', hint: 'One name=value on each line.' };
+export const headersField = /** @type {const} */ ({
+    id: 'headers', label: 'Headers', kind: 'lines', hint: 'One name=value on each line.',
+});
 
-/** The lines of `headersField` as an object, and as values of `--header`. All are texts. */
+/**
+ * The lines of `headersField` as an object, and as values of `--header`. All are texts.
+ * @param {string} lines @returns {{headers?: Record<string, string>, header: string[]}}
+ */
 export function readHeaders(lines) {
     const pairs = (lines ?? '').split('\n').filter(line => line.trim()).map(line => /^([^=]*)=?(.*)$/s.exec(line).slice(1));
     return {
@@ -25,7 +31,7 @@ export function readHeaders(lines) {
     };
 }
 
-const MESSAGE_FIELDS = [
+const MESSAGE_FIELDS = /** @type {const} */ ([
     { id: 'body', label: 'Body', kind: 'lines' },
     { ...headersField, isAdvanced: true },
     { id: 'group', label: 'Group', isAdvanced: true },
@@ -33,51 +39,65 @@ const MESSAGE_FIELDS = [
     { id: 'priority', label: 'Priority', kind: 'number', isAdvanced: true },
     { id: 'delayMs', label: 'Delay (ms)', kind: 'number', isAdvanced: true },
     { id: 'timeToLiveMs', label: 'Time to live (ms)', kind: 'number', isAdvanced: true },
-];
+]);
 
+/**
+ * @template {ValuesOf<typeof MESSAGE_FIELDS>} Values
+ * @param {Values} values
+ */
 const bodyOf = ({ body = '', headers, ...others }) => ({ body, headers: readHeaders(headers).headers, ...others });
+
+/** @param {ValuesOf<typeof MESSAGE_FIELDS>} values */
 const optionsOf = ({ body, headers, ...others }) => ({ header: readHeaders(headers).header, ...others, ...hostOption() });
 
-export const publishToQueue = queue => ({
+/** @param {string} queue */
+export const publishToQueue = queue => defineAction({
     title: `Publish to ${queue}`,
     verb: 'Publish',
     text: 'This is a real message. Consumers of the queue will get it.',
     fields: MESSAGE_FIELDS,
     takesKey: true,
-    request: values => ({ method: 'POST', path: inHost(path`/v1/queues/${queue}/messages`), body: bodyOf(values) }),
+    request: values => inHost('POST /v1/queues/{queue}/messages', { queue }, bodyOf(values)),
     command: values => raftmq('publish', [queue, values.body || 'BODY'], optionsOf(values)),
     done: ({ messages }) => `Published ${messages[0].id}.`,
 });
 
-export const publishToExchange = exchange => ({
-    ...publishToQueue(exchange),
+/** @param {string} exchange */
+export const publishToExchange = exchange => defineAction({
+    title: `Publish to ${exchange}`,
+    verb: 'Publish',
     text: 'This is a real message. Each queue with a matching binding will get it.',
     fields: [{ id: 'routingKey', label: 'Routing key', isWide: true }, ...MESSAGE_FIELDS],
-    request: values => ({ method: 'POST', path: inHost(path`/v1/exchanges/${exchange}/messages`), body: bodyOf(values) }),
+    takesKey: true,
+    request: values => inHost('POST /v1/exchanges/{exchange}/messages', { exchange }, bodyOf(values)),
     command: values => raftmq('publish', [values.body || 'BODY'], { exchange, ...optionsOf(values) }),
     done: ({ messages }) => `Published to ${count(messages[0].queues, 'queue')}.`,
 });
 
+/** @param {string} queue */
 export function receiveOne(queue) {
     // The answer may come when the page shows another virtual host.
-    const [source, target] = [path`/v1/queues/${queue}/receive`, path`/v1/queues/${queue}/settle`].map(each => inHost(each));
-    return {
+    const source = { queue, ...hostOption() };
+    return defineAction({
         title: `Receive from ${queue}`,
         verb: 'Receive',
         text: 'You hold the next ready message for a minute, and no consumer gets it. Then you decide what becomes of it. '
             + 'If you need longer, a failure is counted.',
         takesKey: true,
-        request: () => ({ method: 'POST', path: source, body: { visibilityTimeoutMs: HOLD_MS } }),
-        done: ({ messages: [message] }) => (message ? settle(target, message) : 'No message is ready.'),
-    };
+        request: () => api('POST /v1/queues/{queue}/receive', source, { visibilityTimeoutMs: HOLD_MS }),
+        done: ({ messages: [message] }) => (message ? settle(source, message) : 'No message is ready.'),
+    });
 }
 
-function settle(target, message) {
-    const request = ({ outcome }) => ({ method: 'POST', path: target, body: { outcome, receipts: [message.receipt] } });
-    const options = Object.fromEntries(Object.entries(OUTCOMES).map(([outcome, [title]]) => [outcome, title]));
+/** @param {{queue: string, vhost?: string}} source @param {Api.ReceivedMessageResponse} message */
+function settle(source, message) {
+    /** @param {{outcome?: keyof typeof OUTCOMES}} values */
+    const request = ({ outcome }) => api('POST /v1/queues/{queue}/settle', source, { outcome, receipts: [message.receipt] });
+    const options = /** @type {Record<keyof typeof OUTCOMES, string>} */ (
+        Object.fromEntries(Object.entries(OUTCOMES).map(([outcome, [title]]) => [outcome, title])));
     const hint = `Cancel, or leaving the page, puts it back. Decide before ${clock(Date.now() + HOLD_MS)}. Then a failure `
         + 'is counted, and the message returns, is parked or becomes a dead letter.';
-    return {
+    return defineAction({
         title: 'You hold this message',
         verb: 'Settle',
         text: html`<${Message} message=${message} />`,
@@ -87,5 +107,5 @@ function settle(target, message) {
 
         // If this fails, the message returns when its minute is over.
         cancel: () => send({ ...request({ outcome: 'release' }), keepalive: true }).then(refresh, refresh),
-    };
+    });
 }

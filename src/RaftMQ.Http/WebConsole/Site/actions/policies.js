@@ -1,15 +1,21 @@
 import { valuesIn } from '../components/fields.js';
-import { open, path } from '../lib/api.js';
+import { api, open } from '../lib/api.js';
 import { hostOption, raftmq } from '../lib/command.js';
 import { route } from '../lib/route.js';
+import { defineAction } from '../lib/submission.js';
 
 const LOSS = 'It applies at once, and a time to live, an expiry or a limit can remove messages.';
-const NAME = { id: 'name', label: 'Name', hint: 'Replaces a policy of this name.', isRequired: true, isWide: true };
+const NAME = /** @type {const} */ ({
+    id: 'name', label: 'Name', hint: 'Replaces a policy of this name.', isRequired: true, isWide: true,
+});
 const TARGETS = Object.fromEntries(
     ['all', 'queues', 'classic_queues', 'quorum_queues', 'streams', 'exchanges'].map(id => [id, id.replace('_', ' ')]));
 
-/** `kind` is `policies` or `operator-policies`. Without `current`, it adds a policy. */
-export const setPolicy = (kind, current = { definition: {}, 'apply-to': 'queues' }) => ({
+/**
+ * Without `current`, it adds a policy.
+ * @param {Management.PolicyKind} kind @param {Partial<Management.Policy>} current
+ */
+export const setPolicy = (kind, current = { definition: {}, 'apply-to': 'queues' }) => defineAction({
     title: current.name ? `Change ${current.name}` : 'Add a policy',
     verb: 'Save',
     loss: LOSS,
@@ -23,24 +29,25 @@ export const setPolicy = (kind, current = { definition: {}, 'apply-to': 'queues'
             value: linesOf(current.definition).join('\n'), isRequired: true,
         },
     ],
-    request: ({ name = current.name ?? 'NAME', pattern = '', lines = '', ...others }) => ({
-        method: 'PUT',
-        path: path`/api/${kind}/${route.value.vhost}/${name}`,
-        body: { pattern, ...others, definition: valuesIn(lines) },
-    }),
+    request: ({ name = current.name ?? 'NAME', pattern = '', lines = '', ...others }) => api(
+        `PUT /api/${kind}/{vhost}/{name}`,
+        { vhost: route.value.vhost, name },
+        { pattern, ...others, definition: valuesIn(lines) }),
     send: async request => (await open(request)).headers.get('RaftMQ-Warning'),
     done: (warning, { name = current.name }) =>
         (warning ? { title: `Saved ${name}, with a warning`, text: warning } : `Saved ${name}.`),
 });
 
-export const deletePolicy = (kind, name) => ({
+/** @param {Management.PolicyKind} kind @param {string} name */
+export const deletePolicy = (kind, name) => defineAction({
     title: `Delete ${name}`,
     verb: 'Delete',
     loss: 'Its queues get their own settings back, or those of the next policy that matches. These can remove waiting messages.',
-    request: () => ({ method: 'DELETE', path: path`/api/${kind}/${route.value.vhost}/${name}` }),
+    request: () => api(`DELETE /api/${kind}/{vhost}/{name}`, { vhost: route.value.vhost, name }),
     command: () => kind === 'policies' && raftmq('policy delete', [name], hostOption()),
     send: open,
     done: () => `Deleted ${name}.`,
 });
 
+/** @param {Record<string, unknown>} values */
 export const linesOf = values => Object.entries(values).map(([key, value]) => `${key}=${JSON.stringify(value)}`);

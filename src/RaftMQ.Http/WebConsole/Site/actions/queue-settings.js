@@ -3,7 +3,12 @@
 import { bytes, duration, number } from '../lib/format.js';
 import { SCHEMA } from './setting-schema.js';
 
-/** Labels that are better than the words of the name. */
+/** @typedef {Partial<Pick<Api.QueueResponse, 'type' | 'settings'>>} Queue */
+
+/**
+ * Labels that are better than the words of the name.
+ * @type {{[Id in SettingName | Api.QueueSettingValues['overflow']]?: string}}
+ */
 const LABELS = {
     maxFailures: 'Failure limit',
     maxMessages: 'Message limit',
@@ -20,14 +25,28 @@ const LABELS = {
     'reject-and-dead-letter': 'Refuse and dead-letter new messages',
 };
 
-const labelOf = id => LABELS[id]
+/** @param {string} id */
+const labelOf = id => LABELS[/** @type {SettingName} */ (id)]
     ?? id[0].toUpperCase() + id.slice(1).replace(/Ms$/, '').replace(/[A-Z]/g, ' $&').replaceAll('-', ' ').toLowerCase();
-const inputOf = (id, { type, enum: words }) => (
-    words ? { options: Object.fromEntries(words.map(word => [word, labelOf(word)])), format: labelOf }
-        : type === 'boolean' ? { kind: 'flag', format: value => (value ? 'yes' : 'no') }
-            : id.endsWith('Ms') ? { kind: 'number', format: duration, unit: 'ms' }
-                : { kind: 'number', format: id.endsWith('Bytes') ? bytes : number });
+
+/** @param {SettingName} id @param {SettingSchema} schema @returns {Partial<Setting>} */
+function inputOf(id, { type, enum: words }) {
+    if (words) {
+        return { options: Object.fromEntries(words.map(word => [word, labelOf(word)])), format: labelOf };
+    }
+
+    if (type === 'boolean') {
+        return { kind: 'flag', format: value => (value ? 'yes' : 'no') };
+    }
+
+    return id.endsWith('Ms') ? { kind: 'number', format: duration, unit: 'ms' }
+        : { kind: 'number', format: id.endsWith('Bytes') ? bytes : number };
+}
+
+/** @param {SettingName} id @returns {Setting} */
 const row = id => ({ ...SCHEMA[id], id, label: labelOf(id), hint: SCHEMA[id].description, ...inputOf(id, SCHEMA[id]) });
+
+/** @param {SettingName} id @param {string} label @param {string} hint @returns {Setting} */
 const name = (id, label, hint) => ({ id, label, hint, nullable: true, defaults: { classic: null, quorum: null } });
 
 const COMMON = [
@@ -40,30 +59,41 @@ const COMMON = [
 /** The first four are always shown. */
 const SETTINGS = [
     ...COMMON,
-    ...Object.keys(SCHEMA).filter(id => !COMMON.some(setting => setting.id === id)).map(row),
+    ...(/** @type {SettingName[]} */ (Object.keys(SCHEMA))).filter(id => !COMMON.some(setting => setting.id === id)).map(row),
     name('deadLetterExchange', 'Dead-letter exchange', 'Instead of a dead-letter queue.'),
     name('deadLetterRoutingKey', 'Dead-letter routing key', 'For that exchange.'),
 ];
 
+/** @type {SettingName[]} */
 const DEAD_LETTERS = ['deadLetterQueue', 'deadLetterExchange', 'deadLetterRoutingKey'];
 
+/** @type {SettingName[]} */
 const RETENTION = ['timeToLiveMs', 'maxBytes', 'maxMessages'];
 
-/** The settings that a queue type has. `usual` is the value in a new queue. */
+/**
+ * The settings that a queue type has. `usual` is the value in a new queue.
+ * @param {Queue['type']} type
+ */
 export const settingsOf = type => [...new Set([...(type === 'stream' ? RETENTION : []), ...SETTINGS.map(({ id }) => id)])]
     .map(id => SETTINGS.find(setting => setting.id === id))
     .filter(({ defaults }) => type in defaults)
     .map(setting => ({ ...setting, usual: setting.defaults[type] }));
 
-export const typeField = {
+export const typeField = /** @type {const} */ ({
     id: 'type', label: 'Type', isWide: true, hint: 'It never changes. In a stream, messages stay after they are read.',
     options: { '': 'Default of the virtual host', classic: 'Classic', quorum: 'Quorum', stream: 'Stream' },
-};
+});
 
-/** What an empty input means. `settings` is missing for a new queue. */
+/**
+ * What an empty input means. `settings` is missing for a new queue.
+ * @param {Setting} setting @param {Api.QueueSettingValues} settings
+ */
 const emptyValue = ({ nullable, usual }, settings) => (settings && nullable ? null : usual);
 
-/** The inputs, filled with the current settings. */
+/**
+ * The inputs, filled with the current settings.
+ * @param {Queue} queue
+ */
 export const settingFields = ({ type, settings }) => settingsOf(type || 'classic').map((setting, index) => ({
     ...setting,
     label: setting.unit ? `${setting.label} (${setting.unit})` : setting.label,
@@ -72,8 +102,12 @@ export const settingFields = ({ type, settings }) => settingsOf(type || 'classic
     isAdvanced: index >= 4,
 }));
 
-/** The settings that differ from the current ones. */
+/**
+ * The settings that differ from the current ones.
+ * @param {{[Id in SettingName]?: unknown}} values @param {Queue} queue
+ */
 export function changedSettings(values, { type, settings }) {
+    /** @type {Api.QueueSettingValues} */
     const changed = Object.fromEntries(settingsOf(type || 'classic')
         .map(each => [each.id, values[each.id] ?? emptyValue(each, settings), settings ? settings[each.id] : each.usual])
         .filter(([, wanted, old]) => wanted !== old));
@@ -90,12 +124,17 @@ export function changedSettings(values, { type, settings }) {
     return changed;
 }
 
-/** What these changes of the settings can destroy, or an empty text. */
+/**
+ * What these changes of the settings can destroy, or an empty text.
+ * @param {Queue} queue @param {Api.QueueSettingValues} changes
+ */
 export function lossOfChange({ type, settings: old }, changes) {
     const next = { ...old, ...changes };
-    const isLower = id => (next[id] ?? Infinity) < (old[id] ?? Infinity);
-    const drops = id => next.overflow === 'drop-oldest' && next[id] != null && (isLower(id) || old.overflow !== next.overflow);
-    const hasTarget = settings => Boolean(settings.deadLetterQueue || settings.deadLetterExchange != null);
+    const isLower = (/** @type {SettingName} */ id) => (next[id] ?? Infinity) < (old[id] ?? Infinity);
+    const drops = (/** @type {SettingName} */ id) =>
+        next.overflow === 'drop-oldest' && next[id] != null && (isLower(id) || old.overflow !== next.overflow);
+    const hasTarget = (/** @type {Api.QueueSettingValues} */ settings) =>
+        Boolean(settings.deadLetterQueue || settings.deadLetterExchange != null);
     const keepsExpired = hasTarget(DEAD_LETTERS.some(id => id in changes) ? changes : old);
     const fate = keepsExpired ? 'become dead letters' : 'be lost';
     const expires = next.timeToLiveMs != null && (isLower('timeToLiveMs') || (hasTarget(old) && !keepsExpired));

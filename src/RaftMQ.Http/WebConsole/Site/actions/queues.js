@@ -1,22 +1,28 @@
-import { inHost, path } from '../lib/api.js';
+import { inHost } from '../lib/api.js';
 import { hostOption, raftmq } from '../lib/command.js';
 import { count } from '../lib/format.js';
 import { link } from '../lib/route.js';
+import { defineAction } from '../lib/submission.js';
 import { changedSettings, lossOfChange, settingFields, typeField } from './queue-settings.js';
 
 const COUNTING = 'Counting the messages…';
 
+/** @param {Api.QueueResponse} queue */
 const messagesOf = ({ ready, held, delayed, blocked, parked }) => ready + held + delayed + blocked + parked;
+
+/** @param {Pick<Api.QueueSettingValues, 'type'>} values */
 const newSettings = ({ type, ...values }) => ({ type, ...changedSettings(values, { type }) });
+
+/** @param {string} verb @param {string} name @param {{}} [options] */
 const queueCommand = (verb, name, options) => raftmq(`queue ${verb}`, [name], { ...options, ...hostOption() });
 
-export const createQueue = () => ({
+export const createQueue = () => defineAction({
     title: 'Create a queue',
     verb: 'Create',
-    fields: ({ type }) => [{ id: 'name', label: 'Name', isRequired: true, isWide: true }, typeField, ...settingFields({ type })],
+    fields: (/** @type {ValuesOf<[typeof typeField]>} */ { type }) =>
+        [{ id: 'name', label: 'Name', isRequired: true, isWide: true }, typeField, ...settingFields({ type })],
     takesKey: true,
-    request: ({ name = 'NAME', ...values }) =>
-        ({ method: 'PUT', path: inHost(path`/v1/queues/${name}`), body: newSettings(values) }),
+    request: ({ name = 'NAME', ...values }) => inHost('PUT /v1/queues/{queue}', { queue: name }, newSettings(values)),
     command: ({ name = 'NAME', ...values }) => queueCommand('create', name, newSettings(values)),
     done({ queue, created }) {
         location.assign(link('queues', queue));
@@ -24,55 +30,59 @@ export const createQueue = () => ({
     },
 });
 
-export const changeQueue = ({ queue, ...current }) => ({
+/** @param {Api.QueueResponse} queue */
+export const changeQueue = ({ queue, ...current }) => defineAction({
     title: `Change ${queue}`,
     verb: 'Save',
     text: 'Each change is an override, so applications can declare the queue as before. Empty fields use the grey value.',
-    reads: inHost(path`/v1/queues/${queue}`),
+    reads: inHost('GET /v1/queues/{queue}', { queue }),
     loss: (values, now) => lossOfChange(now ?? current, changedSettings(values, current)),
     name: queue,
     fields: settingFields(current),
     takesKey: true,
-    request: values => ({ method: 'PATCH', path: inHost(path`/v1/queues/${queue}`), body: changedSettings(values, current) }),
+    request: values => inHost('PATCH /v1/queues/{queue}', { queue }, changedSettings(values, current)),
     command: values => queueCommand('set', queue, changedSettings(values, current)),
     done: ({ capped }) =>
         (capped ? `Stored, but an operator policy keeps ${Object.keys(capped).join(', ')} lower.` : `Changed ${queue}.`),
 });
 
-export const removeOverride = (queue, { id, label }) => ({
+/** @param {string} queue @param {Setting} setting */
+export const removeOverride = (queue, { id, label }) => defineAction({
     title: `Remove the override of "${label}"`,
     verb: 'Remove',
     loss: 'The declaration or the policy decides this setting again. A lower limit can remove waiting messages.',
     takesKey: true,
-    request: () => ({ method: 'DELETE', path: inHost(path`/v1/queues/${queue}/overrides`, { settings: id }) }),
+    request: () => inHost('DELETE /v1/queues/{queue}/overrides', { queue, settings: id }),
     command: () => raftmq('queue unset', [queue, id.replace(/[A-Z]/g, '-$&').toLowerCase()], hostOption()),
     done: () => `Changed ${queue}.`,
 });
 
-export const purgeQueue = queue => ({
+/** @param {string} queue */
+export const purgeQueue = queue => defineAction({
     title: `Purge ${queue}`,
     verb: 'Purge',
-    reads: inHost(path`/v1/queues/${queue}`),
+    reads: inHost('GET /v1/queues/{queue}', { queue }),
     loss: (_, now) => (!now ? COUNTING : 'All ready, blocked and delayed messages will be lost: '
         + `${count(now.ready + now.blocked + now.delayed, 'message')} now. Held and parked ones stay.`),
     name: queue,
     takesKey: true,
-    request: () => ({ method: 'POST', path: inHost(path`/v1/queues/${queue}/purge`) }),
+    request: () => inHost('POST /v1/queues/{queue}/purge', { queue }),
     command: () => queueCommand('purge', queue),
     done: ({ messages }) => `Purged ${count(messages, 'message')}.`,
 });
 
-export const deleteQueue = queue => ({
+/** @param {string} queue */
+export const deleteQueue = queue => defineAction({
     title: `Delete ${queue}`,
     verb: 'Delete',
-    reads: inHost(path`/v1/queues/${queue}`),
+    reads: inHost('GET /v1/queues/{queue}', { queue }),
     loss: (_, now) => (!now ? COUNTING : `The queue, its bindings and its ${count(messagesOf(now), 'message')} will be lost.`
         + (now.consumers > 0 ? ` Its ${count(now.consumers, 'consumer')} will be cancelled.` : '')),
     name: queue,
     takesKey: true,
 
     // A user who has read "0 messages" must not lose one that has come since.
-    request: (_, now) => ({ method: 'DELETE', path: inHost(path`/v1/queues/${queue}`, { ifEmpty: !now || !messagesOf(now) }) }),
+    request: (_, now) => inHost('DELETE /v1/queues/{queue}', { queue, ifEmpty: !now || !messagesOf(now) }),
     command: () => queueCommand('delete', queue),
     done() {
         location.assign(link('queues'));
@@ -80,24 +90,26 @@ export const deleteQueue = queue => ({
     },
 });
 
-export const redrive = ({ queue, parked }, toSource) => ({
+/** @param {Api.QueueResponse} queue @param {boolean} [toSource] */
+export const redrive = ({ queue, parked }, toSource) => defineAction({
     title: toSource ? 'Send dead letters back' : `Redrive ${count(parked, 'parked message')}`,
     verb: toSource ? 'Send back' : 'Redrive',
     text: toSource
         ? `Each ready dead letter in ${queue} goes to the end of the queue that gave it up. Other messages stay.`
         : 'They become ready again, with 0 failures. Correct the cause first, or they will fail again.',
     takesKey: true,
-    request: () => ({ method: 'POST', path: inHost(path`/v1/queues/${queue}/redrive`, { toSource }) }),
+    request: () => inHost('POST /v1/queues/{queue}/redrive', { queue, toSource }),
     command: () => queueCommand('redrive', queue, { toSource }),
     done: ({ messages }) => `${count(messages, 'message')} ${toSource ? 'sent back' : 'ready again'}.`,
 });
 
-const changeDeliveries = (verb, text) => queue => ({
+/** @type {(verb: 'Pause' | 'Resume', text: string) => (queue: string) => AnyAction} */
+const changeDeliveries = (verb, text) => queue => defineAction({
     title: `${verb} the deliveries of ${queue}`,
     verb,
     text,
     takesKey: true,
-    request: () => ({ method: 'POST', path: inHost(path`/v1/queues/${queue}/${verb.toLowerCase()}`) }),
+    request: () => inHost(verb === 'Pause' ? 'POST /v1/queues/{queue}/pause' : 'POST /v1/queues/{queue}/resume', { queue }),
     command: () => queueCommand(verb.toLowerCase(), queue),
     done: () => `${verb}d ${queue}.`,
 });

@@ -1,21 +1,20 @@
 // What an operator does with one message that a peek has shown.
-import { inHost, path, save } from '../lib/api.js';
+import { inHost, save } from '../lib/api.js';
 import { hostOption, raftmq } from '../lib/command.js';
 import { bytes } from '../lib/format.js';
 import { html } from '../lib/preact.js';
+import { defineAction } from '../lib/submission.js';
 
 // The list may have moved just before the click.
+/** @param {string} body */
 const startOf = body => body && html`<p class="note"><code>${body.slice(0, 200)}${body.length > 200 && '…'}</code></p>`;
 
-const pathOf = (queue, handle, end = '') => inHost(path`/v1/queues/${queue}/messages/${handle}` + end);
-
-const pathInExchange = (exchange, handle, end = '') => inHost(path`/v1/exchanges/${exchange}/messages/${handle}` + end);
-
-export const downloadMessage = (queue, { id, handle }) => ({
+/** @param {string} queue @param {Api.PeekedMessageResponse} message */
+export const downloadMessage = (queue, { id, handle }) => defineAction({
     title: `Download message ${id}`,
     verb: 'Download',
     text: 'The file has the whole body. The message stays where it is.',
-    request: () => ({ path: pathOf(queue, handle) }),
+    request: () => inHost('GET /v1/queues/{queue}/messages/{handle}', { queue, handle }),
     command: () => raftmq('message get', [queue, handle], hostOption()),
     done({ messages: [{ body, bodyBase64 }] }) {
         const file = new Blob([body ?? Uint8Array.from(atob(bodyBase64), character => character.charCodeAt(0))]);
@@ -24,57 +23,64 @@ export const downloadMessage = (queue, { id, handle }) => ({
     },
 });
 
-export const deleteMessage = (queue, { id, handle, body }) => ({
+/** @param {string} queue @param {Api.PeekedMessageResponse} message */
+export const deleteMessage = (queue, { id, handle, body }) => defineAction({
     title: `Delete message ${id}`,
     verb: 'Delete',
     text: startOf(body),
     loss: 'The message will be lost. It does not become a dead letter. To keep it, move it to another queue instead.',
     takesKey: true,
-    request: () => ({ method: 'DELETE', path: pathOf(queue, handle) }),
+    request: () => inHost('DELETE /v1/queues/{queue}/messages/{handle}', { queue, handle }),
     command: () => raftmq('message delete', [queue, handle], hostOption()),
     done: () => `Deleted message ${id}.`,
 });
 
-export const downloadDelayedMessage = (exchange, message) => ({
+/** @param {string} exchange @param {Api.PeekedMessageResponse} message */
+export const downloadDelayedMessage = (exchange, message) => defineAction({
     ...downloadMessage(exchange, message),
-    request: () => ({ path: pathInExchange(exchange, message.handle) }),
+    request: () => inHost('GET /v1/exchanges/{exchange}/messages/{handle}', { exchange, handle: message.handle }),
     command: () => raftmq('message get', [exchange, message.handle], { exchange: true, ...hostOption() }),
 });
 
-export const deleteDelayedMessage = (exchange, message) => ({
+/** @param {string} exchange @param {Api.PeekedMessageResponse} message */
+export const deleteDelayedMessage = (exchange, message) => defineAction({
     ...deleteMessage(exchange, message),
     loss: 'The message will be lost. No queue gets it from this exchange.',
-    request: () => ({ method: 'DELETE', path: pathInExchange(exchange, message.handle) }),
+    request: () => inHost('DELETE /v1/exchanges/{exchange}/messages/{handle}', { exchange, handle: message.handle }),
     command: () => raftmq('message delete', [exchange, message.handle], { exchange: true, ...hostOption() }),
 });
 
-export const sendDelayedMessage = (exchange, { id, handle, body }) => ({
+/** @param {string} exchange @param {Api.PeekedMessageResponse} message */
+export const sendDelayedMessage = (exchange, { id, handle, body }) => defineAction({
     title: `Send message ${id} now`,
     verb: 'Send now',
     text: html`${startOf(body)}<p>Its delay ends, and the bindings of this moment route it.</p>`,
     takesKey: true,
-    request: () => ({ method: 'POST', path: pathInExchange(exchange, handle, '/send') }),
+    request: () => inHost('POST /v1/exchanges/{exchange}/messages/{handle}/send', { exchange, handle }),
     command: () => raftmq('message send', [exchange, handle], hostOption()),
     done: () => `Message ${id} is due now.`,
 });
 
-export const moveMessage = (queue, { id, handle, body, deaths }) => ({
+/** @param {string} queue @param {Api.PeekedMessageResponse} message */
+export const moveMessage = (queue, { id, handle, body, deaths }) => defineAction({
     title: `Move message ${id}`,
     verb: 'Move',
     text: html`${startOf(body)}<p>It goes to the end, without its failures, delay, time to live and dead-letter history.</p>`,
     fields: [{ id: 'target', label: 'To the queue', value: deaths?.[0].queue, isRequired: true, isWide: true }],
     takesKey: true,
-    request: ({ target = 'QUEUE' }) => ({ method: 'POST', path: pathOf(queue, handle, '/move'), body: { queue: target } }),
+    request: ({ target = 'QUEUE' }) =>
+        inHost('POST /v1/queues/{queue}/messages/{handle}/move', { queue, handle }, { queue: target }),
     command: ({ target = 'QUEUE' }) => raftmq('message move', [queue, handle, target], hostOption()),
     done: (_, { target }) => `Moved message ${id} to ${target}.`,
 });
 
-export const redriveMessage = (queue, { id, handle }) => ({
+/** @param {string} queue @param {Api.PeekedMessageResponse} message */
+export const redriveMessage = (queue, { id, handle }) => defineAction({
     title: `Redrive message ${id}`,
     verb: 'Redrive',
     text: 'It becomes ready again now. A parked message begins with 0 failures.',
     takesKey: true,
-    request: () => ({ method: 'POST', path: pathOf(queue, handle, '/redrive') }),
+    request: () => inHost('POST /v1/queues/{queue}/messages/{handle}/redrive', { queue, handle }),
     command: () => raftmq('message redrive', [queue, handle], hostOption()),
     done: () => `Message ${id} is ready again.`,
 });

@@ -1,8 +1,9 @@
-import { path } from '../lib/api.js';
+import { api } from '../lib/api.js';
 import { raftmq } from '../lib/command.js';
 import { login } from '../lib/login.js';
 import { html } from '../lib/preact.js';
 import { route } from '../lib/route.js';
+import { defineAction } from '../lib/submission.js';
 
 const DAY_MS = 86_400_000;
 const TOKEN_DAYS = 90;
@@ -14,10 +15,13 @@ const ROLES = {
     admin: 'admin: everything',
 };
 
-const roleField = value => ({ id: 'role', label: 'Role', options: ROLES, value, isWide: true });
-const passwordField = (label, hint) => ({ id: 'password', label, kind: 'password', hint, isWide: true });
+/** @param {Role} [value] */
+const roleField = value => /** @type {const} */ ({ id: 'role', label: 'Role', options: ROLES, value, isWide: true });
 
-export const addUser = () => ({
+/** @param {string} label @param {string} hint */
+const passwordField = (label, hint) => /** @type {const} */ ({ id: 'password', label, kind: 'password', hint, isWide: true });
+
+export const addUser = () => defineAction({
     title: 'Add a user',
     verb: 'Add',
     text: 'Only an administrator can use queues at once. Give any other user a permission afterwards, with Permit.',
@@ -26,38 +30,46 @@ export const addUser = () => ({
         passwordField('Password', 'At least 8 characters. Without one, the user needs a token or a certificate.'),
         roleField(),
     ],
-    request: ({ name = 'NAME', ...body }) => ({ method: 'PUT', path: path`/v1/users/${name}`, body }),
+    request: ({ name = 'NAME', ...body }) => api('PUT /v1/users/{user}', { user: name }, body),
     command: ({ name = 'NAME', role, password }) =>
         raftmq('user add', [name], { role, [password ? 'passwordStdin' : 'noPassword']: true }),
     done: ({ user, role }) => `Added ${user}.${role === 'admin' ? '' : ' It needs a permission to use queues.'}`,
 });
 
-export const changeUser = ({ user: name, role: current }) => ({
+/** @param {Api.UserResponse} user */
+export const changeUser = ({ user: name, role: current }) => defineAction({
     title: `Change ${name}`,
     verb: 'Save',
     fields: [roleField(current), passwordField('New password', 'Empty keeps the password. A new one ends its logins.')],
-    request: body => ({ method: 'PATCH', path: path`/v1/users/${name}`, body }),
+    request: body => api('PATCH /v1/users/{user}', { user: name }, body),
     command: ({ role, password }) => raftmq('user set', [name], { role, passwordStdin: password && true }),
     done: () => `Changed ${name}.`,
 });
 
-export const removeUser = name => ({
+/** @param {string} name */
+export const removeUser = name => defineAction({
     title: `Remove ${name}`,
     verb: 'Remove',
     loss: 'The user, its permissions and its tokens will be lost, and its connections will be closed.'
         + (name === login.value.user.name ? ' You are this user.' : ''),
     name,
-    request: () => ({ method: 'DELETE', path: path`/v1/users/${name}` }),
+    request: () => api('DELETE /v1/users/{user}', { user: name }),
     command: () => raftmq('user remove', [name]),
     done: () => `Removed ${name}.`,
 });
 
-/** Without `current`, it adds a permission. */
+/**
+ * Without `current`, it adds a permission.
+ * @param {string} name @param {Api.PermissionResponse} [current]
+ */
 export function setPermission(name, current) {
+    /** @type {<Id extends keyof Api.PermissionResponse>(id: Id, label: string, hint: string) => Field & {id: Id}} */
     const pattern = (id, label, hint) => ({ id, label, hint, value: current?.[id], placeholder: 'nothing', isWide: true });
-    const hostField = { id: 'vhost', label: 'Virtual host', value: route.value.vhost, isRequired: true, isWide: true };
+    const hostField = /** @type {const} */ ({
+        id: 'vhost', label: 'Virtual host', value: route.value.vhost, isRequired: true, isWide: true,
+    });
     const usual = current?.vhost ?? '/';
-    return {
+    return defineAction({
         title: `Permissions of ${name}${current ? ` in ${current.vhost}` : ''}`,
         verb: 'Save',
         text: 'Regular expressions for the names of queues and exchanges. .* fits all names, ^mail those that begin with mail.',
@@ -67,23 +79,25 @@ export function setPermission(name, current) {
             pattern('write', 'Write', 'Publish.'),
             pattern('read', 'Read', 'Receive, look at messages, purge and redrive.'),
         ],
-        request: ({ vhost = usual, ...body }) => ({ method: 'PUT', path: path`/v1/users/${name}/permissions/${vhost}`, body }),
+        request: ({ vhost = usual, ...body }) => api('PUT /v1/users/{user}/permissions/{vhost}', { user: name, vhost }, body),
         command: ({ vhost = usual, configure = null, write = null, read = null }) =>
             raftmq('user set', [name], { vhost, configure, write, read }),
         done: () => `Changed the permissions of ${name}.`,
-    };
+    });
 }
 
-export const revokePermission = (name, vhost) => ({
+/** @param {string} name @param {string} vhost */
+export const revokePermission = (name, vhost) => defineAction({
     title: `Revoke the permissions of ${name}`,
     verb: 'Revoke',
     loss: `${name} will lose the virtual host ${vhost}, and its connections there will be closed.`,
-    request: () => ({ method: 'DELETE', path: path`/v1/users/${name}/permissions/${vhost}` }),
+    request: () => api('DELETE /v1/users/{user}/permissions/{vhost}', { user: name, vhost }),
     command: () => raftmq('user set', [name], { vhost, revoke: true }),
     done: () => `Revoked the permissions of ${name}.`,
 });
 
-export const createToken = user => ({
+/** @param {string} user */
+export const createToken = user => defineAction({
     title: `Create a token for ${user}`,
     verb: 'Create',
     text: 'A program logs in with the token as its password. It gets the role and the permissions of the user.',
@@ -92,7 +106,7 @@ export const createToken = user => ({
         { id: 'days', label: 'Days until it expires', kind: 'number', value: TOKEN_DAYS, isRequired: true },
     ],
     request: ({ description, days = TOKEN_DAYS }) =>
-        ({ method: 'POST', path: '/v1/tokens', body: { user, description, expiresInMs: days * DAY_MS } }),
+        api('POST /v1/tokens', {}, { user, description, expiresInMs: days * DAY_MS }),
     command: ({ description, days = TOKEN_DAYS }) => raftmq('token create', [user], { description, expires: `${days}d` }),
     done: ({ token }) => ({
         title: `The token of ${user}`,
@@ -100,11 +114,12 @@ export const createToken = user => ({
     }),
 });
 
-export const revokeToken = ({ id, user }) => ({
+/** @param {Api.TokenResponse} token */
+export const revokeToken = ({ id, user }) => defineAction({
     title: `Revoke the token ${id}`,
     verb: 'Revoke',
     loss: `Clients that log in as ${user} with this token will be refused. It cannot be restored.`,
-    request: () => ({ method: 'DELETE', path: path`/v1/tokens/${id}` }),
+    request: () => api('DELETE /v1/tokens/{id}', { id }),
     command: () => raftmq('token revoke', [id]),
     done: () => 'Revoked the token.',
 });

@@ -1,19 +1,5 @@
 // Every change goes through this dialog. It shows the command that does the same, and for a
-// dangerous change what is lost. An action has these properties:
-//   title, verb   the heading, and the text of the button
-//   text          what it does, or null
-//   loss          what is lost; makes it dangerous. A text, or (values, now) => a text or null
-//   name          what the user must type to confirm a loss
-//   reads         a path. While the dialog is open it is read again and again, and `now` is the
-//                 answer. Without an answer the action cannot start
-//   fields        its inputs (fields.js), or inputs => those that are shown; at first all
-//   request       (values, now) => the request (api.js). The curl line is made from it. An action
-//                 without a request only shows its text
-//   command       values => the line for raftmq, if there is one
-//   takesKey      whether the route accepts an Idempotency-Key
-//   done          (answer, values) => a text for the user, or the next action
-//   send          replaces the sending of the request
-//   cancel        is called if the user closes the dialog or leaves the page
+// dangerous change what is lost. `Action` in ../../console.d.ts describes the properties of an action.
 import { curl } from '../lib/command.js';
 import { html, useEffect, useLayoutEffect, useRef, useState } from '../lib/preact.js';
 import { useResource } from '../lib/resource.js';
@@ -25,9 +11,12 @@ import { Failure } from './parts.js';
 
 const NOTICE_MS = 6_000;
 
-/** A button that opens an action. `of` names its row for screen readers. */
+/**
+ * A button that opens an action. `of` names its row for screen readers.
+ * @param {{action: () => AnyAction, kind?: string, of?: string, children: unknown}} props
+ */
 export function ActionButton({ action, kind = '', of, children }) {
-    const button = useRef();
+    const button = useRef(/** @type {HTMLElement} */ (null));
     useLayoutEffect(() => {
         const element = button.current;
         return () => element === document.activeElement && focusPage();
@@ -39,7 +28,10 @@ export function ActionButton({ action, kind = '', of, children }) {
         </button>`;
 }
 
-/** The open dialog, and the result of the last action. `vhost` is that of the page, if any. */
+/**
+ * The open dialog, and the result of the last action. `vhost` is that of the page, if any.
+ * @param {{vhost: string}} props
+ */
 export function Actions({ vhost }) {
     const { action, notice } = useStore(current);
     useEffect(() => () => current.update({ action: null, notice: null }), []);
@@ -47,11 +39,13 @@ export function Actions({ vhost }) {
         const timer = notice && setTimeout(() => current.update({ notice: null }), NOTICE_MS);
         return () => clearTimeout(timer);
     }, [notice]);
+    const View = action?.request ? Dialog : Result;
     return html`
-        ${action && html`<${action.request ? Dialog : Result} key=${action} action=${action} vhost=${vhost} />`}
+        ${action && html`<${View} key=${action} action=${action} vhost=${vhost} />`}
         <div class="notice" role="status">${notice && html`<p>${notice}</p>`}</div>`;
 }
 
+/** @param {{action: AnyAction, vhost: string}} props */
 const Result = ({ action: { title, text } }) => html`
     <dialog ref=${useModal()} aria-labelledby="action-title" onCancel=${closeAction}>
         <form>
@@ -61,10 +55,11 @@ const Result = ({ action: { title, text } }) => html`
         </form>
     </dialog>`;
 
+/** @param {{action: AnyAction, vhost: string}} props */
 function Dialog({ action, vhost }) {
     const { title, verb, text, reads } = action;
     const fieldsFor = typeof action.fields === 'function' ? action.fields : () => action.fields ?? [];
-    const [inputs, setInputs] = useState(() => ({ ...initialInputs(fieldsFor({})), confirmation: '' }));
+    const [inputs, setInputs] = useState(() => /** @type {Inputs} */ ({ ...initialInputs(fieldsFor({})), confirmation: '' }));
     const fields = fieldsFor(inputs);
     const values = valuesOf(fields, inputs);
     const { data: now, error: readError } = useResource(reads, { ignoresPause: true });
@@ -75,11 +70,11 @@ function Dialog({ action, vhost }) {
     const mayRun = !isBusy && (!reads || (now && !readError)) && (!name || inputs.confirmation === name);
     const failure = !isBusy && (readError ?? error);
     const confirmation = name ? [{ id: 'confirmation', label: `Type ${name} to confirm`, isWide: true }] : [];
-    const onCancel = event => {
+    const onCancel = (/** @type {Event} */ event) => {
         event.preventDefault();
         closeAction();
     };
-    const onSubmit = event => {
+    const onSubmit = (/** @type {Event} */ event) => {
         event.preventDefault();
         if (mayRun) {
             submit();
@@ -115,7 +110,7 @@ function Dialog({ action, vhost }) {
 }
 
 function useModal() {
-    const dialog = useRef();
+    const dialog = useRef(/** @type {HTMLDialogElement} */ (null));
     useLayoutEffect(() => {
         const element = dialog.current;
         element.showModal();

@@ -5,11 +5,14 @@ import { Badge, ExchangeLink, QueueLink } from './parts.js';
 import { conditionOf } from './routing-picture.js';
 import { Table } from './table.js';
 
+/** @type {Column<Api.BindingResponse>} */
 const exchange = { title: 'Exchange', cell: binding => html`<${ExchangeLink} name=${binding.exchange} />` };
+/** @type {Column<Api.BindingResponse>} */
 const key = {
     title: 'Routing key',
     cell: binding => (conditionOf(binding) ? html`<code>${conditionOf(binding)}</code>` : html`<span class="faint">none</span>`),
 };
+/** @type {Column<Api.BindingResponse>} */
 const target = {
     title: 'Target',
     cell: ({ queue, toExchange }) => (queue != null
@@ -17,6 +20,7 @@ const target = {
         : html`<${ExchangeLink} name=${toExchange} /> <${Badge}>exchange<//>`),
 };
 
+/** @param {{bindings: Api.BindingResponse[], hasTargets?: boolean, empty?: string}} props */
 export const Bindings = ({ bindings, hasTargets, empty }) => html`
     <${Table} rows=${bindings} rowKey=${binding => binding.id} columns=${hasTargets ? [exchange, key, target] : [exchange, key]}
         empty=${empty} buttons=${binding => html`

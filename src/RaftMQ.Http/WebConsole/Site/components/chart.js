@@ -8,11 +8,16 @@ const SHORTEST_SECONDS = 30;
 // Rates are often equal. Dashes keep all lines visible, and do not depend on seeing colours.
 const DASHES = [[], [6, 4], [2, 3], [10, 3, 2, 3], [2, 6]];
 
-/** A series is `{id, title, hint}`. `valuesOf` returns the values of a point, by their ids. */
+/**
+ * `valuesOf` returns the values of a point, by the ids of the series.
+ * @template {Record<string, number>} Values
+ * @param {{label: string, points: ChartPoint[], series: readonly {id: keyof NoInfer<Values>, title: string, hint?: string}[],
+ *     valuesOf: (point: Partial<ChartPoint>) => Values, format: (value: number) => string, isWhole?: boolean}} props
+ */
 export function Chart({ label, points, series, valuesOf, format, isWhole }) {
-    const element = useRef();
-    const plot = useRef();
-    const [pointed, setPointed] = useState(null);
+    const element = useRef(/** @type {HTMLElement} */ (null));
+    const plot = useRef(/** @type {uPlot} */ (null));
+    const [pointed, setPointed] = useState(/** @type {number} */ (null));
     useEffect(() => {
         plot.current = new uPlot(optionsOf(element.current, series, isWhole, setPointed), null, element.current);
         const observer = new ResizeObserver(([{ contentRect }]) =>
@@ -43,11 +48,19 @@ export function Chart({ label, points, series, valuesOf, format, isWhole }) {
         <div class="chart" ref=${element} role="img" aria-label=${label}></div>`;
 }
 
+/**
+ * @param {HTMLElement} element
+ * @param {readonly unknown[]} series
+ * @param {boolean} isWhole
+ * @param {(index: number) => void} onPoint
+ * @returns {uPlot.Options}
+ */
 function optionsOf(element, series, isWhole, onPoint) {
     // The colours come from the style sheet, so they follow the theme.
     const text = () => getComputedStyle(element).color;
     const grid = () => getComputedStyle(element).borderTopColor;
-    const swatch = index => () => getComputedStyle(element.parentElement.querySelector(`[data-series="${index}"]`)).color;
+    const swatch = (/** @type {number} */ index) => () =>
+        getComputedStyle(element.parentElement.querySelector(`[data-series="${index}"]`)).color;
     const axis = { stroke: text, font: '11px system-ui, sans-serif', ticks: { show: false } };
     const wholeSteps = Array.from({ length: 48 }, (_, step) => [1, 2, 5][step % 3] * 10 ** Math.floor(step / 3));
     return {
@@ -77,9 +90,13 @@ function optionsOf(element, series, isWhole, onPoint) {
     };
 }
 
+/** @param {uPlot.AlignedData[0]} times @returns {[number, number]} */
 const rangeOf = times => (times?.length ? [Math.min(times[0], times.at(-1) - SHORTEST_SECONDS), times.at(-1)] : [null, null]);
 
-/** A small chart without axes, for a row of a table. It begins at 0. */
+/**
+ * A small chart without axes, for a row of a table. It begins at 0.
+ * @param {{label: string, values: number[]}} props
+ */
 export function Sparkline({ label, values }) {
     const most = Math.max(1, ...values);
     const points = values.map((value, index) => `${80 * index / (values.length - 1)},${19 - 18 * value / most}`);

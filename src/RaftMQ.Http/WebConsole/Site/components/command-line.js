@@ -1,11 +1,14 @@
 import { html, useRef, useState } from '../lib/preact.js';
 
-/** The lines that do the same in a terminal. `lines` maps a program to its line, if it has one. */
+/**
+ * The lines that do the same in a terminal. `lines` maps a program to its line, if it has one.
+ * @param {{lines: Record<string, string>}} props
+ */
 export function CommandLine({ lines }) {
     const programs = Object.keys(lines).filter(program => lines[program]);
-    const [wanted, setWanted] = useState();
-    const [copied, setCopied] = useState();
-    const code = useRef();
+    const [wanted, setWanted] = useState('');
+    const [copied, setCopied] = useState('');
+    const code = useRef(/** @type {HTMLElement} */ (null));
     const shown = programs.includes(wanted) ? wanted : programs[0];
 
     // Without TLS there is no clipboard. Then the line is only selected.
@@ -29,4 +32,5 @@ export function CommandLine({ lines }) {
 }
 
 // Otherwise a line can break after the hyphens of an option.
+/** @param {string} line */
 const withWholeOptions = line => line.split(/(--[a-z-]{1,30})/).map((part, index) => (index % 2 ? html`<b>${part}</b>` : part));

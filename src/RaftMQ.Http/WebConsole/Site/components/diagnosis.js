@@ -8,15 +8,19 @@ import { link } from '../lib/route.js';
 import { ActionButton } from './action.js';
 import { Badge } from './parts.js';
 
+/** @param {string} label @param {() => AnyAction} action */
 const button = (label, action) => html`<${ActionButton} action=${action}>${label}<//>`;
 
 // A change of the queue does not help against an operator policy.
+/** @type {(label: string, ...settings: SettingName[]) => (queue: Api.QueueResponse) => unknown} */
 const change = (label, ...settings) => queue => (settings.some(id => queue.diagnosis.origins[id] === 'operator-policy')
     ? html`<a href=${link('policies')}>Open the policies</a>` : button(label, () => changeQueue(queue)));
 
+/** @param {Api.QueueResponse} queue */
 const openConnection = ({ diagnosis: { session } }) =>
     session && hasRole('monitor') && html`<a href=${link('connections', session)}>Open the connection</a>`;
 
+/** @type {{[State in Api.QueueDiagnosis['state']]?: {tone?: string, remedy?: (queue: Api.QueueResponse) => unknown}}} */
 const STATES = {
     paused: { tone: 'warning', remedy: ({ queue }) => button('Resume deliveries', () => resumeQueue(queue)) },
     full: { tone: 'critical', remedy: change('Raise the limit', 'maxMessages', 'maxBytes') },
@@ -31,10 +35,14 @@ const STATES = {
     flowing: { tone: 'good' },
 };
 
-/** A consumer that has never got a message points to a missing binding. */
+/**
+ * A consumer that has never got a message points to a missing binding.
+ * @param {{queue: Api.QueueResponse}} props
+ */
 export const StateBadge = ({ queue: { consumers, diagnosis: { state } } }) => html`
     <${Badge} tone=${state === 'unused' && consumers > 0 ? 'warning' : STATES[state]?.tone}>${state.replace('-', ' ')}<//>`;
 
+/** @param {{queue: Api.QueueResponse}} props */
 export const Diagnosis = ({ queue, queue: { diagnosis: { state, text } } }) => html`
     <section class="card" aria-label="Diagnosis">
         <ul class="problems">

@@ -1,19 +1,32 @@
-// Inputs of a form. A field is `{id, label, kind, hint, value, options, isRequired, isAdvanced}`.
-// `kind` is text (the default), number, password, lines, file or flag. `options` makes it a choice.
+// Inputs of a form. `Field` in ../../console.d.ts describes them.
 import { html, useId } from '../lib/preact.js';
 
-/** The texts that the inputs have at first. */
+/**
+ * The texts that the inputs have at first.
+ * @param {readonly Field[]} fields @returns {Inputs}
+ */
 export const initialInputs = fields => Object.fromEntries(fields.map(({ id, kind, value, options }) =>
     [id, kind === 'flag' ? Boolean(value) : String(value ?? (options ? Object.keys(options)[0] : ''))]));
 
-/** The values for a request. An empty input is undefined, so that JSON leaves it out. */
-export const valuesOf = (fields, inputs) => Object.fromEntries(fields.map(({ id, kind }) =>
-    [id, inputs[id] === '' ? undefined : kind === 'number' ? Number(inputs[id]) : inputs[id]]));
+/**
+ * The values for a request. An empty input is undefined, so that JSON leaves it out.
+ * @template {readonly Field[]} Fields
+ * @param {Fields} fields
+ * @param {Inputs} inputs
+ */
+export const valuesOf = (fields, inputs) => /** @type {ValuesOf<Fields>} */ (Object.fromEntries(fields.map(({ id, kind }) =>
+    [id, inputs[id] === '' ? undefined : kind === 'number' ? Number(inputs[id]) : inputs[id]])));
 
-/** Lines of `name=value` as an object. */
+/**
+ * Lines of `name=value` as an object.
+ * @param {string} lines @returns {Record<string, unknown>}
+ */
 export const valuesIn = lines => Object.fromEntries(lines.split('\n').filter(line => line.trim()).map(pairOf));
 
-/** A value that is not JSON is a text. */
+/**
+ * A value that is not JSON is a text.
+ * @param {string} line
+ */
 function pairOf(line) {
     const [key, value] = /^([^=]*)=?(.*)$/s.exec(line).slice(1).map(part => part.trim());
     try {
@@ -23,8 +36,9 @@ function pairOf(line) {
     }
 }
 
+/** @param {{fields: readonly Field[], inputs: Inputs, onChange: (inputs: Inputs) => void}} props */
 export function Fields({ fields, inputs, onChange }) {
-    const show = some => html`
+    const show = (/** @type {Field[]} */ some) => html`
         <div class="fields">
             ${some.map(field => html`
                 <${Field} key=${field.id} ...${field} value=${inputs[field.id]}
@@ -36,24 +50,37 @@ export function Fields({ fields, inputs, onChange }) {
         ${advanced.length > 0 && html`<details><summary>More settings</summary>${show(advanced)}</details>`}`;
 }
 
+/** @param {Field & {onChange: (value: Inputs[string]) => void}} props */
 function Field({ label, kind = 'text', hint, value, options, placeholder, min = 0, isRequired, isWide, onChange }) {
     const id = useId();
     const common = { id, required: isRequired, 'aria-describedby': hint && `${id}-hint` };
     const text = { ...common, value, placeholder, autocapitalize: 'off', spellcheck: false };
-    const onInput = event => onChange(kind === 'flag' ? event.target.checked : event.target.value);
-    const input = options ? html`
-        <select ...${common} value=${value} onChange=${onInput}>
-            ${Object.entries(options).map(([option, title]) => html`<option value=${option}>${title}</option>`)}
-        </select>`
-        : kind === 'flag' ? html`<input ...${common} type="checkbox" checked=${value} onChange=${onInput} />`
-        : kind === 'file' ? html`<input ...${common} type="file" onChange=${event => onChange(event.target.files[0] ?? '')} />`
-        : kind === 'lines' ? html`<textarea ...${text} rows="3" onInput=${onInput}></textarea>`
-        : html`<input ...${text} type=${kind} min=${kind === 'number' ? min : null} onInput=${onInput}
-            autocomplete=${kind === 'password' ? 'new-password' : 'off'} />`;
+    const onInput = (/** @type {FieldEvent} */ event) => onChange(kind === 'flag' ? event.target.checked : event.target.value);
+    function input() {
+        if (options) {
+            return html`
+                <select ...${common} value=${value} onChange=${onInput}>
+                    ${Object.entries(options).map(([option, title]) => html`<option value=${option}>${title}</option>`)}
+                </select>`;
+        }
+
+        switch (kind) {
+            case 'flag':
+                return html`<input ...${common} type="checkbox" checked=${value} onChange=${onInput} />`;
+            case 'file':
+                return html`<input ...${common} type="file" onChange=${event => onChange(event.target.files[0] ?? '')} />`;
+            case 'lines':
+                return html`<textarea ...${text} rows="3" onInput=${onInput}></textarea>`;
+            default:
+                return html`<input ...${text} type=${kind} min=${kind === 'number' ? min : null} onInput=${onInput}
+                    autocomplete=${kind === 'password' ? 'new-password' : 'off'} />`;
+        }
+    }
+
     return html`
         <div class="field ${kind === 'flag' ? 'flag' : ''} ${isWide || kind === 'lines' ? 'wide' : ''}">
             <label for=${id}>${label}</label>
-            ${input}
+            ${input()}
             ${hint && html`<p class="hint" id="${id}-hint">${hint}</p>`}
         </div>`;
 }

@@ -2,6 +2,7 @@ import { bytes, count, indentJson, time } from '../lib/format.js';
 import { html } from '../lib/preact.js';
 import { Badge, Facts, QueueLink } from './parts.js';
 
+/** @type {Record<Api.DeathResponse['reason'], string>} */
 const REASONS = {
     expired: 'expired',
     rejected: 'was rejected',
@@ -9,9 +10,14 @@ const REASONS = {
     'queue-full': 'was pushed out by newer messages',
 };
 
-const PROPERTIES = ['offset', 'group', 'exchange', 'routingKey', 'contentType', 'messageId', 'correlationId', 'replyTo', 'type'];
+/** @type {(keyof Api.PeekedMessageResponse)[]} */
+const PROPERTIES =
+    ['offset', 'group', 'exchange', 'routingKey', 'contentType', 'messageId', 'correlationId', 'replyTo', 'type'];
 
-/** A message as the API sends it. Its children are buttons. */
+/**
+ * A message as the API sends it. Its children are buttons.
+ * @param {{message: Partial<Api.PeekedMessageResponse>, isInExchange?: boolean, children?: unknown}} props
+ */
 export function Message({ message, isInExchange, children }) {
     const { id, state, publishedMs, untilMs, failures, redelivered, deaths = [], headers = {}, body, bodyBase64 } = message;
     const when = isInExchange ? `due at ${time(untilMs ?? publishedMs)}`

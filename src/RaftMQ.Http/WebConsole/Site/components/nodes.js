@@ -2,12 +2,17 @@ import { bytes, count, number } from '../lib/format.js';
 import { html } from '../lib/preact.js';
 import { Badge, Meter } from './parts.js';
 
+/** @type {Record<string, string>} */
 const TONES = { leader: 'accent', candidate: 'warning', unreachable: 'critical' };
 
+/** @param {number} used @param {number} limit @param {string} rest */
 const ofLimit = (used, limit, rest) =>
     html`${bytes(used)}${limit != null && html` <span class="faint">${rest}</span><${Meter} used=${used} limit=${limit} />`}`;
 
-/** Columns for the nodes of `GET /v1/overview`. */
+/**
+ * Columns for the nodes of `GET /v1/overview`.
+ * @satisfies {Record<string, Column<Api.OverviewNode>>}
+ */
 export const nodeColumns = {
     name: {
         title: 'Node',
@@ -36,7 +41,10 @@ export const nodeColumns = {
     },
 };
 
-/** For example `3 nodes, node 2 leads`. */
+/**
+ * For example `3 nodes, node 2 leads`.
+ * @param {Api.Overview} overview
+ */
 export const summaryOf = ({ nodes, leader }) =>
     [nodes.length > 0 && count(nodes.length, 'node'), leader == null ? 'no leader' : `node ${leader} leads`]
         .filter(Boolean).join(', ');

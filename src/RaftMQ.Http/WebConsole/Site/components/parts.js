@@ -7,9 +7,11 @@ const ICON = new URL('../icon.svg', import.meta.url);
 
 export const Brand = () => html`<div class="brand"><img src=${ICON} alt="" width="26" height="26" />RaftMQ</div>`;
 
+/** @param {{title: string, children?: unknown}} props */
 export const Heading = ({ title, children }) =>
     html`<div class="heading"><h1>${title}</h1><div class="buttons">${children}</div></div>`;
 
+/** @param {{title: string, hint?: string, buttons?: unknown, children?: unknown}} props */
 export function Card({ title, hint, buttons, children }) {
     const id = useId();
     return html`
@@ -22,18 +24,28 @@ export function Card({ title, hint, buttons, children }) {
         </section>`;
 }
 
+/** @param {{tone?: string, children: unknown}} props */
 export const Badge = ({ tone = '', children }) => html`<span class="badge ${tone}">${children}</span>`;
 
+/** @param {{children: unknown}} props */
 export const Empty = ({ children }) => html`<p class="empty">${children}</p>`;
 
+/** @param {{name: string}} props */
 export const QueueLink = ({ name }) => html`<a href=${link('queues', name)}>${name}</a>`;
 
+/** @param {{name: string}} props */
 export const ExchangeLink = ({ name }) => html`<a href=${link('exchanges', name)}>${name}</a>`;
 
-/** A number. Zero is faint, so that the others stand out. */
+/**
+ * A number. Zero is faint, so that the others stand out.
+ * @param {{value: number, tone?: string}} props
+ */
 export const Count = ({ value, tone = '' }) => html`<span class=${value ? tone : 'faint'}>${number(value)}</span>`;
 
-/** A bar for how much of a limit is used. The text beside it has the same values. */
+/**
+ * A bar for how much of a limit is used. The text beside it has the same values.
+ * @param {{used: number, limit: number}} props
+ */
 export function Meter({ used, limit }) {
     const share = Math.min(1, used / limit);
     const tone = share >= 0.95 ? 'critical' : share >= 0.8 ? 'warning' : '';
@@ -41,16 +53,24 @@ export function Meter({ used, limit }) {
         <span class="meter ${tone}"><span style=${{ width: `${100 * share}%` }}></span></span>`;
 }
 
-/** A list of names and values. Those without a value are left out. */
+/**
+ * A list of names and values. Those without a value are left out.
+ * @param {{facts: unknown[][]}} props
+ */
 export const Facts = ({ facts }) => html`
     <dl class="facts">
         ${facts.filter(([, value]) => value != null).map(([name, value]) => html`<div><dt>${name}</dt><dd>${value}</dd></div>`)}
     </dl>`;
 
+/** @param {{error: {message: string, detail: string}, children?: unknown}} props */
 export const Failure = ({ error, children }) =>
     html`<p class="note critical"><strong>${error.message}.</strong> ${error.detail} ${children}</p>`;
 
-/** Shows a resource with the function that is its child. Says if it is missing or old. */
+/**
+ * Shows a resource with the function that is its child. Says if it is missing or old.
+ * @template Data
+ * @param {{resource: Resource<Data>, children: (data: NoInfer<Data>) => unknown}} props
+ */
 export function Loaded({ resource: { data, error, readAt, isPrevious }, children }) {
     // The node's advice for an outage is meant for changes: "nothing was done. Send it again".
     const cause = error?.message.split(';')[0];

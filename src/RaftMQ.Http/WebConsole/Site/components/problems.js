@@ -6,7 +6,10 @@ import { Badge } from './parts.js';
 /** Commands for which the linked page has a button. */
 const WITH_BUTTON = /raftmq (cluster (replace|limits)|vhost limits)/;
 
-/** What is wrong and what to do, in the words of the node. */
+/**
+ * What is wrong and what to do, in the words of the node.
+ * @param {{problems: Api.OverviewProblem[], hasLinks?: boolean}} props
+ */
 export const Problems = ({ problems, hasLinks }) => html`
     <ul class="problems">
         ${problems.map(({ severity, code, text, advice, vhost, queue, node }) => html`
@@ -28,4 +31,6 @@ export const Problems = ({ problems, hasLinks }) => html`
 
 // A command in an advice ends at a semicolon, a comma or a bracket, unless that is quoted.
 const COMMAND = /(raftmq(?: (?:'[^']*'|\\'|[^\s;,(])+)+)/;
+
+/** @param {string} advice */
 const withCommands = advice => advice.split(COMMAND).map((part, index) => (index % 2 ? html`<code>${part}</code>` : part));

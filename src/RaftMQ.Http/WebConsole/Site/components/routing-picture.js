@@ -5,21 +5,32 @@ import { link } from '../lib/route.js';
 
 const ROW = 46;
 
-/** The routing key of a binding, or the headers that it compares. */
+/** @typedef {{name: string, isQueue?: boolean, y?: number, rows?: number[]}} Box */
+/** @typedef {{key: string, isAlternate?: boolean, source?: Box, target?: Box, y?: number}} Row */
+
+/**
+ * The routing key of a binding, or the headers that it compares.
+ * @param {Partial<Api.BindingResponse>} binding
+ */
 export function conditionOf({ routingKey, headers, match }) {
     const pairs = Object.entries(headers ?? {}).map(([name, value]) => `${name}=${JSON.stringify(value)}`);
     return pairs.length > 0 ? `${match} of ${pairs.join(', ')}` : routingKey;
 }
 
-/** `exchanges` maps names to their settings, as far as they are known. */
+/**
+ * `exchanges` maps names to their settings, as far as they are known.
+ * @param {{bindings: Api.BindingResponse[], exchanges: Map<string, Api.ExchangeResponse>}} props
+ */
 export function RoutingPicture({ bindings, exchanges }) {
     const { rows, sources, targets } = layOut(bindings, exchanges);
     const height = ROW * Math.max(rows.length, ...targets.map(target => target.y + 1));
-    const at = y => ({ top: `${ROW * (y + 0.5)}px` });
-    const curve = ({ source, y, target }) => {
+    const at = (/** @type {number} */ y) => ({ top: `${ROW * (y + 0.5)}px` });
+    const curve = (/** @type {Row} */ { source, y, target }) => {
         const [from, via, to] = [source.y, y, target.y].map(row => ROW * (row + 0.5));
         return `M27 ${from}C33 ${from} 32 ${via} 38 ${via}H62C68 ${via} 67 ${to} 73 ${to}`;
     };
+
+    /** @param {string} side @param {Box} box */
     const box = (side, { name, isQueue, y }) => html`
         <a class="box ${side} ${isQueue ? 'queue' : 'exchange'}" style=${at(y)} title=${name}
             href=${link(isQueue ? 'queues' : 'exchanges', name)}>
@@ -37,8 +48,12 @@ export function RoutingPicture({ bindings, exchanges }) {
         </div>`;
 }
 
+/** @param {Api.BindingResponse[]} bindings @param {Map<string, Api.ExchangeResponse>} exchanges */
 function layOut(bindings, exchanges) {
+    /** @type {[Row[], Box[], Map<string, Box>]} */
     const [rows, sources, targets] = [[], [], new Map()];
+
+    /** @param {Box} source @param {string} name @param {boolean} isQueue @param {Row} row */
     function addRow(source, name, isQueue, row) {
         const id = `${isQueue} ${name}`;
         const target = targets.get(id) ?? { name, isQueue, rows: [] };
@@ -48,7 +63,7 @@ function layOut(bindings, exchanges) {
     }
 
     for (const [name, own] of Map.groupBy(bindings, binding => binding.exchange)) {
-        const [source, first] = [{ name }, rows.length];
+        const [source, first] = [/** @type {Box} */ ({ name }), rows.length];
         for (const each of own) {
             addRow(source, each.queue ?? each.toExchange, each.queue != null, { key: conditionOf(each) });
         }
@@ -62,7 +77,7 @@ function layOut(bindings, exchanges) {
     }
 
     // A target is at the mean height of its rows, and moves down if that place is taken.
-    const mean = target => target.rows.reduce((sum, row) => sum + row) / target.rows.length;
+    const mean = (/** @type {Box} */ target) => target.rows.reduce((sum, row) => sum + row) / target.rows.length;
     const sorted = [...targets.values()].sort((a, b) => mean(a) - mean(b));
     for (const [index, target] of sorted.entries()) {
         target.y = Math.max(mean(target), (sorted[index - 1]?.y ?? -1) + 1);

@@ -1,4 +1,5 @@
 // What every page has around it: navigation, the state of the connection, the user.
+import { api } from '../lib/api.js';
 import { live, updates, useEvents } from '../lib/live.js';
 import { hasRole, login, logOut } from '../lib/login.js';
 import { html, useEffect, useRef, useState } from '../lib/preact.js';
@@ -12,9 +13,10 @@ import { Brand } from './parts.js';
 const THEME_KEY = 'raftmq.theme';
 document.documentElement.dataset.theme = localStorage.getItem(THEME_KEY) ?? '';
 
+/** @param {{pages: Page[], current: Page, children: unknown}} props */
 export function Shell({ pages, current, children }) {
     const { name, vhost } = useStore(route);
-    const main = useRef();
+    const main = useRef(/** @type {HTMLElement} */ (null));
     const isFirstPage = useRef(true);
     useEvents(current.id === 'queues' ? name : '');
     useEffect(() => {
@@ -42,6 +44,7 @@ export function Shell({ pages, current, children }) {
         </div>`;
 }
 
+/** @param {{pages: Page[], current: Page}} props */
 function Navigation({ pages, current }) {
     const problems = useStore(live).overview?.problems ?? [];
     const badge = problems.length > 0 && html`
@@ -58,8 +61,13 @@ function Navigation({ pages, current }) {
 function Connection() {
     const { overview, error } = useStore(live);
     const { isPaused } = useStore(updates);
-    const [tone, text] = isPaused ? ['', 'Paused'] : error ? ['critical', 'Offline'] : !overview ? ['', 'Connecting']
-        : overview.stale ? ['warning', 'Stale'] : ['good', 'Live'];
+    const { tone, text } = [
+        { applies: isPaused, tone: '', text: 'Paused' },
+        { applies: error, tone: 'critical', text: 'Offline' },
+        { applies: !overview, tone: '', text: 'Connecting' },
+        { applies: overview?.stale, tone: 'warning', text: 'Stale' },
+        { applies: true, tone: 'good', text: 'Live' },
+    ].find(state => state.applies);
     return html`
         <div class="connection">
             <span><span class="dot ${tone}"></span>${text}${overview && ` · node ${overview.node}`}</span>
@@ -69,11 +77,12 @@ function Connection() {
         </div>`;
 }
 
+/** @param {{page: string}} props */
 function VirtualHosts({ page }) {
     const { vhost } = useStore(route);
-    const permitted = useResource('/v1/vhosts', { refreshMs: 10_000 }).data?.vhosts.map(host => host.vhost) ?? [];
+    const permitted = useResource(api('GET /v1/vhosts'), { refreshMs: 10_000 }).data?.vhosts.map(host => host.vhost) ?? [];
     const names = [...new Set([vhost, ...permitted])].sort();
-    const choose = name => location.assign(link(page, '', { vhost: name }));
+    const choose = (/** @type {string} */ name) => location.assign(link(page, '', { vhost: name }));
     useEffect(() => {
         if (vhost === '/' && permitted.length > 0 && !permitted.includes('/')) {
             location.replace(link(page, '', { vhost: permitted[0] }));
@@ -91,7 +100,7 @@ function VirtualHosts({ page }) {
 function Account() {
     const { user } = useStore(login);
     const [theme, setTheme] = useState(document.documentElement.dataset.theme);
-    function choose({ target: { value } }) {
+    function choose(/** @type {FieldEvent} */ { target: { value } }) {
         localStorage.setItem(THEME_KEY, value);
         document.documentElement.dataset.theme = value;
         setTheme(value);

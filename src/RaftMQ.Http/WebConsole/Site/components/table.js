@@ -10,12 +10,16 @@ export const PAGE_SIZE = 50;
 /** The parameters `search`, `sort`, `order`, `offset` and `limit` for a request. */
 export function useListParameters() {
     const { search = '', sort, order, offset } = useStore(route).parameters;
-    return { search, sort, order, offset: Math.max(0, parseInt(offset, 10) || 0), limit: PAGE_SIZE };
+    const ordering = /** @type {Pick<QueueListParameters, 'sort' | 'order'>} */ ({ sort, order });
+    return { search, ...ordering, offset: Math.max(0, parseInt(offset, 10) || 0), limit: PAGE_SIZE };
 }
 
 /**
- * A column is `{title, cell, isNumber, sort}`. The first one names the row. `buttons` returns the
- * actions of a row. On a phone each row becomes a block, with the titles beside the values.
+ * The first column names the row. `buttons` returns the actions of a row.
+ * On a phone each row becomes a block, with the titles beside the values.
+ * @template Row
+ * @param {{rows: Row[], rowKey: (row: NoInfer<Row>) => unknown, columns: Column<NoInfer<Row>>[],
+ *     buttons?: (row: NoInfer<Row>) => unknown, empty?: string}} props
  */
 export function Table({ rows, rowKey, columns, buttons, empty }) {
     const [first, ...others] = columns;
@@ -39,6 +43,7 @@ export function Table({ rows, rowKey, columns, buttons, empty }) {
         </table>`;
 }
 
+/** @param {Column<never>} props */
 function Title({ title, isNumber, sort }) {
     const { sort: current = 'name', order = 'asc' } = useListParameters();
     const isCurrent = sort === current;
@@ -49,6 +54,7 @@ function Title({ title, isNumber, sort }) {
         </th>`;
 }
 
+/** @param {{label: string}} props */
 export function Search({ label }) {
     const { search } = useListParameters();
     return html`
@@ -56,11 +62,13 @@ export function Search({ label }) {
             onInput=${event => setParameters({ search: event.target.value, offset: 0 })} />`;
 }
 
+/** @param {{total: number}} props */
 export function Pager({ total }) {
     const { offset } = useListParameters();
     const last = PAGE_SIZE * Math.max(0, Math.ceil(total / PAGE_SIZE) - 1);
 
     // A disabled button would lose the focus.
+    /** @param {string} label @param {number} target */
     const button = (label, target) => html`
         <button aria-disabled=${target === offset} onClick=${() => setParameters({ offset: target })}>${label}</button>`;
     const range = offset < total ? `${number(offset + 1)}–${number(Math.min(total, offset + PAGE_SIZE))}` : 'None';

@@ -4,17 +4,29 @@ const whole = new Intl.NumberFormat('en-US');
 const oneDecimal = new Intl.NumberFormat('en-US', { maximumFractionDigits: 1 });
 const compact = new Intl.NumberFormat('en-US', { notation: 'compact', maximumSignificantDigits: 4 });
 
+/** @param {number} value */
 export const number = value => (value == null ? UNKNOWN : whole.format(value));
+/** @param {number} value */
 export const short = value => compact.format(value);
+/** @param {number} value */
 export const rate = value => (value == null ? UNKNOWN : oneDecimal.format(value < 100 ? value : Math.round(value)));
+/** @param {number} value @param {string} noun */
 export const count = (value, noun) => `${number(value)} ${noun}${value === 1 ? '' : 's'}`;
+/** @param {number} value */
 export const bytes = value => scaled(value, [['B', 1024], ['KiB', 1024], ['MiB', 1024], ['GiB', 1024], ['TiB', 1024], ['PiB']]);
+/** @param {number} ms */
 export const duration = ms => scaled(ms, [['ms', 1000], ['s', 60], ['min', 60], ['h', 24], ['d']]);
 
-/** `14:05:09`, in the time zone of the browser. */
+/**
+ * `14:05:09`, in the time zone of the browser.
+ * @param {number} ms
+ */
 export const clock = ms => new Date(ms).toTimeString().slice(0, 8);
 
-/** `2026-12-24 14:05:09`, in the time zone of the browser. */
+/**
+ * `2026-12-24 14:05:09`, in the time zone of the browser.
+ * @param {number} ms
+ */
 export function time(ms) {
     const date = new Date(ms);
     const [month, day] = [date.getMonth() + 1, date.getDate()].map(part => String(part).padStart(2, '0'));
@@ -23,7 +35,10 @@ export function time(ms) {
 
 const MAX_INDENT = 12;
 
-/** Indents JSON, and returns other text as it is. JSON.stringify would round long numbers, and hide repeated keys. */
+/**
+ * Indents JSON, and returns other text as it is. JSON.stringify would round long numbers, and hide repeated keys.
+ * @param {string} text
+ */
 export function indentJson(text) {
     try {
         JSON.parse(text);
@@ -32,15 +47,22 @@ export function indentJson(text) {
     }
 
     let depth = 0;
-    const line = change => {
+    const line = (/** @type {number} */ change) => {
         depth += change;
         return `\n${'  '.repeat(Math.min(depth, MAX_INDENT))}`;
     };
-    return text.replace(/"(?:[^"\\]|\\.)*"|[[{]\s*[\]}]|[[\]{},:]|\s+/g, token => (
-        token === '{' || token === '[' ? token + line(1) : token === '}' || token === ']' ? line(-1) + token
-            : token === ',' ? token + line(0) : token === ':' ? ': ' : token.trim()));
+    return text.replace(/"(?:[^"\\]|\\.)*"|[[{]\s*[\]}]|[[\]{},:]|\s+/g, token => {
+        switch (token) {
+            case '{': case '[': return token + line(1);
+            case '}': case ']': return line(-1) + token;
+            case ',': return token + line(0);
+            case ':': return ': ';
+            default: return token.trim();
+        }
+    });
 }
 
+/** @param {number} value @param {[unit: string, perNext?: number][]} units @returns {string} */
 function scaled(value, units) {
     if (value == null) {
         return UNKNOWN;

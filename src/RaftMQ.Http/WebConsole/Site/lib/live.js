@@ -1,6 +1,6 @@
 // Follows `GET /v1/events`, and collects the points of the charts. EventSource is not used,
 // because it cannot send the header Authorization.
-import { inHost, open, send } from './api.js';
+import { api, attempt, inHost, open } from './api.js';
 import { useEffect } from './preact.js';
 import { Store, useStore } from './store.js';
 
@@ -11,8 +11,12 @@ const HISTORY_MS = 3_600_000;
 // The node's last sample is up to five seconds older than the first event.
 const GAP_MS = 10_000;
 
-const EVENTS = '/v1/events?history=true';
+const EVENTS = api('GET /v1/events', { history: true }).path;
 
+/**
+ * @type {{overview: Api.Overview, history: ChartPoint[], queueHistory: ChartPoint[], heardAt: number,
+ *     error: Partial<ApiError>}}
+ */
 const nothing = { overview: null, history: [], queueHistory: [], heardAt: null, error: null };
 
 /** `heardAt` is the time of the last event. `error` says why none comes now. */
@@ -22,10 +26,13 @@ export const live = new Store(nothing);
 export const updates = new Store({ isPaused: false, isHidden: document.hidden });
 document.addEventListener('visibilitychange', () => updates.update({ isHidden: document.hidden }));
 
-/** Keeps `live` current while the component is shown. `queue` is a name, or empty. */
+/**
+ * Keeps `live` current while the component is shown. `queue` is a name, or empty.
+ * @param {string} queue
+ */
 export function useEvents(queue) {
     const { isPaused, isHidden } = useStore(updates);
-    const path = queue ? inHost('/v1/events', { history: true, queue }) : EVENTS;
+    const path = queue ? inHost('GET /v1/events', { history: true, queue }).path : EVENTS;
     useEffect(() => () => live.update(nothing), []);
     useEffect(() => live.update({ queueHistory: [] }), [path]);
     useEffect(() => {
@@ -38,8 +45,10 @@ export function useEvents(queue) {
     }, [path, isPaused, isHidden]);
 }
 
+/** @param {string} path @param {AbortSignal} stopped */
 async function follow(path, stopped) {
     while (!stopped.aborted) {
+        /** @type {ApiError} */
         const error = await read(path, stopped).catch(failure => failure);
         if (stopped.aborted) {
             return;
@@ -52,7 +61,7 @@ async function follow(path, stopped) {
         }
 
         // The node has no free stream. One request each second gives the same overview.
-        const overview = error?.status === 429 && await send({ path: '/v1/overview' }, stopped).catch(() => null);
+        const overview = error?.status === 429 && (await attempt(api('GET /v1/overview'), stopped)).data;
         if (stopped.aborted) {
             return;
         }
@@ -68,6 +77,7 @@ async function follow(path, stopped) {
 }
 
 // A node that hangs or is cut off does not close the connection. So silence ends it.
+/** @param {string} path @param {AbortSignal} stopped */
 async function read(path, stopped) {
     const silence = new AbortController();
     let timer = setTimeout(() => silence.abort(), SILENCE_MS);
@@ -88,22 +98,27 @@ async function read(path, stopped) {
     }
 }
 
+/** @param {string} event */
 function record(event) {
     const [, kind, json] = /(?:^|\n)event: (\w+)\ndata: (.*)/s.exec(event) ?? [];
-    if (kind === 'overview') {
-        recordOverview(JSON.parse(json));
-    } else if (kind === 'history') {
-        const { overview, queue } = JSON.parse(json);
-        live.update({ history: overview, queueHistory: queue });
-    } else if (kind === 'queue') {
-        live.update({ queueHistory: added(live.value.queueHistory, JSON.parse(json)) });
+
+    /** @type {Partial<ServerEvents>} */
+    const { overview, history, queue } = kind ? { [kind]: JSON.parse(json) } : {};
+    if (overview) {
+        recordOverview(overview);
+    } else if (history) {
+        live.update({ history: history.overview, queueHistory: history.queue });
+    } else if (queue) {
+        live.update({ queueHistory: added(live.value.queueHistory, queue) });
     }
 }
 
+/** @param {Api.Overview} overview */
 function recordOverview(overview) {
     live.update({ overview, history: added(live.value.history, overview), heardAt: Date.now(), error: null });
 }
 
+/** @param {ChartPoint[]} history @param {Api.HistoryPoint} point @returns {ChartPoint[]} */
 function added(history, { timeMs, totals, rates }) {
     const kept = history.filter(point => point.timeMs < timeMs && point.timeMs > timeMs - HISTORY_MS);
 

@@ -1,15 +1,20 @@
 // The page exchanges the password for a token, and keeps only the token (decision 25).
-import { credentials, send } from './api.js';
+import { api, attempt, credentials, send } from './api.js';
 import { Store } from './store.js';
 
 const TOKEN_KEY = 'raftmq.token';
 const RETRY_MS = 5_000;
 const RETRY_AFTER_LIMIT_MS = 60_000;
+/** @type {Role[]} */
 const ROLES = ['none', 'monitor', 'operator', 'admin'];
 
-/** `user` is `{name, role}` or null. `isKnown` is false until the node has first been asked. */
-export const login = new Store({ user: null, isKnown: false, notice: null });
+/**
+ * `user` is null without a login. `isKnown` is false until the node has first been asked.
+ * @typedef {{user: {name: string, role: Role}, isKnown: boolean, notice: string}} Login
+ */
+export const login = new Store(/** @type {Login} */ ({ user: null, isKnown: false, notice: null }));
 
+/** @type {number} */
 let retry;
 
 credentials.subscribe(({ wasRefused }) => {
@@ -18,7 +23,10 @@ credentials.subscribe(({ wasRefused }) => {
     }
 });
 
-/** Whether the user has at least this role. */
+/**
+ * Whether the user has at least this role.
+ * @param {Role} role
+ */
 export const hasRole = (role = 'none') => ROLES.indexOf(login.value.user?.role) >= ROLES.indexOf(role);
 
 /** Continues with the token of this tab. Without one, it continues as the guest if it may. */
@@ -27,7 +35,8 @@ export async function resumeLogin() {
     use(token && `Bearer ${token}`);
     try {
         await identify();
-    } catch (error) {
+    } catch (failure) {
+        const error = /** @type {ApiError} */ (failure);
         if (error.status === 401) {
             forget(token && 'Your login has ended. Log in again.');
         } else {
@@ -36,7 +45,10 @@ export async function resumeLogin() {
     }
 }
 
-/** `secret` is a password or a token. */
+/**
+ * `secret` is a password or a token.
+ * @param {string} name @param {string} secret
+ */
 export async function logIn(name, secret) {
     use(`Basic ${btoa(String.fromCharCode(...new TextEncoder().encode(`${name}:${secret}`)))}`);
     sessionStorage.removeItem(TOKEN_KEY);
@@ -50,7 +62,7 @@ export async function logIn(name, secret) {
 }
 
 export async function logOut() {
-    const revoked = send({ method: 'DELETE', path: '/v1/login' });
+    const revoked = send(api('DELETE /v1/login'));
     forget(null);
     await revoked.catch(() => login.update({ notice: 'The token could not be revoked. It ends within 12 hours.' }));
 }
@@ -59,7 +71,8 @@ export async function logOut() {
 // the secret stays in the memory of the page, until a later attempt gets a token.
 async function exchangeForToken() {
     const { header } = credentials.value;
-    const { token, error } = await send({ method: 'POST', path: '/v1/login' }).catch(failure => ({ error: failure }));
+    const { data, error } = await attempt(api('POST /v1/login'));
+    const token = data?.token;
     if (error?.status === 401) {
         throw error;
     }
@@ -79,16 +92,18 @@ async function exchangeForToken() {
 }
 
 async function identify() {
-    const { user: name, role } = await send({ path: '/v1/whoami' });
+    const { user: name, role } = await send(api('GET /v1/whoami'));
     login.update({ user: { name, role }, isKnown: true, notice: null });
 }
 
+/** @param {string} notice */
 function forget(notice) {
     sessionStorage.removeItem(TOKEN_KEY);
     login.update({ user: null, isKnown: true, notice });
     use(null);
 }
 
+/** @param {string} header */
 function use(header) {
     clearTimeout(retry);
     credentials.update({ header, wasRefused: false });

@@ -1,4 +1,4 @@
-import { send } from './api.js';
+import { attempt } from './api.js';
 import { updates } from './live.js';
 import { useEffect, useState } from './preact.js';
 import { Store, useStore } from './store.js';
@@ -12,18 +12,23 @@ export const refresh = () => actions.update({ count: actions.value.count + 1 });
 
 /**
  * The answer of a GET, read again every two seconds: `{data, error, readAt}`. While the node or the
- * cluster fails, the last data stays beside the error. Without a path nothing is read. Until a new
+ * cluster fails, the last data stays beside the error. Without a request nothing is read. Until a new
  * path has its answer, `isPrevious` is true, and `data` is that of the previous path.
+ * @template Data
+ * @param {ApiRequest<Data>} request
+ * @returns {Resource<Data>}
  */
-export function useResource(path, { refreshMs = REFRESH_MS, ignoresPause = false } = {}) {
-    const [resource, setResource] = useState({});
+export function useResource(request, { refreshMs = REFRESH_MS, ignoresPause = false } = {}) {
+    const path = request?.path;
+    const [resource, setResource] = useState(/** @type {Resource<Data>} */ ({}));
     const { count } = useStore(actions);
     const { isPaused, isHidden } = useStore(updates);
     useEffect(() => {
         const stop = new AbortController();
+        /** @type {number} */
         let timer;
         async function read() {
-            const result = await send({ path }, stop.signal).then(data => ({ data, readAt: Date.now() }), error => ({ error }));
+            const result = await attempt(request, stop.signal);
             if (!stop.signal.aborted) {
                 setResource(old => ({ ...(result.error?.isOutage && old.path === path && old), ...result, path }));
                 timer = isPaused && !ignoresPause ? null : setTimeout(read, refreshMs);

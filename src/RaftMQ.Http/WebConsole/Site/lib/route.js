@@ -5,13 +5,19 @@ import { Store } from './store.js';
 export const route = new Store(read());
 addEventListener('hashchange', () => route.update(read()));
 
-/** The address of a page, in the current virtual host unless the parameters name another. */
+/**
+ * The address of a page, in the current virtual host unless the parameters name another.
+ * @param {string} page @param {Record<string, unknown>} parameters
+ */
 export function link(page, name = '', parameters = {}) {
     const { vhost = route.value.vhost, ...others } = parameters;
     return `#/${page}${name && '/'}${encodeURIComponent(name)}${queryOf({ vhost: vhost === '/' ? '' : vhost, ...others })}`;
 }
 
-/** Changes parameters of the current page, without an entry in the history. */
+/**
+ * Changes parameters of the current page, without an entry in the history.
+ * @param {Record<string, unknown>} changes
+ */
 export function setParameters(changes) {
     const { page, name, parameters } = route.value;
     history.replaceState(null, '', link(page, name, { ...parameters, ...changes }));
@@ -30,6 +36,7 @@ function read() {
     return { page: page || 'overview', name: decode(name), vhost: vhost || '/', parameters };
 }
 
+/** @param {string} name */
 function decode(name) {
     try {
         return decodeURIComponent(name);

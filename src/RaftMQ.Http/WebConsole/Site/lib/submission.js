@@ -4,8 +4,17 @@ import { useState } from './preact.js';
 import { refresh } from './resource.js';
 import { Store } from './store.js';
 
-/** `notice` is the result of the last action. */
+/**
+ * `notice` is the result of the last action.
+ * @type {Store<{action: AnyAction, notice: string}>}
+ */
 export const current = new Store({ action: null, notice: null });
+
+/**
+ * Returns the action unchanged. The call lets TypeScript infer the types of its values and of its response.
+ * @type {DefineAction}
+ */
+export const defineAction = action => action;
 
 const running = new Set();
 
@@ -22,9 +31,14 @@ export function closeAction() {
     }
 }
 
-/** `submit` sends the request. `mayBeDone` says that the outcome of an attempt is unknown. */
+/** @typedef {{isBusy?: boolean, error?: ApiError, text?: string, sent?: ApiRequest, mayBeDone?: boolean}} Submission */
+
+/**
+ * `submit` sends the request. `mayBeDone` says that the outcome of an attempt is unknown.
+ * @param {AnyAction} action @param {ApiRequest} request @param {{}} values
+ */
 export function useSubmission(action, request, values) {
-    const [state, setState] = useState({});
+    const [state, setState] = useState(/** @type {Submission} */ ({}));
     async function submit() {
         const text = JSON.stringify(values);
 
@@ -37,7 +51,8 @@ export function useSubmission(action, request, values) {
         try {
             const answer = await (action.send ?? send)(sent);
             finish(action, action.done(answer, values));
-        } catch (error) {
+        } catch (failure) {
+            const error = /** @type {ApiError} */ (failure);
             const mayBeDone = isRepeated || error.isOutcomeUnknown;
             setState({ error, text, sent, mayBeDone });
             if (current.value.action !== action) {
@@ -53,6 +68,7 @@ export function useSubmission(action, request, values) {
     return { ...state, submit };
 }
 
+/** @param {AnyAction} action @param {string | AnyAction} result */
 function finish(action, result) {
     const isOpen = current.value.action === action;
     if (typeof result === 'string') {

@@ -4,6 +4,7 @@ import { nodeColumns, summaryOf } from '../components/nodes.js';
 import { Card, Facts, Heading, Loaded } from '../components/parts.js';
 import { Problems } from '../components/problems.js';
 import { Table } from '../components/table.js';
+import { api } from '../lib/api.js';
 import { count, duration, number } from '../lib/format.js';
 import { live } from '../lib/live.js';
 import { hasRole } from '../lib/login.js';
@@ -11,6 +12,7 @@ import { html } from '../lib/preact.js';
 import { useResource } from '../lib/resource.js';
 import { useStore } from '../lib/store.js';
 
+/** @type {Column<Api.OverviewNode>[]} */
 const COLUMNS = [
     nodeColumns.name,
     nodeColumns.role,
@@ -23,6 +25,7 @@ const COLUMNS = [
     },
 ];
 
+/** @param {Api.OverviewNode} member @param {Api.OverviewNode[]} nodes */
 function buttonsOf(member, nodes) {
     const { node, role, suffrage } = member;
     return html`
@@ -37,7 +40,7 @@ function buttonsOf(member, nodes) {
 
 export function ClusterPage() {
     const { overview } = useStore(live);
-    const cluster = useResource('/v1/cluster');
+    const cluster = useResource(api('GET /v1/cluster'));
     const problems = overview?.problems.filter(problem => problem.queue == null) ?? [];
     return html`
         <${Heading} title="Cluster">

@@ -1,21 +1,26 @@
 import { ActionButton } from '../components/action.js';
 import { Badge, Card, Count, Empty, Facts, Heading, Loaded } from '../components/parts.js';
 import { Pager, Search, Table, useListParameters } from '../components/table.js';
-import { path } from '../lib/api.js';
+import { api } from '../lib/api.js';
 import { raftmq } from '../lib/command.js';
 import { count, number, time } from '../lib/format.js';
 import { hasRole } from '../lib/login.js';
 import { html } from '../lib/preact.js';
 import { useResource } from '../lib/resource.js';
-import { link, queryOf, route } from '../lib/route.js';
+import { link, route } from '../lib/route.js';
+import { defineAction } from '../lib/submission.js';
 
 // The route does not page further.
 const MAX_LISTED = 1_000;
 const MAX_CHANNELS = 4;
 
+/** @param {Api.ConnectionReport} connection */
 const nameOf = ({ clientName, product, id }) => clientName || product || id;
+
+/** @param {number[]} channels */
 const listOf = channels => channels.slice(0, MAX_CHANNELS).join(', ') + (channels.length > MAX_CHANNELS ? ', …' : '');
 
+/** @type {Column<Api.ConnectionReport>[]} */
 const COLUMNS = [
     {
         title: 'Client',
@@ -35,18 +40,20 @@ const COLUMNS = [
     { title: 'Held', isNumber: true, cell: ({ held }) => html`<${Count} value=${held} />` },
 ];
 
-const close = connection => ({
+/** @param {Api.ConnectionReport} connection */
+const close = connection => defineAction({
     title: `Close the connection of ${nameOf(connection)}`,
     verb: 'Close connection',
     loss: `Its session ends, with ${count(connection.channelCount, 'channel')} and `
         + `${count(connection.consumers, 'consumer')}. Its exclusive queues will be lost. `
         + 'Messages that it holds return to their queues. Most clients connect again.',
-    request: () => ({ method: 'DELETE', path: path`/v1/connections/${connection.id}` }),
+    request: () => api('DELETE /v1/connections/{connection}', { connection: connection.id }),
     command: () => raftmq('connection close', [connection.id]),
     done: () => 'Closed the connection.',
 });
 
-const closeChannel = connection => ({
+/** @param {Api.ConnectionReport} connection */
+const closeChannel = connection => defineAction({
     title: `Close a channel of ${nameOf(connection)}`,
     verb: 'Close channel',
     loss: 'The consumers of the channel end, and messages that it holds return to their queues. The connection stays. '
@@ -55,11 +62,13 @@ const closeChannel = connection => ({
         id: 'channel', label: 'Channel', kind: 'number', value: connection.channels[0], isRequired: true,
         hint: `Open: ${listOf(connection.channels)}`,
     }],
-    request: ({ channel = 0 }) => ({ method: 'DELETE', path: path`/v1/connections/${connection.id}/channels/${channel}` }),
+    request: ({ channel = 0 }) =>
+        api('DELETE /v1/connections/{connection}/channels/{channel}', { connection: connection.id, channel }),
     command: ({ channel = 0 }) => raftmq('connection close', [connection.id], { channel }),
     done: () => 'Closed the channel.',
 });
 
+/** @param {Api.ConnectionReport} each */
 const buttonsOf = each => html`
     ${each.channelCount > 0 && html`
         <${ActionButton} kind="quiet risky" of="of ${nameOf(each)}" action=${() => closeChannel(each)}>Close channel<//>`}
@@ -67,7 +76,7 @@ const buttonsOf = each => html`
 
 export function ConnectionsPage() {
     const { search, offset, limit } = useListParameters();
-    const resource = useResource(`/v1/connections${queryOf({ search, offset, limit })}`);
+    const resource = useResource(api('GET /v1/connections', { search, offset, limit }));
     const total = resource.data?.total;
     const hint = total > MAX_LISTED ? `The first ${number(MAX_LISTED)} of ${number(total)}. Search to find the others.`
         : 'Of all nodes. A connection has one session, in which the cluster keeps its consumers.';
@@ -86,6 +95,7 @@ export function ConnectionsPage() {
         <//>`;
 }
 
+/** @type {Column<Management.Channel>[]} */
 const CHANNEL_COLUMNS = [
     { title: 'Channel', cell: channel => channel.number },
     { title: 'Mode', cell: ({ confirm, transactional }) => (confirm ? 'confirms' : transactional ? 'transactions' : 'plain') },
@@ -97,9 +107,9 @@ const CHANNEL_COLUMNS = [
 /** The address names the connection by its id or by its session. */
 export function ConnectionPage() {
     const { name } = route.value;
-    const resource = useResource(`/v1/connections${queryOf({ search: name, limit: MAX_LISTED })}`);
+    const resource = useResource(api('GET /v1/connections', { search: name, limit: MAX_LISTED }));
     const found = resource.data?.connections.find(({ id, session }) => id === name || session === name);
-    const missing = ({ unreachable }) =>
+    const missing = (/** @type {Api.ConnectionList} */ { unreachable }) =>
         html`<${Empty}>The connection is closed${unreachable.length > 0 && ', or its node does not respond'}.<//>`;
     return html`
         <a class="back" href=${link('connections')}>All connections</a>
@@ -107,6 +117,7 @@ export function ConnectionPage() {
         <${Loaded} resource=${resource}>${data => (found ? html`<${Details} ...${found} />` : missing(data))}<//>`;
 }
 
+/** @param {Api.ConnectionReport} connection */
 const Details = ({ name, product, user, vhost, node, session, tls, connectedMs }) => html`
     <${Card} title="Client">
         <${Facts} facts=${[
@@ -115,7 +126,7 @@ const Details = ({ name, product, user, vhost, node, session, tls, connectedMs }
         ]} />
     <//>
     <${Card} title="Channels">
-        <${Loaded} resource=${useResource(path`/api/connections/${name}/channels`)}>
+        <${Loaded} resource=${useResource(api('GET /api/connections/{name}/channels', { name }))}>
             ${channels => html`
                 <${Table} rows=${channels} rowKey=${each => each.number} columns=${CHANNEL_COLUMNS} empty="None is open." />`}
         <//>

@@ -1,22 +1,23 @@
 import { ActionButton } from '../components/action.js';
 import { Card, Facts, Heading } from '../components/parts.js';
-import { open, path, save } from '../lib/api.js';
+import { api, open, save } from '../lib/api.js';
 import { raftmq } from '../lib/command.js';
 import { bytes, count, number } from '../lib/format.js';
 import { html } from '../lib/preact.js';
-import { queryOf } from '../lib/route.js';
+import { defineAction } from '../lib/submission.js';
 
 const FILE = 'definitions.json';
-const SCOPE = { id: 'vhost', label: 'Only this virtual host', placeholder: 'the whole cluster', isWide: true };
+const SCOPE = /** @type {const} */ ({
+    id: 'vhost', label: 'Only this virtual host', placeholder: 'the whole cluster', isWide: true,
+});
 
-const pathOf = vhost => (vhost ? path`/api/definitions/${vhost}` : '/api/definitions');
-
-const exportFile = () => ({
+const exportFile = () => defineAction({
     title: 'Export definitions',
     verb: 'Download',
     text: 'The file of the whole cluster has the hashes of all passwords.',
     fields: [SCOPE],
-    request: ({ vhost }) => ({ path: pathOf(vhost), file: FILE }),
+    request: ({ vhost }) =>
+        ({ ...(vhost ? api('GET /api/definitions/{vhost}', { vhost }) : api('GET /api/definitions')), file: FILE }),
     command: ({ vhost }) => raftmq('definitions export', [FILE], { vhost }),
     send: async request => (await open(request)).blob(),
     done(file) {
@@ -25,12 +26,20 @@ const exportFile = () => ({
     },
 });
 
-const requestOf = ({ upload, vhost, skip }, dryRun) =>
-    ({ method: 'POST', path: pathOf(vhost) + queryOf({ report: true, 'dry-run': dryRun, 'skip-unsupported': skip }), upload });
+/** @typedef {{upload?: File, vhost?: string, skip?: boolean}} ImportValues */
+
+/** @param {ImportValues} values @param {boolean} [dryRun] */
+function requestOf({ upload, vhost, skip }, dryRun) {
+    const query = { report: true, 'dry-run': dryRun, 'skip-unsupported': skip };
+    const request = vhost ? api('POST /api/definitions/{vhost}', { vhost, ...query }) : api('POST /api/definitions', query);
+    return { ...request, upload };
+}
+
+/** @param {ImportValues} values @param {boolean} [dryRun] */
 const commandOf = ({ upload, vhost, skip }, dryRun) =>
     raftmq('definitions import', [upload?.name ?? FILE], { vhost, dryRun, skipUnsupported: skip || undefined });
 
-const checkFile = () => ({
+const checkFile = () => defineAction({
     title: 'Import definitions',
     verb: 'Check',
     text: 'The check changes nothing. You see its report before you decide.',
@@ -41,7 +50,7 @@ const checkFile = () => ({
     ],
     request: values => requestOf(values, true),
     command: values => commandOf(values, true),
-    done: (report, values) => ({
+    done: (report, values) => defineAction({
         title: `Import ${values.upload.name}`,
         verb: 'Import',
         text: html`<${Report} ...${report} />`,
@@ -52,7 +61,9 @@ const checkFile = () => ({
     }),
 });
 
+/** @param {Management.ImportReport} report */
 function Report({ counts, skipped, warnings, omitted }) {
+    /** @type {(label: string) => (note: Management.ImportNote) => unknown} */
     const noteOf = label => ({ kind, name, vhost, text }) =>
         html`<p class="note warning"><strong>${label}:</strong> ${kind} ${name}${vhost && ` in ${vhost}`}: ${text}</p>`;
     return html`

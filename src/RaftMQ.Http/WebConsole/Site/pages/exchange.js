@@ -5,27 +5,27 @@ import { Bindings } from '../components/bindings.js';
 import { Fields, initialInputs, valuesIn, valuesOf } from '../components/fields.js';
 import { Card, ExchangeLink, Facts, Failure, Heading, Loaded, QueueLink } from '../components/parts.js';
 import { Pager, useListParameters } from '../components/table.js';
-import { inHost, path, send } from '../lib/api.js';
+import { attempt, inHost } from '../lib/api.js';
 import { count } from '../lib/format.js';
 import { html, useState } from '../lib/preact.js';
 import { useResource } from '../lib/resource.js';
 import { link, route } from '../lib/route.js';
 import { DelayedMessages } from './queue-messages.js';
 
-const ROUTE_FIELDS = [
+const ROUTE_FIELDS = /** @type {const} */ ([
     { id: 'routingKey', label: 'Routing key', isWide: true },
     { ...headersField, hint: `${headersField.hint} 7 is a number, and "7" is a text.` },
-];
+]);
 
-const PROPERTY_FIELDS = [
+const PROPERTY_FIELDS = /** @type {const} */ ([
     { id: 'messageId', label: 'Message id', property: 'message_id', isWide: true },
     { id: 'correlationId', label: 'Correlation id', property: 'correlation_id', isWide: true },
     { id: 'timestamp', label: 'Timestamp', property: 'timestamp', kind: 'number', hint: 'Seconds since 1970.', isWide: true },
-];
+]);
 
 export function ExchangePage() {
     const { name } = route.value;
-    const resource = useResource(inHost(path`/v1/exchanges/${name}`));
+    const resource = useResource(inHost('GET /v1/exchanges/{exchange}', { exchange: name }));
     return html`
         <a class="back" href=${link('exchanges')}>All exchanges</a>
         <${Heading} title=${name}>
@@ -55,11 +55,12 @@ export function ExchangePage() {
         <//>`;
 }
 
+/** @param {{name: string}} props */
 function ExchangeBindings({ name }) {
     const { offset, limit } = useListParameters();
 
     // The route sends all bindings at once, so it is read less often.
-    const resource = useResource(inHost(path`/v1/exchanges/${name}/bindings`), { refreshMs: 10_000 });
+    const resource = useResource(inHost('GET /v1/exchanges/{exchange}/bindings', { exchange: name }), { refreshMs: 10_000 });
     return html`
         <${Card} title="Bindings" buttons=${html`<${ActionButton} action=${() => bind({ exchange: name })}>Add binding<//>`}>
             <${Loaded} resource=${resource}>
@@ -70,18 +71,20 @@ function ExchangeBindings({ name }) {
         <//>`;
 }
 
+/** @param {{name: string, hashProperty: string}} props */
 function RouteTest({ name, hashProperty }) {
     const hashed = PROPERTY_FIELDS.filter(field => field.property === hashProperty);
     const [inputs, setInputs] = useState(initialInputs([...ROUTE_FIELDS, ...PROPERTY_FIELDS]));
-    const [result, setResult] = useState({});
-    async function find(event) {
+    const [result, setResult] = useState(/** @type {Resource<Api.RouteResponse> & {inputs?: Inputs}} */ ({}));
+    async function find(/** @type {Event} */ event) {
         event.preventDefault();
-        const body = { routingKey: inputs.routingKey, headers: valuesIn(inputs.headers), ...valuesOf(hashed, inputs) };
-        const request = { method: 'POST', path: inHost(path`/v1/exchanges/${name}/route`), body };
-        setResult({ ...await send(request).catch(failure => ({ error: failure })), inputs });
+        const headers = valuesIn(String(inputs.headers));
+        const body = { routingKey: String(inputs.routingKey), headers, ...valuesOf(hashed, inputs) };
+        setResult({ ...await attempt(inHost('POST /v1/exchanges/{exchange}/route', { exchange: name }, body)), inputs });
     }
 
-    const { error, queues, total } = result.inputs === inputs ? result : {};
+    const { error, data } = result.inputs === inputs ? result : {};
+    const { queues, total } = data ?? {};
     return html`
         <${Card} title="Where would this go?" hint="Nothing is published.">
             <form class="inline" onSubmit=${find}>

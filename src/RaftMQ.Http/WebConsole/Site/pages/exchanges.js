@@ -13,6 +13,7 @@ import { useResource } from '../lib/resource.js';
 // For the types in the picture, also of exchanges whose names do not match the search.
 const MAX_KNOWN = 1_000;
 
+/** @type {Column<Api.ExchangeResponse>[]} */
 const COLUMNS = [
     { title: 'Name', cell: ({ exchange }) => html`<${ExchangeLink} name=${exchange} />` },
     {
@@ -28,6 +29,7 @@ const COLUMNS = [
     },
 ];
 
+/** @param {Api.ExchangeResponse} exchange */
 const buttonsOf = ({ exchange, internal }) => html`
     ${!internal && html`
         <${ActionButton} kind="quiet" of="to ${exchange}" action=${() => publishToExchange(exchange)}>Publish<//>`}
@@ -37,9 +39,9 @@ const buttonsOf = ({ exchange, internal }) => html`
 
 export function ExchangesPage() {
     const { search, offset, limit } = useListParameters();
-    const bindings = useResource(inHost('/v1/bindings', { search, offset, limit }));
-    const exchanges = useResource(inHost('/v1/exchanges', { search, limit }));
-    const known = useResource(inHost('/v1/exchanges', { limit: MAX_KNOWN }), { refreshMs: 10_000 });
+    const bindings = useResource(inHost('GET /v1/bindings', { search, offset, limit }));
+    const exchanges = useResource(inHost('GET /v1/exchanges', { search, limit }));
+    const known = useResource(inHost('GET /v1/exchanges', { limit: MAX_KNOWN }), { refreshMs: 10_000 });
     const settings = new Map([known, exchanges].flatMap(({ data }) => data?.exchanges ?? []).map(each => [each.exchange, each]));
     const noBindings = search ? `No binding has "${search}" in a name or in its key.`
         : 'There are no bindings yet. A binding leads messages from an exchange to a queue.';

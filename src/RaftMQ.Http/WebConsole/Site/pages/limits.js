@@ -1,15 +1,21 @@
 import { ActionButton } from '../components/action.js';
 import { Card, Heading, Loaded, Meter } from '../components/parts.js';
 import { Table } from '../components/table.js';
-import { path } from '../lib/api.js';
+import { api } from '../lib/api.js';
 import { raftmq } from '../lib/command.js';
 import { bytes, duration, number } from '../lib/format.js';
 import { hasRole } from '../lib/login.js';
 import { html } from '../lib/preact.js';
 import { useResource } from '../lib/resource.js';
 import { link, route } from '../lib/route.js';
+import { defineAction } from '../lib/submission.js';
 
-const MEANINGS = {
+/** @typedef {Pick<Api.LimitReport, 'name' | 'used' | 'limit'>} Limit */
+/** @typedef {keyof Api.ClusterLimitValues} ClusterLimit */
+/** @typedef {ClusterLimit | keyof Api.VirtualHostLimitChanges | keyof Api.UserLimitChanges} LimitName */
+
+/** @type {Record<string, string>} */
+const MEANINGS = /** @satisfies {{[Name in LimitName | `${string}.${string}`]?: string}} */ ({
     maxQueues: 'Queues',
     maxMessageBytes: 'Size of one message',
     maxMessages: 'Messages in all queues',
@@ -35,32 +41,41 @@ const MEANINGS = {
     'budgets.maxUncommittedBytes': 'Size of these entries',
     'http.maxConnections': 'HTTP connections',
     'http.maxLargeBodyBytes': 'Large bodies being received',
-};
+});
 
+/** @param {string} name */
 const formatOf = name => (name.endsWith('Bytes') ? bytes : name.endsWith('Ms') ? duration : number);
 
+/** @type {Column<Limit>[]} */
 const COLUMNS = [
     { title: 'Limit', cell: ({ name }) => html`${MEANINGS[name]} <code class="faint">${name}</code>` },
     { title: 'Used', cell: ({ name, used, limit }) => html`${formatOf(name)(used)}<${Meter} used=${used} limit=${limit} />` },
     { title: 'Allowed', isNumber: true, cell: ({ name, limit }) => (limit == null ? 'no limit' : formatOf(name)(limit)) },
 ];
 
-const change = ({ name, limit }) => ({
+const EFFECT = 'It applies on all nodes at once. A lower limit deletes nothing, but requests beyond it are refused.';
+
+/** @param {Limit} limit */
+const change = ({ name, limit }) => defineAction({
     title: `Change ${name}`,
     verb: 'Save',
-    text: 'It applies on all nodes at once. A lower limit deletes nothing, but requests beyond it are refused.',
-    fields: [{ id: name, label: MEANINGS[name] ?? name, kind: 'number', value: limit, isRequired: true, isWide: true }],
-    request: body => ({ method: 'PATCH', path: '/v1/cluster/limits', body }),
-    command: values => raftmq('cluster limits', [], { set: `${name}=${values[name] ?? ''}` }),
+    text: EFFECT,
+    fields: [{
+        id: /** @type {ClusterLimit} */ (name), label: MEANINGS[name] ?? name, kind: 'number', value: limit, isRequired: true,
+        isWide: true,
+    }],
+    request: body => api('PATCH /v1/cluster/limits', {}, body),
+    command: values => raftmq('cluster limits', [], { set: `${name}=${Object.values(values)[0] ?? ''}` }),
     done: () => `Changed ${name}.`,
 });
 
+/** @param {Limit} limit */
 const buttonsOf = limit => html`<${ActionButton} kind="quiet" of=${limit.name} action=${() => change(limit)}>Change<//>`;
 
 export function LimitsPage() {
-    const limits = useResource('/v1/cluster/limits');
-    const node = useResource(hasRole('monitor') && '/v1/node');
-    const usedOf = name => node.data?.limits.find(limit => limit.name === `limits.${name}`)?.used;
+    const limits = useResource(api('GET /v1/cluster/limits'));
+    const node = useResource(hasRole('monitor') && api('GET /v1/node'));
+    const usedOf = (/** @type {string} */ name) => node.data?.limits.find(limit => limit.name === `limits.${name}`)?.used;
     return html`
         <${Heading} title="Limits" />
         <${Card} title="Of the cluster" hint="A request beyond a limit is refused and has no effect.">
@@ -80,28 +95,46 @@ export function LimitsPage() {
             <//>`}`;
 }
 
-export const VirtualHostLimitsPage = () => html`<${TenantLimits} kind="vhost" back="All virtual hosts" />`;
-export const UserLimitsPage = () => html`<${TenantLimits} kind="user" back="All users" />`;
+export function VirtualHostLimitsPage() {
+    const vhost = route.value.name;
+    return html`
+        <${TenantLimits} kind="vhost" back="All virtual hosts" get=${api('GET /v1/vhosts/{vhost}/limits', { vhost })}
+            patch=${body => api('PATCH /v1/vhosts/{vhost}/limits', { vhost }, body)} />`;
+}
 
+export function UserLimitsPage() {
+    const user = route.value.name;
+    return html`
+        <${TenantLimits} kind="user" back="All users" get=${api('GET /v1/users/{user}/limits', { user })}
+            patch=${body => api('PATCH /v1/users/{user}/limits', { user }, body)} />`;
+}
+
+/** @type {Column<Api.LimitUsageResponse>} */
 const SHARE = { title: 'Share of the cluster', isNumber: true, cell: ({ name, share }) => formatOf(name)(share) };
 
-/** `kind` is the word for the tenant in paths and commands. */
-function TenantLimits({ kind, back }) {
+/**
+ * `kind` is the word for the tenant in addresses and commands.
+ * @param {{kind: string, back: string, get: ApiRequest<{limits: Api.LimitUsageResponse[]}>,
+ *     patch: (body: {}) => ApiRequest}} props
+ */
+function TenantLimits({ kind, back, get, patch }) {
     const tenant = route.value.name;
-    const target = path`/v1/${kind}s/${tenant}/limits`;
-    const changeOwn = ({ name, limit }) => ({
-        ...change({ name }),
+    const changeOwn = (/** @type {Limit} */ { name, limit }) => defineAction({
         title: `Change ${name} of ${tenant}`,
+        verb: 'Save',
+        text: EFFECT,
         fields: [{ id: 'value', label: 'Allowed', kind: 'number', value: limit, placeholder: 'no limit', isWide: true }],
-        request: ({ value = null }) => ({ method: 'PATCH', path: target, body: { [name]: value } }),
+        request: ({ value = null }) => patch({ [name]: value }),
         command: ({ value = 'none' }) => raftmq(`${kind} limits`, [tenant], { set: `${name}=${value}` }),
+        done: () => `Changed ${name}.`,
     });
-    const buttons = limit => html`<${ActionButton} kind="quiet" of=${limit.name} action=${() => changeOwn(limit)}>Change<//>`;
+    const buttons = (/** @type {Limit} */ limit) =>
+        html`<${ActionButton} kind="quiet" of=${limit.name} action=${() => changeOwn(limit)}>Change<//>`;
     return html`
         <a class="back" href=${link(`${kind}s`)}>${back}</a>
         <${Heading} title=${tenant} />
         <${Card} title="Limits" hint="A request beyond a limit is refused and has no effect.">
-            <${Loaded} resource=${useResource(target)}>
+            <${Loaded} resource=${useResource(get)}>
                 ${({ limits }) => html`
                     <${Table} rows=${limits} rowKey=${limit => limit.name} buttons=${hasRole('admin') && buttons}
                         columns=${kind === 'vhost' ? [...COLUMNS, SHARE] : COLUMNS} />`}

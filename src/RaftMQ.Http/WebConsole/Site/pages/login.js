@@ -5,13 +5,15 @@ import { useStore } from '../lib/store.js';
 
 export function LoginPage() {
     const { notice } = useStore(login);
-    const [{ isBusy, error }, setState] = useState({});
+    const [{ isBusy, error }, setState] = useState(/** @type {{isBusy?: boolean, error?: ApiError}} */ ({}));
+
+    /** @type {{current: HTMLInputElement}[]} */
     const [name, secret] = [useRef(), useRef()];
     useLayoutEffect(() => {
         document.title = 'Log in · RaftMQ';
         name.current.focus();
     }, []);
-    function submit(event) {
+    function submit(/** @type {Event} */ event) {
         event.preventDefault();
         if (!isBusy) {
             setState({ isBusy: true });

@@ -12,14 +12,15 @@ import { useResource } from '../lib/resource.js';
 import { link } from '../lib/route.js';
 import { useStore } from '../lib/store.js';
 
+/** @type {Api.QueueDiagnosis['state'][]} */
 const STUCK = ['failing', 'at-prefetch', 'holding', 'blocked-group'];
-const MOST_HELD = { sort: 'held', order: 'desc', limit: 20, diagnose: true };
+const MOST_HELD = /** @type {const} */ ({ sort: 'held', order: 'desc', limit: 20, diagnose: true });
 
 export function OverviewPage() {
     const { overview, history, error } = useStore(live);
 
     // The warnings of the node wait for minutes. A person who is looking wants to know now.
-    const busy = useResource(overview?.totals?.held > 0 && inHost('/v1/queues', MOST_HELD), { refreshMs: 5_000 });
+    const busy = useResource(overview?.totals?.held > 0 && inHost('GET /v1/queues', MOST_HELD), { refreshMs: 5_000 });
     const stuck = (busy.isPrevious || busy.error ? [] : busy.data?.queues ?? [])
         .filter(({ diagnosis }) => STUCK.includes(diagnosis.state));
     return html`
@@ -37,6 +38,7 @@ export function OverviewPage() {
         <//>`;
 }
 
+/** @param {{queues: Api.QueueResponse[]}} props */
 const Stuck = ({ queues }) => html`
     <${Card} title="Not moving now" hint="Among the ${MOST_HELD.limit} queues of this virtual host with the most held messages.">
         <ul class="problems">
@@ -47,10 +49,15 @@ const Stuck = ({ queues }) => html`
         </ul>
     <//>`;
 
+/** @param {{overview: Api.Overview, isCurrent: boolean, isStuck: boolean}} props */
 function Health({ overview, isCurrent, isStuck }) {
     const { problems, totals } = overview;
-    const [tone, title] = problems.length > 0 ? [problems[0].severity, count(problems.length, 'problem')]
-        : !isCurrent ? ['', 'The current state is unknown'] : isStuck ? ['', 'No warnings yet'] : ['good', 'All is well'];
+    const { tone, title } = [
+        { applies: problems.length > 0, tone: problems[0]?.severity, title: count(problems.length, 'problem') },
+        { applies: !isCurrent, tone: '', title: 'The current state is unknown' },
+        { applies: isStuck, tone: '', title: 'No warnings yet' },
+        { applies: true, tone: 'good', title: 'All is well' },
+    ].find(state => state.applies);
     const size = totals
         && [count(totals.queues, 'queue'), count(totals.consumers, 'consumer'), `${bytes(totals.bytes)} of messages`];
     return html`

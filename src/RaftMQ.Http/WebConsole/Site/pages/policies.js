@@ -2,13 +2,15 @@ import { deletePolicy, linesOf, setPolicy } from '../actions/policies.js';
 import { ActionButton } from '../components/action.js';
 import { Card, Heading, Loaded } from '../components/parts.js';
 import { PAGE_SIZE, Search, Table, useListParameters } from '../components/table.js';
-import { path } from '../lib/api.js';
+import { api } from '../lib/api.js';
 import { html } from '../lib/preact.js';
 import { useResource } from '../lib/resource.js';
-import { queryOf, route } from '../lib/route.js';
+import { route } from '../lib/route.js';
 
+/** @param {Management.Policy} policy */
 const nameOf = ({ name }) => name;
 
+/** @type {Column<Management.Policy>[]} */
 const COLUMNS = [
     { title: 'Name', cell: nameOf },
     { title: 'Pattern', cell: each => html`<code>${each.pattern}</code> <span class="faint">${each['apply-to']}</span>` },
@@ -23,12 +25,13 @@ export const PoliciesPage = () => html`
     <${Policies} title="Operator policies" add="Add operator policy" kind="operator-policies"
         hint="Limits that neither a client, nor another policy, nor an override can raise." />`;
 
+/** @param {{title: string, hint: string, add: string, kind: Management.PolicyKind}} props */
 function Policies({ title, hint, add, kind }) {
     const { search } = useListParameters();
-    const query = queryOf({ page: 1, page_size: PAGE_SIZE, name: search });
-    const resource = useResource(path`/api/${kind}/${route.value.vhost}` + query);
+    const query = { page: 1, page_size: PAGE_SIZE, name: search };
+    const resource = useResource(api(`GET /api/${kind}/{vhost}`, { vhost: route.value.vhost, ...query }));
     const more = resource.data?.page_count > 1 ? ` These are the first ${PAGE_SIZE}. Search to find the others.` : '';
-    const buttons = each => html`
+    const buttons = (/** @type {Management.Policy} */ each) => html`
         <${ActionButton} kind="quiet" of=${each.name} action=${() => setPolicy(kind, each)}>Change<//>
         <${ActionButton} kind="quiet risky" of=${each.name} action=${() => deletePolicy(kind, each.name)}>Delete<//>`;
     return html`

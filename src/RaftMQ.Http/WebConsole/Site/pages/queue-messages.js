@@ -7,7 +7,7 @@ import { CommandLine } from '../components/command-line.js';
 import { Message } from '../components/message.js';
 import { Card, Empty, Loaded } from '../components/parts.js';
 import { STATES } from '../components/traffic.js';
-import { inHost, path } from '../lib/api.js';
+import { inHost } from '../lib/api.js';
 import { curl, hostOption, raftmq } from '../lib/command.js';
 import { count, number } from '../lib/format.js';
 import { html, useState } from '../lib/preact.js';
@@ -22,14 +22,21 @@ const MAX_BODY_BYTES = 16_384;
 // A search reads up to 32 MiB.
 const SEARCH_REFRESH_MS = 60_000;
 
-const STORED = { id: 'ready', title: 'Stored', hint: 'They stay after they are read.' };
+const STORED = /** @type {const} */ ({ id: 'ready', title: 'Stored', hint: 'They stay after they are read.' });
 
+/** @param {Api.PeekedMessageResponse} message */
 const mayBeRedriven = ({ state, failures }) => state === 'parked' || (state === 'delayed' && failures > 0);
 
+/** @param {{name: string, messages: Api.PeekedMessageResponse[], isStream?: boolean, isInExchange?: boolean}} props */
 function MessageList({ name, messages, isStream, isInExchange }) {
+    /**
+     * @param {string} label
+     * @param {(name: string, message: Api.PeekedMessageResponse) => AnyAction} action
+     * @param {Api.PeekedMessageResponse} message
+     */
     const button = (label, action, message, kind = '') => html`
         <${ActionButton} kind="quiet ${kind}" of="message ${message.id}" action=${() => action(name, message)}>${label}<//>`;
-    const buttonsOf = message => (isInExchange ? [
+    const buttonsOf = (/** @type {Api.PeekedMessageResponse} */ message) => (isInExchange ? [
         button('Download', downloadDelayedMessage, message),
         button('Send now', sendDelayedMessage, message),
         button('Delete', deleteDelayedMessage, message, 'risky'),
@@ -48,9 +55,10 @@ function MessageList({ name, messages, isStream, isInExchange }) {
         </ol>`;
 }
 
+/** @param {{search: string}} props */
 function MessageSearch({ search = '' }) {
     const [text, setText] = useState(search);
-    function submit(event) {
+    function submit(/** @type {Event} */ event) {
         event.preventDefault();
         setParameters({ search: text });
         refresh();
@@ -64,9 +72,12 @@ function MessageSearch({ search = '' }) {
         </form>`;
 }
 
-/** The messages that blocked messages wait for, and why they are still there. */
+/**
+ * The messages that blocked messages wait for, and why they are still there.
+ * @param {{name: string}} props
+ */
 export function BlockingMessages({ name }) {
-    const resource = useResource(inHost(path`/v1/queues/${name}/messages`, { state: 'blocking', limit: FEW }));
+    const resource = useResource(inHost('GET /v1/queues/{queue}/messages', { queue: name, state: 'blocking', limit: FEW }));
     return html`
         <${Card} title="Blocking messages" hint="Blocked messages wait for them. At most ${FEW} groups are shown.">
             <${Loaded} resource=${resource}>
@@ -75,12 +86,15 @@ export function BlockingMessages({ name }) {
         <//>`;
 }
 
-/** The messages that wait in a delayed exchange, the earliest first. */
+/**
+ * The messages that wait in a delayed exchange, the earliest first.
+ * @param {{name: string, total: number}} props
+ */
 export function DelayedMessages({ name, total }) {
     const { search, more } = useStore(route).parameters;
     const query = { limit: more ? MANY : FEW, search, maxBodyBytes: MAX_BODY_BYTES };
-    const request = { path: inHost(path`/v1/exchanges/${name}/messages`, query) };
-    const resource = useResource(request.path, search ? { refreshMs: SEARCH_REFRESH_MS } : {});
+    const request = inHost('GET /v1/exchanges/{exchange}/messages', { exchange: name, ...query });
+    const resource = useResource(request, search ? { refreshMs: SEARCH_REFRESH_MS } : {});
     const command = raftmq('peek', [name], { exchange: true, search, ...hostOption() });
     return html`
         <${Card} title="Delayed messages" hint="${count(total, 'message')}, the earliest first. Looking changes nothing."
@@ -98,7 +112,10 @@ export function DelayedMessages({ name, total }) {
         <//>`;
 }
 
-/** The oldest messages of a queue in one state. The route only reads. */
+/**
+ * The oldest messages of a queue in one state. The route only reads.
+ * @param {{queue: Api.QueueResponse}} props
+ */
 export function QueueMessages({ queue }) {
     const { parameters } = useStore(route);
     const states = queue.type === 'stream' ? [STORED] : STATES;
@@ -106,8 +123,8 @@ export function QueueMessages({ queue }) {
     const limit = parameters.more ? MANY : FEW;
     const { search } = parameters;
     const query = { state: state.id, limit, search, maxBodyBytes: MAX_BODY_BYTES };
-    const request = { path: inHost(path`/v1/queues/${queue.queue}/messages`, query) };
-    const resource = useResource(request.path, search ? { refreshMs: SEARCH_REFRESH_MS } : {});
+    const request = inHost('GET /v1/queues/{queue}/messages', { queue: queue.queue, ...query });
+    const resource = useResource(request, search ? { refreshMs: SEARCH_REFRESH_MS } : {});
     const searched = resource.data?.searched;
     const hint = searched == null ? 'Looking changes nothing.' : `Searched the first ${count(searched, 'message')}.`;
     const hasDeadLetters = state.id === 'ready' && queue.type !== 'stream' && !resource.isPrevious

@@ -9,7 +9,7 @@ import { Badge, Card, Count, Facts, Heading, Loaded, QueueLink } from '../compon
 import { Problems } from '../components/problems.js';
 import { Table } from '../components/table.js';
 import { Traffic } from '../components/traffic.js';
-import { inHost, path } from '../lib/api.js';
+import { inHost } from '../lib/api.js';
 import { bytes, number } from '../lib/format.js';
 import { live } from '../lib/live.js';
 import { hasRole } from '../lib/login.js';
@@ -19,13 +19,16 @@ import { link, route } from '../lib/route.js';
 import { useStore } from '../lib/store.js';
 import { BlockingMessages, QueueMessages } from './queue-messages.js';
 
-/** The page leaves out a warning of the overview that the diagnosis repeats. */
+/**
+ * The page leaves out a warning of the overview that the diagnosis repeats.
+ * @type {Record<string, Api.QueueDiagnosis['state']>}
+ */
 const SAME_STATE = { 'queue-full': 'full', 'stalled-consumer': 'at-prefetch' };
 
 export function QueuePage() {
     const { name, vhost } = useStore(route);
     const { overview, queueHistory } = useStore(live);
-    const resource = useResource(inHost(path`/v1/queues/${name}`, { diagnose: true }));
+    const resource = useResource(inHost('GET /v1/queues/{queue}', { queue: name, diagnose: true }));
     const problems = (overview?.problems ?? []).filter(problem => problem.queue === name && problem.vhost === vhost
         && (SAME_STATE[problem.code] ?? problem.code) !== resource.data?.diagnosis.state);
     return html`
@@ -54,8 +57,12 @@ export function QueuePage() {
 
 const MAX_READERS = 100;
 
+/** @param {Api.QueueResponse} queue */
 function Stream({ ready, firstOffset, nextOffset, offsets }) {
-    const missed = lag => lag > ready && html` <${Badge} tone="warning">${number(lag - ready)} missed<//>`;
+    const missed = (/** @type {number} */ lag) =>
+        lag > ready && html` <${Badge} tone="warning">${number(lag - ready)} missed<//>`;
+
+    /** @type {Column<Api.OffsetResponse>[]} */
     const columns = [
         { title: 'Reader', cell: ({ reader, lag }) => html`${reader}${missed(lag)}` },
         { title: 'Offset', isNumber: true, cell: ({ offset }) => number(offset) },
@@ -68,6 +75,7 @@ function Stream({ ready, firstOffset, nextOffset, offsets }) {
         <//>`;
 }
 
+/** @type {Column<Api.ConsumerResponse>[]} */
 const CONSUMER_COLUMNS = [
     {
         title: 'Client',
@@ -81,8 +89,9 @@ const CONSUMER_COLUMNS = [
     { title: 'Prefetch', isNumber: true, cell: ({ prefetch }) => (prefetch ? number(prefetch) : '–') },
 ];
 
+/** @param {{name: string}} props */
 function Consumers({ name }) {
-    const resource = useResource(inHost(path`/v1/queues/${name}/consumers`, { limit: 20, clients: true }));
+    const resource = useResource(inHost('GET /v1/queues/{queue}/consumers', { queue: name, limit: 20, clients: true }));
     const { consumers = [], total } = resource.data ?? {};
     return html`
         <${Card} title="Consumers" hint=${total > consumers.length && `The first ${consumers.length} of ${number(total)}.`}>
@@ -94,8 +103,9 @@ function Consumers({ name }) {
         <//>`;
 }
 
+/** @param {{name: string}} props */
 function QueueBindings({ name }) {
-    const resource = useResource(inHost(path`/v1/queues/${name}/bindings`));
+    const resource = useResource(inHost('GET /v1/queues/{queue}/bindings', { queue: name }));
     const total = resource.data?.bindings.length;
     return html`
         <${Card} title="Bindings" hint=${total > 20 && `The first 20 of ${number(total)}. The page Exchanges has all.`}
@@ -108,20 +118,21 @@ function QueueBindings({ name }) {
         <//>`;
 }
 
+/** @param {{queue: Api.QueueResponse}} props */
 function Settings({ queue }) {
     const { origins } = queue.diagnosis;
     const shown = settingsOf(queue.type).filter(({ id }, index) => index < 4 || id in origins);
-    const isOverridden = id => id in (queue.overrides ?? {}) && id in origins;
-    const settingText = ({ id, format = String }, value = queue.settings[id]) =>
-        (value == null ? 'none' : id === 'deadLetterQueue' ? html`<${QueueLink} name=${value} />` : format(value));
-    const factOf = setting => [
+    const isOverridden = (/** @type {SettingName} */ id) => id in (queue.overrides ?? {}) && id in origins;
+    const settingText = (/** @type {Setting} */ { id, format = String }, value = queue.settings[id]) =>
+        (value == null ? 'none' : id === 'deadLetterQueue' ? html`<${QueueLink} name=${String(value)} />` : format(value));
+    const factOf = (/** @type {Setting} */ setting) => [
         setting.label,
         html`${settingText(setting)} <${Badge} tone=${origins[setting.id] && 'accent'}>${origins[setting.id] ?? 'default'}<//>
             ${isOverridden(setting.id) && html`
                 <${ActionButton} kind="quiet" of=${setting.label}
                     action=${() => removeOverride(queue.queue, setting)}>Unset<//>`}`,
     ];
-    const policy = name => name && html`<a href=${link('policies')}>${name}</a>`;
+    const policy = (/** @type {string} */ name) => name && html`<a href=${link('policies')}>${name}</a>`;
     const policies = [['Policy', policy(queue.policy)], ['Operator policy', policy(queue.operatorPolicy)]]
         .slice(0, queue.operatorPolicy ? 2 : 1);
     return html`
@@ -131,6 +142,7 @@ function Settings({ queue }) {
         <//>`;
 }
 
+/** @param {{queue: Api.QueueResponse}} props */
 const Totals = ({ queue }) => html`
     <${Card} title="Totals" hint="Since the queue was created.">
         <${Facts} facts=${[

@@ -9,9 +9,12 @@ import { bytes, duration, rate } from '../lib/format.js';
 import { html } from '../lib/preact.js';
 import { useResource } from '../lib/resource.js';
 
+/** @type {(title: string, sort: QueueListParameters['sort'] & keyof Api.QueueResponse, tone?: string)
+ *     => Column<Api.QueueResponse>} */
 const counted = (title, sort, tone) =>
     ({ title, sort, isNumber: true, cell: queue => html`<${Count} value=${queue[sort]} tone=${tone} />` });
 
+/** @type {Column<Api.QueueResponse>[]} */
 const COLUMNS = [
     { title: 'Name', sort: 'name', cell: ({ queue }) => html`<${QueueLink} name=${queue} />` },
     {
@@ -42,7 +45,7 @@ const COLUMNS = [
 
 export function QueuesPage() {
     const list = useListParameters();
-    const queues = useResource(inHost('/v1/queues', { ...list, diagnose: true }));
+    const queues = useResource(inHost('GET /v1/queues', { ...list, diagnose: true }));
     const empty = list.search ? `No queue has "${list.search}" in its name.`
         : 'There are no queues here. Create one, or let a client declare it.';
     return html`

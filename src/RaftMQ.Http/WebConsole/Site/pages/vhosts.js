@@ -1,14 +1,16 @@
 import { ActionButton } from '../components/action.js';
 import { Card, Heading, Loaded } from '../components/parts.js';
 import { Pager, Search, Table, useListParameters } from '../components/table.js';
-import { path } from '../lib/api.js';
+import { api } from '../lib/api.js';
 import { raftmq } from '../lib/command.js';
 import { count } from '../lib/format.js';
 import { hasRole } from '../lib/login.js';
 import { html } from '../lib/preact.js';
 import { useResource } from '../lib/resource.js';
-import { link, queryOf, route } from '../lib/route.js';
+import { link, route } from '../lib/route.js';
+import { defineAction } from '../lib/submission.js';
 
+/** @type {Column<Api.VirtualHostResponse>[]} */
 const COLUMNS = [
     { title: 'Name', cell: ({ vhost }) => html`<a href=${link('vhosts', vhost)}>${vhost}</a>` },
     {
@@ -18,7 +20,7 @@ const COLUMNS = [
     { title: 'Default queue type', cell: ({ defaultQueueType }) => defaultQueueType },
 ];
 
-const create = () => ({
+const create = () => defineAction({
     title: 'Create a virtual host',
     verb: 'Create',
     text: 'Only administrators can use it at once. Permit other users on the page Users.',
@@ -30,24 +32,26 @@ const create = () => ({
         },
     ],
     takesKey: true,
-    request: ({ name = 'NAME', ...options }) => ({ method: 'PUT', path: path`/v1/vhosts/${name}` + queryOf(options) }),
+    request: ({ name = 'NAME', ...options }) => api('PUT /v1/vhosts/{vhost}', { vhost: name, ...options }),
     command: ({ name = 'NAME', ...options }) => raftmq('vhost create', [name], options),
     done: ({ vhost, created }) => (created ? `Created ${vhost}.` : `${vhost} exists already.`),
 });
 
+/** @param {string} name */
 function remove(name) {
+    /** @param {Api.VirtualHostListResponse} now */
     const queuesOf = now => now?.vhosts.find(({ vhost }) => vhost === name)?.queues;
-    return {
+    return defineAction({
         title: `Delete ${name}`,
         verb: 'Delete',
-        reads: '/v1/vhosts',
+        reads: api('GET /v1/vhosts'),
         loss: (_, now) => `Its ${count(queuesOf(now), 'queue')} will be lost with all messages, and so will its exchanges, `
             + 'policies and permissions. Its connections will be closed.',
         name,
         takesKey: true,
 
         // A user who has read "0 queues" must not lose one that has come since.
-        request: (_, now) => ({ method: 'DELETE', path: path`/v1/vhosts/${name}` + queryOf({ ifEmpty: !queuesOf(now) }) }),
+        request: (_, now) => api('DELETE /v1/vhosts/{vhost}', { vhost: name, ifEmpty: !queuesOf(now) }),
         command: () => raftmq('vhost delete', [name]),
         done() {
             if (route.value.vhost === name) {
@@ -56,15 +60,16 @@ function remove(name) {
 
             return `Deleted ${name}.`;
         },
-    };
+    });
 }
 
+/** @param {Api.VirtualHostResponse} host */
 const buttonsOf = ({ vhost }) =>
     vhost !== '/' && html`<${ActionButton} kind="quiet risky" of=${vhost} action=${() => remove(vhost)}>Delete<//>`;
 
 export function VirtualHostsPage() {
     const { search, offset, limit } = useListParameters();
-    const resource = useResource('/v1/vhosts');
+    const resource = useResource(api('GET /v1/vhosts'));
     const found = resource.data?.vhosts.filter(({ vhost }) => vhost.includes(search));
     return html`
         <${Heading} title="Virtual hosts">

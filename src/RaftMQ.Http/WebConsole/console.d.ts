@@ -1,0 +1,123 @@
+// The types that several modules of the console share, for scripts/lint-web.
+
+type ApiError = import('./Site/lib/api.js').ApiError;
+
+/** A change that the user makes in a dialog (components/action.js). */
+interface Action<Fields extends readonly Field[], Answer, Now, Result> {
+    title: string;
+    /** The text of the button. */
+    verb?: string;
+    /** What the action does. */
+    text?: unknown;
+    /** What is lost. A text makes the action dangerous. */
+    loss?: string | ((values: ValuesOf<Fields>, now: Now) => string);
+    /** What the user must type to confirm a loss. */
+    name?: string;
+    /** Is read again and again while the dialog is open, and `now` is the response. Without it the action cannot start. */
+    reads?: ApiRequest<Now>;
+    /** The inputs. A function returns those that are shown, and all of them for empty inputs. */
+    fields?: Fields | ((inputs: Inputs) => Fields);
+    /** The curl line is made from the request. An action without a request only shows its text. */
+    request?: (values: ValuesOf<Fields>, now: Now) => ApiRequest<Answer>;
+    /** The line for raftmq, if there is one. */
+    command?: (values: ValuesOf<Fields>) => string;
+    /** Whether the route accepts an Idempotency-Key. */
+    takesKey?: boolean;
+    /** Replaces the sending of the request. */
+    send?: (request: ApiRequest) => Promise<Result>;
+    /** Returns a text for the user, or the next action. */
+    done?: (result: Result, values: ValuesOf<Fields>) => string | AnyAction;
+    /** Is called if the user closes the dialog or leaves the page. */
+    cancel?: () => void;
+}
+
+type AnyAction = Action<any, any, any, any>;
+
+type DefineAction = <const Fields extends readonly Field[] = [], Answer = unknown, Now = unknown, Result = Answer>(
+    action: Action<Fields, Answer, Now, Result>,
+) => NoInfer<Action<Fields, Answer, Now, Result>>;
+
+/** An input of a form (components/fields.js). */
+interface Field {
+    id: string;
+    label: string;
+    /** The default is `text`. */
+    kind?: 'text' | 'number' | 'password' | 'lines' | 'file' | 'flag';
+    /** Makes the input a choice. Maps each value to its title. */
+    options?: Record<string, string>;
+    value?: unknown;
+    hint?: string;
+    placeholder?: string;
+    min?: number;
+    isRequired?: boolean;
+    isAdvanced?: boolean;
+    isWide?: boolean;
+}
+
+/** What the user has entered, by the id of the field. */
+type Inputs = Record<string, string | boolean | File>;
+
+/** The inputs as values for a request. So the id of a field is checked against the request that gets its value. */
+type ValuesOf<Fields extends readonly Field[]> = { -readonly [Each in Fields[number] as Each['id']]?: ValueOf<Each> };
+type ValueOf<Input> = Input extends { kind: 'number' } ? number
+    : Input extends { kind: 'flag' } ? boolean
+    : Input extends { kind: 'file' } ? File
+    : Input extends { options: infer Options } ? Exclude<keyof Options, '' | number | symbol>
+    : string;
+
+/** An event of an input, a select or a text area. */
+type FieldEvent = Event & { target: HTMLInputElement };
+
+/** A column of a table (components/table.js). `sort` is the API's word for its order. */
+interface Column<Row> {
+    title: string;
+    cell: (row: Row) => unknown;
+    isNumber?: boolean;
+    sort?: QueueListParameters['sort'];
+}
+
+/** The state of a GET that is repeated (lib/resource.js). */
+interface Resource<Data> {
+    data?: Data;
+    error?: ApiError;
+    readAt?: number;
+    isPrevious?: boolean;
+    path?: string;
+}
+
+/** An entry of the navigation (main.js). `detail` shows the item that the address names. */
+interface Page {
+    id: string;
+    title: string;
+    view: () => unknown;
+    detail?: () => unknown;
+    isInHost?: boolean;
+    role?: Role;
+}
+
+type Role = Api.WhoAmIResponse['role'];
+
+/** A point of the charts. A gap has only a time. */
+type ChartPoint = Pick<Api.HistoryPoint, 'timeMs'> & Partial<Api.HistoryPoint>;
+
+/** SettingSchema.cs generates this module. */
+declare module '*/setting-schema.js' {
+    export const SCHEMA: Record<SettingName, SettingSchema>;
+}
+
+interface SettingSchema {
+    type?: string;
+    enum?: string[];
+    description?: string;
+    nullable: boolean;
+    /** The value in a new queue, for each type of queue that has the setting. */
+    defaults: Partial<Record<Api.QueueResponse['type'], unknown>>;
+}
+
+/** A setting of a queue, as an input (actions/queue-settings.js). */
+interface Setting extends SettingSchema, Field {
+    id: SettingName;
+    unit?: string;
+    usual?: unknown;
+    format?(value: unknown): string;
+}

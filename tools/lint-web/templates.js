@@ -1,0 +1,81 @@
+// TypeScript does not look inside a tagged template, so it would not see the properties of a component. This module rewrites
+// each template as calls, only for the check. Each expression stays on its line.
+//   html`<p><${Count} value=${n} /></p>`   becomes   html(html.element({"children": (Count)({"value": (n)})}))
+import htm from 'htm';
+import ts from 'typescript';
+
+// While htm parses a template, "\0 7 \0" stands for expression number 7.
+const PLACEHOLDER = /\0 (\d+) \0/g;
+const SPREAD = '...';
+
+const parse = htm.bind((tag, properties, ...children) => ({ tag, properties, children }));
+
+/** Returns the source with calls in place of all `html` templates. */
+export function withoutTemplates(fileName, source) {
+    const file = ts.createSourceFile(fileName, source, ts.ScriptTarget.Latest);
+    const lineOf = position => file.getLineAndCharacterOfPosition(position).line;
+
+    function rewrite(node) {
+        if (ts.isTaggedTemplateExpression(node) && node.tag.getText(file) === 'html') {
+            return rewriteTemplate(node.template);
+        }
+
+        let [text, position] = ['', node.getStart(file)];
+        ts.forEachChild(node, child => {
+            text += source.slice(position, child.getStart(file)) + rewrite(child);
+            position = child.end;
+        });
+        return text + source.slice(position, node.end);
+    }
+
+    function rewriteTemplate(template) {
+        const spans = template.templateSpans ?? [];
+        const strings = [template.head ?? template, ...spans.map(span => span.literal)].map(part => part.text);
+        const nodes = [parse(strings, ...spans.map((_, index) => placeholder(index)))].flat();
+        let line = lineOf(template.getStart(file));
+        function breaksBefore(position) {
+            const missing = Math.max(0, lineOf(position) - line);
+            line += missing;
+            return '\n'.repeat(missing);
+        }
+
+        const calls = nodes.map(codeOf).join(', ').replace(PLACEHOLDER, (_, index) => {
+            const { expression } = spans[index];
+            const breaks = breaksBefore(expression.getStart(file));
+            const code = rewrite(expression);
+            line += code.split('\n').length - 1;
+            return `(${breaks}${code})`;
+        });
+        return `html(${calls}${breaksBefore(template.end)})`;
+    }
+
+    return source.slice(0, file.getStart()) + rewrite(file);
+}
+
+// htm converts an expression to a text, or copies its properties for `...${expression}`.
+function placeholder(index) {
+    const text = `\0 ${index} \0`;
+    return Object.defineProperty({ [SPREAD + text]: true }, 'toString', { value: () => text });
+}
+
+function codeOf(node) {
+    if (typeof node === 'string') {
+        const expressions = node.match(PLACEHOLDER);
+        return expressions ? `[${expressions}].join()` : JSON.stringify(node);
+    }
+
+    return node.tag ? callOf(node) : String(node);
+}
+
+function callOf({ tag, properties, children }) {
+    // Preact does not pass `key` to the component.
+    const { key, ...others } = properties ?? {};
+    const members = Object.entries(others)
+        .map(([name, value]) => (name.startsWith(SPREAD) ? name : `"${name}": ${codeOf(value)}`));
+    if (children.length > 0) {
+        members.push(`"children": ${children.length === 1 ? codeOf(children[0]) : `[${children.map(codeOf)}]`}`);
+    }
+
+    const call = `${typeof tag === 'string' ? 'html.element' : tag}(${members.length > 0 ? `{${members}}` : ''})`;
+    return key ? `[${codeOf(key)}, ${call}]` : call;
+}
