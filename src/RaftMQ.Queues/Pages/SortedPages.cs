@@ -5,8 +5,8 @@ namespace RaftMQ.Queues.Pages;
 /// takes constant time, because a page that a capture can see is copied before it changes. The collection keeps the sum of the
 /// hashes of its items, so the hash of the state cannot miss a change.
 /// </summary>
-/// <param name="identity">The hash seed of this collection; 0 for a collection without a hash.</param>
-internal sealed partial class SortedPages<TKey, TValue>(PageStore<TKey, TValue> store, long identity)
+/// <param name="seed">The hash seed of this collection; 0 for a collection without a hash.</param>
+internal sealed partial class SortedPages<TKey, TValue>(PageStore<TKey, TValue> store, long seed)
     where TKey : unmanaged, IComparable<TKey>
     where TValue : struct, IPageValue
 {
@@ -20,14 +20,12 @@ internal sealed partial class SortedPages<TKey, TValue>(PageStore<TKey, TValue> 
     /// <summary>The sum of the hashes of the items.</summary>
     public ulong Hash { get; private set; }
 
-    /// <summary>Removes all items at once.</summary>
     public void Clear()
     {
-        store.CountItems(identity == 0 ? 0 : -Count, -Bytes);
+        store.CountItems(seed == 0 ? 0 : -Count, -Bytes);
         (_root, Count, Bytes, Hash) = (null, 0, 0, 0);
     }
 
-    /// <summary>Finds the value of a key.</summary>
     public bool TryGet(TKey key, out TValue value)
     {
         bool isThere = TryGetFrom(key, out TKey found, out value) && found.CompareTo(key) == 0;
@@ -35,7 +33,6 @@ internal sealed partial class SortedPages<TKey, TValue>(PageStore<TKey, TValue> 
         return isThere;
     }
 
-    /// <summary>Finds the first item.</summary>
     public bool TryGetFirst(out TKey key, out TValue value)
     {
         Page<TKey, TValue>? page = _root;
@@ -90,7 +87,7 @@ internal sealed partial class SortedPages<TKey, TValue>(PageStore<TKey, TValue> 
         ulong sum = 0;
         foreach ((TKey key, TValue value) in Capture().Items())
         {
-            sum += identity == 0 ? 0 : HashOf(key, value);
+            sum += seed == 0 ? 0 : HashOf(key, value);
         }
 
         return sum;
@@ -163,7 +160,7 @@ internal sealed partial class SortedPages<TKey, TValue>(PageStore<TKey, TValue> 
     private void Account(TKey key, in TValue value, int sign)
     {
         Count += sign;
-        if (identity != 0)
+        if (seed != 0)
         {
             long bytes = sign * (long)value.Bytes;
             Bytes += bytes;
@@ -175,7 +172,7 @@ internal sealed partial class SortedPages<TKey, TValue>(PageStore<TKey, TValue> 
     private ulong HashOf(TKey key, in TValue value)
     {
         var item = new Item { Key = key, Value = value };
-        return XxHash3.HashToUInt64(MemoryMarshal.AsBytes(new ReadOnlySpan<Item>(in item)), identity);
+        return XxHash3.HashToUInt64(MemoryMarshal.AsBytes(new ReadOnlySpan<Item>(in item)), seed);
     }
 
     /// <summary>

@@ -1,6 +1,5 @@
 namespace RaftMQ.Queues.Rules;
 
-/// <summary>Executes <see cref="Subscribe"/>, <see cref="SetPrefetch"/> and <see cref="Cancel"/>.</summary>
 internal sealed class Subscribing(EngineState state, RequestScope scope, MessageMoves moves)
 {
     public RequestResult Execute(in Subscribe subscribe)
@@ -12,7 +11,7 @@ internal sealed class Subscribing(EngineState state, RequestScope scope, Message
 
         Queue queue = state.Queues.Find(subscribe.Queue)!;
 
-        // The consumer of a stream is never free. Its node reads the messages, and keeps its prefetch.
+        // A consumer of a stream never gets deliveries here. Its node reads the messages and applies the prefetch.
         var consumer = new Consumer(
             Holder.Of(scope.Run, subscribe.Consumer),
             Holder.Of(scope.Run, subscribe.Session),
@@ -103,12 +102,19 @@ internal sealed class Subscribing(EngineState state, RequestScope scope, Message
             return new RequestResult { Refusal = Refusal.NoSuchQueue };
         }
 
-        Refusal refusal = queue.IsLockedFor(scope.Run, subscribe.Session) ? Refusal.Locked
-            : state.Consumers.Find(Holder.Of(scope.Run, subscribe.Consumer)) is not null ? Refusal.ConsumerExists
-            : IsShutOut(queue, subscribe) ? Refusal.ExclusiveConsumer
-            : Refusal.None;
-        return refusal == Refusal.None ? state.CheckConsumer(queue, subscribe.User)
-            : new RequestResult { Refusal = refusal };
+        if (queue.IsLockedFor(scope.Run, subscribe.Session))
+        {
+            return new RequestResult { Refusal = Refusal.Locked };
+        }
+
+        if (state.Consumers.Find(Holder.Of(scope.Run, subscribe.Consumer)) is not null)
+        {
+            return new RequestResult { Refusal = Refusal.ConsumerExists };
+        }
+
+        return IsShutOut(queue, subscribe)
+            ? new RequestResult { Refusal = Refusal.ExclusiveConsumer }
+            : state.CheckConsumer(queue, subscribe.User);
     }
 
     /// <summary>Checks a <see cref="SetPrefetch"/> or a <see cref="Cancel"/>.</summary>

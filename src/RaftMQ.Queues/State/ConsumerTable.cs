@@ -1,9 +1,8 @@
 namespace RaftMQ.Queues.State;
 
-/// <summary>All consumers, by id and by session.</summary>
 internal sealed class ConsumerTable(EngineMemory memory)
 {
-    private readonly SortedPages<ulong, ConsumerRecord> _records = new(memory.Consumers, Identity.Of(Identity.Consumer, 0));
+    private readonly SortedPages<ulong, ConsumerRecord> _records = new(memory.Consumers, HashSeeds.Of(HashSeeds.Consumer, 0));
     private readonly Dictionary<ulong, Consumer> _byId = new(KeyedHash.ComparerOf<ulong>());
 
     /// <summary>Pairs of session id and consumer id. Ids begin with the run, so the consumers of a run are adjacent.</summary>
@@ -11,7 +10,6 @@ internal sealed class ConsumerTable(EngineMemory memory)
 
     public int Count => _byId.Count;
 
-    /// <summary>The sum of the hashes of all consumers.</summary>
     public ulong Hash => _records.Hash;
 
     /// <summary>The <see cref="Consumer.Since"/> of the next consumer.</summary>

@@ -10,14 +10,12 @@ internal sealed class OriginPages(EngineMemory memory, VirtualHostState host, ui
     private const int HeadBytes = 12;
 
     // The pages contain references, which cannot be hashed as bytes. So this class keeps the hash itself.
-    private readonly SortedPages<ulong, Reference> _pages = new(memory.Origins, identity: 0);
+    private readonly SortedPages<ulong, Reference> _pages = new(memory.Origins, seed: 0);
     private long _bytes;
     private long _encodedBytes;
 
-    /// <summary>The sum of the hashes of all origins with their positions.</summary>
     public ulong Hash { get; private set; }
 
-    /// <summary>Adds the origin of a new message.</summary>
     public void Add(ulong position, Origin origin) => Add(
         position,
         _pages.TryGet(position - 1, out Reference before) && before.Origin.Equals(origin) ? before
@@ -44,7 +42,6 @@ internal sealed class OriginPages(EngineMemory memory, VirtualHostState host, ui
 
     public Origin? Find(ulong position) => _pages.TryGet(position, out Reference found) ? found.Origin : null;
 
-    /// <summary>Removes all origins at once.</summary>
     public void Clear()
     {
         _pages.Clear();
@@ -54,7 +51,6 @@ internal sealed class OriginPages(EngineMemory memory, VirtualHostState host, ui
 
     public CapturedPages<ulong, Reference> Capture() => _pages.Capture();
 
-    /// <summary>Recalculates the hash.</summary>
     public ulong ComputeHash()
     {
         ulong sum = 0;
@@ -75,7 +71,7 @@ internal sealed class OriginPages(EngineMemory memory, VirtualHostState host, ui
     }
 
     private ulong HashOf(ulong position, Origin origin) =>
-        RecordHash.Of(Identity.Of(Identity.Origin, queue), position, origin.Hash);
+        RecordHash.Of(HashSeeds.Of(HashSeeds.Origin, queue), position, origin.Hash);
 
     /// <summary>The origin of one message.</summary>
     /// <param name="Origin">The object that all messages of the group share.</param>
