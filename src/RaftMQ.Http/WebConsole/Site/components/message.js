@@ -2,6 +2,12 @@ import { bytes, count, indentJson, time } from '../lib/format.js';
 import { html } from '../lib/preact.js';
 import { Badge, Facts, QueueLink } from './parts.js';
 
+/**
+ * The fields that a peek and a receive both send, and those that only a peek sends.
+ * @typedef {(keyof Api.PeekedMessageResponse & keyof Api.ReceivedMessageResponse)
+ *     | 'state' | 'why' | 'group' | 'offset' | 'untilMs' | 'properties' | 'bodyBytes'} MessageField
+ */
+
 /** @type {Record<Api.DeathResponse['reason'], string>} */
 const REASONS = {
     expired: 'expired',
@@ -10,13 +16,13 @@ const REASONS = {
     'queue-full': 'was pushed out by newer messages',
 };
 
-/** @type {(keyof Api.PeekedMessageResponse)[]} */
-const PROPERTIES =
-    ['offset', 'group', 'exchange', 'routingKey', 'contentType', 'messageId', 'correlationId', 'replyTo', 'type'];
+/** @type {MessageField[]} */
+const PROPERTIES = ['offset', 'group', 'exchange', 'routingKey', 'contentType', 'messageId', 'correlationId', 'replyTo', 'type'];
 
 /**
  * A message as the API sends it. Its children are buttons.
- * @param {{message: Partial<Api.PeekedMessageResponse>, isInExchange?: boolean, children?: unknown}} props
+ * @param {{message: Partial<Pick<Api.PeekedMessageResponse, MessageField>>, isInExchange?: boolean,
+ *     children?: unknown}} props
  */
 export function Message({ message, isInExchange, children }) {
     const { id, state, publishedMs, untilMs, failures, redelivered, deaths = [], headers = {}, body, bodyBase64 } = message;
