@@ -9,11 +9,10 @@ namespace RaftMQ.Cli.Backups;
 /// </summary>
 internal sealed class DroppedRequests
 {
-    private readonly Groups _dropped = new();
-    private readonly Groups _withoutEffect = new();
+    private readonly RequestCounts _dropped = new();
+    private readonly RequestCounts _withoutEffect = new();
     private readonly HashSet<ulong> _unmatched;
 
-    /// <param name="skipped">The entries that the operator skips.</param>
     public DroppedRequests(IEnumerable<ulong> skipped) => _unmatched = [.. skipped];
 
     /// <summary>The indexes of the entries that the operator asked to skip, but that had no requests to drop.</summary>
@@ -62,19 +61,21 @@ internal sealed class DroppedRequests
         }
 
         RequestResult result = results.Requests[request.Place];
-        return result.Refusal != Refusal.None ? JsonNamingPolicy.KebabCaseLower.ConvertName(result.Refusal.ToString())
-            : result.IsDuplicate ? null
-            : request.Kind == OperationKind.Publish && result.Published.QueueCount == 0 ? "no-route"
-            : request.Kind == OperationKind.Settle
-                && results.Settled.Take(result.Settled.Receipts).Any(settled => settled != SettleResult.Done)
-                ? "a receipt does not match"
-            : null;
+        return request.Kind switch
+        {
+            _ when result.Refusal != Refusal.None => JsonNamingPolicy.KebabCaseLower.ConvertName(result.Refusal.ToString()),
+            _ when result.IsDuplicate => null,
+            OperationKind.Publish when result.Published.QueueCount == 0 => "no-route",
+            OperationKind.Settle when results.Settled.Take(result.Settled.Receipts).Any(each => each != SettleResult.Done) =>
+                "a receipt does not match",
+            _ => null,
+        };
     }
 
     /// <summary>
     /// Counts requests by their description. A log may have millions of requests, so the number of lines is limited.
     /// </summary>
-    private sealed class Groups
+    private sealed class RequestCounts
     {
         private const int MaxLines = 100;
 

@@ -8,10 +8,9 @@ namespace RaftMQ.Cli.Migrate;
 internal sealed record MoveContext(RemoteBroker Source, RemoteBroker Target, long MaxMessageBytes, CancellationToken Stop);
 
 /// <summary>Moves the messages of one queue. It acknowledges a message only after the target has confirmed it.</summary>
-/// <param name="targetHost">The virtual host at the target.</param>
 internal sealed class QueueMove(MoveContext context, ListedQueue queue, string targetHost)
 {
-    /// <summary>With fewer messages, a consumer saves no time.</summary>
+    /// <summary>For a shorter queue, a consumer is no faster than <c>basic.get</c>.</summary>
     private const int MinMessagesToSubscribe = 20;
 
     /// <summary>Each failure of the source may count against a delivery limit, which is 20 by default.</summary>
@@ -24,13 +23,15 @@ internal sealed class QueueMove(MoveContext context, ListedQueue queue, string t
 
     private readonly HashSet<string> _deduplicationIds = [];
     private SourceQueue? _source;
-    private Space _space;
+    private Capacity _capacity;
     private TimeSpan? _expiry = queue.Expiry;
     private long _renewedAt;
     private bool _hasLargeMessages;
     private int _sourceFailures;
 
-    /// <summary>How often the source has taken back messages that waited here, for example at its consumer timeout.</summary>
+    /// <summary>
+    /// How often the source has requeued messages that were buffered here, for example at its consumer timeout.
+    /// </summary>
     private int _returns;
     private string? _whyKept;
     private string? _failure;
@@ -39,13 +40,15 @@ internal sealed class QueueMove(MoveContext context, ListedQueue queue, string t
 
     public long Moved { get; private set; }
 
-    /// <summary>The messages that were on their way when a connection failed. The target may have them twice.</summary>
+    /// <summary>The messages that were in flight when a connection failed. The target may have them twice.</summary>
     public long MaybeTwice { get; private set; }
 
     /// <summary>The ready messages at the source, as far as known.</summary>
     public long Ready { get; private set; } = queue.Ready ?? 0;
 
-    /// <summary>Whether messages went through an exchange of their own.</summary>
+    /// <summary>
+    /// Whether messages were published through a helper exchange; see <see cref="TargetQueue.ExchangePrefix"/>.
+    /// </summary>
     public bool UsesExchange { get; private set; }
 
     /// <summary>Whether the queue at the target drops a message whose id it has seen.</summary>
@@ -54,13 +57,13 @@ internal sealed class QueueMove(MoveContext context, ListedQueue queue, string t
     /// <summary>Whether the queue has expired at the target, or was deleted there, after messages had moved into it.</summary>
     public bool HasVanished { get; private set; }
 
-    /// <summary>Why messages do not move; null if nothing is in their way.</summary>
+    /// <summary>Why the messages cannot move; null if there is no problem.</summary>
     public string? Problem => _failure ?? _whyKept;
 
     /// <summary>Whether the last pass has ended with a failure that may go away by itself, such as a lost connection.</summary>
     public bool IsInterrupted { get; private set; }
 
-    /// <summary>Whether another pass could only do harm.</summary>
+    /// <summary>Whether the move has ended for good, because another pass could only do harm.</summary>
     private bool HasGivenUp { get; set; }
 
     /// <summary>Moves the messages that wait now. A failure of a broker becomes <see cref="Problem"/>.</summary>
@@ -88,7 +91,7 @@ internal sealed class QueueMove(MoveContext context, ListedQueue queue, string t
     }
 
     /// <summary>
-    /// Keeps a queue with <c>x-expires</c> alive at the target, because publishing is no use of a queue. May run during a pass.
+    /// Keeps a queue with <c>x-expires</c> alive at the target, because a publish does not count as a use. May run during a pass.
     /// </summary>
     /// <param name="isLast">Whether to renew even if the last renewal is recent.</param>
     public async Task RenewAsync(bool isLast)
@@ -119,7 +122,7 @@ internal sealed class QueueMove(MoveContext context, ListedQueue queue, string t
         _source = null;
     }
 
-    /// <summary>Finds out what a pass would meet, without receiving a message.</summary>
+    /// <summary>A dry run: finds the problems that a pass would have, without receiving a message.</summary>
     public async Task InspectAsync()
     {
         try
@@ -129,9 +132,9 @@ internal sealed class QueueMove(MoveContext context, ListedQueue queue, string t
                 return;
             }
 
-            if (await ReadTargetAsync() && _space.Messages < counts.MessageCount)
+            if (await ReadTargetAsync() && _capacity.Messages < counts.MessageCount)
             {
-                _failure = $"its queue at the target has space for only {_space.Messages} more";
+                _failure = $"its queue at the target has space for only {_capacity.Messages} more";
             }
             else if (queue.Bytes / Math.Max(1, queue.Messages ?? 1) > context.MaxMessageBytes)
             {
@@ -179,7 +182,7 @@ internal sealed class QueueMove(MoveContext context, ListedQueue queue, string t
 
         // A full queue would drop its oldest messages, or refuse a message and accept a later one.
         long waiting = (long)state["ready"]! + (long)state["delayed"]! + ((long?)state["blocked"] ?? 0);
-        _space = new Space(
+        _capacity = new Capacity(
             Math.Max(0, ((long?)settings["maxMessages"] ?? long.MaxValue) - waiting),
             ((long?)settings["maxBytes"] ?? long.MaxValue) - (long)state["bytes"]!);
         Deduplicates = (long?)settings["deduplicationWindowMs"] > 0;
@@ -234,7 +237,7 @@ internal sealed class QueueMove(MoveContext context, ListedQueue queue, string t
         {
             MaybeTwice += _source is { IsOpen: false } ? _source.TakeMaybeTwice(target.InFlight) : target.InFlight;
             UsesExchange |= target.UsesExchange;
-            foreach (TakenMessage message in target.Unconfirmed)
+            foreach (UnackedMessage message in target.Unconfirmed)
             {
                 _source!.PutBack(message with { IsRepeated = true });
             }
@@ -248,10 +251,10 @@ internal sealed class QueueMove(MoveContext context, ListedQueue queue, string t
         bool hasMore = false;
 
         // A consumer would delete an auto-delete queue when it ends.
-        bool maySubscribe = !queue.IsAutoDelete && !mayHaveExclusiveConsumer && !_hasLargeMessages && _space.IsUnlimited;
+        bool maySubscribe = !queue.IsAutoDelete && !mayHaveExclusiveConsumer && !_hasLargeMessages && _capacity.IsUnlimited;
         for (long taken = 0; target.Refusal is null; taken += hasMore ? 1 : 0)
         {
-            bool mayAsk = (taken < wanted || taken == 0) && _space.Messages > 0 && !context.Stop.IsCancellationRequested
+            bool mayAsk = (taken < wanted || taken == 0) && _capacity.Messages > 0 && !context.Stop.IsCancellationRequested
                 && TimeProvider.System.GetElapsedTime(began) < maxTime;
 
             // A message from basic.get comes first. It shows that the count is still right, and how large the messages are.
@@ -264,7 +267,7 @@ internal sealed class QueueMove(MoveContext context, ListedQueue queue, string t
             // A consumer gets more messages only after acknowledgements.
             await SettleAsync(source, target, () => !source.IsSubscribed || source.HasWaiting || target.InFlight == 0);
             bool wasSubscribed = source.IsSubscribed;
-            TakenMessage? message = await source.TakeAsync(mayAsk);
+            UnackedMessage? message = await source.TakeAsync(mayAsk);
             hasMore = message is not null;
             if (message is null)
             {
@@ -275,7 +278,7 @@ internal sealed class QueueMove(MoveContext context, ListedQueue queue, string t
                     continue;
                 }
 
-                _failure = _space.Messages == 0 && Ready > target.InFlight ? Full() : null;
+                _failure = _capacity.Messages == 0 && Ready > target.InFlight ? Full() : null;
                 return;
             }
 
@@ -289,11 +292,11 @@ internal sealed class QueueMove(MoveContext context, ListedQueue queue, string t
     private static string Full() => "its queue at the target is full; consume there, or raise its limit";
 
     /// <returns>Whether more messages may follow.</returns>
-    private async Task<bool> SendAsync(SourceQueue source, TargetQueue target, TakenMessage message)
+    private async Task<bool> SendAsync(SourceQueue source, TargetQueue target, UnackedMessage message)
     {
         source.PutBack(message);
         long bytes = message.Body.Length;
-        if (_space.Messages == 0 || bytes > _space.Bytes)
+        if (_capacity.Messages == 0 || bytes > _capacity.Bytes)
         {
             _failure = Full();
             return false;
@@ -313,13 +316,13 @@ internal sealed class QueueMove(MoveContext context, ListedQueue queue, string t
             return true;
         }
 
-        _space = new Space(_space.Messages - 1, _space.Bytes - bytes);
+        _capacity = new Capacity(_capacity.Messages - 1, _capacity.Bytes - bytes);
         await target.SendAsync(message);
         return true;
     }
 
     /// <summary>Why the target would refuse, drop or change a message; null if it would not.</summary>
-    private string? WhyToKeep(TakenMessage message)
+    private string? WhyToKeep(UnackedMessage message)
     {
         BasicProperties properties = message.Properties;
         IDictionary<string, object?> headers = properties.Headers ?? new Dictionary<string, object?>();
@@ -333,14 +336,25 @@ internal sealed class QueueMove(MoveContext context, ListedQueue queue, string t
             _deduplicationIds.Clear();
         }
 
-        return message.Body.Length > context.MaxMessageBytes ? TooLarge()
-            : texts.Any(text => text?.Contains('\uFFFD') == true)
-                ? "a property of a message is not UTF-8, and would change; move such messages with a shovel"
-            : headers.Any(header => header is { Key: "CC" or "BCC", Value: not System.Collections.IList or byte[] })
-                ? "a message has a header CC or BCC that is not a list, which AMQP does not allow"
-            : Deduplicates && headers.TryGetValue("x-deduplication-header", out object? id)
-                && !_deduplicationIds.Add(id is byte[] text ? Convert.ToBase64String(text) : $"{id}")
-                ? "messages have the same deduplication id, and the target would drop one; repeat the command after its window"
+        if (message.Body.Length > context.MaxMessageBytes)
+        {
+            return TooLarge();
+        }
+
+        if (texts.Any(text => text?.Contains('\uFFFD') == true))
+        {
+            return "a property of a message is not UTF-8, and would change; move such messages with a shovel";
+        }
+
+        if (headers.Any(header => header is { Key: "CC" or "BCC", Value: not System.Collections.IList or byte[] }))
+        {
+            return "a message has a header CC or BCC that is not a list, which AMQP does not allow";
+        }
+
+        bool isDuplicate = Deduplicates && headers.TryGetValue("x-deduplication-header", out object? id)
+            && !_deduplicationIds.Add(id is byte[] text ? Convert.ToBase64String(text) : $"{id}");
+        return isDuplicate
+            ? "messages have the same deduplication id, and the target would drop one; repeat the command after its window"
             : null;
     }
 
@@ -350,10 +364,10 @@ internal sealed class QueueMove(MoveContext context, ListedQueue queue, string t
         long waitingSince = TimeProvider.System.GetTimestamp();
         while (true)
         {
-            foreach (TakenMessage message in target.TakeConfirmed().ToList())
+            if (target.TakeConfirmed().ToList() is [_, ..] confirmed)
             {
-                (Moved, Ready, _sourceFailures) = (Moved + 1, Math.Max(0, Ready - 1), 0);
-                await source.AcknowledgeAsync(message);
+                (Moved, Ready, _sourceFailures) = (Moved + confirmed.Count, Math.Max(0, Ready - confirmed.Count), 0);
+                await source.AcknowledgeAsync(confirmed);
             }
 
             if (isDone())
@@ -414,8 +428,8 @@ internal sealed class QueueMove(MoveContext context, ListedQueue queue, string t
         }
     }
 
-    /// <summary>What the queue at the target can still take.</summary>
-    private readonly record struct Space(long Messages, long Bytes)
+    /// <summary>The remaining capacity of the queue at the target.</summary>
+    private readonly record struct Capacity(long Messages, long Bytes)
     {
         public bool IsUnlimited => Math.Min(Messages, Bytes) > long.MaxValue / 2;
     }

@@ -3,9 +3,6 @@ import { raftmq } from '../lib/command.js';
 import { bytes, time } from '../lib/format.js';
 import { defineAction } from '../lib/submission.js';
 
-// A follower would redirect to the leader, which is another origin for the browser.
-const forward = true;
-
 const NEW_NODE = /** @type {const} */ ([
     { id: 'node', label: 'Number of the new node', kind: 'number', isRequired: true, isWide: true },
     { id: 'client', label: 'Client address', placeholder: '10.0.0.4:8080', isRequired: true },
@@ -17,7 +14,7 @@ export const addMember = () => defineAction({
     verb: 'Add',
     text: 'Start the new node with an empty data folder and --join. It copies the log, and votes when it has caught up.',
     fields: NEW_NODE,
-    request: ({ node = 'NODE', ...body }) => api('PUT /v1/cluster/members/{node}', { node, forward }, body),
+    request: ({ node = 'NODE', ...body }) => api('PUT /v1/cluster/members/{node}', { node }, body),
     command: ({ node = 'NODE', ...addresses }) => raftmq('cluster add', [node], addresses),
     done: (_, { node }) => `Node ${node} is a learner until it has caught up.`,
 });
@@ -31,7 +28,7 @@ export const replaceMember = old => defineAction({
     name: `node ${old}`,
     fields: NEW_NODE,
     request: ({ node = 'NODE', ...addresses }) =>
-        api('PUT /v1/cluster/members/{node}', { node, forward }, { ...addresses, replaces: old }),
+        api('PUT /v1/cluster/members/{node}', { node }, { ...addresses, replaces: old }),
     command: ({ node = 'NODE', ...addresses }) => raftmq('cluster replace', [old, node], addresses),
     done: (_, { node }) => `Node ${node} will replace node ${old} when it has caught up.`,
 });
@@ -47,7 +44,7 @@ export function removeMember({ node, suffrage }, nodes) {
             : `The cluster will lose this copy of its data, and node ${node} will refuse its clients. `
                 + `Voters that remain: ${voters}. ${spare > 0 ? `Of these, ${spare} may fail.` : 'None of these may fail.'}`,
         name: `node ${node}`,
-        request: () => api('DELETE /v1/cluster/members/{node}', { node, forward }),
+        request: () => api('DELETE /v1/cluster/members/{node}', { node }),
         command: () => raftmq('cluster remove', [node]),
         done: () => `Node ${node} is being removed.`,
     });
@@ -58,7 +55,7 @@ export const transferLeadership = node => defineAction({
     title: `Transfer leadership to node ${node}`,
     verb: 'Transfer',
     text: 'Requests wait for a moment. No message is lost.',
-    request: () => api('PUT /v1/cluster/leader', { forward }, { node }),
+    request: () => api('PUT /v1/cluster/leader', {}, { node }),
     command: () => raftmq('cluster transfer', [node]),
     done: () => `Node ${node} takes over.`,
 });

@@ -17,7 +17,18 @@ const TYPES = {
 
 const HASH_PROPERTIES = { '': 'None', message_id: 'Message id', correlation_id: 'Correlation id', timestamp: 'Timestamp' };
 
-/** @param {Partial<Api.CreateExchangeRequest>} values */
+const NEW_EXCHANGE = /** @type {const} */ ([
+    { id: 'name', label: 'Name', isRequired: true, isWide: true },
+    { id: 'type', label: 'Type', options: TYPES, isWide: true },
+    { id: 'alternateExchange', label: 'Alternate exchange', hint: 'If no binding matches.', isWide: true, isAdvanced: true },
+    { id: 'hashHeader', label: 'Hashed header', hint: 'For consistent-hash.', isAdvanced: true },
+    { id: 'hashProperty', label: 'Hashed property', options: HASH_PROPERTIES, isAdvanced: true },
+    { id: 'autoDelete', label: 'Delete with its last binding', kind: 'flag', isAdvanced: true },
+    { id: 'internal', label: 'Only for other exchanges', kind: 'flag', isAdvanced: true },
+    { id: 'delayed', label: 'Hold delayed messages until they are due', kind: 'flag', isAdvanced: true },
+]);
+
+/** @param {ValuesOf<typeof NEW_EXCHANGE>} values */
 const settingsOf = ({ type, hashHeader, hashProperty, alternateExchange, autoDelete, internal, delayed }) => ({
     type, hashHeader, hashProperty, alternateExchange, autoDelete: autoDelete || undefined, internal: internal || undefined,
     delayed: delayed || undefined,
@@ -26,16 +37,7 @@ const settingsOf = ({ type, hashHeader, hashProperty, alternateExchange, autoDel
 export const createExchange = () => defineAction({
     title: 'Create an exchange',
     verb: 'Create',
-    fields: [
-        { id: 'name', label: 'Name', isRequired: true, isWide: true },
-        { id: 'type', label: 'Type', options: TYPES, isWide: true },
-        { id: 'alternateExchange', label: 'Alternate exchange', hint: 'If no binding matches.', isWide: true, isAdvanced: true },
-        { id: 'hashHeader', label: 'Hashed header', hint: 'For consistent-hash.', isAdvanced: true },
-        { id: 'hashProperty', label: 'Hashed property', options: HASH_PROPERTIES, isAdvanced: true },
-        { id: 'autoDelete', label: 'Delete with its last binding', kind: 'flag', isAdvanced: true },
-        { id: 'internal', label: 'Only for other exchanges', kind: 'flag', isAdvanced: true },
-        { id: 'delayed', label: 'Hold delayed messages until they are due', kind: 'flag', isAdvanced: true },
-    ],
+    fields: NEW_EXCHANGE,
     takesKey: true,
     request: ({ name = 'NAME', ...values }) => inHost('PUT /v1/exchanges/{exchange}', { exchange: name }, settingsOf(values)),
     command: ({ name = 'NAME', ...values }) => raftmq('exchange create', [name], { ...settingsOf(values), ...hostOption() }),

@@ -26,7 +26,13 @@ const exportFile = () => defineAction({
     },
 });
 
-/** @typedef {{upload?: File, vhost?: string, skip?: boolean}} ImportValues */
+const IMPORT_FIELDS = /** @type {const} */ ([
+    { id: 'upload', label: 'File', kind: 'file', isRequired: true, isWide: true },
+    SCOPE,
+    { id: 'skip', label: 'Leave out what RaftMQ does not support, such as shovels', kind: 'flag', isWide: true },
+]);
+
+/** @typedef {ValuesOf<typeof IMPORT_FIELDS>} ImportValues */
 
 /** @param {ImportValues} values @param {boolean} [dryRun] */
 function requestOf({ upload, vhost, skip }, dryRun) {
@@ -43,11 +49,7 @@ const checkFile = () => defineAction({
     title: 'Import definitions',
     verb: 'Check',
     text: 'The check changes nothing. You see its report before you decide.',
-    fields: [
-        { id: 'upload', label: 'File', kind: 'file', isRequired: true, isWide: true },
-        SCOPE,
-        { id: 'skip', label: 'Leave out what RaftMQ does not support, such as shovels', kind: 'flag', isWide: true },
-    ],
+    fields: IMPORT_FIELDS,
     request: values => requestOf(values, true),
     command: values => commandOf(values, true),
     done: (report, values) => defineAction({
