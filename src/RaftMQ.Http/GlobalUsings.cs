@@ -43,6 +43,7 @@ global using RaftMQ.Monitoring.Clients;
 global using RaftMQ.Monitoring.History;
 global using RaftMQ.Monitoring.Status;
 global using RaftMQ.Node;
+global using RaftMQ.Node.Limits;
 global using RaftMQ.Queues;
 global using RaftMQ.Queues.Entries;
 global using RaftMQ.Queues.Properties;

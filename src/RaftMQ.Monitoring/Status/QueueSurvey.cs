@@ -22,7 +22,10 @@ internal sealed record QueueSurvey(
         long idleMs = Math.Max(0, logTimeMs - queues.LastTimeMs ?? 0);
         var hosts = queues.VirtualHosts().ToDictionary(
             host => host.Id,
-            host => new HostSurvey(host, DiskShare.UsedBy(queues, host.Id), HostStatistics.Of(queues, host.Id, default)));
+            host => new HostSurvey(host, DiskShare.UsedBy(queues, host.Id), HostStatistics.Of(queues, host.Id, default))
+            {
+                SnapshotBytes = queues.MaxSnapshotBytesOf(host.Id),
+            });
         foreach ((QueueName name, MessageCounts counts) in queues.Counts())
         {
             HostSurvey host = hosts[name.VirtualHost];
@@ -60,7 +63,6 @@ internal sealed record QueueSurvey(
         return new QueueSurvey(hosts, queues.CountsOfDeleted, LimitUse.OfCluster(queues), history.View());
     }
 
-    /// <summary>The virtual hosts that a client may see.</summary>
     /// <param name="maySee">Null if the client may see all virtual hosts.</param>
     public IEnumerable<HostSurvey> Visible(Func<uint, bool>? maySee) =>
         Hosts.Values.Where(host => maySee?.Invoke(host.Host.Id) ?? true);
@@ -99,6 +101,8 @@ internal sealed class HostSurvey(VirtualHostInfo host, long diskBytes, HostStati
 
     /// <inheritdoc cref="DiskShare.UsedBy"/>
     public long DiskBytes => diskBytes;
+
+    public long SnapshotBytes { get; init; }
 
     public MessageCounts Counts { get; set; }
 

@@ -40,7 +40,7 @@ const MEANINGS = /** @satisfies {{[Name in LimitName | `${string}.${string}`]?: 
     'budgets.maxUncommittedEntries': 'Uncommitted log entries',
     'budgets.maxUncommittedBytes': 'Size of these entries',
     'http.maxConnections': 'HTTP connections',
-    'http.maxLargeBodyBytes': 'Large bodies being received',
+    'budgets.clientBytes': 'Memory for clients',
 });
 
 /** @param {string} name */
