@@ -132,7 +132,6 @@ internal static class MemoryShares
     {
         NodeName = $"{node.Node}",
         MaxNodeChannels = Channels,
-        MaxPublishBytes = node.MaxRequestBytes / 2,
         ConnectionBytes = BufferBytes,
     };
 }
