@@ -300,9 +300,10 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues)
         reader.Short();
         (QueueName queue, bool needsNoAck) = (queues.Named(reader.ShortBytes()), reader.Octet() != 0);
         var options = new ReceiveOptions(MaxMessages: 1) { AutoAccept = needsNoAck };
-        await channel.Connection.ExecuteAsync(channel.Session.Messages.ReceiveAsync(queue, options, Send), $"queue '{queue}'");
+        Task get = channel.Session.Messages.ReceiveAsync(queue, options, SendAsync);
+        await channel.Connection.ExecuteAsync(get, $"queue '{queue}'");
 
-        Task Send(ReceiveResult received)
+        Task SendAsync(ReceiveResult received)
         {
             if (received.Messages is [var message])
             {

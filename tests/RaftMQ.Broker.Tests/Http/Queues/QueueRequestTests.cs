@@ -2,7 +2,6 @@ using System.Text.Json;
 using RaftMQ.Contracts;
 using RaftMQ.Queues;
 using RaftMQ.Replica.Requests;
-using RaftMQ.Testing;
 using RaftMQ.Testing.Http;
 
 namespace RaftMQ.Http.Tests.Queues;
