@@ -1,17 +1,24 @@
+using System.Net;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
+
 namespace RaftMQ.Http.Connections;
 
 /// <summary>
 /// Counts and limits the connections of clients. A connection over the limit gets an error response to its first request, and is
 /// closed. Only a few connections over the limit may wait for their first request at the same time.
 /// </summary>
-public sealed class ClientConnections(HttpOptions options, ByteBudget memory)
+public sealed partial class ClientConnections(HttpOptions options, ByteBudget memory)
 {
     private readonly CancellationTokenSource _draining = new();
+    private readonly RateLimit _warnings = new();
     private readonly ConnectionGate _gate = new()
     {
         MaxConnections = options.MaxConnections,
         MaxHandshakes = () => HttpLimits.MaxRefusedConnections,
     };
+
+    public ILogger Logger { get; init; } = NullLogger.Instance;
 
     /// <summary>The limits for clients.</summary>
     public HttpOptions Options => options;
@@ -67,7 +74,7 @@ public sealed class ClientConnections(HttpOptions options, ByteBudget memory)
             return;
         }
 
-        using var metered = new MeteredConnection(connection, ticket, memory);
+        using var metered = new MeteredConnection(ticket, memory, shortage => Evict(connection, shortage));
         connection.Features.Set(metered);
         await next(connection);
     };
@@ -103,6 +110,23 @@ public sealed class ClientConnections(HttpOptions options, ByteBudget memory)
     {
         var reader = new SequenceReader<byte>(request);
         return !(reader.TryAdvanceTo((byte)' ') && reader.IsNext("/v1/"u8));
+    }
+
+    [LoggerMessage(
+        Level = LogLevel.Warning, EventName = "HttpClientEvicted",
+        Message = "the HTTP client at {Remote} was disconnected, because {Shortage}; let the client read its responses and "
+            + "finish its uploads, or give the node more memory ({Suppressed} similar lines were left out before this one)")]
+    private static partial void LogEvicted(ILogger logger, EndPoint? remote, string shortage, int suppressed);
+
+    /// <summary>HTTP cannot give a reason in the middle of a request or a response, so only the log has it.</summary>
+    private void Evict(ConnectionContext connection, string shortage)
+    {
+        if (_warnings.TryTake(out int suppressed))
+        {
+            LogEvicted(Logger, connection.RemoteEndPoint, shortage, suppressed);
+        }
+
+        connection.Abort(new ConnectionAbortedException(shortage));
     }
 
     private byte[] Refusal(bool isOfTheCourse)

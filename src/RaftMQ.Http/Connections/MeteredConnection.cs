@@ -37,10 +37,11 @@ public sealed class MeteredConnection : IDisposable
     private long _incomingBytes;
     private long _consumingBytes;
 
-    internal MeteredConnection(ConnectionContext socket, ConnectionGate.Ticket ticket, ByteBudget budget)
+    /// <param name="close">Closes the connection for this reason, when its memory is needed.</param>
+    internal MeteredConnection(ConnectionGate.Ticket ticket, ByteBudget budget, Action<string> close)
     {
         _ticket = ticket;
-        Memory = budget.Open(FixedBytes, () => socket.Abort(new ConnectionAbortedException("its memory was needed")));
+        Memory = budget.Open(FixedBytes, () => close(Memory!.Shortage));
         _response = new ResponseWriter(this);
     }
 

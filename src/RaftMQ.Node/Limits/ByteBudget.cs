@@ -113,13 +113,13 @@ public sealed class ByteBudget(long limit, TimeProvider clock)
             return true;
         }
 
-        // The memory of evicted connections is free only when they have ended.
-        while (holder.Account is { } account && _all.Held + _evicted.Held + bytes <= limit + (limit / 2))
+        while (holder.Account is { } account)
         {
             long wanted = account.Usage.Held + bytes;
             if (wanted <= ShareOf(account))
             {
-                return true;
+                // The memory of evicted connections is free only when they have ended.
+                return _all.Held + _evicted.Held + bytes <= limit + (limit / 2);
             }
 
             Account largest = _accounts.Values.MaxBy(each => each.Usage.Held)!;

@@ -56,7 +56,7 @@ internal sealed partial class NodeHost : IAsyncDisposable
             Threads = Node.Threads,
             MaxOpenFiles = OpenFileLimit.OfProcess(),
         };
-        _connections = new ClientConnections(plan.Http, Broker.Memory);
+        _connections = new ClientConnections(plan.Http, Broker.Memory) { Logger = _logger };
         Http = new HttpService(Broker, Monitor, _connections);
         Amqp = new AmqpHandler(
             Broker,

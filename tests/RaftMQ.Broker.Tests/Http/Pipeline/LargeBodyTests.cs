@@ -1,5 +1,4 @@
 using System.IO.Pipelines;
-using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using RaftMQ.Broker;
@@ -150,8 +149,7 @@ public sealed class LargeBodyTests
         {
             _context.Features.Set<IRequestBodyPipeFeature>(this);
             _context.Features.Set<IHttpRequestBodyDetectionFeature>(this);
-            _context.Features.Set(
-                new MeteredConnection(new DefaultConnectionContext(), new ConnectionGate().TryEnter(null)!, budget));
+            _context.Features.Set(new MeteredConnection(new ConnectionGate().TryEnter(null)!, budget, _ => { }));
             _context.Request.ContentLength = contentLength;
         }
 
