@@ -273,7 +273,8 @@ internal sealed class AmqpConnection : IConnectedClient, IDisposable
             Outbox.Send(ProtocolHeader);
         }
 
-        if ((first.StartsWith("PROXY "u8) || first.StartsWith("\r\n\r\n\0"u8)) && Shares.ProxyWarnings.TryTake(out int suppressed))
+        if ((first.StartsWith("PROXY "u8) || first.StartsWith("\r\n\r\n\0"u8))
+            && Shares.ProxyWarnings.TryTake(out int suppressed))
         {
             Log.UnlistedBalancer(_logger, _socket.RemoteEndPoint, suppressed);
         }
