@@ -50,7 +50,7 @@ public sealed class OpenApiTests : IAsyncLifetime
     public void The_bounds_of_the_records_are_those_of_the_engine()
     {
         FieldBounds.MaxDelayMs.ShouldBe(EngineLimits.MaxDelayMs);
-        FieldBounds.MaxListLength.ShouldBe(BrokerSession.MaxTransactionParts);
+        FieldBounds.MaxListLength.ShouldBe(MessageSession.MaxTransactionParts);
     }
 
     [Fact]
@@ -150,6 +150,24 @@ public sealed class OpenApiTests : IAsyncLifetime
 
         received.GetProperty("messages").GetArrayLength().ShouldBe(1);
         ShouldMatch(received, Resolve("#/components/schemas/ReceiveResponse"), "receive");
+    }
+
+    [Fact]
+    public async Task It_has_every_field_of_each_event()
+    {
+        await _service.Put("/v1/queues/jobs");
+        JsonElement schemas = Resolve(_document.GetProperty("paths").GetProperty("/v1/events").GetProperty("get")
+            .GetProperty("responses").GetProperty("200").GetProperty("content").GetProperty("text/event-stream")
+            .GetProperty("schema")).GetProperty("properties");
+        using EventReader events = await _service.Listen("?history=true&queue=jobs");
+
+        foreach (string name in (string[])["history", "overview", "queue"])
+        {
+            ShouldMatch(await events.NextAsync(name), schemas.GetProperty(name), name);
+        }
+
+        _service.Connections.BeginDraining();
+        ShouldMatch(await events.NextAsync("end"), schemas.GetProperty("end"), "end");
     }
 
     [Fact]

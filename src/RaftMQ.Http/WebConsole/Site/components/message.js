@@ -2,6 +2,13 @@ import { bytes, count, indentJson, time } from '../lib/format.js';
 import { html } from '../lib/preact.js';
 import { Badge, Facts, QueueLink } from './parts.js';
 
+/**
+ * The fields that a peek and a receive both send, and those that only a peek sends.
+ * @typedef {(keyof Api.PeekedMessageResponse & keyof Api.ReceivedMessageResponse)
+ *     | 'state' | 'why' | 'group' | 'offset' | 'untilMs' | 'properties' | 'bodyBytes'} MessageField
+ */
+
+/** @type {Record<Api.DeathResponse['reason'], string>} */
 const REASONS = {
     expired: 'expired',
     rejected: 'was rejected',
@@ -9,9 +16,14 @@ const REASONS = {
     'queue-full': 'was pushed out by newer messages',
 };
 
+/** @type {MessageField[]} */
 const PROPERTIES = ['offset', 'group', 'exchange', 'routingKey', 'contentType', 'messageId', 'correlationId', 'replyTo', 'type'];
 
-/** A message as the API sends it. Its children are buttons. */
+/**
+ * A message as the API sends it. Its children are buttons.
+ * @param {{message: Partial<Pick<Api.PeekedMessageResponse, MessageField>>, isInExchange?: boolean,
+ *     children?: unknown}} props
+ */
 export function Message({ message, isInExchange, children }) {
     const { id, state, publishedMs, untilMs, failures, redelivered, deaths = [], headers = {}, body, bodyBase64 } = message;
     const when = isInExchange ? `due at ${time(untilMs ?? publishedMs)}`
