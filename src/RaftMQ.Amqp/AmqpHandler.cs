@@ -9,8 +9,30 @@ public sealed class AmqpHandler(MessageBroker broker, AmqpOptions options, ILogg
     /// </summary>
     private const int ManyClients = 100;
 
-    private readonly NodeShares _shares = new(broker, options);
     private readonly CancellationTokenSource _stopping = new();
+
+    internal MessageBroker Broker => broker;
+
+    internal AmqpOptions Options => options;
+
+    internal ClientLimits Limits { get; } = new(broker, options);
+
+    /// <summary>
+    /// The rate limit for the warning about publishes without confirms. Some clients open a connection for each message.
+    /// </summary>
+    internal RateLimit UnconfirmedWarnings { get; } = new(10, TimeSpan.FromHours(1), broker.Clock);
+
+    /// <summary>Limits the warnings about a PROXY header from an address that may not send one.</summary>
+    internal RateLimit ProxyWarnings { get; } = new();
+
+    /// <summary>
+    /// The connections that have not logged in yet. They must not fill the connection slots that are kept for other virtual
+    /// hosts, so they get only half of the free slots.
+    /// </summary>
+    private ConnectionGate Gate { get; } = new()
+    {
+        MaxHandshakes = () => Math.Min(options.MaxHandshakes, (options.MaxConnections - broker.Clients.Count + 1) / 2),
+    };
 
     /// <summary>Drains a stopping node. The clients are closed one by one, so that they do not all reconnect at once.</summary>
     /// <param name="time">The time over which the closing of the clients is spread.</param>
@@ -39,7 +61,7 @@ public sealed class AmqpHandler(MessageBroker broker, AmqpOptions options, ILogg
     /// <summary>Middleware that applies <see cref="AmqpOptions.MaxHandshakes"/>. Put it before TLS.</summary>
     public ConnectionDelegate LimitHandshakes(ConnectionDelegate next) => async connection =>
     {
-        using ConnectionGate.Handshake counted = _shares.Gate.BeginHandshake(
+        using ConnectionGate.Handshake counted = Gate.BeginHandshake(
             () => connection.Abort(new ConnectionAbortedException("too many clients have not logged in")));
         connection.Features.Set(counted);
         await next(connection);
@@ -52,7 +74,7 @@ public sealed class AmqpHandler(MessageBroker broker, AmqpOptions options, ILogg
         // client that has evicted it. ClientLimits enforces the exact limit at the login.
         if (broker.Clients.Count < options.MaxConnections)
         {
-            using var client = new AmqpConnection(connection, _shares, logger);
+            using var client = new AmqpConnection(connection, this, logger);
             await client.RunAsync(_stopping.Token);
         }
     }

@@ -33,10 +33,10 @@ internal sealed class AmqpConnection : IConnectedClient, IDisposable
     /// <summary>The entry in the broker's list of clients. Null until the connection is open and counts for the limits.</summary>
     private ListedClient? _listed;
 
-    public AmqpConnection(ConnectionContext socket, NodeShares shares, ILogger logger)
+    public AmqpConnection(ConnectionContext socket, AmqpHandler handler, ILogger logger)
     {
-        (_socket, _socketClosed, Shares, _logger) = (socket, socket.ConnectionClosed, shares, logger);
-        Memory = shares.Broker.Memory.Open(Options.ConnectionBytes, OnEvicted);
+        (_socket, _socketClosed, Handler, _logger) = (socket, socket.ConnectionClosed, handler, logger);
+        Memory = handler.Broker.Memory.Open(Options.ConnectionBytes, OnEvicted);
         Outbox = new Outbox(Memory);
         _frames = new FrameReader(socket.Transport.Input, this);
         _deadline = Clock.CreateTimer(
@@ -44,11 +44,11 @@ internal sealed class AmqpConnection : IConnectedClient, IDisposable
             Timeout.InfiniteTimeSpan);
     }
 
-    public NodeShares Shares { get; }
+    public AmqpHandler Handler { get; }
 
-    public AmqpOptions Options => Shares.Options;
+    public AmqpOptions Options => Handler.Options;
 
-    public TimeProvider Clock => Shares.Broker.Clock;
+    public TimeProvider Clock => Handler.Broker.Clock;
 
     public Outbox Outbox { get; }
 
@@ -108,7 +108,7 @@ internal sealed class AmqpConnection : IConnectedClient, IDisposable
         {
             // Without a leader, close the socket before connection.start. If the socket closes later in the handshake, clients
             // report a wrong password.
-            if (await IsAmqpAsync() && await Shares.Broker.ReachesLeaderAsync())
+            if (await IsAmqpAsync() && await Handler.Broker.ReachesLeaderAsync())
             {
                 await ServeAsync();
             }
@@ -176,7 +176,7 @@ internal sealed class AmqpConnection : IConnectedClient, IDisposable
     public void RecordUnconfirmedPublish()
     {
         PublishesWithoutConfirms = true;
-        if (Shares.UnconfirmedWarnings.TryTake(out int suppressed))
+        if (Handler.UnconfirmedWarnings.TryTake(out int suppressed))
         {
             Log.WithoutConfirms(_logger, _listed!.Remote, Session.Caller.Login.User, suppressed);
         }
@@ -274,7 +274,7 @@ internal sealed class AmqpConnection : IConnectedClient, IDisposable
         }
 
         if ((first.StartsWith("PROXY "u8) || first.StartsWith("\r\n\r\n\0"u8))
-            && Shares.ProxyWarnings.TryTake(out int suppressed))
+            && Handler.ProxyWarnings.TryTake(out int suppressed))
         {
             Log.UnlistedBalancer(_logger, _socket.RemoteEndPoint, suppressed);
         }
@@ -287,7 +287,7 @@ internal sealed class AmqpConnection : IConnectedClient, IDisposable
         var handshake = new Handshake(this, _frames, _socket);
         await handshake.RunAsync();
         using CancellationTokenRegistration cutOff = Session.CloseWhenCutOff();
-        await Shares.Limits.AddAsync(Session, Resource.Connections);
+        await Handler.Limits.AddAsync(Session, Resource.Connections);
         _listed = new ListedClient(this, handshake, _socket, _frames);
         _socket.Features.Get<ConnectionGate.Handshake>()?.Dispose();
         Outbox.Send(FrameWriter.Method(0, AmqpMethod.ConnectionOpenOk, writer => writer.Octet(0)));
@@ -296,7 +296,7 @@ internal sealed class AmqpConnection : IConnectedClient, IDisposable
             AbortAfter(HasEnded ? Options.LeaveMs : Timeout.Infinite);
         }
 
-        Shares.Broker.Clients.Add(_listed);
+        Handler.Broker.Clients.Add(_listed);
         await using var timers = new ConnectionTimers(this, _frames, handshake.HeartbeatSeconds);
         try
         {
@@ -304,7 +304,7 @@ internal sealed class AmqpConnection : IConnectedClient, IDisposable
         }
         finally
         {
-            Shares.Broker.Clients.Remove(_listed);
+            Handler.Broker.Clients.Remove(_listed);
         }
     }
 
@@ -348,8 +348,8 @@ internal sealed class AmqpConnection : IConnectedClient, IDisposable
         if (_listed is not null)
         {
             // Update the counts before connection.close-ok, so that a client at its limit can connect again at once.
-            Shares.Limits.Remove(Session, Resource.Connections);
-            Shares.Limits.Remove(Session, Resource.Channels, _frames.Channels.Count());
+            Handler.Limits.Remove(Session, Resource.Connections);
+            Handler.Limits.Remove(Session, Resource.Channels, _frames.Channels.Count());
         }
 
         await Task.WhenAll(_frames.Channels.Select(channel => channel.EndWithConnectionAsync()));

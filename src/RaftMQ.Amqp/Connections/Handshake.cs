@@ -17,7 +17,7 @@ internal sealed class Handshake(AmqpConnection connection, FrameReader frames, C
         "consumer_priorities", "authentication_failure_close", "per_consumer_qos", "direct_reply_to",
     ];
 
-    private readonly Sasl _sasl = new(socket, offersAnonymous: connection.Shares.Broker.Options.Guest != GuestAccess.Stored);
+    private readonly Sasl _sasl = new(socket, offersAnonymous: connection.Handler.Broker.Options.Guest != GuestAccess.Stored);
     private readonly AmqpOptions _options = connection.Options;
 
     /// <summary>The SASL mechanism of the login.</summary>
@@ -65,10 +65,10 @@ internal sealed class Handshake(AmqpConnection connection, FrameReader frames, C
     [
         new("product", "RaftMQ"),
         new("version", RabbitMqNames.Version),
-        new("raftmq_version", connection.Shares.Broker.Version),
+        new("raftmq_version", connection.Handler.Broker.Version),
         new("platform", ".NET"),
         new("node", _options.NodeName),
-        new("cluster_name", connection.Shares.Broker.ClusterId ?? ""),
+        new("cluster_name", connection.Handler.Broker.ClusterId ?? ""),
         new("capabilities", FieldTable.Of(Capabilities.Select(name => new KeyValuePair<string, object?>(name, true)))),
     ]);
 
@@ -77,7 +77,7 @@ internal sealed class Handshake(AmqpConnection connection, FrameReader frames, C
         (Credentials credentials, bool wantsReason) = ReadLogin(arguments);
         try
         {
-            return await connection.Shares.Broker.LogInAsync(credentials, connection);
+            return await connection.Handler.Broker.LogInAsync(credentials, connection);
         }
         catch (ProblemException refused) when (!refused.Problem.IsAccessDenied)
         {
