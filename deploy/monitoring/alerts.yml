@@ -73,6 +73,13 @@ groups:
           summary: "The disk or the memory of {{ $labels.instance }} is full"
           description: "Consume or purge messages, or give the node more space. See docs/operations/full-disks.md."
 
+      - alert: RaftMQNodeShedsLoad
+        expr: max_over_time(raftmq_node_shedding[5m]) == 1
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} sheds load, because its heap is nearly full"
+          description: "Consume messages, lower the budgets, or give the node more memory. See docs/reference/limits.md."
+
       - alert: RaftMQDiskAlmostFull
         expr: raftmq_disk_free_bytes < 0.15 * (raftmq_disk_free_bytes + raftmq_disk_usage_bytes) and raftmq_node_ready == 1
         for: 10m

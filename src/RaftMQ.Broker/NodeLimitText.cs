@@ -11,6 +11,7 @@ public static class NodeLimitText
         NodeLimit.Backups => $"{limit.Value} backup is read at a time",
         NodeLimit.Disk => "the disk of this node, or of the leader, has only its reserve left",
         NodeLimit.DiskShare => "the virtual host has its share of the disk; the last tenth is kept for other virtual hosts",
+        NodeLimit.Heap => $"the heap of a node is nearly full, so the queues may take {limit.Value} bytes",
         NodeLimit.DiskBudget =>
             $"the folder of this node, or of the leader, is limited to {limit.Value} bytes (budgets.diskBytes)",
         NodeLimit.NodesWithSpace =>

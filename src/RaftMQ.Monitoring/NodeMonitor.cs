@@ -65,6 +65,8 @@ public sealed class NodeMonitor
 
     internal string? ClusterId => _broker.ClusterId;
 
+    internal bool IsShedding => queues.Memory.IsUnderPressure;
+
     internal NodeStatus Status => _broker.Node.Status;
 
     public int AmqpConnections => _broker.Clients.Count;
@@ -130,7 +132,7 @@ public sealed class NodeMonitor
             StatusReports.OfCluster(status), StatusReports.NameOf(status.Role),
             IsCurrent: Readiness.WhyNotReady(status, forwards: true, isStopping: false) is null,
             status.AcceptsPublishes, status.Gauges, Options.Replica.MemoryBudgetBytes, MeasureProcess(), AmqpConnections,
-            Version, WholeCertificateDays, LimitUse.OfNode(_broker.Clients.Counts, Node), status.DiskShare);
+            Version, WholeCertificateDays, LimitUse.OfNode(_broker.Clients.Counts, Node), status.DiskShare, IsShedding);
     }
 
     /// <summary>The limits with their usage. Omits the limits whose usage only a scan could find.</summary>
@@ -183,4 +185,4 @@ public interface IHttpLoad
 internal sealed record NodeFacts(
     ClusterReport Cluster, string Role, bool IsCurrent, bool AcceptsPublishes, NodeGauges Gauges, long? MemoryBudgetBytes,
     ProcessFacts Process, int Connections, string Version, int? CertificateDaysLeft, LimitUse[]? Limits = null,
-    DiskShare? DiskShare = null);
+    DiskShare? DiskShare = null, bool IsShedding = false);

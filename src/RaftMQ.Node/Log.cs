@@ -29,4 +29,19 @@ internal static partial class Log
 
     [LoggerMessage(8, LogLevel.Error, "a question of node {Node} failed with an internal error, please report it")]
     public static partial void InquiryFailed(ILogger logger, Exception exception, uint node);
+
+    [LoggerMessage(
+        9, LogLevel.Warning,
+        "the heap is nearly full ({LiveMiB} of {LimitMiB} MiB): this node refuses requests that need memory, and asks the leader "
+        + "to stop the growth of the queues. Consume messages, or give the node more memory (docs/reference/limits.md)")]
+    public static partial void HeapNearlyFull(ILogger logger, long liveMiB, long limitMiB);
+
+    [LoggerMessage(
+        10, LogLevel.Warning,
+        "the heap is still nearly full ({LiveMiB} of {LimitMiB} MiB): closing the {Count} largest connections")]
+    public static partial void ConnectionsShed(ILogger logger, long liveMiB, long limitMiB, int count);
+
+    [LoggerMessage(
+        11, LogLevel.Information, "the heap has room again ({LiveMiB} of {LimitMiB} MiB): this node accepts all requests")]
+    public static partial void HeapRecovered(ILogger logger, long liveMiB, long limitMiB);
 }

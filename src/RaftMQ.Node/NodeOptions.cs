@@ -43,6 +43,9 @@ public sealed record NodeOptions
     /// <summary>The maximum size of the data folder; null if the folder may use the whole disk.</summary>
     public long? DiskBudgetBytes { get; init; }
 
+    /// <summary>The heap that the node keeps from running out; null if the process belongs to somebody else.</summary>
+    public IHeap? WatchedHeap { get; init; }
+
     /// <summary>The clock of Raft's ticks, of log time and of dates.</summary>
     public TimeProvider Clock { get; init; } = TimeProvider.System;
 

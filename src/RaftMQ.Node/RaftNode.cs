@@ -29,6 +29,7 @@ public sealed class RaftNode : IQueueService, IAsyncDisposable, IPeerEvents
     private readonly Inbox<ReplicaInput> _inbox;
     private readonly ThreadLoads _loads;
     private readonly StatusPublisher _status;
+    private readonly HeapWatch? _heapWatch;
     private readonly TaskCompletionSource<NodeEnd> _completion = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly ConcurrentDictionary<Utf8Text, Action<MessageContent>> _replies = [];
 
@@ -54,6 +55,7 @@ public sealed class RaftNode : IQueueService, IAsyncDisposable, IPeerEvents
         _report = report;
         _loads = new ThreadLoads(options.Clock);
         _inbox = new Inbox<ReplicaInput>(load: _loads.Replica);
+        _heapWatch = options.WatchedHeap is { } heap ? new HeapWatch(heap, Memory, input => TryPost(input), logger) : null;
         _status = new StatusPublisher(options.Node, options.Clock);
         Inquiries = new PeerRpcChannel(network, () => Status.Identity, logger, options.Clock);
     }
@@ -329,6 +331,7 @@ public sealed class RaftNode : IQueueService, IAsyncDisposable, IPeerEvents
             }
         }
 
+        _heapWatch?.Dispose();
         _status.OnStopped();
         _completion.SetResult(end);
     }

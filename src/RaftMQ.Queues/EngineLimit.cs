@@ -43,4 +43,5 @@ public enum EngineLimit : byte
     MaxWorkPerEntry = 18,
 
     MaxOffsets = 19,
+    MemoryCeilingBytes = 20,
 }

@@ -25,7 +25,7 @@ public sealed record EngineLimits
     /// <summary>The highest value of a limit on messages or bytes: 2⁵³, which JSON can represent exactly.</summary>
     public const long Highest = 1L << 53;
 
-    internal const EngineLimit Last = EngineLimit.MaxOffsets;
+    internal const EngineLimit Last = EngineLimit.MemoryCeilingBytes;
 
     private const int HighestMaxQueues = 1_000_000;
     private const int HighestMaxKeys = 64_000_000;
@@ -98,6 +98,12 @@ public sealed record EngineLimits
     public long MaxMemoryBytes { get; init; } = Highest;
 
     /// <summary>
+    /// A lower limit for the state, which the leader sets while the heap of a voter is nearly full (docs/decisions/0062). It does
+    /// not apply to what consuming needs.
+    /// </summary>
+    public long MemoryCeilingBytes { get; init; } = Highest;
+
+    /// <summary>
     /// The maximum number of <see cref="Work"/> steps that one request may take to route and store its messages, or to change a
     /// policy. Default 2,000,000, about 100 ms.
     /// </summary>
@@ -138,6 +144,7 @@ public sealed record EngineLimits
         EngineLimit.MaxPolicies => MaxPolicies,
         EngineLimit.MaxOffsets => MaxOffsets,
         EngineLimit.MaxMemoryBytes => MaxMemoryBytes,
+        EngineLimit.MemoryCeilingBytes => MemoryCeilingBytes,
         EngineLimit.MaxWorkPerRequest => MaxWorkPerRequest,
         EngineLimit.MaxWorkPerEntry => MaxWorkPerEntry,
         _ => throw new ArgumentOutOfRangeException(nameof(limit), limit, "there is no such limit"),
@@ -156,7 +163,8 @@ public sealed record EngineLimits
         // With less, AdvanceTime would never finish the work that is due.
         EngineLimit.WorkPerAdvance => new ValueRange(2, MaxWork),
         EngineLimit.WorkPerTurn or EngineLimit.MaxMessagesPerPurge => new ValueRange(1, MaxWork),
-        EngineLimit.MaxMessages or EngineLimit.MaxBytes or EngineLimit.MaxMemoryBytes => new ValueRange(0, Highest),
+        EngineLimit.MaxMessages or EngineLimit.MaxBytes or EngineLimit.MaxMemoryBytes or EngineLimit.MemoryCeilingBytes =>
+            new ValueRange(0, Highest),
         EngineLimit.MaxWorkPerRequest or EngineLimit.MaxWorkPerEntry => new ValueRange(1, MaxSteps),
         _ => ValueRange.Empty,
     };
@@ -181,6 +189,7 @@ public sealed record EngineLimits
         EngineLimit.MaxOffsets => this with { MaxOffsets = (int)value },
         EngineLimit.MaxPolicies => this with { MaxPolicies = (int)value },
         EngineLimit.MaxMemoryBytes => this with { MaxMemoryBytes = value },
+        EngineLimit.MemoryCeilingBytes => this with { MemoryCeilingBytes = value },
         EngineLimit.MaxWorkPerRequest => this with { MaxWorkPerRequest = (int)value },
         EngineLimit.MaxWorkPerEntry => this with { MaxWorkPerEntry = (int)value },
         EngineLimit.MaxBytes => this with { MaxBytes = value },

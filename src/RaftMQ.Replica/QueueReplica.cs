@@ -334,6 +334,9 @@ public sealed class QueueReplica
             case DiskSpaceInput space:
                 _capacity.OnDiskSpace(space);
                 break;
+            case HeapPressureInput pressure:
+                _memory.OnPressure(pressure);
+                break;
             case StopInput stop:
                 OnStop(stop.HandOver);
                 break;

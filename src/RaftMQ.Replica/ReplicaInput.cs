@@ -19,6 +19,10 @@ public sealed record RequestGoneInput(PendingRequest Request) : ClientInput;
 /// <summary>The node is about to stop. The node accepts no new requests, and a leader can transfer leadership.</summary>
 public sealed record StopInput(bool HandOver) : ClientInput;
 
+/// <summary>The node has measured that its heap is nearly full, or that it has room again.</summary>
+/// <param name="HeadroomBytes">By how much the state may still grow; null if the heap has room.</param>
+public sealed record HeapPressureInput(long? HeadroomBytes) : ClientInput;
+
 /// <summary>A test ends the node as a crash would. The replica ends at once, and sends nothing more.</summary>
 public sealed record KillInput : ClientInput;
 

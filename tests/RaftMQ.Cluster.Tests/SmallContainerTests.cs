@@ -83,6 +83,46 @@ public sealed class SmallContainerTests
         statuses.ShouldAllBe(status => status == 503, cluster.Outputs());
     }
 
+    [CiFact]
+    public async Task A_node_whose_budget_is_far_above_its_heap_sheds_load_and_recovers()
+    {
+        Dictionary<string, string> wrongBudget = new()
+        {
+            ["DOTNET_GCHeapHardLimit"] = "0xC000000",
+            ["RAFTMQ_BUDGETS_CLIENT_BYTES"] = "4000000000",
+        };
+        using var cluster = new ServeCluster(1, machines: [Machine.OnLoopback(1)[0] with { Environment = wrongBudget }]);
+        NodeClient node = await cluster.StartAllAsync();
+        (await node.CreateAsync("orders")).IsDone.ShouldBeTrue();
+        (await node.PublishAsync("orders", "before it")).IsDone.ShouldBeTrue();
+
+        // The uploads are never completed, and are twice as large as the heap together.
+        byte[] upload = RawRequest.Bytes("PUT /message", new byte[MessageBytes], "Content-Type: application/json");
+        TcpClient[] clients = [.. Enumerable.Range(0, 400).Select(_ => new TcpClient())];
+        try
+        {
+            await Parallel.ForEachAsync(clients, new ParallelOptions { MaxDegreeOfParallelism = 8 }, async (client, stop) =>
+            {
+                await client.ConnectAsync(node.Address, stop);
+                await client.GetStream().WriteAsync(upload.AsMemory(..^1), stop).AsTask()
+                    .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            });
+
+            await Eventually.TrueAsync(() => HasLogged("the heap is nearly full"), cluster.Outputs);
+            await Eventually.TrueAsync(async () => (await node.PopAsync("orders")).IsServed, cluster.Outputs);
+        }
+        finally
+        {
+            Array.ForEach(clients, client => client.Dispose());
+        }
+
+        await Eventually.TrueAsync(async () => (await node.PublishAsync("orders", "after it")).IsDone, cluster.Outputs);
+        await Eventually.TrueAsync(() => HasLogged("the heap has room again"), cluster.Outputs);
+        HasLogged("OutOfMemory").ShouldBeFalse(cluster.Outputs());
+
+        bool HasLogged(string text) => cluster.Process(1).Output.Contains(text, StringComparison.Ordinal);
+    }
+
     /// <summary>Keeps all clients connected until each has received the start of its response.</summary>
     private static async Task<int[]> AskAndReadOnlyTheStatusAsync(NodeClient node, int count, byte[] request)
     {

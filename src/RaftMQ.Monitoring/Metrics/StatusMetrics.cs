@@ -24,6 +24,7 @@ internal sealed class StatusMetrics(NodeMonitor monitor, Meter meter)
             [new(1, new("node", $"{monitor.Node}"), new("version", monitor.Version))]);
         Flag("raftmq.node.ready", "1 if /healthz/ready succeeds", () => monitor.WhyNotReady() is null);
         Flag("raftmq.node.full", "1 if the disk or the memory of this node is full", () => !Status.AcceptsPublishes);
+        Flag("raftmq.node.shedding", "1 if this node sheds load because its heap is nearly full", () => monitor.IsShedding);
         Flag("raftmq.nodes.full", "1 if publishes are refused because disks or memory are full", () => Status.IsClusterFull);
         Gauge("raftmq.queues", "{queue}", "Queues", () => Status.Gauges.Queues);
         Gauges("raftmq.connections", "{connection}", "Connections of clients to this node", () =>

@@ -39,6 +39,13 @@ internal static class NodeProblems
     public static IEnumerable<OverviewProblem> OfResources(uint node, NodeFacts facts)
     {
         NodeGauges used = facts.Gauges;
+        if (facts.IsShedding)
+        {
+            yield return new(
+                Critical, "heap", $"node {node} sheds load, because its heap is nearly full",
+                "consume messages, lower the budgets, or give the node more memory (docs/reference/limits.md)", node);
+        }
+
         if (facts is { AcceptsPublishes: true, MemoryBudgetBytes: { } budget } && used.MemoryBytes >= budget * NearlyFull)
         {
             long percent = used.MemoryBytes * 100 / Math.Max(1, budget);

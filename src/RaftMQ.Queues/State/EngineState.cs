@@ -92,12 +92,13 @@ internal sealed class EngineState
     /// <param name="host">The virtual host. If it is being deleted, any additional amount is refused.</param>
     /// <param name="amount">The additional amount. 0 or less is never refused, even above a limit.</param>
     /// <param name="factor">With 2, about twice each limit is allowed.</param>
+    /// <param name="ceiling">Replaces the limit of the cluster if it is lower.</param>
     /// <returns>A refusal, or the default.</returns>
-    public RequestResult Check(VirtualHostState host, Resource resource, long amount, int factor = 1)
+    public RequestResult Check(VirtualHostState host, Resource resource, long amount, int factor = 1, long ceiling = long.MaxValue)
     {
         long own = (host.Used(resource) + amount) / factor;
         long others = (VirtualHosts.Used(resource) - host.Used(resource)) / factor;
-        long limit = Limits[ResourceRow.Of(resource).ClusterLimit];
+        long limit = Math.Min(Limits[ResourceRow.Of(resource).ClusterLimit], ceiling);
         return host.Info.Limits[resource] switch
         {
             _ when amount <= 0 => default,
@@ -125,7 +126,8 @@ internal sealed class EngineState
     public RequestResult CheckMemory(VirtualHostState host, long bytes, Growth growth)
     {
         long kept = ReserveOf(host.Used(Resource.MemoryBytes) + bytes, growth);
-        return bytes <= 0 ? default : Check(host, Resource.MemoryBytes, bytes + kept);
+        long ceiling = growth == Growth.Consuming ? long.MaxValue : Limits.MemoryCeilingBytes;
+        return bytes <= 0 ? default : Check(host, Resource.MemoryBytes, bytes + kept, ceiling: ceiling);
     }
 
     /// <summary>The bytes that must stay free beside the used bytes of a virtual host.</summary>

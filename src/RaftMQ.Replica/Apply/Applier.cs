@@ -187,7 +187,9 @@ internal sealed class Applier(ReplicaContext context, SnapshotScheduler snapshot
 
     private void CompareLimits()
     {
-        if (context.Machine.Limits with { MaxMemoryBytes = context.Options.Limits.MaxMemoryBytes } != context.Options.Limits)
+        EngineLimits own = context.Options.Limits;
+        EngineLimits applied = context.Machine.Limits;
+        if (applied with { MaxMemoryBytes = own.MaxMemoryBytes, MemoryCeilingBytes = own.MemoryCeilingBytes } != own)
         {
             context.Ports.Report(new LimitsDiffer());
         }

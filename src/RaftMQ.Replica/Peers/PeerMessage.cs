@@ -43,7 +43,9 @@ public sealed record StatusReport(ServerId From, ServerId To, long WallMs) : Pee
     /// <summary>The sender's <see cref="ReplicaOptions.MemoryBudgetBytes"/>; not negative.</summary>
     public long MemoryBudgetBytes { get; init; } = long.MaxValue;
 
-    /// <summary>The limit that makes the leader refuse publishes.</summary>
+    /// <summary>
+    /// From a leader: the limit that makes it refuse publishes. From a follower: <see cref="NodeLimit.Heap"/>, or none.
+    /// </summary>
     public LimitReached Limit { get; init; }
 
     /// <summary>

@@ -54,7 +54,8 @@ internal sealed class StatusReports(
         _awaitedMs = operations.AwaitsMessages ? context.NowMs : _awaitedMs;
         bool leads = context.Core.Role == Role.Leader;
         var status = new Status(
-            context.Core.Leader, context.Core.CurrentTerm, leads ? capacity.RefusalOfPublish(0) ?? default : default,
+            context.Core.Leader, context.Core.CurrentTerm,
+            leads ? capacity.RefusalOfPublish(0) ?? default : (RequestOutcome.Replied, memory.Ceiling),
             !leads && context.NowMs - _awaitedMs < WaitPauseMs, idle.ReportsIdle,
             leads ? lostRuns.EndedNode : _suspect != 0 && peers.HasEnded(new NodeId(_suspect)) ? _suspect : 0,
             context.Clock.IsSet);
@@ -76,7 +77,7 @@ internal sealed class StatusReports(
 
             // A node that has just started needs log time at once, because it may be the next leader.
             _nextMs = report.LogTimeMs is null ? context.NowMs : _nextMs;
-            memory.OnBudget(report.From, report.MemoryBudgetBytes);
+            memory.OnReport(report);
         }
         else if (report.From == context.Core.Leader)
         {
@@ -112,6 +113,7 @@ internal sealed class StatusReports(
             {
                 LogTimeMs = logTimeMs,
                 MemoryBudgetBytes = context.Options.MemoryBudgetBytes,
+                Limit = status.Refusal.Limit,
                 AwaitsMessages = status.AwaitsMessages,
                 IsIdle = status.IsIdle,
                 Stamp = cutOff.Stamp,

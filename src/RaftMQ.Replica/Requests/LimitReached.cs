@@ -29,6 +29,9 @@ public enum NodeLimit : byte
 
     /// <summary>A virtual host's share of the disk, on the node that got the request.</summary>
     DiskShare = 12,
+
+    /// <summary>The size of the state that a follower with a nearly full heap can still hold.</summary>
+    Heap = 13,
 }
 
 /// <summary>The limit that caused a request to be refused.</summary>

@@ -14,7 +14,7 @@ internal static partial class NodeProcess
     public static async Task RunAsync(NodePlan plan, ILoggerFactory logs, StopSignal stop)
     {
         ILogger logger = logs.CreateLogger("RaftMQ.Server");
-        await using var host = new NodeHost(plan, logs);
+        await using var host = new NodeHost(plan with { Node = plan.Node with { WatchedHeap = new ProcessHeap() } }, logs);
         await host.OpenAsync(killed: default);
         IFileSystem files = OpenFolder(plan, logger);
         await FolderWait.UntilFreeAsync(files, logger, stop);

@@ -14,7 +14,9 @@ public sealed class MemoryLimitTests
 
     private readonly TestEngine _test = new();
 
-    public static TheoryData<string> Growths => ["queue", "exchange", "binding", "policy", "setting", "id", "transaction"];
+    public static MatrixTheoryData<string, EngineLimit> Growths => new(
+        ["queue", "exchange", "binding", "policy", "setting", "id", "transaction"],
+        [EngineLimit.MaxMemoryBytes, EngineLimit.MemoryCeilingBytes]);
 
     [Fact]
     public void Publishes_are_refused_at_the_limit_until_messages_are_accepted()
@@ -30,10 +32,10 @@ public sealed class MemoryLimitTests
 
     [Theory]
     [MemberData(nameof(Growths))]
-    public void A_lower_limit_stops_all_growth(string growth)
+    public void A_lower_limit_or_a_ceiling_stops_all_growth(string growth, EngineLimit limit)
     {
         _test.Declare("jobs", QueueSettings.Default with { DeduplicationWindowMs = 1_000 });
-        SetLimit(1_000);
+        _test.Do(new ChangeLimits(new LimitChanges().Set(limit, 1_000)));
 
         RequestResult result = _test.Do<IOperation>(growth switch
         {
@@ -66,6 +68,26 @@ public sealed class MemoryLimitTests
         delivered.Length.ShouldBe(40);
         _test.Engine.MemoryBytes.ShouldBeLessThan(before);
         _test.Do(new PurgeQueue(QueueName.Of("jobs"))).Purged.Messages.ShouldBePositive();
+    }
+
+    [Fact]
+    public void A_ceiling_refuses_no_consumer_and_no_receive_with_a_key()
+    {
+        _test.Declare("jobs");
+        for (int i = 0; i < 50; i++)
+        {
+            _test.Publish("jobs", "m");
+        }
+
+        _test.Do(new ChangeLimits(new LimitChanges().Set(EngineLimit.MemoryCeilingBytes, 0)));
+
+        for (uint i = 1; i <= 50; i++)
+        {
+            _test.Subscribe("jobs", consumer: i, prefetch: 0);
+            _test.Settle(_test.Receive("jobs", key: $"{i}")[0], SettleOutcome.Accept).ShouldBe(SettleResult.Done);
+        }
+
+        _test.Engine.MessageCount.ShouldBe(0);
     }
 
     [Fact]

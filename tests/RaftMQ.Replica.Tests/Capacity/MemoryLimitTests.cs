@@ -80,6 +80,51 @@ public sealed class MemoryLimitTests
         refused.Message.ShouldContain("a heap of 64 MiB: the queues take 11 MiB, which needs a heap of 117 MiB");
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void The_queues_stop_growing_while_the_heap_of_a_voter_is_nearly_full(bool isLeader)
+    {
+        TestCluster cluster = Start(3, smallest: 3);
+        cluster.Do(1, Ask.Create("orders"));
+        TestNode pressed = isLeader ? cluster.Leader! : cluster.Follower;
+        cluster.Pass(100);
+        long ceiling = pressed.Replica.Machine.MemoryBytes + 10_000;
+
+        // Later measurements do not raise the ceiling.
+        RequestResult refused = Enumerable.Range(0, 1_000).Select(_ =>
+        {
+            pressed.Handle(new HeapPressureInput(HeadroomBytes: 10_000));
+            cluster.Until(() => CeilingOf(cluster) == ceiling);
+            return cluster.Do(1, PublishOrder).Reply;
+        }).First(reply => reply.Refusal != Refusal.None);
+
+        (refused.Resource, refused.Limit).ShouldBe((Resource.MemoryBytes, ceiling));
+        pressed.Handle(new HeapPressureInput(HeadroomBytes: null));
+        cluster.Until(() => CeilingOf(cluster) == EngineLimits.Highest);
+        cluster.Do(1, PublishOrder).Reply.Refusal.ShouldBe(Refusal.None);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void The_ceiling_of_a_voter_ends_when_the_voter_is_lost_and_not_earlier(bool isLeader)
+    {
+        TestCluster cluster = Start(3, smallest: 3);
+        TestNode pressed = isLeader ? cluster.Leader! : cluster.Follower;
+        pressed.Handle(new HeapPressureInput(HeadroomBytes: 0));
+        cluster.Until(() => CeilingOf(cluster) < EngineLimits.Highest);
+
+        pressed.Kill();
+
+        cluster.Until(() => cluster.Leader is not null);
+        cluster.Pass(100);
+        CeilingOf(cluster).ShouldNotBe(EngineLimits.Highest);
+        cluster.Until(() => CeilingOf(cluster) == EngineLimits.Highest);
+    }
+
+    private static long? CeilingOf(TestCluster cluster) => cluster.Leader?.Replica.Machine.Limits.MemoryCeilingBytes;
+
     private static long? LimitOf(TestCluster cluster) => cluster.Leader?.Replica.Machine.Limits.MaxMemoryBytes;
 
     private static TestCluster Start(uint nodes, uint smallest)

@@ -1,0 +1,169 @@
+namespace RaftMQ.Node.Limits;
+
+/// <summary>
+/// Sheds load before the real heap runs out, because an estimate is always wrong somewhere (docs/decisions/0062). Only the bytes
+/// that survive a full collection count. The watch checks the heap from its creation until it is disposed.
+/// </summary>
+internal sealed class HeapWatch : IDisposable
+{
+    // Percent of the heap's limit. The garbage collector needs the rest for new objects.
+    private const int RecoverBelow = 60;
+    private const int StopGrowthFrom = 70;
+    private const int CloseFrom = 80;
+
+    /// <summary>The queues may still grow by this percentage of the heap. Small virtual hosts keep working with it.</summary>
+    private const int Headroom = 2;
+
+    /// <summary>Clients fill the heap at most this fast. So a check comes before the free heap is used up.</summary>
+    private const long FilledBytesPerMs = 2 * 1024 * 1024;
+
+    /// <summary>Collections are requested at this rate. A collection is several times as fast.</summary>
+    private const long CollectedBytesPerMs = 1024 * 1024;
+
+    private readonly IHeap _heap;
+    private readonly ByteBudget _budget;
+    private readonly Action<HeapPressureInput> _tellReplica;
+    private readonly ILogger _logger;
+    private readonly ITimer _timer;
+    private long _lastCollection;
+    private long _collectedAtMs = long.MinValue / 2;
+    private long _closeFromBytes;
+    private int _connectionsToClose = 1;
+
+    public HeapWatch(IHeap heap, ByteBudget budget, Action<HeapPressureInput> tellReplica, ILogger logger)
+    {
+        (_heap, _budget, _tellReplica, _logger) = (heap, budget, tellReplica, logger);
+        _closeFromBytes = Percent(CloseFrom);
+        _timer = budget.Clock.CreateTimer(_ => OnTimer(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        ScheduleCheck();
+    }
+
+    public void Dispose() => _timer.Dispose();
+
+    private void OnTimer()
+    {
+        try
+        {
+            Check();
+        }
+        catch (OutOfMemoryException)
+        {
+            // An exception of a timer would end the process. The next check tries again.
+        }
+
+        ScheduleCheck();
+    }
+
+    private void ScheduleCheck()
+    {
+        long waitMs = Math.Clamp((_heap.LimitBytes - _heap.UsedBytes) / FilledBytesPerMs, 20, 1_000);
+        _timer.Change(TimeSpan.FromMilliseconds(waitMs), Timeout.InfiniteTimeSpan);
+    }
+
+    private void Check()
+    {
+        (long collection, long liveBytes) = _heap.LastFullCollection;
+        (long usedBytes, long nowMs) = (_heap.UsedBytes, _budget.Clock.NowMs());
+        if (collection != _lastCollection)
+        {
+            (_lastCollection, _collectedAtMs) = (collection, nowMs);
+            OnMeasured(liveBytes);
+        }
+
+        // Only a collection tells garbage from live bytes. A node that only waits for its recovery is in no hurry.
+        bool mayEscalate = usedBytes >= (_budget.IsUnderPressure ? _closeFromBytes : Percent(StopGrowthFrom));
+        long pauseMs = usedBytes / CollectedBytesPerMs * (mayEscalate ? 1 : 10);
+        if ((mayEscalate || _budget.IsUnderPressure) && nowMs - _collectedAtMs >= pauseMs)
+        {
+            _collectedAtMs = nowMs;
+            _heap.BeginCollection();
+        }
+    }
+
+    private void OnMeasured(long liveBytes)
+    {
+        bool wasUnderPressure = _budget.IsUnderPressure;
+        bool isUnderPressure = liveBytes >= Percent(wasUnderPressure ? RecoverBelow : StopGrowthFrom);
+        if (!wasUnderPressure && !isUnderPressure)
+        {
+            return;
+        }
+
+        // The replica is told after each measurement, because a repair of the folder replaces the replica.
+        _budget.IsUnderPressure = isUnderPressure;
+        _tellReplica(new HeapPressureInput(isUnderPressure ? Percent(Headroom) : null));
+        if (!wasUnderPressure)
+        {
+            Log.HeapNearlyFull(_logger, liveBytes >> 20, _heap.LimitBytes >> 20);
+        }
+        else if (!isUnderPressure)
+        {
+            Log.HeapRecovered(_logger, liveBytes >> 20, _heap.LimitBytes >> 20);
+        }
+
+        if (liveBytes >= _closeFromBytes)
+        {
+            CloseConnections(liveBytes);
+        }
+        else if (liveBytes < Percent(CloseFrom))
+        {
+            (_connectionsToClose, _closeFromBytes) = (1, Percent(CloseFrom));
+        }
+    }
+
+    /// <summary>Closes twice as many connections as the last time, because nobody knows how much each of them frees.</summary>
+    private void CloseConnections(long liveBytes)
+    {
+        int closed = 0;
+        while (closed < _connectionsToClose && _budget.EndLargestHolder())
+        {
+            closed++;
+        }
+
+        // If no connection is left, the queues may fill the heap. Then only consumers can help, so they must be able to stay.
+        (_connectionsToClose, _closeFromBytes) = closed < _connectionsToClose
+            ? (1, liveBytes + Percent(Headroom)) : (2 * closed, _closeFromBytes);
+        if (closed > 0)
+        {
+            Log.ConnectionsShed(_logger, liveBytes >> 20, _heap.LimitBytes >> 20, closed);
+        }
+    }
+
+    private long Percent(int percent) => _heap.LimitBytes / 100 * percent;
+}
+
+/// <summary>The measurements of a managed heap. Tests replace them.</summary>
+public interface IHeap
+{
+    long LimitBytes { get; }
+
+    /// <summary>The bytes in use now, including garbage.</summary>
+    long UsedBytes { get; }
+
+    /// <summary>The id changes with each full collection, and is 0 before the first.</summary>
+    (long Id, long LiveBytes) LastFullCollection { get; }
+
+    /// <summary>Requests a full collection, and does not wait for it.</summary>
+    void BeginCollection();
+}
+
+/// <summary>The heap of this process. Only a node that owns the process may watch it.</summary>
+public sealed class ProcessHeap : IHeap
+{
+    public long LimitBytes { get; } = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
+
+    public long UsedBytes => GC.GetTotalMemory(forceFullCollection: false);
+
+    public (long Id, long LiveBytes) LastFullCollection
+    {
+        get
+        {
+            GCMemoryInfo blocking = GC.GetGCMemoryInfo(GCKind.FullBlocking), background = GC.GetGCMemoryInfo(GCKind.Background);
+            GCMemoryInfo last = blocking.Index > background.Index ? blocking : background;
+            return (last.Index, last.PromotedBytes);
+        }
+    }
+
+    /// <summary>A blocking collection of a large heap could pause the node for longer than an election timeout.</summary>
+    public void BeginCollection() => GC.Collect(GC.MaxGeneration, GCCollectionMode.Forced, blocking: false);
+}

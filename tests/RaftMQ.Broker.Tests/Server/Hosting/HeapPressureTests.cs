@@ -1,0 +1,72 @@
+using RaftMQ.Queues;
+using RaftMQ.Testing.Http;
+using RaftMQ.Testing.InProcess;
+
+namespace RaftMQ.Server.Tests.Hosting;
+
+public sealed class HeapPressureTests
+{
+    private static readonly string Messages =
+        $$"""{"messages":[{{string.Join(',', Enumerable.Repeat("""{"body":"m"}""", 1_000))}}]}""";
+
+    [Fact]
+    public async Task A_follower_with_a_nearly_full_heap_refuses_growth_stops_the_cluster_says_so_and_recovers()
+    {
+        var heap = new TestHeap();
+        TestCluster cluster = await TestCluster.StartWithAsync(2, plan => plan with
+        {
+            Node = plan.Node with { WatchedHeap = plan.Node.Node.Value == 2 ? heap : null },
+            MetricsEnabled = true,
+        });
+        await using var nodes = new TwoNodes(new Service(cluster, 1), new Service(cluster, 2));
+        (Service healthy, Service pressed) = nodes;
+        for (int i = 0; i < 10; i++)
+        {
+            await healthy.Put($"/v1/queues/q{i}");
+            await healthy.Post("/v1/exchanges/amq.fanout/bindings", $$"""{"queue":"q{{i}}"}""");
+        }
+
+        heap.LivePercent = 75;
+        await TestCluster.EventuallyAsync(() => cluster.QueuesOf(1).Status.Limits!.MemoryCeilingBytes < EngineLimits.Highest);
+
+        (await pressed.Post("/v1/queues/q0/messages", """{"body":"m"}""")).Status.ShouldBe(429);
+        (await PublishAsync(healthy, times: 1)).ShouldNotContain("memory-full");
+        (await PublishAsync(healthy, times: 3)).ShouldContain("memory-full");
+        (await pressed.Post("/v1/queues/q0/receive", "{}", key: "first")).Body.ShouldContain("receipt");
+        (await pressed.Delete("/v1/queues/q9")).Status.ShouldBe(200);
+        await cluster.Logs.UntilLine("the heap is nearly full (150 of 200 MiB)");
+        (await pressed.Get("/metrics")).Body.ShouldContain("raftmq_node_shedding 1");
+        await Eventually.TrueAsync(
+            async () => (await healthy.Get("/v1/overview")).Body.Contains("node 2 sheds load", StringComparison.Ordinal),
+            () => "the overview has no problem");
+
+        heap.LivePercent = 0;
+        await TestCluster.EventuallyAsync(() => cluster.QueuesOf(1).Status.Limits!.MemoryCeilingBytes == EngineLimits.Highest);
+
+        (await PublishAsync(pressed, times: 2)).ShouldNotContain("error");
+        await cluster.Logs.UntilLine("the heap has room again");
+        (await pressed.Get("/metrics")).Body.ShouldContain("raftmq_node_shedding 0");
+    }
+
+    [Fact]
+    public async Task An_embedded_node_does_not_watch_the_heap_of_its_host()
+    {
+        await using TestCluster cluster = await TestCluster.StartAsync(configure: options =>
+        {
+            options.WatchedHeap.ShouldBeNull();
+            return options;
+        });
+    }
+
+    /// <summary>Adds about 1.6 MB to the state each time, and returns the last response.</summary>
+    private static async Task<string> PublishAsync(Service node, int times)
+    {
+        string response = "";
+        for (int i = 0; i < times; i++)
+        {
+            response = (await node.Post("/v1/exchanges/amq.fanout/messages", Messages)).Body;
+        }
+
+        return response;
+    }
+}

@@ -1,0 +1,160 @@
+using RaftMQ.Node.Limits;
+using RaftMQ.Replica;
+
+namespace RaftMQ.Node.Tests.Limits;
+
+public sealed class HeapWatchTests : IDisposable
+{
+    private readonly ManualClock _clock = new();
+    private readonly TestHeap _heap = new();
+    private readonly RecordedLog _log = new();
+    private readonly List<HeapPressureInput> _told = [];
+    private readonly ByteBudget _budget;
+    private readonly HeapWatch _watch;
+
+    public HeapWatchTests()
+    {
+        _budget = new ByteBudget(long.MaxValue / 4, _clock);
+        _watch = new HeapWatch(_heap, _budget, _told.Add, _log);
+    }
+
+    [Fact]
+    public void A_heap_with_room_is_never_collected()
+    {
+        (_heap.LivePercent, _heap.GarbagePercent) = (40, 29);
+
+        Pass(60_000);
+
+        _heap.LastFullCollection.Id.ShouldBe(0);
+    }
+
+    [Fact]
+    public void Garbage_causes_a_few_collections_and_no_pressure()
+    {
+        (_heap.LivePercent, _heap.GarbagePercent) = (69, 30);
+
+        Pass(2_000);
+
+        _heap.LastFullCollection.Id.ShouldBeInRange(1, 10);
+        _budget.IsUnderPressure.ShouldBeFalse();
+        _told.ShouldBeEmpty();
+    }
+
+    [Fact]
+    public void Growth_stops_at_70_percent_and_continues_below_60()
+    {
+        ByteBudget.Holder[] connections = Open(3);
+
+        Measure(70);
+        (_budget.IsUnderPressure, _told[^1].HeadroomBytes > 0).ShouldBe((true, true));
+        Measure(79);
+        Measure(60);
+        (_budget.IsUnderPressure, _told[^1].HeadroomBytes > 0).ShouldBe((true, true));
+        Measure(59);
+        (_budget.IsUnderPressure, _told[^1].HeadroomBytes).ShouldBe((false, null));
+
+        connections.ShouldAllBe(connection => !connection.IsEvicted);
+        _log.Lines.Count.ShouldBe(2);
+    }
+
+    [Fact]
+    public void From_80_percent_each_measurement_closes_twice_as_many_of_the_largest_connections()
+    {
+        ByteBudget.Holder[] connections = Open(20);
+        int Closed() => connections.Count(connection => connection.IsEvicted);
+
+        ((int[])[80, 80, 80, 79, 80]).Select(percent =>
+        {
+            Measure(percent);
+            return Closed();
+        }).ShouldBe([1, 3, 7, 7, 8]);
+
+        connections[^8..].ShouldAllBe(connection => connection.IsEvicted);
+    }
+
+    [Fact]
+    public void Consumers_may_stay_after_closing_all_connections_has_not_helped_until_the_heap_grows_again()
+    {
+        ByteBudget.Holder[] first = Open(2);
+        Measure(85);
+        Measure(85);
+        first.ShouldAllBe(connection => connection.IsEvicted);
+
+        ByteBudget.Holder consumer = Open(1)[0];
+        Measure(85);
+        Measure(86);
+        consumer.IsEvicted.ShouldBeFalse();
+
+        Measure(88);
+        consumer.IsEvicted.ShouldBeTrue();
+    }
+
+    public void Dispose() => _watch.Dispose();
+
+    /// <summary>The last connection is the largest.</summary>
+    private ByteBudget.Holder[] Open(int count) =>
+        [.. Enumerable.Range(1, count).Select(i => _budget.Open(i * 1_000, () => { }))];
+
+    /// <summary>Lets time pass until the watch has requested one more collection, and has seen its result.</summary>
+    private void Measure(int livePercent)
+    {
+        (_heap.LivePercent, int told) = (livePercent, _told.Count);
+        for (int i = 0; _told.Count == told; i++)
+        {
+            i.ShouldBeLessThan(500);
+            Pass(10);
+        }
+    }
+
+    private void Pass(int milliseconds)
+    {
+        for (int passed = 0; passed < milliseconds; passed += 10)
+        {
+            _clock.Advance(TimeSpan.FromMilliseconds(10));
+        }
+    }
+
+    /// <summary>A clock with one timer, which fires on the thread of the test.</summary>
+    private sealed class ManualClock : TimeProvider
+    {
+        private readonly ManualTimer _timer = new();
+        private TimeSpan _now;
+
+        public override long TimestampFrequency => TimeSpan.TicksPerSecond;
+
+        public override long GetTimestamp() => _now.Ticks;
+
+        public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
+        {
+            _timer.Callback = () => callback(state);
+            return _timer;
+        }
+
+        public void Advance(TimeSpan time)
+        {
+            (_now, _timer.Left) = (_now + time, _timer.Left - time);
+            if (_timer.Left <= TimeSpan.Zero)
+            {
+                _timer.Left = null;
+                _timer.Callback!();
+            }
+        }
+    }
+
+    private sealed class ManualTimer : ITimer
+    {
+        public Action? Callback { get; set; }
+
+        public TimeSpan? Left { get; set; }
+
+        public bool Change(TimeSpan dueTime, TimeSpan period)
+        {
+            Left = dueTime;
+            return true;
+        }
+
+        public void Dispose() => Left = null;
+
+        public ValueTask DisposeAsync() => ValueTask.CompletedTask;
+    }
+}

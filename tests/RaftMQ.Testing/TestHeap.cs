@@ -1,0 +1,21 @@
+using RaftMQ.Node.Limits;
+
+namespace RaftMQ.Testing;
+
+/// <summary>A heap of 200 MiB whose contents the test chooses. A requested collection ends at once.</summary>
+public sealed class TestHeap : IHeap
+{
+    private const long OnePercent = 2 * 1024 * 1024;
+
+    public int LivePercent { get; set; }
+
+    public int GarbagePercent { get; set; }
+
+    public long LimitBytes => 100 * OnePercent;
+
+    public long UsedBytes => (LivePercent + GarbagePercent) * OnePercent;
+
+    public (long Id, long LiveBytes) LastFullCollection { get; private set; }
+
+    public void BeginCollection() => LastFullCollection = (LastFullCollection.Id + 1, LivePercent * OnePercent);
+}
