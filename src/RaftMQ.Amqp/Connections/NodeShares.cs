@@ -9,8 +9,6 @@ internal sealed class NodeShares(MessageBroker broker, AmqpOptions options)
 
     public ClientLimits Limits { get; } = new(broker, options);
 
-    public PublishWindow Publishes { get; } = new(options.MaxPublishes, options.MaxPublishBytes);
-
     /// <summary>
     /// The rate limit for the warning about publishes without confirms. Some clients open a connection for each message.
     /// </summary>

@@ -93,13 +93,13 @@ internal static class PublishEndpoints
     {
         if (confirm == "none")
         {
-            await session.PublishUnconfirmedAsync(messages, key.Text);
+            await session.Messages.PublishUnconfirmedAsync(messages, key.Text);
             JsonResponse.Write(context.Response, StatusCodes.Status202Accepted, "{}"u8);
             return;
         }
 
         bool isExchange = !messages[0].Content.Exchange.IsEmpty;
-        await RespondAsync(context, await session.PublishAsync(messages, key.Text), isExchange);
+        await RespondAsync(context, await session.Messages.PublishAsync(messages, key.Text), isExchange);
     }
 
     /// <summary>Not async, so that the results are not kept while the response waits for its client.</summary>

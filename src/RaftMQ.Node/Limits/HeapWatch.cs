@@ -4,7 +4,7 @@ namespace RaftMQ.Node.Limits;
 /// Sheds load before the real heap runs out, because an estimate is always wrong somewhere (docs/decisions/0062). Only the bytes
 /// that survive a full collection count. The watch checks the heap from its creation until it is disposed.
 /// </summary>
-internal sealed class HeapWatch : IDisposable
+public sealed class HeapWatch : IDisposable
 {
     // Percent of the heap's limit. The garbage collector needs the rest for new objects.
     private const int RecoverBelow = 60;

@@ -32,6 +32,7 @@ internal sealed partial class NodeHost : IAsyncDisposable
     private readonly PeerNetwork _network;
     private readonly NodeStartup _startup;
     private readonly ClientConnections _connections;
+    private HeapWatch? _heapWatch;
     private IDisposable? _export;
     private IDisposable? _metrics;
     private IDisposable? _history;
@@ -82,6 +83,7 @@ internal sealed partial class NodeHost : IAsyncDisposable
     public async Task OpenAsync(CancellationToken killed)
     {
         BindPeerPort();
+        _heapWatch = _plan.WatchedHeap is { } heap ? new HeapWatch(heap, Broker.Memory, Node.OnHeapPressure, _logger) : null;
         _export = _plan.Otlp is { } otlp ? OtlpExport.Start(otlp, _plan.Node.Node, _logger) : null;
         _metrics = _plan.MetricsEnabled ? Monitor.StartMetrics(_plan.RabbitMqMetrics) : null;
         _history = _plan.SamplesRates ? Monitor.StartHistory(error => LogSampleFailed(_logger, error)) : null;
@@ -158,7 +160,7 @@ internal sealed partial class NodeHost : IAsyncDisposable
         await using PeerNetwork network = _network;
         await using RaftNode node = Node;
         using NodeStartup startup = _startup;
-        using IDisposable? export = _export, metrics = _metrics, history = _history;
+        using IDisposable? export = _export, metrics = _metrics, history = _history, heapWatch = _heapWatch;
         await using ClientListener? listener = _listener;
         await using AmqpListener? amqpListener = _amqpListener;
         using StatusSocket? status = _status;

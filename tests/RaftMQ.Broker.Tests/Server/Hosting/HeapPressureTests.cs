@@ -1,6 +1,5 @@
 using RaftMQ.Queues;
 using RaftMQ.Testing.Http;
-using RaftMQ.Testing.InProcess;
 
 namespace RaftMQ.Server.Tests.Hosting;
 
@@ -15,7 +14,7 @@ public sealed class HeapPressureTests
         var heap = new TestHeap();
         TestCluster cluster = await TestCluster.StartWithAsync(2, plan => plan with
         {
-            Node = plan.Node with { WatchedHeap = plan.Node.Node.Value == 2 ? heap : null },
+            WatchedHeap = plan.Node.Node.Value == 2 ? heap : null,
             MetricsEnabled = true,
         });
         await using var nodes = new TwoNodes(new Service(cluster, 1), new Service(cluster, 2));
@@ -51,10 +50,10 @@ public sealed class HeapPressureTests
     [Fact]
     public async Task An_embedded_node_does_not_watch_the_heap_of_its_host()
     {
-        await using TestCluster cluster = await TestCluster.StartAsync(configure: options =>
+        await using TestCluster cluster = await TestCluster.StartWithAsync(1, plan =>
         {
-            options.WatchedHeap.ShouldBeNull();
-            return options;
+            plan.WatchedHeap.ShouldBeNull();
+            return plan;
         });
     }
 
