@@ -94,7 +94,8 @@ internal sealed class EngineState
     /// <param name="factor">With 2, about twice each limit is allowed.</param>
     /// <param name="ceiling">Replaces the limit of the cluster if it is lower.</param>
     /// <returns>A refusal, or the default.</returns>
-    public RequestResult Check(VirtualHostState host, Resource resource, long amount, int factor = 1, long ceiling = long.MaxValue)
+    public RequestResult Check(
+        VirtualHostState host, Resource resource, long amount, int factor = 1, long ceiling = long.MaxValue)
     {
         long own = (host.Used(resource) + amount) / factor;
         long others = (VirtualHosts.Used(resource) - host.Used(resource)) / factor;

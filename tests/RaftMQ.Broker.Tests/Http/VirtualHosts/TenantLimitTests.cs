@@ -125,7 +125,7 @@ public sealed class TenantLimitTests
         nodes.Follower.Node.Status = nodes.Follower.Node.Status with { DiskShare = new(UnusedBytes: 5) };
 
         (await nodes.Leader.Get("/api/health/checks/alarms")).Json.GetProperty("reason").GetString()!
-            .ShouldMatch(@"the virtual host / uses \d+ of node 2's \d+ bytes of disk, and gets no more");
+            .ShouldMatch(@"the virtual host / uses [\d,]+ of node 2's [\d,]+ bytes of disk, and gets no more");
     }
 
     [Fact]

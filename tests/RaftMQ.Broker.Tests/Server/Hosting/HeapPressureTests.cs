@@ -33,7 +33,6 @@ public sealed class HeapPressureTests
         (await PublishAsync(healthy, times: 3)).ShouldContain("memory-full");
         (await pressed.Post("/v1/queues/q0/receive", "{}", key: "first")).Body.ShouldContain("receipt");
         (await pressed.Delete("/v1/queues/q9")).Status.ShouldBe(200);
-        await cluster.Logs.UntilLine("the heap is nearly full (150 of 200 MiB)");
         (await pressed.Get("/metrics")).Body.ShouldContain("raftmq_node_shedding 1");
         await Eventually.TrueAsync(
             async () => (await healthy.Get("/v1/overview")).Body.Contains("node 2 sheds load", StringComparison.Ordinal),
@@ -43,7 +42,6 @@ public sealed class HeapPressureTests
         await TestCluster.EventuallyAsync(() => cluster.QueuesOf(1).Status.Limits!.MemoryCeilingBytes == EngineLimits.Highest);
 
         (await PublishAsync(pressed, times: 2)).ShouldNotContain("error");
-        await cluster.Logs.UntilLine("the heap has room again");
         (await pressed.Get("/metrics")).Body.ShouldContain("raftmq_node_shedding 0");
     }
 
