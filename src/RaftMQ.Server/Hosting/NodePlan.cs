@@ -83,6 +83,9 @@ internal sealed record NodePlan
     /// <summary>Lets a test drop messages between the nodes.</summary>
     public Func<IPeerNetwork, IPeerNetwork> WrapNetwork { get; init; } = network => network;
 
+    /// <summary>The heap that the node keeps from running out; null if the process belongs to somebody else.</summary>
+    public IHeap? WatchedHeap { get; init; }
+
     /// <summary>Lets a test watch and disturb the requests of the broker.</summary>
     public Func<RaftNode, IQueueService> WrapNode { get; init; } = node => node;
 
