@@ -192,6 +192,8 @@ public sealed class RaftNode : IQueueService, IAsyncDisposable, IPeerEvents
     /// <summary>Stops the node after its current turn, as a crash would. The outcome of requests in flight is unknown.</summary>
     public Task KillAsync() => StopAsync(new KillInput());
 
+    public void OnHeapPressure(HeapPressureInput pressure) => TryPost(pressure);
+
     /// <inheritdoc cref="SkipTimeInput"/>
     /// <remarks>Only a leader obeys. The method does not wait.</remarks>
     public void SkipTime(long timeMs) => _inbox.Post(new SkipTimeInput(timeMs));
