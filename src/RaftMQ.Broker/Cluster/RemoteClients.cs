@@ -54,7 +54,7 @@ internal sealed class RemoteClients
                 Problem.Of(Reason.OutcomeUnknown, $"no response from {nodes}", "see that all nodes run, and send it again"));
         }
 
-        string channel = close.Channel is null ? "" : $" with a channel {close.Channel}";
+        string channel = close.Channel is null ? "" : $", or it has no channel {close.Channel}";
         string unreached = nodes == "" ? "" : $"; cannot connect to {nodes}";
         throw new ProblemException(Problem.Of(
             Reason.NoSuchConnection, $"no connection '{close.Id}'{channel}{unreached}", Reason.NoSuchConnection.Advice));

@@ -93,7 +93,7 @@ internal sealed class NodeClients(IQueueService queues, ClientDirectory clients,
         private ClientPosition? _next;
         private int _bytes;
 
-        public bool NeedsQueueState => _consumers.Count > 0 || (query.Depth == ClientDepth.Summaries && _connections.Count > 0);
+        public bool NeedsQueueState => _consumers.Count > 0 || query.Depth == ClientDepth.Summaries;
 
         public ClientPage ToPage(int total) => new(_connections, _next, _bytes, total);
 
