@@ -15,8 +15,6 @@ public sealed partial class MessageBroker
     private readonly FirstAccounts _firstAccounts;
     private readonly WeakHashes _weakHashes;
 
-    /// <summary>Creates the broker of a node. The node may start later.</summary>
-    /// <param name="auditLog">Records changes and refusals.</param>
     public MessageBroker(IQueueService node, NodeOptions configuration, AccessOptions options, ILogger auditLog)
     {
         (Node, Configuration, Options, Clock) = (node, configuration, options, node.Clock);
@@ -34,7 +32,6 @@ public sealed partial class MessageBroker
         _weakHashes = new WeakHashes(this);
     }
 
-    /// <summary>Who may log in, and the limits of logins.</summary>
     public AccessOptions Options { get; }
 
     /// <inheritdoc cref="IQueueService.Clock"/>
@@ -55,7 +52,6 @@ public sealed partial class MessageBroker
     /// </summary>
     public ConnectionLease? Serving => Node.Status.Serving;
 
-    /// <summary>The version of the program.</summary>
     public string Version { get; init; } = "0.0.0";
 
     /// <summary>The id of the cluster in 32 hexadecimal digits; null while the node is uninitialised.</summary>

@@ -6,6 +6,5 @@ public static class RabbitMqNames
     /// <summary>The version of RabbitMQ whose API a node imitates. Clients choose their features by the version.</summary>
     public const string Version = "4.0.0";
 
-    /// <summary>The name of the node with this id.</summary>
     public static string OfNode(uint node) => $"raftmq@{node}";
 }

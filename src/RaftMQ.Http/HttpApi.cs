@@ -12,10 +12,8 @@ public static class HttpApi
     /// </summary>
     private static readonly Lazy<(RequestDelegate HandleAsync, EndpointDataSource Routes)> _routing = new(BuildRouting);
 
-    /// <summary>All routes of a node.</summary>
     internal static IEnumerable<RouteEndpoint> Routes => _routing.Value.Routes.Endpoints.OfType<RouteEndpoint>();
 
-    /// <summary>Adds the services that <see cref="Use"/> needs.</summary>
     public static IServiceCollection AddHttpApi(this IServiceCollection services) => services
         .AddRoutingCore()
         .ConfigureHttpJsonOptions(json => HttpJson.Configure(json.SerializerOptions))
@@ -24,8 +22,6 @@ public static class HttpApi
         .AddScoped(scope => scope.GetRequiredService<ApiRequest>().Session!)
         .AddScoped(scope => scope.GetRequiredService<ApiRequest>().Monitor);
 
-    /// <summary>Handles all requests of an application.</summary>
-    /// <param name="logger">The logger for internal errors.</param>
     public static void Use(IApplicationBuilder app, HttpService service, ILogger logger)
     {
         app.Use(new ErrorMiddleware(service, logger).HandleAsync);

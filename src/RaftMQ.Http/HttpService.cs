@@ -3,7 +3,6 @@ namespace RaftMQ.Http;
 /// <summary>The state and the services that all endpoints of a node share.</summary>
 public sealed class HttpService : IHttpLoad
 {
-    /// <summary>Creates the service, and adds its load to the status of the node.</summary>
     public HttpService(MessageBroker broker, NodeMonitor monitor, ClientConnections connections)
     {
         (Access, Monitor, Connections) = (broker, monitor, connections);
@@ -16,7 +15,6 @@ public sealed class HttpService : IHttpLoad
     /// </summary>
     internal FairSemaphore Imports { get; } = new(1, 1);
 
-    /// <summary>The broker, which logs in the clients and creates their sessions.</summary>
     public MessageBroker Access { get; }
 
     int IHttpLoad.ConnectionCount => Connections.Count;

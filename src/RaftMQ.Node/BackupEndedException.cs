@@ -1,6 +1,5 @@
 namespace RaftMQ.Node;
 
-/// <summary>A backup could not begin, or ended before it was complete.</summary>
 public sealed class BackupEndedException(RequestOutcome outcome) : Exception($"the backup ended: {outcome}")
 {
     /// <summary>Why the backup ended; see <see cref="BackupPiece"/>.</summary>

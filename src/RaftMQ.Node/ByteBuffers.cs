@@ -19,7 +19,6 @@ public static class ByteBuffers
     public static byte[] Rent(int bytes) =>
         bytes <= LargestPooledBytes ? ArrayPool<byte>.Shared.Rent(bytes) : GC.AllocateUninitializedArray<byte>(bytes);
 
-    /// <summary>Returns an array that came from <see cref="Rent"/> to the pool.</summary>
     public static void Return(byte[] buffer)
     {
         if (buffer.Length > 0 && buffer.Length <= LargestPooledBytes)

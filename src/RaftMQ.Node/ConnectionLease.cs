@@ -35,7 +35,6 @@ public sealed class ConnectionLease(TimeProvider clock)
         }
     }
 
-    /// <summary>Is cancelled when the period has ended.</summary>
     public CancellationToken Ended => _ended.Token;
 
     /// <summary>

@@ -23,7 +23,6 @@ internal sealed class DiskThread(
     /// </summary>
     public long Gauge => Volatile.Read(ref _gauge);
 
-    /// <summary>Starts the thread.</summary>
     /// <param name="other">The thread of the other worker.</param>
     public void Start(DiskThread other)
     {

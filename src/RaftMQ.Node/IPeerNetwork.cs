@@ -50,13 +50,10 @@ public interface IPeerEvents
 /// <param name="Cluster">The version of the node's configuration; 0 if it has none.</param>
 public readonly record struct SpokenVersions(ClusterVersions Understands, int Cluster);
 
-/// <summary>The connections to the other nodes.</summary>
 public interface IPeerNetwork : IAsyncDisposable
 {
     /// <summary>Begins to connect to the members, and to accept their connections.</summary>
-    /// <param name="self">Cluster, node and incarnation of this node.</param>
     /// <param name="versions">The cluster versions to announce.</param>
-    /// <param name="events">Receives the events.</param>
     void Start(ServerIdentity self, SpokenVersions versions, IPeerEvents events);
 
     /// <summary>

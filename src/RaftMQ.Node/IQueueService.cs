@@ -12,10 +12,8 @@ public interface IQueueService
     /// <summary>The current state of the node. Never blocks.</summary>
     NodeStatus Status { get; }
 
-    /// <summary>The current limit for the body of a message, in bytes.</summary>
     int MaxMessageBytes => Status.Limits?.MaxMessageBytes ?? MessageContent.MaxBodyBytes;
 
-    /// <summary>The number of requests in flight, and their encoded size.</summary>
     (int Count, long Bytes) RequestsUnderWay { get; }
 
     /// <summary>The bound of the requests in flight. A list of publishes must enter it before the list is submitted.</summary>

@@ -1,6 +1,5 @@
 namespace RaftMQ.Node;
 
-/// <summary>The log lines of a node. RaftMQ.Server writes those of the replica.</summary>
 internal static partial class Log
 {
     [LoggerMessage(2, LogLevel.Warning, "{Text}")]

@@ -1,9 +1,7 @@
 namespace RaftMQ.Node;
 
-/// <summary>Why a node ended.</summary>
 public enum NodeEndReason
 {
-    /// <summary>The node was asked to stop.</summary>
     Stopped,
 
     /// <summary>
@@ -22,7 +20,6 @@ public enum NodeEndReason
     EntryFailed,
 }
 
-/// <summary>Describes why a node has ended.</summary>
 /// <param name="Message">One line for a person: what happened, why, what to do.</param>
 public sealed record NodeEnd(NodeEndReason Reason, string Message)
 {

@@ -1,13 +1,8 @@
 namespace RaftMQ.Node;
 
 /// <summary>The current use of the resources that have a limit, in the queues and in the node.</summary>
-/// <param name="Queues">The number of queues.</param>
-/// <param name="Bytes">The bytes of all messages.</param>
-/// <param name="RequestKeys">The number of remembered request keys.</param>
 /// <param name="UncommittedEntries">On a leader: the number of uncommitted entries.</param>
-/// <param name="UncommittedBytes">The bytes of the uncommitted entries.</param>
 /// <param name="MemoryBytes">The size of the state (<see cref="RaftMQ.Queues.QueueEngine.MemoryBytes"/>).</param>
-/// <param name="FolderBytes">The size of the data folder.</param>
 /// <param name="FreeBytes">The remaining space for log entries.</param>
 public readonly record struct NodeGauges(
     int Queues, long Bytes, int RequestKeys, int UncommittedEntries, long UncommittedBytes,
@@ -23,6 +18,4 @@ public readonly record struct NodeGauges(
 }
 
 /// <summary>The metrics of the two disk threads.</summary>
-/// <param name="Syncs">How often the log was synced.</param>
-/// <param name="FolderBytes">The size of the data folder.</param>
 internal readonly record struct DiskGauges(long Syncs, long FolderBytes);

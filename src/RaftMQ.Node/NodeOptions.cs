@@ -7,7 +7,6 @@ public sealed record NodeOptions
     private const int RecoveryMs = 4_000;
     private const int SnapshotTimeoutMs = 20_000;
 
-    /// <summary>The id of this node.</summary>
     public required NodeId Node { get; init; }
 
     /// <summary>All members, this node included. Their incarnations are 0.</summary>
@@ -22,7 +21,6 @@ public sealed record NodeOptions
     /// <summary>The settings of the replica and of Raft. The node overrides a few of them in <see cref="ForReplica"/>.</summary>
     public ReplicaOptions Replica { get; init; } = ReplicaOptions.Default;
 
-    /// <summary>The size settings of the write-ahead log.</summary>
     public WalOptions Wal { get; init; } = new();
 
     /// <summary>Whether a damaged data folder is set aside and filled again by the other nodes. If not, the node ends.</summary>
@@ -31,10 +29,8 @@ public sealed record NodeOptions
     /// <summary>The pause between two scrubs. A scrub checks all files for damage.</summary>
     public int ScrubPauseMs { get; init; } = 3_600_000;
 
-    /// <summary>The maximum number of requests in flight on this node.</summary>
     public int MaxRequests { get; init; } = 16_384;
 
-    /// <summary>The maximum total size of the requests in flight on this node.</summary>
     public long MaxRequestBytes { get; init; } = 64L * 1024 * 1024;
 
     /// <summary>The limit of the <see cref="ByteBudget"/>.</summary>

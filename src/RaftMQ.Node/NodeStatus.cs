@@ -3,7 +3,6 @@ using RaftMQ.Replica.Capacity;
 
 namespace RaftMQ.Node;
 
-/// <summary>The phase of a node's life cycle.</summary>
 public enum NodePhase
 {
     /// <summary>The node is reading its data folder, or is not started yet.</summary>
@@ -15,7 +14,6 @@ public enum NodePhase
     /// <summary>The node belongs to a cluster, but is not a voter yet.</summary>
     AwaitingPromotion,
 
-    /// <summary>The node is a voter.</summary>
     Member,
 
     /// <summary>The node was removed from its cluster, and serves no clients.</summary>
@@ -35,7 +33,6 @@ public enum NodePhase
 }
 
 /// <summary>The replication progress of another member, as the leader knows it.</summary>
-/// <param name="Node">The member.</param>
 /// <param name="MatchIndex">The last entry that is known to be durable on the member.</param>
 /// <param name="SnapshotBytes">How many bytes of a snapshot the member has received; null if no snapshot is being sent.</param>
 /// <param name="SilentMs">How long the member has not replied, in steps of 100 ms; null if that is less than an election
@@ -47,40 +44,31 @@ public enum NodePhase
 public readonly record struct FollowerProgress(
     NodeId Node, LogIndex MatchIndex, long? SnapshotBytes, long? SilentMs, bool AcceptsPublishes, bool HasOlderCopy = false);
 
-/// <summary>An immutable view of the state of a node.</summary>
 public sealed record NodeStatus
 {
-    /// <summary>Where the node is in its life cycle.</summary>
     public NodePhase Phase { get; init; }
 
     /// <summary>The evidence that the data folder is an older copy; otherwise null.</summary>
     public OlderCopy? OlderCopy { get; init; }
 
-    /// <summary>The node's role in Raft.</summary>
     public Role Role { get; init; }
 
-    /// <summary>The node's current Raft term.</summary>
     public Term Term { get; init; }
 
     /// <summary>The leader that the node knows, if any.</summary>
     public NodeId? Leader { get; init; }
 
-    /// <summary>Cluster, node and incarnation.</summary>
     public ServerIdentity Identity { get; init; }
 
     /// <summary>The node's cluster; not set while the node belongs to none.</summary>
     public ClusterId Cluster => Identity.Cluster;
 
-    /// <summary>Node id and incarnation.</summary>
     public ServerId Server => Identity.Server;
 
-    /// <summary>The last entry of the node's log.</summary>
     public LogPosition LastLog { get; init; }
 
-    /// <summary>The last entry that the node knows to be committed.</summary>
     public LogIndex CommitIndex { get; init; }
 
-    /// <summary>The last entry that the node has applied.</summary>
     public LogIndex AppliedIndex { get; init; }
 
     /// <summary>
@@ -118,7 +106,6 @@ public sealed record NodeStatus
     /// <summary>The hash of the state at <see cref="AppliedIndex"/>.</summary>
     public ulong StateHash { get; init; }
 
-    /// <summary>The number of messages in all queues.</summary>
     public long MessageCount { get; init; }
 
     /// <summary>The configuration in force; null before the node belongs to a cluster.</summary>
@@ -170,7 +157,6 @@ public sealed record NodeStatus
     /// <summary>How often the log was synced since the last start.</summary>
     public long LogSyncs { get; init; }
 
-    /// <summary>How much of each limit is in use.</summary>
     public NodeGauges Gauges { get; init; }
 
     /// <summary>On a leader: the progress of all other members, including learners.</summary>

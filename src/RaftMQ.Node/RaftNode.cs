@@ -45,7 +45,6 @@ public sealed class RaftNode : IQueueService, IAsyncDisposable, IPeerEvents
         Inquiries = new PeerRpcChannel(network, () => Status.Identity, logger, options.Clock);
     }
 
-    /// <summary>Questions to and from other nodes.</summary>
     public PeerRpcChannel Inquiries { get; }
 
     /// <summary>The load of the replica thread, the log thread and the disk thread.</summary>

@@ -3,7 +3,6 @@ using System.Security.Cryptography;
 
 namespace RaftMQ.Node;
 
-/// <summary>Random identifiers, for example of an incarnation.</summary>
 internal static class RandomId
 {
     /// <summary>Returns 64 random bits. The result is never 0, because 0 means "not set".</summary>

@@ -25,7 +25,6 @@ internal sealed class ReplicaHost : IReplicaPorts
     private IReadOnlyDictionary<NodeId, string>? _peers;
     private SpokenVersions _versions;
 
-    /// <summary>Opens the data folder, and recovers the replica's state from it.</summary>
     /// <param name="files">The data folder, locked by the caller.</param>
     /// <param name="replies">The clients that wait for direct replies, by name.</param>
     public ReplicaHost(
@@ -63,13 +62,11 @@ internal sealed class ReplicaHost : IReplicaPorts
         _versions = Versions;
     }
 
-    /// <summary>Cluster, node and incarnation.</summary>
     public ServerIdentity Identity => _replica.Identity;
 
     /// <summary>The cluster versions that this node announces to others.</summary>
     public SpokenVersions Versions => new(_replica.Understands, _replica.VersionInForce);
 
-    /// <summary>Whether the node was asked to stop.</summary>
     public bool IsStopping => _replica.IsStopping;
 
     /// <summary>Steps the replica until it ends.</summary>

@@ -72,7 +72,6 @@ internal sealed class ReplicaSupervisor(
         return end;
     }
 
-    /// <summary>Runs a replica to its end.</summary>
     /// <returns>Why the node ends; null if another replica has to begin.</returns>
     private NodeEnd? RunOnce()
     {

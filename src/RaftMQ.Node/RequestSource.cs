@@ -15,11 +15,9 @@ internal abstract class RequestSource
     /// </summary>
     public ref PublishTimes Times => ref _times;
 
-    /// <summary>Completes the task. Called when the request has its result.</summary>
     public abstract void Complete();
 }
 
-/// <summary>The source of the task that returns the result of a request.</summary>
 internal sealed class RequestSource<TResult> : RequestSource, IValueTaskSource<TResult>
 {
     private readonly PendingRequest<TResult> _request;

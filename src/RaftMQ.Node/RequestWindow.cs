@@ -32,7 +32,6 @@ public sealed class RequestWindow(int maxRequests, long maxBytes)
     private Usage _ofReads;
     private Usage _total;
 
-    /// <summary>The number of requests in flight, and their encoded size.</summary>
     public (int Count, long Bytes) InFlight => (_total.Requests, _total.Bytes);
 
     public long MaxBytes => maxBytes;

@@ -8,10 +8,8 @@ namespace RaftMQ.Node;
 /// </summary>
 public sealed class StartProgress(TimeProvider time, Action<string> say)
 {
-    /// <summary>The prefix of the progress lines while the log is read.</summary>
     public const string Reading = "reading the log: ";
 
-    /// <summary>The prefix of the progress lines while the log is replayed.</summary>
     public const string Replaying = "replaying the log: ";
 
     private const double BytesPerMebibyte = 1024 * 1024;
@@ -41,7 +39,6 @@ public sealed class StartProgress(TimeProvider time, Action<string> say)
 
     /// <summary>Called after the whole log was read.</summary>
     /// <param name="restored">The last entry of the snapshot from which the state was restored.</param>
-    /// <param name="last">The last entry of the log.</param>
     public void OnRecovered(LogIndex restored, LogIndex last) => (_counted, _last) = (restored.Value, last.Value);
 
     /// <summary>Called with the index up to which the log is applied now.</summary>

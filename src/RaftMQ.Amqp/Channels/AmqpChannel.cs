@@ -73,7 +73,6 @@ internal sealed class AmqpChannel
     /// <inheritdoc cref="IListedClient.ConsumersOf"/>
     public IEnumerable<ConsumerDetails> DescribeConsumers(uint fromId) => _consumers.Describe(fromId);
 
-    /// <summary>Sends a method.</summary>
     public void Reply(AmqpMethod method, Action<FrameWriter>? arguments = null) =>
         Connection.Outbox.Send(FrameWriter.Method(Number, method, arguments));
 
@@ -124,7 +123,6 @@ internal sealed class AmqpChannel
         }
     }
 
-    /// <summary>Handles a frame of this channel.</summary>
     /// <returns>False when the channel has ended.</returns>
     public async ValueTask<bool> HandleAsync(Frame frame)
     {

@@ -37,10 +37,8 @@ internal sealed class AmqpConsumer : IConsumer
 
     public required QueueName Queue { get; init; }
 
-    /// <summary>Whether a message is accepted as soon as it is written to the socket.</summary>
     public required bool NeedsNoAck { get; init; }
 
-    /// <summary>Whether the client has asked to be the only consumer of the queue.</summary>
     public required bool IsExclusive { get; init; }
 
     /// <summary>The arguments of <c>basic.consume</c>, for the list of consumers.</summary>
@@ -128,7 +126,6 @@ internal sealed class AmqpConsumer : IConsumer
         }
     }
 
-    /// <summary>Called when the client has cancelled the consumer.</summary>
     public void OnCancelled()
     {
         IsCancelled = true;

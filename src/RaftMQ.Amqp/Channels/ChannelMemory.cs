@@ -33,7 +33,6 @@ internal sealed class ChannelMemory
         _reserved += bytes;
     }
 
-    /// <summary>Frees memory that <see cref="Reserve"/> has reserved.</summary>
     public void Release(long bytes)
     {
         _reserved -= bytes;

@@ -39,7 +39,6 @@ internal sealed class ConsumerMessage(AmqpConsumer consumer, in Delivery deliver
 
     public ref readonly Delivery Delivery => ref _delivery;
 
-    /// <summary>The length of the encoded payload.</summary>
     public uint Length => _delivery.Message.Length;
 
     /// <summary>The memory of the message without its payload.</summary>
@@ -71,7 +70,6 @@ internal sealed class ConsumerMessage(AmqpConsumer consumer, in Delivery deliver
         return bytes;
     }
 
-    /// <summary>Sets the payload that was loaded from the log.</summary>
     /// <param name="loaded">Null if the message has left its queue. The message is not sent then.</param>
     public void SetPayload(MessageContent? loaded)
     {

@@ -34,7 +34,6 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues)
         _ => throw new AmqpException(ReplyCode.CommandInvalid, $"unexpected method {method}"),
     };
 
-    /// <summary>The consumers that get messages. Thread-safe.</summary>
     public AmqpConsumer[] Subscribed()
     {
         lock (_consumers)

@@ -1,6 +1,5 @@
 namespace RaftMQ.Amqp.Channels;
 
-/// <summary>The methods of the class <c>exchange</c>.</summary>
 internal sealed class ExchangeMethods(AmqpChannel channel)
 {
     private const int Passive = 1;

@@ -3,7 +3,6 @@ using System.Security.Cryptography;
 
 namespace RaftMQ.Amqp.Channels;
 
-/// <summary>The methods of the class <c>queue</c>.</summary>
 internal sealed class QueueMethods(AmqpChannel channel, ExchangeMethods exchanges)
 {
     private const int Passive = 1;

@@ -57,7 +57,6 @@ internal sealed class AmqpConnection : IConnectedClient, IDisposable
     /// <summary>The session with the broker. Null until the handshake has opened the virtual host.</summary>
     public ConnectedSession Session { get; set; } = null!;
 
-    /// <summary>The current maximum size of a frame, in bytes.</summary>
     public int MaxFrameBytes { get; set; }
 
     /// <summary>Whether the client has the capability <c>consumer_cancel_notify</c>.</summary>
@@ -97,7 +96,6 @@ internal sealed class AmqpConnection : IConnectedClient, IDisposable
         Session?.Close();
     }
 
-    /// <summary>Serves the client until it has disconnected.</summary>
     /// <param name="stopping">Cancelled when the node accepts no more clients.</param>
     public async Task RunAsync(CancellationToken stopping)
     {
@@ -198,7 +196,6 @@ internal sealed class AmqpConnection : IConnectedClient, IDisposable
 
     public void Close(SessionEnd reason) => Close(Refusals.Of(reason, Session));
 
-    /// <summary>Closes the socket at once.</summary>
     public void Abort(string reason) => _socket.Abort(new ConnectionAbortedException(reason));
 
     public void Fail(Exception error)

@@ -1,12 +1,9 @@
 namespace RaftMQ.Amqp.Connections;
 
-/// <summary>The limits of AMQP connections.</summary>
 public sealed record AmqpOptions
 {
-    /// <summary>The maximum number of connections.</summary>
     public int MaxConnections { get; init; } = 4_096;
 
-    /// <summary>The maximum number of connections that have not logged in yet.</summary>
     public int MaxHandshakes { get; init; } = 1_024;
 
     /// <summary>
@@ -17,10 +14,8 @@ public sealed record AmqpOptions
     /// <summary>The maximum number of channels of all connections together.</summary>
     public int MaxNodeChannels { get; init; } = 65_536;
 
-    /// <summary>The maximum number of channels of one connection.</summary>
     public int MaxChannels { get; init; } = 2_047;
 
-    /// <summary>The maximum size of a frame, in bytes.</summary>
     public int MaxFrameBytes { get; init; } = 128 * 1024;
 
     /// <summary>

@@ -20,7 +20,6 @@ internal sealed class Handshake(AmqpConnection connection, FrameReader frames, C
     private readonly Sasl _sasl = new(socket, offersAnonymous: connection.Handler.Broker.Options.Guest != GuestAccess.Stored);
     private readonly AmqpOptions _options = connection.Options;
 
-    /// <summary>The SASL mechanism of the login.</summary>
     public string Mechanism { get; private set; } = "";
 
     /// <summary>The negotiated heartbeat interval; 0 for no heartbeats.</summary>
@@ -122,7 +121,6 @@ internal sealed class Handshake(AmqpConnection connection, FrameReader frames, C
         return null;
     }
 
-    /// <returns>The negotiated maximum size of a frame, in bytes.</returns>
     private int Tune(ReadOnlyMemory<byte> arguments)
     {
         var reader = new ArgumentReader(arguments);

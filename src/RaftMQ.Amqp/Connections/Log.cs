@@ -1,6 +1,5 @@
 namespace RaftMQ.Amqp.Connections;
 
-/// <summary>The log messages of the AMQP port.</summary>
 internal static partial class Log
 {
     [LoggerMessage(LogLevel.Error, "An AMQP connection was closed because of an internal error")]

@@ -68,7 +68,6 @@ internal sealed class Outbox(ByteBudget.Holder memory)
 
     private bool HasSpace => IsBroken || _replyBytes <= ScarceReplyBytes || (_replyBytes <= MaxWaitingBytes && !memory.IsScarce);
 
-    /// <summary>Queues encoded frames.</summary>
     /// <param name="frames">The whole underlying array counts as memory.</param>
     /// <param name="complete">Changes the frames just before they are written.</param>
     public void Send(ReadOnlyMemory<byte> frames, Action? complete = null)
@@ -80,7 +79,6 @@ internal sealed class Outbox(ByteBudget.Holder memory)
     /// <summary>Counts the given memory for this connection until all items that are in the outbox now are sent.</summary>
     public void CountUntilSent(long bytes) => Send(new Reply(default, bytes + ReplyObjectBytes, null));
 
-    /// <summary>Queues a delivery.</summary>
     /// <param name="payload">The encoded payload; empty if it must be loaded from disk.</param>
     public void Send(ConsumerMessage message, ReadOnlyMemory<byte> payload)
     {

@@ -1,12 +1,10 @@
 namespace RaftMQ.Amqp.Wire;
 
-/// <summary>Reads the arguments of a method one after the other.</summary>
 /// <param name="payload">The payload of the frame after the class id and the method id.</param>
 internal ref struct ArgumentReader(ReadOnlyMemory<byte> payload)
 {
     private ReadOnlyMemory<byte> _rest = payload;
 
-    /// <summary>The unread bytes.</summary>
     public readonly ReadOnlyMemory<byte> Rest => _rest;
 
     /// <summary>The method of a frame; <see cref="AmqpMethod.None"/> for other kinds of frames.</summary>

@@ -1,6 +1,5 @@
 namespace RaftMQ.Amqp.Wire;
 
-/// <summary>Writes frames one after the other.</summary>
 internal sealed class FrameWriter
 {
     private const int InitialBytes = 256;
@@ -23,7 +22,6 @@ internal sealed class FrameWriter
 
     /// <summary>Returns a frame with one method, in an array of exactly the frame's size.</summary>
     /// <param name="channel">The channel; 0 for the connection itself.</param>
-    /// <param name="arguments">Writes the arguments of the method.</param>
     public static ReadOnlyMemory<byte> Method(ushort channel, AmqpMethod method, Action<FrameWriter>? arguments = null)
     {
         var writer = new FrameWriter();
@@ -110,7 +108,6 @@ internal sealed class FrameWriter
 
     public void LongLong(ulong value) => BinaryPrimitives.WriteUInt64BigEndian(Reserve(sizeof(ulong)), value);
 
-    /// <summary>Replaces a number that was written before.</summary>
     public void SetLongLong(int at, ulong value) => BinaryPrimitives.WriteUInt64BigEndian(_bytes.AsSpan(at), value);
 
     public void Bytes(ReadOnlySpan<byte> value) => value.CopyTo(Reserve(value.Length));

@@ -30,7 +30,6 @@ public sealed class ClientCounts
         }
     }
 
-    /// <summary>The counts on this node.</summary>
     public ClientUse OnThisNode(ClientKey key) => Add(key, 0);
 
     /// <summary>The sum of the counts on this node and on all other nodes that respond.</summary>
@@ -70,16 +69,13 @@ public sealed class ClientCounts
 
 /// <summary>Identifies what is counted: a resource, and the virtual host and user of the client.</summary>
 /// <param name="Resource">Connections or channels.</param>
-/// <param name="VirtualHost">The id of the virtual host.</param>
 public readonly record struct ClientKey(Resource Resource, uint VirtualHost, string User);
 
-/// <summary>The counts for a <see cref="ClientKey"/>.</summary>
 /// <param name="OfUser">The count of the user, in all virtual hosts.</param>
 /// <param name="OfVirtualHost">The count of the virtual host, for all users.</param>
 /// <param name="OfAll">The count of all clients.</param>
 public readonly record struct ClientUse(long OfUser, long OfVirtualHost, long OfAll)
 {
-    /// <summary>Adds the counts of another node.</summary>
     public ClientUse Plus(ClientUse other) =>
         new(OfUser + other.OfUser, OfVirtualHost + other.OfVirtualHost, OfAll + other.OfAll);
 

@@ -11,16 +11,12 @@ public sealed class ClientDirectory
     /// <summary>The connections and channels of the clients, by user and by virtual host.</summary>
     public ClientCounts Counts { get; } = new();
 
-    /// <summary>The number of clients.</summary>
     public int Count => _clients.Count;
 
-    /// <summary>Adds a client that has connected.</summary>
     public void Add(IListedClient client) => _clients[client.Name] = client;
 
-    /// <summary>Removes a client that has disconnected.</summary>
     public void Remove(IListedClient client) => _clients.TryRemove(KeyValuePair.Create(client.Name, client));
 
-    /// <summary>The client with this name, or null.</summary>
     internal IListedClient? Find(string name) => _clients.GetValueOrDefault(name);
 }
 
@@ -33,25 +29,20 @@ public interface IListedClient
     /// <summary>The id of the client's session. No other open session of this node has the same id.</summary>
     uint Session { get; }
 
-    /// <summary>The client's user and its current rights.</summary>
     Caller Caller { get; }
 
     /// <summary>The SASL mechanism of the login.</summary>
     string Mechanism { get; }
 
-    /// <summary>Whether the connection uses TLS.</summary>
     bool IsEncrypted { get; }
 
-    /// <summary>The client's address.</summary>
     IPEndPoint Remote { get; }
 
     /// <summary>The address of this node that the client has connected to.</summary>
     IPEndPoint Local { get; }
 
-    /// <summary>The virtual host that the client has opened.</summary>
     VirtualHostInfo VirtualHost { get; }
 
-    /// <summary>When the client connected.</summary>
     DateTimeOffset ConnectedAt { get; }
 
     /// <summary>The client properties from the AMQP handshake.</summary>
@@ -60,7 +51,6 @@ public interface IListedClient
     /// <summary>The heartbeat interval in seconds; 0 for no heartbeats.</summary>
     int HeartbeatSeconds { get; }
 
-    /// <summary>The maximum size of a frame, in bytes.</summary>
     int MaxFrameBytes { get; }
 
     /// <summary>The numbers of the open channels.</summary>
@@ -75,17 +65,14 @@ public interface IListedClient
     /// <summary>The consumers of a channel in the order of their ids, from an id on.</summary>
     IEnumerable<ConsumerDetails> ConsumersOf(int channel, uint fromId);
 
-    /// <summary>Closes the connection.</summary>
     /// <param name="reason">The text that the client receives.</param>
     void Close(string reason);
 
-    /// <summary>Closes one channel.</summary>
     /// <param name="reason">The text that the client receives.</param>
     /// <returns>False if the channel does not exist.</returns>
     bool CloseChannel(int number, string reason);
 }
 
-/// <summary>An AMQP channel.</summary>
 /// <param name="Prefetch">The prefetch count for each consumer; 0 for none.</param>
 /// <param name="SharedPrefetch">The prefetch count for all consumers together; 0 for none.</param>
 /// <param name="Unsettled">The messages that were sent to the client and are not settled.</param>
@@ -93,9 +80,7 @@ public sealed record ChannelDetails(
     int Number, bool HasConfirms, bool IsTransactional, int Prefetch, int SharedPrefetch, int Unsettled, int ConsumerCount,
     List<ConsumerDetails> Consumers);
 
-/// <summary>An AMQP consumer.</summary>
 /// <param name="Id">The id of the consumer within the run of its node.</param>
-/// <param name="Queue">The name of its queue.</param>
 /// <param name="Prefetch">The prefetch count that the client has set; 0 for none.</param>
 /// <param name="Arguments">An encoded field table.</param>
 public sealed record ConsumerDetails(

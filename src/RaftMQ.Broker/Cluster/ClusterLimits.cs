@@ -21,7 +21,6 @@ public static class ClusterLimits
         row.Resource == Resource.MemoryBytes ? "budgets.memoryBytes"
             : All.Contains(row.ClusterLimit) ? $"limits.{NameOf(row.ClusterLimit)}" : null;
 
-    /// <summary>The values that a limit may have.</summary>
     public static ValueRange RangeOf(EngineLimit limit) => new(1, EngineLimits.RangeOf(limit).Max);
 
     /// <summary>Why <see cref="EngineLimits.MaxBytes"/> is invalid; null if it is valid.</summary>

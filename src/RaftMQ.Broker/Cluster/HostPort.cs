@@ -8,7 +8,6 @@ public sealed record HostPort(string Host, int Port)
     // The maximum size of a member's address (see Member), including brackets, colon and port.
     private const int MaxBytes = 255;
 
-    /// <summary>Parses an address.</summary>
     /// <param name="example">The port in the example of the error message.</param>
     /// <exception cref="FormatException">The text is not an address.</exception>
     public static HostPort Parse(string text, int example)

@@ -18,7 +18,6 @@ internal sealed class PeerRpc(IQueueService queues, uint self)
     public IEnumerable<uint> Nodes =>
         (queues.Status.Membership?.Members ?? []).Select(member => member.Node.Value).Append(self).Distinct().Order();
 
-    /// <summary>Defines a method that every node offers.</summary>
     /// <param name="json">Knows both types. A new field needs a default value, because older nodes do not send it.</param>
     /// <param name="handle">Executes a request on this node. Returns null if the node cannot do that now.</param>
     public Method<TRequest, TReply> Define<TRequest, TReply>(

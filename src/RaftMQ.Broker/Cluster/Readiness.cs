@@ -10,7 +10,6 @@ internal static class Readiness
 
     /// <summary>Why the node cannot serve requests now; null if the node is ready.</summary>
     /// <param name="forwards">Whether a follower forwards requests to the leader. False in <c>raftmq classroom</c>.</param>
-    /// <param name="isStopping">Whether the node drains its clients.</param>
     public static Problem? WhyNotReady(NodeStatus status, bool forwards, bool isStopping) => status switch
     {
         _ when isStopping || status.Phase is NodePhase.Stopping or NodePhase.Stopped => new Problem(Reason.Stopping),

@@ -12,7 +12,6 @@ public sealed class ConsumerSession(ConnectedSession session)
     /// <param name="settlements">Gets the settlements of the subscription's messages.</param>
     public Subscription CreateSubscription(IConsumer consumer, Settlements settlements) => new(session, consumer, settlements);
 
-    /// <summary>Creates a collector of settlements. A session may have many.</summary>
     public Settlements CreateSettlements() => new(session);
 
     /// <summary>Loads the payloads of deliveries from the disk. Retries until the connection has ended.</summary>

@@ -1,9 +1,7 @@
 namespace RaftMQ.Broker;
 
-/// <summary>The arguments of a binding, as RabbitMQ clients write them.</summary>
 public static class BindingArguments
 {
-    /// <summary>The error text for a binding with an invalid <c>x-match</c>.</summary>
     public const string InvalidMatch = "invalid x-match; use all, any, all-with-x or any-with-x";
 
     /// <summary>The problem of a binding whose routing key is no <see cref="HashWeight"/>.</summary>

@@ -15,7 +15,6 @@ public static class ExchangeArguments
     /// <summary>What to use instead of an unknown type.</summary>
     public static string TypeAdvice => $"use one of {string.Join(", ", Types)}";
 
-    /// <summary>The names of all types that can be declared.</summary>
     public static IEnumerable<string> Types => Enum.GetValues<ExchangeType>().Select(NameOf).Append(Delayed).Order();
 
     /// <summary>Reads a type and arguments. Unknown arguments are stored and have no effect, as in RabbitMQ.</summary>

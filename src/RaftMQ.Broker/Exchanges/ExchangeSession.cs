@@ -1,6 +1,5 @@
 namespace RaftMQ.Broker;
 
-/// <summary>The exchanges and bindings, as one client may use them.</summary>
 public sealed class ExchangeSession(BrokerSession session)
 {
     /// <summary>Creates an exchange, or confirms that it exists with these settings.</summary>
@@ -12,7 +11,6 @@ public sealed class ExchangeSession(BrokerSession session)
 
     /// <summary>Deletes an exchange with its bindings.</summary>
     /// <param name="ifUnused">Refuses to delete an exchange that is the source of a binding.</param>
-    /// <param name="deletesMessages">See <see cref="DeleteExchange.DeletesMessages"/>.</param>
     /// <returns>The number of deleted bindings.</returns>
     public async Task<int> DeleteAsync(
         uint virtualHost, Utf8Text name, bool ifUnused, string? key = null, bool deletesMessages = false)
@@ -29,7 +27,6 @@ public sealed class ExchangeSession(BrokerSession session)
     }
 
     /// <summary>The queues that a message would reach. Whoever may see the bindings may ask.</summary>
-    /// <param name="properties">The properties of the message, in AMQP's encoding.</param>
     public async Task<QueueName[]> FindRouteAsync(uint virtualHost, Utf8Text exchange, Utf8Text routingKey, byte[] properties)
     {
         await session.RequireVisibleAsync(virtualHost);
@@ -164,7 +161,6 @@ public readonly record struct Binding(uint VirtualHost, Utf8Text Exchange, Utf8T
     /// <summary>For a headers exchange: the headers that a message must have, and <c>x-match</c>.</summary>
     public FieldTable Arguments { get; init; }
 
-    /// <summary>Converts a stored binding. The id is dropped.</summary>
     public static Binding Of(BindingInfo stored) => new(stored.VirtualHost, stored.Exchange, stored.Target, stored.RoutingKey)
     {
         ToExchange = stored.ToExchange,

@@ -2,7 +2,6 @@ namespace RaftMQ.Broker;
 
 /// <summary>A message that blocks its group. Its texts have no message content, so they need no read permission.</summary>
 /// <param name="Node">The node of the consumer that holds the message; otherwise 0.</param>
-/// <param name="HasConsumers">Whether the queue has a subscribed consumer.</param>
 internal readonly record struct BlockingMessage(StoredMessage Stored, uint Node, bool HasConsumers, LogCalendar Calendar)
 {
     public string Id => $"{Stored.Message.Entry}-{Stored.Message.Offset}";

@@ -13,7 +13,6 @@ public sealed class BrowsingSession(BrokerSession session)
     private const int MaxSearchedMessages = 5_000;
     private const int MaxSearchedBytes = 32 * MaxPeekBytes;
 
-    /// <summary>Reads the first messages that are in a state.</summary>
     public Task<PeekedMessage[]> PeekAsync(QueueName queue, MessageState state, int maxMessages) => LoadAsync(
         queue, engine => UpTo(MaxPeekBytes, engine.Messages(queue, state).Take(maxMessages)), state == MessageState.Blocking);
 
@@ -151,7 +150,6 @@ public sealed class BrowsingSession(BrokerSession session)
     }
 }
 
-/// <summary>A message that stays in its queue, with its holder.</summary>
 /// <param name="Group">The name of the message's group; null if the queue keeps no group for the message.</param>
 /// <param name="Why">Why the message is parked; for <see cref="MessageState.Blocking"/>, why it blocks its group. In an
 /// exchange: why the message waits although it is due.</param>

@@ -4,7 +4,6 @@ namespace RaftMQ.Broker;
 /// <param name="Content">Exchange, routing key, properties and body.</param>
 public readonly record struct NewMessage(MessageContent Content)
 {
-    /// <summary>The id of the virtual host.</summary>
     public uint VirtualHost { get; init; }
 
     /// <summary>Higher priorities are delivered first. A queue caps the priority at its own maximum.</summary>
@@ -13,7 +12,6 @@ public readonly record struct NewMessage(MessageContent Content)
     /// <summary>How long the message may wait once it is ready, in milliseconds; null if the message sets no limit.</summary>
     public long? TimeToLiveMs { get; init; }
 
-    /// <summary>How long the message is delayed, in milliseconds.</summary>
     public long DelayMs { get; init; }
 
     /// <summary>The deduplication id: at most 255 bytes, or empty for none.</summary>
@@ -45,7 +43,6 @@ public readonly record struct NewMessage(MessageContent Content)
     };
 }
 
-/// <summary>The result of publishing one message.</summary>
 /// <param name="Id">The id that the cluster has given to the message.</param>
 /// <param name="Queues">How many queues and delayed exchanges have stored the message.</param>
 /// <param name="IsDuplicate">Whether the idempotency key or the deduplication id was known, so nothing was stored now.</param>

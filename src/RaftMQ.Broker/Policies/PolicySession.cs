@@ -1,9 +1,7 @@
 namespace RaftMQ.Broker;
 
-/// <summary>The policies and operator policies, as one client may use them.</summary>
 public sealed class PolicySession(BrokerSession session)
 {
-    /// <summary>Adds a policy, or replaces the policy with the same name.</summary>
     public async Task SetAsync(Policy policy, string? key = null) =>
         await session.ExecuteAsync(new SetPolicy(policy), $"{policy.Name}", key);
 

@@ -1,6 +1,5 @@
 namespace RaftMQ.Broker;
 
-/// <summary>Describes the limits of a node for error messages.</summary>
 public static class NodeLimitText
 {
     /// <summary>A limit with its value and its setting; null for a limit that this version does not know.</summary>

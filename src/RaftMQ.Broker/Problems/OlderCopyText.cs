@@ -3,7 +3,6 @@ namespace RaftMQ.Broker;
 /// <summary>Explains why a node whose data folder is an older copy no longer takes part in its cluster.</summary>
 public static class OlderCopyText
 {
-    /// <summary>What happened, and what to do.</summary>
     public static string Describe(OlderCopy copy)
     {
         if (copy.IsReplaced)

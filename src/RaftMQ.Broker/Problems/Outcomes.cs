@@ -6,7 +6,6 @@ public static class Outcomes
     /// <summary>Why a request was not executed; null if the request was executed.</summary>
     /// <param name="result">The result of the request. Its outcome must not be <see cref="RequestOutcome.Cancelled"/>, because no
     /// client waits for the response to a cancelled request.</param>
-    /// <param name="queue">The queue that the request names.</param>
     /// <param name="status">The node's current status, which explains why the node is not ready or has no leader.</param>
     public static Problem? ProblemOf(in OperationResult result, string queue, NodeStatus status)
     {
@@ -80,7 +79,6 @@ public static class Outcomes
     };
 
     /// <summary>Why the queue engine has refused a request; null if the request was not refused.</summary>
-    /// <param name="queue">The queue that the request names.</param>
     public static Problem? ProblemOf(in RequestResult reply, string queue) => reply.Refusal switch
     {
         Refusal.None => null,

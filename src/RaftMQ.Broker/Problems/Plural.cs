@@ -4,7 +4,6 @@ namespace RaftMQ.Broker;
 public static class Plural
 {
     /// <summary>Formats a count with its noun, for example <c>1 queue</c> or <c>2,500 queues</c>.</summary>
-    /// <param name="one">The singular.</param>
     /// <param name="several">The plural, if it is not the singular with an s.</param>
     public static string Of(long count, string one, string? several = null) =>
         string.Create(CultureInfo.InvariantCulture, $"{count:N0} {(count == 1 ? one : several ?? one + "s")}");

@@ -19,10 +19,8 @@ public sealed record Problem(Reason Reason, string? What = null)
     /// <summary>When to retry, in seconds; 0 if waiting does not help.</summary>
     public int RetryAfterSeconds { get; init; } = Reason.RetryAfterSeconds;
 
-    /// <summary>The queue that the problem concerns, if any.</summary>
     public string? Queue { get; init; }
 
-    /// <summary>The exchange that the problem concerns, if any.</summary>
     public string? Exchange { get; init; }
 
     /// <summary>The virtual host of the queue or exchange; null for the default virtual host.</summary>
@@ -48,7 +46,6 @@ public sealed record Problem(Reason Reason, string? What = null)
     /// <summary>The client address of the leader, if this node does not lead and does not forward.</summary>
     public string? LeaderAddress { get; init; }
 
-    /// <summary>Whether the client lacks a valid login or a permission.</summary>
     public bool IsAccessDenied =>
         Reason == Reason.NotAuthenticated || Reason == Reason.NotPermitted || Reason == Reason.TooManyFailedLogins;
 
@@ -95,7 +92,6 @@ public sealed record Problem(Reason Reason, string? What = null)
 
     /// <summary>Creates a problem whose text can be understood without the title of its reason.</summary>
     /// <param name="what">What is wrong, as a clause without a capital or a full stop.</param>
-    /// <param name="advice">What to do; null if the remedy is obvious.</param>
     public static Problem Of(Reason reason, string what, string? advice = null) =>
         new(reason, what) { Advice = advice, IsComplete = true };
 

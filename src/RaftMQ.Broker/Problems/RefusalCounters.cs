@@ -27,7 +27,6 @@ public static class RefusalCounters
     public static void RecordAmqpPublish(Reason reason) =>
         _refusals.Add(1, new(Signals.Protocol, "amqp"), new(ErrorType, reason.Token));
 
-    /// <summary>Counts an AMQP channel or connection that was closed with an error.</summary>
     public static void RecordAmqpError(int replyCode) =>
         _amqpErrors.Add(1, new KeyValuePair<string, object?>(ErrorType, $"{replyCode}"));
 

@@ -1,6 +1,5 @@
 namespace RaftMQ.Broker;
 
-/// <summary>The settings of a queue as users write them.</summary>
 public static class SettingText
 {
     /// <summary>The name of a setting, for example <c>maxFailures</c>; <c>none</c> for no setting.</summary>

@@ -35,7 +35,6 @@ internal sealed class PausedPublishes : IDisposable
     /// <summary>The memory that is counted for each message of a list, in bytes.</summary>
     public static int BytesOfEach(in QueueRequest list) => PlaceBytes + (list.Encoded.Length / list.ListCount);
 
-    /// <summary>Frees the messages that are left.</summary>
     public void Dispose()
     {
         Remove(Count);

@@ -406,7 +406,6 @@ public sealed class Publisher
     /// A list whose results are not reported yet. This type is a class to save memory: each publisher's channel has 32 slots for
     /// lists, which would need 9 KiB with a struct.
     /// </summary>
-    /// <param name="IsSubmitted">False if the list arrived during a pause. The list then has no result.</param>
     private sealed record PendingList(QueueRequest Request, ValueTask<OperationResult> Result, bool IsSubmitted);
 }
 

@@ -1,6 +1,5 @@
 namespace RaftMQ.Broker;
 
-/// <summary>The rules for names of queues that clients choose.</summary>
 public static class QueueNames
 {
     /// <summary>Why a name is not allowed, or null.</summary>
@@ -12,8 +11,6 @@ public static class QueueNames
     /// </summary>
     public static Problem? CheckExisting(string name) => Check(name, allowsSlashes: true);
 
-    /// <summary>Creates the <see cref="Problem"/> for a name that is not allowed.</summary>
-    /// <param name="what">What is wrong with the name.</param>
     public static Problem Refused(string what) => new(Reason.BadQueueName, what)
     {
         Advice = $"a name has 1 to {QueueName.MaxBytes} bytes of UTF-8 without control characters and slashes, "

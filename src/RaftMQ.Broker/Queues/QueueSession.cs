@@ -2,7 +2,6 @@ using RaftMQ.Queues.Settings;
 
 namespace RaftMQ.Broker;
 
-/// <summary>The queues, as one client may use them.</summary>
 public sealed class QueueSession(BrokerSession session)
 {
     /// <summary>Creates a queue with the presets, or confirms that it exists with this type and these values.</summary>
@@ -228,9 +227,6 @@ public sealed class QueueSession(BrokerSession session)
     }
 }
 
-/// <summary>The conditions for deleting a queue.</summary>
-/// <param name="IfEmpty">Refuses to delete a queue that has messages.</param>
-/// <param name="IfUnused">Refuses to delete a queue that has subscribed consumers.</param>
 /// <param name="IgnoresDelivered">Whether unacknowledged messages are ignored by <paramref name="IfEmpty"/> and in the number of
 /// deleted messages, as in RabbitMQ.</param>
 public readonly record struct DeleteQueueOptions(bool IfEmpty = false, bool IfUnused = false, bool IgnoresDelivered = false);

@@ -65,10 +65,8 @@ public enum GuestAccess
     /// <summary>From this machine.</summary>
     Loopback,
 
-    /// <summary>From nowhere.</summary>
     Off,
 
-    /// <summary>From all addresses.</summary>
     Anywhere,
 
     /// <summary>There is no built-in guest, and every client needs credentials. A stored guest is an ordinary user.</summary>

@@ -5,7 +5,6 @@ namespace RaftMQ.Broker.Security;
 /// <summary>Records who has changed what from where, and what was refused.</summary>
 public sealed partial class AuditLog
 {
-    /// <summary>The logger category of the audit log.</summary>
     public const string Category = "RaftMQ.Audit";
 
     private const int LongestText = 4_000;
@@ -29,8 +28,6 @@ public sealed partial class AuditLog
     }
 
     /// <summary>Records a request that is not an operation of the queue engine.</summary>
-    /// <param name="action">What the client has requested.</param>
-    /// <param name="target">The object of the request.</param>
     internal void Record(Caller caller, string action, string target, string outcome) =>
         Write(caller, action, target, "", outcome);
 

@@ -10,10 +10,8 @@ public sealed class Caller
 
     internal Caller(MessageBroker access, Login login, IPAddress address) => (_access, Login, Address) = (access, login, address);
 
-    /// <summary>The user, and how the client has authenticated.</summary>
     public Login Login { get; }
 
-    /// <summary>The client's IP address.</summary>
     public IPAddress Address { get; }
 
     /// <summary>The user's current role; null if the login has ended.</summary>
@@ -42,7 +40,6 @@ public sealed class Caller
     /// The idempotency key as the cluster stores it: a hash of the user name and the client's key. Anyone who repeats a key gets
     /// the result of the first request, so users must not share keys. The guest's keys are stored unchanged.
     /// </summary>
-    /// <param name="key">The key that the client has sent.</param>
     public byte[] KeyOf(byte[] key) =>
         Login.Method == LoginMethod.Guest ? key : SHA256.HashData([.. Encoding.UTF8.GetBytes(Login.User), 0, .. key]);
 
@@ -74,25 +71,20 @@ public sealed class Caller
     /// <summary>Whether the client may see the queues and exchanges of a virtual host.</summary>
     public bool MaySee(uint virtualHost) => Role >= UserRole.Monitor || MayUse(virtualHost);
 
-    /// <summary>Whether the client has the read permission for a queue.</summary>
     public bool MayRead(QueueName queue) =>
         Current is { } rights && rights.Missing(Access.Read, "queue", queue.VirtualHost, queue.Utf8) is null;
 
-    /// <summary>Whether the client has the configure permission for an exchange.</summary>
     public bool MayConfigureExchange(uint virtualHost, Utf8Text name) =>
         Current is { } rights && rights.Missing(Access.Configure, "exchange", virtualHost, name.Bytes) is null;
 
-    /// <summary>Requires a role.</summary>
     /// <exception cref="ProblemException">The user lacks the role, or the login has ended.</exception>
     public ValueTask RequireAsync(UserRole role, CancellationToken cancellation) =>
         RequireAsync(role, static (rights, needed) => rights.MissingRole(needed), cancellation);
 
-    /// <summary>Requires a permission in a virtual host.</summary>
     /// <exception cref="ProblemException">Access is denied.</exception>
     public ValueTask RequireVirtualHostAsync(uint virtualHost, CancellationToken cancellation) =>
         RequireAsync(virtualHost, static (rights, host) => rights.MissingVirtualHost(host), cancellation);
 
-    /// <summary>Requires the read permission for a queue.</summary>
     /// <exception cref="ProblemException">Access is denied.</exception>
     public ValueTask RequireReadAsync(QueueName queue, CancellationToken cancellation) => RequireAsync(
         queue,
@@ -100,7 +92,6 @@ public sealed class Caller
             rights.Missing(Access.Read, name.IsOfExchange ? "exchange" : "queue", name.VirtualHost, name.Utf8),
         cancellation);
 
-    /// <summary>Requires the permissions that an operation needs.</summary>
     /// <exception cref="ProblemException">Access is denied.</exception>
     internal ValueTask RequireAsync(IOperation operation, CancellationToken cancellation) =>
         RequireAsync(operation, static (rights, wanted) => wanted.MissingPermission(rights), cancellation);

@@ -4,7 +4,6 @@ namespace RaftMQ.Broker.Security;
 /// <param name="address">The address of the client; null for a client in this process.</param>
 public readonly struct Credentials(IPAddress? address)
 {
-    /// <summary>The address of the client.</summary>
     public IPAddress Address { get; } =
         address is null ? IPAddress.Loopback : address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address;
 

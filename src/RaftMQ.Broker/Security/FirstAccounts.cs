@@ -20,7 +20,6 @@ public sealed record FirstUser(string Name, string Password, string Source)
         UserRules.RequirePatterns(PermissionIn(0));
     }
 
-    /// <summary>Shows only the name, so that the password is never logged.</summary>
     public override string ToString() => Name;
 
     internal Permission PermissionIn(uint virtualHost) =>

@@ -6,10 +6,8 @@ public sealed record Login(string User, LoginMethod Method)
     /// <summary>The built-in administrator that needs no setup. A stored user of the same name takes its place.</summary>
     public static Login Guest { get; } = new(Queues.Users.User.Guest, LoginMethod.Guest);
 
-    /// <summary>When the login expires.</summary>
     public DateTimeOffset ExpiresAt { get; init; } = DateTimeOffset.MaxValue;
 
-    /// <summary>The id of the token, for a login with a token.</summary>
     public string? TokenId { get; init; }
 
     /// <summary>The <see cref="User.PasswordVersion"/> that the login depends on, if any.</summary>
@@ -41,25 +39,19 @@ public sealed record Login(string User, LoginMethod Method)
     }
 }
 
-/// <summary>How a client has logged in.</summary>
 public enum LoginMethod
 {
-    /// <summary>As the built-in guest.</summary>
     Guest,
 
-    /// <summary>With a password.</summary>
     Password,
 
-    /// <summary>With a token of the cluster.</summary>
     Token,
 
     /// <summary>With a JWT of an OpenID Connect provider.</summary>
     OpenId,
 
-    /// <summary>With the certificate of a user.</summary>
     Certificate,
 
-    /// <summary>With the certificate of a node.</summary>
     NodeCertificate,
 
     /// <summary>As the node itself, which imports definitions at its start.</summary>

@@ -25,7 +25,6 @@ internal sealed class LoginTokenLimits(TimeProvider clock)
         }
     }
 
-    /// <summary>Counts a login against the user's rate limit.</summary>
     /// <exception cref="ProblemException">The user logs in too often.</exception>
     public void CountLogin(string user)
     {

@@ -1,6 +1,5 @@
 namespace RaftMQ.Broker.Security;
 
-/// <summary>Authenticates clients.</summary>
 internal sealed class Logins(AccessOptions options, KnownAccounts accounts, Passwords passwords, TimeProvider clock)
 {
     private const string WrongPassword = "the user or the password is wrong";
@@ -9,7 +8,6 @@ internal sealed class Logins(AccessOptions options, KnownAccounts accounts, Pass
     private readonly FairSemaphore _turns = new(permits: int.MaxValue, permitsOfUser: 1);
     private readonly FailedLogins _failures = new(options, clock);
 
-    /// <summary>Verifies a client's credentials.</summary>
     /// <exception cref="ProblemException">The login is refused, or cannot be verified now.</exception>
     public ValueTask<Login> VerifyAsync(in Credentials shown, CancellationToken cancellation) => shown switch
     {

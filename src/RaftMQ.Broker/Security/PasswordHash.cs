@@ -29,7 +29,6 @@ public static class PasswordHash
     public static string OfNothing(int iterations = Iterations) =>
         Format(iterations, RandomNumberGenerator.GetBytes(SaltBytes), RandomNumberGenerator.GetBytes(HashBytes));
 
-    /// <summary>Whether a text has the form of a hash.</summary>
     public static bool IsValid(string hash) => Parse(hash) is not null;
 
     /// <summary>Whether a password matches a hash. Takes as long as <see cref="Of"/>.</summary>

@@ -73,7 +73,6 @@ internal sealed class Passwords(int iterations)
     public Task<bool> HasGuestPasswordAsync(User user) =>
         _isOfGuest.GetValue(user.PasswordHash, _ => VerifyAsync(user, User.Guest));
 
-    /// <summary>Hashes a new password.</summary>
     public Task<string> HashAsync(string password, CancellationToken cancellation) =>
         RunInTurnAsync(() => PasswordHash.Of(password, iterations), cancellation);
 

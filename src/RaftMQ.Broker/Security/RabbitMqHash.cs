@@ -8,7 +8,6 @@ namespace RaftMQ.Broker.Security;
 /// <param name="Base64">RabbitMQ's <c>password_hash</c>, which must be valid base64.</param>
 public sealed record RabbitMqHash(string Algorithm, string Base64)
 {
-    /// <summary>RabbitMQ's default algorithm.</summary>
     public const string Sha256 = "rabbit_password_hashing_sha256";
 
     /// <summary>The only algorithm before RabbitMQ 3.6.</summary>
@@ -43,7 +42,6 @@ public sealed record RabbitMqHash(string Algorithm, string Base64)
         (Parse(former?.PasswordHash ?? "") ?? PasswordHash.ReplacedSaltOf(former?.PasswordHash ?? ""))?.Of(password)
         ?? new RabbitMqHash(Sha256, Convert.ToBase64String(RandomNumberGenerator.GetBytes(SaltBytes))).Of(password)!;
 
-    /// <summary>Shows only the algorithm, so that the hash is never logged.</summary>
     public override string ToString() => Algorithm;
 
     /// <summary>Hashes a password with the algorithm and the salt of this hash. Null if either is not valid.</summary>

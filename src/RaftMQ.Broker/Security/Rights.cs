@@ -32,7 +32,6 @@ internal readonly record struct Rights(string User, UserRole Role, Accounts Acco
     /// <summary>See <see cref="UserRules.NeedsNoPermissions"/>.</summary>
     public bool NeedsNoPermissions => Stored is null || UserRules.NeedsNoPermissions(Stored);
 
-    /// <summary>Compiles a pattern.</summary>
     /// <exception cref="ArgumentException">The pattern is not a valid regular expression.</exception>
     public static Regex Compile(string pattern) => new(pattern, RegexOptions.CultureInvariant, _matchTime);
 

@@ -3,7 +3,6 @@ namespace RaftMQ.Broker.Security;
 /// <summary>Repeats a check of rights while a client stays connected or waits.</summary>
 public static class RightsWatch
 {
-    /// <summary>The time between two checks.</summary>
     public static TimeSpan Interval { get; } = TimeSpan.FromSeconds(1);
 
     /// <summary>Calls a check each second, until the timer is disposed.</summary>

@@ -29,7 +29,6 @@ public static class TokenText
     internal static long? PasswordVersionOf(Token token, Accounts accounts) =>
         IsOfLogin(token.Id) ? accounts.FindUser(token.User)?.PasswordVersion : null;
 
-    /// <summary>Whether a text has the form of a token.</summary>
     internal static bool IsToken(string text) =>
         text.Length == Prefix.Length + IdLength + 1 + SecretLength && text.StartsWith(Prefix, StringComparison.Ordinal);
 

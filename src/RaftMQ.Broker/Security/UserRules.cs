@@ -27,10 +27,8 @@ public static class UserRules
     /// <summary>RabbitMQ's tags for the roles, indexed by their enum values.</summary>
     public static IReadOnlyList<string> RoleTags { get; } = ["management", "monitoring", "operator", Administrator];
 
-    /// <summary>The role that a tag of RabbitMQ gives.</summary>
     public static UserRole RoleOfTag(string tag) => (UserRole)RoleTags.Index().FirstOrDefault(each => each.Item == tag).Index;
 
-    /// <summary>The name of a role.</summary>
     public static string NameOf(UserRole role) => RoleNames[(int)role];
 
     /// <summary>
@@ -43,7 +41,6 @@ public static class UserRules
     public static Permission Everything(string user, uint virtualHost) =>
         new(user, virtualHost, Rights.AllNames, Rights.AllNames, Rights.AllNames);
 
-    /// <summary>Requires a name that a stored user may have.</summary>
     /// <exception cref="ProblemException">The name is not allowed.</exception>
     public static void RequireName(string name)
     {
@@ -60,7 +57,6 @@ public static class UserRules
         }
     }
 
-    /// <summary>Requires three valid patterns.</summary>
     /// <exception cref="ProblemException">A pattern is too long, or is not a valid regular expression.</exception>
     public static void RequirePatterns(Permission permission)
     {
@@ -69,7 +65,6 @@ public static class UserRules
         RequirePattern("read", permission.Read);
     }
 
-    /// <summary>Requires a valid name of an exchange, and two valid patterns.</summary>
     /// <exception cref="ProblemException">The name or a pattern is not valid.</exception>
     public static void RequirePatterns(TopicPermission permission)
     {
@@ -82,7 +77,6 @@ public static class UserRules
         RequirePattern("read", permission.Read);
     }
 
-    /// <summary>Requires that the password or its hash can be stored.</summary>
     /// <exception cref="ProblemException">The password or the hash is not allowed.</exception>
     public static void RequirePassword(UserChanges changes)
     {

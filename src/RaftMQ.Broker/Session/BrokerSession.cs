@@ -17,7 +17,6 @@ public class BrokerSession
     internal BrokerSession(MessageBroker broker, Caller caller, IClientConnection connection) =>
         (Broker, Caller, Connection) = (broker, caller, connection);
 
-    /// <summary>The client's user and its current rights.</summary>
     public Caller Caller { get; private protected set; }
 
     /// <summary>

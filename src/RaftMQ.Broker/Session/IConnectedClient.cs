@@ -31,7 +31,6 @@ public interface IConnectedClient : IClientConnection
     void SendSettlements();
 }
 
-/// <summary>Why a session closes its connection.</summary>
 public enum SessionEnd
 {
     /// <summary>

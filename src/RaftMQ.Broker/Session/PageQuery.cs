@@ -12,7 +12,6 @@ public sealed record PageQuery(int Limit)
 
     public int Offset { get; init; }
 
-    /// <summary>Whether the highest item comes first.</summary>
     public bool IsDescending { get; init; }
 
     /// <summary>Filters and sorts the items, and returns the requested page.</summary>
@@ -43,7 +42,6 @@ public sealed record PageQuery(int Limit)
     }
 }
 
-/// <summary>A page of a list.</summary>
 /// <param name="Total">How many items the search finds on all pages.</param>
 public sealed record ListPage<T>(IReadOnlyList<T> Items, int Total)
 {

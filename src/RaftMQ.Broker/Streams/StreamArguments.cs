@@ -13,7 +13,6 @@ public sealed record StreamArguments
     private const int MaxFilterValues = 1_000;
     private const int FilterValueBytes = 64;
 
-    /// <summary>All new messages, and no stored offset.</summary>
     public static StreamArguments None { get; } = new();
 
     /// <summary>The memory of the decoded filter, in bytes.</summary>

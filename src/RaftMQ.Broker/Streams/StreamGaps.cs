@@ -14,7 +14,6 @@ internal sealed class StreamGaps(TimeProvider clock)
     /// <summary>Initializes the metric to 0, so that a monitoring system sees its first increase.</summary>
     public static void Begin() => _skipped.Add(0);
 
-    /// <param name="stream">The id of the queue.</param>
     /// <param name="messages">0 or less means no gap.</param>
     public void Record(uint stream, long messages)
     {

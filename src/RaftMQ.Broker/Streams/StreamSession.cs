@@ -167,7 +167,6 @@ public sealed class StreamSession(BrokerSession session)
     }
 }
 
-/// <summary>The options of one read of a stream.</summary>
 /// <param name="Start">Where the read begins, unless the <see cref="Reader"/> has a stored offset.</param>
 /// <param name="MaxMessages">1 to 1,000.</param>
 public readonly record struct ReadOptions(StreamStart Start, int MaxMessages)
@@ -185,7 +184,6 @@ public readonly record struct ReadOptions(StreamStart Start, int MaxMessages)
     public CancellationToken StopWaiting { get; init; }
 }
 
-/// <summary>Consecutive messages of a stream.</summary>
 /// <param name="Next">Where the next read continues.</param>
 /// <param name="Skipped">How many messages at the wanted start had left the stream already.</param>
 public sealed record StreamMessages(IReadOnlyList<ReceivedMessage> Messages, StreamPosition Next, long Skipped);

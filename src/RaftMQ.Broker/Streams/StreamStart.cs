@@ -20,7 +20,6 @@ public readonly record struct StreamStart
     /// <summary>The oldest message.</summary>
     public static StreamStart First => new(Kind.Age, Message.MaxTimeMs);
 
-    /// <summary>The message with this offset, from 0.</summary>
     public static StreamStart AtOffset(long offset) => new(Kind.Offset, offset);
 
     /// <summary>The first message that was published at or after this date, in milliseconds since 1970.</summary>
@@ -37,7 +36,6 @@ public readonly record struct StreamStart
 
     /// <summary>The offset of the first message to read. Only <see cref="AtOffset"/> may be outside of the stream.</summary>
     /// <param name="end">The next offset of the stream when the reader arrived.</param>
-    /// <param name="nowMs">The current log time.</param>
     internal long OffsetIn(StreamView stream, long end, long nowMs, LogCalendar calendar) => _kind switch
     {
         Kind.Next => Math.Max(end, stream.FirstOffset),

@@ -97,7 +97,6 @@ public sealed class UserSession(BrokerSession session)
             && (await session.ExecuteAsync(new SetPermission(permission), user)).Reply.Declared.IsNew;
     }
 
-    /// <summary>Removes a user's access to a virtual host.</summary>
     public async Task DeletePermissionAsync(string user, uint virtualHost)
     {
         await GetAccountsToChangeAsync(user);
@@ -230,7 +229,6 @@ public sealed class UserSession(BrokerSession session)
 /// <summary>Changes of a user. A null member keeps its value.</summary>
 public sealed record UserChanges
 {
-    /// <summary>The role in the whole cluster.</summary>
     public UserRole? Role { get; init; }
 
     /// <summary>The password in plain text; empty to remove the password.</summary>

@@ -151,8 +151,6 @@ public sealed class VirtualHostSession(BrokerSession session)
 }
 
 /// <summary>Changes of a virtual host. A null member keeps its value.</summary>
-/// <param name="Description">See <see cref="VirtualHostInfo.Description"/>.</param>
-/// <param name="Tags">See <see cref="VirtualHostInfo.Tags"/>.</param>
 public sealed record VirtualHostChanges(QueueType? DefaultQueueType = null, string? Description = null, string? Tags = null);
 
 /// <summary>One limit of a virtual host or of a user.</summary>

@@ -20,7 +20,6 @@ public sealed partial class ClientConnections(HttpOptions options, ByteBudget me
 
     public ILogger Logger { get; init; } = NullLogger.Instance;
 
-    /// <summary>The limits for clients.</summary>
     public HttpOptions Options => options;
 
     /// <summary>
@@ -32,7 +31,6 @@ public sealed partial class ClientConnections(HttpOptions options, ByteBudget me
     /// <summary>Cancelled when the node is about to stop. Long polls end then.</summary>
     public CancellationToken Draining => _draining.Token;
 
-    /// <summary>The number of open connections.</summary>
     public int Count => _gate.Count;
 
     /// <summary>The whole response to a liveness probe on a connection over the limit.</summary>

@@ -22,13 +22,11 @@ public static class HttpLimits
     /// <summary>The maximum size of a request line in bytes. A percent-encoded name of 255 bytes has up to 765 bytes.</summary>
     public const int MaxRequestLineBytes = 4 * 1024;
 
-    /// <summary>The maximum number of header fields in a request.</summary>
     public const int MaxHeaderCount = 64;
 
     /// <summary>The maximum number of buffered bytes for each connection and direction.</summary>
     public const int MaxBufferBytes = 64 * 1024;
 
-    /// <summary>The maximum nesting depth of the JSON in a request.</summary>
     public const int MaxJsonDepth = 16;
 
     /// <summary>

@@ -6,7 +6,6 @@ public sealed record HttpOptions
     /// <summary>The maximum number of open connections. A further connection is refused with 429 and closed.</summary>
     public int MaxConnections { get; init; } = 4_096;
 
-    /// <summary>The maximum total size of the header fields of a request, in bytes.</summary>
     public int MaxHeaderBytes { get; init; } = 16 * 1024;
 
     /// <summary>The timeout for receiving the header fields of a request, in milliseconds.</summary>

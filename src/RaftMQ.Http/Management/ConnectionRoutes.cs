@@ -1,6 +1,5 @@
 namespace RaftMQ.Http.Management;
 
-/// <summary>The AMQP connections, channels and consumers of all nodes.</summary>
 internal static class ConnectionRoutes
 {
     public static void Map(IEndpointRouteBuilder routes)

@@ -1,6 +1,5 @@
 namespace RaftMQ.Http.Management;
 
-/// <summary><c>/api/exchanges</c></summary>
 internal static class ExchangeRoutes
 {
     public static void Map(IEndpointRouteBuilder routes)
@@ -21,7 +20,6 @@ internal static class ExchangeRoutes
         return Utf8Text.Of(name == QueueJson.DefaultExchange ? "" : name);
     }
 
-    /// <summary>The default exchange of a virtual host.</summary>
     private static ExchangeInfo Default(uint host) => new(host, default, new ExchangeSettings(ExchangeType.Direct), 0);
 
     private static JsonObject Describe(ExchangeInfo exchange, string host)

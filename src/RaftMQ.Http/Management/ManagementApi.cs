@@ -6,13 +6,10 @@ namespace RaftMQ.Http.Management;
 /// </summary>
 internal static class ManagementApi
 {
-    /// <summary>The prefix of all paths of this API.</summary>
     public const string Prefix = "/api";
 
-    /// <summary>Whether a request belongs to this API.</summary>
     public static bool Handles(HttpContext context) => context.Request.Path.StartsWithSegments(Prefix);
 
-    /// <summary>Maps all requests.</summary>
     public static void Map(IEndpointRouteBuilder routes)
     {
         RouteGroupBuilder api = routes.MapGroup(Prefix);

@@ -42,11 +42,9 @@ internal readonly struct ManagementFields(JsonElement json)
         _ => throw Refused(name, "a string"),
     };
 
-    /// <summary>A required string.</summary>
     /// <exception cref="ProblemException">The field is missing, or has another type.</exception>
     public string Required(string name) => Text(name) ?? throw Missing(name);
 
-    /// <summary>Returns the error for a required field that is missing.</summary>
     public static ProblemException Missing(string name) =>
         new(Problem.Of(Reason.MissingField, $"the field \"{name}\" is missing"));
 
@@ -126,7 +124,6 @@ internal readonly struct ManagementFields(JsonElement json)
         : [.. list.EnumerateArray().Select(item =>
             item.ValueKind == JsonValueKind.String ? item.GetString()! : throw Refused(name, "a list of strings"))];
 
-    /// <summary>The names of all fields.</summary>
     public IEnumerable<string> Names() =>
         json.ValueKind == JsonValueKind.Object ? json.EnumerateObject().Select(field => field.Name) : [];
 

@@ -1,6 +1,5 @@
 namespace RaftMQ.Http.Management;
 
-/// <summary>Writes the responses of the management API.</summary>
 internal static class ManagementResponse
 {
     private const int PieceBytes = 8 * 1024;
@@ -14,7 +13,6 @@ internal static class ManagementResponse
     public static void Write(HttpContext context, JsonNode response, int status = StatusCodes.Status200OK) =>
         JsonResponse.Write(context.Response, status, Encode(response));
 
-    /// <summary>Encodes a JSON node as UTF-8.</summary>
     public static ReadOnlySpan<byte> Encode(JsonNode response)
     {
         var body = new ArrayBufferWriter<byte>(256);
@@ -29,7 +27,6 @@ internal static class ManagementResponse
     /// <summary>
     /// Sets the status of a success without a body, as RabbitMQ does: 201 if something was created, otherwise 204.
     /// </summary>
-    /// <param name="isNew">Whether the request has created something.</param>
     public static void Done(HttpContext context, bool isNew = false) =>
         context.Response.StatusCode = isNew ? StatusCodes.Status201Created : StatusCodes.Status204NoContent;
 
@@ -53,8 +50,6 @@ internal static class ManagementResponse
 
     /// <summary>Sends the items that the client asks for, as fast as the client reads them.</summary>
     /// <param name="context">The request, with the parameters of <see cref="ListQuery"/>.</param>
-    /// <param name="nameOf">The name of an item, for the filter.</param>
-    /// <param name="toJson">Converts an item to its JSON object.</param>
     public static async Task SendAsync<T>(
         HttpContext context, IEnumerable<T> items, Func<T, string> nameOf, Func<T, JsonObject> toJson)
     {

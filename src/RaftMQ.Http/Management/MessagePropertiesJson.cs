@@ -3,7 +3,6 @@ namespace RaftMQ.Http.Management;
 /// <summary>The properties of a message with the names that RabbitMQ gives them.</summary>
 internal static class MessagePropertiesJson
 {
-    /// <summary>Reads properties.</summary>
     /// <exception cref="ProblemException">A property has the wrong type or value.</exception>
     public static MessageProperties Read(ManagementFields fields)
     {
@@ -39,7 +38,6 @@ internal static class MessagePropertiesJson
         };
     }
 
-    /// <summary>Returns a JSON object with the properties that are set.</summary>
     public static JsonObject Write(MessageProperties properties)
     {
         var json = new JsonObject();

@@ -1,6 +1,5 @@
 namespace RaftMQ.Http.Management;
 
-/// <summary>The cluster and its nodes.</summary>
 internal static class NodeRoutes
 {
     /// <inheritdoc cref="RabbitMqNames.Version"/>

@@ -42,7 +42,6 @@ internal sealed class PolicyRoutes(bool isOperator)
     }
 
     /// <summary>Reads and validates a policy of a request or a definitions file. Changes nothing.</summary>
-    /// <param name="host">The id of the virtual host.</param>
     /// <param name="fields">The policy's pattern, priority and <c>apply-to</c>.</param>
     /// <param name="definition">The keys. The mirroring keys of RabbitMQ 3 are accepted.</param>
     /// <exception cref="ProblemException">The policy is not valid. The text does not name the policy.</exception>

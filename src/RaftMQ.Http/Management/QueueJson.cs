@@ -9,8 +9,6 @@ internal static class QueueJson
     /// <summary>The field that holds the overrides of a queue, in the format of <c>/v1</c>.</summary>
     public const string Overrides = "raftmq_overrides";
 
-    /// <summary>Returns a queue without its statistics in RabbitMQ's JSON format.</summary>
-    /// <param name="node">The name of this node.</param>
     public static JsonObject Of(QueueInfo queue, string host, string node)
     {
         var json = new JsonObject
@@ -37,7 +35,6 @@ internal static class QueueJson
         return json;
     }
 
-    /// <summary>Returns an exchange in RabbitMQ's JSON format.</summary>
     public static JsonObject Of(ExchangeInfo exchange, string host) => new()
     {
         ["name"] = exchange.Name.ToString(),
@@ -50,7 +47,6 @@ internal static class QueueJson
         ["policy"] = exchange.Policy?.ToString(),
     };
 
-    /// <summary>Returns a binding in RabbitMQ's JSON format.</summary>
     public static JsonObject Of(BindingInfo binding, string host) => new()
     {
         ["source"] = binding.Exchange.ToString(),

@@ -1,6 +1,5 @@
 namespace RaftMQ.Http.Management;
 
-/// <summary><c>/api/queues</c></summary>
 internal static class QueueRoutes
 {
     public static void Map(IEndpointRouteBuilder routes)

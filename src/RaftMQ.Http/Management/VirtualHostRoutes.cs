@@ -1,6 +1,5 @@
 namespace RaftMQ.Http.Management;
 
-/// <summary><c>/api/vhosts</c>.</summary>
 internal static class VirtualHostRoutes
 {
     private const string DefaultQueueType = "default_queue_type";

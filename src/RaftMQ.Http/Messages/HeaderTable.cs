@@ -5,7 +5,6 @@ internal static class HeaderTable
 {
     private const string Field = "headers";
 
-    /// <summary>Reads a JSON object of strings, numbers, true and false.</summary>
     /// <param name="example">An example of a valid body, for error messages.</param>
     /// <exception cref="ProblemException">A name or a value is not allowed.</exception>
     public static FieldTable Read(JsonElement headers, string example)

@@ -3,8 +3,6 @@ using RaftMQ.Node.Telemetry;
 namespace RaftMQ.Http.Messages;
 
 /// <summary>Builds the messages to publish to one queue or one exchange from an HTTP request.</summary>
-/// <param name="name">The name of the queue or exchange.</param>
-/// <param name="example">An example of a valid body, for error messages.</param>
 internal readonly struct NewMessages(HttpRequest http, BrokerSession session, Utf8Text name, bool isExchange, string example)
 {
     private static readonly string[] _notInQuery = ["body", "bodyBase64", "contentType", "headers"];

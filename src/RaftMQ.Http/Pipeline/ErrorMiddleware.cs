@@ -5,7 +5,6 @@ using Microsoft.Extensions.Logging;
 namespace RaftMQ.Http.Pipeline;
 
 /// <summary>Turns exceptions into error responses.</summary>
-/// <param name="logger">The logger for internal errors.</param>
 internal sealed partial class ErrorMiddleware(HttpService service, ILogger logger)
 {
     /// <summary>The routes of the course API. The error for an unknown path lists them.</summary>
@@ -67,7 +66,6 @@ internal sealed partial class ErrorMiddleware(HttpService service, ILogger logge
         await UnreadBody.DropAsync(context);
     }
 
-    /// <summary>Returns the error for a request whose path does not exist.</summary>
     public static Problem NotFound(HttpContext context) => context.Request.Path.StartsWithSegments("/v1")
         ? new Problem(Reason.NotFound, TargetOf(context)) { Advice = "GET /v1/openapi.json describes all paths" }
         : ManagementApi.Handles(context) ? Problem.Of(

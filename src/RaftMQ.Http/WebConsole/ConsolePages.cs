@@ -6,7 +6,6 @@ namespace RaftMQ.Http.WebConsole;
 /// </summary>
 public static class ConsolePages
 {
-    /// <summary>The path of the console.</summary>
     public const string Path = "/console";
 
     private static readonly Lazy<ConsoleSite> _site = new();

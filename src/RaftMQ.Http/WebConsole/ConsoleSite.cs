@@ -42,10 +42,8 @@ internal sealed class ConsoleSite
     /// <summary>The only HTML page.</summary>
     public SiteFile Page { get; }
 
-    /// <summary>The content security policy.</summary>
     public string Policy { get; }
 
-    /// <summary>The file at a path, or null.</summary>
     public SiteFile? Find(string path) =>
         path.StartsWith(Folder, StringComparison.Ordinal) ? _files.GetValueOrDefault(path[Folder.Length..]) : null;
 

@@ -178,7 +178,6 @@ public sealed class ByteBudget(long limit, TimeProvider clock)
         /// <summary>The cost of the connection itself. It includes as many buffered bytes.</summary>
         public int FixedBytes { get; }
 
-        /// <summary>Whether the connection must end to free its memory.</summary>
         public bool IsEvicted => _isEvicted;
 
         /// <summary>Whether the tenant uses more than half of its share, or waits for a lease. Lock-free.</summary>

@@ -27,7 +27,6 @@ public sealed class ConnectionGate
     /// <summary>Returns the current limit of <see cref="BeginHandshake"/>.</summary>
     public Func<int> MaxHandshakes { get; init; } = () => int.MaxValue;
 
-    /// <summary>The number of connections that have entered.</summary>
     public int Count => Volatile.Read(ref _count);
 
     /// <summary>

@@ -7,7 +7,6 @@ internal sealed class IndexTimes(int capacity)
     private readonly (ulong Index, long Time)[] _moves = new (ulong, long)[capacity];
     private long _count;
 
-    /// <summary>The current index.</summary>
     public ulong Last { get; private set; }
 
     /// <summary>Records a new value of the index. The value falls if the log is truncated.</summary>

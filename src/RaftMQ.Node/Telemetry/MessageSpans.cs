@@ -22,7 +22,6 @@ public static class MessageSpans
     private static readonly RateLimit _deliveries = new(MessagesPerSecond, TimeSpan.FromSeconds(1), TimeProvider.System);
 
     /// <summary>Records the span for a message that is sent to a client.</summary>
-    /// <param name="protocol">The protocol of the client.</param>
     public static void RecordDelivery(QueueName queue, in MessageContent content, string protocol)
     {
         if (!Signals.Spans.HasListeners())
@@ -35,7 +34,6 @@ public static class MessageSpans
     }
 
     /// <summary>Records a span for each message that a receive request returns to a client.</summary>
-    /// <param name="protocol">The protocol of the client.</param>
     public static void RecordDeliveries(QueueName queue, IReadOnlyList<ReceivedMessage> messages, string protocol)
     {
         for (int i = 0; Signals.Spans.HasListeners() && i < messages.Count; i++)

@@ -1,6 +1,5 @@
 namespace RaftMQ.Node.Telemetry;
 
-/// <summary>Counts changes of the leader, and snapshots.</summary>
 public static class ReplicaCounters
 {
     private static readonly Counter<long> _leaders = Signals.Meter.CreateCounter<long>(

@@ -11,10 +11,8 @@ public static class Signals
     /// <summary>The attribute for the protocol of a client: http or amqp.</summary>
     public const string Protocol = "network.protocol.name";
 
-    /// <summary>The meter of all counters and histograms.</summary>
     public static Meter Meter { get; } = new(Name);
 
-    /// <summary>The source of all spans.</summary>
     internal static ActivitySource Spans { get; } = new(Name);
 
     /// <summary>

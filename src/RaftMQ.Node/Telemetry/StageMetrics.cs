@@ -1,6 +1,5 @@
 namespace RaftMQ.Node.Telemetry;
 
-/// <summary>The histograms of the duration of a publish, and of its stages.</summary>
 internal static class StageMetrics
 {
     private static readonly InstrumentAdvice<double> _buckets = new()

@@ -5,7 +5,6 @@ namespace RaftMQ.Node.Telemetry;
 /// the next. Only the oldest item of a turn has a timestamp. Both values include the current turn, so they show a thread that
 /// hangs.
 /// </summary>
-/// <param name="name">The name of the thread in the metrics.</param>
 public sealed class ThreadLoad(string name, TimeProvider clock)
 {
     private const long Never = long.MaxValue;
@@ -23,7 +22,6 @@ public sealed class ThreadLoad(string name, TimeProvider clock)
     private long _longestInWindow;
     private long _longestInFormerWindow;
 
-    /// <summary>The name of the thread in the metrics: replica, log or disk.</summary>
     public string Name => name;
 
     /// <summary>The total duration of all turns. It includes the time in which the thread waits for the disk.</summary>

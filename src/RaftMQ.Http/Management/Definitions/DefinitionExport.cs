@@ -39,7 +39,6 @@ internal sealed class DefinitionExport(HttpContext context, Definitions definiti
         definitions.VirtualHosts.ToDictionary(host => host.Id, host => $"{host.Name}");
 
     /// <param name="accounts">Null for the export of a single virtual host, which has no users.</param>
-    /// <param name="version">The version of RaftMQ.</param>
     public async Task WriteAsync(Accounts? accounts, string version)
     {
         foreach (string[] names in accounts?.Users.Where(UserRoutes.HasOwnHash).Select(user => user.Name).Chunk(10) ?? [])

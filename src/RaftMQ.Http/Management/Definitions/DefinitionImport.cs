@@ -14,7 +14,6 @@ public static class DefinitionImport
     /// import is safe to repeat.
     /// </summary>
     /// <param name="session">The session of an administrator. It may do everything afterwards, whatever the file changes.</param>
-    /// <param name="document">The content of the file.</param>
     /// <param name="virtualHost">The existing virtual host that gets all items; null for a file of a whole cluster.</param>
     /// <exception cref="ProblemException">The cluster is not available, or has changed since the validation.</exception>
     public static async Task<ImportReport> RunAsync(

@@ -1,6 +1,5 @@
 namespace RaftMQ.Http.Management.Statistics;
 
-/// <summary>AMQP connections, channels and consumers as RabbitMQ shows them.</summary>
 internal static class ClientJson
 {
     /// <summary>The connections of a list. The response warns of each node that is missing from the list.</summary>
@@ -104,7 +103,6 @@ internal static class ClientJson
     }
 }
 
-/// <summary>A channel with its connection.</summary>
 internal readonly record struct ListedChannel(ConnectionDetails Connection, ChannelDetails Channel)
 {
     public string Name => $"{Connection.Name} ({Channel.Number})";
@@ -121,5 +119,4 @@ internal readonly record struct ListedChannel(ConnectionDetails Connection, Chan
     }
 }
 
-/// <summary>A consumer with its channel.</summary>
 internal readonly record struct ListedConsumerDetails(ListedChannel Channel, ConsumerDetails Consumer);

@@ -16,7 +16,6 @@ internal sealed class StatisticsQuery(IQueryCollection query)
     private readonly SampleRange? _ofLengths = SampleRange.Read(query, "lengths");
     private readonly SampleRange? _ofCounters = SampleRange.Read(query, "msg_rates");
 
-    /// <summary>Whether the client wants no statistics.</summary>
     public bool IsDisabled { get; } = query["disable_stats"] == "true";
 
     /// <summary>Whether the client wants the lengths of queues even without statistics.</summary>

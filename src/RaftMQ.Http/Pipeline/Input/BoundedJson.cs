@@ -19,7 +19,6 @@ internal static class BoundedJson
     /// <summary>
     /// Parses a body. The body must be small, or the caller must have checked it with <see cref="CountTokens"/>.
     /// </summary>
-    /// <param name="example">An example of a valid body, for error messages.</param>
     /// <exception cref="ProblemException">The body is not JSON.</exception>
     public static JsonElement Parse(ReadOnlySpan<byte> body, string example)
     {

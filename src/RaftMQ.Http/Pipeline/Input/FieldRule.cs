@@ -43,10 +43,8 @@ internal sealed record FieldRule(string Name, FieldKind Kind)
 
     public bool AcceptsNull { get; init; }
 
-    /// <summary>The fields of an object.</summary>
     public IReadOnlyList<FieldRule> Fields { get; init; } = [];
 
-    /// <summary>The rule for each element of a list.</summary>
     public FieldRule? Element { get; init; }
 
     /// <summary>The description in the OpenAPI document, for a field that has no XML comment.</summary>

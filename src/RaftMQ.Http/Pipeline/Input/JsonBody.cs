@@ -52,7 +52,6 @@ internal static class JsonBody
     }
 
     /// <param name="place">The name of the value in error messages, for example "the body".</param>
-    /// <param name="example">An example of a valid body, for error messages.</param>
     /// <exception cref="ProblemException">The value breaks a rule.</exception>
     public static T Bind<T>(JsonElement json, string place, string example)
     {
@@ -71,11 +70,9 @@ internal static class JsonBody
     /// <summary>Returns an example of a valid body of this type, for error messages.</summary>
     public static string ExampleOf<T>() => Example<T>.Json;
 
-    /// <summary>The refusal of a body that lacks a field.</summary>
     public static ProblemException Missing(string field, string example) =>
         FieldRule.Refused(field, Reason.MissingField, $"the field \"{field}\" is missing", $"send {example}");
 
-    /// <summary>The refusal of a field with a wrong JSON type.</summary>
     private static ProblemException WrongType(string? field, string place, JsonElement value, string due, string example) =>
         FieldRule.Refused(field, Reason.WrongType, $"{place} is {JsonKind.Describe(value)}", $"it must be {due}: {example}");
 

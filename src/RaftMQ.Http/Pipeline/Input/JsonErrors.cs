@@ -16,8 +16,6 @@ public static class JsonErrors
             .ReplaceLineEndings(" ");
     }
 
-    /// <summary>The refusal of a request whose body is not JSON.</summary>
-    /// <param name="example">An example of a valid body, for the error message.</param>
     internal static ProblemException Refused(JsonException error, string example) => new(Problem.Of(
         Contracts.Reason.BadJson, $"the body is not JSON: {Reason(error)} ({Place(error)})", $"send {example}"));
 }

@@ -1,9 +1,7 @@
 namespace RaftMQ.Http.Pipeline;
 
-/// <summary>The names of JSON types in error messages.</summary>
 public static class JsonKind
 {
-    /// <summary>The type of a value in a document.</summary>
     public static string Describe(JsonElement value) => value.ValueKind switch
     {
         JsonValueKind.Object => "an object",
@@ -14,7 +12,6 @@ public static class JsonKind
         _ => "null",
     };
 
-    /// <summary>The type of the value at the current position of a JSON reader.</summary>
     internal static string Describe(JsonTokenType token) => token switch
     {
         JsonTokenType.StartObject => "an object",

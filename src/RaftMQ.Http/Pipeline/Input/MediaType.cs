@@ -8,7 +8,6 @@ namespace RaftMQ.Http.Pipeline;
 /// </summary>
 public static class MediaType
 {
-    /// <summary>The media type of JSON.</summary>
     public const string Json = "application/json";
 
     /// <summary>Requires that the content type of a request is JSON, or is missing.</summary>
