@@ -90,6 +90,7 @@ internal static class Refusals
     {
         var reason when OfNode.TryGetValue(reason, out string? text) => new(ReplyCode.ConnectionForced, text),
         var reason when reason == Reason.NoSuchVirtualHost => new(ReplyCode.ConnectionForced, "the vhost was deleted"),
+        var reason when reason == Reason.Internal => new(ReplyCode.ConnectionForced, problem.Text),
         _ => new(ReplyCode.ResourceError, $"a message was refused: {problem.Text}"),
     };
 

@@ -59,8 +59,8 @@ public sealed class MessageSession(BrokerSession session)
 
     /// <summary>
     /// Receives messages, and calls <paramref name="send"/> with them, or with an empty list. If sending fails or the client
-    /// disconnects, the messages are requeued as if they had never been delivered. With an idempotency key, the messages stay
-    /// reserved for the client's retry instead.
+    /// disconnects, the messages that <paramref name="send"/> has not settled are requeued as if they had never been
+    /// delivered. With an idempotency key, the messages stay reserved for the client's retry instead.
     /// </summary>
     /// <param name="send">Sends the messages to the client. Must not keep them.</param>
     public async Task ReceiveAsync(QueueName queue, ReceiveOptions options, Func<ReceiveResult, Task> send, string? key = null)
@@ -249,7 +249,7 @@ public sealed class MessageSession(BrokerSession session)
         {
             try
             {
-                OperationResult result = await session.SubmitAsync(list, cancellation);
+                OperationResult result = failed is null ? await session.SubmitAsync(list, cancellation) : await failed;
                 if (result.Outcome is RequestOutcome.NoLeader or RequestOutcome.NotReady or RequestOutcome.Cancelled)
                 {
                     // The lists that are not submitted yet would each wait for the same timeout.

@@ -42,9 +42,12 @@ internal sealed class PublishPause(ConnectedSession session)
     /// <summary>Whether the node ran out of memory for paused messages. The paused messages are then dropped.</summary>
     public bool HasOverflowed => Memory.IsEvicted;
 
-    /// <summary>Whether the node has no memory for another publish. The node then does not read it from the socket.</summary>
+    /// <summary>
+    /// Whether the node has no memory for another publish. The node then does not read it from the socket. A consumer is read
+    /// under pressure, too, because its acknowledgements may follow the publish.
+    /// </summary>
     public bool IsBufferFull =>
-        Volatile.Read(ref _bytes) >= MaxBytes || Memory.IsPauseBufferFull || Memory.Budget.IsUnderPressure;
+        Volatile.Read(ref _bytes) >= MaxBytes || Memory.IsPauseBufferFull || Memory is { MustNotGrow: true, IsConsumer: false };
 
     private ByteBudget.Holder Memory => session.Client.Memory;
 

@@ -248,7 +248,7 @@ public sealed class Publisher
             }
 
             QueueRequest list = paused.First(maxMessages) with { Client = Client };
-            await _session.Node.Window.EnterAsync(list);
+            await EnterWindowAsync(list, paused);
             OperationResult result = await ResultOfAsync(Submit(list));
             int done = Report(list, result, isRetry: true, out shortage);
             _listener.Flush();
@@ -281,6 +281,17 @@ public sealed class Publisher
         if (isBlocked)
         {
             _pause.Unblock();
+        }
+    }
+
+    /// <summary>A later list may take the space first. Only this loop frees that list, so it must not just wait.</summary>
+    private async ValueTask EnterWindowAsync(QueueRequest retry, PausedPublishes paused)
+    {
+        Task entered = _session.Node.Window.EnterAsync(retry).AsTask();
+        while (!entered.IsCompleted)
+        {
+            await JoinAsync(paused);
+            await entered.WaitAsync(PublishPause.Tick, _session.Clock).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 

@@ -17,7 +17,7 @@ public sealed class MeteredConnection : IDisposable
     /// <summary>A body is in memory twice: first in its buffer and as parsed JSON, later as JSON and as messages.</summary>
     private const int BodyCopies = 2;
 
-    /// <summary>The most that an essential request gets as <see cref="MemoryUse.Consuming"/>. 1,000 receipts fit.</summary>
+    /// <summary>The most that an essential request gets as <see cref="MemoryUse.Settling"/>. 1,000 receipts fit.</summary>
     private const int MaxEssentialBytes = 512 * 1024;
 
     /// <summary>What a response that waits for its client pays besides its bytes, for the objects of its handler.</summary>
@@ -35,7 +35,7 @@ public sealed class MeteredConnection : IDisposable
     private bool _isEssential;
     private long _requestBytes;
     private long _incomingBytes;
-    private long _consumingBytes;
+    private long _settlingBytes;
 
     /// <param name="close">Closes the connection for this reason, when its memory is needed.</param>
     internal MeteredConnection(ConnectionGate.Ticket ticket, ByteBudget budget, Action<string> close)
@@ -88,7 +88,8 @@ public sealed class MeteredConnection : IDisposable
         }
 
         _isEssential = RouteConventions.IsEssential(context);
-        if (Memory.Budget.IsUnderPressure && !_isEssential)
+        Memory.IsConsumer |= _isEssential;
+        if (Memory.MustNotGrow && !_isEssential)
         {
             throw Overloaded(Memory.Shortage);
         }
@@ -105,17 +106,17 @@ public sealed class MeteredConnection : IDisposable
     internal void Reserve(long bytes)
     {
         _requestBytes += bytes;
-        long due = _requestBytes - _incomingBytes - _consumingBytes;
+        long due = _requestBytes - _incomingBytes - _settlingBytes;
         if (_requestBytes <= FixedBytes || due == 0)
         {
             return;
         }
 
-        if (_isEssential && _requestBytes <= MaxEssentialBytes && Memory.TryReserve(due, MemoryUse.Consuming, _consumingBytes))
+        if (_isEssential && _requestBytes <= MaxEssentialBytes && Memory.TryReserve(due, MemoryUse.Settling, _settlingBytes))
         {
-            _consumingBytes += due;
+            _settlingBytes += due;
         }
-        else if (!Memory.Budget.IsUnderPressure && Memory.TryReserve(due, MemoryUse.Incoming, _requestBytes - due))
+        else if (!Memory.MustNotGrow && Memory.TryReserve(due, MemoryUse.Incoming, _requestBytes - due))
         {
             _incomingBytes += due;
         }
@@ -159,8 +160,8 @@ public sealed class MeteredConnection : IDisposable
         }
 
         Memory.Add(-_incomingBytes, MemoryUse.Incoming);
-        Memory.Add(-_consumingBytes, MemoryUse.Consuming);
-        (_unmeteredBody, _lease, _isEssential, _requestBytes, _incomingBytes, _consumingBytes) = (null, null, false, 0, 0, 0);
+        Memory.Add(-_settlingBytes, MemoryUse.Settling);
+        (_unmeteredBody, _lease, _isEssential, _requestBytes, _incomingBytes, _settlingBytes) = (null, null, false, 0, 0, 0);
     }
 
     private static ProblemException Overloaded(string what) => new(new Problem(Reason.Overloaded, what));
@@ -187,8 +188,18 @@ public sealed class MeteredConnection : IDisposable
         /// <summary>The bytes at the start of the next read that are paid already, because they were not consumed.</summary>
         private long _paidBytes;
 
-        public override async ValueTask<ReadResult> ReadAsync(CancellationToken cancellationToken = default) =>
-            Pay(await body.ReadAsync(cancellationToken));
+        public override async ValueTask<ReadResult> ReadAsync(CancellationToken cancellationToken = default)
+        {
+            connection.Memory.PartialFrameSince = connection.Memory.Budget.Clock.GetTimestamp();
+            try
+            {
+                return Pay(await body.ReadAsync(cancellationToken));
+            }
+            finally
+            {
+                connection.Memory.PartialFrameSince = 0;
+            }
+        }
 
         public override bool TryRead(out ReadResult result)
         {

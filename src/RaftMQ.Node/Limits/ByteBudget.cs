@@ -36,10 +36,7 @@ public sealed class ByteBudget(long limit, TimeProvider clock)
     /// <summary>The bytes that count against <see cref="Limit"/>: all uses except <see cref="MemoryUse.Fixed"/>.</summary>
     public long UsedBytes => _all.Total + _evicted.Total;
 
-    /// <summary>
-    /// Whether the measured heap is near its limit. The protocols then admit nothing that grows: HTTP responds with 429, AMQP
-    /// publishers are not read, and few new connections get in. Clients can still consume, settle, delete, and see the status.
-    /// </summary>
+    /// <summary>Whether the measured heap is near its limit. See <see cref="Holder.MustNotGrow"/>.</summary>
     public bool IsUnderPressure
     {
         get => _pressureEpoch % 2 == 1;
@@ -61,18 +58,18 @@ public sealed class ByteBudget(long limit, TimeProvider clock)
     public Holder Open(int fixedBytes, Action onEvicted) => new(this, fixedBytes, onEvicted);
 
     /// <summary>
-    /// Closes the largest connection of the tenant that holds the most, with fixed costs and leases. Choosing the tenant first
-    /// protects a single large connection from a neighbour with thousands of small ones.
+    /// Closes the largest connections of the one tenant that holds the most, with fixed costs and leases. Choosing the tenant
+    /// first protects a single large connection from a neighbour with thousands of small ones.
     /// </summary>
-    /// <returns>False if no connection is left.</returns>
-    public bool EndLargestHolder()
+    /// <returns>How many were closed, and whether any connection is left on the node.</returns>
+    public (int Closed, bool IsAnyLeft) EndLargestHolders(int count)
     {
         lock (_gate)
         {
-            Holder? largest = _accounts.Values.MaxBy(account => account.Usage.WithFixed)?.Holders
-                .MaxBy(holder => holder.Usage.WithFixed);
-            largest?.Evict(isShed: true);
-            return largest is not null;
+            IEnumerable<Holder> ofTenant = _accounts.Values.MaxBy(account => account.Usage.WithFixed)?.Holders ?? [];
+            Holder[] largest = [.. ofTenant.OrderByDescending(holder => holder.Usage.WithFixed).Take(count)];
+            Array.ForEach(largest, holder => holder.Evict(isShed: true));
+            return (largest.Length, _accounts.Count > 0);
         }
     }
 
@@ -154,6 +151,7 @@ public sealed class ByteBudget(long limit, TimeProvider clock)
         private readonly ByteBudget _budget;
         private readonly Action _onEvicted;
         private readonly int _openedInEpoch;
+        private readonly long _openedAt;
         private LinkedListNode<Waiter>? _waiter;
         private Tenant _tenant;
 
@@ -166,6 +164,7 @@ public sealed class ByteBudget(long limit, TimeProvider clock)
         internal Holder(ByteBudget budget, int fixedBytes, Action onEvicted)
         {
             (_budget, FixedBytes, _onEvicted, _openedInEpoch) = (budget, fixedBytes, onEvicted, budget._pressureEpoch);
+            _openedAt = budget.Clock.GetTimestamp();
             lock (budget._gate)
             {
                 MoveTo(default(Tenant));
@@ -179,6 +178,15 @@ public sealed class ByteBudget(long limit, TimeProvider clock)
         public int FixedBytes { get; }
 
         public bool IsEvicted => _isEvicted;
+
+        /// <summary>Whether the client has consumed. Under pressure, only such clients can help.</summary>
+        public bool IsConsumer { get; set; }
+
+        /// <summary>
+        /// Whether the node is under pressure, and the tenant holds at least a tenth of all memory of clients. It can then
+        /// only consume, settle, delete, and see the status. Smaller tenants are not the cause, and go on. Lock-free.
+        /// </summary>
+        public bool MustNotGrow => _budget.IsUnderPressure && !(Account?.Usage.WithFixed * 10 < _budget._all.WithFixed);
 
         /// <summary>Whether the tenant uses more than half of its share, or waits for a lease. Lock-free.</summary>
         public bool IsScarce => !FitsHalfShare(0);
@@ -195,7 +203,7 @@ public sealed class ByteBudget(long limit, TimeProvider clock)
         /// <summary>The timestamp since which the send buffer is full; 0 if it is not.</summary>
         public long BlockedSince { get; set; }
 
-        /// <summary>The timestamp since which a frame is incomplete; 0 if none is.</summary>
+        /// <summary>The timestamp since which a frame or a body is incomplete; 0 if none is.</summary>
         public long PartialFrameSince { get; set; }
 
         /// <summary>Null after an eviction, and when a disposed holder holds nothing more.</summary>
@@ -205,8 +213,11 @@ public sealed class ByteBudget(long limit, TimeProvider clock)
 
         internal bool IsStalled => IsLongAgo(BlockedSince) || IsLongAgo(PartialFrameSince);
 
-        /// <summary>Moves the connection to the tenant that has logged in.</summary>
-        /// <returns>False if the tenant has opened <see cref="MaxConnectionsUnderPressure"/> other connections.</returns>
+        /// <summary>
+        /// Moves the connection to the tenant that has logged in. At <see cref="MaxConnectionsUnderPressure"/>, it replaces the
+        /// oldest new connection that is no consumer. Otherwise blocked publishers could keep all consumers out.
+        /// </summary>
+        /// <returns>False if all those connections are consumers.</returns>
         public bool TryJoin(Tenant tenant)
         {
             if (Account?.Tenant == tenant)
@@ -216,14 +227,21 @@ public sealed class ByteBudget(long limit, TimeProvider clock)
 
             lock (_budget._gate)
             {
-                bool isRefused = IsNewUnderPressure(this) && _budget._accounts.TryGetValue(tenant, out Account? joined)
-                    && joined.Holders.Count(IsNewUnderPressure) >= MaxConnectionsUnderPressure;
-                if (!isRefused && Account is not null)
+                Holder[] others = IsNewUnderPressure(this) && _budget._accounts.TryGetValue(tenant, out Account? joined)
+                    ? [.. joined.Holders.Where(IsNewUnderPressure)]
+                    : [];
+                if (others.Length >= MaxConnectionsUnderPressure)
                 {
-                    MoveTo(tenant);
+                    if (others.Where(other => !other.IsConsumer).MinBy(other => other._openedAt) is not { } oldest)
+                    {
+                        return false;
+                    }
+
+                    oldest.Evict(isShed: true);
                 }
 
-                return !isRefused;
+                MoveTo(Account is null ? null : tenant);
+                return true;
             }
 
             bool IsNewUnderPressure(Holder holder) => _budget.IsUnderPressure && holder._openedInEpoch == _budget._pressureEpoch;
@@ -270,7 +288,7 @@ public sealed class ByteBudget(long limit, TimeProvider clock)
         }
 
         /// <summary>Reserves memory before it is allocated. Refuses instead of waiting, because waiting could deadlock.</summary>
-        /// <param name="use"><see cref="MemoryUse.Incoming"/> or <see cref="MemoryUse.Consuming"/>.</param>
+        /// <param name="use"><see cref="MemoryUse.Incoming"/>, or one of the uses that are guaranteed.</param>
         /// <param name="earlierBytes">
         /// The bytes that the same message or transaction has reserved so far. It is never refused while all other memory is at
         /// most a sixteenth of the limit, so a single message of any size fits.
@@ -279,9 +297,12 @@ public sealed class ByteBudget(long limit, TimeProvider clock)
         {
             lock (_budget._gate)
             {
-                bool isGuaranteed = use == MemoryUse.Consuming && _budget._all[use] < _budget.Limit
-                    && Account?.Usage[use] is long own && (own <= earlierBytes || own + bytes <= _budget.Limit / 16);
-                bool mayGrow = use != MemoryUse.Consuming || !_budget.IsUnderPressure;
+                long own = Account?.Usage[use] ?? _budget.Limit;
+                bool isGuaranteed = use != MemoryUse.Incoming && _budget._all[use] < _budget.Limit
+                    && (own <= earlierBytes || own + bytes <= _budget.Limit / 16);
+
+                // Received messages need buffers, too, while they are sent. The other half is left for them.
+                bool mayGrow = use == MemoryUse.Incoming || (!_budget.IsUnderPressure && own + bytes <= _budget.Limit / 2);
                 bool fits = isGuaranteed || (mayGrow && _budget.TryMakeRoom(this, bytes, earlierBytes));
                 Count(use, fits ? bytes : 0);
                 return fits;
@@ -433,8 +454,8 @@ public sealed class ByteBudget(long limit, TimeProvider clock)
         private readonly long[] _bytes = new long[Uses.Length];
 
         /// <summary>The memory that only the client can free.</summary>
-        public long Held =>
-            this[MemoryUse.Buffered] + this[MemoryUse.Paused] + this[MemoryUse.Incoming] + this[MemoryUse.Consuming];
+        public long Held => this[MemoryUse.Buffered] + this[MemoryUse.Paused] + this[MemoryUse.Incoming]
+            + this[MemoryUse.Consuming] + this[MemoryUse.Settling];
 
         public long Total => Held + this[MemoryUse.Leased];
 

@@ -114,15 +114,13 @@ public sealed class HeapWatch : IDisposable
     /// <summary>Closes twice as many connections as the last time, because nobody knows how much each of them frees.</summary>
     private void CloseConnections(long liveBytes)
     {
-        int closed = 0;
-        while (closed < _connectionsToClose && _budget.EndLargestHolder())
-        {
-            closed++;
-        }
+        (int closed, bool isAnyLeft) = _budget.EndLargestHolders(_connectionsToClose);
+
+        // The next tenant begins with one connection again.
+        _connectionsToClose = closed < _connectionsToClose ? 1 : 2 * closed;
 
         // If no connection is left, the queues may fill the heap. Then only consumers can help, so they must be able to stay.
-        (_connectionsToClose, _closeFromBytes) = closed < _connectionsToClose
-            ? (1, liveBytes + Percent(Headroom)) : (2 * closed, _closeFromBytes);
+        _closeFromBytes = isAnyLeft ? _closeFromBytes : liveBytes + Percent(Headroom);
         if (closed > 0)
         {
             Log.ConnectionsShed(_logger, liveBytes >> 20, _heap.LimitBytes >> 20, closed);

@@ -19,10 +19,13 @@ public enum MemoryUse
     Incoming,
 
     /// <summary>
-    /// Received messages and settlements. Like <see cref="Incoming"/>, but each tenant always gets a sixteenth of the limit, or
-    /// one reservation of any size. So a client can always drain its queues.
+    /// Received messages, at most half of the limit. Each tenant is guaranteed a sixteenth of the limit, or one reservation of
+    /// any size. So a client can always drain its queues.
     /// </summary>
     Consuming,
+
+    /// <summary>The bodies of settlements. Their guarantee is like that of <see cref="Consuming"/>, but separate.</summary>
+    Settling,
 
     /// <summary>Lent for a short time, to load payloads or to build a list. Beyond half of the share, the caller waits.</summary>
     Leased,

@@ -107,10 +107,10 @@ public sealed class ByteBudgetTests
         ByteBudget.Holder single = Open(1, 250);
         ByteBudget.Holder[] many = [.. Enumerable.Range(0, 3).Select(i => Open(2, 0, fixedBytes: 100 + i))];
 
-        _memory.EndLargestHolder().ShouldBeTrue();
+        _memory.EndLargestHolders(1).ShouldBe((1, true));
 
         many.Append(single).Select(holder => holder.IsEvicted).ShouldBe([false, false, true, false]);
-        Enumerable.Range(0, 10).Count(_ => _memory.EndLargestHolder()).ShouldBe(3);
+        (_memory.EndLargestHolders(10), _memory.EndLargestHolders(10)).ShouldBe(((1, true), (2, false)));
         Array.ForEach([.. many, single], holder => holder.Dispose());
         (_memory.UsedBytes, _memory.BytesOf(MemoryUse.Fixed)).ShouldBe((0, 0));
     }
@@ -118,7 +118,8 @@ public sealed class ByteBudgetTests
     [Fact]
     public void Under_pressure_each_tenant_opens_only_a_few_more_connections()
     {
-        int Join(uint host) => Enumerable.Range(0, 100).Count(_ => _memory.Open(0, () => { }).TryJoin(new Tenant(host)));
+        int Join(uint host) => Enumerable.Range(0, 100).Count(_ =>
+            _memory.Open(0, () => { }) is var holder && holder.TryJoin(new Tenant(host)) && (holder.IsConsumer = true));
         Join(1).ShouldBe(100);
 
         _memory.IsUnderPressure = true;
@@ -126,6 +127,44 @@ public sealed class ByteBudgetTests
         (Join(1), Join(2)).ShouldBe((ByteBudget.MaxConnectionsUnderPressure, ByteBudget.MaxConnectionsUnderPressure));
         _memory.IsUnderPressure = false;
         Join(1).ShouldBe(100);
+    }
+
+    [Fact]
+    public void Under_pressure_consumers_replace_new_connections_that_do_not_consume()
+    {
+        ByteBudget.Holder earlier = Open(1, 0);
+        _memory.IsUnderPressure = true;
+        ByteBudget.Holder[] publishers = [.. Enumerable.Range(0, ByteBudget.MaxConnectionsUnderPressure).Select(_ => Open(1, 0))];
+
+        for (int i = 0; i < 5; i++)
+        {
+            Open(1, 0).IsConsumer = true;
+        }
+
+        (publishers.Count(holder => holder.IsEvicted), earlier.IsEvicted).ShouldBe((5, false));
+    }
+
+    [Fact]
+    public void Under_pressure_only_the_large_tenants_must_not_grow()
+    {
+        ByteBudget.Holder[] tenants = [Open(1, 0, fixedBytes: 800), Open(2, 0, fixedBytes: 101), Open(3, 0, fixedBytes: 99)];
+        tenants.ShouldAllBe(holder => !holder.MustNotGrow);
+
+        _memory.IsUnderPressure = true;
+
+        tenants.Select(holder => holder.MustNotGrow).ShouldBe([true, true, false]);
+    }
+
+    [Fact]
+    public void Receives_leave_space_for_their_buffers_and_for_settlements()
+    {
+        ByteBudget.Holder[] workers = [.. Enumerable.Range(0, 100).Select(_ => Open(1, 0))];
+        ByteBudget.Holder[] served = Array.FindAll(workers, worker => worker.TryReserve(20, MemoryUse.Consuming));
+        Array.ForEach(served, worker => worker.Add(10));
+        _memory.IsUnderPressure = true;
+
+        (served.Length, workers.Any(worker => worker.IsEvicted)).ShouldBe((25, false));
+        workers[0].TryReserve(50, MemoryUse.Settling).ShouldBeTrue();
     }
 
     private ByteBudget.Holder Open(uint virtualHost, long bytes, int fixedBytes = 0)

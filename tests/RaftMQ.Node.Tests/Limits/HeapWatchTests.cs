@@ -73,6 +73,18 @@ public sealed class HeapWatchTests : IDisposable
     }
 
     [Fact]
+    public void The_doubling_does_not_run_over_into_the_next_tenant()
+    {
+        ByteBudget.Holder[] neighbours = Open(8);
+        ByteBudget.Holder[] greedy = [.. Enumerable.Range(0, 4).Select(_ => _budget.Open(1_000_000, () => { }))];
+        Array.ForEach(greedy, connection => connection.TryJoin(new Tenant(1)));
+
+        Array.ForEach([80, 80, 80, 80], Measure);
+
+        (greedy.Count(each => each.IsEvicted), neighbours.Count(each => each.IsEvicted)).ShouldBe((4, 1));
+    }
+
+    [Fact]
     public void Consumers_may_stay_after_closing_all_connections_has_not_helped_until_the_heap_grows_again()
     {
         ByteBudget.Holder[] first = Open(2);

@@ -248,6 +248,32 @@ public sealed class PausedPublisherTests : ChannelTest
         Delivered.ShouldBe(Enumerable.Range(1, sent).Select(i => $"{i}"));
     }
 
+    [Fact]
+    public async Task Publishers_that_are_paused_again_and_again_in_a_small_window_all_finish()
+    {
+        await using TestCluster cluster = await TestCluster.StartAsync(configure: options => options with { MaxRequests = 3 });
+        await using IConnection connection = await cluster.ConnectAsync();
+        IChannel channel = await connection.CreateChannelAsync();
+        await channel.QueueDeclareAsync("a", durable: true, exclusive: false, autoDelete: false);
+        await cluster.DoAsync(new ChangeLimits(new LimitChanges().Set(EngineLimit.MaxMessages, 150)));
+        uint purged = 0;
+
+        Task publishing = Task.WhenAll(Enumerable.Range(0, 4).Select(async _ =>
+        {
+            await using IConnection own = await cluster.ConnectAsync();
+            IChannel publisher = await own.CreateChannelAsync();
+            for (int i = 0; i < 250; i++)
+            {
+                await publisher.BasicPublishAsync("", "a", new byte[4_000]);
+            }
+
+            await publisher.MessageCountAsync("a");
+        }));
+
+        await Eventually.TrueAsync(async () => (purged += await channel.QueuePurgeAsync("a")) == 1_000, () => $"{purged} came");
+        await publishing;
+    }
+
     private static void AddPublish(FrameWriter frames, string body)
     {
         frames.Add(1, AmqpMethod.BasicPublish, (ushort)0, "", "a", (byte)0);

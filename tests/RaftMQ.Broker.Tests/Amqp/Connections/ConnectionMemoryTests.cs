@@ -167,13 +167,30 @@ public sealed class ConnectionMemoryTests
     }
 
     [Fact]
+    public async Task Under_pressure_a_worker_that_publishes_before_it_acknowledges_drains_its_queue()
+    {
+        await using TestCluster cluster = await StartAsync();
+        await using IConnection worker = await cluster.ConnectAsync();
+        IChannel channel = await worker.CreateChannelAsync();
+        await channel.QueueDeclareAsync("a", true, false, false);
+        await channel.BasicPublishAsync("", "a", new byte[1]);
+        ulong tag = await ConsumeOneAsync(channel, "a", "c");
+
+        cluster.BrokerOf(1).Memory.IsUnderPressure = true;
+        await channel.BasicPublishAsync("", "results", new byte[1]);
+        await channel.BasicAckAsync(tag, multiple: false);
+
+        await TestCluster.EventuallyAsync(() => cluster.QueuesOf(1).Status.MessageCount == 0);
+    }
+
+    [Fact]
     public async Task The_connection_with_the_most_channels_is_shed_and_is_told_why()
     {
         await using TestCluster cluster = await StartAsync();
         await using IConnection small = await cluster.ConnectAsync(), large = await cluster.ConnectAsync();
         await large.CreateChannelAsync();
 
-        cluster.BrokerOf(1).Memory.EndLargestHolder().ShouldBeTrue();
+        cluster.BrokerOf(1).Memory.EndLargestHolders(1).Closed.ShouldBe(1);
 
         await TestCluster.EventuallyAsync(() => large.CloseReason is not null);
         $"{large.CloseReason!.ReplyCode} {large.CloseReason.ReplyText}".ShouldMatch("^506 .*low on memory");

@@ -72,7 +72,7 @@ public sealed class MeteredConnectionTests
         using TcpClient client = await SendAsync(listener, $"PUT / HTTP/1.1\r\nHost: t\r\n{framing}{new string('x', 100_000)}");
 
         await TestCluster.EventuallyAsync(() => _budget.UsedBytes == 200_000);
-        _budget.EndLargestHolder().ShouldBeTrue();
+        _budget.EndLargestHolders(1).Closed.ShouldBe(1);
         await TestCluster.EventuallyAsync(() => _budget.UsedBytes + _budget.BytesOf(MemoryUse.Fixed) == 0);
     }
 
