@@ -19,7 +19,6 @@ global using Microsoft.Extensions.DependencyInjection;
 global using Microsoft.Extensions.Primitives;
 global using Microsoft.OpenApi;
 global using RaftMQ.Broker;
-global using RaftMQ.Broker.Cluster;
 global using RaftMQ.Broker.Security;
 global using RaftMQ.Contracts;
 global using RaftMQ.Http.Cluster;

@@ -43,13 +43,16 @@ internal sealed class ClientLimits
         }
 
         // The error texts are the same as in RabbitMQ.
-        string? RefusalInCluster(ClientUse use) =>
-            use.OfVirtualHost > ofHost ? $"access to vhost '{session.VirtualHost.Name}' refused for user '{key.User}': "
-                + $"connection limit ({ofHost}) is reached"
-            : !(use.OfUser > ofUser) ? null
-            : resource == Resource.Channels
-                ? $"number of channels opened for user '{key.User}' has reached the maximum allowed user limit of ({ofUser})"
-            : $"connection refused for user '{key.User}': user connection limit ({ofUser}) is reached";
+        string? RefusalInCluster(ClientUse use) => resource switch
+        {
+            _ when use.OfVirtualHost > ofHost => $"access to vhost '{session.VirtualHost.Name}' refused for user '{key.User}': "
+                + $"connection limit ({ofHost}) is reached",
+            Resource.Channels when use.OfUser > ofUser =>
+                $"number of channels opened for user '{key.User}' has reached the maximum allowed user limit of ({ofUser})",
+            _ when use.OfUser > ofUser =>
+                $"connection refused for user '{key.User}': user connection limit ({ofUser}) is reached",
+            _ => null,
+        };
     }
 
     public void Remove(ConnectedSession session, Resource resource, int count = 1) =>

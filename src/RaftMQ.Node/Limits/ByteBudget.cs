@@ -1,5 +1,3 @@
-using RaftMQ.Queues.Limits;
-
 namespace RaftMQ.Node.Limits;
 
 /// <summary>

@@ -1,6 +1,5 @@
 using System.Net;
 using System.Net.Sockets;
-using RaftMQ.Queues.Limits;
 
 namespace RaftMQ.Node.Limits;
 

@@ -140,7 +140,7 @@ internal sealed class HostAndPolicyChanges(EngineState state, RequestScope scope
         {
             SettingLayers layers = queue.Layers;
             layers = isOperator ? layers with { OperatorPolicy = found } : layers with { Policy = found };
-            state.Queues.Change(queue, layers, state.NowMs);
+            QueueTable.Change(queue, layers, state.NowMs);
             scope.Change(queue);
         }
 

@@ -77,7 +77,7 @@ internal sealed class QueueChanges(EngineState state, RequestScope scope, QueueR
         }
 
         queue.UsedAtMs = change.IsEmpty ? state.NowMs : queue.UsedAtMs;
-        state.Queues.Change(queue, layers, state.NowMs);
+        QueueTable.Change(queue, layers, state.NowMs);
         scope.Change(queue);
         return new RequestResult { Declared = new(queue.Id, IsNew: false) };
     }

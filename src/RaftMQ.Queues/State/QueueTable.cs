@@ -118,7 +118,7 @@ internal sealed class QueueTable(EngineMemory memory)
     }
 
     /// <summary>Gives a queue other overrides or policies.</summary>
-    public void Change(Queue queue, SettingLayers layers, long nowMs)
+    public static void Change(Queue queue, SettingLayers layers, long nowMs)
     {
         CountSize(queue, -1);
         queue.Change(layers, nowMs);

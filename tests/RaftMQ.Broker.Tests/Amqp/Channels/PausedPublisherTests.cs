@@ -256,18 +256,21 @@ public sealed class PausedPublisherTests : ChannelTest
         IChannel channel = await connection.CreateChannelAsync();
         await channel.QueueDeclareAsync("a", durable: true, exclusive: false, autoDelete: false);
         await cluster.DoAsync(new ChangeLimits(new LimitChanges().Set(EngineLimit.MaxMessages, 150)));
+        List<IChannel> publishers = [];
+        await using IConnection second = await cluster.ConnectAsync(), third = await cluster.ConnectAsync();
+        foreach (IConnection each in (IConnection[])[second, second, third, third])
+        {
+            publishers.Add(await each.CreateChannelAsync());
+        }
+
         uint purged = 0;
 
-        Task publishing = Task.WhenAll(Enumerable.Range(0, 4).Select(async _ =>
+        Task publishing = Task.WhenAll(publishers.Select(async publisher =>
         {
-            await using IConnection own = await cluster.ConnectAsync();
-            IChannel publisher = await own.CreateChannelAsync();
             for (int i = 0; i < 250; i++)
             {
                 await publisher.BasicPublishAsync("", "a", new byte[4_000]);
             }
-
-            await publisher.MessageCountAsync("a");
         }));
 
         await Eventually.TrueAsync(async () => (purged += await channel.QueuePurgeAsync("a")) == 1_000, () => $"{purged} came");
