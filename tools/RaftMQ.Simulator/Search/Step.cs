@@ -8,7 +8,7 @@ namespace RaftMQ.Simulator.Search;
 /// <param name="Family">Selects one of a few sets of queues. All queues of a family get what is published to it.</param>
 /// <param name="Count">How many objects or messages the step adds.</param>
 /// <param name="Percent">How many of the existing objects or deliveries the step removes or settles.</param>
-/// <param name="Width">The length of a run of the <paramref name="Order"/>, and the number of arguments or headers.</param>
+/// <param name="Width">The stride or short run of the <paramref name="Order"/>, and the number of arguments or headers.</param>
 /// <param name="Variant">Selects a type of queue or exchange, an outcome, or the kind of objects to remove.</param>
 internal sealed record Step(
     StepKind Kind, int Family, int Count, int Percent, KeyOrder Order, int Width, int NameBytes, int Variant, Features Features)
@@ -70,12 +70,15 @@ internal sealed record Step(
     {
         var random = new RandomSource((ulong)Variant);
         IEnumerable<int> rising = Enumerable.Range(0, count);
+
+        // Long runs grow with the step, so that a larger step shows more of the same effect.
+        int runLength = Width > 8 ? Math.Max(1, count / 2) : Width;
         return Order switch
         {
             KeyOrder.Rising => rising,
             KeyOrder.Falling => rising.Reverse(),
-            KeyOrder.FallingRuns => rising.Chunk(Width).SelectMany(Enumerable.Reverse),
-            KeyOrder.RisingRuns => rising.Chunk(Width).Reverse().SelectMany(run => run),
+            KeyOrder.FallingRuns => rising.Chunk(runLength).SelectMany(Enumerable.Reverse),
+            KeyOrder.RisingRuns => rising.Chunk(runLength).Reverse().SelectMany(run => run),
             KeyOrder.Strided => rising.OrderBy(key => key % Width),
             KeyOrder.OutsideIn => rising.Select(i => i % 2 == 0 ? i / 2 : count - 1 - (i / 2)),
             KeyOrder.Shuffled => rising.OrderBy(_ => random.Next()),
