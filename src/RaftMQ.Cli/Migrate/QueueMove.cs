@@ -351,10 +351,10 @@ internal sealed class QueueMove(MoveContext context, ListedQueue queue, string t
         long waitingSince = TimeProvider.System.GetTimestamp();
         while (true)
         {
-            foreach (TakenMessage message in target.TakeConfirmed().ToList())
+            if (target.TakeConfirmed().ToList() is [_, ..] confirmed)
             {
-                (Moved, Ready, _sourceFailures) = (Moved + 1, Math.Max(0, Ready - 1), 0);
-                await source.AcknowledgeAsync(message);
+                (Moved, Ready, _sourceFailures) = (Moved + confirmed.Count, Math.Max(0, Ready - confirmed.Count), 0);
+                await source.AcknowledgeAsync(confirmed);
             }
 
             if (isDone())

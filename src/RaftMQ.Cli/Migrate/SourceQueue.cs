@@ -97,10 +97,14 @@ internal sealed class SourceQueue(IChannel channel, string name)
         }
     }
 
-    public Task AcknowledgeAsync(TakenMessage message)
+    public async Task AcknowledgeAsync(IReadOnlyCollection<TakenMessage> messages)
     {
-        _unprovenAcks++;
-        return _sender.SendAsync(channel.BasicAckAsync(message.Tag, multiple: false));
+        // Count all of them first, because the channel may fail in the middle.
+        _unprovenAcks += messages.Count;
+        foreach (TakenMessage message in messages)
+        {
+            await _sender.SendAsync(channel.BasicAckAsync(message.Tag, multiple: false));
+        }
     }
 
     /// <summary>After the end of the channel: how many moved messages the source may deliver again. Counts each once.</summary>
