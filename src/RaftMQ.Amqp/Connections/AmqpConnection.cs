@@ -316,7 +316,7 @@ internal sealed class AmqpConnection : IConnectedClient, IDisposable
         _socket.Transport.Input.CancelPendingRead();
         if (Memory.BlockedSince != 0)
         {
-            Abort("the client did not read, and its memory was needed");
+            Abort(Outbox.NotRead);
         }
     }
 

@@ -9,6 +9,8 @@ namespace RaftMQ.Amqp.Connections;
 /// </summary>
 internal sealed class Outbox(ByteBudget.Holder memory)
 {
+    public const string NotRead = "the client did not read, and its memory was needed";
+
     /// <summary>The maximum number of replies and messages that the loop takes from the queue at once.</summary>
     private const int MaxAtOnce = 256;
 
@@ -150,19 +152,19 @@ internal sealed class Outbox(ByteBudget.Holder memory)
                 {
                     if (_taken[_next] is ConsumerMessage { MustLoad: true })
                     {
-                        await FlushAsync(output);
+                        await FlushAsync(output, abort);
                         await LoadAsync(load);
                     }
 
                     WritePiece(output, abort);
                     if (_unflushedBytes >= memory.FixedBytes)
                     {
-                        await FlushAsync(output);
+                        await FlushAsync(output, abort);
                     }
                 }
 
                 EndLease();
-                await FlushAsync(output);
+                await FlushAsync(output, abort);
                 OnAllWritten();
             }
         }
@@ -329,7 +331,7 @@ internal sealed class Outbox(ByteBudget.Holder memory)
     /// Flushes, and waits until the socket accepts more bytes. While waiting, drops the payloads if other clients need the
     /// memory.
     /// </summary>
-    private async ValueTask FlushAsync(PipeWriter output)
+    private async ValueTask FlushAsync(PipeWriter output, Action<string> abort)
     {
         int bytes = _unflushedBytes;
         _unflushedBytes = 0;
@@ -344,6 +346,12 @@ internal sealed class Outbox(ByteBudget.Holder memory)
         Task<FlushResult> blocked = flush.AsTask();
         memory.BlockedSince = memory.Budget.Clock.GetTimestamp();
         memory.Add(bytes);
+        if (memory.IsEvicted)
+        {
+            // The memory of an evicted connection counts for no tenant, so it must not wait for its client.
+            abort(NotRead);
+        }
+
         while (!blocked.IsCompleted)
         {
             if (memory.IsScarce && memory.Budget.Clock.GetElapsedTime(_turnBegan) >= Turn)

@@ -23,6 +23,9 @@ public sealed class ConnectedSession : BrokerSession, IHoldingSession
     /// </summary>
     private const int MaxCachedTargets = 256;
 
+    /// <summary>The memory of an entry of <see cref="_permitted"/>, without its names.</summary>
+    private const int CachedTargetBytes = 96;
+
     /// <summary>
     /// How long an exchange stays cached. A stale entry is harmless, because the engine refuses a message to a deleted exchange.
     /// </summary>
@@ -37,6 +40,7 @@ public sealed class ConnectedSession : BrokerSession, IHoldingSession
     /// <see cref="_rightsVersion"/> changes. A cache hit needs no pattern match and no allocation.
     /// </summary>
     private HashSet<(Utf8Text Exchange, Utf8Text Key)>? _permitted;
+    private int _permittedBytes;
     private long _rightsVersion = -1;
     private bool _mayPublishAnything;
     private bool _hasTopicPermissions;
@@ -121,7 +125,7 @@ public sealed class ConnectedSession : BrokerSession, IHoldingSession
         {
             _rightsVersion = version;
             (_mayPublishAnything, _hasTopicPermissions) = (Caller.MayPublishAnything(VirtualHost.Id), Caller.HasTopicPermissions);
-            _permitted?.Clear();
+            ForgetPermittedTargets();
         }
 
         // The cache does not know the keys in CC and BCC, which a topic permission restricts, too.
@@ -259,16 +263,25 @@ public sealed class ConnectedSession : BrokerSession, IHoldingSession
         await Caller.RequireAsync(publish, Aborted);
         if ((_permitted ??= []).Count == MaxCachedTargets)
         {
-            _permitted.Clear();
+            ForgetPermittedTargets();
         }
 
         (Utf8Text exchange, Utf8Text key) = TargetOf(message);
-        if (Caller.MayAlways(publish))
+        if (Caller.MayAlways(publish) && _permitted.Add((new(exchange.Bytes.ToArray()), new(key.Bytes.ToArray()))))
         {
-            _permitted.Add((new(exchange.Bytes.ToArray()), new(key.Bytes.ToArray())));
+            int bytes = CachedTargetBytes + exchange.Bytes.Length + key.Bytes.Length;
+            _permittedBytes += bytes;
+            Client.Memory.Add(bytes);
         }
 
         await RequireExchangeAsync(exchange);
+    }
+
+    private void ForgetPermittedTargets()
+    {
+        _permitted?.Clear();
+        Client.Memory.Add(-_permittedBytes);
+        _permittedBytes = 0;
     }
 
     private ValueTask RequireExchangeAsync(Utf8Text name)

@@ -61,8 +61,9 @@ internal static class ConnectionRoutes
         }
 
         JsonObject json = ClientJson.Of(first);
-        json["consumer_details"] = new JsonArray([.. parts.SelectMany(part => part.Consumers).Select(ClientJson.Of)]);
-        Write(context, json);
+        json[ClientJson.ConsumerDetails] = new JsonArray();
+        await ManagementResponse.SendAsync(
+            context, json, ClientJson.ConsumerDetails, parts.SelectMany(part => part.Consumers).Select(ClientJson.Of));
     }
 
     private static async Task ListConsumersAsync(HttpContext context)

@@ -17,7 +17,7 @@ internal sealed class ListQuery
     private const int MaxSortCharacters = 255;
 
     private readonly string _name;
-    private readonly NamePattern? _pattern;
+    private readonly bool _isPattern;
     private readonly string[] _sort;
     private readonly bool _isReversed;
     private readonly string[][] _columns;
@@ -28,7 +28,7 @@ internal sealed class ListQuery
         Page = Number(query, "page", 1, int.MaxValue);
         PageSize = Number(query, "page_size", DefaultPageSize, MaxPageSize);
         _name = query["name"].ToString();
-        _pattern = query["use_regex"] == "true" && _name.Length > 0 ? new NamePattern(_name) : null;
+        _isPattern = query["use_regex"] == "true" && _name.Length > 0;
         _sort = query["sort"].ToString().Split('.', StringSplitOptions.RemoveEmptyEntries);
         _isReversed = query["sort_reverse"] == "true";
         string[] columns = query["columns"].ToString().Split(',', StringSplitOptions.RemoveEmptyEntries);
@@ -45,9 +45,18 @@ internal sealed class ListQuery
     /// <exception cref="ProblemException">A parameter is wrong.</exception>
     public static ListQuery Read(HttpRequest request) => new(request.Query);
 
-    /// <summary>Whether a name matches the client's filter.</summary>
-    /// <exception cref="ProblemException">Matching the client's pattern has timed out.</exception>
-    public bool Matches(string name) => _pattern?.Matches(name) ?? name.Contains(_name, StringComparison.OrdinalIgnoreCase);
+    /// <summary>The client's filter for names. Building a pattern is slow, so it waits for its turn like a large list.</summary>
+    /// <exception cref="ProblemException">The pattern is wrong. The filter throws it if matching takes too long.</exception>
+    public async ValueTask<Func<string, bool>> ReadFilterAsync(HttpContext context)
+    {
+        if (!_isPattern)
+        {
+            return name => name.Contains(_name, StringComparison.OrdinalIgnoreCase);
+        }
+
+        await ApiRequest.Of(context).ReserveResponseAsync();
+        return new NamePattern(_name).Matches;
+    }
 
     /// <summary>Puts items into the order that the client wants.</summary>
     public T[] Sort<T>(T[] items, Func<T, JsonObject> toJson)

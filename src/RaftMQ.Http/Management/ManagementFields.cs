@@ -1,3 +1,5 @@
+using System.Runtime.InteropServices;
+
 namespace RaftMQ.Http.Management;
 
 /// <summary>
@@ -8,6 +10,12 @@ namespace RaftMQ.Http.Management;
 internal readonly struct ManagementFields(JsonElement json)
 {
     private const string Example = "{}";
+
+    /// <summary>
+    /// Bounds the JSON of a text or a table before it is decoded, because decoding makes several copies. The largest headers of a
+    /// message fit, even if each byte is escaped.
+    /// </summary>
+    private const int MaxDecodedBytes = 6 * MessageContent.MaxPropertyBytes;
 
     /// <summary>Reads the object in the body of a request. An empty body has no fields.</summary>
     public static async Task<ManagementFields> ReadAsync(HttpContext context)
@@ -31,7 +39,8 @@ internal readonly struct ManagementFields(JsonElement json)
 
     /// <summary>A string; null if the field is missing.</summary>
     /// <exception cref="ProblemException">The field has another type.</exception>
-    public string? Text(string name) => Utf8(name) is { } text ? Encoding.UTF8.GetString(text) : null;
+    public string? Text(string name) =>
+        FindSmall(name) is not null && Utf8(name) is { } text ? Encoding.UTF8.GetString(text) : null;
 
     /// <summary>A string as UTF-8 bytes; null if the field is missing.</summary>
     /// <exception cref="ProblemException">The field has another type.</exception>
@@ -83,7 +92,7 @@ internal readonly struct ManagementFields(JsonElement json)
     public FieldTable Table(string name)
     {
         // RabbitMQ treats an empty list as an empty object, and writes empty lists in its own responses.
-        bool isEmpty = Find(name) is not { } value || value.ValueKind == JsonValueKind.Null
+        bool isEmpty = FindSmall(name) is not { } value || value.ValueKind == JsonValueKind.Null
             || (value.ValueKind == JsonValueKind.Array && value.GetArrayLength() == 0);
         return isEmpty ? default : ToTable(name, Find(name)!.Value);
     }
@@ -119,7 +128,7 @@ internal readonly struct ManagementFields(JsonElement json)
 
     /// <summary>A list of strings, or one comma-separated string; null if the field is missing.</summary>
     /// <exception cref="ProblemException">The field has another type.</exception>
-    public string[]? Words(string name) => Find(name) is not { ValueKind: JsonValueKind.Array } list
+    public string[]? Words(string name) => FindSmall(name) is not { ValueKind: JsonValueKind.Array } list
         ? Text(name)?.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)
         : [.. list.EnumerateArray().Select(item =>
             item.ValueKind == JsonValueKind.String ? item.GetString()! : throw Refused(name, "a list of strings"))];
@@ -129,6 +138,12 @@ internal readonly struct ManagementFields(JsonElement json)
 
     private JsonElement? Find(string name) =>
         json.ValueKind == JsonValueKind.Object && json.TryGetProperty(name, out JsonElement value) ? value : null;
+
+    private JsonElement? FindSmall(string name) =>
+        Find(name) is { } value && JsonMarshal.GetRawUtf8Value(value).Length > MaxDecodedBytes
+            ? throw new ProblemException(
+                Problem.Of(Reason.BadValue, $"the field \"{name}\" is too long", $"it may have {MaxDecodedBytes} bytes of JSON"))
+            : Find(name);
 
     private static bool HasContent(JsonElement value) => value.ValueKind switch
     {

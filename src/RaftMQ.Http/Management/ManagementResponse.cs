@@ -54,8 +54,9 @@ internal static class ManagementResponse
         HttpContext context, IEnumerable<T> items, Func<T, string> nameOf, Func<T, JsonObject> toJson)
     {
         var query = ListQuery.Read(context.Request);
+        Func<string, bool> matches = await query.ReadFilterAsync(context);
         T[] all = [.. items];
-        T[] found = query.Sort([.. all.Where(item => query.Matches(nameOf(item)))], toJson);
+        T[] found = query.Sort([.. all.Where(item => matches(nameOf(item)))], toJson);
         T[] page = query.PageOf(found);
         await using Utf8JsonWriter writer = Begin(context);
         if (query.IsPaged)
@@ -75,6 +76,35 @@ internal static class ManagementResponse
         {
             writer.WriteEndObject();
         }
+    }
+
+    /// <summary>
+    /// Sends the fields of one object that the client asks for. If the object has the field <paramref name="listName"/>, the
+    /// items are streamed in its place.
+    /// </summary>
+    public static async Task SendAsync(HttpContext context, JsonObject json, string listName, IEnumerable<JsonObject> items)
+    {
+        JsonObject selected = ListQuery.Read(context.Request).Select(json);
+        await using Utf8JsonWriter writer = Begin(context);
+        writer.WriteStartObject();
+        foreach ((string name, JsonNode? value) in selected)
+        {
+            writer.WritePropertyName(name);
+            if (name == listName)
+            {
+                await WriteListAsync(context, writer, items);
+            }
+            else if (value is null)
+            {
+                writer.WriteNullValue();
+            }
+            else
+            {
+                value.WriteTo(writer);
+            }
+        }
+
+        writer.WriteEndObject();
     }
 
     /// <summary>Sends a list that has no pages and no filter, as fast as the client reads it.</summary>

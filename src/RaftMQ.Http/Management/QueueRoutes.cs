@@ -42,12 +42,9 @@ internal static class QueueRoutes
             await context.Session().Queues.FindWithStatisticsAsync(name) ?? throw ManagementPaths.NotFound($"no queue '{name}'"));
         JsonObject described =
             StatisticsJson.AddQueue(Describe(context, queue, context.RouteText("vhost")), queue, history, query);
-        if (!query.IsDisabled)
-        {
-            await StatisticsJson.AddQueueDetailsAsync(context, described, queue.Queue);
-        }
-
-        ManagementResponse.Write(context, ListQuery.Read(context.Request).Select(described));
+        IEnumerable<JsonObject> consumers =
+            query.IsDisabled ? [] : await StatisticsJson.AddQueueDetailsAsync(context, described, queue.Queue);
+        await ManagementResponse.SendAsync(context, described, ClientJson.ConsumerDetails, consumers);
     }
 
     private static JsonObject Describe(HttpContext context, QueueWithStatistics queue, string host) =>

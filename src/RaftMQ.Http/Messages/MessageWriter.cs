@@ -65,6 +65,11 @@ internal static class MessageWriter
         }
 
         ReceivedMessage message = received[0];
+        if (message.Content.Properties.Length > PieceBytes)
+        {
+            await ApiRequest.Of(context).ReserveResponseAsync();
+        }
+
         Message stored = message.Delivery.Message;
         MessageProperties.TryRead(message.Content.Properties, out MessageProperties properties);
         response.ContentType = properties.ContentType is { } type && IsPrintable(type) ? type : UnknownType;

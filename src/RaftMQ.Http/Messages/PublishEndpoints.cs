@@ -12,6 +12,9 @@ internal static class PublishEndpoints
     /// <summary>The response for up to this many messages is one write to the socket. A longer one is streamed.</summary>
     private const int MaxUnstreamedResults = 100;
 
+    /// <summary>The objects of one message of a list, from its request to its result.</summary>
+    private const int BytesPerMessage = 512;
+
     public static void Map(IEndpointRouteBuilder routes)
     {
         RouteGroupBuilder api = routes.MapFeature("Messages").InVirtualHost();
@@ -91,6 +94,13 @@ internal static class PublishEndpoints
     private static async Task SubmitAsync(
         HttpContext context, BrokerSession session, NewMessage[] messages, IdempotencyKey key, string confirm)
     {
+        if (messages.Length > 1)
+        {
+            // Each message repeats the target and the trace context, so a list can be far larger than its body.
+            MeteredConnection.Of(context).Reserve(
+                messages.Sum(message => BytesPerMessage + (2L * (message.Content.EncodedBytes - message.Content.Body.Length))));
+        }
+
         if (confirm == "none")
         {
             await session.Messages.PublishUnconfirmedAsync(messages, key.Text);

@@ -47,7 +47,9 @@ internal sealed class ApiRequest : IClientConnection
     private Task AddHeadersAsync()
     {
         IHeaderDictionary headers = _context.Response.Headers;
-        if (Service.Connections.IsDraining)
+
+        // Kestrel would keep a large table of headers for the next response, in memory that nobody counts.
+        if (Service.Connections.IsDraining || headers.Count > HttpLimits.MaxHeaderCount)
         {
             headers.Connection = "close";
         }

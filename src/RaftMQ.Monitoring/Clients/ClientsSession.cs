@@ -4,7 +4,7 @@ namespace RaftMQ.Monitoring.Clients;
 public sealed class ClientsSession
 {
     /// <summary>A queue with more consumers than this counts as a large response.</summary>
-    internal const int FewConsumers = 100;
+    private const int FewConsumers = 10;
 
     private readonly BrokerSession _session;
     private readonly NodeMonitor _monitor;

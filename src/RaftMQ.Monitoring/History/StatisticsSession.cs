@@ -9,6 +9,8 @@ public sealed class StatisticsSession
     /// <summary>How many delayed and parked messages are skipped in the search for the head of a queue.</summary>
     private const int MaxSkippedMessages = 100;
 
+    private const int MaxNamedConsumers = 100;
+
     private readonly BrokerSession _session;
     private readonly NodeMonitor _monitor;
 
@@ -34,7 +36,7 @@ public sealed class StatisticsSession
         QueueCondition condition = await _session.ReadAsync(state => ConditionOf(state, queue))
             ?? throw new ProblemException(Outcomes.NoSuchQueue($"{queue}"));
         ListPage<ListedConsumer> consumers = condition.WaitsForConsumers
-            ? await new ClientsSession(_session, _monitor).ListNamedConsumersAsync(queue, ClientsSession.FewConsumers)
+            ? await new ClientsSession(_session, _monitor).ListNamedConsumersAsync(queue, MaxNamedConsumers)
             : new([], 0);
         return (condition.Info, condition.Diagnose(consumers.Items));
     }

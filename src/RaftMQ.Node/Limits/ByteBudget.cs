@@ -19,13 +19,16 @@ public sealed class ByteBudget(long limit, TimeProvider clock)
     private readonly Lock _gate = new();
     private readonly Dictionary<Tenant, Account> _accounts = [];
     private readonly HashSet<Account> _waitingAccounts = [];
-    private readonly Usage _all = new();
+    private readonly MemoryUsage _all = new();
 
     /// <summary>Evicted connections count only here, because their memory is about to be freed.</summary>
-    private readonly Usage _evicted = new();
+    private readonly MemoryUsage _evicted = new();
 
     /// <summary>Rises with each change of <see cref="IsUnderPressure"/>, so it is odd under pressure.</summary>
     private volatile int _pressureEpoch;
+
+    /// <summary>The most that all clients have held at a measurement of the current pressure.</summary>
+    private long _peakBytes;
 
     public long Limit => limit;
 
@@ -43,6 +46,7 @@ public sealed class ByteBudget(long limit, TimeProvider clock)
             lock (_gate)
             {
                 _pressureEpoch += value == IsUnderPressure ? 0 : 1;
+                _peakBytes = value ? Math.Max(_peakBytes, _all.WithFixed + _evicted.WithFixed) : 0;
                 GrantLeases();
             }
         }
@@ -59,17 +63,21 @@ public sealed class ByteBudget(long limit, TimeProvider clock)
     /// Closes the largest connections of the one tenant that holds the most, with fixed costs and leases. Choosing the tenant
     /// first protects a single large connection from a neighbour with thousands of small ones.
     /// </summary>
-    /// <returns>How many were closed, and whether any connection is left on the node.</returns>
-    public (int Closed, bool IsAnyLeft) EndLargestHolders(int count)
+    /// <returns>How many were closed, and whether another call could close more.</returns>
+    public (int Closed, bool IsAnyLeft) EndLargestHolders(int count, bool sparesSmallTenants = false)
     {
         lock (_gate)
         {
-            IEnumerable<Holder> ofTenant = _accounts.Values.MaxBy(account => account.Usage.WithFixed)?.Holders ?? [];
+            IEnumerable<Account> tenants = _accounts.Values.Where(account => !sparesSmallTenants || !IsSmall(account));
+            IEnumerable<Holder> ofTenant = tenants.MaxBy(account => account.Usage.WithFixed)?.Holders ?? [];
             Holder[] largest = [.. ofTenant.OrderByDescending(holder => holder.Usage.WithFixed).Take(count)];
             Array.ForEach(largest, holder => holder.Evict(isShed: true));
-            return (largest.Length, _accounts.Count > 0);
+            return (largest.Length, tenants.Any());
         }
     }
+
+    /// <summary>A tenant stays small when the large ones leave, because the heap may still have their memory.</summary>
+    private bool IsSmall(Account? account) => account?.Usage.WithFixed * 10 < Math.Max(_peakBytes, _all.WithFixed);
 
     /// <summary>Leases do not count here. They end soon, and must not cause a refusal or an eviction.</summary>
     private long ShareOf(Account account) => SharedLimit.ShareOf(limit, _all.Held - account.Usage.Held);
@@ -113,8 +121,8 @@ public sealed class ByteBudget(long limit, TimeProvider clock)
             long wanted = account.Usage.Held + bytes;
             if (wanted <= ShareOf(account))
             {
-                // The memory of evicted connections is free only when they have ended.
-                return _all.Held + _evicted.Held + bytes <= limit + (limit / 2);
+                // The memory of evicted connections is free only when they have ended. That must not stop a small tenant.
+                return wanted <= limit / 16 || _all.Held + _evicted.Held + bytes <= limit + (limit / 2);
             }
 
             Account largest = _accounts.Values.MaxBy(each => each.Usage.Held)!;
@@ -184,7 +192,7 @@ public sealed class ByteBudget(long limit, TimeProvider clock)
         /// Whether the node is under pressure, and the tenant holds at least a tenth of all memory of clients. It can then
         /// only consume, settle, delete, and see the status. Smaller tenants are not the cause, and go on. Lock-free.
         /// </summary>
-        public bool MustNotGrow => _budget.IsUnderPressure && !(Account?.Usage.WithFixed * 10 < _budget._all.WithFixed);
+        public bool MustNotGrow => _budget.IsUnderPressure && !_budget.IsSmall(Account);
 
         /// <summary>Whether the tenant uses more than half of its share, or waits for a lease. Lock-free.</summary>
         public bool IsScarce => !FitsHalfShare(0);
@@ -207,7 +215,7 @@ public sealed class ByteBudget(long limit, TimeProvider clock)
         /// <summary>Null after an eviction, and when a disposed holder holds nothing more.</summary>
         internal Account? Account { get; private set; }
 
-        internal Usage Usage { get; } = new();
+        internal MemoryUsage Usage { get; } = new();
 
         internal bool IsStalled => IsLongAgo(BlockedSince) || IsLongAgo(PartialFrameSince);
 
@@ -364,7 +372,7 @@ public sealed class ByteBudget(long limit, TimeProvider clock)
             lock (_budget._gate)
             {
                 CancelLease();
-                foreach (MemoryUse use in Usage.Uses.Where(use => use != MemoryUse.Paused))
+                foreach (MemoryUse use in MemoryUsage.Uses.Where(use => use != MemoryUse.Paused))
                 {
                     Book(use, -Usage[use]);
                 }
@@ -444,38 +452,12 @@ public sealed class ByteBudget(long limit, TimeProvider clock)
         }
     }
 
-    /// <summary>The bytes of each use: of one connection, one tenant, or the whole node.</summary>
-    internal sealed class Usage
-    {
-        public static readonly MemoryUse[] Uses = Enum.GetValues<MemoryUse>();
-
-        private readonly long[] _bytes = new long[Uses.Length];
-
-        /// <summary>The memory that only the client can free.</summary>
-        public long Held => this[MemoryUse.Buffered] + this[MemoryUse.Paused] + this[MemoryUse.Incoming]
-            + this[MemoryUse.Consuming] + this[MemoryUse.Settling];
-
-        public long Total => Held + this[MemoryUse.Leased];
-
-        public long WithFixed => Total + this[MemoryUse.Fixed];
-
-        public ref long this[MemoryUse use] => ref _bytes[(int)use];
-
-        public void Add(Usage other, int sign)
-        {
-            foreach (MemoryUse use in Uses)
-            {
-                this[use] += sign * other[use];
-            }
-        }
-    }
-
     /// <summary>The connections of one tenant that are not evicted.</summary>
     internal sealed class Account(Tenant tenant)
     {
         public Tenant Tenant => tenant;
 
-        public Usage Usage { get; } = new();
+        public MemoryUsage Usage { get; } = new();
 
         public HashSet<Holder> Holders { get; } = [];
 

@@ -114,7 +114,9 @@ public sealed class HeapWatch : IDisposable
     /// <summary>Closes twice as many connections as the last time, because nobody knows how much each of them frees.</summary>
     private void CloseConnections(long liveBytes)
     {
-        (int closed, bool isAnyLeft) = _budget.EndLargestHolders(_connectionsToClose);
+        // Small tenants are closed only if the heap still grows after the large ones have gone.
+        (int closed, bool isAnyLeft) =
+            _budget.EndLargestHolders(_connectionsToClose, sparesSmallTenants: _closeFromBytes == Percent(CloseFrom));
 
         // The next tenant begins with one connection again.
         _connectionsToClose = closed < _connectionsToClose ? 1 : 2 * closed;

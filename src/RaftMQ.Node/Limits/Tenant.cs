@@ -36,3 +36,29 @@ public enum MemoryUse
     /// </summary>
     Fixed,
 }
+
+/// <summary>The bytes of each use: of one connection, one tenant, or the whole node.</summary>
+internal sealed class MemoryUsage
+{
+    public static readonly MemoryUse[] Uses = Enum.GetValues<MemoryUse>();
+
+    private readonly long[] _bytes = new long[Uses.Length];
+
+    /// <summary>The memory that only the client can free.</summary>
+    public long Held => this[MemoryUse.Buffered] + this[MemoryUse.Paused] + this[MemoryUse.Incoming]
+        + this[MemoryUse.Consuming] + this[MemoryUse.Settling];
+
+    public long Total => Held + this[MemoryUse.Leased];
+
+    public long WithFixed => Total + this[MemoryUse.Fixed];
+
+    public ref long this[MemoryUse use] => ref _bytes[(int)use];
+
+    public void Add(MemoryUsage other, int sign)
+    {
+        foreach (MemoryUse use in Uses)
+        {
+            this[use] += sign * other[use];
+        }
+    }
+}

@@ -145,6 +145,14 @@ public sealed class ByteBudgetTests
     }
 
     [Fact]
+    public void Evicted_connections_that_have_not_ended_yet_do_not_stop_a_small_tenant()
+    {
+        Enumerable.Range(0, 30).Select(_ => Open(1, 100)).ToArray().Count(holder => holder.IsEvicted).ShouldBe(21);
+
+        (Open(2, 0).TryReserve(50, MemoryUse.Incoming), Open(3, 0).TryReserve(80, MemoryUse.Incoming)).ShouldBe((true, false));
+    }
+
+    [Fact]
     public void Under_pressure_only_the_large_tenants_must_not_grow()
     {
         ByteBudget.Holder[] tenants = [Open(1, 0, fixedBytes: 800), Open(2, 0, fixedBytes: 101), Open(3, 0, fixedBytes: 99)];

@@ -76,12 +76,28 @@ public sealed class HeapWatchTests : IDisposable
     public void The_doubling_does_not_run_over_into_the_next_tenant()
     {
         ByteBudget.Holder[] neighbours = Open(8);
-        ByteBudget.Holder[] greedy = [.. Enumerable.Range(0, 4).Select(_ => _budget.Open(1_000_000, () => { }))];
+        ByteBudget.Holder[] greedy = [.. Enumerable.Range(0, 4).Select(_ => _budget.Open(40_000, () => { }))];
         Array.ForEach(greedy, connection => connection.TryJoin(new Tenant(1)));
 
         Array.ForEach([80, 80, 80, 80], Measure);
 
         (greedy.Count(each => each.IsEvicted), neighbours.Count(each => each.IsEvicted)).ShouldBe((4, 1));
+    }
+
+    [Fact]
+    public void A_small_tenant_goes_on_after_the_large_one_has_left_unless_the_heap_still_grows()
+    {
+        ByteBudget.Holder neighbour = Open(1)[0];
+        ByteBudget.Holder greedy = _budget.Open(1_000_000, () => { });
+        greedy.TryJoin(new Tenant(1));
+        Measure(75);
+        greedy.Dispose();
+
+        Array.ForEach([85, 85, 86], Measure);
+        (neighbour.MustNotGrow, neighbour.IsEvicted).ShouldBe((false, false));
+
+        Measure(88);
+        neighbour.IsEvicted.ShouldBeTrue();
     }
 
     [Fact]

@@ -2,6 +2,8 @@ namespace RaftMQ.Http.Management.Statistics;
 
 internal static class ClientJson
 {
+    public const string ConsumerDetails = "consumer_details";
+
     /// <summary>The connections of a list. The response warns of each node that is missing from the list.</summary>
     public static IEnumerable<ConnectionDetails> ConnectionsOf(HttpContext context, ClientList clients)
     {

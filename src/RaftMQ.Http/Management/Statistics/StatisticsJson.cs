@@ -74,15 +74,17 @@ internal static class StatisticsJson
     }
 
     /// <summary>Adds what RabbitMQ shows only for a single queue: its consumers, and the timestamp of its head.</summary>
-    public static async Task AddQueueDetailsAsync(HttpContext context, JsonObject json, QueueInfo queue)
+    /// <returns>The items of the field <see cref="ClientJson.ConsumerDetails"/>, which the caller must stream.</returns>
+    public static async Task<IEnumerable<JsonObject>> AddQueueDetailsAsync(HttpContext context, JsonObject json, QueueInfo queue)
     {
         ClientList clients = await context.Monitor().Clients.ListConsumerDetailsAsync(queue);
         ListedConsumerDetails[] consumers = [.. ClientJson.ConsumersOf(context, clients)];
-        json["consumer_details"] = new JsonArray([.. consumers.Select(ClientJson.Of)]);
+        json[ClientJson.ConsumerDetails] = new JsonArray();
         json["exclusive_consumer_tag"] = queue.Settings.Type == QueueType.Quorum ? null : TagOf(each => each.IsExclusive);
         json["single_active_consumer_tag"] = TagOf(each => each.IsSingleActive == true);
         json["head_message_timestamp"] =
             queue.Ready + queue.Held == 0 ? null : await context.Monitor().Statistics.ReadHeadTimestampAsync(queue.Name);
+        return consumers.Select(ClientJson.Of);
 
         string? TagOf(Func<ConsumerDetails, bool> isWanted) =>
             consumers.Select(each => each.Consumer).FirstOrDefault(isWanted)?.Tag;

@@ -105,6 +105,42 @@ public sealed class GreedyClientTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task A_list_counts_with_the_size_of_its_messages_and_not_only_of_its_body()
+    {
+        await StartWithFullUploadAsync();
+        string list = JsonSerializer.Serialize(new { messages = Enumerable.Repeat(new { body = "" }, 500) });
+
+        (await _node.As("eve").Post("/v1/queues/jobs/messages", """{"body":""}""".PadRight(list.Length))).Status.ShouldBe(200);
+        (await _node.As("eve").Post("/v1/queues/jobs/messages", list)).Reason.ShouldBe("overloaded");
+    }
+
+    [Theory]
+    [InlineData("""{"type":"*"}""", "type")]
+    [InlineData("""{"type":"direct","arguments":{"a":"*"}}""", "arguments")]
+    public async Task A_huge_field_of_the_management_api_is_refused_before_it_is_decoded(string json, string field)
+    {
+        await StartAsync();
+
+        Reply refused = await _node.As("eve").Put("/api/exchanges/%2F/x", json.Replace("*", new string('x', 1_600_000)));
+
+        refused.Body.ShouldContain($"the field \\\"{field}\\\" is too long");
+    }
+
+    [Theory]
+    [InlineData(10, null)]
+    [InlineData(1_000, "close")]
+    public async Task A_connection_ends_after_a_response_with_very_many_headers(int count, string? connection)
+    {
+        await StartAsync();
+        var message = new { body = "", headers = Enumerable.Range(0, count).ToDictionary(i => $"h{i}", _ => "") };
+        await _node.As("eve").Post("/v1/queues/jobs/messages", JsonSerializer.Serialize(message));
+
+        Reply received = await _node.As("eve").Post("/v1/queues/jobs/receive?raw=true");
+
+        (received.Status, received.Header("Connection")).ShouldBe((200, connection));
+    }
+
+    [Fact]
     public async Task Parsed_json_counts_until_its_request_ends()
     {
         await StartAsync(clientBytes: 2_000_000);
@@ -154,7 +190,8 @@ public sealed class GreedyClientTests : IAsyncDisposable
     [Fact]
     public async Task Unread_errors_of_lists_count_and_leave_memory_to_another_user()
     {
-        const long Limit = 2_000_000;
+        // Each list counts with about 1.2 MB until its response is sent.
+        const long Limit = 8_000_000;
         await StartAsync(clientBytes: Limit);
         byte[] list = JsonSerializer.SerializeToUtf8Bytes(new { messages = Enumerable.Repeat(new { body = "" }, 1_000) });
         string firstLine = $"POST /v1/queues/{string.Concat(Enumerable.Repeat("%22", 255))}/messages";
