@@ -32,7 +32,6 @@ public sealed class MeteredConnection : IDisposable
     // The fields below belong to the current request.
     private PipeReader? _unmeteredBody;
     private Task? _lease;
-    private bool _isEssential;
     private long _requestBytes;
     private long _incomingBytes;
     private long _settlingBytes;
@@ -87,9 +86,9 @@ public sealed class MeteredConnection : IDisposable
             throw Closing(Overloaded(Memory.Shortage));
         }
 
-        _isEssential = RouteConventions.IsEssential(context);
-        Memory.IsConsumer |= _isEssential;
-        if (Memory.MustNotGrow && !_isEssential)
+        // Only during the request: a client whose idle connection is closed loses nothing.
+        Memory.IsConsumer = RouteConventions.IsEssential(context);
+        if (Memory.MustNotGrow && !Memory.IsConsumer)
         {
             throw Overloaded(Memory.Shortage);
         }
@@ -112,7 +111,8 @@ public sealed class MeteredConnection : IDisposable
             return;
         }
 
-        if (_isEssential && _requestBytes <= MaxEssentialBytes && Memory.TryReserve(due, MemoryUse.Settling, _settlingBytes))
+        if (Memory.IsConsumer && _requestBytes <= MaxEssentialBytes
+            && Memory.TryReserve(due, MemoryUse.Settling, _settlingBytes))
         {
             _settlingBytes += due;
         }
@@ -161,7 +161,8 @@ public sealed class MeteredConnection : IDisposable
 
         Memory.Add(-_incomingBytes, MemoryUse.Incoming);
         Memory.Add(-_settlingBytes, MemoryUse.Settling);
-        (_unmeteredBody, _lease, _isEssential, _requestBytes, _incomingBytes, _settlingBytes) = (null, null, false, 0, 0, 0);
+        Memory.IsConsumer = false;
+        (_unmeteredBody, _lease, _requestBytes, _incomingBytes, _settlingBytes) = (null, null, 0, 0, 0);
     }
 
     private static ProblemException Overloaded(string what) => new(new Problem(Reason.Overloaded, what));

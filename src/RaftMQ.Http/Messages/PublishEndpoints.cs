@@ -109,7 +109,12 @@ internal static class PublishEndpoints
         }
 
         bool isExchange = !messages[0].Content.Exchange.IsEmpty;
-        await RespondAsync(context, await session.Messages.PublishAsync(messages, key.Text), isExchange);
+        PublishResult[] results = await session.Messages.PublishAsync(messages, key.Text);
+
+        // The response may wait for its client, and must not keep the messages meanwhile.
+        Array.Clear(messages);
+        MeteredConnection.Of(context).FreeRequest(context);
+        await RespondAsync(context, results, isExchange);
     }
 
     /// <summary>Not async, so that the results are not kept while the response waits for its client.</summary>

@@ -27,8 +27,8 @@ public sealed class ByteBudget(long limit, TimeProvider clock)
     /// <summary>Rises with each change of <see cref="IsUnderPressure"/>, so it is odd under pressure.</summary>
     private volatile int _pressureEpoch;
 
-    /// <summary>The most that all clients have held at a measurement of the current pressure.</summary>
-    private long _peakBytes;
+    /// <summary>Only rises during one pressure, because the heap may still have the memory of tenants that have left.</summary>
+    private long _smallTenantBytes;
 
     public long Limit => limit;
 
@@ -46,11 +46,14 @@ public sealed class ByteBudget(long limit, TimeProvider clock)
             lock (_gate)
             {
                 _pressureEpoch += value == IsUnderPressure ? 0 : 1;
-                _peakBytes = value ? Math.Max(_peakBytes, _all.WithFixed + _evicted.WithFixed) : 0;
+                _smallTenantBytes = value ? Math.Max(_smallTenantBytes, SmallTenantBytes()) : 0;
                 GrantLeases();
             }
         }
     }
+
+    /// <summary>Whether a tenant that holds these bytes could exhaust the heap before its next measurement.</summary>
+    internal Func<long, bool> EndangersHeap { get; set; } = _ => false;
 
     public long BytesOf(MemoryUse use) => _all[use] + _evicted[use];
 
@@ -76,8 +79,11 @@ public sealed class ByteBudget(long limit, TimeProvider clock)
         }
     }
 
-    /// <summary>A tenant stays small when the large ones leave, because the heap may still have their memory.</summary>
-    private bool IsSmall(Account? account) => account?.Usage.WithFixed * 10 < Math.Max(_peakBytes, _all.WithFixed);
+    private bool IsSmall(Account? account) => account?.Usage.WithFixed < _smallTenantBytes;
+
+    /// <summary>A tenth of all memory of clients. But the largest tenants are never small, however many there are.</summary>
+    private long SmallTenantBytes() => Math.Min(
+        (_all.WithFixed + _evicted.WithFixed) / 10, _accounts.Values.Max(account => (long?)account.Usage.WithFixed) / 2 ?? 0);
 
     /// <summary>Leases do not count here. They end soon, and must not cause a refusal or an eviction.</summary>
     private long ShareOf(Account account) => SharedLimit.ShareOf(limit, _all.Held - account.Usage.Held);
@@ -185,14 +191,15 @@ public sealed class ByteBudget(long limit, TimeProvider clock)
 
         public bool IsEvicted => _isEvicted;
 
-        /// <summary>Whether the client has consumed. Under pressure, only such clients can help.</summary>
+        /// <summary>Whether the client consumes. Under pressure, only such clients can help.</summary>
         public bool IsConsumer { get; set; }
 
         /// <summary>
-        /// Whether the node is under pressure, and the tenant holds at least a tenth of all memory of clients. It can then
-        /// only consume, settle, delete, and see the status. Smaller tenants are not the cause, and go on. Lock-free.
+        /// Whether the heap is nearly full, and the tenant is not small. It can then only consume, settle, delete, and see the
+        /// status. Small tenants are not the cause, and go on. Lock-free.
         /// </summary>
-        public bool MustNotGrow => _budget.IsUnderPressure && !_budget.IsSmall(Account);
+        public bool MustNotGrow =>
+            (_budget.IsUnderPressure && !_budget.IsSmall(Account)) || _budget.EndangersHeap(Account?.Usage.Held ?? 0);
 
         /// <summary>Whether the tenant uses more than half of its share, or waits for a lease. Lock-free.</summary>
         public bool IsScarce => !FitsHalfShare(0);
@@ -202,7 +209,7 @@ public sealed class ByteBudget(long limit, TimeProvider clock)
             && own >= SharedLimit.ShareOf(_budget.Limit / 4, _budget._all[MemoryUse.Paused] - own);
 
         /// <summary>Why the connection is refused or evicted, for its client and for the log.</summary>
-        public string Shortage => _isShed || _budget.IsUnderPressure ? "this node is low on memory"
+        public string Shortage => _isShed || _budget.IsUnderPressure || MustNotGrow ? "this node is low on memory"
             : $"the connections of this {(_tenant.User is null ? "vhost" : "user")} hold their share of "
                 + $"{_budget.Limit} bytes (budgets.clientBytes)";
 

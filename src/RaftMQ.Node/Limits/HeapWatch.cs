@@ -11,6 +11,12 @@ public sealed class HeapWatch : IDisposable
     private const int StopGrowthFrom = 70;
     private const int CloseFrom = 80;
 
+    /// <summary>A measurement takes about 100 ms. So from this percentage, with garbage, large tenants stop without one.</summary>
+    private const int StopAtOnceFrom = 80;
+
+    /// <summary>A tenant is large in that sense if it holds more than this percentage of the heap.</summary>
+    private const int LargeTenant = 10;
+
     /// <summary>The queues may still grow by this percentage of the heap. Small virtual hosts keep working with it.</summary>
     private const int Headroom = 2;
 
@@ -34,6 +40,7 @@ public sealed class HeapWatch : IDisposable
     {
         (_heap, _budget, _tellReplica, _logger) = (heap, budget, tellReplica, logger);
         _closeFromBytes = Percent(CloseFrom);
+        budget.EndangersHeap = heldBytes => heldBytes > Percent(LargeTenant) && heap.UsedBytes >= Percent(StopAtOnceFrom);
         _timer = budget.Clock.CreateTimer(_ => OnTimer(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
         ScheduleCheck();
     }

@@ -164,6 +164,17 @@ public sealed class ByteBudgetTests
     }
 
     [Fact]
+    public void Under_pressure_many_equal_tenants_are_all_large()
+    {
+        ByteBudget.Holder[] equal = [.. Enumerable.Range(1, 20).Select(host => Open((uint)host, 0, fixedBytes: 100))];
+        ByteBudget.Holder small = Open(21, 0, fixedBytes: 49);
+
+        _memory.IsUnderPressure = true;
+
+        (equal.Count(holder => holder.MustNotGrow), small.MustNotGrow).ShouldBe((20, false));
+    }
+
+    [Fact]
     public void Receives_leave_space_for_their_buffers_and_for_settlements()
     {
         ByteBudget.Holder[] workers = [.. Enumerable.Range(0, 100).Select(_ => Open(1, 0))];

@@ -41,6 +41,20 @@ public sealed class HeapWatchTests : IDisposable
     }
 
     [Fact]
+    public void A_large_tenant_stops_before_the_next_measurement_if_the_heap_fills_fast()
+    {
+        ByteBudget.Holder[] tenants = Open(2);
+        tenants[0].TryJoin(new Tenant(1));
+        tenants[0].TryReserve(_heap.LimitBytes / 9, MemoryUse.Incoming).ShouldBeTrue();
+        tenants[1].TryReserve(_heap.LimitBytes / 11, MemoryUse.Incoming).ShouldBeTrue();
+
+        (_heap.LivePercent, _heap.GarbagePercent) = (50, 29);
+        tenants.Select(tenant => tenant.MustNotGrow).ShouldBe([false, false]);
+        _heap.GarbagePercent = 31;
+        tenants.Select(tenant => tenant.MustNotGrow).ShouldBe([true, false]);
+    }
+
+    [Fact]
     public void Growth_stops_at_70_percent_and_continues_below_60()
     {
         ByteBudget.Holder[] connections = Open(3);

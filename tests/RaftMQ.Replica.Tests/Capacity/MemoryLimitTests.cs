@@ -3,6 +3,7 @@ using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
 using RaftMQ.Replica.Capacity;
+using RaftMQ.Replica.Members;
 using RaftMQ.Replica.Requests;
 using RaftMQ.Storage;
 
@@ -121,6 +122,26 @@ public sealed class MemoryLimitTests
         cluster.Pass(100);
         CeilingOf(cluster).ShouldNotBe(EngineLimits.Highest);
         cluster.Until(() => CeilingOf(cluster) == EngineLimits.Highest);
+    }
+
+    [Fact]
+    public void A_learner_sets_no_ceiling_until_it_votes()
+    {
+        var cluster = new TestCluster(seed: 77, nodes: 2, initialMembers: 1);
+        TestNode learner = cluster[2];
+        cluster[1].Start();
+        cluster.Until(() => cluster.Leader is not null);
+        learner.Start();
+        learner.Handle(new HeapPressureInput(HeadroomBytes: 0));
+        cluster.Change(new MemberAddition(TestCluster.MemberOf(2)));
+        cluster.Until(() => learner.Replica.Identity.Cluster.IsSet);
+
+        learner.DiskIsHeld = true;
+        cluster.Pass(100);
+        CeilingOf(cluster).ShouldBe(EngineLimits.Highest);
+
+        learner.DiskIsHeld = false;
+        cluster.Until(() => CeilingOf(cluster) < EngineLimits.Highest);
     }
 
     private static long? CeilingOf(TestCluster cluster) => cluster.Leader?.Replica.Machine.Limits.MemoryCeilingBytes;

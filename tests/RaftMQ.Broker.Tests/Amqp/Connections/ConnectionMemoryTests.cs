@@ -144,6 +144,23 @@ public sealed class ConnectionMemoryTests
     }
 
     [Fact]
+    public async Task The_cached_permissions_of_a_publisher_count()
+    {
+        const int Keys = 250;
+        await using TestCluster cluster = await SecuredCluster.StartAsync();
+        await cluster.AddUserAsync("app", configure: "", write: "^amq", read: "");
+        await using IConnection connection = await cluster.LogInAsync("app");
+        IChannel channel = await connection.CreateChannelAsync(new CreateChannelOptions(true, true));
+
+        for (int i = 0; i < Keys; i++)
+        {
+            await channel.BasicPublishAsync("", $"amq{i}".PadRight(255, 'q'), new byte[1]);
+        }
+
+        cluster.MemoryBytes.ShouldBeGreaterThan(Keys * 50);
+    }
+
+    [Fact]
     public async Task Under_pressure_publishers_wait_and_consumers_go_on()
     {
         await using TestCluster cluster = await StartAsync();

@@ -190,8 +190,7 @@ public sealed class GreedyClientTests : IAsyncDisposable
     [Fact]
     public async Task Unread_errors_of_lists_count_and_leave_memory_to_another_user()
     {
-        // Each list counts with about 1.2 MB until its response is sent.
-        const long Limit = 8_000_000;
+        const long Limit = 2_000_000;
         await StartAsync(clientBytes: Limit);
         byte[] list = JsonSerializer.SerializeToUtf8Bytes(new { messages = Enumerable.Repeat(new { body = "" }, 1_000) });
         string firstLine = $"POST /v1/queues/{string.Concat(Enumerable.Repeat("%22", 255))}/messages";

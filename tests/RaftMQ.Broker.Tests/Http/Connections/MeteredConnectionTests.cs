@@ -121,6 +121,23 @@ public sealed class MeteredConnectionTests
     }
 
     [Fact]
+    public async Task Under_pressure_idle_connections_do_not_keep_a_consumer_out()
+    {
+        await using Service service = await Service.StartAsync(new EngineLimits());
+        await service.Put("/v1/queues/a");
+        service.Broker.Memory.IsUnderPressure = true;
+        HttpClient[] clients =
+            [.. Enumerable.Range(0, ByteBudget.MaxConnectionsUnderPressure + 5).Select(_ => new HttpClient())];
+
+        foreach (HttpClient client in clients)
+        {
+            (await client.GetAsync($"http://{service.Address}/v1/queues/a", Limit)).StatusCode.ShouldBe(HttpStatusCode.OK);
+        }
+
+        Array.ForEach(clients, client => client.Dispose());
+    }
+
+    [Fact]
     public async Task Each_refused_message_of_a_long_list_has_its_code_and_the_first_errors_have_details()
     {
         await using Service service = await Service.StartAsync(new EngineLimits { MaxMessageBytes = 1_000 });
