@@ -3,7 +3,7 @@ using System.Security.Cryptography;
 
 namespace RaftMQ.Node;
 
-internal static class RandomId
+public static class RandomId
 {
     /// <summary>Returns 64 random bits. The result is never 0, because 0 means "not set".</summary>
     public static ulong Draw()

@@ -55,6 +55,13 @@ internal sealed class NewDataFolder : IDisposable
 
     public IFileSystem Files { get; }
 
+    public static Option<string> Option() => new("--data")
+    {
+        Description = "The data folder to create. It must be empty or missing.",
+        Required = true,
+        HelpName = "DIR",
+    };
+
     /// <summary>Requires that a folder is empty or can be created. <see cref="Ignored"/> names do not count.</summary>
     /// <exception cref="CommandFailedException">The folder is not empty, or cannot be created.</exception>
     public static void RequireEmpty(string path)

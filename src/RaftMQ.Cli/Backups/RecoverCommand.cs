@@ -18,12 +18,7 @@ internal static class RecoverCommand
         {
             Description = "Data folder of a remaining node, which is stopped. It is not changed.",
         };
-        var data = new Option<string>("--data")
-        {
-            Description = "The data folder to create. It must be empty or missing.",
-            Required = true,
-            HelpName = "DIR",
-        };
+        Option<string> data = NewDataFolder.Option();
         Option<string> client = SharedOptions.Client("New address of the node for clients. [default: as before]");
         Option<string> peer = SharedOptions.Peer("New address of the node for other nodes. [default: as before]");
         var confirm = new Option<string>("--confirm")
@@ -77,12 +72,10 @@ internal static class RecoverCommand
             RequireSettled(path, files);
             ServerIdentity old = IdentityFile.Read(files)
                 ?? throw Refused(HasSetAsideFiles(files) ? OnlySetAsideFiles(path) : $"{path} is not the data folder of a node");
-            using ProgressLine? progress = CommandConsole.IsErrorRedirected ? null
-                : new ProgressLine(CommandConsole.Error, TimeProvider.System);
+            using ProgressLine? progress = ProgressLine.OfTerminal();
             using ReplicaFolder folder = ReplicaFolder.Open(
-                new ShadowFileSystem(files), old.Server.Node, new WalOptions(), RestoreCommand.DrawId, progress is null ? null
-                : progress.Report,
-                heap: MemoryShares.Heap);
+                new ShadowFileSystem(files), old.Server.Node, new WalOptions(), RandomId.Draw,
+                progress is null ? null : progress.Report, heap: MemoryShares.Heap);
             var dropped = new DroppedRequests(cuts.Skip);
             MinorityRecovery found = Read(path, folder, cuts, dropped, progress)
                 ?? throw Refused(
@@ -282,7 +275,7 @@ internal static class RecoverCommand
         using var folder = new NewDataFolder(data);
         using ProgressLine? progress = ProgressLine.OfTerminal();
         ServerIdentity identity = BackupRestore.Fill(
-            folder.Files, Pieces(found, progress), member, new WalOptions(), RestoreCommand.DrawId,
+            folder.Files, Pieces(found, progress), member, new WalOptions(), RandomId.Draw,
             TimeProvider.System.GetUtcNow().ToUnixTimeMilliseconds()).Identity;
         folder.Keep();
         return identity;

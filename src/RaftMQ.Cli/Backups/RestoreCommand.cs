@@ -8,12 +8,7 @@ internal static class RestoreCommand
     public static Command Build()
     {
         var file = new Argument<string>("FILE") { Description = "A file that raftmq backup has written." };
-        var data = new Option<string>("--data")
-        {
-            Description = "The data folder to create. It must be empty or missing.",
-            Required = true,
-            HelpName = "DIR",
-        };
+        Option<string> data = NewDataFolder.Option();
         Option<int?> node = SharedOptions.Number("--node", "Id of the node. [default: 1]", "NODE", int.MaxValue);
         Option<string> client = SharedOptions.Client("Address of the node for clients.");
         client.DefaultValueFactory = _ => "127.0.0.1:8081";
@@ -114,7 +109,7 @@ internal static class RestoreCommand
         using var folder = new NewDataFolder(data);
         using ProgressLine? progress = file.CanSeek ? ProgressLine.OfTerminal() : null;
         (RestoredState State, ServerIdentity Identity) filled = BackupRestore.Fill(
-            folder.Files, Pieces(file, content, progress), member, new WalOptions(), DrawId,
+            folder.Files, Pieces(file, content, progress), member, new WalOptions(), RandomId.Draw,
             TimeProvider.System.GetUtcNow().ToUnixTimeMilliseconds(), heap: MemoryShares.Heap);
         folder.Keep();
         return filled;
@@ -129,19 +124,5 @@ internal static class RestoreCommand
             yield return buffer.AsMemory(0, count);
             progress?.Report(new RecoveryProgress(file.Position, file.Length));
         }
-    }
-
-    internal static ulong DrawId()
-    {
-        Span<byte> bytes = stackalloc byte[8];
-        ulong id;
-        do
-        {
-            RandomNumberGenerator.Fill(bytes);
-            id = BitConverter.ToUInt64(bytes);
-        }
-        while (id == 0);
-
-        return id;
     }
 }
