@@ -7,55 +7,15 @@ namespace RaftMQ.Server.Configuration;
 /// <param name="StateName">A name for the data of this cluster, derived from the path and the content of the file.</param>
 internal sealed record ClassroomConfiguration(IReadOnlyList<ClassroomAddress> Addresses, string StateName)
 {
-    private const int MaxFileBytes = 1024 * 1024;
     private const int MaxNodes = 9;
     private const string Example = """{"addresses":[{"ip":"127.0.0.1","port":8567,"internal_port":8568}]}""";
 
     /// <exception cref="ConfigurationException">The file is invalid. The message is one line and names the file.</exception>
-    public static ClassroomConfiguration Load(string path)
+    public static ClassroomConfiguration Load(string path) => ConfigurationJson.InFile(path, () =>
     {
-        try
-        {
-            byte[] bytes = ReadFile(path);
-            return new ClassroomConfiguration(Parse(bytes), NameOf(Path.GetFullPath(path), bytes));
-        }
-        catch (ConfigurationException wrong)
-        {
-            throw new ConfigurationException(Path.GetFileName(path), wrong.Message);
-        }
-    }
-
-    private static byte[] ReadFile(string path)
-    {
-        try
-        {
-            return new FileInfo(path).Length <= MaxFileBytes
-                ? File.ReadAllBytes(path)
-                : throw new ConfigurationException("", $"the file has more than {MaxFileBytes} bytes");
-        }
-        catch (Exception failure) when (failure is FileNotFoundException or DirectoryNotFoundException)
-        {
-            throw new ConfigurationException("", $"there is no such file: {Path.GetFullPath(path)}");
-        }
-        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
-        {
-            throw new ConfigurationException("", $"the file cannot be read: {failure.Message}");
-        }
-    }
-
-    private static List<ClassroomAddress> Parse(ReadOnlyMemory<byte> json)
-    {
-        ReadOnlyMemory<byte> text = json.Span.StartsWith("\uFEFF"u8) ? json[3..] : json;
-        try
-        {
-            using JsonDocument document = JsonDocument.Parse(text);
-            return Read(document.RootElement);
-        }
-        catch (JsonException wrong)
-        {
-            throw new ConfigurationException(JsonErrors.Place(wrong), "this is not JSON: " + JsonErrors.Reason(wrong));
-        }
-    }
+        byte[] bytes = ConfigurationJson.ReadFile(path);
+        return new ClassroomConfiguration(Read(ConfigurationJson.Parse(bytes)), NameOf(Path.GetFullPath(path), bytes));
+    });
 
     private static List<ClassroomAddress> Read(JsonElement root)
     {
@@ -136,19 +96,10 @@ internal sealed record ClassroomConfiguration(IReadOnlyList<ClassroomAddress> Ad
         var used = new Dictionary<string, string>(StringComparer.OrdinalIgnoreCase);
         for (int i = 0; i < addresses.Count; i++)
         {
-            Add(addresses[i].Client, $"addresses[{i}].port");
+            ConfigurationRules.RequireUnused(used, $"addresses[{i}].port", addresses[i].Client);
             if (addresses[i].InternalPort is not null)
             {
-                Add(addresses[i].Peer, $"addresses[{i}].internal_port");
-            }
-        }
-
-        void Add(HostPort address, string place)
-        {
-            if (!used.TryAdd(address.ToString(), place))
-            {
-                throw new ConfigurationException(
-                    place, $"{address} is also the address at {used[address.ToString()]}; every listener needs its own");
+                ConfigurationRules.RequireUnused(used, $"addresses[{i}].internal_port", addresses[i].Peer);
             }
         }
     }

@@ -25,6 +25,14 @@ internal static class ConfigurationRules
         CheckBudgets(configuration.Budgets, configuration.Node.Wal);
     }
 
+    /// <param name="used">For each address so far, its place in the file. The address is added.</param>
+    public static void RequireUnused(Dictionary<string, string> used, string place, HostPort address)
+    {
+        string text = address.ToString();
+        Require(used.TryAdd(text, place), place,
+            $"{text} is also the address at {used.GetValueOrDefault(text)}; every listener needs its own");
+    }
+
     private static void CheckMembers(ServeConfiguration configuration)
     {
         Require(
@@ -121,13 +129,6 @@ internal static class ConfigurationRules
             $"{budgets.DiskBytes} is less than {minDiskBytes}: the log needs {wal.SpareSegments} spare segments "
             + $"(wal.spareSegments) and {SegmentsBesideTheSpares} more " +
             $"of {wal.SegmentBytes} bytes (wal.segmentBytes)");
-    }
-
-    private static void RequireUnused(Dictionary<string, string> used, string place, HostPort address)
-    {
-        string text = address.ToString();
-        Require(used.TryAdd(text, place), place,
-            $"{text} is also the address at {used.GetValueOrDefault(text)}; every listener needs its own");
     }
 
     private static void Require(bool holds, string place, string advice)

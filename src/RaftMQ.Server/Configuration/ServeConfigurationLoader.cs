@@ -5,8 +5,6 @@ internal sealed record LoadedConfiguration(ServeConfiguration Configuration, IRe
 /// <summary>Reads the configuration file of <c>raftmq serve</c> and the environment variables, and checks the result.</summary>
 internal static class ServeConfigurationLoader
 {
-    private const int MaxFileBytes = 1024 * 1024;
-
     // People write this file, so comments and trailing commas are allowed.
     private static readonly JsonDocumentOptions Format =
         new() { CommentHandling = JsonCommentHandling.Skip, AllowTrailingCommas = true, MaxDepth = 8 };
@@ -27,7 +25,7 @@ internal static class ServeConfigurationLoader
         string? path, IReadOnlyDictionary<string, string> environment, string? join = null, string? tlsFolder = null,
         string root = "/")
     {
-        ServeConfiguration configuration = path is null ? new() : InFile(path, () => FromFile(path));
+        ServeConfiguration configuration = path is null ? new() : ConfigurationJson.InFile(path, () => FromFile(path));
         bool fileListsMembers = configuration.Members.Count > 0;
         configuration = EnvironmentOverrides.Apply(configuration, environment, out IReadOnlyList<string> unknown);
         configuration = join is null ? configuration : configuration with { Join = UrlOf(join) };
@@ -51,29 +49,16 @@ internal static class ServeConfigurationLoader
             warnings.Add("the first user is guest, who cannot log in while security.guest is off; choose another name");
         }
 
-        return InFile(path, () =>
+        return ConfigurationJson.InFile(path, () =>
         {
             ConfigurationRules.Check(configuration);
             return new LoadedConfiguration(configuration, warnings);
         });
     }
 
-    /// <summary>Runs a step, and adds the name of the file to its error.</summary>
-    private static T InFile<T>(string? path, Func<T> step)
-    {
-        try
-        {
-            return step();
-        }
-        catch (ConfigurationException wrong) when (path is not null)
-        {
-            throw new ConfigurationException(Path.GetFileName(path), wrong.Message);
-        }
-    }
-
     private static ServeConfiguration FromFile(string path)
     {
-        ServeConfiguration configuration = FromJson(ReadFile(path));
+        ServeConfiguration configuration = FromObject(ConfigurationJson.Parse(ConfigurationJson.ReadFile(path), Format));
         return configuration with
         {
             DataFolder = RelativeTo(path, configuration.DataFolder),
@@ -94,51 +79,6 @@ internal static class ServeConfigurationLoader
         catch (FormatException wrong)
         {
             throw new ConfigurationException("--join", wrong.Message);
-        }
-    }
-
-    private static byte[] ReadFile(string path)
-    {
-        try
-        {
-            using FileStream file = File.OpenRead(path);
-            if (file.Length > MaxFileBytes)
-            {
-                throw new ConfigurationException(
-                    "", $"the file has {file.Length} bytes; a configuration has at most {MaxFileBytes}");
-            }
-
-            byte[] bytes = new byte[file.Length];
-            file.ReadExactly(bytes);
-            return bytes;
-        }
-        catch (Exception failure) when (failure is FileNotFoundException or DirectoryNotFoundException)
-        {
-            throw new ConfigurationException("", $"there is no such file: {Path.GetFullPath(path)}");
-        }
-        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
-        {
-            throw new ConfigurationException("", $"the file cannot be read: {failure.Message}");
-        }
-    }
-
-    private static ServeConfiguration FromJson(ReadOnlyMemory<byte> json)
-    {
-        // Some editors start a file with a byte order mark.
-        ReadOnlyMemory<byte> text = json.Span.StartsWith("\uFEFF"u8) ? json[3..] : json;
-        JsonDocument document;
-        try
-        {
-            document = JsonDocument.Parse(text, Format);
-        }
-        catch (JsonException wrong)
-        {
-            throw new ConfigurationException(JsonErrors.Place(wrong), "this is not JSON: " + JsonErrors.Reason(wrong));
-        }
-
-        using (document)
-        {
-            return FromObject(document.RootElement);
         }
     }
 
