@@ -2,7 +2,7 @@ namespace RaftMQ.Contracts;
 
 /// <summary>Ends a command of <c>raftmq</c> with one line on standard error and a documented exit code.</summary>
 /// <param name="message">What happened, why, and what to do; one line, without the leading <c>raftmq:</c>.</param>
-public sealed class CommandFailedException(ExitCode exitCode, string message) : Exception(message)
+public class CommandFailedException(ExitCode exitCode, string message) : Exception(message)
 {
     /// <summary>The exit code of the process.</summary>
     public ExitCode ExitCode { get; } = exitCode;

@@ -47,16 +47,7 @@ internal static class ClassroomCommand
     {
         using ILoggerFactory logs = Logs.Create(logFormat);
         var stop = StopSignal.OfProcess(supervised: false, logs.CreateLogger("RaftMQ.Server"));
-        ClassroomConfiguration configuration;
-        try
-        {
-            configuration = ClassroomConfiguration.Load(config);
-        }
-        catch (ConfigurationException wrong)
-        {
-            throw new CommandFailedException(ExitCode.Configuration, wrong.Message);
-        }
-
+        var configuration = ClassroomConfiguration.Load(config);
         int count = configuration.Addresses.Count;
         if (index < 0 || index >= count)
         {

@@ -51,16 +51,7 @@ internal static partial class ServeCommand
         using ILoggerFactory logs = Logs.Create(logFormat);
         ILogger logger = logs.CreateLogger("RaftMQ.Server");
         var stop = StopSignal.OfProcess(supervised, logger);
-        LoadedConfiguration loaded;
-        try
-        {
-            loaded = ServeConfigurationLoader.Load(config, EnvironmentOverrides.OfProcess(), join, tlsFolder);
-        }
-        catch (ConfigurationException wrong)
-        {
-            throw new CommandFailedException(ExitCode.Configuration, wrong.Message);
-        }
-
+        LoadedConfiguration loaded = ServeConfigurationLoader.Load(config, EnvironmentOverrides.OfProcess(), join, tlsFolder);
         foreach (string warning in loaded.Warnings)
         {
             LogWarning(logger, warning);
