@@ -17,21 +17,8 @@ internal abstract record Setting(string Key)
     /// <exception cref="FormatException">The value has the wrong type or is out of range.</exception>
     public abstract ServeConfiguration Set(ServeConfiguration configuration, string text);
 
-    public static string VariableOf(string key)
-    {
-        var name = new StringBuilder(VariablePrefix);
-        foreach (char character in key)
-        {
-            if (char.IsAsciiLetterUpper(character))
-            {
-                name.Append('_');
-            }
-
-            name.Append(character == '.' ? '_' : char.ToUpperInvariant(character));
-        }
-
-        return name.ToString();
-    }
+    public static string VariableOf(string key) =>
+        VariablePrefix + string.Join('_', key.Split('.').Select(JsonNamingPolicy.SnakeCaseUpper.ConvertName));
 }
 
 /// <summary>A setting whose value is a whole number.</summary>
