@@ -90,20 +90,11 @@ internal static partial class ServeCommand
     {
         MemberAddresses self = configuration.Self;
         ServeAddresses listen = await ServeAddresses.FindAsync(configuration);
-        return new NodePlan
+        return new NodePlan(configuration)
         {
             Node = configuration.ToNodeOptions(),
-            Http = configuration.Http,
             Listeners = listen.Listeners,
-            MaxConnectionsPerAddress = configuration.MaxConnectionsPerAddress,
-            Balancers = configuration.Balancers,
-            Access = configuration.Access,
-            FirstAccountSources = configuration.FirstAccountSources,
-            Definitions = configuration.Definitions,
-            OpenId = configuration.OpenId,
-            MetricsEnabled = configuration.MetricsEnabled,
             RabbitMqMetrics = configuration.RabbitMqMetrics ?? configuration.IsContainer,
-            StatusSocket = configuration.StatusSocket,
             Otlp = OtlpSettings.Read(EnvironmentOverrides.OfProcess(), configuration.MetricsEnabled),
             AllowsInsecure = configuration.AllowInsecure == true,
             ListenWarnings = [.. new[] { listen.Warning, listen.ClearTextWarning(configuration) }.OfType<string>()],

@@ -6,10 +6,8 @@ namespace RaftMQ.Server.Configuration;
 /// The configuration of <c>raftmq serve</c>: the file and the environment variables. Every key is in <see cref="Settings"/> and
 /// in <c>docs/reference/configuration.md</c>.
 /// </summary>
-internal sealed record ServeConfiguration
+internal sealed record ServeConfiguration : NodeSettings
 {
-    public const int DefaultConnectionsPerAddress = 1_024;
-
     /// <summary>Whether the node has the defaults of the container image; see <see cref="ServeDefaults"/>.</summary>
     public bool IsContainer { get; init; }
 
@@ -49,12 +47,6 @@ internal sealed record ServeConfiguration
     /// <summary>The folder with another certificate for the client ports, or null.</summary>
     public string? TlsPublicFolder { get; init; }
 
-    /// <summary>The maximum number of client connections from one remote address.</summary>
-    public int MaxConnectionsPerAddress { get; init; } = DefaultConnectionsPerAddress;
-
-    /// <summary>For each protocol, the addresses whose connections begin with a PROXY header.</summary>
-    public ImmutableDictionary<Protocol, IPNetwork[]> Balancers { get; init; } = [];
-
     /// <summary>
     /// Whether the node may listen without encryption on an address that other machines can reach; null for the default.
     /// </summary>
@@ -72,19 +64,6 @@ internal sealed record ServeConfiguration
     /// <summary>Whether the node creates guest/guest in a new cluster, unless variables or definitions name a user.</summary>
     public bool CreatesGuest => IsContainer && TlsFolder is null && Guest is null or GuestAccess.Stored;
 
-    /// <summary>The names of RabbitMQ's variables and keys that describe the first user and the first virtual host.</summary>
-    public IReadOnlyList<string> FirstAccountSources { get; init; } = [];
-
-    public StartDefinitions Definitions { get; init; } = new();
-
-    /// <summary>The limits of logins, and the first user.</summary>
-    public AccessOptions Access { get; init; } = new();
-
-    public OpenIdSettings OpenId { get; init; } = new();
-
-    /// <summary>The path of the Unix socket for health commands; null for none.</summary>
-    public string? StatusSocket { get; init; }
-
     /// <summary>
     /// The node options that come directly from keys of the configuration. <see cref="ToNodeOptions"/> adds the others.
     /// </summary>
@@ -92,11 +71,7 @@ internal sealed record ServeConfiguration
 
     public Budgets Budgets { get; init; } = new();
 
-    public HttpOptions Http { get; init; } = MemoryShares.Http;
-
     public Timeouts Timeouts { get; init; } = new();
-
-    public bool MetricsEnabled { get; init; } = true;
 
     /// <summary>Whether the node also offers metrics with the names of RabbitMQ; null means only in a container.</summary>
     public bool? RabbitMqMetrics { get; init; }

@@ -1,34 +1,23 @@
-using System.Collections.Immutable;
-
 namespace RaftMQ.Server.Hosting;
 
 /// <summary>Everything that is needed to run a node in this process.</summary>
-internal sealed record NodePlan
+internal sealed record NodePlan : NodeSettings
 {
-    public required NodeOptions Node { get; init; }
+    public NodePlan()
+    {
+    }
 
-    public HttpOptions Http { get; init; } = MemoryShares.Http;
+    public NodePlan(NodeSettings settings)
+        : base(settings)
+    {
+    }
+
+    public required NodeOptions Node { get; init; }
 
     /// <summary>The ports for clients; <see cref="ListenerKind.Client"/> is first.</summary>
     public required IReadOnlyList<Listener> Listeners { get; init; }
 
     public IPEndPoint Clients => Listeners[0].Address;
-
-    /// <summary>The maximum number of client connections from one remote address.</summary>
-    public int MaxConnectionsPerAddress { get; init; } = ServeConfiguration.DefaultConnectionsPerAddress;
-
-    /// <summary>For each protocol, the addresses whose connections begin with a PROXY header.</summary>
-    public ImmutableDictionary<Protocol, IPNetwork[]> Balancers { get; init; } = [];
-
-    /// <summary>The login settings: who may log in besides the stored users, and the limits for logins.</summary>
-    public AccessOptions Access { get; init; } = new();
-
-    /// <summary>See <see cref="ServeConfiguration.FirstAccountSources"/>.</summary>
-    public IReadOnlyList<string> FirstAccountSources { get; init; } = [];
-
-    public StartDefinitions Definitions { get; init; } = new();
-
-    public OpenIdSettings OpenId { get; init; } = new();
 
     public bool AllowsInsecure { get; init; }
 
@@ -58,13 +47,8 @@ internal sealed record NodePlan
     /// <summary>The data folder. The node creates the folder if it is missing.</summary>
     public required string DataFolder { get; init; }
 
-    public bool MetricsEnabled { get; init; } = true;
-
     /// <summary>Whether the node also offers metrics with the names of RabbitMQ.</summary>
     public bool RabbitMqMetrics { get; init; }
-
-    /// <summary>The path of the Unix socket for health commands; null for none.</summary>
-    public string? StatusSocket { get; init; }
 
     /// <summary>The settings for exporting metrics and spans with OTLP; null if nothing is exported.</summary>
     public OtlpSettings? Otlp { get; init; }

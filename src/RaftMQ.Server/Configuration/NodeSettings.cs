@@ -1,0 +1,30 @@
+using System.Collections.Immutable;
+
+namespace RaftMQ.Server.Configuration;
+
+/// <summary>The settings that go from a <see cref="ServeConfiguration"/> into a <see cref="NodePlan"/> unchanged.</summary>
+internal abstract record NodeSettings
+{
+    public HttpOptions Http { get; init; } = MemoryShares.Http;
+
+    /// <summary>The maximum number of client connections from one remote address.</summary>
+    public int MaxConnectionsPerAddress { get; init; } = 1_024;
+
+    /// <summary>For each protocol, the addresses whose connections begin with a PROXY header.</summary>
+    public ImmutableDictionary<Protocol, IPNetwork[]> Balancers { get; init; } = [];
+
+    /// <summary>Who may log in besides the stored users, the limits of logins, and the first user.</summary>
+    public AccessOptions Access { get; init; } = new();
+
+    /// <summary>The names of RabbitMQ's variables and keys that describe the first user and the first virtual host.</summary>
+    public IReadOnlyList<string> FirstAccountSources { get; init; } = [];
+
+    public StartDefinitions Definitions { get; init; } = new();
+
+    public OpenIdSettings OpenId { get; init; } = new();
+
+    public bool MetricsEnabled { get; init; } = true;
+
+    /// <summary>The path of the Unix socket for health commands; null for none.</summary>
+    public string? StatusSocket { get; init; }
+}
