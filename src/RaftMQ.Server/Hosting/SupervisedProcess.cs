@@ -10,15 +10,13 @@ internal static class SupervisedProcess
 {
     public const string Option = "--supervised";
 
-    // Keeps the registrations alive. If the garbage collector removed them, the signals would no longer be ignored.
-    private static PosixSignalRegistration[] _ignored = [];
-
     /// <summary>Makes a supervised node ignore SIGINT and SIGHUP. Call this method at the very start of the process.</summary>
     public static void IgnoreTerminalIfSupervised(string[] args)
     {
         if (args.Contains(Option))
         {
-            _ignored = [Ignore(PosixSignal.SIGINT), Ignore(PosixSignal.SIGHUP)];
+            ProcessSignals.Handle(PosixSignal.SIGINT, () => { });
+            ProcessSignals.Handle(PosixSignal.SIGHUP, () => { });
         }
     }
 
@@ -50,7 +48,4 @@ internal static class SupervisedProcess
         };
         watch.Start();
     }
-
-    private static PosixSignalRegistration Ignore(PosixSignal signal) =>
-        PosixSignalRegistration.Create(signal, context => context.Cancel = true);
 }
