@@ -19,7 +19,7 @@ internal sealed class JsonLineFormatter() : ConsoleFormatter(FormatterName)
             json.WriteStartObject();
             json.WriteString(
                 "time", TimeProvider.System.GetUtcNow().ToString("yyyy-MM-ddTHH:mm:ss.fffZ", CultureInfo.InvariantCulture));
-            json.WriteString("level", Level(logEntry.LogLevel));
+            json.WriteString("level", TextLineFormatter.Level(logEntry.LogLevel).Name);
             json.WriteString("category", logEntry.Category);
             if (logEntry.EventId.Name is { } name)
             {
@@ -64,13 +64,4 @@ internal sealed class JsonLineFormatter() : ConsoleFormatter(FormatterName)
 
         json.WriteEndObject();
     }
-
-    private static string Level(LogLevel level) => level switch
-    {
-        LogLevel.Warning => "warn",
-        LogLevel.Error => "error",
-        LogLevel.Critical => "fatal",
-        LogLevel.Information => "info",
-        _ => "debug",
-    };
 }

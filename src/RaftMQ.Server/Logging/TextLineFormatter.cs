@@ -19,7 +19,7 @@ internal sealed class TextLineFormatter() : ConsoleFormatter(FormatterName)
         string message = logEntry.Formatter(logEntry.State, logEntry.Exception);
         (string level, string colour) = Level(logEntry.LogLevel);
         textWriter.Write(TimeProvider.System.GetLocalNow().ToString("HH:mm:ss ", CultureInfo.InvariantCulture));
-        textWriter.Write(Colours ? colour + level + Plain : level);
+        textWriter.Write(Colours ? $"{colour}{level,-5}{Plain}" : $"{level,-5}");
         textWriter.Write(' ');
         textWriter.WriteLine(message);
         if (logEntry.Exception is not null)
@@ -28,12 +28,12 @@ internal sealed class TextLineFormatter() : ConsoleFormatter(FormatterName)
         }
     }
 
-    private static (string Name, string Colour) Level(LogLevel level) => level switch
+    public static (string Name, string Colour) Level(LogLevel level) => level switch
     {
-        LogLevel.Warning => ("warn ", Yellow),
+        LogLevel.Warning => ("warn", Yellow),
         LogLevel.Error => ("error", Red),
         LogLevel.Critical => ("fatal", Red),
-        LogLevel.Information => ("info ", Plain),
+        LogLevel.Information => ("info", Plain),
         _ => ("debug", Grey),
     };
 }
