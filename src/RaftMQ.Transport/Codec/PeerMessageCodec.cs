@@ -1,11 +1,12 @@
 namespace RaftMQ.Transport.Codec;
 
 /// <summary>
-/// Encodes the bodies of messages: sender, receiver, and then the fields. Each message type has its own codec for the fields.
+/// Encodes the bodies of messages: sender, receiver, and then the fields. Only long messages have a codec of their own.
 /// </summary>
 internal static class PeerMessageCodec
 {
     private const int AddressBytes = WireWriter.ServerBytes + WireWriter.ServerBytes;
+    private const int TermBytes = sizeof(ulong);
 
     public static FrameType TypeOf(PeerMessage message) => message switch
     {
@@ -33,20 +34,18 @@ internal static class PeerMessageCodec
     {
         RaftPeerMessage { Message: AppendEntries append } => AppendEntriesCodec.Size(append),
         RaftPeerMessage { Message: AppendEntriesResponse } => AppendEntriesCodec.ResponseBytes,
-        RaftPeerMessage { Message: RequestVote } => VoteCodec.RequestBytes,
-        RaftPeerMessage { Message: RequestVoteResponse } => VoteCodec.ResponseBytes,
-        RaftPeerMessage { Message: ReadIndexRequest } => ReadIndexCodec.RequestBytes,
-        RaftPeerMessage { Message: ReadIndexResponse } => ReadIndexCodec.ResponseBytes,
-        RaftPeerMessage { Message: TimeoutNow } => VoteCodec.TimeoutNowBytes,
-        RaftPeerMessage { Message: TransferRefusal } => VoteCodec.RefusalBytes,
-        RaftPeerMessage { Message: HistoryNotice } => NoticeCodec.Bytes,
-        RaftPeerMessage { Message: OlderCopyNotice } => NoticeCodec.OlderCopyBytes,
+        RaftPeerMessage { Message: RequestVote } => TermBytes + 1 + WireWriter.PositionBytes + 1,
+        RaftPeerMessage { Message: RequestVoteResponse } => TermBytes + 1 + 1,
+        RaftPeerMessage { Message: ReadIndexRequest } => TermBytes + sizeof(ulong),
+        RaftPeerMessage { Message: ReadIndexResponse } => TermBytes + sizeof(ulong) + sizeof(ulong),
+        RaftPeerMessage { Message: TimeoutNow or TransferRefusal or OlderCopyNotice } => TermBytes,
+        RaftPeerMessage { Message: HistoryNotice } => TermBytes + sizeof(ulong) + WireWriter.PositionBytes,
         RaftPeerMessage { Message: InstallSnapshot install } => InstallSnapshotCodec.Size(install),
         RaftPeerMessage { Message: InstallSnapshotResponse } => InstallSnapshotCodec.ResponseBytes,
         BatchMessage batch => batch.Entry.Length,
         StatusReport => StatusReportCodec.Bytes,
-        Inquiry inquiry => InquiryCodec.Size(inquiry),
-        BootstrapMessage bootstrap => BootstrapMessageCodec.Size(bootstrap),
+        Inquiry inquiry => sizeof(ulong) + 1 + sizeof(uint) + (long)inquiry.Body.Length,
+        BootstrapMessage bootstrap => sizeof(ulong) + (long)EntryCodec.Size(bootstrap.Entry),
         _ => throw new ArgumentException($"there is no frame type for {message.GetType().Name}", nameof(message)),
     };
 
@@ -90,10 +89,14 @@ internal static class PeerMessageCodec
                 StatusReportCodec.Write(ref writer, report);
                 break;
             case Inquiry inquiry:
-                InquiryCodec.Write(ref writer, inquiry);
+                writer.UInt64(inquiry.Number);
+                writer.Bool(inquiry.IsResponse);
+                writer.UInt32((uint)inquiry.Body.Length);
+                writer.Bytes(inquiry.Body.Span);
                 break;
             case BootstrapMessage bootstrap:
-                BootstrapMessageCodec.Write(ref writer, bootstrap);
+                writer.UInt64(bootstrap.Entry.Index.Value);
+                EntryCodec.Write(ref writer, bootstrap.Entry);
                 break;
         }
     }
@@ -109,28 +112,32 @@ internal static class PeerMessageCodec
                 AppendEntriesCodec.Write(ref writer, response);
                 break;
             case RequestVote vote:
-                VoteCodec.Write(ref writer, vote);
+                writer.UInt64(vote.Term.Value);
+                writer.Bool(vote.PreVote);
+                writer.Position(vote.LastLog);
+                writer.Bool(vote.LeadershipTransfer);
                 break;
             case RequestVoteResponse response:
-                VoteCodec.Write(ref writer, response);
+                writer.UInt64(response.Term.Value);
+                writer.Bool(response.PreVote);
+                writer.Bool(response.Granted);
                 break;
             case ReadIndexRequest read:
-                ReadIndexCodec.Write(ref writer, read);
+                writer.UInt64(read.Term.Value);
+                writer.UInt64(read.Read.Value);
                 break;
             case ReadIndexResponse response:
-                ReadIndexCodec.Write(ref writer, response);
-                break;
-            case TimeoutNow timeout:
-                VoteCodec.Write(ref writer, timeout);
-                break;
-            case TransferRefusal refusal:
-                VoteCodec.Write(ref writer, refusal);
+                writer.UInt64(response.Term.Value);
+                writer.UInt64(response.Read.Value);
+                writer.UInt64(response.Index.Value);
                 break;
             case HistoryNotice notice:
-                NoticeCodec.Write(ref writer, notice);
+                writer.UInt64(notice.Term.Value);
+                writer.UInt64(notice.MatchIndex.Value);
+                writer.Position(notice.RemovedAt);
                 break;
-            case OlderCopyNotice notice:
-                NoticeCodec.Write(ref writer, notice);
+            case TimeoutNow or TransferRefusal or OlderCopyNotice:
+                writer.UInt64(message.Term.Value);
                 break;
             case InstallSnapshot install:
                 InstallSnapshotCodec.Write(ref writer, install);
@@ -143,22 +150,28 @@ internal static class PeerMessageCodec
 
     private static PeerMessage ReadFields(ref WireReader reader, FrameType type, ServerId from, ServerId to) => type switch
     {
-        FrameType.AppendEntries => new RaftPeerMessage(AppendEntriesCodec.Read(ref reader, from, to)),
-        FrameType.AppendEntriesResponse => new RaftPeerMessage(AppendEntriesCodec.ReadResponse(ref reader, from, to)),
-        FrameType.RequestVote => new RaftPeerMessage(VoteCodec.ReadRequest(ref reader, from, to)),
-        FrameType.RequestVoteResponse => new RaftPeerMessage(VoteCodec.ReadResponse(ref reader, from, to)),
-        FrameType.ReadIndexRequest => new RaftPeerMessage(ReadIndexCodec.ReadRequest(ref reader, from, to)),
-        FrameType.ReadIndexResponse => new RaftPeerMessage(ReadIndexCodec.ReadResponse(ref reader, from, to)),
-        FrameType.TimeoutNow => new RaftPeerMessage(VoteCodec.ReadTimeoutNow(ref reader, from, to)),
-        FrameType.TransferRefusal => new RaftPeerMessage(VoteCodec.ReadRefusal(ref reader, from, to)),
-        FrameType.HistoryNotice => new RaftPeerMessage(NoticeCodec.Read(ref reader, from, to)),
-        FrameType.OlderCopyNotice => new RaftPeerMessage(NoticeCodec.ReadOlderCopy(ref reader, from, to)),
-        FrameType.InstallSnapshot => new RaftPeerMessage(InstallSnapshotCodec.Read(ref reader, from, to)),
-        FrameType.InstallSnapshotResponse => new RaftPeerMessage(InstallSnapshotCodec.ReadResponse(ref reader, from, to)),
         FrameType.Batch => new BatchMessage(from, to, reader.Rest()),
         FrameType.StatusReport => StatusReportCodec.Read(ref reader, from, to),
-        FrameType.Inquiry => InquiryCodec.Read(ref reader, from, to),
-        FrameType.BootstrapMessage => BootstrapMessageCodec.Read(ref reader, from, to),
+        FrameType.Inquiry => new Inquiry(from, to, reader.UInt64(), reader.Bool(), reader.Bytes(reader.UInt32())),
+        FrameType.BootstrapMessage => new BootstrapMessage(from, to, EntryCodec.Read(ref reader, reader.Index())),
+        _ => new RaftPeerMessage(ReadRaftFields(ref reader, type, from, to)),
+    };
+
+    private static RaftMessage ReadRaftFields(ref WireReader reader, FrameType type, ServerId from, ServerId to) => type switch
+    {
+        FrameType.AppendEntries => AppendEntriesCodec.Read(ref reader, from, to),
+        FrameType.AppendEntriesResponse => AppendEntriesCodec.ReadResponse(ref reader, from, to),
+        FrameType.RequestVote => new RequestVote(from, to, reader.Term(), reader.Bool(), reader.Position(), reader.Bool()),
+        FrameType.RequestVoteResponse => new RequestVoteResponse(from, to, reader.Term(), reader.Bool(), reader.Bool()),
+        FrameType.ReadIndexRequest => new ReadIndexRequest(from, to, reader.Term(), new ReadId(reader.UInt64())),
+        FrameType.ReadIndexResponse =>
+            new ReadIndexResponse(from, to, reader.Term(), new ReadId(reader.UInt64()), reader.Index()),
+        FrameType.TimeoutNow => new TimeoutNow(from, to, reader.Term()),
+        FrameType.TransferRefusal => new TransferRefusal(from, to, reader.Term()),
+        FrameType.HistoryNotice => new HistoryNotice(from, to, reader.Term(), reader.Index(), reader.Position()),
+        FrameType.OlderCopyNotice => new OlderCopyNotice(from, to, reader.Term()),
+        FrameType.InstallSnapshot => InstallSnapshotCodec.Read(ref reader, from, to),
+        FrameType.InstallSnapshotResponse => InstallSnapshotCodec.ReadResponse(ref reader, from, to),
         _ => throw new PeerProtocolException($"a frame of type {(byte)type} instead of a message"),
     };
 }
