@@ -235,9 +235,9 @@ public sealed class PeerNetwork : IPeerNetwork
     {
         try
         {
+            var stream = new BlockingSocketStream(socket);
             PeerSocket.Prepare(socket, _logger);
-            acceptor.ServeAsync(new BlockingSocketStream(socket), socket.RemoteEndPoint, _stopping.Token)
-                .GetAwaiter().GetResult();
+            acceptor.ServeAsync(stream, socket.RemoteEndPoint, _stopping.Token).GetAwaiter().GetResult();
         }
         catch (Exception end) when (PeerConnection.IsEnd(end))
         {
