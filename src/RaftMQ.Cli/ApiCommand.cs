@@ -6,17 +6,27 @@ internal static class ApiCommand
     /// <summary>
     /// Adds the shared options, and sets the action of the command. The exit code is 0 unless the action throws.
     /// </summary>
-    public static Command Runs(this Command command, Func<ApiCall, Task> act, bool inVirtualHost = true) => command.Runs(
-        async call =>
-        {
-            await act(call);
-            return ExitCode.Ok.Value;
-        },
-        inVirtualHost);
+    public static Command Runs(this Command command, Func<ApiCall, Task> act) => command.Runs(WithExitCode(act));
 
     /// <summary>Adds the shared options, and sets an action that chooses the exit code.</summary>
     /// <param name="act">Returns the exit code.</param>
-    public static Command Runs(this Command command, Func<ApiCall, Task<int>> act, bool inVirtualHost = true)
+    public static Command Runs(this Command command, Func<ApiCall, Task<int>> act) => SetUp(command, act, inVirtualHost: true);
+
+    /// <summary>For a command about the whole cluster, which has no option <c>--vhost</c>.</summary>
+    public static Command RunsOnCluster(this Command command, Func<ApiCall, Task> act) =>
+        SetUp(command, WithExitCode(act), inVirtualHost: false);
+
+    public static Argument<string> Queue() => new("QUEUE") { Description = "Name of the queue." };
+
+    public static Argument<string> Exchange() => new("EXCHANGE") { Description = "Name of the exchange." };
+
+    private static Func<ApiCall, Task<int>> WithExitCode(Func<ApiCall, Task> act) => async call =>
+    {
+        await act(call);
+        return ExitCode.Ok.Value;
+    };
+
+    private static Command SetUp(Command command, Func<ApiCall, Task<int>> act, bool inVirtualHost)
     {
         Option<Uri[]> url = SharedOptions.Urls();
         Option<bool> json = SharedOptions.Json();
@@ -47,8 +57,4 @@ internal static class ApiCommand
         });
         return command;
     }
-
-    public static Argument<string> Queue() => new("QUEUE") { Description = "Name of the queue." };
-
-    public static Argument<string> Exchange() => new("EXCHANGE") { Description = "Name of the exchange." };
 }

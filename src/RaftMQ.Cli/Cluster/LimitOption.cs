@@ -22,19 +22,18 @@ internal static class LimitOption
         where TChanges : Dictionary<string, long?>, new()
     {
         Option<Dictionary<string, long?>> set = BuildWithNone();
-        return new CommandWithExample("limits", $"Show or change the limits of a {kind}.", example) { name, set }.Runs(
-            async call =>
+        var command = new CommandWithExample("limits", $"Show or change the limits of a {kind}.", example) { name, set };
+        return command.RunsOnCluster(async call =>
+        {
+            var changes = new TChanges();
+            foreach ((string limit, long? value) in call.Get(set) ?? [])
             {
-                var changes = new TChanges();
-                foreach ((string limit, long? value) in call.Get(set) ?? [])
-                {
-                    changes[limit] = value;
-                }
+                changes[limit] = value;
+            }
 
-                ApiReply reply = await send(call, call.Get(name), changes);
-                call.Print(reply, Rows.Of(reply, "limits", "name", "used", "limit", "share"), "");
-            },
-            inVirtualHost: false);
+            ApiReply reply = await send(call, call.Get(name), changes);
+            call.Print(reply, Rows.Of(reply, "limits", "name", "used", "limit", "share"), "");
+        });
     }
 
     /// <summary>

@@ -27,23 +27,20 @@ internal static class VirtualHostCommand
         {
             host, type,
         };
-        return command.Runs(
-            async call =>
-            {
-                ApiReply<CreateVirtualHostResponse> reply =
-                    await call.Api.CreateVirtualHostAsync(call.Get(host), call.Cancellation, call.Get(type));
-                call.Print(reply, reply.Value.Created ? "created" : call.Get(type) is null ? "it exists" : "changed");
-            },
-            inVirtualHost: false);
+        return command.RunsOnCluster(async call =>
+        {
+            ApiReply<CreateVirtualHostResponse> reply =
+                await call.Api.CreateVirtualHostAsync(call.Get(host), call.Cancellation, call.Get(type));
+            call.Print(reply, reply.Value.Created ? "created" : call.Get(type) is null ? "it exists" : "changed");
+        });
     }
 
-    private static Command List() => new CommandWithExample("list", "List the virtual hosts.", "raftmq vhost list").Runs(
-        async call =>
+    private static Command List() =>
+        new CommandWithExample("list", "List the virtual hosts.", "raftmq vhost list").RunsOnCluster(async call =>
         {
             ApiReply reply = await call.Api.ListVirtualHostsAsync(call.Cancellation);
             call.Print(reply, Rows.Of(reply, "vhosts", "vhost", "queues", "defaultQueueType"), "");
-        },
-        inVirtualHost: false);
+        });
 
     private static Command Delete()
     {
@@ -54,20 +51,18 @@ internal static class VirtualHostCommand
         {
             host, yes,
         };
-        return command.Runs(
-            async call =>
+        return command.RunsOnCluster(async call =>
+        {
+            ApiReply<DeleteVirtualHostResponse> reply =
+                await call.Api.DeleteVirtualHostAsync(call.Get(host), onlyIfEmpty: !call.Get(yes), call.Cancellation);
+            if (reply.Is(Reason.VirtualHostNotEmpty))
             {
-                ApiReply<DeleteVirtualHostResponse> reply =
-                    await call.Api.DeleteVirtualHostAsync(call.Get(host), onlyIfEmpty: !call.Get(yes), call.Cancellation);
-                if (reply.Is(Reason.VirtualHostNotEmpty))
-                {
-                    Confirmation.OfProcess().Require(
-                        $"the virtual host {call.Get(host)} will be deleted with all its queues and messages");
-                    reply = await call.Api.DeleteVirtualHostAsync(call.Get(host), onlyIfEmpty: false, call.Cancellation);
-                }
+                Confirmation.OfProcess().Require(
+                    $"the virtual host {call.Get(host)} will be deleted with all its queues and messages");
+                reply = await call.Api.DeleteVirtualHostAsync(call.Get(host), onlyIfEmpty: false, call.Cancellation);
+            }
 
-                call.Print(reply, $"deleted, with {Plural.Of(reply.Value.Queues, "queue")}");
-            },
-            inVirtualHost: false);
+            call.Print(reply, $"deleted, with {Plural.Of(reply.Value.Queues, "queue")}");
+        });
     }
 }

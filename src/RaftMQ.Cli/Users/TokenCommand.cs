@@ -27,38 +27,34 @@ internal static class TokenCommand
         {
             user, expires, description,
         };
-        return command.Runs(
-            async call =>
-            {
-                var request = new CreateTokenRequest(call.Get(user), call.Get(description) ?? "");
-                ApiReply<TokenResponse> reply = await call.Api.CreateTokenAsync(
-                    request with { ExpiresInMs = call.Get(expires) ?? request.ExpiresInMs }, call.Cancellation);
-                reply.Required(
-                    "a token may have been created that nobody has seen; look for it with raftmq token list, revoke it, and "
-                    + "repeat the command");
-                TokenResponse token = reply.Value;
-                await CommandConsole.Error.WriteLineAsync(
-                    $"created the token {token.Id} of {call.Get(user)}, valid until {TimeText.Of(token.ExpiresMs)}; it is shown "
-                    + "only now:");
-                call.Print(reply, token.Token!);
-            },
-            inVirtualHost: false);
+        return command.RunsOnCluster(async call =>
+        {
+            var request = new CreateTokenRequest(call.Get(user), call.Get(description) ?? "");
+            ApiReply<TokenResponse> reply = await call.Api.CreateTokenAsync(
+                request with { ExpiresInMs = call.Get(expires) ?? request.ExpiresInMs }, call.Cancellation);
+            reply.Required(
+                "a token may have been created that nobody has seen; look for it with raftmq token list, revoke it, and "
+                + "repeat the command");
+            TokenResponse token = reply.Value;
+            await CommandConsole.Error.WriteLineAsync(
+                $"created the token {token.Id} of {call.Get(user)}, valid until {TimeText.Of(token.ExpiresMs)}; it is shown "
+                + "only now:");
+            call.Print(reply, token.Token!);
+        });
     }
 
     private static Command List() =>
-        new CommandWithExample("list", "List the tokens, without their secrets.", "raftmq token list").Runs(
-            async call =>
+        new CommandWithExample("list", "List the tokens, without their secrets.", "raftmq token list").RunsOnCluster(async call =>
+        {
+            ApiReply<TokenListResponse> reply = await call.Api.ListTokensAsync(call.Cancellation);
+            var table = new Table("id", "user", "expires", "description");
+            foreach (TokenResponse token in reply.Value.Tokens)
             {
-                ApiReply<TokenListResponse> reply = await call.Api.ListTokensAsync(call.Cancellation);
-                var table = new Table("id", "user", "expires", "description");
-                foreach (TokenResponse token in reply.Value.Tokens)
-                {
-                    table.Add(token.Id, token.User, TimeText.Of(token.ExpiresMs), token.Description);
-                }
+                table.Add(token.Id, token.User, TimeText.Of(token.ExpiresMs), token.Description);
+            }
 
-                call.Print(reply, table, "no tokens");
-            },
-            inVirtualHost: false);
+            call.Print(reply, table, "no tokens");
+        });
 
     private static Command Revoke()
     {
@@ -74,10 +70,8 @@ internal static class TokenCommand
             }
         });
         var command = new CommandWithExample("revoke", "Revoke a token.", "raftmq token revoke 3fa91c02b7d4e6f1") { id };
-        return command.Runs(
-            async call =>
-                UserText.PrintDeleted(call, await call.Api.RevokeTokenAsync(call.Get(id), call.Cancellation), "revoked"),
-            inVirtualHost: false);
+        return command.RunsOnCluster(async call =>
+            UserText.PrintDeleted(call, await call.Api.RevokeTokenAsync(call.Get(id), call.Cancellation), "revoked"));
     }
 
     private static long? MillisecondsOf(ArgumentResult result)

@@ -26,7 +26,7 @@ internal static class UserCommand
         Option<string> role = AddRole(command, "Role of the user. [default: none]");
         var permissions = new PermissionOptions(command);
         var passwords = new PasswordOptions(command, generatesByDefault: true);
-        return Runs(command, async call =>
+        return command.RunsOnCluster(async call =>
         {
             string user = call.Get(name);
             JsonObject? patterns = permissions.Read(call);
@@ -56,9 +56,8 @@ internal static class UserCommand
         });
     }
 
-    private static Command List() => Runs(
-        new CommandWithExample("list", "List the users and their permissions.", "raftmq user list"),
-        async call =>
+    private static Command List() =>
+        new CommandWithExample("list", "List the users and their permissions.", "raftmq user list").RunsOnCluster(async call =>
         {
             ApiReply<UserListResponse> reply = await call.Api.ListUsersAsync(call.Cancellation);
             call.Print(reply, UserText.TableOf(reply.Value.Users), "no users");
@@ -76,7 +75,7 @@ internal static class UserCommand
         var revoke = new Option<bool>("--revoke") { Description = "Remove all permissions in the virtual host." };
         command.Add(revoke);
         var passwords = new PasswordOptions(command, generatesByDefault: false);
-        return Runs(command, async call =>
+        return command.RunsOnCluster(async call =>
         {
             string user = call.Get(name);
             JsonObject? patterns = permissions.Read(call, call.Get(revoke));
@@ -104,7 +103,7 @@ internal static class UserCommand
         Argument<string> name = AddName(command);
         Option<bool> yes = Confirmation.Yes();
         command.Add(yes);
-        return Runs(command, async call =>
+        return command.RunsOnCluster(async call =>
         {
             if (!call.Get(yes))
             {
@@ -141,8 +140,6 @@ internal static class UserCommand
             .Required("the role or the password may have changed; repeat the command");
         return reply;
     }
-
-    private static Command Runs(Command command, Func<ApiCall, Task> act) => command.Runs(act, inVirtualHost: false);
 
     private static Argument<string> AddName(Command command)
     {

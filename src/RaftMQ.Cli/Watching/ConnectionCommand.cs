@@ -19,27 +19,25 @@ internal static class ConnectionCommand
             HelpName = "TEXT",
         };
         var command = new CommandWithExample("list", "List up to 1,000 connections.", "raftmq connection list") { search };
-        return command.Runs(
-            async call =>
+        return command.RunsOnCluster(async call =>
+        {
+            ApiReply<ConnectionList> reply =
+                await call.Api.ListConnectionsAsync(call.Get(search) ?? "", MaxListed, call.Cancellation);
+            Table table = Rows.Of(
+                reply, "connections", "id", "name", "clientName", "user", "vhost", "channelCount", "consumers", "held",
+                "withoutConfirms");
+            call.Print(reply, table, "no connections");
+            foreach (uint node in reply.Value.Unreachable)
             {
-                ApiReply<ConnectionList> reply =
-                    await call.Api.ListConnectionsAsync(call.Get(search) ?? "", MaxListed, call.Cancellation);
-                Table table = Rows.Of(
-                    reply, "connections", "id", "name", "clientName", "user", "vhost", "channelCount", "consumers", "held",
-                    "withoutConfirms");
-                call.Print(reply, table, "no connections");
-                foreach (uint node in reply.Value.Unreachable)
-                {
-                    await CommandConsole.Error.WriteLineAsync($"node {node} does not respond, so its connections are missing");
-                }
+                await CommandConsole.Error.WriteLineAsync($"node {node} does not respond, so its connections are missing");
+            }
 
-                if (reply.Value.Total is > MaxListed and var total)
-                {
-                    await CommandConsole.Error.WriteLineAsync(
-                        $"these are the first of {total:N0}; find the others with --search");
-                }
-            },
-            inVirtualHost: false);
+            if (reply.Value.Total is > MaxListed and var total)
+            {
+                await CommandConsole.Error.WriteLineAsync(
+                    $"these are the first of {total:N0}; find the others with --search");
+            }
+        });
     }
 
     private static Command Close()
@@ -57,10 +55,8 @@ internal static class ConnectionCommand
         var command = new CommandWithExample(
             "close", "Close a connection. The messages that it holds return, and its exclusive queues are deleted.",
             "raftmq connection close 2-17-1798001703800") { id, channel, reason };
-        return command.Runs(
-            async call => call.Print(
-                await call.Api.CloseConnectionAsync(call.Get(id), call.Get(channel), call.Get(reason), call.Cancellation),
-                "closed"),
-            inVirtualHost: false);
+        return command.RunsOnCluster(async call => call.Print(
+            await call.Api.CloseConnectionAsync(call.Get(id), call.Get(channel), call.Get(reason), call.Cancellation),
+            "closed"));
     }
 }
