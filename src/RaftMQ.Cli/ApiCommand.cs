@@ -52,6 +52,7 @@ internal static class ApiCommand
             using var api = new ApiClient(arguments.GetRequiredValue(url), credentials, CommandConsole.Error.WriteLine)
             {
                 VirtualHost = inVirtualHost ? arguments.GetValue(host) ?? usualHost : null,
+                ExplainNoLeader = ClusterText.WithMissing,
             };
             return await act(new ApiCall(arguments, api, arguments.GetValue(json), cancellation));
         });

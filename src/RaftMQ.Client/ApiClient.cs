@@ -30,6 +30,8 @@ internal sealed partial class ApiClient(IReadOnlyList<Uri> nodes, ClientCredenti
     private bool _hasChosen = nodes.Count == 1;
     private bool _isDisposed;
 
+    public IReadOnlyList<Uri> Nodes => nodes;
+
     /// <summary>How long a request is retried. For an application, the time runs from the first failure.</summary>
     public TimeSpan RetryTimeout { get; init; } = TimeSpan.FromSeconds(MaxRetrySeconds);
 

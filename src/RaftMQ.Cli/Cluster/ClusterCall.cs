@@ -11,14 +11,22 @@ internal sealed class ClusterCall : IDisposable
     private static readonly TimeSpan ProgressInterval = TimeSpan.FromSeconds(2);
 
     private readonly Action<string> _report;
+    private readonly bool _printsJson;
 
+    public ClusterCall(ApiCall call)
+    {
+        (Api, _printsJson) = (call.Api, call.IsJson);
+        _report = CommandConsole.Error.WriteLine;
+    }
+
+    /// <summary>Creates a client of its own, without a login.</summary>
     /// <param name="nodes">Client addresses, in the order in which they are tried.</param>
     /// <param name="advice">What the user can do if no node responds.</param>
     /// <param name="report">Receives the lines of progress; by default they go to standard error.</param>
-    public ClusterCall(IReadOnlyList<Uri> nodes, string advice, Action<string>? report = null, ClientCredentials? login = null)
+    public ClusterCall(IReadOnlyList<Uri> nodes, string advice, Action<string>? report = null)
     {
         _report = report ?? CommandConsole.Error.WriteLine;
-        Api = new ApiClient(nodes, login ?? ClientCredentials.None, _report)
+        Api = new ApiClient(nodes, ClientCredentials.None, _report)
         {
             Advice = advice,
             ExplainNoLeader = ClusterText.WithMissing,
@@ -27,12 +35,10 @@ internal sealed class ClusterCall : IDisposable
 
     public ApiClient Api { get; }
 
-    public bool PrintsJson { get; init; }
-
     /// <summary>Prints the report as JSON if <c>--json</c> is given. Otherwise prints the text.</summary>
     public Task PrintAsync(ClusterReport report, string text) =>
         CommandConsole.Out.WriteLineAsync(
-            PrintsJson ? JsonSerializer.Serialize(report, ClusterReportJson.Default.ClusterReport) : text);
+            _printsJson ? JsonSerializer.Serialize(report, ClusterReportJson.Default.ClusterReport) : text);
 
     /// <summary>Waits until a change is complete and the cluster has a leader. Then prints the members.</summary>
     /// <param name="pending">Describes what is still missing; returns null when the change is complete.</param>

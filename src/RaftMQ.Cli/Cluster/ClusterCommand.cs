@@ -8,76 +8,64 @@ internal static class ClusterCommand
 {
     private const string HowToStart = "start it, the first time with an empty folder and --join";
 
-    public static Command Build()
+    public static Command Build() => new CommandWithExample(
+        "cluster", "Show or change the members of a running cluster.",
+        "raftmq cluster status\nraftmq cluster add 4 --client 127.0.0.1:8084 --peer 127.0.0.1:7004")
     {
-        var command = new CommandWithExample(
-            "cluster",
-            "Show or change the members of a running cluster.",
-            "raftmq cluster status\nraftmq cluster add 4 --client 127.0.0.1:8084 --peer 127.0.0.1:7004");
-        command.Add(Status());
-        command.Add(Add());
-        command.Add(Remove());
-        command.Add(Replace());
-        command.Add(Move());
-        command.Add(Transfer());
-        command.Add(Limits());
-        return command;
-    }
+        Status(), Add(), Remove(), Replace(), Move(), Transfer(), Limits(),
+    };
 
-    private static CommandWithExample Status()
+    private static Command Status()
     {
-        Option<Uri[]> url = SharedOptions.Urls();
         var command = new CommandWithExample(
-            "status", "Show the members and the leader.", "raftmq cluster status --url http://127.0.0.1:8081") { url };
-        return Runs(command, url, async (cluster, arguments, cancellation) =>
+            "status", "Show the members and the leader.", "raftmq cluster status --url http://127.0.0.1:8081");
+        return command.RunsOnCluster(async call =>
         {
-            FoundNode found = await cluster.Api.FindLeaderAsync(cancellation);
-            await cluster.PrintAsync(found.Report, ClusterText.Table(found.Report, found.Unreached));
+            FoundNode found = await call.Api.FindLeaderAsync(call.Cancellation);
+            await new ClusterCall(call).PrintAsync(found.Report, ClusterText.Table(found.Report, found.Unreached));
         });
     }
 
-    private static CommandWithExample Add()
+    private static Command Add()
     {
-        Option<Uri[]> url = SharedOptions.Urls();
         Option<string> client = Client();
         Option<string> peer = Peer();
         Option<int> wait = SharedOptions.Wait();
         Argument<uint> node = SharedOptions.Node("NODE", "Number of the new node.");
         var command = new CommandWithExample(
             "add", "Add a node. It becomes a voter when it has received all data.",
-            "raftmq cluster add 4 --client 127.0.0.1:8084 --peer 127.0.0.1:7004") { node, client, peer, url, wait };
-        return Runs(command, url, async (cluster, arguments, cancellation) =>
+            "raftmq cluster add 4 --client 127.0.0.1:8084 --peer 127.0.0.1:7004") { node, client, peer, wait };
+        return command.RunsOnCluster(async call =>
         {
-            uint newcomer = arguments.GetValue(node);
-            var deadline = new Deadline(arguments.GetValue(wait));
-            await cluster.Api.AddMemberAsync(newcomer, MemberOf(arguments, client, peer), deadline, cancellation);
-            await cluster.UntilAsync(
-                report => ClusterText.Arrival(report, newcomer, HowToStart), deadline, cancellation,
+            uint newcomer = call.Get(node);
+            var deadline = new Deadline(call.Get(wait));
+            await call.Api.AddMemberAsync(newcomer, MemberOf(call.Arguments, client, peer), deadline, call.Cancellation);
+            await new ClusterCall(call).UntilAsync(
+                report => ClusterText.Arrival(report, newcomer, HowToStart), deadline, call.Cancellation,
                 undo: $"raftmq cluster remove {newcomer}");
         });
     }
 
-    private static CommandWithExample Remove()
+    private static Command Remove()
     {
-        Option<Uri[]> url = SharedOptions.Urls();
         Option<int> wait = SharedOptions.Wait();
         Argument<uint> node = SharedOptions.Node("NODE", "The node to remove.");
         var command = new CommandWithExample(
-            "remove", "Remove a node. You can stop it afterwards.", "raftmq cluster remove 4") { node, url, wait };
-        return Runs(command, url, async (cluster, arguments, cancellation) =>
+            "remove", "Remove a node. You can stop it afterwards.", "raftmq cluster remove 4") { node, wait };
+        return command.RunsOnCluster(async call =>
         {
-            uint leaves = arguments.GetValue(node);
-            var deadline = new Deadline(arguments.GetValue(wait));
-            string done = ClusterText.Removed(await cluster.Api.GetClusterAsync(deadline, cancellation), leaves);
-            await cluster.Api.RemoveMemberAsync(leaves, deadline, cancellation);
-            await cluster.UntilAsync(report => ClusterText.Departure(report, leaves), deadline, cancellation, done);
-            await WarnOfCertificateAsync(arguments.GetRequiredValue(url)[0], leaves);
+            uint leaves = call.Get(node);
+            var deadline = new Deadline(call.Get(wait));
+            string done = ClusterText.Removed(await call.Api.GetClusterAsync(deadline, call.Cancellation), leaves);
+            await call.Api.RemoveMemberAsync(leaves, deadline, call.Cancellation);
+            await new ClusterCall(call).UntilAsync(
+                report => ClusterText.Departure(report, leaves), deadline, call.Cancellation, done);
+            await WarnOfCertificateAsync(call.Api.Nodes[0], leaves);
         });
     }
 
-    private static CommandWithExample Replace()
+    private static Command Replace()
     {
-        Option<Uri[]> url = SharedOptions.Urls();
         Option<string> client = Client();
         Option<string> peer = Peer();
         Option<int> wait = SharedOptions.Wait();
@@ -85,103 +73,80 @@ internal static class ClusterCommand
         Argument<uint> node = SharedOptions.Node("NEW", "Number of the new node.");
         var command = new CommandWithExample(
             "replace", "Replace a node by a new one, when the new one has received all data.",
-            "raftmq cluster replace 2 4 --client 127.0.0.1:8084 --peer 127.0.0.1:7004") { old, node, client, peer, url, wait };
-        return Runs(command, url, async (cluster, arguments, cancellation) =>
+            "raftmq cluster replace 2 4 --client 127.0.0.1:8084 --peer 127.0.0.1:7004") { old, node, client, peer, wait };
+        return command.RunsOnCluster(async call =>
         {
-            (uint leaves, uint newcomer) = (arguments.GetValue(old), arguments.GetValue(node));
-            AddMemberRequest member = MemberOf(arguments, client, peer) with { Replaces = leaves };
-            var deadline = new Deadline(arguments.GetValue(wait));
-            ClusterReport before = await cluster.Api.GetClusterAsync(deadline, cancellation);
+            (uint leaves, uint newcomer) = (call.Get(old), call.Get(node));
+            AddMemberRequest member = MemberOf(call.Arguments, client, peer) with { Replaces = leaves };
+            var deadline = new Deadline(call.Get(wait));
+            ClusterReport before = await call.Api.GetClusterAsync(deadline, call.Cancellation);
             string done = ClusterText.Replaced(before, leaves, newcomer);
             if (ClusterText.OtherIsDown(before, leaves) is { } warning)
             {
                 await CommandConsole.Error.WriteLineAsync(warning);
             }
 
-            await cluster.Api.AddMemberAsync(newcomer, member, deadline, cancellation);
-            await cluster.UntilAsync(
+            await call.Api.AddMemberAsync(newcomer, member, deadline, call.Cancellation);
+            await new ClusterCall(call).UntilAsync(
                 report => ClusterText.Arrival(report, newcomer, HowToStart) ?? ClusterText.Departure(report, leaves),
-                deadline, cancellation, done, undo: $"raftmq cluster remove {newcomer}");
-            await WarnOfCertificateAsync(arguments.GetRequiredValue(url)[0], leaves);
+                deadline, call.Cancellation, done, undo: $"raftmq cluster remove {newcomer}");
+            await WarnOfCertificateAsync(call.Api.Nodes[0], leaves);
         });
     }
 
-    private static CommandWithExample Move()
+    private static Command Move()
     {
-        Option<Uri[]> url = SharedOptions.Urls();
         Option<string> client = Client();
         Option<string> peer = Peer();
         Argument<uint> node = SharedOptions.Node("NODE", "The node whose addresses change.");
         var command = new CommandWithExample(
             "move", "Change the addresses of a node. They are valid from its next start.",
-            "raftmq cluster move 2 --client 127.0.0.1:9082 --peer 127.0.0.1:9002") { node, client, peer, url };
-        return Runs(command, url, async (cluster, arguments, cancellation) =>
+            "raftmq cluster move 2 --client 127.0.0.1:9082 --peer 127.0.0.1:9002") { node, client, peer };
+        return command.RunsOnCluster(async call =>
         {
-            uint moves = arguments.GetValue(node);
-            AddMemberRequest member = MemberOf(arguments, client, peer);
-            await cluster.Api.MoveMemberAsync(moves, new MoveMemberRequest(member.Client, member.Peer), cancellation);
-            string done = $"node {moves} has new addresses from its next start: client {arguments.GetValue(client)}, peer "
-                + $"{arguments.GetValue(peer)}";
-            await (cluster.PrintsJson ? cluster.PrintAsync(await cluster.Api.GetClusterAsync(cancellation), done)
+            uint moves = call.Get(node);
+            AddMemberRequest member = MemberOf(call.Arguments, client, peer);
+            await call.Api.MoveMemberAsync(moves, new MoveMemberRequest(member.Client, member.Peer), call.Cancellation);
+            string done = $"node {moves} has new addresses from its next start: client {call.Get(client)}, peer "
+                + $"{call.Get(peer)}";
+            await (call.IsJson ? new ClusterCall(call).PrintAsync(await call.Api.GetClusterAsync(call.Cancellation), done)
                 : CommandConsole.Out.WriteLineAsync(done));
         });
     }
 
-    private static CommandWithExample Transfer()
+    private static Command Transfer()
     {
-        Option<Uri[]> url = SharedOptions.Urls();
         Argument<uint> node = SharedOptions.Node("NODE", "The new leader. Without it, the voter with the longest log.");
         node.Arity = ArgumentArity.ZeroOrOne;
         var command = new CommandWithExample(
-            "transfer", "Transfer leadership to another node.", "raftmq cluster transfer 2") { node, url };
-        return Runs(command, url, async (cluster, arguments, cancellation) =>
+            "transfer", "Transfer leadership to another node.", "raftmq cluster transfer 2") { node };
+        return command.RunsOnCluster(async call =>
         {
-            await cluster.Api.TransferLeadershipAsync(
-                arguments.GetResult(node) is { Tokens.Count: > 0 } ? arguments.GetValue(node) : null, cancellation);
-            ClusterReport report = await cluster.Api.GetClusterAsync(cancellation);
-            await cluster.PrintAsync(report, report.Leader is { } leader ? $"node {leader} leads" : "another node leads");
+            await call.Api.TransferLeadershipAsync(
+                call.Arguments.GetResult(node) is { Tokens.Count: > 0 } ? call.Get(node) : null, call.Cancellation);
+            ClusterReport report = await call.Api.GetClusterAsync(call.Cancellation);
+            await new ClusterCall(call).PrintAsync(
+                report, report.Leader is { } leader ? $"node {leader} leads" : "another node leads");
         });
     }
 
-    private static CommandWithExample Limits()
+    private static Command Limits()
     {
-        Option<Uri[]> url = SharedOptions.Urls();
         Option<Dictionary<string, long>> set = LimitOption.Build();
         var command = new CommandWithExample(
             "limits", "Show or change the limits of the cluster.",
-            "raftmq cluster limits\nraftmq cluster limits --set maxMessageBytes=2097152") { set, url };
-        return Runs(command, url, async (cluster, arguments, cancellation) =>
+            "raftmq cluster limits\nraftmq cluster limits --set maxMessageBytes=2097152") { set };
+        return command.RunsOnCluster(async call =>
         {
             var changes = new ClusterLimitValues();
-            foreach ((string limit, long value) in arguments.GetValue(set) ?? [])
+            foreach ((string limit, long value) in call.Get(set) ?? [])
             {
                 changes[limit] = value;
             }
 
-            ApiReply<ClusterLimitValues> reply = await cluster.Api.ClusterLimitsAsync(changes, cancellation);
-            await CommandConsole.Out.WriteLineAsync(
-                cluster.PrintsJson ? reply.Json.GetRawText() : ClusterText.Limits(reply.Value));
+            ApiReply<ClusterLimitValues> reply = await call.Api.ClusterLimitsAsync(changes, call.Cancellation);
+            await CommandConsole.Out.WriteLineAsync(call.IsJson ? reply.Json.GetRawText() : ClusterText.Limits(reply.Value));
         });
-    }
-
-    /// <summary>Adds the shared options, and sets the action of the command.</summary>
-    private static CommandWithExample Runs(
-        CommandWithExample command, Option<Uri[]> url, Func<ClusterCall, ParseResult, CancellationToken, Task> act)
-    {
-        Option<bool> json = SharedOptions.Json();
-        command.Add(json);
-        var login = new LoginOptions(command);
-        command.SetAction(async (arguments, cancellation) =>
-        {
-            using var cluster = new ClusterCall(
-                arguments.GetRequiredValue(url), "name another node with --url", login: login.Read(arguments))
-            {
-                PrintsJson = arguments.GetValue(json),
-            };
-            await act(cluster, arguments, cancellation);
-            return ExitCode.Ok.Value;
-        });
-        return command;
     }
 
     private static Task WarnOfCertificateAsync(Uri url, uint removed) => url.Scheme != Uri.UriSchemeHttps ? Task.CompletedTask

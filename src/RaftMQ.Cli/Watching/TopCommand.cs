@@ -10,31 +10,25 @@ internal static class TopCommand
 
     public static Command Build()
     {
-        Option<Uri[]> urls = SharedOptions.Urls();
         var once = new Option<bool>("--once") { Description = "Print it once. This is the default without a terminal." };
-        Option<bool> json = SharedOptions.Json();
         var command = new CommandWithExample(
             "top", "Show what is wrong, the nodes, and the messages, each second. Ctrl-C ends it.",
-            "raftmq top --url http://127.0.0.1:8080 --url http://127.0.0.1:8081") { urls, once, json };
-        var login = new LoginOptions(command);
-        command.SetAction(async (arguments, cancellation) =>
+            "raftmq top --url http://127.0.0.1:8080 --url http://127.0.0.1:8081") { once };
+        return command.RunsOnCluster(async call =>
         {
-            using var api =
-                new ApiClient(arguments.GetRequiredValue(urls), login.Read(arguments), CommandConsole.Error.WriteLine);
-            Overview overview = await api.GetOverviewAsync(cancellation);
-            if (arguments.GetValue(json) || arguments.GetValue(once) || CommandConsole.IsOutputRedirected)
+            Overview overview = await call.Api.GetOverviewAsync(call.Cancellation);
+            if (call.IsJson || call.Get(once) || CommandConsole.IsOutputRedirected)
             {
-                overview = await WithRatesAsync(overview, api, cancellation);
-                await CommandConsole.Out.WriteLineAsync(arguments.GetValue(json)
-                    ? JsonSerializer.Serialize(overview, OverviewJson.Default.Overview) : OverviewText.Of(overview));
+                overview = await WithRatesAsync(overview, call.Api, call.Cancellation);
+                await CommandConsole.Out.WriteLineAsync(
+                    call.IsJson ? JsonSerializer.Serialize(overview, OverviewJson.Default.Overview) : OverviewText.Of(overview));
             }
             else
             {
                 using var interruption = new Interruption();
-                await FollowAsync(overview, api, CommandConsole.Out, interruption.Token);
+                await FollowAsync(overview, call.Api, CommandConsole.Out, interruption.Token);
             }
         });
-        return command;
     }
 
     /// <summary>
