@@ -1,3 +1,5 @@
+using System.Numerics;
+
 namespace RaftMQ.Cli;
 
 /// <summary>Options and arguments of several commands.</summary>
@@ -6,28 +8,21 @@ internal static class SharedOptions
     private const int LongestWaitSeconds = 86_400;
     private const string DefaultUrl = "http://127.0.0.1:8080";
 
-    public static Option<LogFormat> LogFormat()
+    public static Option<LogFormat> LogFormat() => new("--log-format")
     {
-        var option = new Option<LogFormat>("--log-format")
+        Description = "Format of the log lines. [default: text]",
+        HelpName = "text|json",
+        CustomParser = result =>
         {
-            Description = "Format of the log lines. [default: text]",
-            HelpName = "text|json",
-            CustomParser = result =>
+            string text = result.Tokens[0].Value;
+            if (text is not ("text" or "json"))
             {
-                switch (result.Tokens[0].Value)
-                {
-                    case "text":
-                        return Server.Logging.LogFormat.Text;
-                    case "json":
-                        return Server.Logging.LogFormat.Json;
-                    default:
-                        result.AddError($"--log-format is text or json, not \"{result.Tokens[0].Value}\"");
-                        return default;
-                }
-            },
-        };
-        return option;
-    }
+                result.AddError($"--log-format is text or json, not \"{text}\"");
+            }
+
+            return text == "json" ? Server.Logging.LogFormat.Json : Server.Logging.LogFormat.Text;
+        },
+    };
 
     public static Option<bool> AllowInsecure() => new("--allow-insecure")
     {
@@ -42,18 +37,7 @@ internal static class SharedOptions
             $"How long to wait until the change is complete, 0 to {LongestWaitSeconds}. The cluster completes it in any case.",
         HelpName = "SECONDS",
         DefaultValueFactory = _ => 600,
-        CustomParser = result =>
-        {
-            string text = result.Tokens[0].Value;
-            bool isAllowed = int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out int seconds)
-                && seconds <= LongestWaitSeconds;
-            if (!isAllowed)
-            {
-                result.AddError($"--wait is 0 to {LongestWaitSeconds} seconds, not \"{text}\"");
-            }
-
-            return seconds;
-        },
+        CustomParser = result => WholeNumber(result, 0, LongestWaitSeconds, $"--wait is 0 to {LongestWaitSeconds} seconds"),
     };
 
     /// <summary>
@@ -65,18 +49,7 @@ internal static class SharedOptions
     {
         Description = description,
         HelpName = help,
-        CustomParser = result =>
-        {
-            string text = result.Tokens[0].Value;
-            bool isAllowed = int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out int number) && number >= 1
-                && number <= max;
-            if (!isAllowed)
-            {
-                result.AddError($"{name} is a number from 1 to {max}, not \"{text}\"");
-            }
-
-            return number;
-        },
+        CustomParser = result => WholeNumber(result, 1, max, $"{name} is a number from 1 to {max}"),
     };
 
     /// <summary><c>--url URL</c>, which may be repeated.</summary>
@@ -95,17 +68,7 @@ internal static class SharedOptions
     public static Argument<uint> Node(string name, string description) => new(name)
     {
         Description = description,
-        CustomParser = result =>
-        {
-            bool isNumber = uint.TryParse(
-                result.Tokens[0].Value, NumberStyles.None, CultureInfo.InvariantCulture, out uint number) && number >= 1;
-            if (!isNumber)
-            {
-                result.AddError($"{name} is the number of a node, 1 or more, not \"{result.Tokens[0].Value}\"");
-            }
-
-            return number;
-        },
+        CustomParser = result => WholeNumber(result, 1u, uint.MaxValue, $"{name} is the number of a node, 1 or more"),
     };
 
     /// <summary>Requires two different addresses that others can reach.</summary>
@@ -123,6 +86,19 @@ internal static class SharedOptions
         {
             throw new CommandFailedException(ExitCode.Configuration, wrong.Message);
         }
+    }
+
+    /// <param name="rule">What is allowed, for the error message.</param>
+    private static T WholeNumber<T>(ArgumentResult result, T min, T max, string rule)
+        where T : struct, INumber<T>
+    {
+        string text = result.Tokens[0].Value;
+        if (!T.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out T number) || number < min || number > max)
+        {
+            result.AddError($"{rule}, not \"{text}\"");
+        }
+
+        return number;
     }
 
     private static Uri[] UrlsWithoutOption()
