@@ -56,29 +56,40 @@ internal static class PublishCommand
         return ExitCode.Ok.Value;
     }
 
+    /// <summary>
+    /// Publishes each line as a message. Only one request is in flight at a time. So the messages keep their order, and after a
+    /// failure the user knows where to continue. Ctrl-C stops the command after the request that is in flight.
+    /// </summary>
     private static async Task<int> LinesAsync(ApiCall call, Destination destination, JsonObject properties, Stream input)
     {
         using var stop = new Interruption();
-        var publisher = new LinePublisher(call.Api, destination, properties);
+        long stored = 0;
         try
         {
-            await WithProgressAsync(publisher, input, stop.Token);
+            using ProgressLine? progress = ProgressLine.OfTerminal();
+            long length = input.CanSeek ? input.Length : 0;
+            var lines = new LineReader(input);
+            while (await lines.NextAsync(stop.Token) is { Count: > 0 } bodies)
+            {
+                ApiReply<PublishResponse> reply =
+                    await call.Api.PublishAllAsync(destination, properties, bodies, CancellationToken.None);
+                if (new PublishedLines(reply, stored + 1, bodies.Count).Problem is { } problem)
+                {
+                    throw new CommandFailedException(reply.ExitCode, problem);
+                }
+
+                stored += bodies.Count;
+                progress?.Report(new RecoveryProgress(lines.BytesRead, length));
+                stop.Token.ThrowIfCancellationRequested();
+            }
         }
         catch (OperationCanceledException)
         {
-            await CommandConsole.Error.WriteLineAsync($"raftmq: stopped; {PublishedLines.Progress(publisher.Lines + 1, null)}");
+            await CommandConsole.Error.WriteLineAsync($"raftmq: stopped; {PublishedLines.Progress(stored + 1, null)}");
             return stop.ExitCode;
         }
 
-        call.Print(new JsonObject { ["messages"] = publisher.Lines }, $"published {Plural.Of(publisher.Lines, "message")}");
+        call.Print(new JsonObject { ["messages"] = stored }, $"published {Plural.Of(stored, "message")}");
         return ExitCode.Ok.Value;
-    }
-
-    private static async Task WithProgressAsync(LinePublisher publisher, Stream input, CancellationToken stop)
-    {
-        using ProgressLine? progress = ProgressLine.OfTerminal();
-        long length = input.CanSeek ? input.Length : 0;
-        var lines = new LineReader(input);
-        await publisher.PublishAsync(lines, () => progress?.Report(new RecoveryProgress(lines.BytesRead, length)), stop);
     }
 }
