@@ -144,12 +144,7 @@ internal sealed record FindingReport(string Kind, string File, long Offset, stri
     public static FindingReport Of(Finding finding) =>
         new(KindOf(finding.Kind), finding.File, finding.Offset, finding.What);
 
-    private static string KindOf(FindingKind kind) => kind switch
-    {
-        FindingKind.Damage => "damage",
-        FindingKind.IgnoredDamage => "ignored-damage",
-        _ => "torn-tail",
-    };
+    public static string KindOf(FindingKind kind) => JsonNamingPolicy.KebabCaseLower.ConvertName(kind.ToString());
 }
 
 /// <summary>An element of the list of entries: an entry, a truncation, or a problem.</summary>

@@ -25,10 +25,13 @@ internal sealed class InspectionText(TextWriter output)
         {
             Write("identity", IdentityRows(folder));
             Write("log", LogRows(folder.Log));
-            Write($"members, by entry {folder.Log.MembershipIndex}", MemberRows(folder.Log.Membership));
-            Write("segments", SegmentRows(folder.Segments));
-            Write("snapshots", SnapshotRows(folder.Snapshots));
-            Write("bodies", BodyRows(folder.BodyFiles));
+            Write(
+                $"members, by entry {folder.Log.MembershipIndex}", folder.Log.Membership?.Members.Select(RowOf) ?? [],
+                ["node", "suffrage", "incarnation", "peer", "client"]);
+            Write(
+                "segments", folder.Segments.Select(RowOf), ["file", "sequence", "id", "records", "bytes used", "of", "entries"]);
+            Write("snapshots", folder.Snapshots.Select(RowOf), ["file", "bytes", "up to entry", "state hash"]);
+            Write("bodies", folder.BodyFiles.Select(RowOf), ["file", "of entries", "holds", "bytes", "kind", "state"]);
         }
 
         Write("other files",
@@ -40,14 +43,8 @@ internal sealed class InspectionText(TextWriter output)
     }
 
     public static string Describe(Finding finding) =>
-        $"{TextFor(finding.Kind)} in {EntryText.Printable(finding.File)} at offset {finding.Offset}: {finding.What}";
-
-    private static string TextFor(FindingKind kind) => kind switch
-    {
-        FindingKind.Damage => "damage",
-        FindingKind.IgnoredDamage => "ignored damage",
-        _ => "torn tail",
-    };
+        $"{FindingReport.KindOf(finding.Kind).Replace('-', ' ')} in {EntryText.Printable(finding.File)} "
+        + $"at offset {finding.Offset}: {finding.What}";
 
     private static string Summary(FolderInspection folder)
     {
@@ -105,75 +102,36 @@ internal sealed class InspectionText(TextWriter output)
         }];
     }
 
-    private static IEnumerable<string[]> MemberRows(Membership? membership)
-    {
-        if (membership is null)
-        {
-            yield break;
-        }
+    private static string[] RowOf(Member member) =>
+    [
+        member.Node.ToString(), member.Suffrage.ToString().ToLowerInvariant(),
+        member.Incarnation == 0 ? "" : InspectionReport.Hex(member.Incarnation),
+        EntryText.Printable(member.PeerAddress), EntryText.Printable(member.ClientAddress),
+    ];
 
-        yield return ["node", "suffrage", "incarnation", "peer", "client"];
-        foreach (Member member in membership.Members)
-        {
-            string incarnation = member.Incarnation == 0 ? "" : InspectionReport.Hex(member.Incarnation);
-            yield return [
-                member.Node.ToString(), member.Suffrage.ToString().ToLowerInvariant(), incarnation,
-                EntryText.Printable(member.PeerAddress), EntryText.Printable(member.ClientAddress)];
-        }
-    }
+    private static string[] RowOf(InspectedSegment segment) =>
+    [
+        segment.Name, Number(segment.Sequence), segment.Id is { } id ? InspectionReport.Hex(id) : "unreadable",
+        Number(segment.Records), Number(segment.UsedBytes), Number(segment.FileBytes),
+        segment.FirstIndex is null ? "none" : $"{segment.FirstIndex} to {segment.LastIndex}",
+    ];
 
-    private static IEnumerable<string[]> SegmentRows(IReadOnlyList<InspectedSegment> segments)
-    {
-        if (segments.Count == 0)
-        {
-            yield break;
-        }
+    private static string[] RowOf(InspectedSnapshot snapshot) =>
+    [
+        snapshot.Name, Number(snapshot.Bytes), snapshot.Last?.ToString() ?? "damaged",
+        snapshot.Last is null ? "" : InspectionReport.Hex(snapshot.StateHash),
+    ];
 
-        yield return ["file", "sequence", "id", "records", "bytes used", "of", "entries"];
-        foreach (InspectedSegment segment in segments)
+    private static string[] RowOf(InspectedBodyFile file) =>
+    [
+        file.Name, $"{file.First} to {file.Last}", Number(file.Entries), Number(file.FileBytes), Describe(file.Kind),
+        file switch
         {
-            yield return
-            [
-                segment.Name, Number(segment.Sequence), segment.Id is { } id ? InspectionReport.Hex(id) : "unreadable",
-                Number(segment.Records),
-                    Number(segment.UsedBytes),
-                Number(segment.FileBytes), segment.FirstIndex is null ? "none" : $"{segment.FirstIndex} to {segment.LastIndex}",
-            ];
-        }
-    }
-
-    private static IEnumerable<string[]> SnapshotRows(IReadOnlyList<InspectedSnapshot> snapshots)
-    {
-        if (snapshots.Count == 0)
-        {
-            yield break;
-        }
-
-        yield return ["file", "bytes", "up to entry", "state hash"];
-        foreach (InspectedSnapshot snapshot in snapshots)
-        {
-            yield return [
-                snapshot.Name, Number(snapshot.Bytes), snapshot.Last?.ToString() ?? "damaged", snapshot.Last is null ? ""
-                : InspectionReport.Hex(snapshot.StateHash)];
-        }
-    }
-
-    private static IEnumerable<string[]> BodyRows(IReadOnlyList<InspectedBodyFile> files)
-    {
-        if (files.Count == 0)
-        {
-            yield break;
-        }
-
-        yield return ["file", "of entries", "holds", "bytes", "kind", "state"];
-        foreach (InspectedBodyFile file in files)
-        {
-            string state = file.Within is not null ? "replaced; the next start removes it" : file.IsSound ? "sound" : "damaged";
-            yield return [
-                file.Name, $"{file.First} to {file.Last}", Number(file.Entries), Number(file.FileBytes), Describe(file.Kind),
-                state];
-        }
-    }
+            { Within: not null } => "replaced; the next start removes it",
+            { IsSound: true } => "sound",
+            _ => "damaged",
+        },
+    ];
 
     private static string Describe(BodyFileKind kind) => kind switch
     {
@@ -195,7 +153,7 @@ internal sealed class InspectionText(TextWriter output)
         where T : IFormattable => value.ToString("N0", CultureInfo.InvariantCulture);
 
     /// <summary>Writes a section with aligned columns. A section without rows is left out.</summary>
-    private void Write(string title, IEnumerable<string[]> section)
+    private void Write(string title, IEnumerable<string[]> section, string[]? columns = null)
     {
         string[][] rows = [.. section];
         if (rows.Length == 0)
@@ -203,6 +161,7 @@ internal sealed class InspectionText(TextWriter output)
             return;
         }
 
+        rows = columns is null ? rows : [columns, .. rows];
         int[] widths = [.. Enumerable.Range(0, rows[0].Length).Select(column => rows.Max(row => row[column].Length))];
         output.WriteLine();
         output.WriteLine(title);
