@@ -24,21 +24,16 @@ internal sealed class ChildProcess : IDisposable
     /// <param name="onLine">Gets each line of the node's output, on threads of the pool.</param>
     public static ChildProcess Start(string configuration, Action<string> onLine)
     {
-        var start = new ProcessStartInfo(ThisProgram.Command[0])
-        {
-            RedirectStandardInput = true,
-            RedirectStandardOutput = true,
-            RedirectStandardError = true,
-            UseShellExecute = false,
-        };
         string[] arguments =
         [
             .. ThisProgram.Command[1..], "serve", "--config", configuration, SupervisedProcess.Option, ReferencePage.Option,
         ];
-        foreach (string argument in arguments)
+        var start = new ProcessStartInfo(ThisProgram.Command[0], arguments)
         {
-            start.ArgumentList.Add(argument);
-        }
+            RedirectStandardInput = true,
+            RedirectStandardOutput = true,
+            RedirectStandardError = true,
+        };
 
         // Remove the variables that a node reads. With them, all nodes would get the same id and folder, or have no guest.
         foreach (string name in start.Environment.Keys

@@ -68,17 +68,7 @@ internal sealed record DevPlan([property: JsonPropertyName("clientPort")] int Fi
         return null;
     }
 
-    public int ChoosePeerPort(int id)
-    {
-        int usual = ClientPort(id) + ToPeerPort;
-        int port = usual <= LargestPort && IsFree(usual) ? usual : ChosenBySystem();
-        while (IsInPlan(port))
-        {
-            port = ChosenBySystem();
-        }
-
-        return port;
-    }
+    public int ChoosePeerPort(int id) => ChoosePort(id, FirstClientPort + ToPeerPort);
 
     /// <summary>
     /// Returns the plan with the AMQP port and the management port of each node. Node n gets the first port plus n - 1, or any

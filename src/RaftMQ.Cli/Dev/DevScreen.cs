@@ -3,16 +3,9 @@ using RaftMQ.Http.WebConsole;
 namespace RaftMQ.Cli.Dev;
 
 /// <summary>The output of <c>raftmq dev</c>: first a table, then a line for each event. A terminal gets colours.</summary>
-internal sealed class DevScreen
+internal sealed class DevScreen(TextWriter output, bool isTerminal)
 {
-    private readonly TextWriter _out;
-    private readonly bool _colours;
-
-    public DevScreen(TextWriter output, bool isTerminal)
-    {
-        _out = output;
-        _colours = isTerminal && string.IsNullOrEmpty(Environment.GetEnvironmentVariable("NO_COLOR"));
-    }
+    private readonly bool _colours = isTerminal && string.IsNullOrEmpty(Environment.GetEnvironmentVariable("NO_COLOR"));
 
     public void Starting(int nodes, string folder) =>
         Line($"raftmq {ProgramVersion.Number}: starting {Plural.Of(nodes, "node")} in {folder}");
@@ -43,7 +36,7 @@ internal sealed class DevScreen
         text.AppendLine($"  {DevCommand.InShell("add", folder)}");
         text.AppendLine($"  {DevCommand.InShell("remove", folder)}").AppendLine();
         text.AppendLine($"  Ctrl-C stops it; the data stays in {folder}").AppendLine();
-        _out.Write(text.ToString());
+        output.Write(text.ToString());
     }
 
     /// <summary>Reports that a node does not use its usual port.</summary>
@@ -99,7 +92,7 @@ internal sealed class DevScreen
     private void Event(string who, string what) =>
         Line($"{Dim(FormattableString.Invariant($"{TimeProvider.System.GetLocalNow():HH:mm:ss}"))}  {who,-8}  {what}");
 
-    private void Line(string line) => _out.WriteLine(line);
+    private void Line(string line) => output.WriteLine(line);
 
     private string Bold(string text) => Colour("1", text);
 
