@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Text.Encodings.Web;
 using System.Text.Json.Serialization.Metadata;
 
@@ -42,16 +43,16 @@ internal static class ApiJson
         }
     }
 
-    internal static ReadOnlyMemory<byte> Utf8(JsonObject value)
+    internal static ReadOnlyMemory<byte> Write(Action<Utf8JsonWriter> write)
     {
-        using var text = new MemoryStream();
-        using (var writer = new Utf8JsonWriter(text, Writing))
-        {
-            value.WriteTo(writer);
-        }
-
-        return text.ToArray();
+        var json = new ArrayBufferWriter<byte>();
+        using var writer = new Utf8JsonWriter(json, Writing);
+        write(writer);
+        writer.Flush();
+        return json.WrittenMemory;
     }
+
+    internal static ReadOnlyMemory<byte> Utf8(JsonObject value) => Write(writer => value.WriteTo(writer));
 
     internal static ReadOnlyMemory<byte> Utf8<T>(T request) => JsonSerializer.SerializeToUtf8Bytes(request, TypeOf<T>());
 

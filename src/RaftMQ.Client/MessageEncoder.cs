@@ -1,4 +1,3 @@
-using System.Buffers;
 using System.Text.Unicode;
 
 namespace RaftMQ.Client;
@@ -10,11 +9,11 @@ internal static class MessageEncoder
 
     /// <summary>Encodes one message. If the message is refused, the whole request is refused.</summary>
     public static ReadOnlyMemory<byte> Encode(JsonObject properties, ReadOnlyMemory<byte> body) =>
-        Encode(writer => WriteMessage(writer, properties, body));
+        ApiJson.Write(writer => WriteMessage(writer, properties, body));
 
     /// <summary>Encodes a list. Each message has a result of its own.</summary>
     public static ReadOnlyMemory<byte> Encode(JsonObject properties, IReadOnlyList<ReadOnlyMemory<byte>> bodies) =>
-        Encode(writer =>
+        ApiJson.Write(writer =>
         {
             writer.WriteStartObject();
             writer.WriteStartArray("messages");
@@ -35,15 +34,6 @@ internal static class MessageEncoder
     private static bool IsSentAsText(ReadOnlySpan<byte> body) =>
         Utf8.IsValid(body)
         && (body.Length <= MaxEscapedBytes || ApiJson.Writing.Encoder!.FindFirstCharacterToEncodeUtf8(body) < 0);
-
-    private static ReadOnlyMemory<byte> Encode(Action<Utf8JsonWriter> write)
-    {
-        var json = new ArrayBufferWriter<byte>();
-        using var writer = new Utf8JsonWriter(json, ApiJson.Writing);
-        write(writer);
-        writer.Flush();
-        return json.WrittenMemory;
-    }
 
     private static void WriteMessage(Utf8JsonWriter writer, JsonObject properties, ReadOnlyMemory<byte> body)
     {
