@@ -6,7 +6,8 @@ internal static class ApiCommand
     /// <summary>
     /// Adds the shared options, and sets the action of the command. The exit code is 0 unless the action throws.
     /// </summary>
-    public static Command Runs(this Command command, Func<ApiCall, Task> act) => command.Runs(WithExitCode(act));
+    public static Command Runs(this Command command, Func<ApiCall, Task> act) =>
+        SetUp(command, WithExitCode(act), inVirtualHost: true);
 
     /// <summary>Adds the shared options, and sets an action that chooses the exit code.</summary>
     /// <param name="act">Returns the exit code.</param>

@@ -13,6 +13,7 @@ internal sealed class ClusterCall : IDisposable
     private readonly Action<string> _report;
     private readonly bool _printsJson;
 
+    /// <summary>Uses the client of a command. The command disposes that client.</summary>
     public ClusterCall(ApiCall call)
     {
         (Api, _printsJson) = (call.Api, call.IsJson);
