@@ -30,11 +30,16 @@ internal static class BackupCommand
     /// Returns the source of the passphrase, or null for a backup without encryption. A passphrase without <c>--encrypt</c> is an
     /// error, because a user who gives a passphrase expects an encrypted file.
     /// </summary>
-    private static PassphraseSource? PassphraseFor(bool isEncrypted, PassphraseSource source) =>
-        isEncrypted ? source
-        : source.GivenBy is null ? null
-        : throw new CommandFailedException(
-            ExitCode.Configuration, $"{source.GivenBy} gives a passphrase, but --encrypt is missing; use both or neither");
+    private static PassphraseSource? PassphraseFor(bool isEncrypted, PassphraseSource source)
+    {
+        if (!isEncrypted && source.GivenBy is not null)
+        {
+            throw new CommandFailedException(
+                ExitCode.Configuration, $"{source.GivenBy} gives a passphrase, but --encrypt is missing; use both or neither");
+        }
+
+        return isEncrypted ? source : null;
+    }
 
     private static async Task<int> RunAsync(
         Uri[] nodes, ClientCredentials credentials, string path, PassphraseSource? source, CancellationToken cancellation)

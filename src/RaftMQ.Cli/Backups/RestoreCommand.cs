@@ -72,9 +72,12 @@ internal static class RestoreCommand
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
-            string wrong = Directory.Exists(path) ? $"{path} is a folder, not a file"
-                : failure is FileNotFoundException or DirectoryNotFoundException ? $"there is no file {path}"
-                : $"{path} cannot be read by this user";
+            string wrong = failure switch
+            {
+                _ when Directory.Exists(path) => $"{path} is a folder, not a file",
+                FileNotFoundException or DirectoryNotFoundException => $"there is no file {path}",
+                _ => $"{path} cannot be read by this user",
+            };
             throw new CommandFailedException(ExitCode.Configuration, $"{wrong}; FILE is what raftmq backup has written");
         }
     }

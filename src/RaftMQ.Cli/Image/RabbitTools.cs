@@ -70,10 +70,12 @@ internal static class RabbitTools
     {
         // rabbitmqadmin writes "list queues" where rabbitmqctl writes "list_queues".
         string[] names = [call.Command, .. call.Arguments.Take(1).Select(argument => $"{call.Command}_{argument}")];
-        return Replacements.FirstOrDefault(each => each.Theirs.Split(' ').Intersect(names).Any()).Ours is { } ours
-            ? $"use `raftmq {ours}`"
-            : call.Command is "stop" or "shutdown" or "stop_app" or "start_app" ? "stop or start the container instead"
-            : $"see `raftmq --help` and {Guide}";
+        return Replacements.FirstOrDefault(each => each.Theirs.Split(' ').Intersect(names).Any()).Ours switch
+        {
+            { } ours => $"use `raftmq {ours}`",
+            _ when call.Command is "stop" or "shutdown" or "stop_app" or "start_app" => "stop or start the container instead",
+            _ => $"see `raftmq --help` and {Guide}",
+        };
     }
 
     private static string Supported() => $"This is RaftMQ. It has these subcommands: {Plural.List(HealthChecks.Names, "and")}";

@@ -44,9 +44,10 @@ internal sealed class PublishTarget
         string? second = arguments.GetValue(_body);
         if (arguments.GetValue(_exchange) is not { } exchange)
         {
-            return first is null ? throw Wrong("QUEUE is missing, or --exchange")
-                : arguments.GetValue(_routingKey) is not null ? throw Wrong("--routing-key needs --exchange")
-                : (Destination.Queue(first), second);
+            string queue = first ?? throw Wrong("QUEUE is missing, or --exchange");
+            return arguments.GetValue(_routingKey) is null
+                ? (Destination.Queue(queue), second)
+                : throw Wrong("--routing-key needs --exchange");
         }
 
         if (second is not null)

@@ -33,16 +33,21 @@ internal static class ReadCommand
     }
 
     /// <summary>Reads the value of <c>--from</c>. A time without a zone is UTC, like the times that commands print.</summary>
-    internal static ReadStreamRequest StartOf(string text) =>
-        StreamPosition.Parse(text) is not null || StreamStart.Parse(text) is not null
-            ? new ReadStreamRequest(JsonValue.Create(text))
-        : DateTimeOffset.TryParseExact(
-            text, TimeFormats, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out DateTimeOffset time)
-            ? new ReadStreamRequest(FromMs: Math.Max(0, time.ToUnixTimeMilliseconds()))
-        : throw new CommandFailedException(
-            ExitCode.Configuration,
-            $"--from: \"{text}\" is no place in a stream; use first, last, next, an offset, an interval (90s, 15m, 1h, 7D) "
-            + "or a time (2026-12-24T18:00Z)");
+    internal static ReadStreamRequest StartOf(string text)
+    {
+        if (StreamPosition.Parse(text) is not null || StreamStart.Parse(text) is not null)
+        {
+            return new ReadStreamRequest(JsonValue.Create(text));
+        }
+
+        bool isTime = DateTimeOffset.TryParseExact(
+            text, TimeFormats, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out DateTimeOffset time);
+        return isTime ? new ReadStreamRequest(FromMs: Math.Max(0, time.ToUnixTimeMilliseconds()))
+            : throw new CommandFailedException(
+                ExitCode.Configuration,
+                $"--from: \"{text}\" is no place in a stream; use first, last, next, an offset, an interval (90s, 15m, 1h, 7D) "
+                + "or a time (2026-12-24T18:00Z)");
+    }
 
     private static async Task PrintAsync(StreamPrinter printer, ReadStreamRequest start, long max)
     {

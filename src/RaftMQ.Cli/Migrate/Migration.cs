@@ -162,11 +162,11 @@ internal sealed class Migration(RemoteBroker source, RemoteBroker target, Migrat
         while (await Task.WhenAny(moving, Task.Delay(RoundInterval, TimeProvider.System, CancellationToken.None)) != moving)
         {
             QueueMove[] moves = _current;
-            QueueMove? stuck = Array.Find(moves, move => move.Problem is not null);
+            string? stuck = Array.Find(moves, move => move.Problem is not null) is { } first
+                ? $"{first.Queue}: {first.Problem}" : null;
             output.Progress(
                 moves.Sum(move => move.Moved), moves.Sum(move => move.Ready),
-                target.Blocked is { } why ? $"the target pauses publishers: {why}"
-                    : stuck is null ? null : $"{stuck.Queue}: {stuck.Problem}");
+                target.Blocked is { } why ? $"the target pauses publishers: {why}" : stuck);
         }
 
         output.EndProgress();

@@ -48,9 +48,12 @@ internal sealed class RemoteBroker(BrokerAddress address) : IAsyncDisposable
         or OperationCanceledException or CommandFailedException or ObjectDisposedException or ChannelClosedException;
 
     /// <summary>The reply code with which the broker has closed a channel or a connection; null for other failures.</summary>
-    public static ushort? CodeOf(Exception failure) => failure is OperationInterruptedException closed
-        ? closed.ShutdownReason?.ReplyCode
-        : failure.InnerException is { } inner ? CodeOf(inner) : null;
+    public static ushort? CodeOf(Exception failure) => failure switch
+    {
+        OperationInterruptedException closed => closed.ShutdownReason?.ReplyCode,
+        { InnerException: { } inner } => CodeOf(inner),
+        _ => null,
+    };
 
     public static string TextOf(Exception failure) => failure switch
     {
@@ -280,9 +283,12 @@ internal sealed class RemoteBroker(BrokerAddress address) : IAsyncDisposable
         {
             HttpClient http = _httpByScheme.GetOrAdd(url.Scheme, _ => address.ToCredentials().CreateClient(url));
             using HttpResponseMessage response = await http.GetAsync(new Uri(url, path), limit.Token);
-            return response.StatusCode == HttpStatusCode.NotFound ? null
-                : response.IsSuccessStatusCode ? JsonNode.Parse(await response.Content.ReadAsByteArrayAsync(limit.Token))
-                : throw Failed($"{url}{path} responded {(int)response.StatusCode}");
+            return response switch
+            {
+                { StatusCode: HttpStatusCode.NotFound } => null,
+                { IsSuccessStatusCode: true } => JsonNode.Parse(await response.Content.ReadAsByteArrayAsync(limit.Token)),
+                _ => throw Failed($"{url}{path} responded {(int)response.StatusCode}"),
+            };
         }
         catch (HttpRequestException failure)
         {

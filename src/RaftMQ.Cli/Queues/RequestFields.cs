@@ -16,10 +16,12 @@ internal static class RequestFields
 
     public static Field[] QueueSettings() =>
     [
-        .. SettingTable.Rows.Where(row => row.Setting != QueueSetting.DeadLetters).Select(row =>
-            row.IsFlag ? Field.Flag(row.Name, row.Help)
-            : row.Words.IsEmpty ? Field.Number(row.Name, row.Help, row.Range.MayBeNull)
-            : Field.Text(row.Name, row.Help, string.Join('|', row.Words))),
+        .. SettingTable.Rows.Where(row => row.Setting != QueueSetting.DeadLetters).Select(row => row switch
+        {
+            { IsFlag: true } => Field.Flag(row.Name, row.Help),
+            { Words.IsEmpty: true } => Field.Number(row.Name, row.Help, row.Range.MayBeNull),
+            _ => Field.Text(row.Name, row.Help, string.Join('|', row.Words)),
+        }),
         Field.Text(
             "deadLetterQueue", "The queue for messages that have failed too often, were rejected or have expired. "
             + "The three dead-letter options are one setting: those that you omit are cleared.", "QUEUE", mayBeNone: true),

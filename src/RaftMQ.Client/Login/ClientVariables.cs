@@ -51,10 +51,13 @@ internal static class ClientVariables
 
     /// <summary>Returns the connect timeout. Its maximum is below the 60 seconds of a whole request.</summary>
     /// <exception cref="CommandFailedException">The variable is invalid.</exception>
-    public static TimeSpan ReadConnectTimeout() => Read(ConnectTimeout) is not { } text ? ClientCredentials.None.ConnectTimeout
-        : int.TryParse(text, CultureInfo.InvariantCulture, out int seconds) && seconds is >= 1 and <= 50
-            ? TimeSpan.FromSeconds(seconds)
-            : throw Invalid($"{ConnectTimeout} is 1 to 50 seconds, not \"{text}\"");
+    public static TimeSpan ReadConnectTimeout() => Read(ConnectTimeout) switch
+    {
+        null => ClientCredentials.None.ConnectTimeout,
+        var text when int.TryParse(text, CultureInfo.InvariantCulture, out int seconds) && seconds is >= 1 and <= 50 =>
+            TimeSpan.FromSeconds(seconds),
+        var text => throw Invalid($"{ConnectTimeout} is 1 to 50 seconds, not \"{text}\""),
+    };
 
     /// <summary>Returns the Authorization header for the user or the token in the environment; null if neither is set.</summary>
     /// <exception cref="CommandFailedException">The variables contradict each other, or the password is missing.</exception>

@@ -88,10 +88,12 @@ internal sealed class LoginHandler(ClientCredentials credentials, string scheme,
             ApiJson.ErrorOf(response, ApiJson.Parse(await response.Content.ReadAsByteArrayAsync(cancellation)));
         string wait = response.Headers.RetryAfter?.Delta is { } time ? $"{time.TotalSeconds} s" : "a while";
         string? code = problem?.Code;
-        return code == Reason.NotPermitted.Token ? ErrorText.Of(problem) ?? Reason.NotPermitted.Title
-            : code == Reason.TooManyFailedLogins.Token
-                ? $"{node} blocks this login, because too many have failed; check the password or the token, and wait {wait}"
-            : null;
+        if (code == Reason.TooManyFailedLogins.Token)
+        {
+            return $"{node} blocks this login, because too many have failed; check the password or the token, and wait {wait}";
+        }
+
+        return code == Reason.NotPermitted.Token ? ErrorText.Of(problem) ?? Reason.NotPermitted.Title : null;
     }
 
     private string NotAuthenticated() => credentials switch

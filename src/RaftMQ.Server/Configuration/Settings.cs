@@ -68,14 +68,20 @@ internal static class Settings
 
     public static HostPort PeerAddress(string text) => HostPort.ParseReachable(text, ServeDefaults.PeerPort);
 
-    public static Uri Url(string text) =>
-        text.Contains('@') ? throw new FormatException(
-            "an address must not contain a user or a password, because others can see it; commands take --user NAME and "
-            + "RAFTMQ_PASSWORD")
-        : Uri.TryCreate(text, UriKind.Absolute, out Uri? url) && url.Scheme is "http" or "https" ? url
-        : throw new FormatException(
-            $"\"{text}\" is not the address of a node; write it as http://host:port, for example "
-            + $"http://10.0.0.1:{ExampleClientPort}");
+    public static Uri Url(string text)
+    {
+        if (text.Contains('@'))
+        {
+            throw new FormatException(
+                "an address must not contain a user or a password, because others can see it; commands take --user NAME and "
+                + "RAFTMQ_PASSWORD");
+        }
+
+        return Uri.TryCreate(text, UriKind.Absolute, out Uri? url) && url.Scheme is "http" or "https" ? url
+            : throw new FormatException(
+                $"\"{text}\" is not the address of a node; write it as http://host:port, for example "
+                + $"http://10.0.0.1:{ExampleClientPort}");
+    }
 
     private static QueueType QueueTypeOf(string text) =>
         QueueDeclaration.TypeNamed(text) ?? throw new FormatException($"\"{text}\" is not classic, quorum or stream");

@@ -119,8 +119,11 @@ internal sealed record StartDefinitions
     private static CommandFailedException Unreadable(string path, Exception failure) => new(
         ExitCode.Configuration,
         $"the definitions in {path} cannot be read: "
-        + (failure is FileNotFoundException or DirectoryNotFoundException ? "there is no such file or folder"
-            : failure is UnauthorizedAccessException ? $"the user {Environment.UserName} needs the permission to read them"
-            : failure.Message.TrimEnd('.'))
+        + failure switch
+        {
+            FileNotFoundException or DirectoryNotFoundException => "there is no such file or folder",
+            UnauthorizedAccessException => $"the user {Environment.UserName} needs the permission to read them",
+            _ => failure.Message.TrimEnd('.'),
+        }
         + $"; {Setting.VariableOf(PathKey)} names another place, or \"{Settings.Off}\"");
 }

@@ -93,14 +93,17 @@ internal sealed record NodePlan : NodeSettings
     /// <summary>All ports, for the node's status.</summary>
     public OpenPort[] Ports()
     {
-        IEnumerable<OpenPort> ofClients = Listeners.Select(listener => PortOf(
-            listener.Kind.Protocol == Protocol.Amqp ? PortUse.Amqp
-                : listener.Kind == ListenerKind.Management ? PortUse.Management
-                : PortUse.Http,
-            listener.Address, listener.UsesTls));
+        IEnumerable<OpenPort> ofClients = Listeners.Select(each => PortOf(UseOf(each.Kind), each.Address, each.UsesTls));
         return [.. ofClients.OrderBy(port => port.Use), PortOf(PortUse.Peers, Peers.Listen ?? Clients, Certificates is not null)];
 
         static OpenPort PortOf(PortUse use, IPEndPoint at, bool usesTls) => new(use, $"{at.Address}", at.Port, usesTls);
+
+        static PortUse UseOf(ListenerKind kind) => kind switch
+        {
+            { Protocol: Protocol.Amqp } => PortUse.Amqp,
+            _ when kind == ListenerKind.Management => PortUse.Management,
+            _ => PortUse.Http,
+        };
     }
 
     public Listener[] ListenersOf(Protocol protocol) => [.. Listeners.Where(listener => listener.Kind.Protocol == protocol)];
