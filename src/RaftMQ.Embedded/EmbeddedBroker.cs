@@ -14,15 +14,15 @@ public sealed class EmbeddedBroker : IAsyncDisposable
     private const int ExactSteps = 200;
 
     /// <summary>Only a fault makes a start or an election take this long.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(60);
 
     private static readonly TimeSpan LongestAdvance = TimeSpan.FromDays(3_660);
 
     /// <summary>How long an advance waits at a deadline for the consumers to settle their new messages.</summary>
-    private static readonly TimeSpan ConsumerPatience = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan ConsumerTimeout = TimeSpan.FromSeconds(5);
 
     /// <summary>Consumers count as done when they have received nothing for this long.</summary>
-    private static readonly TimeSpan ConsumerPause = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan ConsumerIdleTime = TimeSpan.FromMilliseconds(100);
 
     private readonly SemaphoreSlim _advancing = new(1);
     private readonly LoadBalancer? _amqp;
@@ -113,7 +113,7 @@ public sealed class EmbeddedBroker : IAsyncDisposable
         await _advancing.WaitAsync(cancellation).ConfigureAwait(false);
         try
         {
-            Moment now = await SkipToAsync((FindLeader()?.Status?.LogTimeMs ?? 0) + 1, cancellation).ConfigureAwait(false);
+            Checkpoint now = await SkipToAsync((FindLeader()?.Status?.LogTimeMs ?? 0) + 1, cancellation).ConfigureAwait(false);
             Clock.Advance(duration);
 
             // A message expires one millisecond after its deadline.
@@ -122,7 +122,7 @@ public sealed class EmbeddedBroker : IAsyncDisposable
             bool doConsumersKeepUp = true;
             for (int step = 1; now.TimeMs < endMs; step++)
             {
-                Moment before = now;
+                Checkpoint before = now;
                 long nextMs = Math.Min(endMs, Math.Max(now.DueMs, now.TimeMs + shortestStepMs));
                 now = await SkipToAsync(nextMs, cancellation).ConfigureAwait(false);
                 if (doConsumersKeepUp && now.TimeMs < endMs)
@@ -187,12 +187,13 @@ public sealed class EmbeddedBroker : IAsyncDisposable
         .OrderByDescending(each => each.Status!.Term.Value).Select(each => each.Node).FirstOrDefault();
 
     /// <summary>Waits until consumers have settled what a step has given them. The next step could end a lease.</summary>
-    private async Task<(Moment Now, bool AreDone)> AwaitConsumersAsync(Moment before, Moment now, CancellationToken cancellation)
+    private async Task<(Checkpoint Now, bool AreDone)> AwaitConsumersAsync(
+        Checkpoint before, Checkpoint now, CancellationToken cancellation)
     {
         long began = TimeProvider.System.GetTimestamp();
         long? busyAt = null;
-        for (long delivered = before.Delivered; TimeProvider.System.GetElapsedTime(began) < ConsumerPatience; delivered =
-            now.Delivered)
+        long delivered = before.Delivered;
+        while (TimeProvider.System.GetElapsedTime(began) < ConsumerTimeout)
         {
             // This entry follows the requests that the step has caused, so they are applied when the entry is.
             now = await SkipToAsync(now.TimeMs + 1, cancellation).ConfigureAwait(false);
@@ -200,26 +201,28 @@ public sealed class EmbeddedBroker : IAsyncDisposable
             {
                 busyAt = TimeProvider.System.GetTimestamp();
             }
-            else if (busyAt is not { } last || TimeProvider.System.GetElapsedTime(last) > ConsumerPause)
+            else if (busyAt is not { } last || TimeProvider.System.GetElapsedTime(last) > ConsumerIdleTime)
             {
                 return (now, true);
             }
+
+            delivered = now.Delivered;
         }
 
         return (now, false);
     }
 
     /// <summary>Moves log time forward, and waits until nothing is due up to that time.</summary>
-    internal async Task<Moment> SkipToAsync(long timeMs, CancellationToken cancellation)
+    internal async Task<Checkpoint> SkipToAsync(long timeMs, CancellationToken cancellation)
     {
-        Moment? reached = null;
+        Checkpoint? reached = null;
         await UntilAsync(
             async () => !HasMajority ? throw NoLeader() : FindLeader() is { } leader
-                && (reached = await leader.SkipTimeAsync(timeMs, MomentOf, cancellation).ConfigureAwait(false)) is not null,
+                && (reached = await leader.SkipTimeAsync(timeMs, CheckpointOf, cancellation).ConfigureAwait(false)) is not null,
             "time has not advanced", cancellation).ConfigureAwait(false);
         return reached!;
 
-        Moment? MomentOf(QueueEngine state) =>
+        Checkpoint? CheckpointOf(QueueEngine state) =>
             state.LastTimeMs >= timeMs && state.NextAdvanceMs > timeMs && state.NextHostWithoutHeaders(0) is null
                 && state.Totals() is var all ? new(state.LastTimeMs, state.NextAdvanceMs, all.Held, all.Delivered) : null;
     }
@@ -239,10 +242,10 @@ public sealed class EmbeddedBroker : IAsyncDisposable
                 return;
             }
 
-            if (TimeProvider.System.GetElapsedTime(began) > Patience)
+            if (TimeProvider.System.GetElapsedTime(began) > WaitTimeout)
             {
                 throw new InvalidOperationException(
-                    $"{otherwise} within {Patience.TotalSeconds} s; set LoggerFactory in the options to see why");
+                    $"{otherwise} within {WaitTimeout.TotalSeconds} s; set LoggerFactory in the options to see why");
             }
 
             await Task.Delay(TimeSpan.FromMilliseconds(1), TimeProvider.System, cancellation).ConfigureAwait(false);
@@ -253,7 +256,7 @@ public sealed class EmbeddedBroker : IAsyncDisposable
     /// <param name="DueMs">The next deadline.</param>
     /// <param name="Held">The messages that consumers hold, in all queues.</param>
     /// <param name="Delivered">All deliveries so far.</param>
-    internal sealed record Moment(long TimeMs, long DueMs, long Held, long Delivered);
+    internal sealed record Checkpoint(long TimeMs, long DueMs, long Held, long Delivered);
 }
 
 /// <summary>The wall clock of the nodes: the real one, plus the time that the test has advanced.</summary>

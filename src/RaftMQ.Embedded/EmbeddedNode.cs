@@ -26,7 +26,7 @@ public sealed class EmbeddedNode
     private readonly IPEndPoint _amqp;
     private readonly IPEndPoint _http;
     private readonly IPEndPoint _peers;
-    private volatile Life? _life;
+    private volatile NodeRun? _run;
     private volatile bool _isCutOff;
 
     internal EmbeddedNode(EmbeddedBroker broker, int id)
@@ -46,7 +46,7 @@ public sealed class EmbeddedNode
     public Uri HttpUri => new($"http://{_http}");
 
     /// <summary>False between <see cref="KillAsync"/> and <see cref="RestartAsync"/>, and after a failure.</summary>
-    public bool IsRunning => _life is { Running.IsFaulted: false };
+    public bool IsRunning => _run is { Running.IsFaulted: false };
 
     /// <summary>True between <see cref="CutOffAsync"/> and <see cref="ReconnectAsync"/>.</summary>
     public bool IsCutOff => _isCutOff;
@@ -55,7 +55,7 @@ public sealed class EmbeddedNode
     internal NodeStatus? Status => Host?.Node.Status;
 
     /// <inheritdoc cref="Status"/>
-    internal NodeHost? Host => _life?.Host;
+    internal NodeHost? Host => _run?.Host;
 
     /// <summary>Ends the node as a crash would. It hands nothing over, and aborts the connections of its clients.</summary>
     /// <exception cref="InvalidOperationException">The node had failed by itself.</exception>
@@ -99,13 +99,13 @@ public sealed class EmbeddedNode
 
     internal void Start()
     {
-        var life = new Life(new NodeLogs(_broker.Options.LoggerFactory, Id));
-        _life = life;
+        var run = new NodeRun(new NodeLogs(_broker.Options.LoggerFactory, Id));
+        _run = run;
 
         // The threads and timers of the node must not keep the context of the test that has started it.
         using (ExecutionContext.SuppressFlow())
         {
-            life.Running = Task.Run(() => life.RunAsync(_broker.Options.Configure(Plan()), _disk));
+            run.Running = Task.Run(() => run.RunAsync(_broker.Options.Configure(Plan()), _disk));
         }
     }
 
@@ -140,10 +140,10 @@ public sealed class EmbeddedNode
     /// <exception cref="InvalidOperationException">The node has ended by itself.</exception>
     internal void ThrowIfFailed()
     {
-        if (_life is { Running.Exception.InnerException: { } failure } life)
+        if (_run is { Running.Exception.InnerException: { } failure } run)
         {
-            _life = null;
-            throw Failed(life, failure);
+            _run = null;
+            throw Failed(run, failure);
         }
     }
 
@@ -163,19 +163,19 @@ public sealed class EmbeddedNode
 
     private async Task EndAsync()
     {
-        if (Interlocked.Exchange(ref _life, null) is { } life)
+        if (Interlocked.Exchange(ref _run, null) is { } run)
         {
-            life.Stop.Request(new StopRequest("the test has ended the node", HandsOver: false));
-            await life.Running.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            if (life.Running.Exception?.InnerException is { } failure)
+            run.Stop.Request(new StopRequest("the test has ended the node", HandsOver: false));
+            await run.Running.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (run.Running.Exception?.InnerException is { } failure)
             {
-                throw Failed(life, failure);
+                throw Failed(run, failure);
             }
         }
     }
 
-    private InvalidOperationException Failed(Life life, Exception failure) => new(
-        string.Join(Environment.NewLine, [.. life.Logs.Errors, $"node {Id} has failed: {failure.Message}"]),
+    private InvalidOperationException Failed(NodeRun run, Exception failure) => new(
+        string.Join(Environment.NewLine, [.. run.Logs.Errors, $"node {Id} has failed: {failure.Message}"]),
         failure is CommandFailedException ? null : failure);
 
     private NodePlan Plan()
@@ -235,7 +235,7 @@ public sealed class EmbeddedNode
     }
 
     /// <summary>One run of the node, from its start to its end.</summary>
-    private sealed class Life(NodeLogs logs)
+    private sealed class NodeRun(NodeLogs logs)
     {
         public NodeLogs Logs => logs;
 

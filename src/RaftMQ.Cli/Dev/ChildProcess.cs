@@ -43,14 +43,14 @@ internal sealed class ChildProcess : IDisposable
         }
 
         var process = new Process { StartInfo = start };
-        process.OutputDataReceived += (_, line) => Tell(line.Data);
-        process.ErrorDataReceived += (_, line) => Tell(line.Data);
+        process.OutputDataReceived += (_, line) => Forward(line.Data);
+        process.ErrorDataReceived += (_, line) => Forward(line.Data);
         process.Start();
         process.BeginOutputReadLine();
         process.BeginErrorReadLine();
         return new ChildProcess(process);
 
-        void Tell(string? line)
+        void Forward(string? line)
         {
             if (line is not null)
             {

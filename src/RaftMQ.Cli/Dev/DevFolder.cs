@@ -194,14 +194,14 @@ internal sealed class DevFolder : IDisposable
     /// <summary>Releases the folder. If no cluster was created, everything that the supervisor created is deleted.</summary>
     public void Dispose()
     {
-        bool cameToNothing = _created is not null && !File.Exists(PlanPath);
-        if (cameToNothing)
+        bool hasNoCluster = _created is not null && !File.Exists(PlanPath);
+        if (hasNoCluster)
         {
             TryDelete(_lock.Name);
         }
 
         _lock.Dispose();
-        if (cameToNothing)
+        if (hasNoCluster)
         {
             _created?.Remove();
         }

@@ -37,11 +37,11 @@ internal static class DevPlanFile
     public static void WriteConfiguration(string path, string dataFolder, DevNode self, DevPlan plan)
     {
         DevNode? contact = self.Joins ? plan.Nodes.FirstOrDefault(node => node != self) : null;
-        var configuration = new NodeFile(
+        var configuration = new DevNodeFile(
             self.Id, dataFolder, self.AmqpAddress, self.ManagementAddress,
             contact is null ? null : plan.ClientUrl(contact.Id).ToString(),
-            [.. plan.Nodes.Select(node => new NodeFileMember(node.Id, plan.ClientAddress(node.Id), node.PeerAddress))]);
-        Replace(path, configuration, DevJson.Default.NodeFile);
+            [.. plan.Nodes.Select(node => new DevMember(node.Id, plan.ClientAddress(node.Id), node.PeerAddress))]);
+        Replace(path, configuration, DevJson.Default.DevNodeFile);
     }
 
     private static string? Validate(DevPlan plan)
@@ -68,13 +68,13 @@ internal static class DevPlanFile
 /// <summary>
 /// The configuration file of a <c>dev</c> node: the subset of the keys of <c>raftmq serve</c> that the node needs.
 /// </summary>
-internal sealed record NodeFile(
-    int NodeId, string DataFolder, string AmqpListen, string ManagementListen, string? Join, NodeFileMember[] Members);
+internal sealed record DevNodeFile(
+    int NodeId, string DataFolder, string AmqpListen, string ManagementListen, string? Join, DevMember[] Members);
 
-internal sealed record NodeFileMember(int Node, string Client, string Peer);
+internal sealed record DevMember(int Node, string Client, string Peer);
 
 [JsonSerializable(typeof(DevPlan))]
-[JsonSerializable(typeof(NodeFile))]
+[JsonSerializable(typeof(DevNodeFile))]
 [JsonSourceGenerationOptions(
     PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, WriteIndented = true, RespectNullableAnnotations = true,
     RespectRequiredConstructorParameters = true, DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull)]

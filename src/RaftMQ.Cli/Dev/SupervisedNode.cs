@@ -21,7 +21,7 @@ internal sealed class SupervisedNode
         _folder = folder;
         _screen = screen;
         _showsWarnings = showsWarnings;
-        Ended = KeepAsync();
+        Ended = SuperviseAsync();
     }
 
     public int Id { get; }
@@ -51,7 +51,7 @@ internal sealed class SupervisedNode
         }
     }
 
-    private async Task<int> KeepAsync()
+    private async Task<int> SuperviseAsync()
     {
         using var log = new BoundedLog(_folder.LogOf(Id));
         var policy = new RestartPolicy();
@@ -99,13 +99,13 @@ internal sealed class SupervisedNode
                 return null;
             }
 
-            _running = ChildProcess.Start(_folder.ConfigurationOf(Id), line => Hear(line, log));
+            _running = ChildProcess.Start(_folder.ConfigurationOf(Id), line => OnOutput(line, log));
             _folder.WritePid(Id, _running.Pid);
             return _running;
         }
     }
 
-    private void Hear(string line, BoundedLog log)
+    private void OnOutput(string line, BoundedLog log)
     {
         log.Write(line);
         if (LogLine.IsProgress(line))

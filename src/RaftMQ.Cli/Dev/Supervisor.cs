@@ -19,7 +19,7 @@ internal sealed class Supervisor(DevFolder folder, DevPlan first, DevScreen scre
     private DevPlan _plan = first;
     private string? _problem;
     private ulong _leadersTerm;
-    private long _nextLookMs;
+    private long _nextPollMs;
     private volatile bool _tableIsShown;
     private int _killed;
 
@@ -31,12 +31,12 @@ internal sealed class Supervisor(DevFolder folder, DevPlan first, DevScreen scre
         StartMissing();
         using var timer = new PeriodicTimer(PollInterval, TimeProvider.System);
         var stopped = Task.Delay(Timeout.InfiniteTimeSpan, TimeProvider.System, stop.Requested);
-        while (await NextLookAsync(timer, stop.Requested))
+        while (await NextTickAsync(timer, stop.Requested))
         {
             FollowPlan(stop.KillRequested);
-            if (TimeProvider.System.NowMs() >= _nextLookMs || !_nodes.Values.All(node => node.IsRunning))
+            if (TimeProvider.System.NowMs() >= _nextPollMs || !_nodes.Values.All(node => node.IsRunning))
             {
-                await Task.WhenAny(LookAsync(), stopped);
+                await Task.WhenAny(PollNodesAsync(), stopped);
             }
 
             bool haveEnded = _removals.TrueForAll(leaving => leaving.IsCompleted)
@@ -54,7 +54,7 @@ internal sealed class Supervisor(DevFolder folder, DevPlan first, DevScreen scre
         return ExitCode.Ok.Value;
     }
 
-    private static async Task<bool> NextLookAsync(PeriodicTimer timer, CancellationToken stop)
+    private static async Task<bool> NextTickAsync(PeriodicTimer timer, CancellationToken stop)
     {
         try
         {
@@ -125,7 +125,7 @@ internal sealed class Supervisor(DevFolder folder, DevPlan first, DevScreen scre
     /// <summary>
     /// Polls the nodes. Shows the table once there is a leader, and afterwards reports every change of the leader.
     /// </summary>
-    private async Task LookAsync()
+    private async Task PollNodesAsync()
     {
         NodeView[] views = await Task.WhenAll(_plan.Nodes.Select(AskAsync));
         NodeView? leader = views.Where(view => view.Role == "Leader").MaxBy(view => view.Term);
@@ -134,7 +134,7 @@ internal sealed class Supervisor(DevFolder folder, DevPlan first, DevScreen scre
         bool isComplete = mayHaveLeader && Array.TrueForAll(views, view => view.Role != NodeView.NotRunning);
 
         // Stop polling nodes that want a login, because they write each refusal to the audit log.
-        _nextLookMs = !isComplete ? 0 : isHidden ? long.MaxValue : TimeProvider.System.NowMs() + SettledIntervalMs;
+        _nextPollMs = !isComplete ? 0 : isHidden ? long.MaxValue : TimeProvider.System.NowMs() + SettledIntervalMs;
         if (!_tableIsShown && (isComplete || TimeProvider.System.NowMs() - _started >= TableAfterAtMost.TotalMilliseconds))
         {
             screen.Table(_plan, views, folder.Path);

@@ -75,7 +75,7 @@ internal static class HealthChecks
                 await ConnectAsync(listener, call.Options.GetValueOrDefault("--address"), limit.Token);
             }
 
-            string text = check.Judge(status, call);
+            string text = check.Evaluate(status, call);
             return call.Options.GetValueOrDefault("--formatter") == "json"
                 ? JsonSerializer.Serialize(status, LocalStatusJson.Default.LocalStatus)
                 : text;
@@ -184,9 +184,9 @@ internal static class HealthChecks
 
     private static CommandFailedException Failed(string why) => new(ExitCode.ClusterRefused, why);
 
-    /// <param name="Judge">Gets the status of a ready node. Returns the output, or throws if the check fails.</param>
+    /// <param name="Evaluate">Gets the status of a ready node. Returns the output, or throws if the check fails.</param>
     /// <param name="Waits">Whether the check waits for a node that is not ready.</param>
     /// <param name="Connects">Whether the check connects to each port for clients.</param>
     private sealed record Check(
-        Func<LocalStatus, ToolCall, string> Judge, int MaxArguments = 0, bool Waits = false, bool Connects = false);
+        Func<LocalStatus, ToolCall, string> Evaluate, int MaxArguments = 0, bool Waits = false, bool Connects = false);
 }

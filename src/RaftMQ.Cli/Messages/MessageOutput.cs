@@ -46,11 +46,11 @@ internal sealed class MessageOutput(Stream output, bool isTerminal, bool isJson)
             : message.BodyBase64 is { } base64 ? Convert.FromBase64String(base64)
             : Encoding.UTF8.GetBytes(message.Body!);
         byte[] line = [.. text, (byte)'\n'];
-        output.Write(isTerminal && !isJson ? Array.ConvertAll(line, Harmless) : line);
+        output.Write(isTerminal && !isJson ? Array.ConvertAll(line, Printable) : line);
     }
 
     /// <summary>Replaces a control character with "?", so that a message cannot send commands to the terminal.</summary>
-    private static byte Harmless(byte character) =>
+    private static byte Printable(byte character) =>
         character is (< 32 and not (byte)'\n' and not (byte)'\t') or 127 ? (byte)'?' : character;
 
     [DllImport("kernel32")]

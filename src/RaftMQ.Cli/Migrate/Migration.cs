@@ -35,7 +35,7 @@ internal sealed class Migration(RemoteBroker source, RemoteBroker target, Migrat
     private static readonly TimeSpan RoundInterval = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan ListInterval = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan DefinitionsInterval = TimeSpan.FromSeconds(30);
-    private static readonly TimeSpan TurnOfQueue = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan TimeSlicePerQueue = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan MaxInterruption = TimeSpan.FromMinutes(1);
 
     /// <summary>A little more than the default of RabbitMQ's <c>collect_statistics_interval</c>.</summary>
@@ -199,7 +199,7 @@ internal sealed class Migration(RemoteBroker source, RemoteBroker target, Migrat
         {
             long before = _current.Sum(move => move.Moved);
             long began = TimeProvider.System.GetTimestamp();
-            await ForEachAsync(move => move.PassAsync(options.Follows ? TurnOfQueue : TimeSpan.MaxValue), stop);
+            await ForEachAsync(move => move.PassAsync(options.Follows ? TimeSlicePerQueue : TimeSpan.MaxValue), stop);
             bool hasMoved = _current.Sum(move => move.Moved) > before;
             progressed = hasMoved ? TimeProvider.System.GetTimestamp() : progressed;
             bool mustRetry =

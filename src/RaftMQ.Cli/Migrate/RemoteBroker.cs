@@ -307,7 +307,7 @@ internal sealed class RemoteBroker(BrokerAddress address) : IAsyncDisposable
     private async Task<T> UseAsync<T>(string virtualHost, Func<Link, Task<T>> use)
     {
         Link link = _links.GetOrAdd(virtualHost, _ => new Link());
-        await link.Turn.WaitAsync();
+        await link.Gate.WaitAsync();
         try
         {
             if (link.Connection is not { IsOpen: true })
@@ -319,7 +319,7 @@ internal sealed class RemoteBroker(BrokerAddress address) : IAsyncDisposable
         }
         finally
         {
-            link.Turn.Release();
+            link.Gate.Release();
         }
     }
 
@@ -404,7 +404,7 @@ internal sealed class RemoteBroker(BrokerAddress address) : IAsyncDisposable
     /// <summary>The connection to one virtual host.</summary>
     private sealed class Link
     {
-        public SemaphoreSlim Turn { get; } = new(1);
+        public SemaphoreSlim Gate { get; } = new(1);
 
         public IConnection? Connection { get; private set; }
 

@@ -20,7 +20,7 @@ internal static class EnvironmentOverrides
     public static ServeConfiguration Apply(
         ServeConfiguration configuration, IReadOnlyDictionary<string, string> environment, out IReadOnlyList<string> warnings)
     {
-        var odd = new List<string>();
+        var unknown = new List<string>();
         foreach ((string name, string value) in environment.OrderBy(variable => variable.Key, StringComparer.Ordinal))
         {
             if (!name.StartsWith(Setting.VariablePrefix, StringComparison.Ordinal))
@@ -37,14 +37,14 @@ internal static class EnvironmentOverrides
             if (setting is null)
             {
                 string nearest = ConfigurationKeys.Nearest(name, Settings.All.Select(each => each.Variable));
-                odd.Add($"the environment variable {name} is not a variable of RaftMQ; the nearest one is {nearest}");
+                unknown.Add($"the environment variable {name} is not a variable of RaftMQ; the nearest one is {nearest}");
                 continue;
             }
 
             configuration = Apply(configuration, setting, value);
         }
 
-        warnings = odd;
+        warnings = unknown;
         return configuration;
     }
 
