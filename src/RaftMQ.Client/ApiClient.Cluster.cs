@@ -51,7 +51,6 @@ internal sealed partial class ApiClient
     public Task RemoveMemberAsync(uint node, Deadline deadline, CancellationToken cancellation) =>
         SendToLeaderAsync(new(HttpMethod.Delete, $"cluster/members/{node}"), deadline, null, cancellation);
 
-    /// <summary>Changes the addresses of a member.</summary>
     public Task MoveMemberAsync(uint node, MoveMemberRequest addresses, CancellationToken cancellation) => SendToLeaderAsync(
         new(HttpMethod.Patch, $"cluster/members/{node}", ApiJson.Utf8(addresses)),
         new Deadline(MaxRetrySeconds), null, cancellation);

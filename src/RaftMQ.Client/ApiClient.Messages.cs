@@ -110,7 +110,6 @@ internal sealed class Destination
 
     internal string Path { get; }
 
-    /// <summary>Publishes to a queue directly.</summary>
     public static Destination Queue(string queue) => new($"queues/{Segment(queue)}/messages");
 
     /// <summary>Publishes to an exchange, which routes by the property <c>routingKey</c> or by the headers.</summary>

@@ -53,7 +53,6 @@ internal sealed partial class ApiClient
             new(HttpMethod.Post, $"queues/{Segment(queue)}/redrive{(toSource ? "?toSource=true" : "")}") { Key = NewKey() },
             cancellation);
 
-    /// <summary>Stops or resumes the deliveries of a queue.</summary>
     public Task<ApiReply<ChangeQueueResponse>> PauseQueueAsync(string queue, bool isPaused, CancellationToken cancellation) =>
         SendAsync<ChangeQueueResponse>(
             new(HttpMethod.Post, $"queues/{Segment(queue)}/{(isPaused ? "pause" : "resume")}") { Key = NewKey() }, cancellation);
@@ -72,7 +71,6 @@ internal sealed partial class ApiClient
     public Task<ApiReply<ExchangeListResponse>> ListExchangesAsync(string? search, CancellationToken cancellation) =>
         ListAsync<ExchangeListResponse>("exchanges", search, page => page.Next, cancellation);
 
-    /// <summary>Reads the settings of an exchange.</summary>
     public Task<ApiReply<ExchangeResponse>> GetExchangeAsync(string exchange, CancellationToken cancellation) =>
         SendAsync<ExchangeResponse>(new(HttpMethod.Get, $"exchanges/{Segment(exchange)}"), cancellation);
 
@@ -102,7 +100,6 @@ internal sealed partial class ApiClient
     public Task<ApiReply<SetPolicyResponse>> SetPolicyAsync(string policy, JsonObject fields, CancellationToken cancellation) =>
         SendAsync<SetPolicyResponse>(new(HttpMethod.Put, $"policies/{Segment(policy)}", ApiJson.Utf8(fields)), cancellation);
 
-    /// <summary>Lists the policies of the virtual host.</summary>
     public Task<ApiReply<PolicyListResponse>> ListPoliciesAsync(CancellationToken cancellation) =>
         SendAsync<PolicyListResponse>(new(HttpMethod.Get, "policies"), cancellation);
 

@@ -22,7 +22,6 @@ internal sealed partial class ApiClient
         return SendAsync<EmptyResponse>(new(HttpMethod.Put, OffsetPath(queue, reader), ApiJson.Utf8(request)), cancellation);
     }
 
-    /// <summary>Deletes the stored offset of a named reader.</summary>
     public Task<ApiReply<EmptyResponse>> DeleteOffsetAsync(string queue, string reader, CancellationToken cancellation) =>
         SendAsync<EmptyResponse>(new(HttpMethod.Delete, OffsetPath(queue, reader)), cancellation);
 

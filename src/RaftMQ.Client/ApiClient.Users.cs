@@ -6,11 +6,9 @@ namespace RaftMQ.Client;
 // unknown outcome.
 internal sealed partial class ApiClient
 {
-    /// <summary>Lists the stored users with their permissions.</summary>
     public Task<ApiReply<UserListResponse>> ListUsersAsync(CancellationToken cancellation) =>
         SendAsync<UserListResponse>(new(HttpMethod.Get, "users"), cancellation);
 
-    /// <summary>Reads the role and the permissions of a user.</summary>
     public Task<ApiReply<UserResponse>> GetUserAsync(string user, CancellationToken cancellation) =>
         SendAsync<UserResponse>(new(HttpMethod.Get, UserPath(user)), cancellation);
 

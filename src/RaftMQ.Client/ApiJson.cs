@@ -25,7 +25,6 @@ internal static class ApiJson
         }),
     };
 
-    /// <summary>Converts a JSON object to a read-only element.</summary>
     public static JsonElement ElementOf(JsonObject value) => JsonElement.Parse(Utf8(value).Span);
 
     /// <summary>Parses JSON. Returns an element of the kind <c>Undefined</c> if the text is not JSON.</summary>

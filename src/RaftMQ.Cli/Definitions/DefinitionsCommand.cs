@@ -2,7 +2,6 @@ using RaftMQ.Http.Connections;
 
 namespace RaftMQ.Cli.Definitions;
 
-/// <summary><c>raftmq definitions</c>: users, virtual hosts, policies, queues, exchanges and bindings as one file.</summary>
 internal static class DefinitionsCommand
 {
     private const string Standard = "-";

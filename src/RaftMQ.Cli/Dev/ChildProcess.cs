@@ -69,7 +69,6 @@ internal sealed class ChildProcess : IDisposable
 
     public void Stop() => _process.StandardInput.Close();
 
-    /// <summary>Kills the process.</summary>
     /// <returns>False if the process has already ended.</returns>
     public bool Kill()
     {

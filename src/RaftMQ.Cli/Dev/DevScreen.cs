@@ -75,7 +75,6 @@ internal sealed class DevScreen(TextWriter output, bool isTerminal)
     /// <summary>Shows a warning or an error from the log of a node.</summary>
     public void Said(int node, string line) => Event($"node {node}", Yellow(line));
 
-    /// <summary>Shows the progress of a node that is starting.</summary>
     public void Progress(int node, string sentence) => Event($"node {node}", sentence);
 
     public void Stopping() => Line("stopping all nodes");

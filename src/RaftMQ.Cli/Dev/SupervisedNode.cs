@@ -13,7 +13,6 @@ internal sealed class SupervisedNode
     private readonly CancellationTokenSource _stop = new();
     private ChildProcess? _running;
 
-    /// <summary>Starts a node.</summary>
     /// <param name="showsWarnings">Returns whether the node's warnings are currently shown. Errors are always shown.</param>
     public SupervisedNode(int id, DevFolder folder, DevScreen screen, Func<bool> showsWarnings)
     {
@@ -41,7 +40,6 @@ internal sealed class SupervisedNode
         }
     }
 
-    /// <summary>Kills the node's process.</summary>
     /// <returns>Whether the node was running.</returns>
     public bool Kill()
     {

@@ -27,7 +27,6 @@ internal sealed class MessageReceiver(ApiClient api, string queue, MessageOutput
     /// </summary>
     public int Late { get; private set; }
 
-    /// <summary>Receives messages.</summary>
     /// <param name="stop">Stops the receiver. Messages that were not written return to the queue.</param>
     /// <exception cref="IOException">A message could not be written.</exception>
     public async Task ReceiveAsync(long max, CancellationToken stop)

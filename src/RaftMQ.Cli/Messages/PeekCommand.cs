@@ -1,6 +1,5 @@
 namespace RaftMQ.Cli.Messages;
 
-/// <summary><c>raftmq peek</c>: shows messages and changes nothing.</summary>
 internal static class PeekCommand
 {
     /// <summary>

@@ -1,6 +1,5 @@
 namespace RaftMQ.Cli.Messages;
 
-/// <summary><c>raftmq publish</c>: publishes a text, a file, or each line of a file.</summary>
 internal static class PublishCommand
 {
     private const string DeduplicationId = "deduplicationId";

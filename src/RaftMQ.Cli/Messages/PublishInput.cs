@@ -14,7 +14,6 @@ internal sealed class PublishInput
 
     public bool HasLines(ParseResult arguments) => arguments.GetValue(_lines);
 
-    /// <summary>Opens the input.</summary>
     /// <param name="body">The argument BODY of the command line; null if it is not given.</param>
     /// <exception cref="CommandFailedException">There is no input, there are two inputs, or the file cannot be read.</exception>
     public Stream Open(ParseResult arguments, string? body)

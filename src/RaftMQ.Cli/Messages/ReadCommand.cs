@@ -2,7 +2,6 @@ using RaftMQ.Broker.Streams;
 
 namespace RaftMQ.Cli.Messages;
 
-/// <summary><c>raftmq read</c>: writes messages of a stream to standard output.</summary>
 internal static class ReadCommand
 {
     private static readonly string[] TimeFormats = ["yyyy-MM-dd", "yyyy-MM-dd'T'HH:mmK", "yyyy-MM-dd'T'HH:mm:ss.FFFFFFFK"];

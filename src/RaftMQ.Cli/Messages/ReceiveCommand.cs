@@ -1,6 +1,5 @@
 namespace RaftMQ.Cli.Messages;
 
-/// <summary><c>raftmq receive</c>: writes messages to standard output, and accepts them.</summary>
 internal static class ReceiveCommand
 {
     public static Command Build()

@@ -1,6 +1,5 @@
 namespace RaftMQ.Cli.Migrate;
 
-/// <summary><c>raftmq migrate</c>: moves definitions and messages from RabbitMQ or from another RaftMQ cluster.</summary>
 internal sealed class MigrateCommand
 {
     private readonly BrokerOptions _from = new("--from", "RabbitMQ or RaftMQ", ClientVariables.FromPassword);

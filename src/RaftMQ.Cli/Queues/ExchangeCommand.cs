@@ -1,6 +1,5 @@
 namespace RaftMQ.Cli.Queues;
 
-/// <summary><c>raftmq exchange</c>: creates, shows and deletes exchanges.</summary>
 internal static class ExchangeCommand
 {
     public static Command Build() => new CommandWithExample(

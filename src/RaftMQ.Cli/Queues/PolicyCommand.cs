@@ -1,6 +1,5 @@
 namespace RaftMQ.Cli.Queues;
 
-/// <summary><c>raftmq policy</c>: settings for all queues with matching names.</summary>
 internal static class PolicyCommand
 {
     public static Command Build() => new CommandWithExample(

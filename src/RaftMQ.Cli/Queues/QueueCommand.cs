@@ -1,6 +1,5 @@
 namespace RaftMQ.Cli.Queues;
 
-/// <summary><c>raftmq queue</c>: creates, shows, changes and removes queues.</summary>
 internal static class QueueCommand
 {
     public static Command Build() => new CommandWithExample(

@@ -1,6 +1,5 @@
 namespace RaftMQ.Cli.Queues;
 
-/// <summary><c>raftmq vhost</c>: creates, lists, limits and deletes virtual hosts.</summary>
 internal static class VirtualHostCommand
 {
     public static Command Build() => new CommandWithExample(

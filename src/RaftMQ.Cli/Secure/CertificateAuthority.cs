@@ -18,7 +18,6 @@ internal sealed record CertificateAuthority(X509Certificate2 Signer, IReadOnlyLi
 
     private static readonly string[] LoopbackNames = ["localhost", "127.0.0.1", "::1"];
 
-    /// <summary>Creates an authority.</summary>
     /// <param name="earlier">Authorities that stay trusted beside the new authority.</param>
     public static CertificateAuthority Create(IEnumerable<X509Certificate2> earlier)
     {

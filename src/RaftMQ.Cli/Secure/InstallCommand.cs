@@ -3,7 +3,6 @@ using System.Diagnostics;
 
 namespace RaftMQ.Cli.Secure;
 
-/// <summary><c>raftmq install</c>: installs the folder of a node as a systemd service, or updates the installed files.</summary>
 internal static class InstallCommand
 {
     /// <summary>Longer than the two minutes for which systemd waits for the network before it starts the node.</summary>

@@ -2,7 +2,6 @@ using RaftMQ.Server.Telemetry;
 
 namespace RaftMQ.Cli.Serve;
 
-/// <summary><c>raftmq serve</c>: runs one production node.</summary>
 internal static partial class ServeCommand
 {
     public static Command Build()

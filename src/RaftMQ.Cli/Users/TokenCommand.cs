@@ -1,6 +1,5 @@
 namespace RaftMQ.Cli.Users;
 
-/// <summary><c>raftmq token</c>: creates, lists and revokes the tokens of users.</summary>
 internal static class TokenCommand
 {
     private const int MaxDays = 3_650;

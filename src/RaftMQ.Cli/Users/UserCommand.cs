@@ -1,6 +1,5 @@
 namespace RaftMQ.Cli.Users;
 
-/// <summary><c>raftmq user</c>: adds, lists, changes and removes users.</summary>
 internal static class UserCommand
 {
     private static readonly string[] Roles = [.. UserRules.RoleNames];

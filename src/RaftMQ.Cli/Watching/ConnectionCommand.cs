@@ -1,6 +1,5 @@
 namespace RaftMQ.Cli.Watching;
 
-/// <summary><c>raftmq connection</c>: lists and closes the AMQP connections of all nodes.</summary>
 internal static class ConnectionCommand
 {
     private const int MaxListed = ConnectionList.MaxListed;

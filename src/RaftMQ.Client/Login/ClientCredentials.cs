@@ -12,7 +12,6 @@ internal sealed class ClientCredentials
     /// <summary>The user of <see cref="Authorization"/> if it is a default that nobody has named; otherwise null.</summary>
     public string? AssumedUser { get; init; }
 
-    /// <summary>The client certificate, if there is one.</summary>
     public SslStreamCertificateContext? Certificate { get; init; }
 
     /// <summary>The trusted authorities; null for those of the system.</summary>

@@ -11,10 +11,8 @@ internal static class ClientVariables
     /// <summary>The <see cref="ClientCredentials.ConnectTimeout"/> in seconds.</summary>
     public const string ConnectTimeout = "RAFTMQ_CONNECT_TIMEOUT";
 
-    /// <summary>The name of the user who logs in.</summary>
     public const string User = "RAFTMQ_USER";
 
-    /// <summary>The password for the login.</summary>
     public const string Password = "RAFTMQ_PASSWORD";
 
     /// <summary>A token, instead of a user and a password.</summary>

@@ -5,12 +5,10 @@ namespace RaftMQ.Server.Configuration;
 /// <summary>Environment variables that start with <c>RAFTMQ_</c> and override keys of the file.</summary>
 internal static class EnvironmentOverrides
 {
-    /// <summary>The environment of this process.</summary>
     public static IReadOnlyDictionary<string, string> OfProcess() =>
         Environment.GetEnvironmentVariables().Cast<DictionaryEntry>()
         .ToDictionary(entry => (string)entry.Key, entry => (string?)entry.Value ?? "");
 
-    /// <summary>Applies the variables.</summary>
     /// <param name="configuration">The configuration of the file.</param>
     /// <param name="warnings">
     /// Gets a warning for each unknown variable with the prefix. Such variables are not errors, because container platforms

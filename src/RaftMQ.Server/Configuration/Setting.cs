@@ -21,7 +21,6 @@ internal abstract record Setting(string Key)
         VariablePrefix + string.Join('_', key.Split('.').Select(JsonNamingPolicy.SnakeCaseUpper.ConvertName));
 }
 
-/// <summary>A setting whose value is a whole number.</summary>
 internal sealed record NumberSetting(
     string Key, long Min, long Max, Func<ServeConfiguration, long> Get, Func<ServeConfiguration, long, ServeConfiguration> Put)
     : Setting(Key)
@@ -61,7 +60,6 @@ internal sealed record TextSetting(string Key, Func<ServeConfiguration, string, 
     public override ServeConfiguration Set(ServeConfiguration configuration, string text) => Put(configuration, text);
 }
 
-/// <summary>A setting whose value is true or false.</summary>
 internal sealed record SwitchSetting(string Key, Func<ServeConfiguration, bool, ServeConfiguration> Put) : Setting(Key)
 {
     public override ServeConfiguration Set(ServeConfiguration configuration, JsonElement value) =>

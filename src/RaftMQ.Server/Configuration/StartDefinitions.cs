@@ -24,7 +24,6 @@ internal sealed record StartDefinitions
     /// </summary>
     public bool MayNameUsers { get; private init; }
 
-    /// <summary>Reads a file.</summary>
     /// <exception cref="CommandFailedException">The file cannot be read.</exception>
     public static byte[] Read(string file)
     {

@@ -16,7 +16,6 @@ internal sealed class ClientListener : IAsyncDisposable
     public Uri Address =>
         new(_app.Services.GetRequiredService<IServer>().Features.GetRequiredFeature<IServerAddressesFeature>().Addresses.First());
 
-    /// <summary>Starts to listen.</summary>
     /// <param name="connections">Limits the connections.</param>
     /// <param name="use">Sets up the request pipeline.</param>
     /// <param name="logs">The logger factory. The listener does not dispose it.</param>

@@ -5,7 +5,6 @@ namespace RaftMQ.Server.Logging;
 /// <summary>Chooses the line in <see cref="ReplicaLogLines"/> for each event of a replica.</summary>
 internal static class ReplicaLog
 {
-    /// <summary>Logs an event.</summary>
     /// <param name="scheme">The scheme of client addresses, for commands that a line suggests.</param>
     public static void Write(ILogger logger, ReplicaEvent happened, string scheme = "http")
     {

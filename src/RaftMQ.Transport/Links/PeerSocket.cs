@@ -23,7 +23,6 @@ internal static class PeerSocket
     /// <summary>The options whose failure this process has logged.</summary>
     private static readonly ConcurrentDictionary<string, bool> Unsupported = [];
 
-    /// <summary>Opens a connection.</summary>
     /// <returns>The socket, or else why the attempt failed.</returns>
     public static async Task<(Socket? Socket, SocketError Error)> ConnectAsync(
         EndPoint address, TimeSpan timeout, CancellationToken stopping)

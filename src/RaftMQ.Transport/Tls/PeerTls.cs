@@ -12,7 +12,6 @@ internal sealed class PeerTls(PeerCertificates certificates)
 {
     private string? _problem;
 
-    /// <summary>Performs the handshake.</summary>
     /// <returns>Null if the other end is a node; otherwise the problem and how to fix it.</returns>
     /// <exception cref="IOException">The connection has ended.</exception>
     public async Task<string?> AuthenticateAsync(SslStream stream, bool isServer, CancellationToken cancellation)
