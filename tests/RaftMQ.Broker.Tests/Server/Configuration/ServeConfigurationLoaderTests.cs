@@ -242,6 +242,15 @@ public sealed class ServeConfigurationLoaderTests
     }
 
     [Fact]
+    public void A_file_above_one_mebibyte_is_refused()
+    {
+        using var file = new ConfigurationFile(new string(' ', (1024 * 1024) + 1));
+
+        Should.Throw<ConfigurationException>(() => file.Load()).Message
+            .ShouldBe("config.json: the file has more than 1048576 bytes");
+    }
+
+    [Fact]
     public void The_environment_overrides_the_file()
     {
         using var file = new ConfigurationFile(Good);

@@ -8,7 +8,7 @@ using RaftMQ.Contracts;
 namespace RaftMQ.Cli.Tests.Messages;
 
 /// <summary>How the lines of a file become requests, and what a failure says.</summary>
-public sealed class LinePublisherTests
+public sealed class PublishedLinesTests
 {
     private static CancellationToken Cancelled => TestContext.Current.CancellationToken;
 
