@@ -13,7 +13,6 @@ internal sealed class SupervisedNode
     private readonly CancellationTokenSource _stop = new();
     private ChildProcess? _running;
 
-    /// <summary>Starts a node.</summary>
     /// <param name="showsWarnings">Returns whether the node's warnings are currently shown. Errors are always shown.</param>
     public SupervisedNode(int id, DevFolder folder, DevScreen screen, Func<bool> showsWarnings)
     {
@@ -21,7 +20,7 @@ internal sealed class SupervisedNode
         _folder = folder;
         _screen = screen;
         _showsWarnings = showsWarnings;
-        Ended = KeepAsync();
+        Ended = SuperviseAsync();
     }
 
     public int Id { get; }
@@ -41,7 +40,6 @@ internal sealed class SupervisedNode
         }
     }
 
-    /// <summary>Kills the node's process.</summary>
     /// <returns>Whether the node was running.</returns>
     public bool Kill()
     {
@@ -51,7 +49,7 @@ internal sealed class SupervisedNode
         }
     }
 
-    private async Task<int> KeepAsync()
+    private async Task<int> SuperviseAsync()
     {
         using var log = new BoundedLog(_folder.LogOf(Id));
         var policy = new RestartPolicy();
@@ -99,13 +97,13 @@ internal sealed class SupervisedNode
                 return null;
             }
 
-            _running = ChildProcess.Start(_folder.ConfigurationOf(Id), line => Hear(line, log));
+            _running = ChildProcess.Start(_folder.ConfigurationOf(Id), line => OnOutput(line, log));
             _folder.WritePid(Id, _running.Pid);
             return _running;
         }
     }
 
-    private void Hear(string line, BoundedLog log)
+    private void OnOutput(string line, BoundedLog log)
     {
         log.Write(line);
         if (LogLine.IsProgress(line))

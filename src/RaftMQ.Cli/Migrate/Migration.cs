@@ -35,7 +35,7 @@ internal sealed class Migration(RemoteBroker source, RemoteBroker target, Migrat
     private static readonly TimeSpan RoundInterval = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan ListInterval = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan DefinitionsInterval = TimeSpan.FromSeconds(30);
-    private static readonly TimeSpan TurnOfQueue = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan TimeSlicePerQueue = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan MaxInterruption = TimeSpan.FromMinutes(1);
 
     /// <summary>A little more than the default of RabbitMQ's <c>collect_statistics_interval</c>.</summary>
@@ -162,11 +162,11 @@ internal sealed class Migration(RemoteBroker source, RemoteBroker target, Migrat
         while (await Task.WhenAny(moving, Task.Delay(RoundInterval, TimeProvider.System, CancellationToken.None)) != moving)
         {
             QueueMove[] moves = _current;
-            QueueMove? stuck = Array.Find(moves, move => move.Problem is not null);
+            string? stuck = Array.Find(moves, move => move.Problem is not null) is { } first
+                ? $"{first.Queue}: {first.Problem}" : null;
             output.Progress(
                 moves.Sum(move => move.Moved), moves.Sum(move => move.Ready),
-                target.Blocked is { } why ? $"the target pauses publishers: {why}"
-                    : stuck is null ? null : $"{stuck.Queue}: {stuck.Problem}");
+                target.Blocked is { } why ? $"the target pauses publishers: {why}" : stuck);
         }
 
         output.EndProgress();
@@ -199,7 +199,7 @@ internal sealed class Migration(RemoteBroker source, RemoteBroker target, Migrat
         {
             long before = _current.Sum(move => move.Moved);
             long began = TimeProvider.System.GetTimestamp();
-            await ForEachAsync(move => move.PassAsync(options.Follows ? TurnOfQueue : TimeSpan.MaxValue), stop);
+            await ForEachAsync(move => move.PassAsync(options.Follows ? TimeSlicePerQueue : TimeSpan.MaxValue), stop);
             bool hasMoved = _current.Sum(move => move.Moved) > before;
             progressed = hasMoved ? TimeProvider.System.GetTimestamp() : progressed;
             bool mustRetry =

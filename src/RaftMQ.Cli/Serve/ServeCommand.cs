@@ -2,7 +2,6 @@ using RaftMQ.Server.Telemetry;
 
 namespace RaftMQ.Cli.Serve;
 
-/// <summary><c>raftmq serve</c>: runs one production node.</summary>
 internal static partial class ServeCommand
 {
     public static Command Build()
@@ -51,16 +50,7 @@ internal static partial class ServeCommand
         using ILoggerFactory logs = Logs.Create(logFormat);
         ILogger logger = logs.CreateLogger("RaftMQ.Server");
         var stop = StopSignal.OfProcess(supervised, logger);
-        LoadedConfiguration loaded;
-        try
-        {
-            loaded = ServeConfigurationLoader.Load(config, EnvironmentOverrides.OfProcess(), join, tlsFolder);
-        }
-        catch (ConfigurationException wrong)
-        {
-            throw new CommandFailedException(ExitCode.Configuration, wrong.Message);
-        }
-
+        LoadedConfiguration loaded = ServeConfigurationLoader.Load(config, EnvironmentOverrides.OfProcess(), join, tlsFolder);
         foreach (string warning in loaded.Warnings)
         {
             LogWarning(logger, warning);
@@ -99,20 +89,11 @@ internal static partial class ServeCommand
     {
         MemberAddresses self = configuration.Self;
         ServeAddresses listen = await ServeAddresses.FindAsync(configuration);
-        return new NodePlan
+        return new NodePlan(configuration)
         {
             Node = configuration.ToNodeOptions(),
-            Http = configuration.Http,
             Listeners = listen.Listeners,
-            MaxConnectionsPerAddress = configuration.MaxConnectionsPerAddress,
-            Balancers = configuration.Balancers,
-            Access = configuration.Access,
-            FirstAccountSources = configuration.FirstAccountSources,
-            Definitions = configuration.Definitions,
-            OpenId = configuration.OpenId,
-            MetricsEnabled = configuration.MetricsEnabled,
             RabbitMqMetrics = configuration.RabbitMqMetrics ?? configuration.IsContainer,
-            StatusSocket = configuration.StatusSocket,
             Otlp = OtlpSettings.Read(EnvironmentOverrides.OfProcess(), configuration.MetricsEnabled),
             AllowsInsecure = configuration.AllowInsecure == true,
             ListenWarnings = [.. new[] { listen.Warning, listen.ClearTextWarning(configuration) }.OfType<string>()],

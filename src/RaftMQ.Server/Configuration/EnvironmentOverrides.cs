@@ -5,12 +5,10 @@ namespace RaftMQ.Server.Configuration;
 /// <summary>Environment variables that start with <c>RAFTMQ_</c> and override keys of the file.</summary>
 internal static class EnvironmentOverrides
 {
-    /// <summary>The environment of this process.</summary>
     public static IReadOnlyDictionary<string, string> OfProcess() =>
         Environment.GetEnvironmentVariables().Cast<DictionaryEntry>()
         .ToDictionary(entry => (string)entry.Key, entry => (string?)entry.Value ?? "");
 
-    /// <summary>Applies the variables.</summary>
     /// <param name="configuration">The configuration of the file.</param>
     /// <param name="warnings">
     /// Gets a warning for each unknown variable with the prefix. Such variables are not errors, because container platforms
@@ -20,7 +18,7 @@ internal static class EnvironmentOverrides
     public static ServeConfiguration Apply(
         ServeConfiguration configuration, IReadOnlyDictionary<string, string> environment, out IReadOnlyList<string> warnings)
     {
-        var odd = new List<string>();
+        var unknown = new List<string>();
         foreach ((string name, string value) in environment.OrderBy(variable => variable.Key, StringComparer.Ordinal))
         {
             if (!name.StartsWith(Setting.VariablePrefix, StringComparison.Ordinal))
@@ -37,14 +35,14 @@ internal static class EnvironmentOverrides
             if (setting is null)
             {
                 string nearest = ConfigurationKeys.Nearest(name, Settings.All.Select(each => each.Variable));
-                odd.Add($"the environment variable {name} is not a variable of RaftMQ; the nearest one is {nearest}");
+                unknown.Add($"the environment variable {name} is not a variable of RaftMQ; the nearest one is {nearest}");
                 continue;
             }
 
             configuration = Apply(configuration, setting, value);
         }
 
-        warnings = odd;
+        warnings = unknown;
         return configuration;
     }
 

@@ -17,24 +17,10 @@ internal abstract record Setting(string Key)
     /// <exception cref="FormatException">The value has the wrong type or is out of range.</exception>
     public abstract ServeConfiguration Set(ServeConfiguration configuration, string text);
 
-    public static string VariableOf(string key)
-    {
-        var name = new StringBuilder(VariablePrefix);
-        foreach (char character in key)
-        {
-            if (char.IsAsciiLetterUpper(character))
-            {
-                name.Append('_');
-            }
-
-            name.Append(character == '.' ? '_' : char.ToUpperInvariant(character));
-        }
-
-        return name.ToString();
-    }
+    public static string VariableOf(string key) =>
+        VariablePrefix + string.Join('_', key.Split('.').Select(JsonNamingPolicy.SnakeCaseUpper.ConvertName));
 }
 
-/// <summary>A setting whose value is a whole number.</summary>
 internal sealed record NumberSetting(
     string Key, long Min, long Max, Func<ServeConfiguration, long> Get, Func<ServeConfiguration, long, ServeConfiguration> Put)
     : Setting(Key)
@@ -74,7 +60,6 @@ internal sealed record TextSetting(string Key, Func<ServeConfiguration, string, 
     public override ServeConfiguration Set(ServeConfiguration configuration, string text) => Put(configuration, text);
 }
 
-/// <summary>A setting whose value is true or false.</summary>
 internal sealed record SwitchSetting(string Key, Func<ServeConfiguration, bool, ServeConfiguration> Put) : Setting(Key)
 {
     public override ServeConfiguration Set(ServeConfiguration configuration, JsonElement value) =>
