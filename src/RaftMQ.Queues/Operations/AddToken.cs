@@ -1,19 +1,11 @@
 namespace RaftMQ.Queues.Operations;
 
 /// <summary>Adds a token. If there is no space for it, the expired tokens are removed first.</summary>
-public readonly record struct AddToken(Token Token) : IOperation<AddToken>
+public readonly record struct AddToken(Token Token) : IOperation<AddToken>, IAdminOperation
 {
     public OperationKind Kind => OperationKind.AddToken;
 
     static OperationTraits IOperation<AddToken>.Traits => new(Placement.InRun, KeyedResult: null, IsAudited: true);
-
-    bool IOperation.NeedsSpace => false;
-
-    uint IOperation.ChargedVirtualHost => 0;
-
-    string? IOperation.QueueText => null;
-
-    string? IOperation.MissingPermission(IRights rights) => rights.MissingRole(UserRole.Admin);
 
     AuditedChange IOperation.ChangeOf(in RequestResult result) => new($"{Token.Id} for {Token.User}", null);
 

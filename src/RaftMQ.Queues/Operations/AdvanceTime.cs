@@ -4,7 +4,7 @@ namespace RaftMQ.Queues.Operations;
 /// Handles the deadlines that have passed at the log time of the entry, such as expired leases and messages. Also continues work
 /// that earlier requests left unfinished.
 /// </summary>
-public readonly record struct AdvanceTime : IOperation<AdvanceTime>
+public readonly record struct AdvanceTime : IOperation<AdvanceTime>, IAdminOperation
 {
     /// <summary>
     /// The log time since which the leader has served clients without a break. The idle time of a queue counts only from then,
@@ -18,14 +18,6 @@ public readonly record struct AdvanceTime : IOperation<AdvanceTime>
     public OperationKind Kind => OperationKind.AdvanceTime;
 
     static OperationTraits IOperation<AdvanceTime>.Traits => new(Placement.Alone, KeyedResult: null, IsAudited: false);
-
-    bool IOperation.NeedsSpace => false;
-
-    uint IOperation.ChargedVirtualHost => 0;
-
-    string? IOperation.QueueText => null;
-
-    string? IOperation.MissingPermission(IRights rights) => rights.MissingRole(UserRole.Admin);
 
     AuditedChange IOperation.ChangeOf(in RequestResult result) => default;
 

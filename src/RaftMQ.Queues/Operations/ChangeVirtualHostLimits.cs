@@ -5,19 +5,11 @@ namespace RaftMQ.Queues.Operations;
 /// </summary>
 /// <param name="Changes">The new values; null removes a limit. Other limits stay.</param>
 public readonly record struct ChangeVirtualHostLimits(uint VirtualHost, ResourceLimits Changes)
-    : IOperation<ChangeVirtualHostLimits>
+    : IOperation<ChangeVirtualHostLimits>, IAdminOperation
 {
     public OperationKind Kind => OperationKind.ChangeVirtualHostLimits;
 
     static OperationTraits IOperation<ChangeVirtualHostLimits>.Traits => new(Placement.InRun, KeyedResult: null, IsAudited: true);
-
-    bool IOperation.NeedsSpace => false;
-
-    uint IOperation.ChargedVirtualHost => 0;
-
-    string? IOperation.QueueText => null;
-
-    string? IOperation.MissingPermission(IRights rights) => rights.MissingRole(UserRole.Admin);
 
     AuditedChange IOperation.ChangeOf(in RequestResult result) => new(Changes.ToString(), VirtualHost);
 

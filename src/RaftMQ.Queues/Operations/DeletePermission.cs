@@ -1,19 +1,11 @@
 namespace RaftMQ.Queues.Operations;
 
 /// <summary>Revokes the access of a user to a virtual host.</summary>
-public readonly record struct DeletePermission(string User, uint VirtualHost) : IOperation<DeletePermission>
+public readonly record struct DeletePermission(string User, uint VirtualHost) : IOperation<DeletePermission>, IAdminOperation
 {
     public OperationKind Kind => OperationKind.DeletePermission;
 
     static OperationTraits IOperation<DeletePermission>.Traits => new(Placement.InRun, KeyedResult: null, IsAudited: true);
-
-    bool IOperation.NeedsSpace => false;
-
-    uint IOperation.ChargedVirtualHost => 0;
-
-    string? IOperation.QueueText => null;
-
-    string? IOperation.MissingPermission(IRights rights) => rights.MissingRole(UserRole.Admin);
 
     AuditedChange IOperation.ChangeOf(in RequestResult result) => new(User, VirtualHost);
 

@@ -1,19 +1,11 @@
 namespace RaftMQ.Queues.Operations;
 
 /// <summary>Revokes a token.</summary>
-public readonly record struct DeleteToken(string Id) : IOperation<DeleteToken>
+public readonly record struct DeleteToken(string Id) : IOperation<DeleteToken>, IAdminOperation
 {
     public OperationKind Kind => OperationKind.DeleteToken;
 
     static OperationTraits IOperation<DeleteToken>.Traits => new(Placement.InRun, KeyedResult: null, IsAudited: true);
-
-    bool IOperation.NeedsSpace => false;
-
-    uint IOperation.ChargedVirtualHost => 0;
-
-    string? IOperation.QueueText => null;
-
-    string? IOperation.MissingPermission(IRights rights) => rights.MissingRole(UserRole.Admin);
 
     AuditedChange IOperation.ChangeOf(in RequestResult result) => new(Id, null);
 

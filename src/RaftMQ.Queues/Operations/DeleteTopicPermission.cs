@@ -3,20 +3,12 @@ namespace RaftMQ.Queues.Operations;
 /// <summary>Removes topic permissions. The user may then use all routing keys.</summary>
 /// <param name="Exchange">The name of the exchange; null for all exchanges.</param>
 public readonly record struct DeleteTopicPermission(string User, uint VirtualHost, string? Exchange)
-    : IOperation<DeleteTopicPermission>
+    : IOperation<DeleteTopicPermission>, IAdminOperation
 {
     public OperationKind Kind => OperationKind.DeleteTopicPermission;
 
     static OperationTraits IOperation<DeleteTopicPermission>.Traits =>
         new(Placement.InRun, KeyedResult: null, IsAudited: true);
-
-    bool IOperation.NeedsSpace => false;
-
-    uint IOperation.ChargedVirtualHost => 0;
-
-    string? IOperation.QueueText => null;
-
-    string? IOperation.MissingPermission(IRights rights) => rights.MissingRole(UserRole.Admin);
 
     AuditedChange IOperation.ChangeOf(in RequestResult result) => new($"{User} on {Exchange ?? "all exchanges"}", VirtualHost);
 

@@ -1,19 +1,11 @@
 namespace RaftMQ.Queues.Operations;
 
 /// <summary>Deletes a user, with the user's permissions and tokens.</summary>
-public readonly record struct DeleteUser(string Name) : IOperation<DeleteUser>
+public readonly record struct DeleteUser(string Name) : IOperation<DeleteUser>, IAdminOperation
 {
     public OperationKind Kind => OperationKind.DeleteUser;
 
     static OperationTraits IOperation<DeleteUser>.Traits => new(Placement.InRun, KeyedResult: null, IsAudited: true);
-
-    bool IOperation.NeedsSpace => false;
-
-    uint IOperation.ChargedVirtualHost => 0;
-
-    string? IOperation.QueueText => null;
-
-    string? IOperation.MissingPermission(IRights rights) => rights.MissingRole(UserRole.Admin);
 
     AuditedChange IOperation.ChangeOf(in RequestResult result) => new(Name, null);
 

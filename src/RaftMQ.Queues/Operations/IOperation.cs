@@ -51,6 +51,20 @@ internal interface IOperation<TSelf> : IOperation
     static abstract TSelf Read(ref PayloadReader reader);
 }
 
+/// <summary>
+/// An operation that only an administrator or a node may send. It counts towards no virtual host, and a full disk accepts it.
+/// </summary>
+internal interface IAdminOperation : IOperation
+{
+    bool IOperation.NeedsSpace => false;
+
+    uint IOperation.ChargedVirtualHost => 0;
+
+    string? IOperation.QueueText => null;
+
+    string? IOperation.MissingPermission(IRights rights) => rights.MissingRole(UserRole.Admin);
+}
+
 /// <summary>The properties that all operations of one kind share.</summary>
 /// <param name="KeyedResult">The kind of result that is stored with an idempotency key. Null if the operation allows no key,
 /// because repeating the operation is harmless.</param>

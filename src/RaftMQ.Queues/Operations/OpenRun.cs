@@ -5,7 +5,7 @@ namespace RaftMQ.Queues.Operations;
 /// </summary>
 /// <param name="Former">The id of the node's last run, or 0 if the node never had a run.</param>
 /// <param name="Nonce">A value that the process chose, to recognise its own run.</param>
-public readonly record struct OpenRun(uint Node, uint Former, ulong Nonce) : IOperation<OpenRun>
+public readonly record struct OpenRun(uint Node, uint Former, ulong Nonce) : IOperation<OpenRun>, IAdminOperation
 {
     /// <inheritdoc cref="RunInfo.LostAfterMs"/>
     public uint LostAfterMs { get; init; }
@@ -13,14 +13,6 @@ public readonly record struct OpenRun(uint Node, uint Former, ulong Nonce) : IOp
     public OperationKind Kind => OperationKind.OpenRun;
 
     static OperationTraits IOperation<OpenRun>.Traits => new(Placement.Alone, KeyedResult: null, IsAudited: false);
-
-    bool IOperation.NeedsSpace => false;
-
-    uint IOperation.ChargedVirtualHost => 0;
-
-    string? IOperation.QueueText => null;
-
-    string? IOperation.MissingPermission(IRights rights) => rights.MissingRole(UserRole.Admin);
 
     AuditedChange IOperation.ChangeOf(in RequestResult result) => default;
 

@@ -6,21 +6,14 @@ namespace RaftMQ.Queues.Operations;
 /// </summary>
 /// <param name="Letters">1 to 256 dead letters, as <see cref="QueueEngine.DeadLettersWithoutHeaders"/> lists them. A dead letter
 /// that is not next in its queue is skipped, so the operation is idempotent.</param>
-public readonly record struct RouteDeadLetters(IReadOnlyList<DeadLetterHeaders> Letters) : IOperation<RouteDeadLetters>
+public readonly record struct RouteDeadLetters(IReadOnlyList<DeadLetterHeaders> Letters)
+    : IOperation<RouteDeadLetters>, IAdminOperation
 {
     public const int MaxLetters = 256;
 
     public OperationKind Kind => OperationKind.RouteDeadLetters;
 
     static OperationTraits IOperation<RouteDeadLetters>.Traits => new(Placement.Alone, KeyedResult: null, IsAudited: false);
-
-    bool IOperation.NeedsSpace => false;
-
-    uint IOperation.ChargedVirtualHost => 0;
-
-    string? IOperation.QueueText => null;
-
-    string? IOperation.MissingPermission(IRights rights) => rights.MissingRole(UserRole.Admin);
 
     AuditedChange IOperation.ChangeOf(in RequestResult result) => default;
 

@@ -1,19 +1,11 @@
 namespace RaftMQ.Queues.Operations;
 
 /// <summary>Sets what a user may do in a virtual host.</summary>
-public readonly record struct SetPermission(Permission Permission) : IOperation<SetPermission>
+public readonly record struct SetPermission(Permission Permission) : IOperation<SetPermission>, IAdminOperation
 {
     public OperationKind Kind => OperationKind.SetPermission;
 
     static OperationTraits IOperation<SetPermission>.Traits => new(Placement.InRun, KeyedResult: null, IsAudited: true);
-
-    bool IOperation.NeedsSpace => false;
-
-    uint IOperation.ChargedVirtualHost => 0;
-
-    string? IOperation.QueueText => null;
-
-    string? IOperation.MissingPermission(IRights rights) => rights.MissingRole(UserRole.Admin);
 
     AuditedChange IOperation.ChangeOf(in RequestResult result) => new(
         $"{Permission.User}: configure \"{Permission.Configure}\", write \"{Permission.Write}\", read \"{Permission.Read}\"",

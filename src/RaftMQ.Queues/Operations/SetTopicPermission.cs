@@ -1,19 +1,11 @@
 namespace RaftMQ.Queues.Operations;
 
 /// <summary>Sets the routing keys that a user may use with a topic exchange.</summary>
-public readonly record struct SetTopicPermission(TopicPermission Permission) : IOperation<SetTopicPermission>
+public readonly record struct SetTopicPermission(TopicPermission Permission) : IOperation<SetTopicPermission>, IAdminOperation
 {
     public OperationKind Kind => OperationKind.SetTopicPermission;
 
     static OperationTraits IOperation<SetTopicPermission>.Traits => new(Placement.InRun, KeyedResult: null, IsAudited: true);
-
-    bool IOperation.NeedsSpace => false;
-
-    uint IOperation.ChargedVirtualHost => 0;
-
-    string? IOperation.QueueText => null;
-
-    string? IOperation.MissingPermission(IRights rights) => rights.MissingRole(UserRole.Admin);
 
     AuditedChange IOperation.ChangeOf(in RequestResult result) => new(
         $"{Permission.User} on {Permission.Exchange}: write \"{Permission.Write}\", read \"{Permission.Read}\"",

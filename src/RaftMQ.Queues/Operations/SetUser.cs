@@ -1,7 +1,8 @@
 namespace RaftMQ.Queues.Operations;
 
 /// <summary>Creates or changes a user.</summary>
-public readonly record struct SetUser(string Name, UserCondition Condition = UserCondition.Always) : IOperation<SetUser>
+public readonly record struct SetUser(string Name, UserCondition Condition = UserCondition.Always)
+    : IOperation<SetUser>, IAdminOperation
 {
     /// <summary>The new role; null keeps the current role.</summary>
     public UserRole? Role { get; init; }
@@ -34,14 +35,6 @@ public readonly record struct SetUser(string Name, UserCondition Condition = Use
     };
 
     static OperationTraits IOperation<SetUser>.Traits => new(Placement.InRun, KeyedResult: null, IsAudited: true);
-
-    bool IOperation.NeedsSpace => false;
-
-    uint IOperation.ChargedVirtualHost => 0;
-
-    string? IOperation.QueueText => null;
-
-    string? IOperation.MissingPermission(IRights rights) => rights.MissingRole(UserRole.Admin);
 
     AuditedChange IOperation.ChangeOf(in RequestResult result)
     {

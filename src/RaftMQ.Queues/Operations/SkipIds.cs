@@ -5,19 +5,11 @@ namespace RaftMQ.Queues.Operations;
 /// message handles and binding ids. This operation skips these values, so that they never name anything new
 /// (docs/decisions/0057).
 /// </summary>
-public readonly record struct SkipIds : IOperation<SkipIds>
+public readonly record struct SkipIds : IOperation<SkipIds>, IAdminOperation
 {
     public OperationKind Kind => OperationKind.SkipIds;
 
     static OperationTraits IOperation<SkipIds>.Traits => new(Placement.Alone, KeyedResult: null, IsAudited: false);
-
-    bool IOperation.NeedsSpace => false;
-
-    uint IOperation.ChargedVirtualHost => 0;
-
-    string? IOperation.QueueText => null;
-
-    string? IOperation.MissingPermission(IRights rights) => rights.MissingRole(UserRole.Admin);
 
     AuditedChange IOperation.ChangeOf(in RequestResult result) => default;
 
