@@ -46,24 +46,13 @@ internal static partial class NativeFiles
     /// </summary>
     public static void SyncData(SafeFileHandle handle)
     {
-        if (!OperatingSystem.IsLinux())
+        if (OperatingSystem.IsLinux())
+        {
+            Check(fdatasync(handle), "fdatasync");
+        }
+        else
         {
             RandomAccess.FlushToDisk(handle);
-            return;
-        }
-
-        bool added = false;
-        try
-        {
-            handle.DangerousAddRef(ref added);
-            Check(fdatasync((int)handle.DangerousGetHandle()), "fdatasync");
-        }
-        finally
-        {
-            if (added)
-            {
-                handle.DangerousRelease();
-            }
         }
     }
 
@@ -90,28 +79,16 @@ internal static partial class NativeFiles
             return;
         }
 
-        bool added = false;
-        try
+        int result;
+        do
         {
-            handle.DangerousAddRef(ref added);
-            int result;
-            do
-            {
-                result = fallocate((int)handle.DangerousGetHandle(), 0, 0, length);
-            }
-            while (result != 0 && Marshal.GetLastPInvokeError() == Interrupted);
-
-            if (result != 0 && Marshal.GetLastPInvokeError() != NotSupported)
-            {
-                Check(result, "fallocate");
-            }
+            result = fallocate(handle, 0, 0, length);
         }
-        finally
+        while (result != 0 && Marshal.GetLastPInvokeError() == Interrupted);
+
+        if (result != 0 && Marshal.GetLastPInvokeError() != NotSupported)
         {
-            if (added)
-            {
-                handle.DangerousRelease();
-            }
+            Check(result, "fallocate");
         }
     }
 
@@ -136,7 +113,7 @@ internal static partial class NativeFiles
         using var handle = new SafeFileHandle(descriptor, ownsHandle: true);
         if (OperatingSystem.IsLinux())
         {
-            Check(fsync(descriptor), "fsync of the folder");
+            Check(fsync(handle), "fsync of the folder");
         }
         else
         {
@@ -158,37 +135,23 @@ internal static partial class NativeFiles
 
     private static void Advise(SafeFileHandle handle, long offset, long length, int advice)
     {
-        if (!OperatingSystem.IsLinux())
+        if (OperatingSystem.IsLinux())
         {
-            return;
-        }
-
-        bool added = false;
-        try
-        {
-            handle.DangerousAddRef(ref added);
-            _ = posix_fadvise((int)handle.DangerousGetHandle(), offset, length, advice);
-        }
-        finally
-        {
-            if (added)
-            {
-                handle.DangerousRelease();
-            }
+            _ = posix_fadvise(handle, offset, length, advice);
         }
     }
 
     [LibraryImport("libc", SetLastError = true)]
-    private static partial int fdatasync(int descriptor);
+    private static partial int fdatasync(SafeFileHandle file);
 
     [LibraryImport("libc", SetLastError = true)]
-    private static partial int fsync(int descriptor);
+    private static partial int fsync(SafeFileHandle file);
 
     [LibraryImport("libc")]
-    private static partial int posix_fadvise(int descriptor, long offset, long length, int advice);
+    private static partial int posix_fadvise(SafeFileHandle file, long offset, long length, int advice);
 
     [LibraryImport("libc", SetLastError = true)]
-    private static partial int fallocate(int descriptor, int mode, long offset, long length);
+    private static partial int fallocate(SafeFileHandle file, int mode, long offset, long length);
 
     [LibraryImport("libc", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
     private static partial int open(string path, int flags);
