@@ -126,35 +126,6 @@ internal sealed class LogState(int indexIntervalBytes)
         HardState = state;
     }
 
-    /// <summary>
-    /// Returns the range of entries in the oldest segment if the log no longer needs that segment. Returns null if the segment
-    /// has entries after <paramref name="upTo"/> or is the current segment.
-    /// </summary>
-    /// <param name="upTo">The last entry that is no longer needed.</param>
-    public (LogIndex First, LogIndex Last)? OldestSegmentUpTo(LogIndex upTo)
-    {
-        int number = Segments.First;
-        if (number >= Segments.Last)
-        {
-            return null;
-        }
-
-        LogIndex last = LastIn(number);
-        return last <= upTo ? (Terms.First, last) : null;
-    }
-
-    /// <summary>Counts the oldest segments that have no entries after this index.</summary>
-    public int SegmentsUpTo(LogIndex upTo)
-    {
-        int number = Segments.First;
-        while (number < Segments.Last && LastIn(number) <= upTo)
-        {
-            number++;
-        }
-
-        return number - Segments.First;
-    }
-
     /// <summary>The last entry of the log that is in this segment or in an earlier segment.</summary>
     public LogIndex LastIn(int segment) => Index.FirstFrom(segment + 1)?.Index.Previous ?? Terms.LastIndex;
 

@@ -52,13 +52,7 @@ public sealed partial class WriteAheadLog
     internal ReleasableSegment? OldestSegmentUpTo(LogIndex upTo)
     {
         RequireUsable();
-        if (_state.OldestSegmentUpTo(upTo) is not var (first, last))
-        {
-            return null;
-        }
-
-        int number = _state.Segments.First;
-        return new ReleasableSegment(Segments[number], first, last, Segments.HasTruncatedEntries(number));
+        return SegmentsUpTo(upTo).Take(1).ToArray() is [var oldest] ? oldest : null;
     }
 
     /// <summary>Returns the oldest segments that have no entries after an index, without the current segment.</summary>

@@ -96,7 +96,7 @@ public sealed partial class WriteAheadLog : IDisposable
     public static int SpaceFor(int payloadBytes) => RecordHeader.RecordBytesOf(payloadBytes) + Page.RecordAlignment;
 
     /// <summary>Returns the total size of the segments that have no entries after this index.</summary>
-    public long BytesUpTo(LogIndex index) => (long)_state.SegmentsUpTo(index) * _options.SegmentBytes;
+    public long BytesUpTo(LogIndex index) => SegmentsUpTo(index).LongCount() * _options.SegmentBytes;
 
     /// <summary>Opens and recovers the log of a folder, or creates a new log. All recovered data is durable.</summary>
     /// <param name="files">The folder, locked by the caller.</param>
