@@ -36,3 +36,21 @@ public readonly record struct LogIndex(ulong Value) : IComparable<LogIndex>
 
     public static LogIndex operator +(LogIndex index, ulong count) => new(index.Value + count);
 }
+
+public static class LogIndexSearch
+{
+    /// <summary>Binary search: the position of the last item that begins at or before an index, or -1.</summary>
+    /// <param name="firstOf">Returns the index at which an item begins. The items are sorted by this index.</param>
+    public static int LastAtOrBefore<T>(this List<T> items, LogIndex index, Func<T, LogIndex> firstOf)
+    {
+        int low = 0;
+        int high = items.Count;
+        while (low < high)
+        {
+            int middle = (low + high) / 2;
+            (low, high) = firstOf(items[middle]) <= index ? (middle + 1, high) : (low, middle);
+        }
+
+        return low - 1;
+    }
+}

@@ -213,25 +213,7 @@ public sealed class RaftLog
         (Base, Last, LastTime, _lastTimeIsUpperBound) = (last, last, time, false);
     }
 
-    private int RangeOf(LogIndex index)
-    {
-        int low = 0;
-        int high = _terms.Count - 1;
-        while (low < high)
-        {
-            int middle = (low + high + 1) / 2;
-            if (_terms[middle].First <= index)
-            {
-                low = middle;
-            }
-            else
-            {
-                high = middle - 1;
-            }
-        }
-
-        return low;
-    }
+    private int RangeOf(LogIndex index) => _terms.LastAtOrBefore(index, range => range.First);
 
     private int Slot(LogIndex index) => (_head + (int)(index.Value - FirstInMemory.Value)) & (_entries.Length - 1);
 

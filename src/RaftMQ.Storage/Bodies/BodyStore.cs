@@ -122,14 +122,7 @@ public sealed class BodyStore
 
     private int PositionOf(LogIndex index)
     {
-        int low = 0;
-        int high = _bodies.Count;
-        while (low < high)
-        {
-            int middle = (low + high) / 2;
-            (low, high) = _bodies[middle].First <= index ? (middle + 1, high) : (low, middle);
-        }
-
-        return low > 0 && _bodies[low - 1].Covers(index) ? low - 1 : -1;
+        int at = _bodies.LastAtOrBefore(index, file => file.First);
+        return at >= 0 && _bodies[at].Covers(index) ? at : -1;
     }
 }

@@ -45,7 +45,7 @@ public sealed class LiveBodies
     /// <summary>Returns the parts of a range of entries, ascending.</summary>
     public IEnumerable<EntryPart> In(LogIndex first, LogIndex last)
     {
-        for (int number = Math.Max(0, PositionOf(first.Value)); number < _pages.Count; number++)
+        for (int number = Math.Max(0, PositionOf(first)); number < _pages.Count; number++)
         {
             LivePage page = _pages[number];
             for (int at = page.PositionOf(first); at < page.Count; at++)
@@ -87,7 +87,7 @@ public sealed class LiveBodies
         ulong index = entry.Value;
         bool isInLatest = _latest < _pages.Count && _pages[_latest].First <= index
             && (_latest + 1 == _pages.Count || index < _pages[_latest + 1].First);
-        int at = isInLatest ? _latest : PositionOf(index);
+        int at = isInLatest ? _latest : PositionOf(entry);
         ulong first = index - (index % (ulong)LivePage.MaxEntries);
         if (at < 0 || _pages[at].First < first)
         {
@@ -99,16 +99,5 @@ public sealed class LiveBodies
     }
 
     /// <summary>Returns the position of the last page that begins at or before an index, or -1.</summary>
-    private int PositionOf(ulong index)
-    {
-        int low = 0;
-        int high = _pages.Count;
-        while (low < high)
-        {
-            int middle = (low + high) / 2;
-            (low, high) = _pages[middle].First <= index ? (middle + 1, high) : (low, middle);
-        }
-
-        return low - 1;
-    }
+    private int PositionOf(LogIndex index) => _pages.LastAtOrBefore(index, page => new LogIndex(page.First));
 }

@@ -45,16 +45,6 @@ internal sealed class SparseIndex(int intervalBytes)
         _points.FindIndex(point => point.Segment >= segment) is >= 0 and var at ? _points[at] : null;
 
     /// <summary>Returns the last point at or before an index, or null.</summary>
-    public IndexPoint? Before(LogIndex index)
-    {
-        int low = 0;
-        int high = _points.Count;
-        while (low < high)
-        {
-            int middle = (low + high) / 2;
-            (low, high) = _points[middle].Index <= index ? (middle + 1, high) : (low, middle);
-        }
-
-        return low == 0 ? null : _points[low - 1];
-    }
+    public IndexPoint? Before(LogIndex index) =>
+        _points.LastAtOrBefore(index, point => point.Index) is >= 0 and var at ? _points[at] : null;
 }

@@ -88,21 +88,6 @@ internal sealed class TermRanges
     public bool Holds(LogPosition position) => TermAt(position.Index) == position.Term;
 
     /// <summary>Returns the term of the entry at an index, or null if there is none.</summary>
-    public Term? TermAt(LogIndex index)
-    {
-        if (index < First || index > LastIndex)
-        {
-            return null;
-        }
-
-        int low = 0;
-        int high = _ranges.Count - 1;
-        while (low < high)
-        {
-            int middle = (low + high + 1) / 2;
-            (low, high) = _ranges[middle].First <= index ? (middle, high) : (low, middle - 1);
-        }
-
-        return _ranges[low].Term;
-    }
+    public Term? TermAt(LogIndex index) =>
+        index < First || index > LastIndex ? null : _ranges[_ranges.LastAtOrBefore(index, range => range.First)].Term;
 }
