@@ -117,18 +117,13 @@ public static class DataFolder
     {
         try
         {
-            string[] names = [.. files.List().Where(IsAside)];
-            foreach (string name in names)
-            {
-                files.Delete(name);
-            }
-
-            if (names.Length > 0)
+            int deleted = files.DeleteWhere(IsAside);
+            if (deleted > 0)
             {
                 files.SyncFolder();
             }
 
-            return names.Length;
+            return deleted;
         }
         catch (IOException e)
         {
@@ -146,14 +141,7 @@ public static class DataFolder
 
     private static void FinishDiscard(IFileSystem files)
     {
-        foreach (string name in files.List())
-        {
-            if (name is not (DiscardMark or LockFile))
-            {
-                files.Delete(name);
-            }
-        }
-
+        files.DeleteWhere(name => name is not (DiscardMark or LockFile));
         files.SyncFolder();
         files.Delete(DiscardMark);
         files.SyncFolder();
@@ -165,14 +153,7 @@ public static class DataFolder
     /// </summary>
     private static void DeleteFilesSetAsideEarlier(IFileSystem files)
     {
-        foreach (string name in files.List())
-        {
-            if (CanBeDeleted(name))
-            {
-                files.Delete(name);
-            }
-        }
-
+        files.DeleteWhere(CanBeDeleted);
         files.SyncFolder();
         files.Rename(DamagedMark, AsideMark);
         files.SyncFolder();

@@ -43,11 +43,7 @@ public sealed class BodyStore
                 }
             }
 
-            if (files.List().Contains(BodyFileName.Temporary))
-            {
-                files.Delete(BodyFileName.Temporary);
-            }
-
+            files.DeleteWhere(name => name == BodyFileName.Temporary);
             return store;
         }
         catch (IOException e)

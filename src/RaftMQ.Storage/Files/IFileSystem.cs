@@ -101,5 +101,17 @@ public interface IFile : IDisposable
     void Evict();
 }
 
+internal static class FileSystemExtensions
+{
+    /// <summary>Deletes the files whose names match. Durable only after <see cref="IFileSystem.SyncFolder"/>.</summary>
+    /// <returns>The number of deleted files.</returns>
+    public static int DeleteWhere(this IFileSystem files, Func<string, bool> matches)
+    {
+        string[] names = [.. files.List().Where(matches)];
+        Array.ForEach(names, files.Delete);
+        return names.Length;
+    }
+}
+
 /// <summary>There is not enough disk space. Durable data is not affected.</summary>
 public sealed class DiskFullException(string message) : IOException(message);

@@ -55,11 +55,7 @@ public sealed class SnapshotStore : IDisposable
     {
         try
         {
-            if (files.List().Contains(SnapshotName.Temporary))
-            {
-                files.Delete(SnapshotName.Temporary);
-            }
-
+            files.DeleteWhere(name => name == SnapshotName.Temporary);
             return new SnapshotStore(files, [.. files.List().Where(SnapshotName.IsSnapshot)]);
         }
         catch (IOException e)
@@ -212,18 +208,12 @@ public sealed class SnapshotStore : IDisposable
             }
         }
 
-        string[] old =
-        [
-            .. _files.List().Where(name => SnapshotName.IsSnapshot(name) && _complete.TrueForAll(kept => kept.Name != name)),
-        ];
-        foreach (string name in old)
-        {
-            _files.Delete(name);
-        }
+        int deleted = _files.DeleteWhere(
+            name => SnapshotName.IsSnapshot(name) && _complete.TrueForAll(kept => kept.Name != name));
 
         // The deletion must be durable, because the log is compacted up to the oldest remaining snapshot. If an older snapshot
         // reappeared after a crash, the entries after that snapshot would be missing.
-        if (old.Length > 0)
+        if (deleted > 0)
         {
             _files.SyncFolder();
         }

@@ -98,16 +98,8 @@ internal static class InstallFiles
     }
 
     /// <summary>Deletes all temporary files of a transfer.</summary>
-    public static void RemoveAll(IFileSystem files)
-    {
-        foreach (string name in files.List())
-        {
-            if (name.StartsWith(Prefix, StringComparison.Ordinal))
-            {
-                files.Delete(name);
-            }
-        }
-    }
+    public static void RemoveAll(IFileSystem files) =>
+        files.DeleteWhere(name => name.StartsWith(Prefix, StringComparison.Ordinal));
 
     /// <summary>
     /// Completes the installation in this order: renames the new segment, deletes the old snapshots and body files, deletes or

@@ -77,16 +77,7 @@ internal sealed class WalRecovery(IFileSystem files, WalOptions options, Action<
         _writer = Rewrite(segment.Name, LogState.Segments.Last, file, reader);
 
     /// <summary>Deletes temporary files. This also frees the space that recovery needs to copy the last segment.</summary>
-    private void DeleteTemporaryFiles()
-    {
-        foreach (string name in Files.List())
-        {
-            if (SpareSegments.IsSpare(name) || name == Copy)
-            {
-                Files.Delete(name);
-            }
-        }
-    }
+    private void DeleteTemporaryFiles() => Files.DeleteWhere(name => SpareSegments.IsSpare(name) || name == Copy);
 
     /// <summary>
     /// Whether the segment may contain some of the newest entries, which are kept in memory. False if the later segments together
