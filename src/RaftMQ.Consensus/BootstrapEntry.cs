@@ -28,6 +28,10 @@ public sealed record BootstrapEntry(ClusterId Cluster, ServerId Creator, Members
     /// <summary>A random value that only the members know. Raft only replicates it.</summary>
     public ClusterSecret Secret { get; init; }
 
+    /// <summary>Returns the cluster id, or none if the list does not begin with the first entry of a cluster.</summary>
+    public static ClusterId ClusterOf(IReadOnlyList<LogEntry> configurations) =>
+        configurations is [{ Kind: EntryKind.Bootstrap } first, ..] ? Decode(first.Payload).Cluster : ClusterId.None;
+
     public byte[] Encode()
     {
         byte[] members = Members.Encode();

@@ -41,4 +41,8 @@ public readonly record struct LogEntry(LogIndex Index, Term Term, EntryKind Kind
     public const int MaxPayloadBytes = (16 * 1024 * 1024) + (512 * 1024);
 
     public LogPosition Position => new(Index, Term);
+
+    /// <summary>Compares all fields, and the bytes of the payload instead of their place in memory.</summary>
+    public bool IsSameAs(in LogEntry other) =>
+        Position == other.Position && Kind == other.Kind && Time == other.Time && Payload.Span.SequenceEqual(other.Payload.Span);
 }

@@ -78,6 +78,11 @@ public sealed partial class Membership
         return Validate(members) is { } error ? throw new FormatException(error) : new Membership(members, version);
     }
 
+    /// <summary>Reads the configuration in the first entry of a cluster, or in a membership entry.</summary>
+    /// <exception cref="FormatException">The payload is not a valid configuration.</exception>
+    public static Membership In(EntryKind kind, ReadOnlyMemory<byte> payload) =>
+        kind == EntryKind.Bootstrap ? BootstrapEntry.Decode(payload).Members : Decode(payload.Span, out _);
+
     /// <summary>
     /// Reads only the cluster version. The rest of the payload may have the format of another version. Returns 1 for a payload
     /// that is too short, which is invalid anyway.

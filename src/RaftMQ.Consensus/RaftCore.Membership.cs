@@ -191,10 +191,7 @@ public sealed partial class RaftCore
 
     private void AddConfiguration(in LogEntry entry)
     {
-        Membership membership = entry.Kind == EntryKind.Bootstrap
-            ? BootstrapEntry.Decode(entry.Payload).Members
-            : Consensus.Membership.Decode(entry.Payload.Span, out _);
-        _memberships.Add((entry.Index, entry.Term, membership));
+        _memberships.Add((entry.Index, entry.Term, Consensus.Membership.In(entry.Kind, entry.Payload)));
         if (Role == Role.Leader)
         {
             UpdatePeers();

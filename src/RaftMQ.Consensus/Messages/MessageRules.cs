@@ -120,11 +120,8 @@ public static class MessageRules
                 case EntryKind.Bootstrap or EntryKind.Membership when entry.Payload.Length > MaxConfigurationBytes:
                     return $"the configuration in entry {entry.Position} has {entry.Payload.Length} bytes; "
                         + $"the limit is {MaxConfigurationBytes}";
-                case EntryKind.Bootstrap:
-                    BootstrapEntry.Decode(entry.Payload);
-                    return null;
-                case EntryKind.Membership:
-                    Membership.Decode(entry.Payload.Span, out _);
+                case EntryKind.Bootstrap or EntryKind.Membership:
+                    _ = Membership.In(entry.Kind, entry.Payload);
                     return null;
                 case EntryKind.NoOp or EntryKind.Command:
                     return null;

@@ -139,7 +139,7 @@ public sealed record ReplicaFolder(
         bool isInLog =
             metadata.Last == recovered.Base || (metadata.Last.Index <= recovered.LastIndex && range.Term == metadata.Last.Term);
         bool hasItsConfigurations =
-            metadata.Configurations.All(entry => recovered.Configurations.Any(known => IsSame(known, entry)));
+            metadata.Configurations.All(entry => recovered.Configurations.Any(known => known.IsSameAs(entry)));
         if (!isInLog || !hasItsConfigurations)
         {
             throw new StorageDamagedException(
@@ -162,18 +162,13 @@ public sealed record ReplicaFolder(
         }
     }
 
-    private static bool IsSame(in LogEntry a, in LogEntry b) =>
-        a.Position == b.Position && a.Kind == b.Kind && a.Time == b.Time && a.Payload.Span.SequenceEqual(b.Payload.Span);
-
     /// <summary>
     /// Writes the cluster id to the identity file if a crash prevented that write. This can happen because the first entry of the
     /// log becomes durable before the identity file is written.
     /// </summary>
     private static ServerIdentity CompleteIdentity(IFileSystem files, ServerIdentity identity, RecoveredLog recovered)
     {
-        LogEntry? first = recovered.Configurations.Count > 0 ? recovered.Configurations[0] : null;
-        ClusterId cluster =
-            first is { Kind: EntryKind.Bootstrap } entry ? BootstrapEntry.Decode(entry.Payload).Cluster : ClusterId.None;
+        ClusterId cluster = BootstrapEntry.ClusterOf(recovered.Configurations);
         if (identity.ValidateLog(cluster) is { } problem)
         {
             throw new StorageDamagedException(

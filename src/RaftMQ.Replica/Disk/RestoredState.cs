@@ -111,7 +111,7 @@ public sealed record RestoredState(QueueEngine Machine, SnapshotMetadata Metadat
             }
 
             before = entry.Index;
-            _ = isFirst ? BootstrapEntry.Decode(entry.Payload).Members : Membership.Decode(entry.Payload.Span, out _);
+            _ = Membership.In(kind, entry.Payload);
         }
     }
 }

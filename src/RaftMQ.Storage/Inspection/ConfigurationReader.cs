@@ -11,7 +11,7 @@ internal static class ConfigurationReader
     {
         try
         {
-            _ = MembersOf(kind, payload);
+            _ = Membership.In(kind, payload);
             return null;
         }
         catch (FormatException wrong)
@@ -19,18 +19,4 @@ internal static class ConfigurationReader
             return $"entry {index} contains no valid configuration: {wrong.Message}";
         }
     }
-
-    public static Membership MembersOf(EntryKind kind, ReadOnlyMemory<byte> payload) =>
-        kind == EntryKind.Bootstrap ? BootstrapEntry.Decode(payload).Members : Membership.Decode(payload.Span, out _);
-
-    /// <summary>
-    /// Returns the cluster id from the bootstrap entry, or none if the list does not begin with a bootstrap entry.
-    /// </summary>
-    public static ClusterId ClusterOf(IReadOnlyList<LogEntry> configurations) =>
-        configurations is [{ Kind: EntryKind.Bootstrap } bootstrap, ..]
-            ? BootstrapEntry.Decode(bootstrap.Payload).Cluster
-            : ClusterId.None;
-
-    public static bool AreEqual(in LogEntry a, in LogEntry b) =>
-        a.Position == b.Position && a.Kind == b.Kind && a.Time == b.Time && a.Payload.Span.SequenceEqual(b.Payload.Span);
 }

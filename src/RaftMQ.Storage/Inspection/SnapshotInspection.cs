@@ -46,7 +46,7 @@ internal sealed class SnapshotInspection(IFileSystem files)
 
         IReadOnlyList<LogEntry> known = SnapshotRules.Configurations(log.Configurations, Oldest);
         bool isKnown = Newest is null
-            || Newest.Configurations.All(entry => known.Any(other => ConfigurationReader.AreEqual(other, entry)));
+            || Newest.Configurations.All(entry => known.Any(other => other.IsSameAs(entry)));
         if (!isKnown)
         {
             string name = SnapshotName.Of(Newest!.Last.Index.Value);
