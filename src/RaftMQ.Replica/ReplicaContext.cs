@@ -11,7 +11,7 @@ internal sealed class ReplicaContext(
     /// <summary>The minimum time between two reports of a failed read, because a client can repeat the read.</summary>
     private const int BetweenFailedReadsMs = 1_000;
 
-    private long _nextFailedReadMs;
+    private readonly ReportThrottle _failedReads = new(BetweenFailedReadsMs);
 
     public ReplicaOptions Options { get; } = options;
 
@@ -136,9 +136,8 @@ internal sealed class ReplicaContext(
         }
         catch (Exception error)
         {
-            if (NowMs >= _nextFailedReadMs)
+            if (_failedReads.TryPass(NowMs))
             {
-                _nextFailedReadMs = NowMs + BetweenFailedReadsMs;
                 Ports.Report(new ReadFailed(error));
             }
 

@@ -16,8 +16,8 @@ internal sealed class VersionController(ReplicaContext context, PeerDirectory pe
     private const int BetweenRefusalReportsMs = 60_000;
 
     private readonly NodeMap<UnknownNode> _unknownNodes = new();
+    private readonly ReportThrottle _refusalReports = new(BetweenRefusalReportsMs);
     private int _reported;
-    private long? _refusalReportedMs;
 
     /// <summary>A node that is not a member and has tried to connect.</summary>
     private readonly record struct UnknownNode(NodeId Node, ClusterVersions Understands, long UntilMs);
@@ -102,9 +102,8 @@ internal sealed class VersionController(ReplicaContext context, PeerDirectory pe
         }
 
         context.VersionRefusedMs = context.NowMs;
-        if (_refusalReportedMs is not { } reportedMs || context.NowMs - reportedMs >= BetweenRefusalReportsMs)
+        if (_refusalReports.TryPass(context.NowMs))
         {
-            _refusalReportedMs = context.NowMs;
             context.Ports.Report(new VersionRefused(from, reason));
         }
 

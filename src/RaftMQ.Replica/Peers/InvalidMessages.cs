@@ -8,7 +8,7 @@ internal sealed class InvalidMessages(ReplicaContext context)
     /// <summary>The minimum time between two reports. A peer that sends one invalid message may send thousands.</summary>
     private const int BetweenReportsMs = 60_000;
 
-    private long? _reportedMs;
+    private readonly ReportThrottle _reports = new(BetweenReportsMs);
 
     public long Count { get; private set; }
 
@@ -35,8 +35,6 @@ internal sealed class InvalidMessages(ReplicaContext context)
     private bool CountAndMayReport()
     {
         Count++;
-        bool isDue = _reportedMs is not { } reportedMs || context.NowMs - reportedMs >= BetweenReportsMs;
-        _reportedMs = isDue ? context.NowMs : _reportedMs;
-        return isDue;
+        return _reports.TryPass(context.NowMs);
     }
 }

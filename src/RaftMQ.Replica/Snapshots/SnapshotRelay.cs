@@ -13,9 +13,9 @@ internal sealed class SnapshotRelay(ReplicaContext context)
 
     private readonly Queue<SnapshotPiece> _piecesToWrite = new();
     private readonly List<LogPosition> _snapshotsInUse = [];
+    private readonly ReportThrottle _failureReports = new(BetweenReportsMs);
     private LogPosition[] _kept = [];
     private bool _isReceiving;
-    private long? _failureReportedMs;
 
     /// <summary>Tells the disk which snapshots to keep and to read.</summary>
     /// <param name="isDiskFull">Whether the disk is too full to keep old entries for followers that catch up.</param>
@@ -52,9 +52,8 @@ internal sealed class SnapshotRelay(ReplicaContext context)
 
     public void OnPieceFailed(SnapshotPieceFailedInput failed)
     {
-        if (_failureReportedMs is not { } reportedMs || context.NowMs - reportedMs >= BetweenReportsMs)
+        if (_failureReports.TryPass(context.NowMs))
         {
-            _failureReportedMs = context.NowMs;
             context.Ports.Report(new SnapshotNotStored(failed.Piece.Snapshot.Index, failed.Piece.From.Node, failed.Reason));
         }
 
