@@ -18,11 +18,9 @@ internal sealed class LogTimer(ReplicaContext context, ClockSync clocks, DeadLet
     private bool _mayPropose;
     private bool _wasTimeLast;
 
-    private bool IsUnderWay => _proposed.Term == context.Core.CurrentTerm && _proposed.Index > context.Applied.Index;
-
     public void OnTick()
     {
-        if (_proposedMs is { } proposedMs && !IsUnderWay)
+        if (_proposedMs is { } proposedMs && !context.IsInFlight(_proposed))
         {
             _proposedMs = null;
             if (context.LeaderEntryWork > context.Machine.Limits.MaxWorkPerEntry / 4)
@@ -32,7 +30,7 @@ internal sealed class LogTimer(ReplicaContext context, ClockSync clocks, DeadLet
         }
 
         _cooldown.OnTick(context.NowMs, context.Options.Raft.TickMilliseconds);
-        _mayPropose = !IsUnderWay && !_cooldown.IsActive;
+        _mayPropose = !context.IsInFlight(_proposed) && !_cooldown.IsActive;
     }
 
     /// <inheritdoc cref="SkipTimeInput"/>
@@ -41,7 +39,7 @@ internal sealed class LogTimer(ReplicaContext context, ClockSync clocks, DeadLet
         clocks.SkipTo(timeMs);
 
         // A test has skipped time and waits for the entry, so propose it now and not at the next tick.
-        _mayPropose = !IsUnderWay;
+        _mayPropose = !context.IsInFlight(_proposed);
     }
 
     /// <summary>Proposes the entry if this node leads and something is due.</summary>

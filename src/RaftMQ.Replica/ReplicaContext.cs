@@ -146,6 +146,9 @@ internal sealed class ReplicaContext(
         }
     }
 
+    /// <summary>Whether an entry that this node has proposed in the current term is not applied yet.</summary>
+    public bool IsInFlight(LogPosition proposed) => proposed.Term == Core.CurrentTerm && proposed.Index > Applied.Index;
+
     public void OnTick(TickInput tick)
     {
         Ticks++;

@@ -40,8 +40,7 @@ internal sealed class MemoryLimit(ReplicaContext context)
             _ceilings.Clear();
         }
 
-        bool isUnderWay = _proposed.Term == context.Core.CurrentTerm && _proposed.Index > context.Applied.Index;
-        if (!context.MayPropose || isUnderWay)
+        if (!context.MayPropose || context.IsInFlight(_proposed))
         {
             return;
         }

@@ -77,8 +77,7 @@ internal sealed class LostRuns(ReplicaContext context, PeerDirectory peers)
 
     private void EndIf(RunInfo run, bool isLost)
     {
-        bool isUnderWay = _proposed.Term == context.Core.CurrentTerm && _proposed.Index > context.Applied.Index;
-        if (isLost && !isUnderWay && context.MayPropose)
+        if (isLost && !context.IsInFlight(_proposed) && context.MayPropose)
         {
             ProposeResult result = context.Core.Propose(context.Clock.Now, BatchWriter.Alone(new EndRun(run.Id)));
             _proposed = result.Outcome == ProposeOutcome.Proposed ? result.Position : _proposed;
