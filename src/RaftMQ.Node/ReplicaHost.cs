@@ -166,7 +166,7 @@ internal sealed class ReplicaHost : IReplicaPorts
     }
 
     private static NodeEnd? EndOf(ReplicaEnd? end) =>
-        end?.Reason == ReplicaEndReason.ClusterAbandoned ? null : new NodeEnd(NodeEndReason.Stopped, "stopped");
+        end == ReplicaEnd.ClusterAbandoned ? null : new NodeEnd(NodeEndReason.Stopped, "stopped");
 
     private NodeEnd EndOf(Exception failure) => failure switch
     {

@@ -217,7 +217,7 @@ public sealed class QueueReplica
             EndTurn();
         }
 
-        return End ?? (HasStopped(monotonicMs) ? new ReplicaEnd(ReplicaEndReason.Stopped) : null);
+        return End ?? (HasStopped(monotonicMs) ? ReplicaEnd.Stopped : null);
     }
 
     /// <summary>Ends all requests that still wait. Called when the node is about to end.</summary>
@@ -341,7 +341,7 @@ public sealed class QueueReplica
                 OnStop(stop.HandOver);
                 break;
             case KillInput:
-                _context.End = new ReplicaEnd(ReplicaEndReason.Stopped);
+                _context.End = ReplicaEnd.Stopped;
                 break;
             default:
                 Invariant.Require(false, "every kind of input is handled");

@@ -1,6 +1,6 @@
 namespace RaftMQ.Replica;
 
-public enum ReplicaEndReason
+public enum ReplicaEnd
 {
     /// <summary>The replica was asked to stop, and nothing is left to wait for.</summary>
     Stopped,
@@ -10,5 +10,3 @@ public enum ReplicaEndReason
     /// </summary>
     ClusterAbandoned,
 }
-
-public sealed record ReplicaEnd(ReplicaEndReason Reason);

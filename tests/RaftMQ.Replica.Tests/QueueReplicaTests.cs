@@ -111,7 +111,7 @@ public sealed class QueueReplicaTests
         cluster[1].DiskIsHeld = false;
         cluster.Until(() => request.HasEnded);
         _end = replica.Step(_inputs, cluster.NowMs, wallMs: 0);
-        _end!.Reason.ShouldBe(ReplicaEndReason.Stopped);
+        _end.ShouldBe(ReplicaEnd.Stopped);
     }
 
     [Fact]
@@ -128,7 +128,7 @@ public sealed class QueueReplicaTests
         _end.ShouldBeNull();
         _end = replica.Step(_inputs, cluster.NowMs + 2_001, wallMs: 0);
 
-        _end!.Reason.ShouldBe(ReplicaEndReason.Stopped);
+        _end.ShouldBe(ReplicaEnd.Stopped);
     }
 
     [Fact]
@@ -170,7 +170,7 @@ public sealed class QueueReplicaTests
         _end.ShouldBeNull();
         _end = replica.Step(_inputs, cluster.NowMs + 1_001, wallMs: 0);
 
-        _end!.Reason.ShouldBe(ReplicaEndReason.Stopped);
+        _end.ShouldBe(ReplicaEnd.Stopped);
     }
 
     [Fact]
@@ -193,7 +193,7 @@ public sealed class QueueReplicaTests
 
         _end = replica.Step(_inputs, cluster.NowMs, wallMs: 0);
 
-        _end!.Reason.ShouldBe(ReplicaEndReason.ClusterAbandoned);
+        _end.ShouldBe(ReplicaEnd.ClusterAbandoned);
         _inputs.ShouldBe([read]);
         _handled.Count.ShouldBe(2, "no tick either");
     }

@@ -209,7 +209,7 @@ internal sealed class TestNode(TestCluster cluster, uint id, ReplicaOptions opti
     {
         if (_replica!.End is { } end)
         {
-            end.Reason.ShouldBe(ReplicaEndReason.ClusterAbandoned);
+            end.ShouldBe(ReplicaEnd.ClusterAbandoned);
             StartWithEmptyFolder();
             return true;
         }

@@ -43,7 +43,7 @@ internal sealed class ClusterAbandonment(ReplicaContext context, PeerDirectory p
                 context.Machine.QueueCount,
                 context.Core.Log.Last.Index.Value);
             context.Ports.Report(new ClusterAbandoned(context.Identity.Cluster, other, hasNoMajority ? null : data));
-            context.End = new ReplicaEnd(ReplicaEndReason.ClusterAbandoned);
+            context.End = ReplicaEnd.ClusterAbandoned;
         }
     }
 

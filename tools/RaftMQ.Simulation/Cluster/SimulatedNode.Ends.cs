@@ -30,9 +30,9 @@ internal sealed partial class SimulatedNode
     /// <summary>Called when the replica has ended without a crash: it was stopped, or it abandoned its cluster.</summary>
     public void OnReplicaEnded(ReplicaEnd end)
     {
-        switch (end.Reason)
+        switch (end)
         {
-            case ReplicaEndReason.ClusterAbandoned:
+            case ReplicaEnd.ClusterAbandoned:
                 StartOver("it abandons its cluster", damage: null);
                 break;
             default:

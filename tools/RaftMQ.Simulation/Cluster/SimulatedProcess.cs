@@ -257,9 +257,9 @@ internal sealed class SimulatedProcess : IDisposable
             _cluster.Network.SetPeers(Node);
         }
 
-        if (end is not null)
+        if (end is { } reason)
         {
-            Node.OnReplicaEnded(end);
+            Node.OnReplicaEnded(reason);
             return;
         }
 
