@@ -20,7 +20,7 @@ internal sealed class EngineState
         Policies = new PolicyTable(VirtualHosts);
     }
 
-    public EngineMemory Memory { get; } = new();
+    public EngineMemory Memory { get; } = new(new CaptureVersions());
 
     public long MemoryBytes => VirtualHosts.Used(Resource.MemoryBytes);
 

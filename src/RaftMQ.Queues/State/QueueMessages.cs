@@ -4,19 +4,16 @@ namespace RaftMQ.Queues.State;
 /// The messages of a queue. Each message is either ready or held, and keeps its position in both states. The indexes by deadline
 /// and by holder are derived from the held messages.
 /// </summary>
-internal sealed class QueueMessages
+internal sealed class QueueMessages(EngineMemory memory, VirtualHostState host, uint queue)
 {
     /// <summary>The maximum number of groups that a list of blocking messages compares.</summary>
     private const int MaxListedGroups = 2_000;
 
-    private readonly SortedPages<ulong, Message> _ready;
-    private readonly SortedPages<ulong, Hold> _held;
-    private readonly PairSet _deadlines;
-    private readonly PairSet _byHolder;
-    private readonly OriginPages _origins;
-    private readonly EngineMemory _memory;
-    private readonly uint _queue;
-    private readonly VirtualHostState _host;
+    private readonly SortedPages<ulong, Message> _ready = new(memory.Ready, HashSeeds.Of(HashSeeds.Ready, queue));
+    private readonly SortedPages<ulong, Hold> _held = new(memory.Held, HashSeeds.Of(HashSeeds.Held, queue));
+    private readonly PairSet _deadlines = new(memory.Indexes);
+    private readonly PairSet _byHolder = new(memory.Indexes);
+    private readonly OriginPages _origins = new(memory, host, queue);
 
     /// <summary>
     /// The number of messages that the queue itself holds, indexed by holder id (<see cref="Holder.Delayed"/> to
@@ -35,16 +32,6 @@ internal sealed class QueueMessages
     /// is included.
     /// </summary>
     private long _counted;
-
-    public QueueMessages(EngineMemory memory, VirtualHostState host, uint queue)
-    {
-        (_memory, _host, _queue) = (memory, host, queue);
-        _ready = new SortedPages<ulong, Message>(memory.Ready, HashSeeds.Of(HashSeeds.Ready, queue));
-        _held = new SortedPages<ulong, Hold>(memory.Held, HashSeeds.Of(HashSeeds.Held, queue));
-        _deadlines = new PairSet(memory.Indexes);
-        _byHolder = new PairSet(memory.Indexes);
-        _origins = new OriginPages(memory, host, queue);
-    }
 
     public long Count => _ready.Count + _held.Count;
 
@@ -106,7 +93,7 @@ internal sealed class QueueMessages
     {
         _held.Add(position, new Hold(message, holder, untilMs));
         _byHolder.Add(holder, position);
-        _host.CountSize(0, SnapshotSize.Hold);
+        host.CountSize(0, SnapshotSize.Hold);
         if (untilMs != long.MaxValue)
         {
             _deadlines.Add((ulong)untilMs, position);
@@ -134,7 +121,7 @@ internal sealed class QueueMessages
 
         _held.Remove(stored.Position);
         _byHolder.Remove(stored.Holder, stored.Position);
-        _host.CountSize(0, -SnapshotSize.Hold);
+        host.CountSize(0, -SnapshotSize.Hold);
         if (stored.UntilMs != long.MaxValue)
         {
             _deadlines.Remove((ulong)stored.UntilMs, stored.Position);
@@ -158,7 +145,7 @@ internal sealed class QueueMessages
 
     /// <summary>Stores the group of a message. Call this before the message is blocked.</summary>
     public void AddGroup(ulong position, GroupMember member) =>
-        (Groups ??= new QueueGroups(_memory, _host, _queue)).Add(position, member);
+        (Groups ??= new QueueGroups(memory, host, queue)).Add(position, member);
 
     public void AddOrigin(ulong position, Origin origin) => _origins.Add(position, origin);
 
@@ -185,9 +172,9 @@ internal sealed class QueueMessages
     public void Clear()
     {
         Invariant.Require(Shared == 0, "shared bodies are released one by one");
-        _host.Count(Resource.Messages, -Count);
-        _host.Count(Resource.Bytes, -Bytes);
-        _host.CountSize(-BytesOf(_counted), -(_counted * SnapshotSize.Message) - (_held.Count * SnapshotSize.Hold));
+        host.Count(Resource.Messages, -Count);
+        host.Count(Resource.Bytes, -Bytes);
+        host.CountSize(-BytesOf(_counted), -(_counted * SnapshotSize.Message) - (_held.Count * SnapshotSize.Hold));
         _ready.Clear();
         _held.Clear();
         _deadlines.Clear();
@@ -364,14 +351,14 @@ internal sealed class QueueMessages
 
     private void CountInHost(in Message message, int sign)
     {
-        _host.Count(Resource.Messages, sign);
-        _host.CountSize(BytesOf(_counted + sign) - BytesOf(_counted), sign * SnapshotSize.Message);
+        host.Count(Resource.Messages, sign);
+        host.CountSize(BytesOf(_counted + sign) - BytesOf(_counted), sign * SnapshotSize.Message);
         _counted += sign;
         Shared += message.IsShared ? sign : 0;
-        if (!message.IsShared || _memory.SharedBodies.Count(message, sign))
+        if (!message.IsShared || memory.SharedBodies.Count(message, sign))
         {
-            _host.Count(Resource.Bytes, sign * (long)message.Length);
-            _host.CountSize(message.IsShared ? sign * Footprint.SharedBody : 0, 0);
+            host.Count(Resource.Bytes, sign * (long)message.Length);
+            host.CountSize(message.IsShared ? sign * Footprint.SharedBody : 0, 0);
         }
     }
 

@@ -5,12 +5,12 @@ namespace RaftMQ.Storage.Transfer;
 /// read are in memory. The caller requests the pieces in order, but may request the latest piece again (if it was lost) or
 /// restart at offset 0.
 /// </summary>
-public sealed class SnapshotSource : IDisposable
+/// <param name="snapshot">The last entry of the snapshot.</param>
+/// <param name="live">The bodies that the snapshot needs. They must exist as long as this object is used.</param>
+/// <param name="read">Reads the bodies.</param>
+public sealed class SnapshotSource(IFileSystem files, LogPosition snapshot, LiveBodies live, PartReader read) : IDisposable
 {
-    private readonly IFileSystem _files;
-    private readonly string _name;
-    private readonly LiveBodies _live;
-    private readonly PartReader _read;
+    private readonly string _name = SnapshotName.Of(snapshot.Index.Value);
     private readonly Queue<byte[]> _ahead = new();
     private long _aheadBytes;
     private IEnumerator<byte[]>? _frames;
@@ -18,18 +18,7 @@ public sealed class SnapshotSource : IDisposable
     private long _at;
     private (long Offset, byte[] Data, bool IsLast) _last;
 
-    /// <summary>Opens a snapshot for sending.</summary>
-    /// <param name="snapshot">The last entry of the snapshot.</param>
-    /// <param name="live">The bodies that the snapshot needs. They must exist as long as this object is used.</param>
-    /// <param name="read">Reads the bodies.</param>
-    public SnapshotSource(IFileSystem files, LogPosition snapshot, LiveBodies live, PartReader read)
-    {
-        (_files, _live, _read) = (files, live, read);
-        Snapshot = snapshot;
-        _name = SnapshotName.Of(snapshot.Index.Value);
-    }
-
-    public LogPosition Snapshot { get; }
+    public LogPosition Snapshot { get; } = snapshot;
 
     /// <summary>
     /// The receiver keeps its own bodies up to this entry (<see cref="KeptBodies"/>). Pieces that are read from now on leave
@@ -141,12 +130,12 @@ public sealed class SnapshotSource : IDisposable
     }
 
     private StorageFailedException Failed(IOException cause) =>
-        new($"{_files.Description}: {_name} could not be read: {cause.Message}", cause);
+        new($"{files.Description}: {_name} could not be read: {cause.Message}", cause);
 
     private IEnumerable<byte[]> Frames()
     {
-        using var reader = new SnapshotFileReader(_files, _name);
-        foreach (byte[] frame in SnapshotFrames.Of(reader.Metadata, reader.Chunks(), _live, _read, () => KeptUpTo))
+        using var reader = new SnapshotFileReader(files, _name);
+        foreach (byte[] frame in SnapshotFrames.Of(reader.Metadata, reader.Chunks(), live, read, () => KeptUpTo))
         {
             yield return frame;
         }

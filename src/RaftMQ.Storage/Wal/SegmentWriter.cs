@@ -4,42 +4,27 @@ namespace RaftMQ.Storage.Wal;
 /// Writes the records of one segment in write units. The records of a unit are buffered, written together, and made durable with
 /// one sync.
 /// </summary>
-internal sealed class SegmentWriter : IDisposable
+/// <param name="number">The sequence number of the segment.</param>
+/// <param name="end">The end of the segment's records.</param>
+/// <param name="lastCrc">The checksum of the last record, or the segment's seed if there is no record.</param>
+/// <param name="writeAheadBytes">How many bytes are buffered before a write to the file.</param>
+internal sealed class SegmentWriter(IFile file, SegmentHeader header, int number, int end, uint lastCrc, int writeAheadBytes)
+    : IDisposable
 {
     private const int FirstBufferBytes = 4 * 1024;
 
-    private readonly IFile _file;
-    private readonly int _writeAheadBytes;
-    private readonly uint _seed;
-    private byte[] _buffer;
+    private readonly uint _seed = header.Seed;
+    private byte[] _buffer = new byte[Math.Min(FirstBufferBytes, Math.Min(writeAheadBytes, header.SegmentBytes))];
     private int _buffered;
-    private int _written;
-    private uint _lastCrc;
-    private int _lastEnd;
+    private int _written = Page.AlignUp(end);
+    private uint _lastCrc = lastCrc;
+    private int _lastEnd = end;
 
-    /// <param name="number">The sequence number of the segment.</param>
-    /// <param name="end">The end of the segment's records.</param>
-    /// <param name="lastCrc">The checksum of the last record, or the segment's seed if there is no record.</param>
-    /// <param name="writeAheadBytes">How many bytes are buffered before a write to the file.</param>
-    public SegmentWriter(IFile file, SegmentHeader header, int number, int end, uint lastCrc, int writeAheadBytes)
-    {
-        _file = file;
-        Header = header;
-        Number = number;
-        _writeAheadBytes = writeAheadBytes;
-        _buffer = new byte[Math.Min(FirstBufferBytes, Math.Min(writeAheadBytes, header.SegmentBytes))];
-        _seed = header.Seed;
-        _lastCrc = lastCrc;
-        _lastEnd = end;
-        UnitStart = Page.AlignUp(end);
-        _written = UnitStart;
-    }
+    public SegmentHeader Header { get; } = header;
 
-    public SegmentHeader Header { get; }
+    public int Number { get; } = number;
 
-    public int Number { get; }
-
-    public int UnitStart { get; private set; }
+    public int UnitStart { get; private set; } = Page.AlignUp(end);
 
     /// <summary>The end of the last record, for the header of the next segment.</summary>
     public SegmentEnd End => new(Header.Id, _lastEnd, _lastCrc);
@@ -58,7 +43,7 @@ internal sealed class SegmentWriter : IDisposable
     public IndexPoint Add(RecordHeader header, ReadOnlySpan<byte> payload)
     {
         Invariant.Require(HasSpaceFor(payload.Length), "a record fits its segment");
-        if (_buffered >= _writeAheadBytes)
+        if (_buffered >= writeAheadBytes)
         {
             // Write before a record and not after it, so that the last record of a unit is written together with its padding.
             WriteBuffered();
@@ -92,7 +77,7 @@ internal sealed class SegmentWriter : IDisposable
     public void PassBufferTo(SegmentWriter next)
     {
         Invariant.Require(_buffered == 0 && next._buffered == 0, "only empty buffers are exchanged");
-        if (_buffer.Length <= 4L * _writeAheadBytes)
+        if (_buffer.Length <= 4L * writeAheadBytes)
         {
             (_buffer, next._buffer) = (next._buffer, _buffer);
         }
@@ -102,7 +87,7 @@ internal sealed class SegmentWriter : IDisposable
     public void Sync()
     {
         WriteBuffered();
-        _file.SyncData();
+        file.SyncData();
         UnitStart = Page.AlignUp(_lastEnd);
         _written = UnitStart;
     }
@@ -114,10 +99,10 @@ internal sealed class SegmentWriter : IDisposable
     public void SyncPart()
     {
         WriteBuffered();
-        _file.SyncData();
+        file.SyncData();
     }
 
-    public void Dispose() => _file.Dispose();
+    public void Dispose() => file.Dispose();
 
     private void WriteBuffered()
     {
@@ -129,7 +114,7 @@ internal sealed class SegmentWriter : IDisposable
         int aligned = Page.AlignRecord(_buffered);
         EnsureBuffer(aligned);
         _buffer.AsSpan(_buffered, aligned - _buffered).Clear();
-        _file.Write(_written, _buffer.AsSpan(0, _buffered));
+        file.Write(_written, _buffer.AsSpan(0, _buffered));
         _written += aligned;
         _buffered = 0;
     }
@@ -140,7 +125,7 @@ internal sealed class SegmentWriter : IDisposable
         {
             // Double the buffer only up to its usual size. For a larger record, add just enough space for the record and its
             // padding, because doubling would waste memory.
-            Array.Resize(ref _buffer, Math.Max(Page.AlignUp(bytes), Math.Min(_buffer.Length * 2, _writeAheadBytes)));
+            Array.Resize(ref _buffer, Math.Max(Page.AlignUp(bytes), Math.Min(_buffer.Length * 2, writeAheadBytes)));
         }
     }
 }
