@@ -70,11 +70,7 @@ public readonly struct StreamView
             }
 
             offset = OffsetOf(stored.Position) + 1;
-            found[i] = new Delivery(0, Id, stored.Position, stored.Message)
-            {
-                Origin = _queue.Messages.OriginOf(stored.Position, stored.Message),
-                QueueType = QueueType.Stream,
-            };
+            found[i] = _queue.DeliveryTo(holder: 0, stored.Position, stored.Message);
         }
 
         return found;

@@ -151,12 +151,7 @@ internal sealed class KeyedRequests(EngineState state, RequestScope scope)
             queue is not null && queue.Messages.TryGetFirstOf(holder, next, out StoredMessage stored);
             next = stored.Position + 1)
         {
-            scope.Results.Add(new Delivery(holder, id, stored.Position, stored.Message)
-            {
-                Origin = queue.Messages.OriginOf(stored.Position, stored.Message),
-                QueueType = queue.Settings.Type,
-                HidesFailures = queue.Settings.HidesFailures,
-            });
+            scope.Results.Add(queue.DeliveryTo(holder, stored.Position, stored.Message));
         }
 
         return new RequestResult { Received = new(id, first, scope.Results.Deliveries.Count - first) };

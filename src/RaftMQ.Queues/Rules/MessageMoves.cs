@@ -81,12 +81,7 @@ internal sealed class MessageMoves(EngineState state, RequestScope scope, DeadLe
         }
 
         queue.Count(CountersOf(message, consumer));
-        scope.Results.Add(new Delivery(holder, queue.Id, stored.Position, message)
-        {
-            Origin = queue.Messages.OriginOf(stored.Position, message),
-            QueueType = queue.Settings.Type,
-            HidesFailures = queue.Settings.HidesFailures,
-        });
+        scope.Results.Add(queue.DeliveryTo(holder, stored.Position, message));
         return true;
     }
 

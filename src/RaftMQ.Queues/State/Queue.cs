@@ -286,6 +286,13 @@ internal sealed class Queue(
         Counters = Counters,
     };
 
+    public Delivery DeliveryTo(ulong holder, ulong position, in Message message) => new(holder, id, position, message)
+    {
+        Origin = Messages.OriginOf(position, message),
+        QueueType = Settings.Type,
+        HidesFailures = Settings.HidesFailures,
+    };
+
     /// <summary>Adds to the delivery counters of the queue and of its virtual host.</summary>
     public void Count(in DeliveryCounters more)
     {
