@@ -43,12 +43,11 @@ internal sealed class Subscribing(EngineState state, RequestScope scope, Message
 
     public RequestResult Execute(in SetPrefetch prefetch)
     {
-        if (Check(prefetch.Consumer) is { Refusal: not Refusal.None } refused)
+        if (state.Consumers.Find(Holder.Of(scope.Run, prefetch.Consumer)) is not { } consumer)
         {
-            return refused;
+            return new RequestResult { Refusal = Refusal.NoSuchConsumer };
         }
 
-        Consumer consumer = state.Consumers.Find(Holder.Of(scope.Run, prefetch.Consumer))!;
         Queue queue = state.Queues.Find(consumer.Queue)!;
         if (queue.IsStream)
         {
@@ -70,12 +69,11 @@ internal sealed class Subscribing(EngineState state, RequestScope scope, Message
 
     public RequestResult Execute(in Cancel cancel)
     {
-        if (Check(cancel.Consumer) is { Refusal: not Refusal.None } refused)
+        if (state.Consumers.Find(Holder.Of(scope.Run, cancel.Consumer)) is not { } consumer)
         {
-            return refused;
+            return new RequestResult { Refusal = Refusal.NoSuchConsumer };
         }
 
-        Consumer consumer = state.Consumers.Find(Holder.Of(scope.Run, cancel.Consumer))!;
         if (cancel.ReturnHeld)
         {
             End(consumer);
@@ -116,10 +114,6 @@ internal sealed class Subscribing(EngineState state, RequestScope scope, Message
             ? new RequestResult { Refusal = Refusal.ExclusiveConsumer }
             : state.CheckConsumer(queue, subscribe.User);
     }
-
-    /// <summary>Checks a <see cref="SetPrefetch"/> or a <see cref="Cancel"/>.</summary>
-    private RequestResult Check(uint consumer) =>
-        new() { Refusal = state.Consumers.Find(Holder.Of(scope.Run, consumer)) is null ? Refusal.NoSuchConsumer : Refusal.None };
 
     private static bool IsMetered(Queue queue, PrefetchMode mode) =>
         mode == PrefetchMode.Metered && queue.Settings.Type != QueueType.Quorum;
