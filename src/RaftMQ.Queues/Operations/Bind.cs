@@ -56,8 +56,7 @@ public readonly record struct Bind(uint VirtualHost, Utf8Text Exchange, Utf8Text
         writer.Text(Target);
         writer.Text(RoutingKey);
         writer.Flag(ToExchange);
-        writer.Number(Arguments.Encoded.Length);
-        writer.Bytes(Arguments.Encoded.Span);
+        writer.Table(Arguments);
         writer.Flag(Removes);
         writer.Number(Session);
     }

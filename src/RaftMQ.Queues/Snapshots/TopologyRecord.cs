@@ -46,7 +46,7 @@ internal sealed class TopologyRecord(EngineState state)
         bool toExchange = reader.Flag();
         uint target = reader.SmallNumber();
         Utf8Text routingKey = reader.Text().Copy();
-        var arguments = new FieldTable(reader.Bytes((int)reader.Number(int.MaxValue)).ToArray());
+        FieldTable arguments = reader.Table(int.MaxValue);
         Queue? queue = toExchange ? null : state.Queues.Find(target) ?? state.Queues.FindRemains(target);
         Exchange? exchange = toExchange ? state.Topology.Find(target) : null;
         bool isValid = reader.IsValid && source is not null && (queue is not null || exchange is not null)

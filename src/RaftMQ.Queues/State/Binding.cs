@@ -83,7 +83,6 @@ internal sealed class Binding(uint id, Exchange source, Utf8Text routingKey, Fie
         writer.Flag(Queue is null);
         writer.Number(Queue?.Id ?? Exchange!.Id);
         writer.Text(routingKey);
-        writer.Number(arguments.Encoded.Length);
-        writer.Bytes(arguments.Encoded.Span);
+        writer.Table(arguments);
     }
 }
