@@ -30,9 +30,6 @@ public sealed partial class QueueEngine
 
     public Accounts Accounts => _state.Accounts;
 
-    /// <summary>The sums of the message counters of all deleted queues.</summary>
-    public QueueCounters DeletedQueues => _state.Deleted;
-
     public int QueueCount => (int)Used(Resource.Queues);
 
     /// <summary>

@@ -122,7 +122,7 @@ internal sealed class EngineInvariants
         }
 
         (!queue.IsPaused && !queue.Settings.SingleActiveConsumer && queue.Messages.Ready > 0 && !queue.HasWork
-            && queue.Consumers.All().Any(id => state.Consumers.Find(id)!.IsFree))
+            && queue.Consumers.Ids().Any(id => state.Consumers.Find(id)!.IsFree))
             .ShouldBeFalse("Q9: no ready message waits beside a free consumer");
         queue.Indexed.HasWork.ShouldBe(queue.HasWork, "Q9: a queue with work is known");
         long due = messages
@@ -198,7 +198,7 @@ internal sealed class EngineInvariants
     }
 
     private static long Published(QueueEngine engine) =>
-        engine.DeletedQueues.Published + engine.State.Queues.InOrder.Sum(queue => queue.Counters.Published);
+        engine.CountsOfDeleted.Counters.Published + engine.State.Queues.InOrder.Sum(queue => queue.Counters.Published);
 
     private void CheckUnchanged(QueueEngine engine, EngineResults results, byte[][] chunks)
     {

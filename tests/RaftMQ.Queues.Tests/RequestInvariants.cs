@@ -38,7 +38,7 @@ internal sealed class RequestInvariants
         {
             _severalActive.Add(queue.Id);
         }
-        else if (queue.Consumers.All().Count(id => state.Consumers.Find(id) is { IsSubscribed: true, Held: > 0 }) <= 1)
+        else if (queue.Consumers.Ids().Count(id => state.Consumers.Find(id) is { IsSubscribed: true, Held: > 0 }) <= 1)
         {
             _severalActive.Remove(queue.Id);
         }

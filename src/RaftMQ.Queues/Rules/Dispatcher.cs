@@ -70,7 +70,7 @@ internal sealed class Dispatcher(EngineState state, RequestScope scope, MessageM
         {
             // A classic queue that is over its length limit evicts a message before it redelivers a returned message. A new
             // message goes to a free consumer without this check.
-            queue.TryGetHead(out StoredMessage ready);
+            queue.Messages.TryGetHead(out StoredMessage ready);
             if (ready.Message.IsRedelivered && queue is { Settings.Type: QueueType.Classic, IsOverfull: true })
             {
                 return TryGiveUpOne(queue);
@@ -102,7 +102,7 @@ internal sealed class Dispatcher(EngineState state, RequestScope scope, MessageM
         }
         else if (queue is { Settings.Type: QueueType.Classic, HeadCannotWait: true })
         {
-            queue.TryGetHead(out StoredMessage late);
+            queue.Messages.TryGetHead(out StoredMessage late);
             moves.Detach(queue, late);
             moves.GiveUp(queue, late.Position, late.Message, DeathReason.Expired);
         }

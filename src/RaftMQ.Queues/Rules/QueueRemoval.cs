@@ -10,7 +10,7 @@ internal sealed class QueueRemoval(EngineState state, RequestScope scope)
     public void Remove(Queue queue)
     {
         scope.Work += Work.Definition + (queue.Consumers.Count * Work.Consumer);
-        foreach (ulong id in queue.Consumers.All())
+        foreach (ulong id in queue.Consumers.Ids())
         {
             Consumer consumer = state.Consumers.Find(id)!;
             state.Consumers.Remove(consumer);

@@ -67,7 +67,7 @@ internal sealed class Receiving(EngineState state, RequestScope scope, MessageMo
         }
 
         (int count, long bytes) = (0, 0);
-        for (; work > 0 && count < receive.MaxMessages && queue.TryGetHead(out StoredMessage ready); work--)
+        for (; work > 0 && count < receive.MaxMessages && queue.Messages.TryGetHead(out StoredMessage ready); work--)
         {
             if (count > 0 && receive.MaxBytes > 0 && bytes + ready.Message.Length > receive.MaxBytes)
             {
@@ -83,7 +83,7 @@ internal sealed class Receiving(EngineState state, RequestScope scope, MessageMo
 
         // A classic queue now removes the expired messages at its head, so that the reported ready count does not include them.
         for (work = queue.Settings.Type == QueueType.Classic ? work : 0;
-            work > 0 && queue.TryGetHead(out StoredMessage next) && moves.IsExpired(queue, next.Message);
+            work > 0 && queue.Messages.TryGetHead(out StoredMessage next) && moves.IsExpired(queue, next.Message);
             work--)
         {
             moves.Detach(queue, next);

@@ -202,16 +202,14 @@ internal sealed class Queue(
         || IsOverfull || NextDeadLetterMs == 0 || HasTooManyParked || (Settings.Type == QueueType.Classic && HeadCannotWait);
 
     /// <summary>Whether the head has a time to live of 0. Such a message expires unless it is delivered on arrival.</summary>
-    public bool HeadCannotWait => Messages.Ready > 0 && TryGetHead(out StoredMessage head) && head.Message.TimeToLiveMs == 0;
+    public bool HeadCannotWait =>
+        Messages.Ready > 0 && Messages.TryGetHead(out StoredMessage head) && head.Message.TimeToLiveMs == 0;
 
     /// <summary>The limit that <see cref="Load"/> would exceed with the additional messages and bytes, or none.</summary>
     public QueueSetting ExceededLimit(long messages, long bytes) =>
         Settings.MaxMessages is { } maxMessages && Load.Messages + messages > maxMessages ? QueueSetting.MaxMessages
         : Settings.MaxBytes is { } maxBytes && Load.Bytes + bytes > maxBytes ? QueueSetting.MaxBytes
         : QueueSetting.None;
-
-    /// <summary>Finds the head: the ready message that leaves next.</summary>
-    public bool TryGetHead(out StoredMessage head) => Messages.TryGetFirstReady(out head);
 
     /// <summary>
     /// Replaces the layers. If the expiry of the queue changes, the queue counts as used now. Otherwise the new setting could
@@ -262,7 +260,7 @@ internal sealed class Queue(
             }
 
             // A message has expired when log time is after its deadline.
-            return TryGetHead(out StoredMessage head)
+            return Messages.TryGetHead(out StoredMessage head)
                 && head.Message.DeadlineMs(StoredTimeToLiveMs) is < long.MaxValue and var expiry
                 ? Math.Min(due, expiry + 1)
                 : due;

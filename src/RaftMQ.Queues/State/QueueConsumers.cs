@@ -22,9 +22,6 @@ internal sealed class QueueConsumers(EngineMemory memory, VirtualHostState host)
     /// <summary>The ids of all consumers. Do not change the consumers during the enumeration.</summary>
     public IEnumerable<ulong> Ids() => _all.Capture().Items().Select(item => item.Value.Id);
 
-    /// <summary>A copy of the ids of all consumers.</summary>
-    public ulong[] All() => [.. Ids()];
-
     public void Add(Consumer consumer)
     {
         CountIndexes(Count == 0 ? 1 : 0);

@@ -207,7 +207,8 @@ internal sealed class QueueMessages(EngineMemory memory, VirtualHostState host, 
         return isReady;
     }
 
-    public bool TryGetFirstReady(out StoredMessage stored) => TryGetReadyFrom(0, out stored);
+    /// <summary>Finds the head: the ready message that leaves next.</summary>
+    public bool TryGetHead(out StoredMessage head) => TryGetReadyFrom(0, out head);
 
     public bool TryGetReadyOrBlocked(ulong position, out StoredMessage stored)
     {

@@ -3,12 +3,6 @@ namespace RaftMQ.Storage.Wal;
 /// <summary>The methods for callers that use the log and its writer from the same thread.</summary>
 public sealed partial class WriteAheadLog
 {
-    /// <summary>
-    /// The number of padding bytes written since the log was opened. Padding is needed because each write unit (the records of
-    /// one sync) begins on a new page.
-    /// </summary>
-    public long PaddingBytes => Writer.PaddingBytes;
-
     /// <summary>Appends a write, which is durable only after <see cref="Sync"/>. Several writes may share one sync.</summary>
     /// <exception cref="DiskFullException">
     /// The disk has no space for the write. Nothing was written, and the caller may try again.

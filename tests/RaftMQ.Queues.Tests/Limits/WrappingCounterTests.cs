@@ -28,7 +28,7 @@ public sealed class WrappingCounterTests
     {
         Do(TestEngine.Message("jobs", "m"));
         Queue queue = _engine.State.Queues.Find(Jobs)!;
-        queue.Messages.TryGetFirstReady(out StoredMessage stored);
+        queue.Messages.TryGetHead(out StoredMessage stored);
         queue.Messages.Remove(stored);
         queue.Messages.AddReady(stored.Position, stored.Message.Restored(before, 0));
 

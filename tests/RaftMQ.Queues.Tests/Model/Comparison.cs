@@ -161,7 +161,7 @@ internal sealed class Comparison
 
         CompareTopology(engine);
 
-        Same("deleted queues", engine.DeletedQueues, Model.QueueChanges.Deleted);
+        Same("deleted queues", engine.CountsOfDeleted.Counters, Model.QueueChanges.Deleted);
         Same("limits", engine.Limits, Model.Limits);
         foreach (Resource resource in ResourceRow.OfEngine
             .Where(row => row.ClusterLimit is not (EngineLimit.MaxKeys or EngineLimit.MaxMemoryBytes))

@@ -171,7 +171,7 @@ public sealed class DelayedExchangeTests
         _test.Do(new DeleteVirtualHost(Utf8Text.Of("h")));
         _test.Do(new DeleteExchange(0, Utf8Text.Of("later")) { DeletesMessages = true });
 
-        (_test.Engine.DeletedQueues.Purged, _test.Engine.MessageCount).ShouldBe((2, 0));
+        (_test.Engine.CountsOfDeleted.Counters.Purged, _test.Engine.MessageCount).ShouldBe((2, 0));
     }
 
     [CiTheory]

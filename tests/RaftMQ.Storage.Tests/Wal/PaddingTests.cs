@@ -23,10 +23,10 @@ public sealed class PaddingTests
     {
         var log = new TestLog(new SimulatedDisk(1));
         log.WriteAndSync(entries: TestLog.Entry(1, 1));
-        long before = log.Log.PaddingBytes;
+        long before = log.Log.Writer.PaddingBytes;
 
         log.Log.WorkInBackground(idle: true);
 
-        (log.Log.PaddingBytes - before).ShouldBeInRange(PageBytes - 100, PageBytes);
+        (log.Log.Writer.PaddingBytes - before).ShouldBeInRange(PageBytes - 100, PageBytes);
     }
 }

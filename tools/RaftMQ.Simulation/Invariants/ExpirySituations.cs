@@ -26,7 +26,7 @@ internal sealed class ExpirySituations(SituationCounts situations, QueueEngine m
                 _due.Add((queue, suspect));
             }
 
-            if (queue.Messages.TryGetFirstReady(out StoredMessage first)
+            if (queue.Messages.TryGetHead(out StoredMessage first)
                 && first.Message.DeadlineMs(queue.Settings.TimeToLiveMs) < timeMs && HasFullTargetThatLeadsBack(queue))
             {
                 _due.Add((queue, first));

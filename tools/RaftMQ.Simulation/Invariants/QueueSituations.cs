@@ -37,7 +37,7 @@ internal sealed class QueueSituations(SituationCounts situations, CommittedLog c
         }
 
         long parked = machine.State.Queues.InOrder.Sum(queue => queue.Messages.Parked);
-        long moved = machine.DeletedQueues.Moved + machine.State.Queues.InOrder.Sum(queue => queue.Counters.Moved);
+        long moved = machine.CountsOfDeleted.Counters.Moved + machine.State.Queues.InOrder.Sum(queue => queue.Counters.Moved);
         situations.CountIf(parked > _parked, Situation.MessageParked);
         situations.CountIf(
             moved > _moved && committed.TermOfCommit(machine.LastIndex) > term, Situation.DeadLetterDuringFailover);

@@ -94,7 +94,8 @@ internal sealed class ReferenceMachine(Findings findings, CommittedLog committed
     private void RequireAllMessages(ulong index)
     {
         findings.Checks++;
-        QueueCounters all = Machine.State.Queues.InOrder.Aggregate(Machine.DeletedQueues, (sum, each) => sum.Plus(each.Counters));
+        QueueCounters all = Machine.State.Queues.InOrder
+            .Aggregate(Machine.CountsOfDeleted.Counters, (sum, each) => sum.Plus(each.Counters));
         long left = all.Accepted + all.Removed + all.Expired + all.Purged + all.Dropped + all.Moved;
         if (all.Published != left + Machine.MessageCount)
         {
