@@ -1,6 +1,5 @@
 namespace RaftMQ.Queues.Operations;
 
-/// <summary>Revokes a token.</summary>
 public readonly record struct DeleteToken(string Id) : IOperation<DeleteToken>, IAdminOperation
 {
     public OperationKind Kind => OperationKind.DeleteToken;

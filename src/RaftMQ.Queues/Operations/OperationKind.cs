@@ -3,7 +3,6 @@ namespace RaftMQ.Queues.Operations;
 /// <summary>The operations. The numbers are part of the log format.</summary>
 public enum OperationKind : byte
 {
-#pragma warning disable CS1591 // The record of the same name describes each operation.
     Publish = 1,
     Receive = 2,
     Settle = 3,
@@ -42,7 +41,6 @@ public enum OperationKind : byte
     ChangeMessage = 36,
     PauseQueue = 37,
     SkipIds = 38,
-#pragma warning restore CS1591
 }
 
 /// <summary>

@@ -68,14 +68,12 @@ public readonly record struct RequestResult
     /// </summary>
     public int RefusedOperation { get; init; }
 
-    /// <inheritdoc cref="Results.Published"/>
     public Published Published
     {
         get => Holds(ResultKind.Published) ? new(new MessageId(_start, _id), _count) : default;
         init => (Kind, _id, _count, _start, _rest) = (ResultKind.Published, value.Id.Offset, value.QueueCount, value.Id.Entry, 0);
     }
 
-    /// <inheritdoc cref="Results.Received"/>
     public Received Received
     {
         get => Holds(ResultKind.Received) ? new(_id, (int)_start, _count, (uint)_rest) : default;
@@ -83,21 +81,18 @@ public readonly record struct RequestResult
             (ResultKind.Received, value.QueueId, value.DeliveryCount, (ulong)value.FirstDelivery, value.ReadyCount);
     }
 
-    /// <inheritdoc cref="Results.Settled"/>
     public Settled Settled
     {
         get => Holds(ResultKind.Settled) ? new((int)_start, _count) : default;
         init => (Kind, _id, _count, _start, _rest) = (ResultKind.Settled, 0, value.ReceiptCount, (ulong)value.FirstReceipt, 0);
     }
 
-    /// <inheritdoc cref="Results.Committed"/>
     public Committed Committed
     {
         get => Holds(ResultKind.Committed) ? new((int)_start, _count) : default;
         init => (Kind, _id, _count, _start, _rest) = (ResultKind.Committed, 0, value.PublishCount, (ulong)value.FirstPublish, 0);
     }
 
-    /// <inheritdoc cref="Results.Subscribed"/>
     public Subscribed Subscribed
     {
         get => Holds(ResultKind.Subscribed) ? new(_id, _start == 0 ? null : (long)_start - 1) : default;
@@ -105,21 +100,18 @@ public readonly record struct RequestResult
             (ResultKind.Subscribed, value.QueueId, 0, (ulong)(value.NextOffset + 1 ?? 0), 0);
     }
 
-    /// <inheritdoc cref="Results.Declared"/>
     public Declared Declared
     {
         get => Holds(ResultKind.Declared) ? new(_id, _count != 0) : default;
         init => (Kind, _id, _count, _start, _rest) = (ResultKind.Declared, value.Id, value.IsNew ? 1 : 0, 0, 0);
     }
 
-    /// <inheritdoc cref="Results.Changed"/>
     public Changed Changed
     {
         get => Holds(ResultKind.Changed) ? new(_id, _count != 0) : default;
         init => (Kind, _id, _count, _start, _rest) = (ResultKind.Changed, value.Id, value.HasEffect ? 1 : 0, 0, 0);
     }
 
-    /// <inheritdoc cref="Results.Purged"/>
     public Purged Purged
     {
         get => Holds(ResultKind.Purged) ? new(_id, _count, _rest, _start) : default;
@@ -127,28 +119,24 @@ public readonly record struct RequestResult
             (ResultKind.Purged, value.QueueId, value.Messages, value.ContinueFrom, value.ContinueBelow);
     }
 
-    /// <inheritdoc cref="Results.QueueDeleted"/>
     public QueueDeleted QueueDeleted
     {
         get => Holds(ResultKind.QueueDeleted) ? new(_id, _count) : default;
         init => (Kind, _id, _count, _start, _rest) = (ResultKind.QueueDeleted, value.Id, value.Messages, 0, 0);
     }
 
-    /// <inheritdoc cref="Results.ExchangeDeleted"/>
     public ExchangeDeleted ExchangeDeleted
     {
         get => Holds(ResultKind.ExchangeDeleted) ? new(_count) : default;
         init => (Kind, _id, _count, _start, _rest) = (ResultKind.ExchangeDeleted, 0, value.Bindings, 0, 0);
     }
 
-    /// <inheritdoc cref="Results.VirtualHostDeleted"/>
     public VirtualHostDeleted VirtualHostDeleted
     {
         get => Holds(ResultKind.VirtualHostDeleted) ? new(_id, _count) : default;
         init => (Kind, _id, _count, _start, _rest) = (ResultKind.VirtualHostDeleted, value.Id, value.Queues, 0, 0);
     }
 
-    /// <inheritdoc cref="Results.RunOpened"/>
     public RunOpened RunOpened
     {
         get => Holds(ResultKind.RunOpened) ? new(_id) : default;

@@ -5,41 +5,17 @@ public enum ResultKind : byte
 {
     /// <summary>The request was refused, or its operation returns no value.</summary>
     None,
-
-    /// <inheritdoc cref="Results.Published"/>
     Published,
-
-    /// <inheritdoc cref="Results.Received"/>
     Received,
-
-    /// <inheritdoc cref="Results.Settled"/>
     Settled,
-
-    /// <inheritdoc cref="Results.Committed"/>
     Committed,
-
-    /// <inheritdoc cref="Results.Subscribed"/>
     Subscribed,
-
-    /// <inheritdoc cref="Results.Declared"/>
     Declared,
-
-    /// <inheritdoc cref="Results.Changed"/>
     Changed,
-
-    /// <inheritdoc cref="Results.Purged"/>
     Purged,
-
-    /// <inheritdoc cref="Results.QueueDeleted"/>
     QueueDeleted,
-
-    /// <inheritdoc cref="Results.ExchangeDeleted"/>
     ExchangeDeleted,
-
-    /// <inheritdoc cref="Results.VirtualHostDeleted"/>
     VirtualHostDeleted,
-
-    /// <inheritdoc cref="Results.RunOpened"/>
     RunOpened,
 }
 

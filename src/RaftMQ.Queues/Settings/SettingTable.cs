@@ -3,7 +3,6 @@ using static RaftMQ.Queues.KeyValues;
 
 namespace RaftMQ.Queues;
 
-#pragma warning disable CS1591 // The row of each setting has its description.
 
 /// <summary>Names a row of <see cref="SettingTable"/>. The numbers are part of the log format.</summary>
 public enum QueueSetting : byte
@@ -34,7 +33,6 @@ public enum QueueSetting : byte
     DelayedReturns = 23,
 }
 
-#pragma warning restore CS1591
 
 /// <summary>
 /// All settings of a queue, one row each (docs/decisions/0035). The log format, the merge with policies, the arguments of AMQP,

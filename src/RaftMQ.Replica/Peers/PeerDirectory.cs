@@ -17,7 +17,6 @@ internal sealed class PeerDirectory(ReplicaContext context)
 
     private readonly NodeMap<PeerRecord> _peers = new();
 
-    /// <summary>Counts the changes of <see cref="Visits"/>.</summary>
     public int VisitChanges { get; private set; }
 
     /// <summary>The identity that each other node sent in its last handshake.</summary>

@@ -1,6 +1,5 @@
 namespace RaftMQ.Storage.Inspection;
 
-/// <summary>The kind of a body file.</summary>
 public enum BodyFileKind
 {
     /// <summary>The header is damaged, so the kind is unknown.</summary>

@@ -1,6 +1,5 @@
 namespace RaftMQ.Storage.Inspection;
 
-/// <summary>A segment of the log.</summary>
 public sealed record InspectedSegment
 {
     public required string Name { get; init; }

@@ -129,7 +129,6 @@ internal sealed class LogState(int indexIntervalBytes)
     /// <summary>The last entry of the log that is in this segment or in an earlier segment.</summary>
     public LogIndex LastIn(int segment) => Index.FirstFrom(segment + 1)?.Index.Previous ?? Terms.LastIndex;
 
-    /// <summary>Removes the oldest segment from the log.</summary>
     public void ReleaseOldestSegment()
     {
         LogIndex next = Index.FirstFrom(Segments.First + 1)?.Index ?? Terms.LastIndex.Next;

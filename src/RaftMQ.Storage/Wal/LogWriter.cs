@@ -75,7 +75,6 @@ public sealed class LogWriter : IDisposable
         return spares;
     }
 
-    /// <summary>Adds a prepared spare segment.</summary>
     public void AddSpare(SpareSegment spare) => _spares.Enqueue(spare);
 
     /// <summary>

@@ -82,7 +82,6 @@ internal readonly record struct RecordHeader
     /// <summary>The offset of this record's payload within the payload of the entry; 0 for a whole entry.</summary>
     public int PartOffset => Type == RecordType.Part ? (int)Term : 0;
 
-    /// <summary>Whether the record is an entry with a configuration.</summary>
     public bool IsConfiguration => Type == RecordType.Entry && (EntryKind)Kind is EntryKind.Bootstrap or EntryKind.Membership;
 
     /// <summary>Returns the entry of this record, with a copy of the payload.</summary>
