@@ -9,6 +9,9 @@ internal sealed class Subscriptions(ReplicaContext context)
     private readonly Dictionary<ulong, IDeliveryTarget> _targets = new(KeyedHash.ComparerOf<ulong>());
     private readonly Dictionary<uint, IHoldingSession> _sessions = new(KeyedHash.ComparerOf<uint>());
 
+    /// <summary>The consumers by session, so that the end of a session does not visit all consumers.</summary>
+    private readonly SortedSet<(uint Session, ulong Id)> _bySession = [];
+
     public bool Any => _targets.Count > 0 || _sessions.Count > 0;
 
     /// <summary>
@@ -26,6 +29,7 @@ internal sealed class Subscriptions(ReplicaContext context)
                 && results.Requests[place].Refusal == Refusal.None)
             {
                 _targets[Holder.Of(run, consumer.Id)] = consumer;
+                _bySession.Add((consumer.Session, Holder.Of(run, consumer.Id)));
                 consumer.OnSubscribed(results.Requests[place]);
             }
             else if (operation.Request.HoldingSession is { } session && results.Requests[place].Refusal == Refusal.None)
@@ -42,7 +46,7 @@ internal sealed class Subscriptions(ReplicaContext context)
             PendingOperation operation = own[i].Request;
             if (operation is { Request.Kind: OperationKind.Cancel, Consumer: { } cancelled })
             {
-                _targets.Remove(Holder.Of(run, cancelled.Id));
+                Remove(Holder.Of(run, cancelled.Id));
             }
             else if (operation.Request.Kind == OperationKind.EndSession)
             {
@@ -54,13 +58,21 @@ internal sealed class Subscriptions(ReplicaContext context)
     private void RemoveSession(uint session)
     {
         _sessions.Remove(session);
-        foreach ((ulong id, IDeliveryTarget target) in _targets)
+        foreach ((_, ulong id) in _bySession.GetViewBetween((session, 0), (session, ulong.MaxValue)).ToArray())
         {
-            if (target.Session == session)
-            {
-                _targets.Remove(id);
-            }
+            Remove(id);
         }
+    }
+
+    /// <returns>Null if this node has no such consumer.</returns>
+    private IDeliveryTarget? Remove(ulong id)
+    {
+        if (_targets.Remove(id, out IDeliveryTarget? target))
+        {
+            _bySession.Remove((target.Session, id));
+        }
+
+        return target;
     }
 
     private void Deliver(EngineResults results)
@@ -88,10 +100,7 @@ internal sealed class Subscriptions(ReplicaContext context)
 
         foreach (ConsumerEnd end in results.EndedConsumers)
         {
-            if (_targets.Remove(end.Consumer, out IDeliveryTarget? target))
-            {
-                target.OnEnded(SubscriptionEnd.QueueDeleted);
-            }
+            Remove(end.Consumer)?.OnEnded(SubscriptionEnd.QueueDeleted);
         }
     }
 
@@ -111,6 +120,7 @@ internal sealed class Subscriptions(ReplicaContext context)
         }
 
         _targets.Clear();
+        _bySession.Clear();
         _sessions.Clear();
     }
 
