@@ -47,7 +47,7 @@ internal sealed class TopologyRecord(EngineState state)
         uint target = reader.SmallNumber();
         Utf8Text routingKey = reader.Text().Copy();
         FieldTable arguments = reader.Table(int.MaxValue);
-        Queue? queue = toExchange ? null : state.Queues.Find(target) ?? state.Queues.FindRemains(target);
+        Queue? queue = toExchange ? null : state.Queues.Find(target) ?? state.Queues.FindPendingCleanup(target);
         Exchange? exchange = toExchange ? state.Topology.Find(target) : null;
         bool isValid = reader.IsValid && source is not null && (queue is not null || exchange is not null)
             && HashWeight.IsAllowed(source.Settings.Type, routingKey);

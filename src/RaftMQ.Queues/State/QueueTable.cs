@@ -47,7 +47,7 @@ internal sealed class QueueTable(EngineMemory memory)
 
     public Queue? FirstPendingCleanup => _pendingCleanup.Count == 0 ? null : _pendingCleanup.Values.First();
 
-    public Queue? FindRemains(uint id) => _pendingCleanup.GetValueOrDefault(id);
+    public Queue? FindPendingCleanup(uint id) => _pendingCleanup.GetValueOrDefault(id);
 
     public Queue? FirstOf(VirtualHostState host) =>
         _byHost.TryGetWithin(host.Id, 0, out Pair pair) ? _byId[(uint)pair.Second] : null;

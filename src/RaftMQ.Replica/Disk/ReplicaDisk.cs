@@ -113,9 +113,9 @@ public sealed class ReplicaDisk : IDiskWorker, IDisposable
         }
 
         _transfers.ReadAhead();
-        bool upkeepIsUnderWay = _upkeep.HasWork;
+        bool hasUpkeepWork = _upkeep.HasWork;
         bool mustWait = _upkeep.MustWait(isTick);
-        bool more = Log.PrepareSpares() | (upkeepIsUnderWay && !mustWait);
+        bool more = Log.PrepareSpares() | (hasUpkeepWork && !mustWait);
         if (!mustWait && _upkeep.Step(SnapshotStepBytes, LogBytesPerStep) is { } savedBytes)
         {
             if (savedBytes == 0)
@@ -128,7 +128,7 @@ public sealed class ReplicaDisk : IDiskWorker, IDisposable
             ReportReleased(results);
         }
 
-        if (isTick && !upkeepIsUnderWay)
+        if (isTick && !hasUpkeepWork)
         {
             CheckForDamage();
         }

@@ -21,7 +21,7 @@ internal sealed class SnapshotRelay(ReplicaContext context)
     /// <param name="isDiskFull">Whether the disk is too full to keep old entries for followers that catch up.</param>
     public void Update(RaftOutput output, bool isDiskFull, LogPosition? backup)
     {
-        KeepUnderWay(isDiskFull, backup);
+        KeepSnapshotsInUse(isDiskFull, backup);
         if (_isReceiving && !context.Core.IsReceivingSnapshot)
         {
             context.Ports.AskDisk(new SnapshotDropped());
@@ -60,7 +60,7 @@ internal sealed class SnapshotRelay(ReplicaContext context)
         context.Core.OnSnapshotPieceFailed(failed.Piece);
     }
 
-    private void KeepUnderWay(bool isDiskFull, LogPosition? backup)
+    private void KeepSnapshotsInUse(bool isDiskFull, LogPosition? backup)
     {
         _snapshotsInUse.Clear();
         context.Core.CollectSnapshotsInUse(_snapshotsInUse, isDiskFull);
