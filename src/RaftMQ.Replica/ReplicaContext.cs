@@ -11,7 +11,7 @@ internal sealed class ReplicaContext(
     /// <summary>The minimum time between two reports of a failed read, because a client can repeat the read.</summary>
     private const int BetweenFailedReadsMs = 1_000;
 
-    private long _nextFailedReadMs;
+    private readonly ReportThrottle _failedReads = new(BetweenFailedReadsMs);
 
     public ReplicaOptions Options { get; } = options;
 
@@ -136,9 +136,8 @@ internal sealed class ReplicaContext(
         }
         catch (Exception error)
         {
-            if (NowMs >= _nextFailedReadMs)
+            if (_failedReads.TryPass(NowMs))
             {
-                _nextFailedReadMs = NowMs + BetweenFailedReadsMs;
                 Ports.Report(new ReadFailed(error));
             }
 
@@ -146,6 +145,9 @@ internal sealed class ReplicaContext(
             return false;
         }
     }
+
+    /// <summary>Whether an entry that this node has proposed in the current term is not applied yet.</summary>
+    public bool IsInFlight(LogPosition proposed) => proposed.Term == Core.CurrentTerm && proposed.Index > Applied.Index;
 
     public void OnTick(TickInput tick)
     {

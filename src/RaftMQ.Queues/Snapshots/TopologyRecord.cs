@@ -46,8 +46,8 @@ internal sealed class TopologyRecord(EngineState state)
         bool toExchange = reader.Flag();
         uint target = reader.SmallNumber();
         Utf8Text routingKey = reader.Text().Copy();
-        var arguments = new FieldTable(reader.Bytes((int)reader.Number(int.MaxValue)).ToArray());
-        Queue? queue = toExchange ? null : state.Queues.Find(target) ?? state.Queues.FindRemains(target);
+        FieldTable arguments = reader.Table(int.MaxValue);
+        Queue? queue = toExchange ? null : state.Queues.Find(target) ?? state.Queues.FindPendingCleanup(target);
         Exchange? exchange = toExchange ? state.Topology.Find(target) : null;
         bool isValid = reader.IsValid && source is not null && (queue is not null || exchange is not null)
             && HashWeight.IsAllowed(source.Settings.Type, routingKey);

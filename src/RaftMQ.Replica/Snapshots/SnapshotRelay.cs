@@ -13,15 +13,15 @@ internal sealed class SnapshotRelay(ReplicaContext context)
 
     private readonly Queue<SnapshotPiece> _piecesToWrite = new();
     private readonly List<LogPosition> _snapshotsInUse = [];
+    private readonly ReportThrottle _failureReports = new(BetweenReportsMs);
     private LogPosition[] _kept = [];
     private bool _isReceiving;
-    private long? _failureReportedMs;
 
     /// <summary>Tells the disk which snapshots to keep and to read.</summary>
     /// <param name="isDiskFull">Whether the disk is too full to keep old entries for followers that catch up.</param>
     public void Update(RaftOutput output, bool isDiskFull, LogPosition? backup)
     {
-        KeepUnderWay(isDiskFull, backup);
+        KeepSnapshotsInUse(isDiskFull, backup);
         if (_isReceiving && !context.Core.IsReceivingSnapshot)
         {
             context.Ports.AskDisk(new SnapshotDropped());
@@ -52,16 +52,15 @@ internal sealed class SnapshotRelay(ReplicaContext context)
 
     public void OnPieceFailed(SnapshotPieceFailedInput failed)
     {
-        if (_failureReportedMs is not { } reportedMs || context.NowMs - reportedMs >= BetweenReportsMs)
+        if (_failureReports.TryPass(context.NowMs))
         {
-            _failureReportedMs = context.NowMs;
             context.Ports.Report(new SnapshotNotStored(failed.Piece.Snapshot.Index, failed.Piece.From.Node, failed.Reason));
         }
 
         context.Core.OnSnapshotPieceFailed(failed.Piece);
     }
 
-    private void KeepUnderWay(bool isDiskFull, LogPosition? backup)
+    private void KeepSnapshotsInUse(bool isDiskFull, LogPosition? backup)
     {
         _snapshotsInUse.Clear();
         context.Core.CollectSnapshotsInUse(_snapshotsInUse, isDiskFull);
