@@ -15,7 +15,7 @@ public sealed class AmqpHandler(MessageBroker broker, AmqpOptions options, ILogg
 
     internal AmqpOptions Options => options;
 
-    internal ClientLimits Limits { get; } = new(broker, options);
+    internal ConnectionQuotas Quotas { get; } = new(broker, options);
 
     /// <summary>
     /// The rate limit for the warning about publishes without confirms. Some clients open a connection for each message.
@@ -71,7 +71,7 @@ public sealed class AmqpHandler(MessageBroker broker, AmqpOptions options, ILogg
     public override async Task OnConnectedAsync(ConnectionContext connection)
     {
         // Only clients that have logged in count here. An evicted connection may still be closing, and must not keep out the
-        // client that has evicted it. ClientLimits enforces the exact limit at the login.
+        // client that has evicted it. ConnectionQuotas enforces the exact limit at the login.
         if (broker.Clients.Count < options.MaxConnections)
         {
             using var client = new AmqpConnection(connection, this, logger);

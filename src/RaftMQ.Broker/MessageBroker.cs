@@ -79,7 +79,7 @@ public sealed partial class MessageBroker
 
     internal LoginTokens LoginTokens { get; }
 
-    internal ScanLimiter Scans { get; } = new();
+    internal ScanPacer Scans { get; } = new();
 
     /// <summary>
     /// Limits the stream readers that read at the same time. One message can wake thousands of readers, and their reads must not

@@ -14,7 +14,7 @@ public interface IQueueService
 
     int MaxMessageBytes => Status.Limits?.MaxMessageBytes ?? MessageContent.MaxBodyBytes;
 
-    (int Count, long Bytes) RequestsUnderWay { get; }
+    (int Count, long Bytes) RequestsUnderWay => Window.InFlight;
 
     /// <summary>The bound of the requests in flight. A list of publishes must enter it before the list is submitted.</summary>
     RequestWindow Window { get; }
@@ -24,13 +24,11 @@ public interface IQueueService
     /// count for the request's connection until <see cref="Release"/>, if that is a <see cref="ByteBudget.Holder"/>.
     /// </summary>
     /// <param name="request">The request. The caller must not change its bytes afterwards.</param>
+    /// <param name="consumer">The consumer that the request subscribes or cancels, if any.</param>
     /// <param name="cancellation">
     /// Drops a request that was not sent to the leader yet. If a receive request gets messages after the cancellation, they
     /// return to their queue.
     /// </param>
-    ValueTask<OperationResult> SubmitAsync(QueueRequest request, CancellationToken cancellation);
-
-    /// <summary>Executes a request that may subscribe or cancel <paramref name="consumer"/>.</summary>
     ValueTask<OperationResult> SubmitAsync(QueueRequest request, IDeliveryTarget? consumer, CancellationToken cancellation);
 
     /// <summary>

@@ -57,9 +57,6 @@ public sealed class RaftNode : IQueueService, IAsyncDisposable, IPeerEvents
     public NodeStatus Status => _status.Current;
 
     /// <inheritdoc/>
-    public (int Count, long Bytes) RequestsUnderWay => Window.InFlight;
-
-    /// <inheritdoc/>
     public RequestWindow Window { get; }
 
     /// <summary>Completes when the node has ended, whether it was asked to stop or has failed.</summary>
@@ -76,7 +73,6 @@ public sealed class RaftNode : IQueueService, IAsyncDisposable, IPeerEvents
         new Thread(() => End(supervisor.Run())) { IsBackground = true, Name = "raftmq-replica" }.Start();
     }
 
-    /// <inheritdoc/>
     public ValueTask<OperationResult> SubmitAsync(QueueRequest request, CancellationToken cancellation) =>
         SubmitAsync(request, null, cancellation);
 

@@ -21,12 +21,12 @@ public sealed class RequestWindow(int maxRequests, long maxBytes)
     private readonly Lock _gate = new();
     private readonly Dictionary<uint, Usage> _ofHosts = [];
     private readonly Dictionary<RequestClient, Usage> _ofConnections = [];
-    private readonly Dictionary<RequestClient, Queue<Waiter>> _waitingLists = [];
+    private readonly Dictionary<RequestClient, WaitingLists> _waitingLists = [];
 
     /// <summary>
     /// The connections that wait with nothing in flight, by virtual host. Any other connection waits for its own results.
     /// </summary>
-    private readonly OrderedDictionary<uint, Queue<RequestClient>> _idleConnections = [];
+    private readonly OrderedDictionary<uint, LinkedList<RequestClient>> _idleConnections = [];
 
     /// <summary>Reads have no virtual host. Together they get the share of one virtual host.</summary>
     private Usage _ofReads;
@@ -37,7 +37,8 @@ public sealed class RequestWindow(int maxRequests, long maxBytes)
     public long MaxBytes => maxBytes;
 
     /// <summary>Waits until a list of publishes may be submitted. The lists of one connection enter in their order.</summary>
-    public ValueTask EnterAsync(in QueueRequest list)
+    /// <param name="cancellation">Ends the wait. A list that need not wait enters even if the token is cancelled.</param>
+    public ValueTask EnterAsync(in QueueRequest list, CancellationToken cancellation)
     {
         (RequestClient client, Usage size) = (list.Client, SizeOfList(list));
         lock (_gate)
@@ -48,8 +49,9 @@ public sealed class RequestWindow(int maxRequests, long maxBytes)
                 return ValueTask.CompletedTask;
             }
 
+            WaitingLists lists = CollectionsMarshal.GetValueRefOrAddDefault(_waitingLists, client, out _) ??= new(client);
             var waiter = new Waiter(size);
-            (CollectionsMarshal.GetValueRefOrAddDefault(_waitingLists, client, out _) ??= new()).Enqueue(waiter);
+            waiter.Cancellation = cancellation.UnsafeRegister(Cancel, lists.AddLast(waiter));
             if (isFirst)
             {
                 Resume(client);
@@ -176,39 +178,33 @@ public sealed class RequestWindow(int maxRequests, long maxBytes)
     /// <summary>Admits the waiting lists of a connection, or queues the connection if it has nothing in flight.</summary>
     private void Resume(RequestClient client)
     {
-        if (!_waitingLists.TryGetValue(client, out Queue<Waiter>? lists))
+        if (!_waitingLists.TryGetValue(client, out WaitingLists? lists))
         {
             return;
         }
 
-        if (_ofConnections.ContainsKey(client) || lists.Peek().Size.IsSmall)
+        if (_ofConnections.ContainsKey(client) || lists.First!.Value.Size.IsSmall)
         {
             AdmitLists(client);
         }
 
-        if (_ofConnections.ContainsKey(client))
+        if (!_ofConnections.ContainsKey(client))
         {
-            return;
-        }
-
-        if (_idleConnections.TryGetValue(client.VirtualHost, out Queue<RequestClient>? idle))
-        {
-            idle.Enqueue(client);
-        }
-        else
-        {
-            _idleConnections.Add(client.VirtualHost, new([client]));
+            _idleConnections.TryAdd(client.VirtualHost, []);
+            _idleConnections[client.VirtualHost].AddLast(lists.Turn);
         }
     }
 
     /// <returns>Whether a list has entered.</returns>
     private bool AdmitLists(RequestClient client)
     {
-        Queue<Waiter> lists = _waitingLists[client];
+        WaitingLists lists = _waitingLists[client];
         int before = lists.Count;
-        while (lists.TryPeek(out Waiter? first) && TryAdd(client, first.Size))
+        while (lists.First?.Value is { } first && TryAdd(client, first.Size))
         {
-            lists.Dequeue().Entered.SetResult();
+            lists.RemoveFirst();
+            first.Cancellation.Unregister();
+            first.Entered.SetResult();
         }
 
         if (lists.Count == 0)
@@ -219,18 +215,38 @@ public sealed class RequestWindow(int maxRequests, long maxBytes)
         return lists.Count < before;
     }
 
+    private void Cancel(object? waiter, CancellationToken cancellation)
+    {
+        lock (_gate)
+        {
+            if (waiter is LinkedListNode<Waiter> { List: WaitingLists lists } node)
+            {
+                lists.Remove(node);
+                node.Value.Entered.SetCanceled(cancellation);
+                if (lists.Count == 0)
+                {
+                    _waitingLists.Remove(lists.Turn.Value);
+                    lists.Turn.List?.Remove(lists.Turn);
+                }
+
+                AdmitIdleConnections();
+            }
+        }
+    }
+
     private void AdmitIdleConnections()
     {
         for (int left = _idleConnections.Count, index = 0; left > 0; left--)
         {
-            (uint host, Queue<RequestClient> idle) = _idleConnections.GetAt(index);
+            (uint host, LinkedList<RequestClient> idle) = _idleConnections.GetAt(index);
             RequestClient? admitted = null;
-            while (idle.TryPeek(out RequestClient first) && AdmitLists(first))
+            while (idle.First?.Value is { } first && AdmitLists(first))
             {
-                admitted = idle.Dequeue();
+                admitted = first;
+                idle.RemoveFirst();
             }
 
-            if (admitted is not { } last)
+            if (admitted is null && idle.Count > 0)
             {
                 index++;
                 continue;
@@ -243,7 +259,10 @@ public sealed class RequestWindow(int maxRequests, long maxBytes)
                 _idleConnections.Add(host, idle);
             }
 
-            Resume(last);
+            if (admitted is { } last)
+            {
+                Resume(last);
+            }
         }
     }
 
@@ -261,5 +280,13 @@ public sealed class RequestWindow(int maxRequests, long maxBytes)
     private sealed record Waiter(Usage Size)
     {
         public TaskCompletionSource Entered { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        public CancellationTokenRegistration Cancellation { get; set; }
+    }
+
+    /// <summary>The lists of one connection that wait, and the connection's place among the idle connections.</summary>
+    private sealed class WaitingLists(RequestClient client) : LinkedList<Waiter>
+    {
+        public LinkedListNode<RequestClient> Turn { get; } = new(client);
     }
 }

@@ -37,7 +37,7 @@ public sealed class RequestWindowTests
         Fill(virtualHost: 0);
         QueueRequest small = ListOf(0, new object(), 10);
         Enters(small).ShouldBeTrue();
-        Task second = _window.EnterAsync(small).AsTask();
+        Task second = Enter(small);
         second.IsCompleted.ShouldBeFalse();
 
         _window.Leave(small);
@@ -67,12 +67,45 @@ public sealed class RequestWindowTests
     public void A_list_waits_for_the_end_of_other_requests()
     {
         _window.TryEnter(0, MaxBytes).ShouldBeNull();
-        Task entered = _window.EnterAsync(ListOf(0, new object(), 10)).AsTask();
+        Task entered = Enter(ListOf(0, new object(), 10));
         entered.IsCompleted.ShouldBeFalse();
 
         _window.Leave(0, MaxBytes);
 
         entered.IsCompleted.ShouldBeTrue();
+    }
+
+    [Fact]
+    public void A_cancelled_list_takes_no_space_and_lets_the_next_one_enter()
+    {
+        QueueRequest first = ListOf(0, new object(), 300_000);
+        Enters(first).ShouldBeTrue();
+        using var gone = new CancellationTokenSource();
+        Task large = _window.EnterAsync(ListOf(0, new object(), 300_000), gone.Token).AsTask();
+        QueueRequest next = ListOf(0, new object(), 20_000);
+        Task behind = Enter(next);
+        behind.IsCompleted.ShouldBeFalse();
+
+        gone.Cancel();
+
+        (large.IsCanceled, behind.IsCompletedSuccessfully).ShouldBe((true, true));
+        _window.EnterAsync(ListOf(0, new object(), 300_000), gone.Token).IsCanceled.ShouldBeTrue();
+        _window.Leave(first);
+        _window.Leave(next);
+        _window.InFlight.ShouldBe((0, 0));
+    }
+
+    [Fact]
+    public void A_cancelled_list_does_not_keep_other_connections_from_pipelining()
+    {
+        QueueRequest first = ListOf(0, new object(), 300_000);
+        Enters(first).ShouldBeTrue();
+        using var gone = new CancellationTokenSource();
+        Task large = _window.EnterAsync(ListOf(0, new object(), 300_000), gone.Token).AsTask();
+
+        gone.Cancel();
+
+        (large.IsCanceled, Enters(ListOf(0, first.Client.Connection!, 10))).ShouldBe((true, true));
     }
 
     /// <summary>Each client always has three lists to send, so nobody gets in only because the load ends.</summary>
@@ -120,7 +153,7 @@ public sealed class RequestWindowTests
     private void Fill(uint virtualHost) =>
         Enumerable.Range(0, 100).Count(_ => Enters(ListOf(virtualHost, new object(), 10_000))).ShouldBeInRange(1, 50);
 
-    private Task Enter(QueueRequest list) => _window.EnterAsync(list).AsTask();
+    private Task Enter(QueueRequest list) => _window.EnterAsync(list, CancellationToken.None).AsTask();
 
     private bool Enters(QueueRequest list) => Enter(list).IsCompleted;
 }

@@ -1,6 +1,6 @@
 namespace RaftMQ.Amqp.Channels;
 
-/// <summary>The part of a connection's memory that belongs to one channel, and is freed with it.</summary>
+/// <summary>Records which part of a connection's <see cref="ByteBudget.Holder"/> is freed with one channel.</summary>
 internal sealed class ChannelMemory
 {
     /// <summary>The fixed cost of a channel. After the channel is closed, no limit on channels bounds it any more.</summary>

@@ -38,13 +38,7 @@ internal sealed class ChannelTransaction(AmqpChannel channel)
         MessageContent content = message.Content;
         Reserve(content.EncodedBytes + PublishBytes);
         _bytes += content.EncodedBytes;
-        _publishes.Add(message with
-        {
-            Content = new MessageContent(content.Exchange.ToArray(), content.RoutingKey.ToArray(), content.Body.ToArray())
-            {
-                Properties = content.Properties.ToArray(),
-            },
-        });
+        _publishes.Add(message with { Content = content.Copy() });
     }
 
     public void Add(SettleOutcome outcome, List<UnsettledMessage> messages)

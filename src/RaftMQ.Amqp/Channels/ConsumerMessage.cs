@@ -76,11 +76,7 @@ internal sealed class ConsumerMessage(AmqpConsumer consumer, in Delivery deliver
         _hasLeftQueue = loaded is null;
         if (loaded is { } own)
         {
-            _loaded = new(IsMostOf(Length, ArrayBytesOf(own.Body)) ? own
-                : new MessageContent(own.Exchange.ToArray(), own.RoutingKey.ToArray(), own.Body.ToArray())
-                {
-                    Properties = own.Properties.ToArray(),
-                });
+            _loaded = new(IsMostOf(Length, ArrayBytesOf(own.Body)) ? own : own.Copy());
         }
     }
 
@@ -138,13 +134,13 @@ internal sealed class ConsumerMessage(AmqpConsumer consumer, in Delivery deliver
         }
 
         MessageContent content = Content;
-        Origin? origin = _delivery.Origin;
+        (Utf8Text exchange, Utf8Text routingKey) = new ReceivedMessage(_delivery, content).Route;
         frames.BeginMethod(consumer.Channel.Number, AmqpMethod.BasicDeliver);
         frames.ShortBytes(consumer.EncodedTag.Span);
         frames.LongLong(consumer.NextDeliveryTag(_delivery));
         frames.Flag(_delivery.Message.IsRedelivered);
-        frames.ShortBytes((origin is null ? content.Exchange : origin.Exchange.Bytes).Span);
-        frames.ShortBytes((origin is null ? content.RoutingKey : origin.RoutingKey.Bytes).Span);
+        frames.ShortBytes(exchange.Bytes.Span);
+        frames.ShortBytes(routingKey.Bytes.Span);
         frames.EndFrame();
         ReadOnlyMemory<byte> properties = PropertyBytes.Delivered(content.Properties, _delivery);
         frames.ContentHeader(consumer.Channel.Number, properties.Span, content.Body.Length);

@@ -324,14 +324,13 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues)
             throw Refusals.Of(SessionEnd.CutOff, channel.Session);
         }
 
-        Origin? origin = message.Delivery.Origin;
         var frames = new FrameWriter();
         frames.BeginMethod(channel.Number, AmqpMethod.BasicGetOk);
         int tagAt = frames.Count;
         frames.LongLong(0);
         frames.Flag(message.Delivery.Message.IsRedelivered);
-        frames.ShortBytes((origin is null ? message.Content.Exchange : origin.Exchange.Bytes).Span);
-        frames.ShortBytes((origin is null ? message.Content.RoutingKey : origin.RoutingKey.Bytes).Span);
+        frames.ShortBytes(message.Route.Exchange.Bytes.Span);
+        frames.ShortBytes(message.Route.RoutingKey.Bytes.Span);
         frames.Long(ready);
         frames.EndFrame();
         ReadOnlyMemory<byte> properties = PropertyBytes.Delivered(message.Content.Properties, message.Delivery);

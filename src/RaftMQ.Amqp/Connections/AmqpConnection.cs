@@ -284,7 +284,7 @@ internal sealed class AmqpConnection : IConnectedClient, IDisposable
         var handshake = new Handshake(this, _frames, _socket);
         await handshake.RunAsync();
         using CancellationTokenRegistration cutOff = Session.CloseWhenCutOff();
-        await Handler.Limits.AddAsync(Session, Resource.Connections);
+        await Handler.Quotas.AddAsync(Session, Resource.Connections);
         _listed = new ListedClient(this, handshake, _socket, _frames);
         _socket.Features.Get<ConnectionGate.Handshake>()?.Dispose();
         Outbox.Send(FrameWriter.Method(0, AmqpMethod.ConnectionOpenOk, writer => writer.Octet(0)));
@@ -345,8 +345,8 @@ internal sealed class AmqpConnection : IConnectedClient, IDisposable
         if (_listed is not null)
         {
             // Update the counts before connection.close-ok, so that a client at its limit can connect again at once.
-            Handler.Limits.Remove(Session, Resource.Connections);
-            Handler.Limits.Remove(Session, Resource.Channels, _frames.Channels.Count());
+            Handler.Quotas.Remove(Session, Resource.Connections);
+            Handler.Quotas.Remove(Session, Resource.Channels, _frames.Channels.Count());
         }
 
         await Task.WhenAll(_frames.Channels.Select(channel => channel.EndWithConnectionAsync()));

@@ -173,7 +173,7 @@ internal sealed class FrameReader(PipeReader input, AmqpConnection connection)
         {
             _channels.TryRemove(frame.Channel, out _);
             channel.Memory.Close();
-            connection.Handler.Limits.Remove(connection.Session, Resource.Channels);
+            connection.Handler.Quotas.Remove(connection.Session, Resource.Channels);
         }
 
         return true;
@@ -236,7 +236,7 @@ internal sealed class FrameReader(PipeReader input, AmqpConnection connection)
             throw new AmqpException(ReplyCode.NotAllowed, $"{maxChannels} channels are open, the limit of a connection");
         }
 
-        await connection.Handler.Limits.AddAsync(connection.Session, Resource.Channels);
+        await connection.Handler.Quotas.AddAsync(connection.Session, Resource.Channels);
         var channel = new AmqpChannel(frame.Channel, connection);
         _channels[frame.Channel] = channel;
         channel.Reply(AmqpMethod.ChannelOpenOk, writer => writer.Long(0));

@@ -29,20 +29,16 @@ public sealed class MessageSession(BrokerSession session)
     /// <exception cref="ProblemException">The client may not publish one of the messages. Then none is published.</exception>
     public async Task<PublishResult[]> PublishAsync(IReadOnlyList<NewMessage> messages, string? key = null)
     {
-        List<QueueRequest> lists = await CheckAndEncodeAsync(messages, key, session.Connection.Id);
+        List<PublishList> lists = await CheckAndPackAsync(messages, key, session.Connection.Id);
         OperationResult[] results = await Task.WhenAll(await SubmitInOrderAsync(lists, session.Aborted));
         var published = new PublishResult[messages.Count];
         for (int list = 0, next = 0; list < lists.Count; list++)
         {
-            OperationResult result = results[list];
-            for (int i = 0; i < lists[list].ListCount; i++, next++)
+            for (int i = 0; i < lists[list].Request.ListCount; i++, next++)
             {
-                RequestResult reply = result.Published.Count == 0 ? result.Reply : result.Published[i];
-                published[next] = ResultOf(reply) with
-                {
-                    Problem = session.ProblemOf(result with { Reply = reply }, OfTarget(messages[next]))
-                        ?? ProblemOfFullQueue(reply),
-                };
+                OperationResult result = results[list].OfPublish(i);
+                Problem? problem = result.IsComplete ? null : session.ProblemOf(result, OfTarget(messages[next]));
+                published[next] = ResultOf(result.Reply) with { Problem = problem };
             }
         }
 
@@ -54,7 +50,7 @@ public sealed class MessageSession(BrokerSession session)
     public async Task PublishUnconfirmedAsync(IReadOnlyList<NewMessage> messages, string? key = null)
     {
         var sender = new UnconfirmedSender(session.Caller.Login.User);
-        await SubmitInOrderAsync(await CheckAndEncodeAsync(messages, key, sender), CancellationToken.None);
+        await SubmitInOrderAsync(await CheckAndPackAsync(messages, key, sender), CancellationToken.None);
     }
 
     /// <summary>
@@ -173,55 +169,31 @@ public sealed class MessageSession(BrokerSession session)
     };
 
     /// <summary>Checks all messages before any is submitted, and packs them into lists.</summary>
-    private async Task<List<QueueRequest>> CheckAndEncodeAsync(IReadOnlyList<NewMessage> messages, string? key, object sender)
+    private async Task<List<PublishList>> CheckAndPackAsync(IReadOnlyList<NewMessage> messages, string? key, object sender)
     {
-        int maxBytes = session.Limits.MaxMessageBytes;
-        foreach (NewMessage message in messages)
-        {
-            if (message.Content.Body.Length > maxBytes)
-            {
-                // Refuse early. The engine would also refuse the message, but only after every node has written it to its log.
-                throw new ProblemException(Outcomes.MessageTooLarge(maxBytes, QueueOf(message) ?? default));
-            }
-
-            await session.Caller.RequireAsync(message.ToOperation(), session.Aborted);
-        }
-
-        try
-        {
-            return Encode(messages, session.StoredKeyOf(key), new RequestClient(messages[0].VirtualHost, sender));
-        }
-        catch (ArgumentException)
-        {
-            throw new ProblemException(Outcomes.FieldOutsideLimits);
-        }
-    }
-
-    /// <summary>
-    /// A message with an idempotency key is a list of its own, because the replica needs the key of a request: it repeats the
-    /// request after a snapshot, and admits a retry on a full disk.
-    /// </summary>
-    private static List<QueueRequest> Encode(IReadOnlyList<NewMessage> messages, byte[] storedKey, RequestClient client)
-    {
-        List<QueueRequest> lists = [];
-        RequestList list = Publisher.Lists.Get();
+        List<PublishList> lists = [];
+        byte[]? storedKey = key is null ? null : session.StoredKeyOf(key);
         for (int i = 0; i < messages.Count; i++)
         {
-            byte[] key = KeyOfMessage(storedKey, i);
-            list.Add(messages[i].ToOperation(), epoch: null, key);
-            if (key.Length > 0 || i + 1 == messages.Count || !Publisher.HasSpace(list, messages[i + 1].Content))
+            await session.CheckPublishAsync(messages[i]);
+            try
             {
-                lists.Add(QueueRequest.Of(list, key) with { Client = client, WantsEachResult = true });
+                while (lists is [] || !lists[^1].TryAdd(messages[i].ToOperation(), KeyOfMessage(storedKey, i)))
+                {
+                    lists.Add(new(session, new RequestClient(messages[0].VirtualHost, sender)) { WantsEachResult = true });
+                }
+            }
+            catch (ArgumentException)
+            {
+                throw new ProblemException(Outcomes.FieldOutsideLimits);
             }
         }
 
-        Publisher.Lists.Return(list);
         return lists;
     }
 
-    /// <summary>Submits each list as soon as the node's window has space for it.</summary>
     /// <returns>The pending result of each list.</returns>
-    private async Task<Task<OperationResult>[]> SubmitInOrderAsync(List<QueueRequest> lists, CancellationToken cancellation)
+    private async Task<Task<OperationResult>[]> SubmitInOrderAsync(List<PublishList> lists, CancellationToken cancellation)
     {
         var results = new Task<OperationResult>[lists.Count];
         Task<OperationResult>? failed = null;
@@ -239,29 +211,23 @@ public sealed class MessageSession(BrokerSession session)
                 continue;
             }
 
-            await session.Node.Window.EnterAsync(lists[i]);
-            results[i] = SubmitAndLeaveAsync(lists[i]);
+            await lists[i].SubmitAsync(session.Aborted, cancellation);
+            results[i] = TakeResultAsync(lists[i]);
         }
 
         return results;
 
-        async Task<OperationResult> SubmitAndLeaveAsync(QueueRequest list)
+        async Task<OperationResult> TakeResultAsync(PublishList list)
         {
-            try
+            OperationResult result = await list.TakeResultAsync();
+            if (result.Outcome is RequestOutcome.NoLeader or RequestOutcome.NotReady or RequestOutcome.OutcomeUnknown
+                or RequestOutcome.Cancelled)
             {
-                OperationResult result = failed is null ? await session.SubmitAsync(list, cancellation) : await failed;
-                if (result.Outcome is RequestOutcome.NoLeader or RequestOutcome.NotReady or RequestOutcome.Cancelled)
-                {
-                    // The lists that are not submitted yet would each wait for the same timeout.
-                    failed = Task.FromResult(result);
-                }
+                // The lists that are not submitted yet would each wait for the same timeout.
+                failed = Task.FromResult(result with { Published = [], FirstUnsent = 0 });
+            }
 
-                return result;
-            }
-            finally
-            {
-                session.Node.Window.Leave(list);
-            }
+            return result;
         }
     }
 
@@ -274,26 +240,15 @@ public sealed class MessageSession(BrokerSession session)
     /// Derives the idempotency key of one message from the key of its list. Each message has its own key, so a retry of the list
     /// never publishes a message twice.
     /// </summary>
-    private static byte[] KeyOfMessage(byte[] key, int place)
+    private static byte[]? KeyOfMessage(byte[]? key, int place)
     {
-        byte[] own = key.Length == 0 || place == 0 ? key : [.. key, .. Encoding.ASCII.GetBytes($" {place}")];
-        return own.Length <= Request.MaxKeyBytes ? own
+        byte[]? own = key is null || place == 0 ? key : [.. key, .. Encoding.ASCII.GetBytes($" {place}")];
+        return own is not { Length: > Request.MaxKeyBytes } ? own
             : throw new ProblemException(new Problem(Reason.BadIdempotencyKey, "it is too long for a list of messages"));
     }
 
-    /// <summary>The queue that a message is sent to by name; null if the client has chosen an exchange.</summary>
-    private static QueueName? QueueOf(in NewMessage message) =>
-        message.Content.Exchange.IsEmpty && message.MustRoute
-            ? new QueueName(message.Content.RoutingKey, message.VirtualHost)
-            : null;
-
     private Explain OfTarget(NewMessage message) => (in result) =>
-        QueueOf(message) is { } queue ? session.Usual($"{queue}")(result)
-            : session.OfExchange(new Utf8Text(message.Content.Exchange))(result);
-
-    private static Problem? ProblemOfFullQueue(in RequestResult reply) => reply.FullQueue is not { } full ? null : Problem.Of(
-        Reason.QueueFull,
-        $"other queues may have the message, but {Outcomes.ProblemOf(reply with { Refusal = Refusal.QueueFull }, full)!.Text}");
+        Outcomes.ProblemOfPublish(result, new Utf8Text(message.Content.Exchange), message.Queue, session.Node.Status);
 
     /// <summary>
     /// Submits a receive request that may wait for a message. The wait ends early if the client loses its permission.
@@ -364,7 +319,7 @@ public readonly record struct ReceiveOptions(int MaxMessages)
     public CancellationToken StopWaiting { get; init; }
 }
 
-/// <param name="Ready">How many messages are still ready. Known only for a <see cref="ConnectedSession"/>; otherwise 0.</param>
+/// <param name="Ready">How many messages are still ready; 0 for a request that repeats an idempotency key.</param>
 public readonly record struct ReceiveResult(IReadOnlyList<ReceivedMessage> Messages, uint Ready);
 
 /// <summary>The outcome that a client reports for messages that it has received from one queue.</summary>

@@ -29,6 +29,9 @@ public readonly record struct NewMessage(MessageContent Content)
     /// <summary>Whether the headers CC and BCC are routing keys, too.</summary>
     public bool HasMoreKeys { get; init; }
 
+    /// <summary>The queue that the message is sent to by name; null if the client has chosen an exchange.</summary>
+    internal QueueName? Queue => Content.Exchange.IsEmpty && MustRoute ? new QueueName(Content.RoutingKey, VirtualHost) : null;
+
     internal Publish ToOperation() => new(Content)
     {
         VirtualHost = VirtualHost,

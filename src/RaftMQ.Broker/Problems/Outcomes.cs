@@ -41,6 +41,18 @@ public static class Outcomes
             _ => ProblemOf(result, exchange, status),
         };
 
+    /// <summary>Why a message was not published; null if it was. A message that one full queue has refused counts, too.</summary>
+    /// <param name="queue">The queue that the client has named instead of an exchange, if any.</param>
+    internal static Problem? ProblemOfPublish(in OperationResult result, Utf8Text exchange, QueueName? queue, NodeStatus node) =>
+        result.Reply switch
+        {
+            { Refusal: Refusal.None, FullQueue: { } full } => Problem.Of(
+                Reason.QueueFull,
+                "other queues may have the message, but "
+                    + ProblemOf(result.Reply with { Refusal = Refusal.QueueFull }, full)!.Text),
+            _ => queue is null ? ProblemOfExchange(result, $"{exchange}", node) : ProblemOf(result, $"{queue}", node),
+        };
+
     public static Problem NoSuchExchange(string name) => new(Reason.NoSuchExchange, $"\"{name}\"") { Exchange = name };
 
     public static Problem NoSuchQueue(string queue) => new(Reason.NoSuchQueue, $"\"{queue}\"") { Queue = queue };

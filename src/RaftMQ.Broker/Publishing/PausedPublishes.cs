@@ -42,37 +42,28 @@ internal sealed class PausedPublishes : IDisposable
     }
 
     /// <summary>Adds the messages of a list, except for the first <paramref name="skip"/>.</summary>
-    public void Add(in QueueRequest list, int skip, bool isCounted)
+    public void Add(PublishList list, int skip)
     {
-        int bytes = BytesOfEach(list);
-        foreach (Request request in RequestList.Read(list.Encoded).Skip(skip))
+        int bytes = BytesOfEach(list.Request);
+        foreach (Request request in RequestList.Read(list.Request.Encoded).Skip(skip))
         {
             _messages.Enqueue(((Publish)request.ReadOperation(), bytes));
         }
 
-        _pause.Count(isCounted ? 0 : (long)bytes * (list.ListCount - skip));
+        // A list that was never submitted is counted already.
+        _pause.Count(list.IsSubmitted ? (long)bytes * (list.Request.ListCount - skip) : 0);
     }
 
-    /// <summary>
-    /// Builds a request with the oldest messages. The messages stay paused until <see cref="Remove"/> is called.
-    /// </summary>
-    public QueueRequest First(int maxMessages)
+    /// <summary>Fills a list with the oldest messages. They stay paused until <see cref="Remove"/> is called.</summary>
+    public void CopyTo(PublishList list, int maxMessages)
     {
-        RequestList list = Publisher.Lists.Get();
-        uint epoch = _pause.Epoch;
         foreach ((Publish publish, _) in _messages.Take(maxMessages))
         {
-            if (!Publisher.HasSpace(list, publish.Content))
+            if (!list.TryAdd(publish))
             {
                 break;
             }
-
-            list.Add(publish, epoch);
         }
-
-        var request = QueueRequest.Of(list);
-        Publisher.Lists.Return(list);
-        return request;
     }
 
     /// <summary>Removes the oldest messages.</summary>

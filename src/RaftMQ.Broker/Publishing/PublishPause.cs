@@ -115,23 +115,20 @@ internal sealed class PublishPause(ConnectedSession session)
         return true;
     }
 
-    /// <summary>
-    /// Whether this node's state shows enough space for a retry. The check avoids failing retries, which waste space in the log.
-    /// </summary>
-    public async ValueTask<bool> MayHaveSpaceAsync(long bytes)
+    /// <summary>Waits for a backoff, and then until the broker may have space for a retry.</summary>
+    /// <param name="awaitTick">Awaits one <see cref="Tick"/>. If it returns false, this method ends and returns false.</param>
+    public async ValueTask<bool> WaitForSpaceAsync(long bytes, int backoffMs, Func<Task, ValueTask<bool>> awaitTick)
     {
-        uint host = session.VirtualHost.Id;
-        bool HasSpace(QueueEngine state) => state.VirtualHosts().Find(host) is not { IsDeleted: false }
-            || (!session.Node.Status.IsClusterFull && session.Node.Status.DiskShare.Allows(state, host, bytes)
-                && state.Check(host, Resource.Messages, 1).Refusal == Refusal.None
-                && state.Check(host, Resource.Bytes, bytes).Refusal == Refusal.None
-                && state.Check(host, Resource.MemoryBytes, MemoryMarginBytes).Refusal == Refusal.None);
+        long notBefore = session.Clock.NowMs() + backoffMs;
+        while (await awaitTick(Task.Delay(Tick, session.Clock)))
+        {
+            if (session.Clock.NowMs() >= notBefore && await MayHaveSpaceAsync(bytes))
+            {
+                return true;
+            }
+        }
 
-        ReadResult<(bool HasSpace, uint Epoch)> read = await session.Node.ReadLocalAsync(
-            state => (HasSpace(state), state.VirtualHosts().Find(host)?.Epoch ?? 0),
-            CancellationToken.None);
-        Epoch = read.Value.HasSpace ? read.Value.Epoch : Epoch;
-        return read.Value.HasSpace || read.Outcome is RequestOutcome.Stopping or RequestOutcome.ReadFailed;
+        return false;
     }
 
     /// <summary>
@@ -153,13 +150,8 @@ internal sealed class PublishPause(ConnectedSession session)
         {
             for (int backoffMs = 0; ShortageOf(result.Outcome, result.Reply) is not null; backoffMs = NextBackoffMs(backoffMs))
             {
-                long notBefore = session.Clock.NowMs() + backoffMs;
-                do
-                {
-                    _ = await WaitUnreadAsync(Task.Delay(Tick, session.Clock)) ? true : throw new OperationCanceledException();
-                }
-                while (session.Clock.NowMs() < notBefore || !await MayHaveSpaceAsync(bytes));
-                result = await submit();
+                result = await WaitForSpaceAsync(bytes, backoffMs, WaitUnreadAsync) ? await submit()
+                    : throw new OperationCanceledException();
             }
 
             return result;
@@ -168,5 +160,24 @@ internal sealed class PublishPause(ConnectedSession session)
         {
             Unblock();
         }
+    }
+
+    /// <summary>
+    /// Whether this node's state shows enough space for a retry. The check avoids failing retries, which waste space in the log.
+    /// </summary>
+    private async ValueTask<bool> MayHaveSpaceAsync(long bytes)
+    {
+        uint host = session.VirtualHost.Id;
+        bool HasSpace(QueueEngine state) => state.VirtualHosts().Find(host) is not { IsDeleted: false }
+            || (!session.Node.Status.IsClusterFull && session.Node.Status.DiskShare.Allows(state, host, bytes)
+                && state.Check(host, Resource.Messages, 1).Refusal == Refusal.None
+                && state.Check(host, Resource.Bytes, bytes).Refusal == Refusal.None
+                && state.Check(host, Resource.MemoryBytes, MemoryMarginBytes).Refusal == Refusal.None);
+
+        ReadResult<(bool HasSpace, uint Epoch)> read = await session.Node.ReadLocalAsync(
+            state => (HasSpace(state), state.VirtualHosts().Find(host)?.Epoch ?? 0),
+            CancellationToken.None);
+        Epoch = read.Value.HasSpace ? read.Value.Epoch : Epoch;
+        return read.Value.HasSpace || read.Outcome is RequestOutcome.Stopping or RequestOutcome.ReadFailed;
     }
 }

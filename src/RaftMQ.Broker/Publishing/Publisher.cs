@@ -1,29 +1,23 @@
 using System.Threading.Channels;
-using Microsoft.Extensions.ObjectPool;
 
 namespace RaftMQ.Broker.Publishing;
 
 /// <summary>
-/// Publishes a stream of messages in order, without waiting for each result. Messages that arrive together form one list, which
-/// is one request to the node. If the broker has no space, messages are paused and retried until they are stored
+/// Publishes a stream of messages in order, without waiting for each result. Messages that arrive together form one
+/// <see cref="PublishList"/>. If the broker has no space, messages are paused and retried until they are stored
 /// (docs/decisions/0036). Only the reader of the connection calls the methods. A background loop reports the results to the
 /// listener.
 /// </summary>
 public sealed class Publisher
 {
-    /// <summary>The maximum size of a list, in bytes. A larger message is sent alone.</summary>
-    private const int MaxListBytes = 32 * 1024;
-
-    private const int MaxListMessages = 256;
-
     private readonly ConnectedSession _session;
     private readonly PublishPause _pause;
     private readonly IPublishListener _listener;
     private readonly Lock _gate = new();
-    private readonly Channel<PendingList> _pending = Channel.CreateUnbounded<PendingList>(
+    private readonly Channel<PublishList> _pending = Channel.CreateUnbounded<PublishList>(
         new UnboundedChannelOptions { SingleReader = true, SingleWriter = true });
 
-    private RequestList? _collected;
+    private PublishList? _collected;
     private PublishFence _fence = new(0);
     private TaskCompletionSource? _idle;
 
@@ -49,11 +43,6 @@ public sealed class Publisher
     /// <summary>Backpressure: whether the next message must stay in the socket until <see cref="WaitAsync"/> completes.</summary>
     public bool MustWait => _isCatchingUp || _pause.IsBufferFull;
 
-    /// <summary>
-    /// The pool of lists. A list keeps up to 64 KiB, and only a few of a node's publishers need a list at the same time.
-    /// </summary>
-    internal static ObjectPool<RequestList> Lists { get; } = ObjectPool.Create<RequestList>();
-
     private RequestClient Client => new(_session.VirtualHost.Id, _session.Connection.Id);
 
     /// <summary>Checks a message, and copies it into the list that <see cref="SendAsync"/> submits.</summary>
@@ -71,15 +60,8 @@ public sealed class Publisher
     /// <summary>Submits the collected messages as soon as the node's window has space for them.</summary>
     public ValueTask SendAsync()
     {
-        if (_collected is not { Count: > 0 } collected)
-        {
-            return ValueTask.CompletedTask;
-        }
-
-        QueueRequest list = QueueRequest.Of(collected) with { Client = Client, Fence = _fence };
-        _collected = null;
-        Lists.Return(collected);
-        return SubmitAsync(list);
+        (PublishList? list, _collected) = (_collected, null);
+        return list is null ? ValueTask.CompletedTask : SubmitAsync(list);
     }
 
     /// <summary>Completes when <see cref="MustWait"/> is false, or the client has disconnected.</summary>
@@ -128,10 +110,6 @@ public sealed class Publisher
     /// <summary>Signals that no more messages follow. The background loop ends after the last result.</summary>
     public void Complete() => _pending.Writer.TryComplete();
 
-    /// <summary>Whether a message may join a list. An empty list takes a message of any size.</summary>
-    internal static bool HasSpace(RequestList list, in MessageContent message) =>
-        list.Count == 0 || (list.Count < MaxListMessages && list.Bytes + message.EncodedBytes <= MaxListBytes);
-
     private async ValueTask CollectLaterAsync(ValueTask check, NewMessage message)
     {
         await check;
@@ -151,29 +129,33 @@ public sealed class Publisher
         }
 
         _added++;
-        bool isFull = _collected is not null && !HasSpace(_collected, message.Content);
-        ValueTask sent = isFull ? SendAsync() : ValueTask.CompletedTask;
-        (_collected ??= Lists.Get()).Add(message.ToOperation(), _fence.Epoch);
+        Publish publish = message.ToOperation();
+        if (_collected?.TryAdd(publish) == true)
+        {
+            return ValueTask.CompletedTask;
+        }
+
+        ValueTask sent = SendAsync();
+        var next = new PublishList(_session, Client, _fence.Epoch) { Fence = _fence };
+        next.TryAdd(publish);
+        _collected = next;
         return sent;
     }
 
-    private async ValueTask SubmitAsync(QueueRequest list)
+    private async ValueTask SubmitAsync(PublishList list)
     {
         if (list.Fence!.IsBroken)
         {
-            // The PublishFence is broken, which means that earlier messages are paused. This list must wait behind those
-            // messages.
-            _pause.Count((long)PausedPublishes.BytesOfEach(list) * list.ListCount);
-            _pending.Writer.TryWrite(new PendingList(list, default, IsSubmitted: false));
-            return;
+            // Earlier messages are paused. This list must wait behind those messages.
+            _pause.Count((long)PausedPublishes.BytesOfEach(list.Request) * list.Request.ListCount);
+        }
+        else
+        {
+            await list.SubmitAsync(CancellationToken.None, CancellationToken.None);
         }
 
-        await _session.Node.Window.EnterAsync(list);
-        _pending.Writer.TryWrite(Submit(list));
+        _pending.Writer.TryWrite(list);
     }
-
-    private PendingList Submit(in QueueRequest list) =>
-        new(list, _session.SubmitAsync(list, CancellationToken.None), IsSubmitted: true);
 
     /// <summary>
     /// Completes when the listener has the results of all messages. The caller must call <see cref="SendAsync"/> first, because a
@@ -204,12 +186,12 @@ public sealed class Publisher
     {
         while (await _pending.Reader.WaitToReadAsync())
         {
-            while (_pending.Reader.TryRead(out PendingList? next))
+            while (_pending.Reader.TryRead(out PublishList? next))
             {
                 string? shortage = null;
-                int done = next.IsSubmitted ? Report(next.Request, await ResultOfAsync(next), isRetry: false, out shortage) : 0;
+                int done = next.IsSubmitted ? Report(next, await next.TakeResultAsync(), isRetry: false, out shortage) : 0;
                 bool isPaused = done < next.Request.ListCount;
-                if (isPaused || !_pending.Reader.TryPeek(out PendingList? following) || !following.Result.IsCompleted)
+                if (isPaused || !_pending.Reader.TryPeek(out PublishList? following) || !following.HasResult)
                 {
                     _listener.Flush();
                 }
@@ -217,9 +199,9 @@ public sealed class Publisher
                 OnReported(done);
                 if (isPaused)
                 {
-                    next.Request.Fence!.Break();
+                    next.Fence!.Break();
                     using var paused = new PausedPublishes(_pause);
-                    paused.Add(next.Request, done, isCounted: !next.IsSubmitted);
+                    paused.Add(next, skip: done);
                     await RetryAsync(paused, shortage);
                 }
             }
@@ -231,7 +213,7 @@ public sealed class Publisher
     /// epoch.</param>
     private async Task RetryAsync(PausedPublishes paused, string? shortage)
     {
-        (int maxMessages, int backoffMs, bool isBlocked) = (shortage is null ? MaxListMessages : 1, 0, false);
+        (int maxMessages, int backoffMs, bool isBlocked) = (shortage is null ? PublishList.MaxMessages : 1, 0, false);
         bool mustWait = shortage is not null;
         while (await JoinAsync(paused))
         {
@@ -242,14 +224,14 @@ public sealed class Publisher
                 _pause.Block(shortage);
             }
 
-            if (mustWait && !await WaitForSpaceAsync(paused, backoffMs))
+            if (mustWait && !await _pause.WaitForSpaceAsync(paused.FirstBytes, backoffMs, JoinAfterAsync))
             {
                 break;
             }
 
-            QueueRequest list = paused.First(maxMessages) with { Client = Client };
-            await EnterWindowAsync(list, paused);
-            OperationResult result = await ResultOfAsync(Submit(list));
+            var list = new PublishList(_session, Client, _pause.Epoch);
+            paused.CopyTo(list, maxMessages);
+            OperationResult result = await SubmitRetryAsync(list, paused);
             int done = Report(list, result, isRetry: true, out shortage);
             _listener.Flush();
             paused.Remove(done);
@@ -259,8 +241,8 @@ public sealed class Publisher
             // A refused message wastes space in the log, so retries start small. The next retry has at most twice as many
             // messages as this attempt has stored. Also wait after a stale epoch: it means that another publisher has just found
             // no space.
-            mustWait = done < list.ListCount;
-            maxMessages = Math.Clamp(2 * (mustWait ? done : maxMessages), 1, MaxListMessages);
+            mustWait = done < list.Request.ListCount;
+            maxMessages = Math.Clamp(2 * (mustWait ? done : maxMessages), 1, PublishList.MaxMessages);
             if (done > 0 || result.Outcome != RequestOutcome.Replied)
             {
                 backoffMs = 0;
@@ -282,34 +264,26 @@ public sealed class Publisher
         {
             _pause.Unblock();
         }
+
+        async ValueTask<bool> JoinAfterAsync(Task tick)
+        {
+            await tick;
+            return await JoinAsync(paused);
+        }
     }
 
-    /// <summary>A later list may take the space first. Only this loop frees that list, so it must not just wait.</summary>
-    private async ValueTask EnterWindowAsync(QueueRequest retry, PausedPublishes paused)
+    /// <summary>A later list may take the window first. Only this loop frees that list, so it must not just wait.</summary>
+    private async ValueTask<OperationResult> SubmitRetryAsync(PublishList retry, PausedPublishes paused)
     {
-        Task entered = _session.Node.Window.EnterAsync(retry).AsTask();
-        while (!entered.IsCompleted)
+        Task submitted = retry.SubmitAsync(CancellationToken.None, CancellationToken.None).AsTask();
+        while (!submitted.IsCompleted)
         {
             await JoinAsync(paused);
-            await entered.WaitAsync(PublishPause.Tick, _session.Clock).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await submitted.WaitAsync(PublishPause.Tick, _session.Clock).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
-    }
 
-    /// <summary>Waits for the backoff, and then until the broker may have space for the oldest paused message.</summary>
-    /// <returns>False if the messages must be dropped.</returns>
-    private async ValueTask<bool> WaitForSpaceAsync(PausedPublishes paused, int atLeastMs)
-    {
-        long notBefore = _session.Clock.NowMs() + atLeastMs;
-        do
-        {
-            await Task.Delay(PublishPause.Tick, _session.Clock);
-            if (!await JoinAsync(paused))
-            {
-                return false;
-            }
-        }
-        while (_session.Clock.NowMs() < notBefore || !await _pause.MayHaveSpaceAsync(paused.FirstBytes));
-        return true;
+        await submitted;
+        return await retry.TakeResultAsync();
     }
 
     /// <summary>
@@ -320,30 +294,18 @@ public sealed class Publisher
     private async ValueTask<bool> JoinAsync(PausedPublishes paused)
     {
         // If no message is paused any more, leave a submitted list alone: it may belong to a new fence, and so may be stored.
-        while (_pending.Reader.TryPeek(out PendingList? next) && (paused.Count > 0 || !next.IsSubmitted))
+        while (_pending.Reader.TryPeek(out PublishList? next) && (paused.Count > 0 || !next.IsSubmitted))
         {
             _pending.Reader.TryRead(out _);
             if (next.IsSubmitted)
             {
-                await ResultOfAsync(next);
+                await next.TakeResultAsync();
             }
 
-            paused.Add(next.Request, 0, isCounted: !next.IsSubmitted);
+            paused.Add(next, skip: 0);
         }
 
         return paused.Count > 0 && !_listener.IsClosing && !_pause.HasOverflowed;
-    }
-
-    private async ValueTask<OperationResult> ResultOfAsync(PendingList list)
-    {
-        try
-        {
-            return await list.Result;
-        }
-        finally
-        {
-            _session.Node.Window.Leave(list.Request);
-        }
     }
 
     private void OnReported(int messages)
@@ -363,61 +325,50 @@ public sealed class Publisher
     /// Reports the results of a list's messages to the listener. Stops before the first message that must be retried.
     /// </summary>
     /// <returns>How many messages were reported.</returns>
-    private int Report(in QueueRequest list, in OperationResult result, bool isRetry, out string? shortage)
+    private int Report(PublishList list, in OperationResult result, bool isRetry, out string? shortage)
     {
         shortage = null;
-        if (result.Outcome == RequestOutcome.Replied && result.Reply.Refusal == Refusal.None && result.Published.Count == 0)
+        if (result.IsComplete && result.Published.Count == 0)
         {
-            _listener.OnStored(list.ListCount);
-            return list.ListCount;
+            _listener.OnStored(list.Request.ListCount);
+            return list.Request.ListCount;
         }
 
         // At least one message was not stored, so decode the list again and report each message separately.
         int place = 0;
-        foreach (Request request in RequestList.Read(list.Encoded))
+        foreach (Request request in RequestList.Read(list.Request.Encoded))
         {
-            RequestResult reply = result.Published.Count == 0 ? result.Reply : result.Published[place];
-            shortage = isRetry && result.Outcome is RequestOutcome.NoLeader or RequestOutcome.NotReady ? "nodes"
-                : PublishPause.ShortageOf(result.Outcome, reply);
-            if (shortage is not null || reply.Refusal == Refusal.StaleEpoch)
+            OperationResult own = result.OfPublish(place);
+            shortage = isRetry && own.Outcome is RequestOutcome.NoLeader or RequestOutcome.NotReady ? "nodes"
+                : PublishPause.ShortageOf(own.Outcome, own.Reply);
+            if (shortage is not null || own.Reply.Refusal == Refusal.StaleEpoch)
             {
-                _pause.Epoch = result.Outcome == RequestOutcome.Replied ? reply.NextEpoch : _pause.Epoch;
+                _pause.Epoch = own.Outcome == RequestOutcome.Replied ? own.Reply.NextEpoch : _pause.Epoch;
                 break;
             }
 
-            Report(((Publish)request.ReadOperation()).Content, result.Outcome, reply);
+            Report(((Publish)request.ReadOperation()).Content, own);
             place++;
         }
 
         return place;
     }
 
-    private void Report(in MessageContent message, RequestOutcome outcome, RequestResult reply)
+    private void Report(in MessageContent message, in OperationResult result)
     {
-        // If one queue is full, the message counts as refused, although other queues may have stored it.
-        reply = reply is { Refusal: Refusal.None, FullQueue: not null } ? reply with { Refusal = Refusal.QueueFull } : reply;
-        if (outcome == RequestOutcome.Replied && reply.Refusal == Refusal.None)
+        if (result.IsComplete)
         {
             _listener.OnStored(1);
         }
-        else if (outcome == RequestOutcome.Replied && reply.Refusal == Refusal.NoRoute)
+        else if (result.Reply.Refusal == Refusal.NoRoute)
         {
             _listener.OnUnroutable(message);
         }
         else
         {
-            string exchange = Encoding.UTF8.GetString(message.Exchange.Span);
-            var result = new OperationResult(outcome, null) { Reply = reply };
-            Problem problem = Outcomes.ProblemOfExchange(result, exchange, _session.Node.Status)!;
-            _listener.OnRefused(message, problem);
+            _listener.OnRefused(message, Outcomes.ProblemOfPublish(result, new(message.Exchange), null, _session.Node.Status)!);
         }
     }
-
-    /// <summary>
-    /// A list whose results are not reported yet. This type is a class to save memory: each publisher's channel has 32 slots for
-    /// lists, which would need 9 KiB with a struct.
-    /// </summary>
-    private sealed record PendingList(QueueRequest Request, ValueTask<OperationResult> Result, bool IsSubmitted);
 }
 
 /// <summary>Receives the results of a <see cref="Publisher"/>, in the order of its messages and one call at a time.</summary>

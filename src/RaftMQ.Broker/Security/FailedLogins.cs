@@ -10,11 +10,13 @@ internal sealed class FailedLogins(AccessOptions options, TimeProvider clock)
 {
     private const int MaxEntries = 100_000;
 
+    private static readonly TimeSpan _minute = TimeSpan.FromMinutes(1);
+
     private readonly Lock _gate = new();
-    private readonly MinuteCounts<(IPAddress? Address, string? User)> _failures = new(clock);
+    private readonly Dictionary<(IPAddress? Address, string? User), int> _failures = [];
 
     /// <summary>The fingerprints of the wrong credentials that each key of the failures has counted.</summary>
-    private readonly MinuteCounts<((IPAddress? Address, string? User) Key, UInt128 Fingerprint)> _counted = new(clock);
+    private readonly HashSet<((IPAddress? Address, string? User) Key, UInt128 Fingerprint)> _counted = [];
     private readonly ConcurrentDictionary<(IPAddress Address, string User), bool> _succeeded = [];
 
     /// <summary>
@@ -25,6 +27,7 @@ internal sealed class FailedLogins(AccessOptions options, TimeProvider clock)
     /// <summary>Completes when the next password verification ends; null if none is in progress.</summary>
     private volatile TaskCompletionSource? _guessEnded;
     private volatile bool _hasFailures;
+    private long _minuteBegan;
 
     /// <summary>Throws if logins from this address or of this user are blocked now.</summary>
     /// <param name="user">The user that the client names; null for none.</param>
@@ -38,15 +41,15 @@ internal sealed class FailedLogins(AccessOptions options, TimeProvider clock)
 
         lock (_gate)
         {
-            _failures.Update();
-            _hasFailures = _failures.Keys > 0;
+            ForgetLastMinute();
+            _hasFailures = _failures.Count > 0;
             if (ReachedLimit(ConnectionGate.NetworkOf(address), user) is var (setting, limit))
             {
                 throw new ProblemException(new Problem(Reason.TooManyFailedLogins, $"{limit} in a minute (security.{setting})")
                 {
                     Limit = limit,
                     Setting = $"security.{setting}",
-                    RetryAfterSeconds = _failures.RestSeconds,
+                    RetryAfterSeconds = (int)Math.Ceiling((_minute - clock.GetElapsedTime(_minuteBegan)).TotalSeconds),
                 });
             }
         }
@@ -118,8 +121,8 @@ internal sealed class FailedLogins(AccessOptions options, TimeProvider clock)
     {
         lock (_gate)
         {
-            _counted.Update();
-            return _counted[((ConnectionGate.NetworkOf(address), null), fingerprint)] > 0;
+            ForgetLastMinute();
+            return _counted.Contains(((ConnectionGate.NetworkOf(address), null), fingerprint));
         }
     }
 
@@ -128,13 +131,12 @@ internal sealed class FailedLogins(AccessOptions options, TimeProvider clock)
     {
         lock (_gate)
         {
-            _failures.Update();
-            _counted.Update();
+            ForgetLastMinute();
             _hasFailures = true;
-            foreach ((IPAddress?, string?) key in KeysOf(address, user).Where(key => _counted[(key, fingerprint)] == 0))
+            foreach ((IPAddress?, string?) key in KeysOf(address, user).Where(key => !_counted.Contains((key, fingerprint))))
             {
-                _failures.Add(key);
-                if (_counted.Keys < MaxEntries)
+                _failures[key] = _failures.GetValueOrDefault(key) + 1;
+                if (_counted.Count < MaxEntries)
                 {
                     _counted.Add((key, fingerprint));
                 }
@@ -155,6 +157,17 @@ internal sealed class FailedLogins(AccessOptions options, TimeProvider clock)
     {
         IPAddress network = ConnectionGate.NetworkOf(address);
         return user is null ? [(network, null)] : [(network, null), (null, user), (network, user)];
+    }
+
+    /// <summary>Resets all counts a minute after the first failure.</summary>
+    private void ForgetLastMinute()
+    {
+        if (_failures.Count == 0 || clock.GetElapsedTime(_minuteBegan) >= _minute)
+        {
+            _failures.Clear();
+            _counted.Clear();
+            _minuteBegan = clock.GetTimestamp();
+        }
     }
 
     private bool MayGuess(IPAddress address, string user)
@@ -186,7 +199,7 @@ internal sealed class FailedLogins(AccessOptions options, TimeProvider clock)
             return null;
         }
 
-        if (_failures.Keys >= MaxEntries || Count((network, null)) >= options.MaxFailedLoginsPerAddress)
+        if (_failures.Count >= MaxEntries || Count((network, null)) >= options.MaxFailedLoginsPerAddress)
         {
             return ("maxFailedLoginsPerAddress", options.MaxFailedLoginsPerAddress);
         }
@@ -195,6 +208,7 @@ internal sealed class FailedLogins(AccessOptions options, TimeProvider clock)
             ? ("maxFailedLoginsPerUser", options.MaxFailedLoginsPerUser)
             : null;
 
-        int Count((IPAddress?, string?) key) => _failures[key] + (countsOpen ? _open.GetValueOrDefault(key) : 0);
+        int Count((IPAddress?, string?) key) =>
+            _failures.GetValueOrDefault(key) + (countsOpen ? _open.GetValueOrDefault(key) : 0);
     }
 }

@@ -6,9 +6,18 @@ internal sealed class LoginTokens(MessageBroker access)
     /// <summary>The maximum number of login tokens of one user. Without a limit, any user could fill the token table.</summary>
     private const int MaxPerUser = 10;
 
+    /// <summary>How often one user may log in. Each login writes to the Raft log and to the audit log.</summary>
+    private const int MaxPerMinute = 20;
+
+    private const int MaxWaiting = 4;
+
     private static readonly TimeSpan _lifetime = TimeSpan.FromHours(12);
 
-    private readonly LoginTokenLimits _limits = new(access.Clock);
+    private readonly FairSemaphore _turns = new(permits: int.MaxValue, permitsOfUser: 1);
+    private readonly Lock _gate = new();
+
+    /// <summary>The recent logins of each user. An entry ends when its user is changed or deleted.</summary>
+    private readonly ConditionalWeakTable<User, RateLimit> _logins = [];
 
     /// <summary>Creates a token. Revokes the user's oldest login tokens, so that at most ten exist.</summary>
     /// <returns>Null unless the caller has logged in with a password. So a token cannot renew itself.</returns>
@@ -22,9 +31,9 @@ internal sealed class LoginTokens(MessageBroker access)
 
         // The logins of a user run one at a time, and each revokes old tokens first. So concurrent logins cannot exceed the
         // limit.
-        using IDisposable turn = await _limits.WaitForTurnAsync(user, cancellation);
+        using IDisposable turn = await WaitForTurnAsync(user, cancellation);
         Accounts accounts = await access.Accounts.ReadAsync(cancellation);
-        _limits.CountLogin(user);
+        CountLogin(accounts.FindUser(user) ?? throw new ProblemException(Outcomes.NoSuchUser(user)));
         foreach (Token old in accounts.Tokens.Where(token => token.User == user && TokenText.IsOfLogin(token.Id))
             .OrderByDescending(token => token.ExpiresMs).Skip(MaxPerUser - 1))
         {
@@ -45,8 +54,33 @@ internal sealed class LoginTokens(MessageBroker access)
         {
             // Run one request of a user at a time. Otherwise thousands of concurrent requests could each submit the deletion of
             // the same token.
-            using IDisposable turn = await _limits.WaitForTurnAsync(caller.Login.User, cancellation);
+            using IDisposable turn = await WaitForTurnAsync(caller.Login.User, cancellation);
             await SubmitAsync(caller, new DeleteToken(id), cancellation);
+        }
+    }
+
+    /// <exception cref="ProblemException">Too many logins or logouts of the user are waiting.</exception>
+    private Task<IDisposable> WaitForTurnAsync(string user, CancellationToken cancellation)
+    {
+        lock (_gate)
+        {
+            return _turns.WaitingOf(user) < MaxWaiting ? _turns.TakeAsync(user, cancellation) : throw new ProblemException(
+                new Problem(Reason.Overloaded, $"{MaxWaiting} logins or logouts of \"{user}\" wait"));
+        }
+    }
+
+    /// <exception cref="ProblemException">The user logs in too often.</exception>
+    private void CountLogin(User user)
+    {
+        RateLimit logins = _logins.GetValue(user, _ => new RateLimit(MaxPerMinute, TimeSpan.FromMinutes(1), access.Clock));
+        if (!logins.TryTake(out _))
+        {
+            string what = $"\"{user.Name}\" has logged in {MaxPerMinute} times in a minute";
+            throw new ProblemException(new Problem(Reason.Overloaded, what)
+            {
+                Advice = "keep the token, or try again later",
+                RetryAfterSeconds = logins.SecondsLeft,
+            });
         }
     }
 

@@ -5,7 +5,6 @@ internal sealed class Logins(AccessOptions options, KnownAccounts accounts, Pass
     private const string WrongPassword = "the user or the password is wrong";
     private const string NoCredentials = "the request has no credentials";
 
-    private readonly FairSemaphore _turns = new(permits: int.MaxValue, permitsOfUser: 1);
     private readonly FailedLogins _failures = new(options, clock);
 
     /// <exception cref="ProblemException">The login is refused, or cannot be verified now.</exception>
@@ -127,11 +126,9 @@ internal sealed class Logins(AccessOptions options, KnownAccounts accounts, Pass
         try
         {
             user = (await ReadAsync(shown, CancellationToken.None)).FindUser(name);
-
-            // Hash one password at a time for each client network. So an attacker delays others by only one hash.
-            using IDisposable turn = await _turns.TakeAsync($"{ConnectionGate.NetworkOf(shown.Address)}", CancellationToken.None);
-            isWrong = _failures.HasFailed(shown.Address, passwords.FingerprintOf(name, user, password))
-                || !await passwords.VerifyAsync(user, password);
+            isWrong = !await passwords.VerifyAsync(
+                user, password, $"{ConnectionGate.NetworkOf(shown.Address)}",
+                () => _failures.HasFailed(shown.Address, passwords.FingerprintOf(name, user, password)));
             return isWrong ? throw Refused(WrongPassword) : user!;
         }
         finally

@@ -1,5 +1,3 @@
-using System.Threading.RateLimiting;
-
 namespace RaftMQ.Broker.Security;
 
 /// <summary>
@@ -9,11 +7,14 @@ namespace RaftMQ.Broker.Security;
 /// <param name="iterations">See <see cref="AccessOptions.PasswordIterations"/>.</param>
 internal sealed class Passwords(int iterations)
 {
+    /// <summary>The name under which all hashes take their turns that are not for a login.</summary>
+    private const string NoLogin = "changes of users";
+
     /// <summary>
-    /// Allows one hash computation at a time. Its queue needs no limit, because the limits of connections and of failed logins
-    /// bound its length.
+    /// Allows one hash computation at a time. Client networks take turns, so an attacker delays others by only one hash. The
+    /// limits of connections and of failed logins bound the waiting logins.
     /// </summary>
-    private static readonly ConcurrencyLimiter _turn = new(new() { PermitLimit = 1, QueueLimit = int.MaxValue });
+    private static readonly FairSemaphore _turns = new(permits: 1, permitsOfUser: 1);
 
     private readonly string _nothing = PasswordHash.OfNothing(iterations);
     private readonly byte[] _salt = RandomNumberGenerator.GetBytes(SHA256.HashSizeInBytes);
@@ -40,9 +41,15 @@ internal sealed class Passwords(int iterations)
     /// Verifies a password. Takes the same time for an unknown user, a user without a password, and a wrong password.
     /// </summary>
     /// <param name="user">Null for an unknown user.</param>
-    public async Task<bool> VerifyAsync(User? user, string password)
+    /// <param name="hasFailed">Whether the same attempt has failed while this one has waited for its turn.</param>
+    public async Task<bool> VerifyAsync(User? user, string password, string network = NoLogin, Func<bool>? hasFailed = null)
     {
-        using RateLimitLease turn = await _turn.AcquireAsync();
+        using IDisposable turn = await _turns.TakeAsync(network, CancellationToken.None);
+        if (hasFailed?.Invoke() == true)
+        {
+            return false;
+        }
+
         if (IsVerified(user, password) == true)
         {
             return true;
@@ -91,7 +98,7 @@ internal sealed class Passwords(int iterations)
 
     private static async Task<T> RunInTurnAsync<T>(Func<T> work, CancellationToken cancellation)
     {
-        using RateLimitLease turn = await _turn.AcquireAsync(1, cancellation);
+        using IDisposable turn = await _turns.TakeAsync(NoLogin, cancellation);
         return await RunAsync(work);
     }
 

@@ -99,6 +99,13 @@ public class BrokerSession
         Caller = Caller.WithAdminRights();
     }
 
+    /// <summary>Checks a message before it enters a <see cref="PublishList"/>.</summary>
+    /// <exception cref="ProblemException">The permission is missing, or the message is too large.</exception>
+    public virtual ValueTask CheckPublishAsync(in NewMessage message) =>
+        // The engine would also refuse a large message, but only after every node has written it to its log.
+        message.Content.Body.Length <= Limits.MaxMessageBytes ? Caller.RequireAsync(message.ToOperation(), Aborted)
+            : throw new ProblemException(Outcomes.MessageTooLarge(Limits.MaxMessageBytes, message.Queue ?? default));
+
     /// <summary>Whether a request was perhaps not executed, and this node can still execute it.</summary>
     internal static bool MustRetry(in OperationResult result) =>
         result.Outcome is not (RequestOutcome.Replied or RequestOutcome.Stopping);
@@ -170,7 +177,7 @@ public class BrokerSession
             throw new OperationCanceledException(Aborted);
         }
 
-        if (result is { Outcome: RequestOutcome.Replied, Reply.Refusal: Refusal.None })
+        if (result.IsComplete)
         {
             return null;
         }
@@ -192,7 +199,7 @@ public class BrokerSession
     internal async ValueTask<TValue> ReadAsync<TValue>(Func<QueueEngine, TValue> read) =>
         ValueOf(await Node.ReadAsync(read, Aborted));
 
-    /// <summary>Runs a read whose time grows with the state. <see cref="ScanLimiter"/> limits these reads.</summary>
+    /// <summary>Runs a read whose time grows with the state. <see cref="ScanPacer"/> slows down these reads.</summary>
     /// <param name="isLarge">Whether the result may be large. The protocol then reserves memory for its response first.</param>
     internal Task<TValue> ScanAsync<TValue>(Func<QueueEngine, TValue> scan, bool isLarge = true) =>
         ScanAsync(scan, isLarge, timed => Node.ReadLocalAsync(timed, Aborted));

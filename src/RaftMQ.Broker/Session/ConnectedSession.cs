@@ -113,11 +113,11 @@ public sealed class ConnectedSession : BrokerSession, IHoldingSession
     }
 
     /// <summary>
-    /// Checks that the client may publish a message, and that the exchange exists. A protocol calls this to refuse the message
+    /// Caches the check of the permission, and also checks that the exchange exists. A protocol calls this to refuse a message
     /// before a later message is stored, or before a large body has arrived. A <see cref="Publisher"/> does this check itself.
     /// </summary>
     /// <exception cref="ProblemException">The permission is missing, or the exchange is missing or internal.</exception>
-    public ValueTask CheckPublishAsync(in NewMessage message)
+    public override ValueTask CheckPublishAsync(in NewMessage message)
     {
         // The caches are valid for one virtual host only.
         ArgumentOutOfRangeException.ThrowIfNotEqual(message.VirtualHost, VirtualHost.Id);
@@ -259,15 +259,14 @@ public sealed class ConnectedSession : BrokerSession, IHoldingSession
 
     private async ValueTask CheckNewTargetAsync(NewMessage message)
     {
-        var publish = message.ToOperation();
-        await Caller.RequireAsync(publish, Aborted);
+        await base.CheckPublishAsync(message);
         if ((_permitted ??= []).Count == MaxCachedTargets)
         {
             ForgetPermittedTargets();
         }
 
         (Utf8Text exchange, Utf8Text key) = TargetOf(message);
-        if (Caller.MayAlways(publish) && _permitted.Add((new(exchange.Bytes.ToArray()), new(key.Bytes.ToArray()))))
+        if (Caller.MayAlways(message.ToOperation()) && _permitted.Add((new(exchange.Bytes.ToArray()), new(key.Bytes.ToArray()))))
         {
             int bytes = CachedTargetBytes + exchange.Bytes.Length + key.Bytes.Length;
             _permittedBytes += bytes;

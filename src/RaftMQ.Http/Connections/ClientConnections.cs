@@ -5,8 +5,8 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace RaftMQ.Http.Connections;
 
 /// <summary>
-/// Counts and limits the connections of clients. A connection over the limit gets an error response to its first request, and is
-/// closed. Only a few connections over the limit may wait for their first request at the same time.
+/// Passes the connections of clients through a <see cref="ConnectionGate"/>. A connection over the limit gets an error response
+/// to its first request, and is closed. Only a few such connections may wait for their first request at the same time.
 /// </summary>
 public sealed partial class ClientConnections(HttpOptions options, ByteBudget memory)
 {

@@ -59,25 +59,15 @@ internal static class MessageRoutes
         await ApiRequest.Of(context).ReserveResponseAsync();
         await context.Session().Messages.ReceiveAsync(name, new ReceiveOptions(count), async received =>
         {
-            long left = await SettleAsync(context.Session(), name, received.Messages, outcome);
-            await SendAsync(context, received.Messages, left, isBase64, truncate);
+            if (received.Messages.Count > 0)
+            {
+                // As in RabbitMQ, the messages are settled before the client gets them.
+                await context.Session().Messages.SettleAsync(
+                    new Settlement(name, outcome, [.. received.Messages.Select(each => (each.Delivery.Queue, each.Receipt))]));
+            }
+
+            await SendAsync(context, received.Messages, received.Ready, isBase64, truncate);
         });
-    }
-
-    /// <summary>As in RabbitMQ, the messages are settled before the client gets them.</summary>
-    /// <returns>How many other messages were ready before the settlement.</returns>
-    private static async Task<long> SettleAsync(
-        BrokerSession session, QueueName name, IReadOnlyList<ReceivedMessage> messages, SettleOutcome outcome)
-    {
-        if (messages.Count == 0)
-        {
-            return 0;
-        }
-
-        QueueInfo? queue = await session.Queues.FindAsync(name);
-        await session.Messages.SettleAsync(
-            new Settlement(name, outcome, [.. messages.Select(message => (message.Delivery.Queue, message.Receipt))]));
-        return (queue?.Ready + queue?.Blocked) ?? 0;
     }
 
     private static async Task SendAsync(
@@ -126,19 +116,18 @@ internal static class MessageRoutes
 
     private static JsonObject Describe(ReceivedMessage message, long left)
     {
-        Origin? origin = message.Delivery.Origin;
         MessageProperties.TryRead(message.Content.Properties, out MessageProperties properties);
         properties = !DeliveryHeaders.MayChange(message.Delivery) ? properties : properties with
         {
             Headers = DeliveryHeaders.Of(properties, message.Delivery),
-            Expiration = origin is { Deaths.Count: > 0 } ? null : properties.Expiration,
+            Expiration = message.Delivery.Origin is { Deaths.Count: > 0 } ? null : properties.Expiration,
         };
         return new JsonObject
         {
             ["payload_bytes"] = message.Content.Body.Length,
             ["redelivered"] = message.Delivery.Message.IsRedelivered,
-            ["exchange"] = (origin is null ? new Utf8Text(message.Content.Exchange) : origin.Exchange).ToString(),
-            ["routing_key"] = (origin is null ? new Utf8Text(message.Content.RoutingKey) : origin.RoutingKey).ToString(),
+            ["exchange"] = message.Route.Exchange.ToString(),
+            ["routing_key"] = message.Route.RoutingKey.ToString(),
             ["message_count"] = left,
             ["properties"] = MessagePropertiesJson.Write(properties),
         };

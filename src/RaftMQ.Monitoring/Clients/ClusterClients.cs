@@ -23,15 +23,8 @@ internal sealed class ClusterClients(MessageBroker broker, NodeClients own)
     /// <summary>Runs a request of a user when it is that user's turn.</summary>
     public async Task<T> InTurnAsync<T>(string user, Func<ClusterClients, Task<T>> ask, CancellationToken cancellation)
     {
-        await _turns.EnterAsync(user, cancellation);
-        try
-        {
-            return await ask(this);
-        }
-        finally
-        {
-            _turns.Leave(user);
-        }
+        using IDisposable turn = await _turns.TakeAsync(user, cancellation);
+        return await ask(this);
     }
 
     /// <param name="nodes">The nodes to ask; null for all.</param>

@@ -11,30 +11,23 @@ internal sealed class ClusterPoll(NodeMonitor monitor, PeerRpc peers, TimeProvid
     private readonly PeerRpc.Method<FactsRequest, NodeFacts> _facts =
         peers.Define<FactsRequest, NodeFacts>("facts", MonitoringJson.Default, _ => Task.FromResult<NodeFacts?>(monitor.Facts()));
 
-    private readonly SemaphoreSlim _turn = new(1);
+    private readonly FairSemaphore _turns = new(permits: 1, permitsOfUser: 1);
     private (long Began, ClusterSurvey Survey)? _latest;
 
     /// <summary>Returns the result of a round that began at most <paramref name="maxAge"/> before this call.</summary>
     public async Task<ClusterSurvey> GetAsync(TimeSpan maxAge, CancellationToken cancellation)
     {
         long called = clock.GetTimestamp();
-        await _turn.WaitAsync(cancellation);
-        try
+        using IDisposable turn = await _turns.TakeAsync(nameof(ClusterPoll), cancellation);
+        if (_latest is not { } latest || clock.GetElapsedTime(latest.Began, called) >= maxAge)
         {
-            if (_latest is not { } latest || clock.GetElapsedTime(latest.Began, called) >= maxAge)
-            {
-                long began = clock.GetTimestamp();
-                var facts = (await _facts.CallAllAsync(new(), _timeout)).Where(reply => reply.Value is not null)
-                    .ToDictionary(reply => reply.Node, reply => reply.Value!);
-                _latest = latest = (began, new ClusterSurvey(monitor.Node, facts));
-            }
+            long began = clock.GetTimestamp();
+            var facts = (await _facts.CallAllAsync(new(), _timeout)).Where(reply => reply.Value is not null)
+                .ToDictionary(reply => reply.Node, reply => reply.Value!);
+            _latest = latest = (began, new ClusterSurvey(monitor.Node, facts));
+        }
 
-            return latest.Survey;
-        }
-        finally
-        {
-            _turn.Release();
-        }
+        return latest.Survey;
     }
 }
 

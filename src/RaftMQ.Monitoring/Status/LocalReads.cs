@@ -7,7 +7,7 @@ namespace RaftMQ.Monitoring.Status;
 /// <param name="timeout">How long a read may take, including the wait for its turn.</param>
 internal sealed class LocalReads(IQueueService queues, TimeSpan timeout)
 {
-    private readonly SemaphoreSlim _turn = new(1);
+    private readonly FairSemaphore _turns = new(permits: 1, permitsOfUser: 1);
 
     /// <returns>Null after the timeout. The result has no value while the node starts.</returns>
     public async Task<ReadResult<TValue>?> ReadAsync<TValue>(Func<QueueEngine, TValue> read)
@@ -15,8 +15,8 @@ internal sealed class LocalReads(IQueueService queues, TimeSpan timeout)
         using var deadline = new CancellationTokenSource(timeout, queues.Clock);
         try
         {
-            await _turn.WaitAsync(deadline.Token);
-            return await ReadInTurnAsync(read).WaitAsync(deadline.Token);
+            IDisposable turn = await _turns.TakeAsync(nameof(LocalReads), deadline.Token);
+            return await ReadInTurnAsync(turn, read).WaitAsync(deadline.Token);
         }
         catch (OperationCanceledException)
         {
@@ -28,15 +28,11 @@ internal sealed class LocalReads(IQueueService queues, TimeSpan timeout)
     /// Runs a read, and lets the next read begin only when this read has finished, even after a timeout. So reads do not pile up
     /// in a hanging replica.
     /// </summary>
-    private async Task<ReadResult<TValue>> ReadInTurnAsync<TValue>(Func<QueueEngine, TValue> read)
+    private async Task<ReadResult<TValue>> ReadInTurnAsync<TValue>(IDisposable turn, Func<QueueEngine, TValue> read)
     {
-        try
+        using (turn)
         {
             return await queues.ReadLocalAsync(read, CancellationToken.None);
-        }
-        finally
-        {
-            _turn.Release();
         }
     }
 }

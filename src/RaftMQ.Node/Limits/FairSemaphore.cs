@@ -1,7 +1,6 @@
 namespace RaftMQ.Node.Limits;
 
 /// <summary>A semaphore that is fair between users: they take turns. The requests of one user enter in order.</summary>
-/// <param name="permits">The number of permits. A request occupies one permit, unless it asks for more.</param>
 /// <param name="permitsOfUser">How many permits one user may occupy.</param>
 public sealed class FairSemaphore(int permits, int permitsOfUser)
 {
@@ -10,14 +9,11 @@ public sealed class FairSemaphore(int permits, int permitsOfUser)
     private int _inside;
     private long _lastTurn;
 
-    /// <summary>Waits for a permit. Call <see cref="Leave"/> afterwards, unless the wait was cancelled.</summary>
-    public Task EnterAsync(string name, CancellationToken cancellation) => EnterAsync(name, 1, cancellation);
-
-    /// <summary>Waits for several permits. A request enters when one permit is free, so it may exceed the limits.</summary>
-    public async Task EnterAsync(string name, int count, CancellationToken cancellation)
+    /// <summary>Waits for a permit. Dispose the result once to free the permit.</summary>
+    public async Task<IDisposable> TakeAsync(string name, CancellationToken cancellation)
     {
         var entered = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        LinkedListNode<(TaskCompletionSource Entered, int Count)> waiter;
+        LinkedListNode<TaskCompletionSource> waiter;
         lock (_gate)
         {
             if (!_users.TryGetValue(name, out User? user))
@@ -25,7 +21,7 @@ public sealed class FairSemaphore(int permits, int permitsOfUser)
                 _users.Add(name, user = new User { Turn = ++_lastTurn });
             }
 
-            waiter = user.Waiting.AddLast((entered, count));
+            waiter = user.Waiting.AddLast(entered);
             Admit();
         }
 
@@ -42,18 +38,7 @@ public sealed class FairSemaphore(int permits, int permitsOfUser)
             }
         });
         await entered.Task.ConfigureAwait(false);
-    }
-
-    /// <summary>Frees permits of a user, and sends the user to the end of the line.</summary>
-    public void Leave(string name, int count = 1)
-    {
-        lock (_gate)
-        {
-            User user = _users[name];
-            (_inside, user.Inside, user.Turn) = (_inside - count, user.Inside - count, ++_lastTurn);
-            ForgetIfIdle(name);
-            Admit();
-        }
+        return new Permit(this, name);
     }
 
     /// <summary>How many requests of a user wait.</summary>
@@ -65,11 +50,16 @@ public sealed class FairSemaphore(int permits, int permitsOfUser)
         }
     }
 
-    /// <summary>Waits for a permit, which is free again when the result is disposed.</summary>
-    public async Task<IDisposable> TakeAsync(string name, CancellationToken cancellation)
+    /// <summary>Frees a permit, and sends the user to the end of the line.</summary>
+    private void Leave(string name)
     {
-        await EnterAsync(name, cancellation).ConfigureAwait(false);
-        return new Permit(this, name);
+        lock (_gate)
+        {
+            User user = _users[name];
+            (_inside, user.Inside, user.Turn) = (_inside - 1, user.Inside - 1, ++_lastTurn);
+            ForgetIfIdle(name);
+            Admit();
+        }
     }
 
     private bool MayEnter(User user) => user.Waiting.Count > 0 && user.Inside < permitsOfUser;
@@ -78,9 +68,8 @@ public sealed class FairSemaphore(int permits, int permitsOfUser)
     {
         while (_inside < permits && _users.Values.Where(MayEnter).MinBy(user => (user.Inside, user.Turn)) is { } next)
         {
-            (TaskCompletionSource entered, int count) = next.Waiting.First!.Value;
-            (_inside, next.Inside) = (_inside + count, next.Inside + count);
-            entered.SetResult();
+            (_inside, next.Inside) = (_inside + 1, next.Inside + 1);
+            next.Waiting.First!.Value.SetResult();
             next.Waiting.RemoveFirst();
         }
     }
@@ -100,7 +89,7 @@ public sealed class FairSemaphore(int permits, int permitsOfUser)
 
     private sealed class User
     {
-        public LinkedList<(TaskCompletionSource Entered, int Count)> Waiting { get; } = [];
+        public LinkedList<TaskCompletionSource> Waiting { get; } = [];
 
         public int Inside { get; set; }
 

@@ -1,7 +1,7 @@
 namespace RaftMQ.Node.Limits;
 
 /// <summary>
-/// Allows a number of events in each time window, for work that other machines cause: log lines and spans. The limiters of
+/// Allows a number of events in each time window, for work that others cause: log lines, spans and logins. The limiters of
 /// System.Threading.RateLimiting accept no <see cref="TimeProvider"/>, and do not say how many events were refused. Thread-safe.
 /// </summary>
 public sealed class RateLimit(int eventsPerWindow, TimeSpan window, TimeProvider clock)
@@ -19,6 +19,9 @@ public sealed class RateLimit(int eventsPerWindow, TimeSpan window, TimeProvider
 
     /// <summary>Whether <see cref="TryTake"/> may succeed now. Lock-free.</summary>
     public bool HasMore => Volatile.Read(ref _events) < eventsPerWindow || clock.GetElapsedTime(_windowBegan) >= window;
+
+    /// <summary>The time until the next window, rounded up.</summary>
+    public int SecondsLeft => (int)Math.Ceiling((window - clock.GetElapsedTime(_windowBegan)).TotalSeconds);
 
     /// <param name="suppressed">The number of events that were refused since the previous success.</param>
     public bool TryTake(out int suppressed)

@@ -46,6 +46,10 @@ public readonly record struct MessageContent(
     /// </summary>
     public static MessageContent For(QueueName queue, ReadOnlyMemory<byte> body) => new(default, queue.Utf8, body);
 
+    /// <summary>A copy that shares no memory with this content.</summary>
+    public MessageContent Copy() =>
+        new(Exchange.ToArray(), RoutingKey.ToArray(), Body.ToArray()) { Properties = Properties.ToArray() };
+
     /// <summary>Reads the content of a message from its slice of the log.</summary>
     /// <param name="piece"><see cref="Message.Length"/> bytes, starting at <see cref="Message.Offset"/>.</param>
     /// <exception cref="FormatException">The bytes are not the content of a message.</exception>

@@ -30,7 +30,7 @@ public readonly record struct MessageId(ulong Entry, uint Offset);
 
 /// <summary>The result of a <see cref="Receive"/>.</summary>
 /// <param name="FirstDelivery">An index into <see cref="EngineResults.Deliveries"/>.</param>
-/// <param name="ReadyCount">For a receive request with a consumer: how many messages are still ready, at most 2³² − 1.</param>
+/// <param name="ReadyCount">How many messages are still ready, at most 2³² − 1; 0 for a repeated request.</param>
 public readonly record struct Received(uint QueueId, int FirstDelivery = 0, int DeliveryCount = 0, uint ReadyCount = 0)
 {
     /// <summary>The part of <see cref="EngineResults.Deliveries"/> that the request received.</summary>

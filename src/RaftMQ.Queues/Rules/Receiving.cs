@@ -29,7 +29,7 @@ internal sealed class Receiving(EngineState state, RequestScope scope, MessageMo
         }
 
         scope.Change(queue);
-        uint ready = consumer is null ? 0 : uint.CreateSaturating(queue.Messages.Ready + queue.Messages.Blocked);
+        uint ready = uint.CreateSaturating(queue.Messages.Ready + queue.Messages.Blocked);
         return new RequestResult { Received = new(queue.Id, first, scope.Results.Deliveries.Count - first, ready) };
     }
 

@@ -227,6 +227,7 @@ internal sealed class BatchWindow<TRequest>(Action<ReadOnlyMemory<byte>> send, i
 
             Waiting.Take(next, nowMs);
             next.Request.IsSent = true;
+            next.Request.SentCount = Math.Max(next.Request.SentCount, next.Request.AppliedCount + next.Count);
             parts.Add(next);
         }
         while (Waiting.TryPeek(out next));

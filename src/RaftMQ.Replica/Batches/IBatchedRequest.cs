@@ -23,6 +23,9 @@ internal interface IBatchedRequest
     /// <summary>The number of applied requests of a list that is only partly applied; otherwise 0.</summary>
     int AppliedCount { get; set; }
 
+    /// <summary>How many requests of a list were ever sent to the leader. A slow client sends a list in parts.</summary>
+    int SentCount { get; set; }
+
     /// <summary>Whether the request has ended already, and so is left out of the next batch.</summary>
     bool HasEnded { get; }
 

@@ -2,8 +2,8 @@ namespace RaftMQ.Replica.Requests;
 
 /// <summary>The result of a request to the queues.</summary>
 /// <param name="Outcome">
-/// How the request ended. Except for <see cref="Limit"/>, the other properties are set only if the outcome is
-/// <see cref="RequestOutcome.Replied"/>.
+/// How the request ended. Except for <see cref="Limit"/> and those of <see cref="OfPublish"/>, the other properties are set only
+/// if the outcome is <see cref="RequestOutcome.Replied"/>.
 /// </param>
 /// <param name="Leader">The leader that this node knew, if any.</param>
 public readonly record struct OperationResult(RequestOutcome Outcome, NodeId? Leader)
@@ -32,6 +32,15 @@ public readonly record struct OperationResult(RequestOutcome Outcome, NodeId? Le
     /// </summary>
     public IReadOnlyList<RequestResult> Published { get; init; } = [];
 
+    /// <summary>
+    /// For a list with an unknown outcome and <see cref="QueueRequest.WantsEachResult"/>: the place of the first publish that was
+    /// never sent to the leader. <see cref="Published"/> then has the results of the publishes that were applied.
+    /// </summary>
+    public int? FirstUnsent { get; init; }
+
+    /// <summary>Whether the request was executed, and no queue has refused its message.</summary>
+    public bool IsComplete => this is { Outcome: RequestOutcome.Replied, Reply: { Refusal: Refusal.None, FullQueue: null } };
+
     /// <summary>The limit of a node that was reached, if that is why the request was refused.</summary>
     public LimitReached Limit { get; init; }
 
@@ -40,6 +49,15 @@ public readonly record struct OperationResult(RequestOutcome Outcome, NodeId? Le
     /// size of a request in bytes.
     /// </summary>
     public bool IsLargerThanEntry { get; init; }
+
+    /// <summary>The result of one publish of a list.</summary>
+    public OperationResult OfPublish(int place) => Outcome switch
+    {
+        _ when place < Published.Count => new(RequestOutcome.Replied, Leader) { Reply = Published[place], Index = Index },
+        RequestOutcome.OutcomeUnknown when place >= FirstUnsent =>
+            new(Leader is null ? RequestOutcome.NoLeader : RequestOutcome.Overloaded, Leader),
+        _ => this,
+    };
 
     /// <summary>Builds a settle request for all received messages. There must be at least one message.</summary>
     public Settle ToSettle(SettleOutcome outcome)

@@ -83,6 +83,8 @@ public sealed class PendingOperation(QueueRequest request) : PendingRequest<Oper
 
     int IBatchedRequest.AppliedCount { get; set; }
 
+    int IBatchedRequest.SentCount { get; set; }
+
     int IBatchedRequest.ListCount => request.ListCount;
 
     int IBatchedRequest.Messages => request.Messages;
@@ -113,5 +115,9 @@ public sealed class PendingOperation(QueueRequest request) : PendingRequest<Oper
         }
 
         (Stage, Received, _result) = (OperationStage.Done, [], result);
+        if (result.Outcome == RequestOutcome.OutcomeUnknown && request.WantsEachResult)
+        {
+            _result = result with { Published = [.. PartResults ?? []], FirstUnsent = ((IBatchedRequest)this).SentCount };
+        }
     }
 }

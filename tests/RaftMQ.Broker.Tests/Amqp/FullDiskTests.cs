@@ -102,7 +102,7 @@ public sealed class FullDiskTests
         var chain = new PublishFence(0);
         async Task<RequestOutcome> PublishAsync(int bytes, PublishFence after) => (await cluster.QueuesOf(1).SubmitAsync(
             QueueRequest.Of(new Publish(new MessageContent(default, "a"u8.ToArray(), new byte[bytes]))) with { Fence = after },
-            default)).Outcome;
+            null, default)).Outcome;
 
         RequestOutcome outcome;
         do

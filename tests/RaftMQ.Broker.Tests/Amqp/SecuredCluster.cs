@@ -23,7 +23,7 @@ internal static class SecuredCluster
     public static async Task DoAsync<T>(this TestCluster cluster, T operation)
         where T : IOperation
     {
-        OperationResult result = await cluster.QueuesOf(1).SubmitAsync(QueueRequest.Of(operation), default);
+        OperationResult result = await cluster.QueuesOf(1).SubmitAsync(QueueRequest.Of(operation), null, default);
         (result.Outcome, result.Reply.Refusal).ShouldBe((RequestOutcome.Replied, Refusal.None));
     }
 

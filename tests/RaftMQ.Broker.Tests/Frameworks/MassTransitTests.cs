@@ -126,7 +126,7 @@ public sealed class MassTransitTests
         await using TestCluster cluster = await TestCluster.StartAsync();
         Policy policy = new Policy(0, Utf8Text.Of("p"), default, 0, PolicyScope.Queues)
             .Define(new SettingChanges().Set(QueueSetting.MaxPerGroup, 1), out _)!;
-        await cluster.QueuesOf(1).SubmitAsync(QueueRequest.Of(new SetPolicy(policy)), default);
+        await cluster.QueuesOf(1).SubmitAsync(QueueRequest.Of(new SetPolicy(policy)), null, default);
         var handled = new ConcurrentQueue<int>();
         IBusControl bus = BusOf(cluster, host => host.ReceiveEndpoint("orders", endpoint =>
             endpoint.Handler<OrderPlaced>(async context =>

@@ -10,14 +10,14 @@ public sealed class FairSemaphoreTests
     public async Task A_user_overtakes_the_waiting_requests_of_another()
     {
         var semaphore = new FairSemaphore(1, 1);
-        await semaphore.EnterAsync("eve", Limit);
-        Task second = semaphore.EnterAsync("eve", Limit);
-        Task other = semaphore.EnterAsync("bob", Limit);
+        IDisposable first = await semaphore.TakeAsync("eve", Limit);
+        Task second = semaphore.TakeAsync("eve", Limit);
+        Task<IDisposable> other = semaphore.TakeAsync("bob", Limit);
 
-        semaphore.Leave("eve");
+        first.Dispose();
 
         (await Task.WhenAny(second, other)).ShouldBe(other);
-        semaphore.Leave("bob");
+        (await other).Dispose();
         await second;
     }
 
@@ -25,22 +25,22 @@ public sealed class FairSemaphoreTests
     public async Task One_user_leaves_permits_for_the_others()
     {
         var semaphore = new FairSemaphore(2, 1);
-        await semaphore.EnterAsync("eve", Limit);
+        await semaphore.TakeAsync("eve", Limit);
 
-        semaphore.EnterAsync("eve", Limit).IsCompleted.ShouldBeFalse();
-        semaphore.EnterAsync("bob", Limit).IsCompleted.ShouldBeTrue();
-        semaphore.EnterAsync("ann", Limit).IsCompleted.ShouldBeFalse();
+        semaphore.TakeAsync("eve", Limit).IsCompleted.ShouldBeFalse();
+        semaphore.TakeAsync("bob", Limit).IsCompleted.ShouldBeTrue();
+        semaphore.TakeAsync("ann", Limit).IsCompleted.ShouldBeFalse();
     }
 
     [Fact]
     public async Task A_request_that_is_cancelled_takes_no_place()
     {
         var semaphore = new FairSemaphore(1, 1);
-        await semaphore.EnterAsync("eve", Limit);
-        await Should.ThrowAsync<OperationCanceledException>(semaphore.EnterAsync("bob", new CancellationToken(canceled: true)));
+        IDisposable first = await semaphore.TakeAsync("eve", Limit);
+        await Should.ThrowAsync<OperationCanceledException>(semaphore.TakeAsync("bob", new CancellationToken(canceled: true)));
 
-        semaphore.Leave("eve");
+        first.Dispose();
 
-        semaphore.EnterAsync("ann", Limit).IsCompleted.ShouldBeTrue();
+        semaphore.TakeAsync("ann", Limit).IsCompleted.ShouldBeTrue();
     }
 }

@@ -2,6 +2,7 @@ using RaftMQ.Queues;
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
+using RaftMQ.Replica.Peers;
 using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Replica.Tests.Batches;
@@ -111,6 +112,25 @@ public sealed class SlowClientTests
         list.Result.Outcome.ShouldBe(RequestOutcome.OutcomeUnknown);
     }
 
+    [Fact]
+    public void Only_the_sent_part_of_a_list_that_times_out_has_an_unknown_outcome()
+    {
+        PendingOperation known = Broadcast("heavy");
+        _cluster.Until(() => known.HasEnded);
+        PendingOperation list = Broadcast("heavy", wantsEachResult: true);
+        _cluster.Until(() => Stored > ListLength);
+        _cluster.Changes = message => message is BatchMessage ? [] : [message];
+
+        _cluster.Until(() => list.HasEnded);
+
+        RequestOutcome[] outcomes = [.. Enumerable.Range(0, ListLength).Select(place => list.Result.OfPublish(place).Outcome)];
+        outcomes.Distinct().ShouldBe([RequestOutcome.Replied, RequestOutcome.OutcomeUnknown, RequestOutcome.Overloaded]);
+        outcomes.Count(outcome => outcome == RequestOutcome.Replied).ShouldBe((int)Stored - ListLength);
+        _cluster.Changes = message => [message];
+        _cluster.Pass(5_000);
+        outcomes.Count(outcome => outcome != RequestOutcome.Overloaded).ShouldBe((int)Stored - ListLength);
+    }
+
     private RequestResult Do<T>(T operation)
         where T : IOperation => _cluster.Do(_node, QueueRequest.Of(operation)).Reply;
 
@@ -121,7 +141,7 @@ public sealed class SlowClientTests
             Client = new RequestClient(queue.VirtualHost, "calm"),
         });
 
-    private PendingOperation Broadcast(string connection)
+    private PendingOperation Broadcast(string connection, bool wantsEachResult = false)
     {
         var list = new RequestList();
         for (int i = 0; i < ListLength; i++)
@@ -129,6 +149,7 @@ public sealed class SlowClientTests
             list.Add(new Publish(new MessageContent("amq.fanout"u8.ToArray(), default, BitConverter.GetBytes(_published++))));
         }
 
-        return _cluster.Submit(_node, QueueRequest.Of(list) with { Client = new RequestClient(0, connection) });
+        return _cluster.Submit(
+            _node, QueueRequest.Of(list) with { Client = new RequestClient(0, connection), WantsEachResult = wantsEachResult });
     }
 }

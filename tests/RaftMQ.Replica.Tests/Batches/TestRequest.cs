@@ -18,6 +18,8 @@ internal sealed class TestRequest(string name, byte[] encoded) : IBatchedRequest
 
     public int AppliedCount { get; set; }
 
+    public int SentCount { get; set; }
+
     public int Messages { get; init; } = 1;
 
     public bool HasEnded { get; set; }

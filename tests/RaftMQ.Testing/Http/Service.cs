@@ -85,7 +85,7 @@ internal sealed class Service(TestCluster cluster, uint node = 1) : IAsyncDispos
 
         // A node opens its run with its first request, and the leader sets the memory limit. Both write entries of their own.
         await TestCluster.EventuallyAsync(() => cluster.QueuesOf(1).Status.Limits?.MaxMemoryBytes <= MemoryBudgetBytes);
-        await cluster.QueuesOf(1).SubmitAsync(QueueRequest.Of(new SetPrefetch(1, 1)), default);
+        await cluster.QueuesOf(1).SubmitAsync(QueueRequest.Of(new SetPrefetch(1, 1)), null, default);
         return cluster;
     }
 

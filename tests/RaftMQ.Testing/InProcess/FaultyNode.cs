@@ -56,7 +56,7 @@ public sealed class FaultyNode(RaftNode node, TimeProvider clock) : IQueueServic
 
     public (int Count, long Bytes) RequestsUnderWay
     {
-        get => _underWay ?? node.RequestsUnderWay;
+        get => _underWay ?? node.Window.InFlight;
         set => _underWay = value;
     }
 

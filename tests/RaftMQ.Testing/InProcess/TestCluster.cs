@@ -138,7 +138,7 @@ public sealed class TestCluster : IAsyncDisposable, ILoggerFactory
     public async Task CreateHostAsync(string name)
     {
         QueueRequest create = QueueRequest.Of(new CreateVirtualHost(Utf8Text.Of(name)));
-        (await QueuesOf(1).SubmitAsync(create, default)).Outcome.ShouldBe(RequestOutcome.Replied);
+        (await QueuesOf(1).SubmitAsync(create, null, default)).Outcome.ShouldBe(RequestOutcome.Replied);
     }
 
     /// <summary>

@@ -47,7 +47,7 @@ internal sealed class ModelConsuming(ModelEngine engine)
             engine.Results.Deliveries[first..].ForEach(delivery => queue.LeaveGroup(queue.Find(delivery.Message.Position)!));
         }
 
-        uint left = receive.Consumer == 0 ? 0 : (uint)queue.Messages.Count(message => message.Holder is 0 or Holder.Blocked);
+        uint left = (uint)queue.Messages.Count(message => message.Holder is 0 or Holder.Blocked);
         return new RequestResult { Received = new(queue.Id, first, count, left) };
     }
 

@@ -54,17 +54,9 @@ internal static class DefinitionRoutes
 
     private static async Task<ImportReport> ImportInTurnAsync(HttpContext context, JsonElement document, ImportOptions options)
     {
-        string user = context.Caller().Login.User;
-        await context.Service().Imports.EnterAsync(user, context.RequestAborted);
-        try
-        {
-            string? host = context.HasHost() ? context.RouteText("vhost") : null;
-            return await DefinitionImport.RunAsync(context.Session(), document, options, host);
-        }
-        finally
-        {
-            context.Service().Imports.Leave(user);
-        }
+        using IDisposable turn = await context.Service().Imports.TakeAsync(context.Caller().Login.User, context.RequestAborted);
+        string? host = context.HasHost() ? context.RouteText("vhost") : null;
+        return await DefinitionImport.RunAsync(context.Session(), document, options, host);
     }
 
     private static bool IsSet(IQueryCollection query, string name) => query.ContainsKey(name) && $"{query[name]}" switch

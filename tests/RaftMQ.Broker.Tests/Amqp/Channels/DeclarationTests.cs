@@ -39,7 +39,7 @@ public sealed class DeclarationTests : ChannelTest
         foreach (string queue in (string[])["a", "b", "c"])
         {
             QueueRequest declare = QueueRequest.Of(new DeclareQueue(QueueName.Of(queue), QueueSettings.Default));
-            refusals.Add((await Cluster.QueuesOf(1).SubmitAsync(declare, default)).Reply.Refusal);
+            refusals.Add((await Cluster.QueuesOf(1).SubmitAsync(declare, null, default)).Reply.Refusal);
         }
 
         refusals.ShouldBe([Refusal.None, Refusal.None, Refusal.SettingsDiffer]);

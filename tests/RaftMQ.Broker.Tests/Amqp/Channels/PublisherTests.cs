@@ -142,7 +142,7 @@ public sealed class PublisherTests : ChannelTest
         await Cluster.CreateHostAsync("test");
         await using IConnection connection = await Cluster.ConnectAsync(virtualHost: "test");
         IChannel channel = await connection.CreateChannelAsync(new CreateChannelOptions(true, false));
-        await Cluster.QueuesOf(1).SubmitAsync(QueueRequest.Of(new DeleteVirtualHost(Utf8Text.Of("test"))), default);
+        await Cluster.QueuesOf(1).SubmitAsync(QueueRequest.Of(new DeleteVirtualHost(Utf8Text.Of("test"))), null, default);
 
         await channel.BasicPublishAsync("", "a", "one"u8.ToArray());
 

@@ -162,7 +162,7 @@ public sealed class StreamConsumerTests : ChannelTest
         // The first read finds the messages, and the second one loads them.
         int reads = 0;
         Cluster.Node.BeforeLoad = () =>
-            ++reads == 2 ? Cluster.QueuesOf(1).SubmitAsync(purge, default).AsTask() : Task.CompletedTask;
+            ++reads == 2 ? Cluster.QueuesOf(1).SubmitAsync(purge, null, default).AsTask() : Task.CompletedTask;
         await ConsumeAsync("s", "c", _first);
 
         await WhenDeliveredAsync(2);

@@ -50,7 +50,7 @@ public sealed class CutOffNodeTests
         await using CancellationTokenRegistration delay = period.Ended.Register(() => mayClose.Task.Wait(TestCluster.Patience));
         period.End();
         var publish = new Publish(MessageContent.For(QueueName.Of("a"), "one"u8.ToArray()));
-        await cluster.QueuesOf(1).SubmitAsync(QueueRequest.Of(publish), default);
+        await cluster.QueuesOf(1).SubmitAsync(QueueRequest.Of(publish), null, default);
         await TestCluster.EventuallyAsync(() => received > 0 || cluster.Node.Settles > 0);
         mayClose.SetResult();
 

@@ -111,6 +111,18 @@ public sealed class ManagementApiTests
         (await service.Get(Queue)).Json.GetProperty("messages").GetInt32().ShouldBe(0);
     }
 
+    [Fact]
+    public async Task A_get_says_after_each_message_how_many_are_left()
+    {
+        await using Service service = await StartAsync(Service.SmallLimits);
+        await service.Put(Queue);
+        await service.Post("/v1/queues/jobs/messages", """{"messages":[{"body":"1"},{"body":"2"},{"body":"3"},{"body":"4"}]}""");
+
+        Reply reply = await service.Post(Queue + "/get", """{"count":2,"ackmode":"ack_requeue_true"}""");
+
+        reply.Json.EnumerateArray().Select(message => message.GetProperty("message_count").GetInt32()).ShouldBe([3, 2]);
+    }
+
     [CiFact]
     public async Task A_get_returns_as_many_messages_as_it_asks_for_or_is_refused()
     {

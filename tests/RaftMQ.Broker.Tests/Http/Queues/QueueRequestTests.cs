@@ -200,6 +200,20 @@ public sealed class QueueRequestTests
     }
 
     [Fact]
+    public async Task After_an_unknown_outcome_the_rest_of_a_list_is_certainly_not_published()
+    {
+        await using Service service = await Service.StartAsync(EngineLimits.Default);
+        service.Node.Prescribed = new OperationResult(RequestOutcome.OutcomeUnknown, null);
+        var messages = Enumerable.Repeat(new { body = "" }, 300);
+
+        Reply reply = await service.Post(Jobs + "/messages", JsonSerializer.Serialize(new { messages }));
+
+        (reply.Reason, service.Node.Refused).ShouldBe(("outcome-unknown", 1));
+        reply.Json.GetProperty("messages").EnumerateArray().Select(result => $"{result.GetProperty("error").GetProperty("code")}")
+            .ShouldBe([.. Enumerable.Repeat("outcome-unknown", 256), .. Enumerable.Repeat("no-leader", 44)]);
+    }
+
+    [Fact]
     public async Task A_list_with_a_refused_message_has_a_result_for_each_and_can_be_repeated_with_its_key()
     {
         const string List = """{"messages":[{"body":"one"},{"body":"two"}]}""";

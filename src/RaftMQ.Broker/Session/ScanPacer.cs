@@ -1,10 +1,10 @@
 namespace RaftMQ.Broker;
 
 /// <summary>
-/// Limits scans: reads whose time on the replica's thread grows with the state. Scans run one at a time, with a pause after
-/// each. They wait and are never refused, and users take turns.
+/// Spreads scans over time. A scan is a read whose time on the replica's thread grows with the state. Users take turns, and each
+/// turn includes a pause after its scan. Scans wait and are never refused.
 /// </summary>
-internal sealed class ScanLimiter
+internal sealed class ScanPacer
 {
     /// <summary>
     /// The pause after a scan, as a multiple of the scan's duration. So scans get at most a third of the replica's time.
@@ -31,9 +31,9 @@ internal sealed class ScanLimiter
         string user, Func<QueueEngine, TFound> scan, Func<Func<QueueEngine, TFound>, ValueTask<TResult>> read,
         CancellationToken cancellation)
     {
-        await _turns.EnterAsync(user, cancellation);
+        IDisposable turn = await _turns.TakeAsync(user, cancellation);
         var work = new TaskCompletionSource<TimeSpan>(TaskCreationOptions.RunContinuationsAsynchronously);
-        _ = PauseAndLeaveAsync(user, work.Task);
+        _ = PauseAndLeaveAsync(turn, work.Task);
         try
         {
             return await read(state =>
@@ -50,7 +50,7 @@ internal sealed class ScanLimiter
         }
     }
 
-    private async Task PauseAndLeaveAsync(string user, Task<TimeSpan> work)
+    private async Task PauseAndLeaveAsync(IDisposable turn, Task<TimeSpan> work)
     {
         _owedPause += await work * PausePerWork;
         if (_owedPause >= _shortestPause)
@@ -59,6 +59,6 @@ internal sealed class ScanLimiter
             _owedPause = TimeSpan.Zero;
         }
 
-        _turns.Leave(user);
+        turn.Dispose();
     }
 }

@@ -1,15 +1,15 @@
 namespace RaftMQ.Amqp.Connections;
 
 /// <summary>
-/// Admits connections and channels. It checks the limits of the user and of the virtual host in the whole cluster, the limit of a
-/// user on this node, and the virtual host's share of this node.
+/// Applies the quotas of connections and channels after the login: those of the user and of the virtual host in the whole
+/// cluster, that of a user on this node, and the virtual host's share of this node.
 /// </summary>
-internal sealed class ClientLimits
+internal sealed class ConnectionQuotas
 {
     private readonly ClientCounts _counts;
     private readonly AccessOptions _access;
 
-    public ClientLimits(MessageBroker broker, AmqpOptions options)
+    public ConnectionQuotas(MessageBroker broker, AmqpOptions options)
     {
         (_counts, _access) = (broker.Clients.Counts, broker.Options);
         _counts.Limits[Resource.Connections] = options.MaxConnections;

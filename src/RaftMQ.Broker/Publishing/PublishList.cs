@@ -1,0 +1,88 @@
+using Microsoft.Extensions.ObjectPool;
+
+namespace RaftMQ.Broker.Publishing;
+
+/// <summary>
+/// Messages of one client that go to the node as one request. All protocols publish in the same steps:
+/// <see cref="BrokerSession.CheckPublishAsync"/>, <see cref="TryAdd"/>, <see cref="SubmitAsync"/>, <see cref="TakeResultAsync"/>.
+/// </summary>
+/// <param name="epoch">See <see cref="PublishPause.Epoch"/>; null for a client that is never paused.</param>
+internal sealed class PublishList(BrokerSession session, RequestClient client, uint? epoch = null)
+{
+    public const int MaxMessages = 256;
+
+    /// <summary>A larger message is sent alone.</summary>
+    private const int MaxBytes = 32 * 1024;
+
+    /// <summary>An encoder keeps up to 64 KiB, and only a few of a node's publishers need an encoder at the same time.</summary>
+    private static readonly ObjectPool<RequestList> _encoders = ObjectPool.Create<RequestList>();
+
+    private RequestList? _encoder = _encoders.Get();
+    private byte[]? _key;
+    private QueueRequest _request;
+    private ValueTask<OperationResult> _result;
+
+    public PublishFence? Fence { get; init; }
+
+    public bool WantsEachResult { get; init; }
+
+    /// <summary>Reading the request closes the list: it takes no more messages afterwards.</summary>
+    public ref readonly QueueRequest Request => ref Close();
+
+    public bool IsSubmitted { get; private set; }
+
+    /// <summary>Whether <see cref="TakeResultAsync"/> would not wait.</summary>
+    public bool HasResult => _result.IsCompleted;
+
+    /// <summary>
+    /// Copies a message into the list, unless the list is full. A message with an idempotency key fills a list, because the
+    /// replica needs the key of a request: it repeats the request after a snapshot, and admits a retry on a full disk.
+    /// </summary>
+    /// <exception cref="ArgumentException">A field is outside its limits.</exception>
+    public bool TryAdd(in Publish message, byte[]? key = null)
+    {
+        if (_encoder!.Count > 0
+            && (_key is not null || _encoder.Count == MaxMessages || _encoder.Bytes + message.Content.EncodedBytes > MaxBytes))
+        {
+            Close();
+            return false;
+        }
+
+        _encoder.Add(message, epoch, _key = key);
+        return true;
+    }
+
+    /// <summary>Waits until the node's window has space (backpressure), and submits the list.</summary>
+    /// <param name="stopWaiting">Ends the wait for the window with an <see cref="OperationCanceledException"/>.</param>
+    /// <param name="cancellation">Drops the submitted list, unless the node has sent it to the leader.</param>
+    public async ValueTask SubmitAsync(CancellationToken stopWaiting, CancellationToken cancellation)
+    {
+        await session.Node.Window.EnterAsync(Request, stopWaiting);
+        (_result, IsSubmitted) = (session.SubmitAsync(_request, cancellation), true);
+    }
+
+    /// <summary>Waits for the result of a submitted list, and frees its space in the window. Call this exactly once.</summary>
+    public async ValueTask<OperationResult> TakeResultAsync()
+    {
+        try
+        {
+            return await _result;
+        }
+        finally
+        {
+            session.Node.Window.Leave(_request);
+        }
+    }
+
+    private ref readonly QueueRequest Close()
+    {
+        if (_encoder is { } encoder)
+        {
+            _request = QueueRequest.Of(encoder, _key) with { Client = client, Fence = Fence, WantsEachResult = WantsEachResult };
+            _encoder = null;
+            _encoders.Return(encoder);
+        }
+
+        return ref _request;
+    }
+}
