@@ -20,14 +20,14 @@ internal sealed class ClusterCall : IDisposable
         _report = CommandConsole.Error.WriteLine;
     }
 
-    /// <summary>Creates a client of its own, without a login.</summary>
+    /// <summary>Creates a client of its own, by default without a login.</summary>
     /// <param name="nodes">Client addresses, in the order in which they are tried.</param>
     /// <param name="advice">What the user can do if no node responds.</param>
     /// <param name="report">Receives the lines of progress; by default they go to standard error.</param>
-    public ClusterCall(IReadOnlyList<Uri> nodes, string advice, Action<string>? report = null)
+    public ClusterCall(IReadOnlyList<Uri> nodes, string advice, Action<string>? report = null, ClientCredentials? login = null)
     {
         _report = report ?? CommandConsole.Error.WriteLine;
-        Api = new ApiClient(nodes, ClientCredentials.None, _report)
+        Api = new ApiClient(nodes, login ?? ClientCredentials.None, _report)
         {
             Advice = advice,
             ExplainNoLeader = ClusterText.WithMissing,
