@@ -87,6 +87,7 @@ internal sealed class FrameReader(PipeReader input, AmqpConnection connection)
     /// <param name="onRead">Runs after all received frames are handled.</param>
     private async Task ReadAsync(Func<Frame, ValueTask<bool>> handle, Func<Task> onRead)
     {
+        _memory.Time?.Enter();
         while (true)
         {
             _isWaiting = true;
@@ -101,7 +102,8 @@ internal sealed class FrameReader(PipeReader input, AmqpConnection connection)
                 while (goesOn && !_memory.IsEvicted && Frame.TryRead(ref buffer, connection.MaxFrameBytes, out Frame frame))
                 {
                     _memory.PartialFrameSince = 0;
-                    ValueTask<bool> handled = handle(frame);
+                    Task turn = TimeSlices.YieldAsync();
+                    ValueTask<bool> handled = turn.IsCompleted ? handle(frame) : HandleAfterAsync(turn, frame);
                     if (!handled.IsCompleted)
                     {
                         // Count the payload twice more: it may have been copied out of the buffer, and again into a request.
@@ -136,6 +138,12 @@ internal sealed class FrameReader(PipeReader input, AmqpConnection connection)
             {
                 return;
             }
+        }
+
+        async ValueTask<bool> HandleAfterAsync(Task turn, Frame frame)
+        {
+            await turn;
+            return await handle(frame);
         }
     }
 

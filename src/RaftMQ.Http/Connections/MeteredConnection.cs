@@ -86,6 +86,8 @@ public sealed class MeteredConnection : IDisposable
             throw Closing(Overloaded(Memory.Shortage));
         }
 
+        Memory.Time?.Enter();
+
         // Only during the request: a client whose idle connection is closed loses nothing.
         Memory.IsConsumer = RouteConventions.IsEssential(context);
         if (Memory.MustNotGrow && !Memory.IsConsumer)
@@ -191,15 +193,19 @@ public sealed class MeteredConnection : IDisposable
 
         public override async ValueTask<ReadResult> ReadAsync(CancellationToken cancellationToken = default)
         {
+            ReadResult read;
             connection.Memory.PartialFrameSince = connection.Memory.Budget.Clock.GetTimestamp();
             try
             {
-                return Pay(await body.ReadAsync(cancellationToken));
+                read = Pay(await body.ReadAsync(cancellationToken));
             }
             finally
             {
                 connection.Memory.PartialFrameSince = 0;
             }
+
+            await TimeSlices.YieldAsync();
+            return read;
         }
 
         public override bool TryRead(out ReadResult result)
@@ -318,7 +324,14 @@ public sealed class MeteredConnection : IDisposable
         {
             (heldBytes, _unflushedBytes) = (heldBytes + _unflushedBytes, 0);
             ValueTask<FlushResult> flush = _body.Writer.FlushAsync(cancellation);
-            return flush.IsCompleted ? flush : WaitForClientAsync(flush.AsTask(), heldBytes);
+            return flush.IsCompleted ? YieldAsync(flush) : WaitForClientAsync(flush.AsTask(), heldBytes);
+
+            static async ValueTask<FlushResult> YieldAsync(ValueTask<FlushResult> flushed)
+            {
+                FlushResult result = await flushed;
+                await TimeSlices.YieldAsync();
+                return result;
+            }
         }
 
         private async ValueTask<FlushResult> WaitForClientAsync(Task<FlushResult> flush, long heldBytes)

@@ -16,6 +16,7 @@ internal static class AccessMiddleware
         HttpService service = request.Service;
         BrokerSession session = request.Session = await service.Access.LogInAsync(ReadCredentials(context, requirement), request);
         MeteredConnection.Of(context).Admit(context, session.Caller);
+        await TimeSlices.YieldAsync();
         RoutePaths.DecodeValues(context);
         if (VirtualHostInQuery(context) is { } host)
         {

@@ -213,6 +213,9 @@ public sealed class ByteBudget(long limit, TimeProvider clock)
             : $"the connections of this {(_tenant.User is null ? "vhost" : "user")} hold their share of "
                 + $"{_budget.Limit} bytes (budgets.clientBytes)";
 
+        /// <summary>The tenant's time on the thread pool; null after an eviction.</summary>
+        public TimeSlices? Time => Account?.Time;
+
         /// <summary>The timestamp since which the send buffer is full; 0 if it is not.</summary>
         public long BlockedSince { get; set; }
 
@@ -465,6 +468,8 @@ public sealed class ByteBudget(long limit, TimeProvider clock)
         public Tenant Tenant => tenant;
 
         public MemoryUsage Usage { get; } = new();
+
+        public TimeSlices Time { get; } = new();
 
         public HashSet<Holder> Holders { get; } = [];
 

@@ -1,0 +1,73 @@
+using System.Diagnostics;
+using RaftMQ.Node.Limits;
+
+namespace RaftMQ.Node.Tests.Limits;
+
+public sealed class TimeSlicesTests
+{
+    private static readonly TimeSpan _longerThanASlice = TimeSpan.FromMilliseconds(3);
+
+    [Fact]
+    public void Work_of_no_tenant_never_waits()
+    {
+        Work();
+
+        TimeSlices.YieldAsync().ShouldBeSameAs(Task.CompletedTask);
+    }
+
+    [Fact]
+    public async Task Work_after_an_await_counts_for_all_connections_of_the_tenant()
+    {
+        var tenant = new TimeSlices();
+
+        await Task.Run(async () =>
+        {
+            tenant.Enter();
+            await Task.Yield();
+            Work();
+            await Task.Yield();
+        });
+
+        Task turn = await Task.Run<Task>(() =>
+        {
+            tenant.Enter();
+            return TimeSlices.YieldAsync();
+        });
+        turn.ShouldNotBeSameAs(Task.CompletedTask);
+        await turn;
+    }
+
+    [Fact]
+    public async Task Many_busy_connections_of_a_tenant_do_not_stand_before_a_neighbour()
+    {
+        const int Connections = 300;
+        var tenant = new TimeSlices();
+        int done = 0;
+        Task[] connections = [.. Enumerable.Range(0, Connections).Select(_ => RunOnPool(async () =>
+        {
+            tenant.Enter();
+            await TimeSlices.YieldAsync();
+            Work();
+            Interlocked.Increment(ref done);
+        }))];
+
+        int doneBeforeNeighbour = 0;
+        await RunOnPool(() => Task.FromResult(doneBeforeNeighbour = Volatile.Read(ref done)));
+
+        doneBeforeNeighbour.ShouldBeLessThan(Connections * 3 / 4);
+        await Task.WhenAll(connections);
+    }
+
+    /// <summary>Uses the common queue of the pool, as the events of sockets do.</summary>
+    private static Task RunOnPool(Func<Task> work) =>
+        Task.Factory.StartNew(work, CancellationToken.None, TaskCreationOptions.PreferFairness, TaskScheduler.Default).Unwrap();
+
+    private static void Work()
+    {
+        long began = Stopwatch.GetTimestamp();
+        while (Stopwatch.GetElapsedTime(began) < _longerThanASlice)
+        {
+            Thread.SpinWait(100);
+        }
+    }
+}
