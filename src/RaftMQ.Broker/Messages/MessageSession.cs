@@ -211,7 +211,7 @@ public sealed class MessageSession(BrokerSession session)
                 continue;
             }
 
-            await lists[i].SubmitAsync(session.Aborted, cancellation);
+            await lists[i].SendAsync(session.Aborted, cancellation);
             results[i] = TakeResultAsync(lists[i]);
         }
 

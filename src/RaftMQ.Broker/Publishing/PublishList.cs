@@ -4,7 +4,7 @@ namespace RaftMQ.Broker.Publishing;
 
 /// <summary>
 /// Messages of one client that go to the node as one request. All protocols publish in the same steps:
-/// <see cref="BrokerSession.CheckPublishAsync"/>, <see cref="TryAdd"/>, <see cref="SubmitAsync"/>, <see cref="TakeResultAsync"/>.
+/// <see cref="BrokerSession.CheckPublishAsync"/>, <see cref="TryAdd"/>, <see cref="SendAsync"/>, <see cref="TakeResultAsync"/>.
 /// </summary>
 /// <param name="epoch">See <see cref="PublishPause.Epoch"/>; null for a client that is never paused.</param>
 internal sealed class PublishList(BrokerSession session, RequestClient client, uint? epoch = null)
@@ -55,7 +55,7 @@ internal sealed class PublishList(BrokerSession session, RequestClient client, u
     /// <summary>Waits until the node's window has space (backpressure), and submits the list.</summary>
     /// <param name="stopWaiting">Ends the wait for the window with an <see cref="OperationCanceledException"/>.</param>
     /// <param name="cancellation">Drops the submitted list, unless the node has sent it to the leader.</param>
-    public async ValueTask SubmitAsync(CancellationToken stopWaiting, CancellationToken cancellation)
+    public async ValueTask SendAsync(CancellationToken stopWaiting, CancellationToken cancellation)
     {
         await session.Node.Window.EnterAsync(Request, stopWaiting);
         (_result, IsSubmitted) = (session.SubmitAsync(_request, cancellation), true);

@@ -151,7 +151,7 @@ public sealed class Publisher
         }
         else
         {
-            await list.SubmitAsync(CancellationToken.None, CancellationToken.None);
+            await list.SendAsync(CancellationToken.None, CancellationToken.None);
         }
 
         _pending.Writer.TryWrite(list);
@@ -275,7 +275,7 @@ public sealed class Publisher
     /// <summary>A later list may take the window first. Only this loop frees that list, so it must not just wait.</summary>
     private async ValueTask<OperationResult> SubmitRetryAsync(PublishList retry, PausedPublishes paused)
     {
-        Task submitted = retry.SubmitAsync(CancellationToken.None, CancellationToken.None).AsTask();
+        Task submitted = retry.SendAsync(CancellationToken.None, CancellationToken.None).AsTask();
         while (!submitted.IsCompleted)
         {
             await JoinAsync(paused);
