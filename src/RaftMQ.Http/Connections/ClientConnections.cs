@@ -66,7 +66,8 @@ public sealed partial class ClientConnections(HttpOptions options, ByteBudget me
     /// </summary>
     public ConnectionDelegate Bound(ConnectionDelegate next, ConnectionDelegate refuse) => async connection =>
     {
-        if (_gate.TryEnter(remote: null) is not { } ticket)
+        void GiveWay() => connection.Abort(new ConnectionAbortedException("it has not logged in, and the port is full"));
+        if (_gate.TryEnter(remote: null, GiveWay) is not { } ticket)
         {
             await refuse(connection);
             return;

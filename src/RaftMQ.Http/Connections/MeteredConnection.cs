@@ -76,7 +76,7 @@ public sealed class MeteredConnection : IDisposable
     internal void Admit(HttpContext context, Caller caller)
     {
         string user = caller.Login.User;
-        if (caller.Role != UserRole.Admin && !_ticket.TryAssign(user, out int own))
+        if (!_ticket.TryAssign(user, hasShare: caller.Role != UserRole.Admin, out int own))
         {
             throw Closing(Overloaded($"{user} has {own} connections, its share of http.maxConnections"));
         }

@@ -242,6 +242,29 @@ public sealed class GreedyClientTests : IAsyncDisposable
         await UntilAsync(async () => (await _node.As("eve").Get("/v1/whoami")).Status == 200);
     }
 
+    [Fact]
+    public async Task Connections_without_a_login_give_way_to_users()
+    {
+        await StartAsync(new HttpOptions { MaxConnections = 40 });
+        TcpClient earlier = await SendAsync("bob", "GET /v1/whoami");
+        await StatusOfAsync(earlier);
+        for (int i = 0; i < 50; i++)
+        {
+            TcpClient anonymous = await ConnectAsync();
+            await anonymous.GetStream().WriteAsync("GET /healthz/live HTTP/1.1\r\nHost: t\r\n\r\n"u8.ToArray(), _limit.Token);
+            await StatusOfAsync(anonymous);
+        }
+
+        for (int i = 0; i < 20; i++)
+        {
+            (await StatusOfAsync(await SendAsync("bob", "GET /v1/whoami"))).ShouldBe("200");
+        }
+
+        await earlier.GetStream().WriteAsync(HeadOf("bob", "GET /v1/nothing", contentLength: 0), _limit.Token);
+        using var lines = new StreamReader(earlier.GetStream());
+        await UntilAsync(async () => (await lines.ReadLineAsync(_limit.Token)).ShouldNotBeNull().Contains("HTTP/1.1 404"));
+    }
+
     public async ValueTask DisposeAsync()
     {
         _clients.ForEach(client => client.Dispose());
