@@ -58,7 +58,9 @@ internal sealed class PublishList(BrokerSession session, RequestClient client, u
     public async ValueTask SendAsync(CancellationToken stopWaiting, CancellationToken cancellation)
     {
         await session.Node.Window.EnterAsync(Request, stopWaiting);
+#pragma warning disable CA2012 // TakeResultAsync awaits the result once. A Task would cost an allocation and a work item.
         (_result, IsSubmitted) = (session.SubmitAsync(_request, cancellation), true);
+#pragma warning restore CA2012
     }
 
     /// <summary>Waits for the result of a submitted list, and frees its space in the window. Call this exactly once.</summary>
