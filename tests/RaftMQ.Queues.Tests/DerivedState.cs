@@ -19,7 +19,7 @@ internal static class DerivedState
             };
             yield return new
             {
-                Consumers = string.Join(',', consumers.All()),
+                Consumers = string.Join(',', consumers.Ids()),
                 Next = consumers.Next(queue, idle: false),
                 Idle = consumers.Next(queue, idle: true),
                 consumers.FirstEnded,
