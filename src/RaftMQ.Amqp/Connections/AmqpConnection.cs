@@ -346,7 +346,6 @@ internal sealed class AmqpConnection : IConnectedClient, IDisposable
         {
             // Update the counts before connection.close-ok, so that a client at its limit can connect again at once.
             Handler.Quotas.Remove(Session, Resource.Connections);
-            Handler.Quotas.Remove(Session, Resource.Channels, _frames.Channels.Count());
         }
 
         await Task.WhenAll(_frames.Channels.Select(channel => channel.EndWithConnectionAsync()));
@@ -372,6 +371,7 @@ internal sealed class AmqpConnection : IConnectedClient, IDisposable
         if (_listed is not null)
         {
             await Session.EndAsync();
+            _frames.RemoveChannels();
         }
 
         if (_frames.LastMethod == AmqpMethod.ConnectionClose)

@@ -83,6 +83,16 @@ internal sealed class FrameReader(PipeReader input, AmqpConnection connection)
         return true;
     }
 
+    /// <summary>
+    /// Frees the channels of an ended session. Their quota bounds their memory, so both end together, also if the socket stays.
+    /// </summary>
+    public void RemoveChannels()
+    {
+        connection.Handler.Quotas.Remove(connection.Session, Resource.Channels, _channels.Count);
+        _channels.Clear();
+        _used.Clear();
+    }
+
     /// <param name="handle">Handles a frame, whose payload is valid until the task ends. Returns false to stop reading.</param>
     /// <param name="onRead">Runs after all received frames are handled.</param>
     private async Task ReadAsync(Func<Frame, ValueTask<bool>> handle, Func<Task> onRead)

@@ -12,10 +12,7 @@ internal sealed class PausedPublishes : IDisposable
     /// </summary>
     private const int PlaceBytes = 320;
 
-    /// <summary>
-    /// The memory that is counted for the publisher and its connection, in bytes. Paused messages keep both allocated, even after
-    /// the client has disconnected.
-    /// </summary>
+    /// <summary>The memory that is counted for the publisher's loop and its retry, in bytes.</summary>
     private const int OwnerBytes = 16 * 1024;
 
     private readonly PublishPause _pause;

@@ -169,6 +169,9 @@ public sealed class ByteBudget(long limit, TimeProvider clock)
 
         /// <summary>All buffered bytes. Only those beyond <see cref="FixedBytes"/> are in <see cref="Usage"/>.</summary>
         private long _bufferedBytes;
+
+        /// <summary>What a disposed holder had besides its paused publishes, and those publishes.</summary>
+        private (long Connection, long Publishes) _remains;
         private volatile bool _isEvicted;
         private bool _isShed;
         private bool _isDisposed;
@@ -376,12 +379,13 @@ public sealed class ByteBudget(long limit, TimeProvider clock)
             }
         }
 
-        /// <summary>Frees all memory. Only paused publishes still count afterwards, because they outlive a connection.</summary>
+        /// <summary>Frees all memory. But paused publishes outlive a connection and refer to it, so they count with it.</summary>
         public void Dispose()
         {
             lock (_budget._gate)
             {
                 CancelLease();
+                _remains = _isDisposed ? _remains : (Usage.WithFixed - Usage[MemoryUse.Paused], Usage[MemoryUse.Paused]);
                 foreach (MemoryUse use in MemoryUsage.Uses.Where(use => use != MemoryUse.Paused))
                 {
                     Book(use, -Usage[use]);
@@ -415,7 +419,8 @@ public sealed class ByteBudget(long limit, TimeProvider clock)
             else if (use == MemoryUse.Paused)
             {
                 // A list that was in flight at the end may be paused later, and must count for the same tenant.
-                Book(use, bytes);
+                _remains.Publishes += bytes;
+                Book(use, (_remains.Publishes == 0 ? 0 : _remains.Publishes + _remains.Connection) - Usage[use]);
                 MoveTo(Usage[use] == 0 || _isEvicted ? null : _tenant);
             }
         }

@@ -89,14 +89,14 @@ public sealed class ByteBudgetTests
     }
 
     [Fact]
-    public void Paused_publishes_count_after_their_connection_has_ended()
+    public void Paused_publishes_count_with_their_connection_after_it_has_ended()
     {
         ByteBudget.Holder gone = Open(1, 50);
         gone.Add(100, MemoryUse.Paused);
         gone.Dispose();
         gone.Add(130, MemoryUse.Paused);
 
-        (_memory.UsedBytes, Open(1, 0).IsPauseBufferFull, Open(2, 0).IsPauseBufferFull).ShouldBe((230, true, false));
+        (_memory.UsedBytes, Open(1, 0).IsPauseBufferFull, Open(2, 0).IsPauseBufferFull).ShouldBe((280, true, false));
         gone.Add(-230, MemoryUse.Paused);
         _memory.UsedBytes.ShouldBe(0);
     }

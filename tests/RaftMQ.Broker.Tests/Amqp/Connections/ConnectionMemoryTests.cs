@@ -161,6 +161,23 @@ public sealed class ConnectionMemoryTests
     }
 
     [Fact]
+    public async Task A_closed_connection_keeps_no_channels_while_its_socket_stays_open()
+    {
+        await using TestCluster cluster = await StartAsync();
+        using var client = new RawConnection(cluster);
+        await client.SendAsync(RawClient.WithChannel().Written);
+        await client.ReadAsync(AmqpMethod.ChannelOpenOk);
+        Broker.IListedClient listed = cluster.Clients.All.Single();
+
+        var close = new FrameWriter();
+        close.Add(0, AmqpMethod.ConnectionClose, (ushort)200, "", (ushort)0, (ushort)0);
+        await client.SendAsync(close.Written);
+        await client.ReadAsync(AmqpMethod.ConnectionCloseOk);
+
+        listed.Channels.ShouldBeEmpty();
+    }
+
+    [Fact]
     public async Task Under_pressure_publishers_wait_and_consumers_go_on()
     {
         await using TestCluster cluster = await StartAsync();
