@@ -11,7 +11,7 @@ public sealed class HeapWatch : IDisposable
     private const int StopGrowthFrom = 70;
     private const int CloseFrom = 80;
 
-    /// <summary>A measurement takes about 100 ms. So from this percentage, with garbage, large tenants stop without one.</summary>
+    /// <summary>A measurement takes 100 ms. So from this percentage, with garbage, large tenants stop without one.</summary>
     private const int StopAtOnceFrom = 80;
 
     /// <summary>A tenant is large in that sense if it holds more than this percentage of the heap.</summary>
