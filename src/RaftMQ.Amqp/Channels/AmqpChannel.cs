@@ -338,6 +338,7 @@ internal sealed class AmqpChannel
     private async ValueTask SettleAsync(AmqpMethod method, ReadOnlyMemory<byte> payload)
     {
         await _publishes.Publisher.SendAsync();
+        await Settlements.WhenSpaceAsync();
         var arguments = new ArgumentReader(payload);
         ulong tag = arguments.LongLong();
         byte flags = arguments.Octet();

@@ -13,6 +13,7 @@ public sealed class Settlements
 {
     private const int MaxReceipts = 1_000;
     private const int KeptCapacity = 16;
+    private const int MaxRetrying = 16;
 
     /// <summary>The maximum number of cancelled named readers whose late acknowledgements are still stored.</summary>
     private const int MaxStoppedCursors = 64;
@@ -46,6 +47,18 @@ public sealed class Settlements
 
     /// <summary>Completes when the acknowledgements that may still linger are stored.</summary>
     public Task Lingered => _lingering is { Count: > 0, Done: var done } ? done : Task.CompletedTask;
+
+    /// <summary>
+    /// Backpressure: waits while the node has no space for the client's earlier requests. Otherwise a client could leave it one
+    /// retry for each of its messages, which no budget counts.
+    /// </summary>
+    public async ValueTask WhenSpaceAsync()
+    {
+        while (_session.Retrying >= MaxRetrying && !_session.Client.IsDisconnected)
+        {
+            await Task.Delay(BrokerSession.RetryInterval, _session.Clock);
+        }
+    }
 
     /// <summary>Settles a message that this session has received. The permission is not checked again.</summary>
     public void Add(in DeliveryReceipt delivery, SettleOutcome outcome)

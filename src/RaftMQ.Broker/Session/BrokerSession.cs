@@ -14,6 +14,8 @@ public class BrokerSession
     /// <summary>The pause before a request is repeated that the node could not execute.</summary>
     internal static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(100);
 
+    private int _retrying;
+
     internal BrokerSession(MessageBroker broker, Caller caller, IClientConnection connection) =>
         (Broker, Caller, Connection) = (broker, caller, connection);
 
@@ -70,6 +72,9 @@ public class BrokerSession
     internal TimeProvider Clock => Broker.Clock;
 
     internal CancellationToken Aborted => Connection.Aborted;
+
+    /// <summary>How many requests of <see cref="SubmitWithRetryAsync"/> are repeated in the background.</summary>
+    internal int Retrying => Volatile.Read(ref _retrying);
 
     /// <summary>Sets <see cref="VirtualHost"/>. This method checks no permission; each later request does.</summary>
     public async Task UseVirtualHostAsync(string name)
@@ -296,11 +301,19 @@ public class BrokerSession
 
     private async Task RetryAsync(QueueRequest request, IDeliveryTarget? cancelled, long untilMs)
     {
-        do
+        Interlocked.Increment(ref _retrying);
+        try
         {
-            await Task.Delay(RetryInterval, Clock);
+            do
+            {
+                await Task.Delay(RetryInterval, Clock);
+            }
+            while (MustRetry(await SubmitAsync(request, CancellationToken.None, cancelled)) && Clock.NowMs() < untilMs);
         }
-        while (MustRetry(await SubmitAsync(request, CancellationToken.None, cancelled)) && Clock.NowMs() < untilMs);
+        finally
+        {
+            Interlocked.Decrement(ref _retrying);
+        }
     }
 }
 

@@ -81,9 +81,9 @@ public static class HttpLimits
         (int)Math.Clamp(clientBytes / 8, MaxBodyBytes(limits), LargestBodyBytes);
 
     /// <summary>
-    /// Returns the maximum size of a JSON body in bytes. This is <see cref="MaxBodyBytes"/>, capped at half of the budget for
-    /// clients, because a body is copied while it is parsed. The cap always allows twice the size of the largest message.
+    /// Returns the maximum size of a JSON body in bytes. This is <see cref="MaxBodyBytes"/>, capped at a quarter of the budget for
+    /// clients, because a body briefly needs four times its size. The cap always allows twice the size of the largest message.
     /// </summary>
     public static int MaxJsonBytes(EngineLimits limits, long clientBytes) => (int)Math.Min(
-        MaxBodyBytes(limits), Math.Max(clientBytes / 2, (2L * limits.MaxMessageBytes) + BodyOverheadBytes));
+        MaxBodyBytes(limits), Math.Max(clientBytes / 4, (2L * limits.MaxMessageBytes) + BodyOverheadBytes));
 }

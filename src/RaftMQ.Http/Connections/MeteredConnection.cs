@@ -23,6 +23,9 @@ public sealed class MeteredConnection : IDisposable
     /// <summary>What a response that waits for its client pays besides its bytes, for the objects of its handler.</summary>
     private const int HandlerBytes = 64 * 1024;
 
+    /// <summary>The objects of a request's header, without its text.</summary>
+    private const int BytesPerHeader = 128;
+
     private const long MaxListBytes = 16 * 1024 * 1024;
 
     private readonly ConnectionGate.Ticket _ticket;
@@ -94,6 +97,10 @@ public sealed class MeteredConnection : IDisposable
         {
             throw Overloaded(Memory.Shortage);
         }
+
+        int headerBytes = context.Request.Headers.Sum(
+            header => BytesPerHeader + (sizeof(char) * (header.Key.Length + header.Value.ToString().Length)));
+        Reserve(headerBytes > ByteBudget.SmallBytes ? headerBytes : 0);
 
         ProblemException Closing(ProblemException refusal)
         {

@@ -133,16 +133,6 @@ internal static class MessageRoutes
         };
     }
 
-    private static byte[] Decode(byte[] base64)
-    {
-        try
-        {
-            return Convert.FromBase64String(Encoding.UTF8.GetString(base64));
-        }
-        catch (FormatException)
-        {
-            throw new ProblemException(Problem.Of(
-                Reason.BadValue, "the payload is not Base64", "send it so, or with the payload_encoding string"));
-        }
-    }
+    private static byte[] Decode(byte[] base64) => JsonText.FromBase64(base64) ?? throw new ProblemException(
+        Problem.Of(Reason.BadValue, "the payload is not Base64", "send it so, or with the payload_encoding string"));
 }

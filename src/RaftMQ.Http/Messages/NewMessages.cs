@@ -152,17 +152,8 @@ internal readonly struct NewMessages(HttpRequest http, BrokerSession session, Ut
             : throw Refused("group", "the group is empty", "name a group, or leave the field out");
     }
 
-    private static byte[] Decode(Utf8String base64)
-    {
-        if (!Base64.IsValid(base64.Bytes, out int length))
-        {
-            throw Refused("bodyBase64", "the field \"bodyBase64\" is not Base64", "send the body as RFC 4648, section 4, says");
-        }
-
-        byte[] bytes = new byte[length];
-        Base64.DecodeFromUtf8(base64.Bytes, bytes, out _, out _);
-        return bytes;
-    }
+    private static byte[] Decode(Utf8String base64) => JsonText.FromBase64(base64.Bytes)
+        ?? throw Refused("bodyBase64", "the field \"bodyBase64\" is not Base64", "send the body as RFC 4648, section 4, says");
 
     private static ProblemException Refused(string field, string what, string advice) =>
         FieldRule.Refused(field, Reason.BadValue, what, advice);

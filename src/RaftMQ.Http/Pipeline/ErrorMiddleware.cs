@@ -48,9 +48,11 @@ internal sealed partial class ErrorMiddleware(HttpService service, ILogger logge
         {
             // The client has disconnected.
         }
-        catch (OperationCanceledException closed) when (closed.InnerException is ConnectionAbortedException)
+        catch (Exception end) when (end is ConnectionResetException or ConnectionAbortedException
+            or OperationCanceledException { InnerException: ConnectionAbortedException })
         {
-            // The node has closed the connection of a slow client. RequestAborted is not cancelled yet at this point.
+            // The client has reset the connection, or the node has closed it. RequestAborted is not cancelled yet at this point.
+            context.Abort();
         }
         catch (Exception error)
         {

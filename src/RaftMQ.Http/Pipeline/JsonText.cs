@@ -41,6 +41,19 @@ internal static class JsonText
         output.Write(text);
     }
 
+    /// <summary>Decodes Base64 without a copy of the text in UTF-16. Returns null if the text is not Base64.</summary>
+    public static byte[]? FromBase64(ReadOnlySpan<byte> text)
+    {
+        if (!Base64.IsValid(text, out int length))
+        {
+            return null;
+        }
+
+        byte[] bytes = new byte[length];
+        Base64.DecodeFromUtf8(text, bytes, out _, out _);
+        return bytes;
+    }
+
     private static int Escape(byte code, Span<byte> into)
     {
         into[0] = (byte)'\\';

@@ -161,6 +161,35 @@ public sealed class ConnectionMemoryTests
     }
 
     [Fact]
+    public async Task Settlements_stay_in_the_socket_while_earlier_ones_are_retried()
+    {
+        const int Messages = 200;
+        await using TestCluster cluster = await StartAsync();
+        await using IConnection connection = await cluster.ConnectAsync();
+        IChannel channel = await connection.CreateChannelAsync();
+        await channel.QueueDeclareAsync("a", true, false, false);
+        for (int i = 0; i < Messages; i++)
+        {
+            await channel.BasicPublishAsync("", "a", new byte[1]);
+        }
+
+        await channel.BasicConsumeAsync("a", autoAck: false, new AsyncEventingBasicConsumer(channel));
+        int Unacked() => cluster.Clients.All.Single().DescribeChannel(1)!.Unsettled;
+        await TestCluster.EventuallyAsync(() => Unacked() == Messages);
+
+        cluster.Node.IsRefusing = true;
+        for (ulong tag = 1; tag <= Messages; tag++)
+        {
+            await (tag % 2 == 0 ? channel.BasicAckAsync(tag, multiple: false) : channel.BasicRejectAsync(tag, requeue: false));
+        }
+
+        await cluster.Clock.AdvanceUntilAsync(() => cluster.Node.Refused > Messages, TimeSpan.FromMilliseconds(100));
+        Unacked().ShouldBeGreaterThan(Messages * 3 / 4);
+        cluster.Node.IsRefusing = false;
+        await cluster.Clock.AdvanceUntilAsync(() => cluster.QueuesOf(1).Status.MessageCount == 0, TimeSpan.FromMilliseconds(100));
+    }
+
+    [Fact]
     public async Task A_closed_connection_keeps_no_channels_while_its_socket_stays_open()
     {
         await using TestCluster cluster = await StartAsync();

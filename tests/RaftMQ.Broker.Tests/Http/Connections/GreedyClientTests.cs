@@ -154,6 +154,20 @@ public sealed class GreedyClientTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task Large_headers_count_until_their_request_ends()
+    {
+        await StartAsync();
+        byte[] poll = """{"waitMs":60000}"""u8.ToArray();
+        byte[] head = HeadOf("eve", "POST /v1/queues/jobs/receive", poll.Length);
+        byte[] request = [.. head[..^2], .. Encoding.ASCII.GetBytes($"X: {new string('x', 15_000)}\r\n\r\n"), .. poll];
+
+        await (await ConnectAsync()).GetStream().WriteAsync(request, _limit.Token);
+        await _node.Http.Node.Polled;
+
+        UsedBytes.ShouldBeGreaterThan(30_000);
+    }
+
+    [Fact]
     public async Task A_node_with_little_memory_accepts_fewer_tokens()
     {
         await StartAsync(clientBytes: 640_000);
