@@ -92,6 +92,7 @@ internal sealed class AmqpConnection : IConnectedClient, IDisposable
     public void Dispose()
     {
         _deadline.Dispose();
+        _frames.RemoveChannels();
         Memory.Dispose();
         Session?.Close();
     }

@@ -88,8 +88,12 @@ internal sealed class FrameReader(PipeReader input, AmqpConnection connection)
     /// </summary>
     public void RemoveChannels()
     {
-        connection.Handler.Quotas.Remove(connection.Session, Resource.Channels, _channels.Count);
-        _channels.Clear();
+        if (!_channels.IsEmpty)
+        {
+            connection.Handler.Quotas.Remove(connection.Session, Resource.Channels, _channels.Count);
+            _channels.Clear();
+        }
+
         _used.Clear();
     }
 

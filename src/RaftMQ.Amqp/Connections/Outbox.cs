@@ -148,6 +148,8 @@ internal sealed class Outbox(ByteBudget.Holder memory)
             while (TakeAsync() is { } work)
             {
                 await work;
+                memory.Time?.Enter();
+                await TimeSlices.YieldAsync();
                 while (_next < _taken.Count)
                 {
                     if (_taken[_next] is ConsumerMessage { MustLoad: true })

@@ -34,7 +34,7 @@ public sealed class Subscription
     public async Task StartAsync(
         QueueName queue, Prefetch prefetch, long priority, bool isExclusive, bool autoAck, StreamArguments stream)
     {
-        _session.Client.Memory.IsConsumer = true;
+        _session.Client.Memory.IsEssential = true;
         await _settlements.StoreStoppedAsync();
         Subscribed? subscribed = null;
         while (subscribed is null)

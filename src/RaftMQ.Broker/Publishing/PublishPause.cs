@@ -47,7 +47,7 @@ internal sealed class PublishPause(ConnectedSession session)
     /// under pressure, too, because its acknowledgements may follow the publish.
     /// </summary>
     public bool IsBufferFull =>
-        Volatile.Read(ref _bytes) >= MaxBytes || Memory.IsPauseBufferFull || Memory is { MustNotGrow: true, IsConsumer: false };
+        Volatile.Read(ref _bytes) >= MaxBytes || Memory.IsPauseBufferFull || Memory is { MustNotGrow: true, IsEssential: false };
 
     private ByteBudget.Holder Memory => session.Client.Memory;
 

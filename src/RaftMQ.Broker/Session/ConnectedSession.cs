@@ -192,7 +192,7 @@ public sealed class ConnectedSession : BrokerSession, IHoldingSession
     /// <summary>The messages are held by a new consumer of this session, and so return when the session ends.</summary>
     internal override Receive ToReceive(QueueName queue, in ReceiveOptions options, bool hasKey)
     {
-        Client.Memory.IsConsumer = true;
+        Client.Memory.IsEssential = true;
 
         // The id need not stay reserved: the engine refuses the request if the id is in use.
         uint consumer = Broker.SessionIds.Reserve();

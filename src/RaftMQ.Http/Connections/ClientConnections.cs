@@ -12,11 +12,8 @@ public sealed partial class ClientConnections(HttpOptions options, ByteBudget me
 {
     private readonly CancellationTokenSource _draining = new();
     private readonly RateLimit _warnings = new();
-    private readonly ConnectionGate _gate = new()
-    {
-        MaxConnections = options.MaxConnections,
-        MaxHandshakes = () => HttpLimits.MaxRefusedConnections,
-    };
+    private readonly ConnectionGate _refused = new() { MaxHandshakes = () => HttpLimits.MaxRefusedConnections };
+    private readonly ConnectionGate _gate = GateFor(options.MaxConnections);
 
     public ILogger Logger { get; init; } = NullLogger.Instance;
 
@@ -66,14 +63,16 @@ public sealed partial class ClientConnections(HttpOptions options, ByteBudget me
     /// </summary>
     public ConnectionDelegate Bound(ConnectionDelegate next, ConnectionDelegate refuse) => async connection =>
     {
-        void GiveWay() => connection.Abort(new ConnectionAbortedException("it has not logged in, and the port is full"));
-        if (_gate.TryEnter(remote: null, GiveWay) is not { } ticket)
+        if (_gate.TryEnter(remote: null) is not { } ticket)
         {
             await refuse(connection);
             return;
         }
 
-        using var metered = new MeteredConnection(ticket, memory, shortage => Evict(connection, shortage));
+        using ConnectionGate.Handshake anonymous =
+            _gate.BeginHandshake(() => Evict(connection, "it has not logged in, and the port is full (http.maxConnections)"));
+        using var metered = new MeteredConnection(ticket, anonymous, memory, shortage => Evict(
+            connection, $"{shortage}; let the client read its responses and finish its uploads, or give the node more memory"));
         connection.Features.Set(metered);
         await next(connection);
     };
@@ -86,7 +85,7 @@ public sealed partial class ClientConnections(HttpOptions options, ByteBudget me
         try
         {
             // Read the request first. Closing a socket with unread bytes resets the connection, and the response may be lost.
-            ReadResult read = await ReadFirstBytesAsync(_gate, connection, timeout.Token);
+            ReadResult read = await ReadFirstBytesAsync(_refused, connection, timeout.Token);
             byte[] response = IsLivenessProbe(read.Buffer) ? Alive.ToArray() : Refusal(IsOfTheCourse(read.Buffer));
             connection.Transport.Input.AdvanceTo(read.Buffer.End);
             connection.Transport.Output.Write(response);
@@ -96,6 +95,20 @@ public sealed partial class ClientConnections(HttpOptions options, ByteBudget me
         {
             // The connection is closed anyway.
         }
+    }
+
+    /// <summary>
+    /// A connection is in its handshake until its first login. If such connections hold a twentieth of a full port, a new one
+    /// replaces the oldest. Otherwise a user could take the tenth that is kept for others, by not logging in.
+    /// </summary>
+    private static ConnectionGate GateFor(int maxConnections)
+    {
+        ConnectionGate gate = null!;
+        return gate = new ConnectionGate
+        {
+            MaxConnections = maxConnections,
+            MaxHandshakes = () => gate.Count < maxConnections ? int.MaxValue : Math.Max(8, maxConnections / 20),
+        };
     }
 
     /// <summary>Whether a request is the liveness probe. This probe succeeds even if all connections are in use.</summary>
@@ -113,19 +126,19 @@ public sealed partial class ClientConnections(HttpOptions options, ByteBudget me
 
     [LoggerMessage(
         Level = LogLevel.Warning, EventName = "HttpClientEvicted",
-        Message = "the HTTP client at {Remote} was disconnected, because {Shortage}; let the client read its responses and "
-            + "finish its uploads, or give the node more memory ({Suppressed} similar lines were left out before this one)")]
-    private static partial void LogEvicted(ILogger logger, EndPoint? remote, string shortage, int suppressed);
+        Message = "the HTTP client at {Remote} was disconnected, because {Reason} "
+            + "({Suppressed} similar lines were left out before this one)")]
+    private static partial void LogEvicted(ILogger logger, EndPoint? remote, string reason, int suppressed);
 
     /// <summary>HTTP cannot give a reason in the middle of a request or a response, so only the log has it.</summary>
-    private void Evict(ConnectionContext connection, string shortage)
+    private void Evict(ConnectionContext connection, string reason)
     {
         if (_warnings.TryTake(out int suppressed))
         {
-            LogEvicted(Logger, connection.RemoteEndPoint, shortage, suppressed);
+            LogEvicted(Logger, connection.RemoteEndPoint, reason, suppressed);
         }
 
-        connection.Abort(new ConnectionAbortedException(shortage));
+        connection.Abort(new ConnectionAbortedException(reason));
     }
 
     private byte[] Refusal(bool isOfTheCourse)

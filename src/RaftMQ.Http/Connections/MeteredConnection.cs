@@ -29,8 +29,10 @@ public sealed class MeteredConnection : IDisposable
     private const long MaxListBytes = 16 * 1024 * 1024;
 
     private readonly ConnectionGate.Ticket _ticket;
+    private readonly ConnectionGate.Handshake _anonymous;
     private readonly ResponseWriter _response;
     private readonly Lock _gate = new();
+    private bool _hasServed;
 
     // The fields below belong to the current request.
     private PipeReader? _unmeteredBody;
@@ -40,9 +42,10 @@ public sealed class MeteredConnection : IDisposable
     private long _settlingBytes;
 
     /// <param name="close">Closes the connection for this reason, when its memory is needed.</param>
-    internal MeteredConnection(ConnectionGate.Ticket ticket, ByteBudget budget, Action<string> close)
+    internal MeteredConnection(
+        ConnectionGate.Ticket ticket, ConnectionGate.Handshake anonymous, ByteBudget budget, Action<string> close)
     {
-        _ticket = ticket;
+        (_ticket, _anonymous) = (ticket, anonymous);
         Memory = budget.Open(FixedBytes, () => close(Memory!.Shortage));
         _response = new ResponseWriter(this);
     }
@@ -53,6 +56,13 @@ public sealed class MeteredConnection : IDisposable
     public static async Task HandleAsync(HttpContext context, RequestDelegate next)
     {
         MeteredConnection connection = Of(context);
+        if (connection._hasServed)
+        {
+            // Until its own login, a request counts for the tenant of the last one. A new connection has no tenant to wait for.
+            connection.Memory.Time?.Enter();
+            await TimeSlices.YieldAsync();
+        }
+
         connection.BeginRequest(context);
         try
         {
@@ -79,7 +89,7 @@ public sealed class MeteredConnection : IDisposable
     internal void Admit(HttpContext context, Caller caller)
     {
         string user = caller.Login.User;
-        if (!_ticket.TryAssign(user, hasShare: caller.Role != UserRole.Admin, out int own))
+        if (caller.Role != UserRole.Admin && !_ticket.TryAssign(user, out int own))
         {
             throw Closing(Overloaded($"{user} has {own} connections, its share of http.maxConnections"));
         }
@@ -89,11 +99,12 @@ public sealed class MeteredConnection : IDisposable
             throw Closing(Overloaded(Memory.Shortage));
         }
 
+        _anonymous.Dispose();
         Memory.Time?.Enter();
 
         // Only during the request: a client whose idle connection is closed loses nothing.
-        Memory.IsConsumer = RouteConventions.IsEssential(context);
-        if (Memory.MustNotGrow && !Memory.IsConsumer)
+        Memory.IsEssential = RouteConventions.IsEssential(context);
+        if (Memory.MustNotGrow && !Memory.IsEssential)
         {
             throw Overloaded(Memory.Shortage);
         }
@@ -120,7 +131,7 @@ public sealed class MeteredConnection : IDisposable
             return;
         }
 
-        if (Memory.IsConsumer && _requestBytes <= MaxEssentialBytes
+        if (Memory.IsEssential && _requestBytes <= MaxEssentialBytes
             && Memory.TryReserve(due, MemoryUse.Settling, _settlingBytes))
         {
             _settlingBytes += due;
@@ -170,7 +181,7 @@ public sealed class MeteredConnection : IDisposable
 
         Memory.Add(-_incomingBytes, MemoryUse.Incoming);
         Memory.Add(-_settlingBytes, MemoryUse.Settling);
-        Memory.IsConsumer = false;
+        Memory.IsEssential = false;
         (_unmeteredBody, _lease, _requestBytes, _incomingBytes, _settlingBytes) = (null, null, 0, 0, 0);
     }
 
@@ -178,6 +189,7 @@ public sealed class MeteredConnection : IDisposable
 
     private void BeginRequest(HttpContext context)
     {
+        _hasServed = true;
         _response.Begin(context);
         if (context.Request.ContentLength is not <= ByteBudget.SmallBytes
             && context.Features.Get<IHttpRequestBodyDetectionFeature>() is { CanHaveBody: true })

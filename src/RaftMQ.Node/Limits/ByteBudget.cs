@@ -52,8 +52,11 @@ public sealed class ByteBudget(long limit, TimeProvider clock)
         }
     }
 
-    /// <summary>Whether a tenant that holds these bytes could exhaust the heap before its next measurement.</summary>
-    internal Func<long, bool> EndangersHeap { get; set; } = _ => false;
+    /// <summary>A tenant that holds less is always small: it is not what fills the heap.</summary>
+    internal long NegligibleBytes { get; set; }
+
+    /// <summary>Whether the heap could be exhausted before its next measurement.</summary>
+    internal Func<bool> IsHeapAlmostGone { get; set; } = () => false;
 
     public long BytesOf(MemoryUse use) => _all[use] + _evicted[use];
 
@@ -79,7 +82,7 @@ public sealed class ByteBudget(long limit, TimeProvider clock)
         }
     }
 
-    private bool IsSmall(Account? account) => account?.Usage.WithFixed < _smallTenantBytes;
+    private bool IsSmall(Account? account) => account?.Usage.WithFixed < Math.Max(NegligibleBytes, _smallTenantBytes);
 
     /// <summary>A tenth of all memory of clients. But the largest tenants are never small, however many there are.</summary>
     private long SmallTenantBytes() => Math.Min(
@@ -170,8 +173,8 @@ public sealed class ByteBudget(long limit, TimeProvider clock)
         /// <summary>All buffered bytes. Only those beyond <see cref="FixedBytes"/> are in <see cref="Usage"/>.</summary>
         private long _bufferedBytes;
 
-        /// <summary>What a disposed holder had besides its paused publishes, and those publishes.</summary>
-        private (long Connection, long Publishes) _remains;
+        /// <summary>The memory of the connection at its end, without its paused publishes.</summary>
+        private long _lastBytes;
         private volatile bool _isEvicted;
         private bool _isShed;
         private bool _isDisposed;
@@ -194,15 +197,15 @@ public sealed class ByteBudget(long limit, TimeProvider clock)
 
         public bool IsEvicted => _isEvicted;
 
-        /// <summary>Whether the client consumes. Under pressure, only such clients can help.</summary>
-        public bool IsConsumer { get; set; }
+        /// <summary>Whether the client can help under pressure: it has consumed, or its current request is essential.</summary>
+        public bool IsEssential { get; set; }
 
         /// <summary>
         /// Whether the heap is nearly full, and the tenant is not small. It can then only consume, settle, delete, and see the
         /// status. Small tenants are not the cause, and go on. Lock-free.
         /// </summary>
-        public bool MustNotGrow =>
-            (_budget.IsUnderPressure && !_budget.IsSmall(Account)) || _budget.EndangersHeap(Account?.Usage.Held ?? 0);
+        public bool MustNotGrow => _budget.IsUnderPressure ? !_budget.IsSmall(Account)
+            : Account?.Usage.Held > _budget.NegligibleBytes && _budget.IsHeapAlmostGone();
 
         /// <summary>Whether the tenant uses more than half of its share, or waits for a lease. Lock-free.</summary>
         public bool IsScarce => !FitsHalfShare(0);
@@ -251,7 +254,7 @@ public sealed class ByteBudget(long limit, TimeProvider clock)
                     : [];
                 if (others.Length >= MaxConnectionsUnderPressure)
                 {
-                    if (others.Where(other => !other.IsConsumer).MinBy(other => other._openedAt) is not { } oldest)
+                    if (others.Where(other => !other.IsEssential).MinBy(other => other._openedAt) is not { } oldest)
                     {
                         return false;
                     }
@@ -385,7 +388,7 @@ public sealed class ByteBudget(long limit, TimeProvider clock)
             lock (_budget._gate)
             {
                 CancelLease();
-                _remains = _isDisposed ? _remains : (Usage.WithFixed - Usage[MemoryUse.Paused], Usage[MemoryUse.Paused]);
+                _lastBytes = _isDisposed ? _lastBytes : Usage.WithFixed - Usage[MemoryUse.Paused];
                 foreach (MemoryUse use in MemoryUsage.Uses.Where(use => use != MemoryUse.Paused))
                 {
                     Book(use, -Usage[use]);
@@ -419,8 +422,8 @@ public sealed class ByteBudget(long limit, TimeProvider clock)
             else if (use == MemoryUse.Paused)
             {
                 // A list that was in flight at the end may be paused later, and must count for the same tenant.
-                _remains.Publishes += bytes;
-                Book(use, (_remains.Publishes == 0 ? 0 : _remains.Publishes + _remains.Connection) - Usage[use]);
+                Book(use, bytes);
+                Book(MemoryUse.Buffered, (Usage[use] == 0 ? 0 : _lastBytes) - Usage[MemoryUse.Buffered]);
                 MoveTo(Usage[use] == 0 || _isEvicted ? null : _tenant);
             }
         }

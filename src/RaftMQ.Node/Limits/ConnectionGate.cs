@@ -10,13 +10,11 @@ namespace RaftMQ.Node.Limits;
 public sealed class ConnectionGate
 {
     private const int IPv6NetworkBytes = 8;
-    private const int MinAnonymous = 8;
 
     private readonly Lock _gate = new();
     private readonly Dictionary<IPAddress, int> _ofAddresses = [];
     private readonly Dictionary<string, int> _ofUsers = [];
     private readonly LinkedList<Action> _handshakes = [];
-    private readonly LinkedList<Action> _anonymous = [];
     private int _count;
     private int _countOfUsers;
 
@@ -51,40 +49,27 @@ public sealed class ConnectionGate
         return new IPAddress(bytes);
     }
 
-    /// <summary>Counts a connection until its ticket is disposed. Returns null if the port or the address is full.</summary>
-    /// <param name="evict">
-    /// Closes the connection. If connections without a login hold a twentieth of a full port, the oldest of them is evicted for
-    /// a new one. Otherwise a user could take the last tenth, too, by not logging in.
-    /// </param>
-    public Ticket? TryEnter(EndPoint? remote, Action? evict = null)
+    /// <summary>
+    /// Counts a connection until its ticket is disposed. Returns null if the port or the address is full. A full port still
+    /// admits a connection whose <see cref="BeginHandshake"/> will evict another one.
+    /// </summary>
+    public Ticket? TryEnter(EndPoint? remote)
     {
         // Check for loopback on the address itself, too: the /64 network of ::1 is not a loopback address.
         IPAddress? network = remote is IPEndPoint { Address: var address } && !IPAddress.IsLoopback(address)
             && NetworkOf(address) is var counted && !IPAddress.IsLoopback(counted) ? counted : null;
-        Action? evictOldest = null;
-        Ticket ticket;
         lock (_gate)
         {
-            bool isFull = _count >= MaxConnections;
-            if ((isFull && _anonymous.Count < Math.Max(MinAnonymous, MaxConnections / 20))
+            if ((_count >= MaxConnections && _handshakes.Count < MaxHandshakes())
                 || (network is not null && _ofAddresses.GetValueOrDefault(network) >= MaxPerAddress))
             {
                 return null;
             }
 
-            if (isFull)
-            {
-                evictOldest = _anonymous.First!.Value;
-                _anonymous.RemoveFirst();
-            }
-
             _count++;
             Add(_ofAddresses, network, 1);
-            ticket = new Ticket(this, network, evict is null ? null : _anonymous.AddLast(evict));
+            return new Ticket(this, network);
         }
-
-        evictOldest?.Invoke();
-        return ticket;
     }
 
     /// <summary>
@@ -121,17 +106,16 @@ public sealed class ConnectionGate
     }
 
     /// <summary>A connection that has entered. Dispose the ticket once.</summary>
-    public sealed class Ticket(ConnectionGate owner, IPAddress? network, LinkedListNode<Action>? anonymous) : IDisposable
+    public sealed class Ticket(ConnectionGate owner, IPAddress? network) : IDisposable
     {
         private string? _user;
 
         /// <summary>
         /// Counts the connection for the first user who logs in on it, so that one user cannot occupy the port.
         /// </summary>
-        /// <param name="hasShare">False for an administrator, who may have any number of connections.</param>
         /// <param name="own">The number of the user's other connections, if the result is false.</param>
         /// <returns>False if the user has its share of <see cref="MaxConnections"/>.</returns>
-        public bool TryAssign(string user, bool hasShare, out int own)
+        public bool TryAssign(string user, out int own)
         {
             own = 0;
             if (_user is not null)
@@ -141,15 +125,14 @@ public sealed class ConnectionGate
 
             lock (owner._gate)
             {
-                own = hasShare ? owner._ofUsers.GetValueOrDefault(user) : 0;
+                own = owner._ofUsers.GetValueOrDefault(user);
                 if (own > 0 && own >= SharedLimit.ShareOf(owner.MaxConnections, owner._countOfUsers - own))
                 {
                     return false;
                 }
 
-                anonymous?.List?.Remove(anonymous);
-                owner._countOfUsers += hasShare ? 1 : 0;
-                Add(owner._ofUsers, _user = hasShare ? user : null, 1);
+                owner._countOfUsers++;
+                Add(owner._ofUsers, _user = user, 1);
                 return true;
             }
         }
@@ -158,7 +141,6 @@ public sealed class ConnectionGate
         {
             lock (owner._gate)
             {
-                anonymous?.List?.Remove(anonymous);
                 owner._count--;
                 owner._countOfUsers -= _user is null ? 0 : 1;
                 Add(owner._ofUsers, _user, -1);

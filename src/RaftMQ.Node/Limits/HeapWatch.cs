@@ -12,10 +12,10 @@ public sealed class HeapWatch : IDisposable
     private const int CloseFrom = 80;
 
     /// <summary>A measurement takes 100 ms. So from this percentage, with garbage, large tenants stop without one.</summary>
-    private const int StopAtOnceFrom = 80;
+    private const int StopAtOnceFrom = 85;
 
-    /// <summary>A tenant is large in that sense if it holds more than this percentage of the heap.</summary>
-    private const int LargeTenant = 10;
+    /// <summary>A tenant that holds less than this percentage of the heap is not stopped.</summary>
+    private const int Negligible = 1;
 
     /// <summary>The queues may still grow by this percentage of the heap. Small virtual hosts keep working with it.</summary>
     private const int Headroom = 2;
@@ -40,7 +40,8 @@ public sealed class HeapWatch : IDisposable
     {
         (_heap, _budget, _tellReplica, _logger) = (heap, budget, tellReplica, logger);
         _closeFromBytes = Percent(CloseFrom);
-        budget.EndangersHeap = heldBytes => heldBytes > Percent(LargeTenant) && heap.UsedBytes >= Percent(StopAtOnceFrom);
+        budget.NegligibleBytes = Percent(Negligible);
+        budget.IsHeapAlmostGone = () => heap.UsedBytes >= Percent(StopAtOnceFrom);
         _timer = budget.Clock.CreateTimer(_ => OnTimer(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
         ScheduleCheck();
     }

@@ -25,8 +25,8 @@ public sealed class TimeSlices
     private long _usedTicks;
 
     /// <summary>
-    /// Waits for the next slice if the current tenant has used up its time. Call this between two pieces of work, and with no
-    /// lock or permit. Does nothing for work that belongs to no tenant.
+    /// Waits for the next slice if the current tenant has used up its time. Call this between two pieces of work: nothing
+    /// interrupts a single piece. Does nothing for work that belongs to no tenant.
     /// </summary>
     public static Task YieldAsync()
     {

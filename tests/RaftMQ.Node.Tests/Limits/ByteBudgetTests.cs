@@ -119,7 +119,7 @@ public sealed class ByteBudgetTests
     public void Under_pressure_each_tenant_opens_only_a_few_more_connections()
     {
         int Join(uint host) => Enumerable.Range(0, 100).Count(_ =>
-            _memory.Open(0, () => { }) is var holder && holder.TryJoin(new Tenant(host)) && (holder.IsConsumer = true));
+            _memory.Open(0, () => { }) is var holder && holder.TryJoin(new Tenant(host)) && (holder.IsEssential = true));
         Join(1).ShouldBe(100);
 
         _memory.IsUnderPressure = true;
@@ -138,7 +138,7 @@ public sealed class ByteBudgetTests
 
         for (int i = 0; i < 5; i++)
         {
-            Open(1, 0).IsConsumer = true;
+            Open(1, 0).IsEssential = true;
         }
 
         (publishers.Count(holder => holder.IsEvicted), earlier.IsEvicted).ShouldBe((5, false));

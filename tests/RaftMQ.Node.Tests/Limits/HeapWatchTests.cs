@@ -5,6 +5,9 @@ namespace RaftMQ.Node.Tests.Limits;
 
 public sealed class HeapWatchTests : IDisposable
 {
+    /// <summary>A little more than 1 % of the heap. A tenant with less memory is never stopped.</summary>
+    private const int Unit = 2_200_000;
+
     private readonly ManualClock _clock = new();
     private readonly TestHeap _heap = new();
     private readonly RecordedLog _log = new();
@@ -45,13 +48,23 @@ public sealed class HeapWatchTests : IDisposable
     {
         ByteBudget.Holder[] tenants = Open(2);
         tenants[0].TryJoin(new Tenant(1));
-        tenants[0].TryReserve(_heap.LimitBytes / 9, MemoryUse.Incoming).ShouldBeTrue();
-        tenants[1].TryReserve(_heap.LimitBytes / 11, MemoryUse.Incoming).ShouldBeTrue();
+        tenants[0].TryReserve(_heap.LimitBytes / 90, MemoryUse.Incoming).ShouldBeTrue();
+        tenants[1].TryReserve(_heap.LimitBytes / 110, MemoryUse.Incoming).ShouldBeTrue();
 
-        (_heap.LivePercent, _heap.GarbagePercent) = (50, 29);
+        (_heap.LivePercent, _heap.GarbagePercent) = (50, 34);
         tenants.Select(tenant => tenant.MustNotGrow).ShouldBe([false, false]);
-        _heap.GarbagePercent = 31;
+        _heap.GarbagePercent = 36;
         tenants.Select(tenant => tenant.MustNotGrow).ShouldBe([true, false]);
+    }
+
+    [Fact]
+    public void A_lone_tenant_with_little_memory_goes_on_while_the_queues_fill_the_heap()
+    {
+        ByteBudget.Holder idle = _budget.Open((int)(_heap.LimitBytes / 110), () => { });
+
+        Measure(75);
+
+        (_budget.IsUnderPressure, idle.MustNotGrow).ShouldBe((true, false));
     }
 
     [Fact]
@@ -90,7 +103,7 @@ public sealed class HeapWatchTests : IDisposable
     public void The_doubling_does_not_run_over_into_the_next_tenant()
     {
         ByteBudget.Holder[] neighbours = Open(8);
-        ByteBudget.Holder[] greedy = [.. Enumerable.Range(0, 4).Select(_ => _budget.Open(40_000, () => { }))];
+        ByteBudget.Holder[] greedy = [.. Enumerable.Range(0, 4).Select(_ => _budget.Open(40 * Unit, () => { }))];
         Array.ForEach(greedy, connection => connection.TryJoin(new Tenant(1)));
 
         Array.ForEach([80, 80, 80, 80], Measure);
@@ -102,7 +115,7 @@ public sealed class HeapWatchTests : IDisposable
     public void A_small_tenant_goes_on_after_the_large_one_has_left_unless_the_heap_still_grows()
     {
         ByteBudget.Holder neighbour = Open(1)[0];
-        ByteBudget.Holder greedy = _budget.Open(1_000_000, () => { });
+        ByteBudget.Holder greedy = _budget.Open(900 * Unit, () => { });
         greedy.TryJoin(new Tenant(1));
         Measure(75);
         greedy.Dispose();
@@ -135,7 +148,7 @@ public sealed class HeapWatchTests : IDisposable
 
     /// <summary>The last connection is the largest.</summary>
     private ByteBudget.Holder[] Open(int count) =>
-        [.. Enumerable.Range(1, count).Select(i => _budget.Open(i * 1_000, () => { }))];
+        [.. Enumerable.Range(1, count).Select(i => _budget.Open(i * Unit, () => { }))];
 
     /// <summary>Lets time pass until the watch has requested one more collection, and has seen its result.</summary>
     private void Measure(int livePercent)

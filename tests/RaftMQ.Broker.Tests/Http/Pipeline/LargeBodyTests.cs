@@ -149,7 +149,8 @@ public sealed class LargeBodyTests
         {
             _context.Features.Set<IRequestBodyPipeFeature>(this);
             _context.Features.Set<IHttpRequestBodyDetectionFeature>(this);
-            _context.Features.Set(new MeteredConnection(new ConnectionGate().TryEnter(null)!, budget, _ => { }));
+            _context.Features.Set(new MeteredConnection(
+                new ConnectionGate().TryEnter(null)!, new ConnectionGate().BeginHandshake(() => { }), budget, _ => { }));
             _context.Request.ContentLength = contentLength;
         }
 
