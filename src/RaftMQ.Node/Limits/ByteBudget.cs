@@ -459,7 +459,7 @@ public sealed class ByteBudget(long limit, TimeProvider clock)
                 }
             }
 
-            Account = tenant is { } key ? _budget._accounts.GetValueOrDefault(key) ?? new Account(key) : null;
+            Account = tenant is { } key ? _budget._accounts.GetValueOrDefault(key) ?? new Account(key, _budget) : null;
             if (Account is { } joined)
             {
                 _budget._accounts[_tenant = joined.Tenant] = joined;
@@ -471,13 +471,13 @@ public sealed class ByteBudget(long limit, TimeProvider clock)
     }
 
     /// <summary>The connections of one tenant that are not evicted.</summary>
-    internal sealed class Account(Tenant tenant)
+    internal sealed class Account(Tenant tenant, ByteBudget budget)
     {
         public Tenant Tenant => tenant;
 
         public MemoryUsage Usage { get; } = new();
 
-        public TimeSlices Time { get; } = new();
+        public TimeSlices Time { get; } = new(() => budget.IsHeapAlmostGone());
 
         public HashSet<Holder> Holders { get; } = [];
 

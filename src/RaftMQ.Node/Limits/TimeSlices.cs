@@ -5,8 +5,14 @@ namespace RaftMQ.Node.Limits;
 /// threads. And its queue is one line, in which thousands of connections could stand before a neighbour. So a tenant that has
 /// used up its time slice gets the next one at the end of that line, for one connection at a time. Thread-safe.
 /// </summary>
-public sealed class TimeSlices
+/// <param name="isHeapAlmostGone">
+/// While this is true, a pause precedes each slice. A client needs time to fill the heap, also with memory that nobody counts.
+/// So the pauses give <see cref="HeapWatch"/> the time to measure, and to close connections.
+/// </param>
+public sealed class TimeSlices(Func<bool> isHeapAlmostGone)
 {
+    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);
+
     /// <summary>2 ms. A new slice costs two changes of the thread, about 1 % of this time.</summary>
     private static readonly long SliceTicks = TimeProvider.System.TimestampFrequency / 500;
 
@@ -48,6 +54,11 @@ public sealed class TimeSlices
     private async Task WaitForNextSliceAsync()
     {
         using IDisposable first = await _line.TakeAsync("", CancellationToken.None);
+        if (isHeapAlmostGone())
+        {
+            await Task.Delay(Pause, TimeProvider.System);
+        }
+
         await Task.Yield();
         _usedTicks = 0;
     }

@@ -18,7 +18,7 @@ public sealed class TimeSlicesTests
     [Fact]
     public async Task Work_after_an_await_counts_for_all_connections_of_the_tenant()
     {
-        var tenant = new TimeSlices();
+        var tenant = new TimeSlices(() => false);
 
         await Task.Run(async () =>
         {
@@ -41,7 +41,7 @@ public sealed class TimeSlicesTests
     public async Task Many_busy_connections_of_a_tenant_do_not_stand_before_a_neighbour()
     {
         const int Connections = 300;
-        var tenant = new TimeSlices();
+        var tenant = new TimeSlices(() => false);
         int done = 0;
         Task[] connections = [.. Enumerable.Range(0, Connections).Select(_ => RunOnPool(async () =>
         {
