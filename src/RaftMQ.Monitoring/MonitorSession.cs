@@ -4,7 +4,8 @@ namespace RaftMQ.Monitoring;
 
 /// <summary>
 /// What a logged-in client can see of the nodes and the cluster. Each method checks the client's role, or leaves out what the
-/// client may not see. No method of this class is linearizable, so none needs a leader.
+/// client may not see, except the two for health checks, which every user may call. No method of this class is linearizable, so
+/// none needs a leader.
 /// </summary>
 public sealed class MonitorSession
 {
