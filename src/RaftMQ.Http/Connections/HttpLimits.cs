@@ -1,7 +1,7 @@
 namespace RaftMQ.Http.Connections;
 
 /// <summary>
-/// The fixed limits for clients (<c>docs/reference/limits.md</c>). <see cref="HttpOptions"/> has the configurable limits.
+/// The fixed limits for clients (<c>docs/reference/http-api.md#limits</c>). <see cref="HttpOptions"/> has the configurable ones.
 /// </summary>
 public static class HttpLimits
 {
@@ -81,8 +81,8 @@ public static class HttpLimits
         (int)Math.Clamp(clientBytes / 8, MaxBodyBytes(limits), LargestBodyBytes);
 
     /// <summary>
-    /// Returns the maximum size of a JSON body in bytes. This is <see cref="MaxBodyBytes"/>, capped at a quarter of the budget for
-    /// clients, because a body briefly needs four times its size. The cap always allows twice the size of the largest message.
+    /// Returns the maximum size of a JSON body in bytes. This is <see cref="MaxBodyBytes"/>, capped at a quarter of the budget
+    /// for clients, because a body briefly needs four times its size. The cap always allows twice the largest message.
     /// </summary>
     public static int MaxJsonBytes(EngineLimits limits, long clientBytes) => (int)Math.Min(
         MaxBodyBytes(limits), Math.Max(clientBytes / 4, (2L * limits.MaxMessageBytes) + BodyOverheadBytes));

@@ -1,6 +1,6 @@
 namespace RaftMQ.Http.Connections;
 
-/// <summary>The configurable limits for clients: the keys <c>http.…</c> in <c>docs/reference/limits.md</c>.</summary>
+/// <summary>The configurable limits for clients: the keys <c>http.…</c> in <c>docs/reference/configuration.md</c>.</summary>
 public sealed record HttpOptions
 {
     /// <summary>The maximum number of open connections. A further connection is refused with 429 and closed.</summary>

@@ -4,7 +4,7 @@ namespace RaftMQ.Server.Configuration;
 
 /// <summary>
 /// The defaults of all memory limits. Each default is a share of the available memory, so that together they fit into the memory
-/// of the machine or the container. Most limits have their full values with 2 GiB (<c>docs/reference/limits.md</c>, "Memory").
+/// of the machine or the container. Most limits have their full values with 2 GiB (<c>docs/operations/sizing.md</c>).
 /// </summary>
 internal static class MemoryShares
 {

@@ -178,7 +178,7 @@ public sealed partial class ReferencePageTests
     [Fact]
     public void The_limits_of_the_client_port_are_documented()
     {
-        string page = string.Join('\n', Read("limits.md"));
+        string page = TextOfLimits();
 
         foreach (string limit in typeof(HttpLimits).GetFields().Where(field => field.IsPublic).Select(field => field.Name))
         {
@@ -195,7 +195,7 @@ public sealed partial class ReferencePageTests
     [Fact]
     public void The_documented_limits_name_their_configuration_keys()
     {
-        string page = string.Join('\n', Read("limits.md"));
+        string page = TextOfLimits();
 
         foreach (Setting setting
             in Settings.All.Where(
@@ -205,6 +205,20 @@ public sealed partial class ReferencePageTests
         {
             page.ShouldContain($"`{setting.Key}`");
         }
+    }
+
+    /// <summary>
+    /// The pages that explain limits. The configuration lists every key, so only its rows with "Beyond it" count.
+    /// </summary>
+    private static string TextOfLimits()
+    {
+        string[] pages =
+        [
+            "limits.md", "http-api.md", "management-api.md", "damage-and-repair.md", "../operations/sizing.md",
+            "../operations/replace-a-node.md",
+        ];
+        IEnumerable<string> rows = Read("configuration.md").Where(row => row.Contains("Beyond it", StringComparison.Ordinal));
+        return string.Join('\n', pages.SelectMany(Read).Concat(rows));
     }
 
     /// <summary>Four defaults grow beyond 2 GiB of memory. The page has their values for 2 GiB.</summary>
