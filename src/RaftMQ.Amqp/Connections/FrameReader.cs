@@ -194,6 +194,7 @@ internal sealed class FrameReader(PipeReader input, AmqpConnection connection)
         if (!await channel.HandleAsync(frame))
         {
             _channels.TryRemove(frame.Channel, out _);
+            _used.RemoveAll(channel.Equals);
             channel.Memory.Close();
             connection.Handler.Quotas.Remove(connection.Session, Resource.Channels);
         }

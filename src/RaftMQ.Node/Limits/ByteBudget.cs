@@ -1,7 +1,7 @@
 namespace RaftMQ.Node.Limits;
 
 /// <summary>
-/// All memory that clients make one node hold outside of the replicated state (decision 0033). Each connection is a
+/// All memory that clients make one node hold outside of the replicated state (decision 0063). Each connection is a
 /// <see cref="Holder"/>, and belongs to a <see cref="Tenant"/>. A tenant's share is 90 % of what the other tenants leave. A
 /// tenant that needs more takes it from a tenant that holds more, so no tenant can starve another one. Thread-safe.
 /// </summary>
@@ -52,7 +52,7 @@ public sealed class ByteBudget(long limit, TimeProvider clock)
         }
     }
 
-    /// <summary>A tenant that holds less is always small: it is not what fills the heap.</summary>
+    /// <summary>A tenant that holds less may always grow: it is hardly what fills the heap.</summary>
     internal long NegligibleBytes { get; set; }
 
     /// <summary>Whether the heap could be exhausted before its next measurement.</summary>
@@ -69,20 +69,20 @@ public sealed class ByteBudget(long limit, TimeProvider clock)
     /// Closes the largest connections of the one tenant that holds the most, with fixed costs and leases. Choosing the tenant
     /// first protects a single large connection from a neighbour with thousands of small ones.
     /// </summary>
+    /// <param name="count">How many to close. At least a sixteenth of the tenant's connections is closed.</param>
     /// <returns>How many were closed, and whether another call could close more.</returns>
     public (int Closed, bool IsAnyLeft) EndLargestHolders(int count, bool sparesSmallTenants = false)
     {
         lock (_gate)
         {
-            IEnumerable<Account> tenants = _accounts.Values.Where(account => !sparesSmallTenants || !IsSmall(account));
-            IEnumerable<Holder> ofTenant = tenants.MaxBy(account => account.Usage.WithFixed)?.Holders ?? [];
-            Holder[] largest = [.. ofTenant.OrderByDescending(holder => holder.Usage.WithFixed).Take(count)];
+            IEnumerable<Account> tenants =
+                _accounts.Values.Where(account => !sparesSmallTenants || account.Usage.WithFixed >= _smallTenantBytes);
+            HashSet<Holder> all = tenants.MaxBy(account => account.Usage.WithFixed)?.Holders ?? [];
+            Holder[] largest = [.. all.OrderByDescending(holder => holder.Usage.WithFixed).Take(Math.Max(count, all.Count / 16))];
             Array.ForEach(largest, holder => holder.Evict(isShed: true));
             return (largest.Length, tenants.Any());
         }
     }
-
-    private bool IsSmall(Account? account) => account?.Usage.WithFixed < Math.Max(NegligibleBytes, _smallTenantBytes);
 
     /// <summary>A tenth of all memory of clients. But the largest tenants are never small, however many there are.</summary>
     private long SmallTenantBytes() => Math.Min(
@@ -204,7 +204,8 @@ public sealed class ByteBudget(long limit, TimeProvider clock)
         /// Whether the heap is nearly full, and the tenant is not small. It can then only consume, settle, delete, and see the
         /// status. Small tenants are not the cause, and go on. Lock-free.
         /// </summary>
-        public bool MustNotGrow => _budget.IsUnderPressure ? !_budget.IsSmall(Account)
+        public bool MustNotGrow => _budget.IsUnderPressure
+            ? !(Account?.Usage.WithFixed < Math.Max(_budget.NegligibleBytes, _budget._smallTenantBytes))
             : Account?.Usage.Held > _budget.NegligibleBytes && _budget.IsHeapAlmostGone();
 
         /// <summary>Whether the tenant uses more than half of its share, or waits for a lease. Lock-free.</summary>

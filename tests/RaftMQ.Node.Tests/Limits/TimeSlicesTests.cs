@@ -58,6 +58,25 @@ public sealed class TimeSlicesTests
         await Task.WhenAll(connections);
     }
 
+    [Fact]
+    public async Task A_busy_tenant_pauses_while_the_heap_is_almost_gone()
+    {
+        var tenant = new TimeSlices(isHeapAlmostGone: () => true);
+        long began = Stopwatch.GetTimestamp();
+
+        await Task.Run(async () =>
+        {
+            tenant.Enter();
+            for (int i = 0; i < 5; i++)
+            {
+                Work();
+                await TimeSlices.YieldAsync();
+            }
+        });
+
+        Stopwatch.GetElapsedTime(began).ShouldBeGreaterThan(TimeSpan.FromMilliseconds(200));
+    }
+
     /// <summary>Uses the common queue of the pool, as the events of sockets do.</summary>
     private static Task RunOnPool(Func<Task> work) =>
         Task.Factory.StartNew(work, CancellationToken.None, TaskCreationOptions.PreferFairness, TaskScheduler.Default).Unwrap();
