@@ -62,6 +62,7 @@ public sealed class AmqpHandler(MessageBroker broker, AmqpOptions options, ILogg
     public ConnectionDelegate LimitHandshakes(ConnectionDelegate next) => async connection =>
     {
         using ConnectionGate.Handshake counted = Gate.BeginHandshake(
+            connection.RemoteEndPoint,
             () => connection.Abort(new ConnectionAbortedException("too many clients have not logged in")));
         connection.Features.Set(counted);
         await next(connection);

@@ -47,8 +47,9 @@ public sealed partial class ClientConnections(HttpOptions options, ByteBudget me
             return read;
         }
 
-        using ConnectionGate.Handshake silent =
-            gate.BeginHandshake(() => connection.Abort(new ConnectionAbortedException("it has sent nothing, and others wait")));
+        using ConnectionGate.Handshake silent = gate.BeginHandshake(
+            connection.RemoteEndPoint,
+            () => connection.Abort(new ConnectionAbortedException("it has sent nothing, and others wait")));
         return await input.ReadAsync(timeout);
     }
 
@@ -69,8 +70,9 @@ public sealed partial class ClientConnections(HttpOptions options, ByteBudget me
             return;
         }
 
-        using ConnectionGate.Handshake anonymous =
-            _gate.BeginHandshake(() => Evict(connection, "it has not logged in, and the port is full (http.maxConnections)"));
+        using ConnectionGate.Handshake anonymous = _gate.BeginHandshake(
+            connection.RemoteEndPoint,
+            () => Evict(connection, "it has not logged in, and the port is full (http.maxConnections)"));
         using var metered = new MeteredConnection(ticket, anonymous, memory, shortage => Evict(
             connection, $"{shortage}; let the client read its responses and finish its uploads, or give the node more memory"));
         connection.Features.Set(metered);

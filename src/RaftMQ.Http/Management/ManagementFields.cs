@@ -1,5 +1,3 @@
-using System.Runtime.InteropServices;
-
 namespace RaftMQ.Http.Management;
 
 /// <summary>
@@ -10,12 +8,6 @@ namespace RaftMQ.Http.Management;
 internal readonly struct ManagementFields(JsonElement json)
 {
     private const string Example = "{}";
-
-    /// <summary>
-    /// Bounds the JSON of a text or a table before it is decoded, because decoding makes several copies. The largest headers of a
-    /// message fit, even if each byte is escaped.
-    /// </summary>
-    private const int MaxDecodedBytes = 6 * MessageContent.MaxPropertyBytes;
 
     /// <summary>Reads the object in the body of a request. An empty body has no fields.</summary>
     public static async Task<ManagementFields> ReadAsync(HttpContext context)
@@ -139,11 +131,7 @@ internal readonly struct ManagementFields(JsonElement json)
     private JsonElement? Find(string name) =>
         json.ValueKind == JsonValueKind.Object && json.TryGetProperty(name, out JsonElement value) ? value : null;
 
-    private JsonElement? FindSmall(string name) =>
-        Find(name) is { } value && JsonMarshal.GetRawUtf8Value(value).Length > MaxDecodedBytes
-            ? throw new ProblemException(
-                Problem.Of(Reason.BadValue, $"the field \"{name}\" is too long", $"it may have {MaxDecodedBytes} bytes of JSON"))
-            : Find(name);
+    private JsonElement? FindSmall(string name) => Find(name) is { } value ? BoundedJson.RequireSmall(value, name) : null;
 
     private static bool HasContent(JsonElement value) => value.ValueKind switch
     {

@@ -12,7 +12,7 @@ internal static class HeaderTable
         var values = new Dictionary<string, object?>();
         try
         {
-            foreach (JsonProperty header in headers.EnumerateObject())
+            foreach (JsonProperty header in BoundedJson.RequireSmall(headers, Field).EnumerateObject())
             {
                 string name = header.Name;
                 if (Encoding.UTF8.GetByteCount(name) > FieldBounds.MaxTextBytes

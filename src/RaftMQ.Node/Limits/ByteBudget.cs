@@ -27,8 +27,8 @@ public sealed class ByteBudget(long limit, TimeProvider clock)
     /// <summary>Rises with each change of <see cref="IsUnderPressure"/>, so it is odd under pressure.</summary>
     private volatile int _pressureEpoch;
 
-    /// <summary>Only rises during one pressure, because the heap may still have the memory of tenants that have left.</summary>
-    private long _smallTenantBytes;
+    /// <summary>It never falls during one pressure, because the heap may still have the memory of a tenant that left.</summary>
+    private long _largestTenantBytes;
 
     public long Limit => limit;
 
@@ -46,11 +46,14 @@ public sealed class ByteBudget(long limit, TimeProvider clock)
             lock (_gate)
             {
                 _pressureEpoch += value == IsUnderPressure ? 0 : 1;
-                _smallTenantBytes = value ? Math.Max(_smallTenantBytes, SmallTenantBytes()) : 0;
+                long largest = _accounts.Values.Max(account => (long?)account.Usage.WithFixed) ?? 0;
+                _largestTenantBytes = value ? Math.Max(_largestTenantBytes, largest) : 0;
                 GrantLeases();
             }
         }
     }
+
+    internal long BytesWithFixed => _all.WithFixed;
 
     /// <summary>A tenant that holds less may always grow: it is hardly what fills the heap.</summary>
     internal long NegligibleBytes { get; set; }
@@ -70,23 +73,20 @@ public sealed class ByteBudget(long limit, TimeProvider clock)
     /// first protects a single large connection from a neighbour with thousands of small ones.
     /// </summary>
     /// <param name="count">How many to close. At least a sixteenth of the tenant's connections is closed.</param>
+    /// <param name="sparesSmallTenants">Whether to spare those with less than a tenth of what the largest one has held.</param>
     /// <returns>How many were closed, and whether another call could close more.</returns>
     public (int Closed, bool IsAnyLeft) EndLargestHolders(int count, bool sparesSmallTenants = false)
     {
         lock (_gate)
         {
             IEnumerable<Account> tenants =
-                _accounts.Values.Where(account => !sparesSmallTenants || account.Usage.WithFixed >= _smallTenantBytes);
+                _accounts.Values.Where(account => !sparesSmallTenants || account.Usage.WithFixed >= _largestTenantBytes / 10);
             HashSet<Holder> all = tenants.MaxBy(account => account.Usage.WithFixed)?.Holders ?? [];
             Holder[] largest = [.. all.OrderByDescending(holder => holder.Usage.WithFixed).Take(Math.Max(count, all.Count / 16))];
             Array.ForEach(largest, holder => holder.Evict(isShed: true));
             return (largest.Length, tenants.Any());
         }
     }
-
-    /// <summary>A tenth of all memory of clients. But the largest tenants are never small, however many there are.</summary>
-    private long SmallTenantBytes() => Math.Min(
-        (_all.WithFixed + _evicted.WithFixed) / 10, _accounts.Values.Max(account => (long?)account.Usage.WithFixed) / 2 ?? 0);
 
     /// <summary>Leases do not count here. They end soon, and must not cause a refusal or an eviction.</summary>
     private long ShareOf(Account account) => SharedLimit.ShareOf(limit, _all.Held - account.Usage.Held);
@@ -164,11 +164,13 @@ public sealed class ByteBudget(long limit, TimeProvider clock)
     public sealed class Holder : IDisposable
     {
         private readonly ByteBudget _budget;
-        private readonly Action _onEvicted;
         private readonly int _openedInEpoch;
         private readonly long _openedAt;
         private LinkedListNode<Waiter>? _waiter;
         private Tenant _tenant;
+
+        /// <summary>Null after the disposal. Tables keep a holder as an id, and must not keep its whole connection.</summary>
+        private Action? _onEvicted;
 
         /// <summary>All buffered bytes. Only those beyond <see cref="FixedBytes"/> are in <see cref="Usage"/>.</summary>
         private long _bufferedBytes;
@@ -177,7 +179,6 @@ public sealed class ByteBudget(long limit, TimeProvider clock)
         private long _lastBytes;
         private volatile bool _isEvicted;
         private bool _isShed;
-        private bool _isDisposed;
 
         internal Holder(ByteBudget budget, int fixedBytes, Action onEvicted)
         {
@@ -205,7 +206,7 @@ public sealed class ByteBudget(long limit, TimeProvider clock)
         /// status. Small tenants are not the cause, and go on. Lock-free.
         /// </summary>
         public bool MustNotGrow => _budget.IsUnderPressure
-            ? !(Account?.Usage.WithFixed < Math.Max(_budget.NegligibleBytes, _budget._smallTenantBytes))
+            ? !(Account?.Usage.WithFixed < Math.Max(_budget.NegligibleBytes, _budget._largestTenantBytes / 2))
             : Account?.Usage.Held > _budget.NegligibleBytes && _budget.IsHeapAlmostGone();
 
         /// <summary>Whether the tenant uses more than half of its share, or waits for a lease. Lock-free.</summary>
@@ -389,13 +390,13 @@ public sealed class ByteBudget(long limit, TimeProvider clock)
             lock (_budget._gate)
             {
                 CancelLease();
-                _lastBytes = _isDisposed ? _lastBytes : Usage.WithFixed - Usage[MemoryUse.Paused];
+                _lastBytes = _onEvicted is null ? _lastBytes : Usage.WithFixed - Usage[MemoryUse.Paused];
                 foreach (MemoryUse use in MemoryUsage.Uses.Where(use => use != MemoryUse.Paused))
                 {
                     Book(use, -Usage[use]);
                 }
 
-                _isDisposed = true;
+                _onEvicted = null;
                 Count(MemoryUse.Paused, 0);
                 _budget.GrantLeases();
             }
@@ -407,7 +408,7 @@ public sealed class ByteBudget(long limit, TimeProvider clock)
             MoveTo(null);
             _budget._evicted.Add(Usage, 1);
             (_isShed, _isEvicted) = (isShed, true);
-            if (!_isDisposed)
+            if (_onEvicted is not null)
             {
                 _ = Task.Run(_onEvicted);
             }
@@ -415,7 +416,7 @@ public sealed class ByteBudget(long limit, TimeProvider clock)
 
         internal void Count(MemoryUse use, long bytes)
         {
-            if (!_isDisposed)
+            if (_onEvicted is not null)
             {
                 _bufferedBytes += use == MemoryUse.Buffered ? bytes : 0;
                 Book(use, use == MemoryUse.Buffered ? Math.Max(0, _bufferedBytes - FixedBytes) - Usage[use] : bytes);

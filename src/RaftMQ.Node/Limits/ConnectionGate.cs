@@ -14,7 +14,8 @@ public sealed class ConnectionGate
     private readonly Lock _gate = new();
     private readonly Dictionary<IPAddress, int> _ofAddresses = [];
     private readonly Dictionary<string, int> _ofUsers = [];
-    private readonly LinkedList<Action> _handshakes = [];
+    private readonly LinkedList<Handshake> _handshakes = [];
+    private readonly Dictionary<IPAddress, int> _handshakesOfAddresses = [];
     private int _count;
     private int _countOfUsers;
 
@@ -74,26 +75,29 @@ public sealed class ConnectionGate
 
     /// <summary>
     /// Counts a connection that has not completed its first step (its first bytes, a handshake or a login), until the result is
-    /// disposed. At the limit, the oldest such connection is evicted. So silent connections cannot keep real clients out.
+    /// disposed. At the limit, the network with the most such connections loses its oldest one. So silent connections cannot keep
+    /// real clients out, however fast they are opened.
     /// </summary>
     /// <param name="evict">Closes the connection.</param>
-    public Handshake BeginHandshake(Action evict)
+    public Handshake BeginHandshake(EndPoint? remote, Action evict)
     {
-        Action? evictOldest = null;
-        LinkedListNode<Action> added;
+        IPAddress network = remote is IPEndPoint { Address: var address } ? NetworkOf(address) : IPAddress.None;
+        var added = new Handshake(this, network, evict);
+        Handshake? evicted = null;
         lock (_gate)
         {
-            if (_handshakes.Count >= MaxHandshakes() && _handshakes.First is { } oldest)
+            if (_handshakes.Count >= MaxHandshakes())
             {
-                evictOldest = oldest.Value;
-                _handshakes.Remove(oldest);
+                evicted = _handshakes.MaxBy(handshake => _handshakesOfAddresses[handshake.Network]);
+                evicted?.Dispose();
             }
 
-            added = _handshakes.AddLast(evict);
+            added.Entry = _handshakes.AddLast(added);
+            Add(_handshakesOfAddresses, network, 1);
         }
 
-        evictOldest?.Invoke();
-        return new Handshake(this, added);
+        evicted?.Evict();
+        return added;
     }
 
     private static void Add<TKey>(Dictionary<TKey, int> counts, TKey? key, int amount)
@@ -150,13 +154,23 @@ public sealed class ConnectionGate
     }
 
     /// <summary>A connection in its handshake. Disposing is idempotent.</summary>
-    public sealed class Handshake(ConnectionGate owner, LinkedListNode<Action> entry) : IDisposable
+    public sealed class Handshake(ConnectionGate owner, IPAddress network, Action evict) : IDisposable
     {
+        internal IPAddress Network => network;
+
+        internal Action Evict => evict;
+
+        internal LinkedListNode<Handshake>? Entry { get; set; }
+
         public void Dispose()
         {
             lock (owner._gate)
             {
-                entry.List?.Remove(entry);
+                if (Entry?.List is { } handshakes)
+                {
+                    handshakes.Remove(Entry);
+                    Add(owner._handshakesOfAddresses, network, -1);
+                }
             }
         }
     }

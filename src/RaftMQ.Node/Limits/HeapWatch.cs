@@ -20,6 +20,13 @@ public sealed class HeapWatch : IDisposable
     /// <summary>The queues may still grow by this percentage of the heap. Small virtual hosts keep working with it.</summary>
     private const int Headroom = 2;
 
+    /// <summary>
+    /// A tenant could keep the pressure, and so the ceiling of the whole cluster, for as long as it likes. So after this time,
+    /// connections are closed at any level, while together they hold <see cref="WorthClosing"/> percent of the heap.
+    /// </summary>
+    private const int PatienceMs = 10_000;
+    private const int WorthClosing = 10;
+
     /// <summary>Clients fill the heap at most this fast. So a check comes before the free heap is used up.</summary>
     private const long FilledBytesPerMs = 2 * 1024 * 1024;
 
@@ -33,6 +40,7 @@ public sealed class HeapWatch : IDisposable
     private readonly ITimer _timer;
     private long _lastCollection;
     private long _collectedAtMs = long.MinValue / 2;
+    private long _pressureSinceMs;
     private long _closeFromBytes;
     private int _connectionsToClose = 1;
 
@@ -102,6 +110,7 @@ public sealed class HeapWatch : IDisposable
         _tellReplica(new HeapPressureInput(isUnderPressure ? Percent(Headroom) : null));
         if (!wasUnderPressure)
         {
+            _pressureSinceMs = _collectedAtMs;
             Log.HeapNearlyFull(_logger, liveBytes >> 20, _heap.LimitBytes >> 20);
         }
         else if (!isUnderPressure)
@@ -116,6 +125,11 @@ public sealed class HeapWatch : IDisposable
         else if (liveBytes < Percent(CloseFrom))
         {
             (_connectionsToClose, _closeFromBytes) = (1, Percent(CloseFrom));
+            if (isUnderPressure && _collectedAtMs - _pressureSinceMs >= PatienceMs
+                && _budget.BytesWithFixed >= Percent(WorthClosing))
+            {
+                Log.ConnectionsShed(_logger, liveBytes >> 20, _heap.LimitBytes >> 20, _budget.EndLargestHolders(1).Closed);
+            }
         }
     }
 

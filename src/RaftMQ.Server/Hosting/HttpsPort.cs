@@ -30,7 +30,7 @@ internal sealed class HttpsPort(ClientConnections connections, ClientTls tls)
         using var timeout = new CancellationTokenSource(2 * HttpLimits.RefusalTimeout, TimeProvider.System);
         using CancellationTokenRegistration end = timeout.Token.Register(() => connection.Abort());
         connection.Features.Set(new OverLimit());
-        using ConnectionGate.Handshake counted = _overLimit.BeginHandshake(connection.Abort);
+        using ConnectionGate.Handshake counted = _overLimit.BeginHandshake(connection.RemoteEndPoint, connection.Abort);
         await next(connection);
     }
 

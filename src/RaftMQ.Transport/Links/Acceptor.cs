@@ -51,7 +51,7 @@ internal sealed class Acceptor(LinkContext context)
             return null;
         }
 
-        using ConnectionGate.Handshake counted = _handshakes.BeginHandshake(() => CloseForNewer(connection));
+        using ConnectionGate.Handshake counted = _handshakes.BeginHandshake(remote, () => CloseForNewer(connection));
         if (await connection.AuthenticateAsync(isServer: true).ConfigureAwait(false) is { } problem)
         {
             LogInvalidConnection(connection.Remote, problem);

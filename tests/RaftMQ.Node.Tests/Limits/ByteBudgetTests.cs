@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using RaftMQ.Node.Limits;
 
 namespace RaftMQ.Node.Tests.Limits;
@@ -102,6 +103,25 @@ public sealed class ByteBudgetTests
     }
 
     [Fact]
+    public void A_disposed_holder_does_not_keep_its_connection()
+    {
+        (ByteBudget.Holder holder, WeakReference connection) = Connect();
+
+        holder.Dispose();
+        GC.Collect();
+
+        connection.IsAlive.ShouldBeFalse();
+        GC.KeepAlive(holder);
+
+        [MethodImpl(MethodImplOptions.NoInlining)]
+        (ByteBudget.Holder, WeakReference) Connect()
+        {
+            List<int> state = [];
+            return (_memory.Open(0, state.Clear), new WeakReference(state));
+        }
+    }
+
+    [Fact]
     public void Shedding_begins_with_the_largest_tenant_and_counts_fixed_costs()
     {
         ByteBudget.Holder single = Open(1, 250);
@@ -155,7 +175,7 @@ public sealed class ByteBudgetTests
     [Fact]
     public void Under_pressure_only_the_large_tenants_must_not_grow()
     {
-        ByteBudget.Holder[] tenants = [Open(1, 0, fixedBytes: 800), Open(2, 0, fixedBytes: 101), Open(3, 0, fixedBytes: 99)];
+        ByteBudget.Holder[] tenants = [Open(1, 0, fixedBytes: 800), Open(2, 0, fixedBytes: 401), Open(3, 0, fixedBytes: 399)];
         tenants.ShouldAllBe(holder => !holder.MustNotGrow);
 
         _memory.IsUnderPressure = true;

@@ -30,11 +30,26 @@ public sealed class ConnectionGateTests
     {
         var gate = new ConnectionGate { MaxHandshakes = () => 2 };
         List<int> evicted = [];
-        gate.BeginHandshake(() => evicted.Add(0)).Dispose();
+        gate.BeginHandshake(null, () => evicted.Add(0)).Dispose();
 
-        ConnectionGate.Handshake[] open = [.. Enumerable.Range(1, 4).Select(i => gate.BeginHandshake(() => evicted.Add(i)))];
+        ConnectionGate.Handshake[] open =
+            [.. Enumerable.Range(1, 4).Select(i => gate.BeginHandshake(null, () => evicted.Add(i)))];
 
         evicted.ShouldBe([1, 2]);
         Array.ForEach(open, handshake => handshake.Dispose());
+    }
+
+    [Fact]
+    public void A_flood_from_one_address_evicts_only_its_own_handshakes()
+    {
+        var gate = new ConnectionGate { MaxHandshakes = () => 3 };
+        List<int> evicted = [];
+        using ConnectionGate.Handshake slow = gate.BeginHandshake(IPEndPoint.Parse("10.0.0.1:1"), () => evicted.Add(0));
+
+        ConnectionGate.Handshake[] flood =
+            [.. Enumerable.Range(1, 5).Select(i => gate.BeginHandshake(IPEndPoint.Parse($"10.0.0.2:{i}"), () => evicted.Add(i)))];
+
+        evicted.ShouldBe([1, 2, 3]);
+        Array.ForEach(flood, handshake => handshake.Dispose());
     }
 }

@@ -85,6 +85,19 @@ public sealed class HeapWatchTests : IDisposable
     }
 
     [Fact]
+    public void A_lasting_pressure_closes_connections_until_they_hold_less_than_a_tenth_of_the_heap()
+    {
+        ByteBudget.Holder[] connections = Open(6);
+        Measure(72);
+
+        Pass(9_000);
+        connections.ShouldAllBe(connection => !connection.IsEvicted);
+        Pass(30_000);
+
+        connections.Select(connection => connection.IsEvicted).ShouldBe([false, false, false, true, true, true]);
+    }
+
+    [Fact]
     public void From_80_percent_each_measurement_closes_twice_as_many_of_the_largest_connections()
     {
         ByteBudget.Holder[] connections = Open(20);

@@ -14,7 +14,16 @@ internal static class BoundedJson
     /// </summary>
     private const int MaxNameBytes = 4 * 1024;
 
+    /// <summary>The largest headers of a message fit, even if each byte is escaped.</summary>
+    private const int MaxDecodedBytes = 6 * MessageContent.MaxPropertyBytes;
+
     private static readonly JsonDocumentOptions _strict = new() { MaxDepth = HttpLimits.MaxJsonDepth };
+
+    /// <summary>Bounds the JSON of a text or a table before it is decoded, because decoding makes several copies.</summary>
+    /// <exception cref="ProblemException">The value is too long.</exception>
+    public static JsonElement RequireSmall(JsonElement value, string field) =>
+        JsonMarshal.GetRawUtf8Value(value).Length <= MaxDecodedBytes ? value : throw FieldRule.Refused(
+            field, Reason.BadValue, $"the field \"{field}\" is too long", $"it may have {MaxDecodedBytes} bytes of JSON");
 
     /// <summary>
     /// Parses a body. The body must be small, or the caller must have checked it with <see cref="CountTokens"/>.

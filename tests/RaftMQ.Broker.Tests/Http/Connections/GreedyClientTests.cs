@@ -126,6 +126,17 @@ public sealed class GreedyClientTests : IAsyncDisposable
         refused.Body.ShouldContain($"the field \\\"{field}\\\" is too long");
     }
 
+    [Fact]
+    public async Task Huge_headers_are_refused_before_they_are_decoded()
+    {
+        await StartAsync();
+        var message = new { body = "", headers = new { a = new string('x', 1_600_000) } };
+
+        Reply refused = await _node.As("eve").Post("/v1/queues/jobs/messages", JsonSerializer.Serialize(message));
+
+        refused.Body.ShouldContain("the field \\\"headers\\\" is too long");
+    }
+
     [Theory]
     [InlineData(10, null)]
     [InlineData(1_000, "close")]

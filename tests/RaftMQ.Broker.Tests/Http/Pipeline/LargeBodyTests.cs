@@ -150,7 +150,7 @@ public sealed class LargeBodyTests
             _context.Features.Set<IRequestBodyPipeFeature>(this);
             _context.Features.Set<IHttpRequestBodyDetectionFeature>(this);
             _context.Features.Set(new MeteredConnection(
-                new ConnectionGate().TryEnter(null)!, new ConnectionGate().BeginHandshake(() => { }), budget, _ => { }));
+                new ConnectionGate().TryEnter(null)!, new ConnectionGate().BeginHandshake(null, () => { }), budget, _ => { }));
             _context.Request.ContentLength = contentLength;
         }
 
