@@ -1,7 +1,7 @@
 namespace RaftMQ.Client;
 
-// The members and the limits of the cluster. These requests go to the leader, and throw CommandFailedException if they fail. A
-// change is retried while there is no leader or its outcome is unknown.
+// The members and the limits of the cluster. A change of members throws CommandFailedException if it fails, and is retried while
+// there is no leader or its outcome is unknown.
 internal sealed partial class ApiClient
 {
     /// <summary>
@@ -45,13 +45,13 @@ internal sealed partial class ApiClient
 
     /// <summary>Starts to add a member, which may replace another member.</summary>
     public Task AddMemberAsync(uint node, AddMemberRequest member, Deadline deadline, CancellationToken cancellation) =>
-        SendToLeaderAsync(new(HttpMethod.Put, $"cluster/members/{node}", ApiJson.Utf8(member)), deadline, null, cancellation);
+        SendChangeAsync(new(HttpMethod.Put, $"cluster/members/{node}", ApiJson.Utf8(member)), deadline, null, cancellation);
 
     /// <summary>Starts to remove a member.</summary>
     public Task RemoveMemberAsync(uint node, Deadline deadline, CancellationToken cancellation) =>
-        SendToLeaderAsync(new(HttpMethod.Delete, $"cluster/members/{node}"), deadline, null, cancellation);
+        SendChangeAsync(new(HttpMethod.Delete, $"cluster/members/{node}"), deadline, null, cancellation);
 
-    public Task MoveMemberAsync(uint node, MoveMemberRequest addresses, CancellationToken cancellation) => SendToLeaderAsync(
+    public Task MoveMemberAsync(uint node, MoveMemberRequest addresses, CancellationToken cancellation) => SendChangeAsync(
         new(HttpMethod.Patch, $"cluster/members/{node}", ApiJson.Utf8(addresses)),
         new Deadline(MaxRetrySeconds), null, cancellation);
 
@@ -64,24 +64,24 @@ internal sealed partial class ApiClient
     {
         uint? first = null;
         var request = new ApiRequest(HttpMethod.Put, "cluster/leader", ApiJson.Utf8(new TransferLeadershipRequest(successor)));
-        return SendToLeaderAsync(
+        return SendChangeAsync(
             request, new Deadline(MaxRetrySeconds), leader => successor is null && leader != (first ??= leader), cancellation);
     }
 
     /// <summary>Applies the changes, if there are any, and reads all limits of the cluster.</summary>
-    public async Task<ApiReply<ClusterLimitValues>> ClusterLimitsAsync(
-        ClusterLimitValues changes, CancellationToken cancellation) =>
-        new(await SendToLeaderAsync(LimitsRequest("cluster", changes), new Deadline(MaxRetrySeconds), null, cancellation));
+    public Task<ApiReply<ClusterLimitValues>> ClusterLimitsAsync(ClusterLimitValues changes, CancellationToken cancellation) =>
+        SendAsync<ClusterLimitValues>(LimitsRequest("cluster", changes), cancellation);
 
     /// <summary>
-    /// Sends a request to the leader, and retries until the cluster has started to execute the request. The deadline is limited
-    /// to between 1 and 30 seconds.
+    /// Sends a change of members or of the leader, and retries until the cluster has started to execute it. The deadline is
+    /// limited to between 1 and 30 seconds. Any node would forward the change. But the change may remove the only node that the
+    /// user has named, so each attempt first finds the members, and explains from their report why there is no leader.
     /// </summary>
     /// <param name="isDoneUnder">
     /// Only for a request that is not idempotent. Gets the id of the current leader, and returns whether the request counts as
     /// done.
     /// </param>
-    private async Task<ApiReply> SendToLeaderAsync(
+    private async Task<ApiReply> SendChangeAsync(
         ApiRequest request, Deadline deadline, Func<uint, bool>? isDoneUnder, CancellationToken cancellation)
     {
         request = request with { Key = null, Timeout = ChangeTimeout, MaxResponseBytes = LeaderSearch.MaxResponseBytes };
@@ -92,7 +92,7 @@ internal sealed partial class ApiClient
         try
         {
             ApiReply reply = await RetryAsync(
-                async () => last = await TryLeaderAsync(request, unreached, isDoneUnder, limit.Token),
+                async () => last = await TryChangeAsync(request, unreached, isDoneUnder, limit.Token),
                 mayRetry: _ => true, deadline.Seconds, limit.Token);
             reply.Required();
             return reply;
@@ -105,7 +105,7 @@ internal sealed partial class ApiClient
         }
     }
 
-    private async Task<ApiReply> TryLeaderAsync(
+    private async Task<ApiReply> TryChangeAsync(
         ApiRequest request, UnreachedLeader unreached, Func<uint, bool>? isDoneUnder, CancellationToken cancellation)
     {
         FoundNode found = await FindLeaderAsync(cancellation);

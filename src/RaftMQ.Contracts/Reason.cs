@@ -290,8 +290,8 @@ public sealed record Reason(string Token, int Status, string Title, string Advic
         "GET /v1/cluster shows the current members");
 
     /// <summary>Not executed: another change is in progress.</summary>
-    public static readonly Reason ChangeUnderWay = Add(
-        "change-under-way",
+    public static readonly Reason ChangeInProgress = Add(
+        "change-in-progress",
         503,
         "another change of the members is in progress; nothing was done",
         "send it again when GET /v1/cluster shows no joint configuration",

@@ -135,7 +135,7 @@ public sealed class NodeMonitor
     internal LimitReport[] LimitsOf(NodeStatus status)
     {
         EngineLimits cluster = status.Limits ?? Options.Replica.Limits;
-        (int requests, long requestBytes) = _broker.Node.RequestsUnderWay;
+        (int requests, long requestBytes) = _broker.Node.RequestsInFlight;
         NodeGauges used = status.Gauges;
         return
         [

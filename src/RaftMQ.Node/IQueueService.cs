@@ -14,14 +14,19 @@ public interface IQueueService
 
     int MaxMessageBytes => Status.Limits?.MaxMessageBytes ?? MessageContent.MaxBodyBytes;
 
-    (int Count, long Bytes) RequestsUnderWay => Window.InFlight;
+    (int Count, long Bytes) RequestsInFlight { get; }
 
-    /// <summary>The bound of the requests in flight. A list of publishes must enter it before the list is submitted.</summary>
-    RequestWindow Window { get; }
+    /// <summary>
+    /// Waits for space in the <see cref="RequestWindow"/>, for a list of publishes that prefers backpressure to a refusal.
+    /// </summary>
+    /// <returns>The <see cref="QueueRequest.Reservation"/>. Dispose it once, when the list's result is taken. So the window also
+    /// bounds the results that wait for a slow publisher.</returns>
+    ValueTask<IDisposable> ReserveAsync(QueueRequest list, CancellationToken cancellation);
 
     /// <summary>
     /// Executes a request. The task ends at the latest at the request timeout, or when a long poll expires. Received messages
-    /// count for the request's connection until <see cref="Release"/>, if that is a <see cref="ByteBudget.Holder"/>.
+    /// count for the request's connection until <see cref="Release"/>, if that is a <see cref="ByteBudget.Holder"/>. A request
+    /// without a reservation is refused while the <see cref="RequestWindow"/> is full.
     /// </summary>
     /// <param name="request">The request. The caller must not change its bytes afterwards.</param>
     /// <param name="consumer">The consumer that the request subscribes or cancels, if any.</param>

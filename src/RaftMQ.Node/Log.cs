@@ -27,7 +27,7 @@ internal static partial class Log
     public static partial void SetAside(ILogger logger, uint node, string damage);
 
     [LoggerMessage(8, LogLevel.Error, "a question of node {Node} failed with an internal error, please report it")]
-    public static partial void InquiryFailed(ILogger logger, Exception exception, uint node);
+    public static partial void PeerRpcFailed(ILogger logger, Exception exception, uint node);
 
     [LoggerMessage(
         9, LogLevel.Warning,

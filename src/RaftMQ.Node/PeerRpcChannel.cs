@@ -45,7 +45,7 @@ public sealed class PeerRpcChannel
         _waiting[(server, number)] = response;
         try
         {
-            if (!_network.TrySend(new Inquiry(_self().Server, server, number, IsResponse: false, question)))
+            if (!_network.TrySend(new PeerRpcMessage(_self().Server, server, number, IsResponse: false, question)))
             {
                 return null;
             }
@@ -76,7 +76,7 @@ public sealed class PeerRpcChannel
         }
     }
 
-    internal void OnMessage(ClusterId cluster, Inquiry inquiry)
+    internal void OnMessage(ClusterId cluster, PeerRpcMessage rpc)
     {
         // A node without a cluster may connect, too, but it must not learn or change anything.
         if (!cluster.IsSet || cluster != _self().Cluster)
@@ -84,27 +84,27 @@ public sealed class PeerRpcChannel
             return;
         }
 
-        if (inquiry.IsResponse)
+        if (rpc.IsResponse)
         {
-            _waiting.GetValueOrDefault((inquiry.From, inquiry.Number))?.TrySetResult(inquiry.Body);
+            _waiting.GetValueOrDefault((rpc.From, rpc.Number))?.TrySetResult(rpc.Body);
         }
         else if (Responder is { } response && Volatile.Read(ref _responding) < MaxResponses)
         {
             Interlocked.Increment(ref _responding);
-            _ = Task.Run(() => RespondAsync(inquiry, response));
+            _ = Task.Run(() => RespondAsync(rpc, response));
         }
     }
 
-    private async Task RespondAsync(Inquiry question, Func<ReadOnlyMemory<byte>, Task<byte[]>> response)
+    private async Task RespondAsync(PeerRpcMessage question, Func<ReadOnlyMemory<byte>, Task<byte[]>> response)
     {
         try
         {
             byte[] body = await response(question.Body).ConfigureAwait(false);
-            _network.TrySend(new Inquiry(question.To, question.From, question.Number, IsResponse: true, body));
+            _network.TrySend(new PeerRpcMessage(question.To, question.From, question.Number, IsResponse: true, body));
         }
         catch (Exception exception)
         {
-            Log.InquiryFailed(_logger, exception, question.From.Node.Value);
+            Log.PeerRpcFailed(_logger, exception, question.From.Node.Value);
         }
         finally
         {

@@ -22,6 +22,7 @@ public sealed class RaftNode : IQueueService, IAsyncDisposable, IPeerEvents
     private readonly Inbox<ReplicaInput> _inbox;
     private readonly ThreadLoads _loads;
     private readonly StatusPublisher _status;
+    private readonly RequestWindow _window;
     private readonly TaskCompletionSource<NodeEnd> _completion = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly ConcurrentDictionary<Utf8Text, Action<MessageContent>> _replies = [];
     private readonly Lock _gate = new();
@@ -40,12 +41,12 @@ public sealed class RaftNode : IQueueService, IAsyncDisposable, IPeerEvents
         _report = report;
         _loads = new ThreadLoads(options.Clock);
         _inbox = new Inbox<ReplicaInput>(load: _loads.Replica);
-        Window = new RequestWindow(options.MaxRequests, options.MaxRequestBytes);
+        _window = new RequestWindow(options.MaxRequests, options.MaxRequestBytes);
         _status = new StatusPublisher(options.Node, options.Clock);
-        Inquiries = new PeerRpcChannel(network, () => Status.Identity, logger, options.Clock);
+        Rpc = new PeerRpcChannel(network, () => Status.Identity, logger, options.Clock);
     }
 
-    public PeerRpcChannel Inquiries { get; }
+    public PeerRpcChannel Rpc { get; }
 
     /// <summary>The load of the replica thread, the log thread and the disk thread.</summary>
     public IReadOnlyList<ThreadLoad> Threads => [_loads.Replica, _loads.Log, _loads.Disk];
@@ -57,7 +58,7 @@ public sealed class RaftNode : IQueueService, IAsyncDisposable, IPeerEvents
     public NodeStatus Status => _status.Current;
 
     /// <inheritdoc/>
-    public RequestWindow Window { get; }
+    public (int Count, long Bytes) RequestsInFlight => _window.InFlight;
 
     /// <summary>Completes when the node has ended, whether it was asked to stop or has failed.</summary>
     public Task<NodeEnd> Completion => _completion.Task;
@@ -71,6 +72,13 @@ public sealed class RaftNode : IQueueService, IAsyncDisposable, IPeerEvents
             _options, folder, _network, this, _logger, _report, _inbox, _status, _loads, _replies);
         _isStarted = true;
         new Thread(() => End(supervisor.Run())) { IsBackground = true, Name = "raftmq-replica" }.Start();
+    }
+
+    /// <inheritdoc/>
+    public async ValueTask<IDisposable> ReserveAsync(QueueRequest list, CancellationToken cancellation)
+    {
+        await _window.EnterAsync(list, cancellation).ConfigureAwait(false);
+        return new ListReservation(_window, list);
     }
 
     public ValueTask<OperationResult> SubmitAsync(QueueRequest request, CancellationToken cancellation) =>
@@ -94,7 +102,7 @@ public sealed class RaftNode : IQueueService, IAsyncDisposable, IPeerEvents
             ? new ReceivedBytes(holder) : null;
         var operation = new PendingOperation(request) { BodyReservation = reservation, Consumer = consumer };
         ValueTask<OperationResult> result =
-            request.ListCount > 0 ? PostAsync(operation, cancellation) : PostLimitedAsync(operation, bytes, cancellation);
+            request.Reservation is null ? PostLimitedAsync(operation, bytes, cancellation) : PostAsync(operation, cancellation);
         return reservation is null ? result : SettleAsync(reservation, result);
 
         static async ValueTask<OperationResult> SettleAsync(ReceivedBytes reservation, ValueTask<OperationResult> receive)
@@ -203,13 +211,13 @@ public sealed class RaftNode : IQueueService, IAsyncDisposable, IPeerEvents
 
     void IPeerEvents.OnLinkUp(ServerId server, ClusterVersions understands)
     {
-        Inquiries.OnLinkUp(server);
+        Rpc.OnLinkUp(server);
         _inbox.Post(new LinkUpInput(server, understands));
     }
 
     void IPeerEvents.OnLinkDown(ServerId server)
     {
-        Inquiries.OnLinkDown(server);
+        Rpc.OnLinkDown(server);
         _inbox.Post(new LinkDownInput(server));
     }
 
@@ -217,9 +225,9 @@ public sealed class RaftNode : IQueueService, IAsyncDisposable, IPeerEvents
 
     void IPeerEvents.OnMessage(ClusterId cluster, PeerMessage message)
     {
-        if (message is Inquiry inquiry)
+        if (message is PeerRpcMessage rpc)
         {
-            Inquiries.OnMessage(cluster, inquiry);
+            Rpc.OnMessage(cluster, rpc);
             return;
         }
 
@@ -257,7 +265,7 @@ public sealed class RaftNode : IQueueService, IAsyncDisposable, IPeerEvents
         PendingRequest<TResult> request, int bytes, CancellationToken cancellation)
     {
         uint? host = (request as PendingOperation)?.Request.Client.VirtualHost;
-        if (Window.TryEnter(host, bytes) is { } limit)
+        if (_window.TryEnter(host, bytes) is { } limit)
         {
             request.Refuse(RequestOutcome.Overloaded, Status.Leader, limit);
             return request.Result;
@@ -269,7 +277,7 @@ public sealed class RaftNode : IQueueService, IAsyncDisposable, IPeerEvents
         }
         finally
         {
-            Window.Leave(host, bytes);
+            _window.Leave(host, bytes);
         }
     }
 
@@ -347,5 +355,10 @@ public sealed class RaftNode : IQueueService, IAsyncDisposable, IPeerEvents
             _inbox.Post(input);
             return true;
         }
+    }
+
+    private sealed class ListReservation(RequestWindow window, QueueRequest list) : IDisposable
+    {
+        public void Dispose() => window.Leave(list);
     }
 }

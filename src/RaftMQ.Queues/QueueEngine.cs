@@ -325,12 +325,9 @@ public sealed partial class QueueEngine
             && stored.Holder == delivery.Holder
             && stored.Message.DeliveryCount == delivery.Message.DeliveryCount;
 
-    /// <summary>
-    /// The exchange, routing key and dead-letter history of a message; null if the message was published directly to the queue by
-    /// name.
-    /// </summary>
-    public Origin? OriginOf(QueueName name, in StoredMessage stored) =>
-        _state.Queues.Find(name)?.Messages.OriginOf(stored.Position, stored.Message);
+    /// <summary>A message as its current holder has got it. The queue must have the message.</summary>
+    public Delivery DeliveryOf(QueueName name, in StoredMessage stored) =>
+        _state.Queues.Find(name)!.DeliveryTo(stored.Holder, stored.Position, stored.Message);
 
     /// <summary>The message with a handle, in any state; null if the queue does not have it.</summary>
     public StoredMessage? FindMessage(QueueName name, MessageHandle handle) => _state.Queues.Find(name) is { } queue

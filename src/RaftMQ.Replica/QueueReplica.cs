@@ -115,7 +115,7 @@ public sealed class QueueReplica
         && (!Core.Membership!.IsJoint || Core.Membership.OldVoters.Contains(_context.Identity.Server));
 
     /// <summary>Whether requests are in flight or wait for their payloads. An orderly stop waits for these requests.</summary>
-    public bool HasRequestsUnderWay => _requests.IsBusy;
+    public bool HasRequestsInFlight => _requests.IsBusy;
 
     /// <summary>
     /// Until when this node may serve its connections, in monotonic milliseconds. Compare the value with a fresh clock reading
@@ -423,7 +423,7 @@ public sealed class QueueReplica
         // does not wait long for the stop.
         int handOverMs = Math.Clamp(2 * ElectionTimeoutMs, 1_000, 2_000);
         return nowMs - _stopStartedMs is { } elapsedMs
-            && (IsHandingOver ? elapsedMs > handOverMs : !HasRequestsUnderWay || elapsedMs > handOverMs + LastRequestsMs);
+            && (IsHandingOver ? elapsedMs > handOverMs : !HasRequestsInFlight || elapsedMs > handOverMs + LastRequestsMs);
     }
 
     private void OnTick(TickInput tick)

@@ -16,7 +16,7 @@ internal sealed record Failure(int Node, string Reason, bool IsUnknown);
 internal sealed class Failures
 {
     private readonly ConcurrentQueue<Failure> _all = [];
-    private readonly ConcurrentDictionary<TaskCompletionSource, NodeClient> _underWay = [];
+    private readonly ConcurrentDictionary<TaskCompletionSource, NodeClient> _inFlight = [];
 
     /// <summary>The failures so far, in the order of their responses.</summary>
     public IReadOnlyList<Failure> All => [.. _all];
@@ -28,7 +28,7 @@ internal sealed class Failures
     public async Task<NodeResponse> AskAsync(NodeClient node, Func<NodeClient, Task<NodeResponse>> request)
     {
         var ended = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        _underWay[ended] = node;
+        _inFlight[ended] = node;
         try
         {
             NodeResponse response = await request(node);
@@ -52,7 +52,7 @@ internal sealed class Failures
         }
         finally
         {
-            _underWay.TryRemove(ended, out _);
+            _inFlight.TryRemove(ended, out _);
             ended.SetResult();
         }
     }
@@ -60,5 +60,5 @@ internal sealed class Failures
     /// <summary>Waits until all requests that are in progress now have ended.</summary>
     /// <param name="at">The node, or null for all.</param>
     public Task UntilRespondedAsync(NodeClient? at = null) =>
-        Task.WhenAll(_underWay.Where(request => at is null || request.Value == at).Select(request => request.Key.Task));
+        Task.WhenAll(_inFlight.Where(request => at is null || request.Value == at).Select(request => request.Key.Task));
 }

@@ -3,10 +3,10 @@ namespace RaftMQ.Consensus.Tests;
 internal static class RaftCoreExtensions
 {
     /// <summary>The snapshots that the owner must keep for followers.</summary>
-    public static IReadOnlyList<LogPosition> SnapshotsUnderWay(this RaftCore core)
+    public static IReadOnlyList<LogPosition> SnapshotsInFlight(this RaftCore core)
     {
-        var underWay = new List<LogPosition>();
-        core.CollectSnapshotsInUse(underWay, isShortOfSpace: false);
-        return underWay;
+        var inFlight = new List<LogPosition>();
+        core.CollectSnapshotsInUse(inFlight, isShortOfSpace: false);
+        return inFlight;
     }
 }

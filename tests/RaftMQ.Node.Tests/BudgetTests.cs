@@ -78,7 +78,7 @@ public sealed class BudgetTests
         (gauges.UncommittedEntries, gauges.UncommittedBytes).ShouldBe((0, 0));
         gauges.MemoryBytes.ShouldBeInRange(5_000, 20_000);
         gauges.FreeBytes.ShouldBeGreaterThan(1_000_000);
-        cluster[1].Window.InFlight.ShouldBe((0, 0));
+        cluster[1].RequestsInFlight.ShouldBe((0, 0));
     }
 
     [Fact]
@@ -108,7 +108,7 @@ public sealed class BudgetTests
         Task<OperationResult> first = node.SubmitAsync(Ask.Receive("orders"), gone.Token).AsTask();
         (await node.SubmitAsync(large, Never)).Limit.ShouldBe(new LimitReached(NodeLimit.RequestBytes, 1_000));
         Task<ReadResult<int>> second = node.ReadAsync(queues => queues.QueueCount, gone.Token).AsTask();
-        node.Window.InFlight.ShouldBe((2, Ask.Receive("orders").Encoded.Length));
+        node.RequestsInFlight.ShouldBe((2, Ask.Receive("orders").Encoded.Length));
 
         (await node.SubmitAsync(Ask.Receive("orders"), Never)).Limit.ShouldBe(new LimitReached(NodeLimit.Requests, 2));
         (await node.ReadAsync(queues => queues.QueueCount, Never)).Limit.ShouldBe(new LimitReached(NodeLimit.Requests, 2));

@@ -11,7 +11,7 @@ public sealed class PeerRpcChannelTests
     {
         await using var cluster = new NodeCluster(3);
         await cluster.StartAllAsync();
-        cluster[2].Inquiries.Responder = question => Task.FromResult<byte[]>([.. question.Span, 2]);
+        cluster[2].Rpc.Responder = question => Task.FromResult<byte[]>([.. question.Span, 2]);
 
         (await AskAsync(cluster[1], 2, NodeCluster.Patience)).ShouldBe([7, 2]);
         (await AskAsync(cluster[1], 3, TimeSpan.FromMilliseconds(10))).ShouldBeEmpty();
@@ -37,10 +37,10 @@ public sealed class PeerRpcChannelTests
         await using var cluster = new NodeCluster(3);
         await cluster.StartAllAsync();
         Task<byte[]> never = new TaskCompletionSource<byte[]>().Task;
-        cluster[2].Inquiries.Responder = question => question.IsEmpty ? never : Task.FromResult(question.ToArray());
-        var foreign = new Inquiry(cluster[1].Status.Server, cluster[2].Status.Server, 1, IsResponse: false, default);
+        cluster[2].Rpc.Responder = question => question.IsEmpty ? never : Task.FromResult(question.ToArray());
+        var foreign = new PeerRpcMessage(cluster[1].Status.Server, cluster[2].Status.Server, 1, IsResponse: false, default);
 
-        // If the node handled these inquiries, it would have no room for the last inquiry.
+        // If the node handled these calls, it would have no room for the last call.
         for (int i = 0; i < 1_000; i++)
         {
             ((IPeerEvents)cluster[2]).OnMessage(ClusterId.None, foreign);
@@ -65,5 +65,5 @@ public sealed class PeerRpcChannelTests
     }
 
     private static async Task<byte[]?> AskAsync(RaftNode from, uint node, TimeSpan timeout) =>
-        (await from.Inquiries.AskAsync(new NodeId(node), new byte[] { 7 }, timeout))?.ToArray();
+        (await from.Rpc.AskAsync(new NodeId(node), new byte[] { 7 }, timeout))?.ToArray();
 }

@@ -145,7 +145,7 @@ internal sealed class AmqpChannel
 
         try
         {
-            if (frame.Type != FrameType.Method || _publishes.IsUnderWay)
+            if (frame.Type != FrameType.Method || _publishes.IsInProgress)
             {
                 method = AmqpMethod.BasicPublish;
                 await _publishes.AddAsync(frame);

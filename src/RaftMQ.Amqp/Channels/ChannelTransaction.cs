@@ -21,18 +21,12 @@ internal sealed class ChannelTransaction(AmqpChannel channel)
     /// <summary>Checks a published message, and keeps a copy of the message until the client commits.</summary>
     public async ValueTask AddAsync(NewMessage message)
     {
-        await channel.Session.CheckPublishAsync(message);
+        await channel.Session.Messages.CheckTransactionMessageAsync(message, earlierBytes: _bytes);
         if (_publishes.Count == MessageSession.MaxTransactionMessages)
         {
             throw new AmqpException(
                 ReplyCode.PreconditionFailed,
                 $"a transaction may publish {MessageSession.MaxTransactionMessages} messages; commit earlier");
-        }
-
-        int maxBytes = channel.Session.Limits.MaxTransactionBytes;
-        if (_publishes.Count > 0 && _bytes + message.Content.EncodedBytes > maxBytes)
-        {
-            throw new AmqpException(ReplyCode.PreconditionFailed, $"a transaction may publish {maxBytes} bytes; commit earlier");
         }
 
         MessageContent content = message.Content;

@@ -134,16 +134,8 @@ internal sealed class ConsumerMessage(AmqpConsumer consumer, in Delivery deliver
         }
 
         MessageContent content = Content;
-        (Utf8Text exchange, Utf8Text routingKey) = new ReceivedMessage(_delivery, content).Route;
-        frames.BeginMethod(consumer.Channel.Number, AmqpMethod.BasicDeliver);
-        frames.ShortBytes(consumer.EncodedTag.Span);
-        frames.LongLong(consumer.NextDeliveryTag(_delivery));
-        frames.Flag(_delivery.Message.IsRedelivered);
-        frames.ShortBytes(exchange.Bytes.Span);
-        frames.ShortBytes(routingKey.Bytes.Span);
-        frames.EndFrame();
-        ReadOnlyMemory<byte> properties = PropertyBytes.Delivered(content.Properties, _delivery);
-        frames.ContentHeader(consumer.Channel.Number, properties.Span, content.Body.Length);
+        int tagAt = new DeliveryFrames(consumer.Channel, consumer.EncodedTag).WriteHead(frames, new(_delivery, content));
+        frames.SetLongLong(tagAt, consumer.NextDeliveryTag(_delivery));
         MessageSpans.RecordDelivery(consumer.Queue, content, "amqp");
         return true;
     }

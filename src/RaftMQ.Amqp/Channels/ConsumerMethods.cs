@@ -298,7 +298,7 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues)
         var reader = new ArgumentReader(payload);
         reader.Short();
         (QueueName queue, bool needsNoAck) = (queues.Named(reader.ShortBytes()), reader.Octet() != 0);
-        var options = new ReceiveOptions(MaxMessages: 1) { AutoAccept = needsNoAck };
+        var options = new ReceiveOptions(MaxMessages: 1) { SettleWith = needsNoAck ? SettleOutcome.Accept : null };
         Task get = channel.Session.Messages.ReceiveAsync(queue, options, SendAsync);
         await channel.Connection.ExecuteAsync(get, $"queue '{queue}'");
 
@@ -324,39 +324,31 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues)
             throw Refusals.Of(SessionEnd.CutOff, channel.Session);
         }
 
-        var frames = new FrameWriter();
-        frames.BeginMethod(channel.Number, AmqpMethod.BasicGetOk);
-        int tagAt = frames.Count;
-        frames.LongLong(0);
-        frames.Flag(message.Delivery.Message.IsRedelivered);
-        frames.ShortBytes(message.Route.Exchange.Bytes.Span);
-        frames.ShortBytes(message.Route.RoutingKey.Bytes.Span);
-        frames.Long(ready);
-        frames.EndFrame();
-        ReadOnlyMemory<byte> properties = PropertyBytes.Delivered(message.Content.Properties, message.Delivery);
-        frames.Content(channel.Number, properties.Span, message.Content.Body.Span, channel.Connection.MaxFrameBytes);
-
-        // Delivery tags must increase in the order of sending. Otherwise an acknowledgement of all messages up to a tag would
-        // remove a message that the client has not seen.
         var receipt = new DeliveryReceipt(message.Delivery.Queue, message.Receipt);
-        channel.Connection.Outbox.Send(
-            frames.Written, () => frames.SetLongLong(tagAt, needsNoAck ? channel.Unsettled.NextTag() : NextGetTag(receipt)));
-        if (needsNoAck)
+        if (!TryReturn(receipt))
         {
-            channel.Settlements.Add(receipt, channel.HasEnded ? SettleOutcome.Close : SettleOutcome.Accept);
+            new DeliveryFrames(channel, ConsumerTag: null, ready).Send(message, needsNoAck ? channel.Unsettled.NextTag : AddTag);
+        }
+
+        ulong AddTag()
+        {
+            ulong tag = channel.Unsettled.Add(receipt, isShared: false);
+            TryReturn(receipt);
+            return tag;
         }
     }
 
-    private ulong NextGetTag(DeliveryReceipt receipt)
+    /// <summary>Returns the message of a <c>basic.get</c> to its queue, if the channel has ended.</summary>
+    private bool TryReturn(DeliveryReceipt receipt)
     {
-        ulong tag = channel.Unsettled.Add(receipt, isShared: false);
-        if (channel.HasEnded)
+        bool hasEnded = channel.HasEnded;
+        if (hasEnded)
         {
             channel.Settlements.Add(receipt, SettleOutcome.Close);
             channel.Settlements.Send();
         }
 
-        return tag;
+        return hasEnded;
     }
 
     /// <summary>Handles <c>basic.recover</c>: returns all messages that the client has not settled to their queues.</summary>

@@ -9,12 +9,6 @@ internal sealed class DirectReplies(AmqpChannel channel)
     /// <summary>The name of the pseudo-queue.</summary>
     public const string QueueName = "amq.rabbitmq.reply-to";
 
-    /// <summary>
-    /// The maximum size of the replies that wait in the outbox. Above this size the connection is closed, because no prefetch
-    /// limits the replies.
-    /// </summary>
-    private const int MaxWaitingBytes = 2 * MessageContent.MaxBodyBytes;
-
     private ReplyAddress? _address;
     private string _tag = "";
 
@@ -54,28 +48,14 @@ internal sealed class DirectReplies(AmqpChannel channel)
             : PropertyBytes.With(properties, PropertyBytes.ReplyTo, FrameWriter.Encode(_address.RoutingKey).Span);
     }
 
+    /// <summary>No prefetch limits the replies. If the client does not read them, the memory budget evicts it.</summary>
     private void Receive(MessageContent reply)
     {
-        if (channel.Connection.Outbox.ReplyBytes > MaxWaitingBytes)
+        if (!channel.HasEnded)
         {
-            channel.Connection.Close(new AmqpException(
-                ReplyCode.ResourceError, $"more than {MaxWaitingBytes} bytes of replies wait; read faster, or use a queue"));
+            // A reply was in no queue, so it has no delivery.
+            var message = new ReceivedMessage(default, reply with { Properties = PropertyBytes.WithoutBcc(reply.Properties) });
+            new DeliveryFrames(channel, FrameWriter.Encode(_tag)).Send(message, channel.Unsettled.NextTag);
         }
-
-        if (channel.HasEnded)
-        {
-            return;
-        }
-
-        var frames = new FrameWriter();
-        frames.BeginMethod(channel.Number, AmqpMethod.BasicDeliver);
-        frames.ShortText(_tag);
-        frames.LongLong(channel.Unsettled.NextTag());
-        frames.Flag(false);
-        frames.ShortBytes(default);
-        frames.ShortBytes(reply.RoutingKey.Span);
-        frames.EndFrame();
-        frames.Content(channel.Number, reply.Properties.Span, reply.Body.Span, channel.Connection.MaxFrameBytes);
-        channel.Connection.Outbox.Send(frames.Written);
     }
 }

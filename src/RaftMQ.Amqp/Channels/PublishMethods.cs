@@ -74,11 +74,11 @@ internal sealed class PublishMethods : IPublishListener
     public bool IsClosing => _channel.IsClosing;
 
     /// <summary>Whether a message has begun, and more of its frames must follow.</summary>
-    public bool IsUnderWay => _next != FrameType.Method;
+    public bool IsInProgress => _next != FrameType.Method;
 
     /// <summary>Counts a tick of the timer that detects slow publishes. Thread-safe.</summary>
     /// <returns>How many ticks the current message has been in progress; 0 if there is no current message.</returns>
-    public int CountTick() => IsUnderWay ? Interlocked.Increment(ref _ticks) : 0;
+    public int CountTick() => IsInProgress ? Interlocked.Increment(ref _ticks) : 0;
 
     /// <summary>Handles the method frame. The task completes when the publisher has space for the message.</summary>
     public ValueTask BeginAsync(ref ArgumentReader arguments)
@@ -373,12 +373,6 @@ internal sealed class PublishMethods : IPublishListener
             message = message with { Content = message.Content with { Properties = plain } };
         }
 
-        string user = _channel.Session.Caller.Login.User;
-        return properties.UserId is null
-            || _channel.Session.Caller.MayPublishAs(properties.UserId, _channel.Connection.WantsToImpersonate)
-            ? PropertyRules.Apply(message, properties)
-            : throw new AmqpException(
-                ReplyCode.PreconditionFailed,
-                $"user_id property set to '{properties.UserId}' but authenticated user was '{user}'");
+        return PropertyRules.Apply(message, properties, _channel.Session.Caller, _channel.Connection.WantsToImpersonate);
     }
 }

@@ -65,9 +65,6 @@ internal sealed class Outbox(ByteBudget.Holder memory)
     /// <summary>Whether the socket accepts no more bytes.</summary>
     public bool IsBroken { get; private set; }
 
-    /// <summary>The memory of the replies that wait, in bytes.</summary>
-    public long ReplyBytes => Volatile.Read(ref _replyBytes);
-
     private bool HasSpace => IsBroken || _replyBytes <= ScarceReplyBytes || (_replyBytes <= MaxWaitingBytes && !memory.IsScarce);
 
     /// <param name="frames">The whole underlying array counts as memory.</param>

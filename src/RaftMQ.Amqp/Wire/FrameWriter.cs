@@ -42,9 +42,6 @@ internal sealed class FrameWriter
     /// <param name="maxFrameBytes">The negotiated maximum size of a frame.</param>
     public void Content(ushort channel, ReadOnlySpan<byte> properties, ReadOnlySpan<byte> body, int maxFrameBytes)
     {
-        // Grow the buffer once, so that a large body gets an array of its size, not of the next power of two.
-        int frames = 3 + (body.Length / (maxFrameBytes - Frame.OverheadBytes));
-        Grow(properties.Length + body.Length + ((frames + 1) * Frame.OverheadBytes));
         ContentHeader(channel, properties, body.Length);
         Body(channel, body, 0, body.Length, maxFrameBytes);
     }
@@ -63,7 +60,9 @@ internal sealed class FrameWriter
     /// <summary>Writes a range of the body, with its framing. The range may begin and end within a frame.</summary>
     public void Body(ushort channel, ReadOnlySpan<byte> body, int from, int to, int maxFrameBytes)
     {
+        // Grow the buffer once, so that a large body gets an array of its size, not of the next power of two.
         int max = maxFrameBytes - Frame.OverheadBytes;
+        Grow(to - from + ((((to - from) / max) + 2) * Frame.OverheadBytes));
         while (from < to)
         {
             int frameEnd = Math.Min(from - (from % max) + max, body.Length);

@@ -12,7 +12,7 @@ internal static class PropertyBytes
     private const int First = 1 << 15;
     private const int DeliveryMode = 1 << 12;
 
-    /// <summary>Removes the <c>BCC</c> header from the properties of a message that returns to its publisher.</summary>
+    /// <summary>Removes the <c>BCC</c> header from the properties of a returned message or a direct reply.</summary>
     public static ReadOnlyMemory<byte> WithoutBcc(ReadOnlyMemory<byte> properties) =>
         properties.Span.IndexOf(RoutingHeaders.Bcc) >= 0 && MessageProperties.TryRead(properties, out MessageProperties read)
         && read.Headers is { } headers

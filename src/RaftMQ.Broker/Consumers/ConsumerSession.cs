@@ -20,12 +20,8 @@ public sealed class ConsumerSession(ConnectedSession session)
     {
         Delivery[] Find(QueueEngine state) => Array.FindAll(deliveries, delivery => state.IsHeldBy(delivery));
 
-        IReadOnlyList<ReceivedMessage>? read;
-        while ((read = await session.TryReadMessagesAsync(Find, session.Aborted)) is null && !session.Client.HasEnded)
-        {
-            await Task.Delay(BrokerSession.RetryInterval, session.Clock);
-        }
-
+        IReadOnlyList<ReceivedMessage>? read =
+            await session.ReadMessagesWithRetryAsync(Find, givesUp: () => session.Client.HasEnded, session.Aborted);
         IReadOnlyList<ReceivedMessage> found = read ?? [];
         int next = 0;
         return Array.ConvertAll<Delivery, MessageContent?>(deliveries, delivery =>

@@ -140,12 +140,7 @@ public sealed class BrowsingSession(BrokerSession session)
             found = find(engine);
             haveGroups = Array.ConvertAll(found, stored => engine.GroupOf(queue, stored.Position) is not null);
             blocking = blocks ? Array.ConvertAll(found, stored => BlockingMessage.Of(engine, stored, info.Subscribed)) : null;
-            return Array.ConvertAll(found, stored => new Delivery(stored.Holder, info.Id, stored.Position, stored.Message)
-            {
-                Origin = engine.OriginOf(queue, stored),
-                QueueType = info.Settings.Type,
-                HidesFailures = info.Settings.HidesFailures,
-            });
+            return Array.ConvertAll(found, stored => engine.DeliveryOf(queue, stored));
         }
     }
 }

@@ -54,45 +54,52 @@ public sealed class MessageSession(BrokerSession session)
     }
 
     /// <summary>
-    /// Receives messages, and calls <paramref name="send"/> with them, or with an empty list. If sending fails or the client
-    /// disconnects, the messages that <paramref name="send"/> has not settled are requeued as if they had never been
-    /// delivered. With an idempotency key, the messages stay reserved for the client's retry instead.
+    /// Receives messages, calls <paramref name="send"/> with them or with an empty list, and settles them if the options say so.
+    /// If sending fails or the client disconnects, unsettled messages are requeued as if they had never been delivered. With an
+    /// idempotency key, the messages stay reserved for the client's retry instead.
     /// </summary>
     /// <param name="send">Sends the messages to the client. Must not keep them.</param>
     public async Task ReceiveAsync(QueueName queue, ReceiveOptions options, Func<ReceiveResult, Task> send, string? key = null)
     {
-        Receive receive;
         OperationResult received;
         do
         {
             // The id of a new consumer is in use only after the ids have wrapped around. A retry soon finds a free id.
-            receive = session.ToReceive(queue, options, hasKey: key is not null) with { MaxBytes = MaxReceivedBytes };
-            received = await LongPollAsync(queue, session.Encode(receive, session.StoredKeyOf(key)), options);
+            Receive receive = session.ToReceive(queue, options, hasKey: key is not null) with { MaxBytes = MaxReceivedBytes };
+            QueueRequest request = session.Encode(receive, session.StoredKeyOf(key));
+            received = options.WaitMs == 0 || options.StopWaiting.IsCancellationRequested
+                ? await session.SubmitAsync(request, session.Aborted)
+                : await LongPollAsync(
+                    queue, end => session.SubmitAsync(request with { WaitMs = options.WaitMs }, end), options.StopWaiting);
         }
         while (received.Reply.Refusal == Refusal.ConsumerExists);
 
         session.Accept(received, session.Usual($"{queue}"));
-        bool isSent = false;
+        SettleOutcome? lastOutcome = SettleOutcome.Unseen;
         try
         {
+            if (options.SettlesBeforeSending)
+            {
+                await SettleForClientAsync(received, options.SettleWith);
+                lastOutcome = null;
+            }
+
             MessageSpans.RecordDeliveries(queue, received.Messages, session.Connection.Protocol);
             await send(new ReceiveResult(received.Messages, received.Reply.Received.ReadyCount));
 
             // A write to a closed connection does not fail, so check for a disconnect.
-            isSent = !session.Aborted.IsCancellationRequested;
+            if (!options.SettlesBeforeSending && !session.Aborted.IsCancellationRequested)
+            {
+                lastOutcome = options.SettleWith;
+            }
         }
         finally
         {
             session.Node.Release(received);
-            if (!isSent && key is null)
-            {
-                await SettleForClientAsync(received, SettleOutcome.Unseen);
-            }
-            else if (receive.RemoveAtDeadline && key is null)
-            {
-                // The client does not wait for the settlement.
-                _ = SettleForClientAsync(received, SettleOutcome.Accept);
-            }
+            Task settled = SettleForClientAsync(received, key is null ? lastOutcome : null);
+
+            // The client does not wait for an acknowledgement, but its next request must find requeued messages.
+            await (lastOutcome == SettleOutcome.Accept ? Task.CompletedTask : settled);
         }
     }
 
@@ -140,23 +147,37 @@ public sealed class MessageSession(BrokerSession session)
             }
         }
 
+        long bytes = 0;
+        foreach (NewMessage message in messages)
+        {
+            await CheckTransactionMessageAsync(message, earlierBytes: bytes);
+            bytes += message.Content.EncodedBytes;
+        }
+
         Transaction transaction =
             ToTransaction([.. settlements.Select(each => each.ToOperation(each.Receipts[0]!.Value.Queue))], messages);
         Explain explain = OfTransaction([.. settlements.Select(each => $"{each.Queue}")], messages);
         return [.. (await session.ExecuteAsync(transaction, explain, key)).Published.Select(ResultOf)];
     }
 
+    /// <summary>Checks a message before it is added to a transaction. The first message may exceed the byte limit.</summary>
+    /// <param name="earlierBytes">The encoded size of the messages that the transaction has already.</param>
+    /// <exception cref="ProblemException">The client may not publish the message, or the transaction is too large.</exception>
+    public async ValueTask CheckTransactionMessageAsync(NewMessage message, long earlierBytes)
+    {
+        await session.CheckPublishAsync(message);
+        int maxBytes = session.Limits.MaxTransactionBytes;
+        if (earlierBytes > 0 && earlierBytes + message.Content.EncodedBytes > maxBytes)
+        {
+            throw new ProblemException(new Problem(Reason.TransactionTooLarge, $"its messages may have {maxBytes} bytes"));
+        }
+    }
+
     internal static PublishResult ResultOf(RequestResult reply) =>
         new(reply.Published.Id, reply.Published.QueueCount, reply.IsDuplicate);
 
-    /// <exception cref="ProblemException">The messages are too large for one transaction.</exception>
-    internal Transaction ToTransaction(Settle[] settles, IReadOnlyList<NewMessage> messages)
-    {
-        int maxBytes = session.Limits.MaxTransactionBytes;
-        return messages.Count > 1 && messages.Sum(message => (long)message.Content.EncodedBytes) > maxBytes
-            ? throw new ProblemException(new Problem(Reason.TransactionTooLarge, $"its messages may have {maxBytes} bytes"))
-            : new Transaction(settles, [.. messages.Select(message => message.ToOperation())]);
-    }
+    internal static Transaction ToTransaction(Settle[] settles, IReadOnlyList<NewMessage> messages) =>
+        new(settles, [.. messages.Select(message => message.ToOperation())]);
 
     /// <summary>Names the part of a transaction that was refused.</summary>
     /// <param name="settledQueues">The name of the queue of each settlement.</param>
@@ -167,6 +188,45 @@ public sealed class MessageSession(BrokerSession session)
             part < settledQueues.Length ? session.Usual(settledQueues[part]) : OfTarget(messages[part - settledQueues.Length]);
         return explain(result);
     };
+
+    /// <summary>
+    /// Waits for a message of a queue or a stream. The wait ends early if the client loses its permission to read, or with
+    /// <see cref="ReceiveOptions.StopWaiting"/>.
+    /// </summary>
+    internal async ValueTask<OperationResult> LongPollAsync(
+        QueueName queue, Func<CancellationToken, ValueTask<OperationResult>> poll, CancellationToken stopWaiting)
+    {
+        using var end = CancellationTokenSource.CreateLinkedTokenSource(session.Aborted, stopWaiting);
+        await using ITimer? watch = RightsWatch.Start(session.Caller, session.Clock, () =>
+        {
+            if (!session.Caller.MayRead(queue))
+            {
+                end.Cancel();
+            }
+        });
+        OperationResult result = await poll(end.Token);
+        if (result.Outcome == RequestOutcome.OutcomeUnknown)
+        {
+            // Skip the permission check here: a refusal would wrongly tell the client that nothing was received.
+            return result;
+        }
+
+        try
+        {
+            // Check the permission again: it may have ended after the timer's last check, and before the message arrived.
+            await session.Caller.RequireReadAsync(queue, CancellationToken.None);
+        }
+        catch (ProblemException)
+        {
+            session.Node.Release(result);
+            await SettleForClientAsync(result, SettleOutcome.Unseen);
+            throw;
+        }
+
+        return result.Outcome == RequestOutcome.Cancelled && !session.Aborted.IsCancellationRequested
+            ? new OperationResult(RequestOutcome.Stopping, result.Leader)
+            : result;
+    }
 
     /// <summary>Checks all messages before any is submitted, and packs them into lists.</summary>
     private async Task<List<PublishList>> CheckAndPackAsync(IReadOnlyList<NewMessage> messages, string? key, object sender)
@@ -231,10 +291,20 @@ public sealed class MessageSession(BrokerSession session)
         }
     }
 
-    /// <summary>Retries end with the node's own lease, because the end of the lease then settles the messages.</summary>
-    private Task SettleForClientAsync(OperationResult received, SettleOutcome outcome) => received.Messages.Count == 0
-        ? Task.CompletedTask
-        : session.SubmitWithRetryAsync(session.Encode(received.ToSettle(outcome)), untilMs: session.Clock.NowMs() + OwnLeaseMs);
+    /// <summary>The only way in which the node settles the messages of a receive. Does nothing without an outcome.</summary>
+    private Task SettleForClientAsync(in OperationResult received, SettleOutcome? outcome)
+    {
+        if (received.Messages.Count == 0 || outcome is null)
+        {
+            return Task.CompletedTask;
+        }
+
+        // Retries stop when the end of a lease has settled the messages. A connection holds its messages without a lease.
+        QueueRequest settle = session.Encode(received.ToSettle(outcome.Value));
+        return session is ConnectedSession
+            ? session.SubmitWithRetryAsync(settle with { MayLinger = outcome == SettleOutcome.Accept })
+            : session.SubmitWithRetryAsync(settle, untilMs: session.Clock.NowMs() + OwnLeaseMs);
+    }
 
     /// <summary>
     /// Derives the idempotency key of one message from the key of its list. Each message has its own key, so a retry of the list
@@ -250,48 +320,6 @@ public sealed class MessageSession(BrokerSession session)
     private Explain OfTarget(NewMessage message) => (in result) =>
         Outcomes.ProblemOfPublish(result, new Utf8Text(message.Content.Exchange), message.Queue, session.Node.Status);
 
-    /// <summary>
-    /// Submits a receive request that may wait for a message. The wait ends early if the client loses its permission.
-    /// </summary>
-    private async ValueTask<OperationResult> LongPollAsync(QueueName queue, QueueRequest receive, ReceiveOptions options)
-    {
-        if (options.WaitMs == 0 || options.StopWaiting.IsCancellationRequested)
-        {
-            return await session.SubmitAsync(receive, session.Aborted);
-        }
-
-        using var end = CancellationTokenSource.CreateLinkedTokenSource(session.Aborted, options.StopWaiting);
-        await using ITimer? watch = RightsWatch.Start(session.Caller, session.Clock, () =>
-        {
-            if (!session.Caller.MayRead(queue))
-            {
-                end.Cancel();
-            }
-        });
-        OperationResult result = await session.SubmitAsync(receive with { WaitMs = options.WaitMs }, end.Token);
-        if (result.Outcome == RequestOutcome.OutcomeUnknown)
-        {
-            // Skip the permission check here: a refusal would wrongly tell the client that nothing was received.
-            return result;
-        }
-
-        try
-        {
-            // Check the permission again: it may have ended after the timer's last check, and before the message arrived.
-            await session.Caller.RequireReadAsync(queue, CancellationToken.None);
-        }
-        catch (ProblemException)
-        {
-            session.Node.Release(result);
-            await SettleForClientAsync(result, SettleOutcome.Unseen);
-            throw;
-        }
-
-        return result.Outcome == RequestOutcome.Cancelled && !session.Aborted.IsCancellationRequested
-            ? new OperationResult(RequestOutcome.Stopping, result.Leader)
-            : result;
-    }
-
     /// <summary>Stands for all connections of a user, so that its unconfirmed publishes keep their order across them.</summary>
     private sealed record UnconfirmedSender(string User);
 }
@@ -304,11 +332,11 @@ public readonly record struct ReceiveOptions(int MaxMessages)
     /// </summary>
     public long LeaseMs { get; init; } = 30_000;
 
-    /// <summary>
-    /// Whether the messages are accepted as soon as they are sent. A <see cref="ConnectedSession"/> must accept them itself,
-    /// through its <see cref="Settlements"/>.
-    /// </summary>
-    public bool AutoAccept { get; init; }
+    /// <summary>The outcome with which the node settles the messages for the client; null if the client settles them.</summary>
+    public SettleOutcome? SettleWith { get; init; }
+
+    /// <summary>Whether <see cref="SettleWith"/> comes first. A client that disconnects then loses accepted messages.</summary>
+    public bool SettlesBeforeSending { get; init; }
 
     /// <summary>How long to wait for a message if the queue is empty, in milliseconds.</summary>
     public int WaitMs { get; init; }
@@ -317,6 +345,8 @@ public readonly record struct ReceiveOptions(int MaxMessages)
     /// When this token is cancelled, the wait ends with the reason <c>stopping</c>, so that the client goes to another node.
     /// </summary>
     public CancellationToken StopWaiting { get; init; }
+
+    internal bool IsAutoAck => SettleWith == SettleOutcome.Accept && !SettlesBeforeSending;
 }
 
 /// <param name="Ready">How many messages are still ready; 0 for a request that repeats an idempotency key.</param>

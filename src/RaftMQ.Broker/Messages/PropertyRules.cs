@@ -9,9 +9,16 @@ public static class PropertyRules
     /// <summary>
     /// Applies AMQP properties to a message: priority, time to live, deduplication id, and routing by CC and BCC.
     /// </summary>
-    /// <exception cref="ProblemException">The expiration is invalid, or CC or BCC is not a list.</exception>
-    public static NewMessage Apply(NewMessage publish, MessageProperties properties)
+    /// <param name="asksToImpersonate">See <see cref="Caller.MayPublishAs"/>.</param>
+    /// <exception cref="ProblemException">The user id or the expiration is invalid, or CC or BCC is not a list.</exception>
+    public static NewMessage Apply(
+        NewMessage publish, MessageProperties properties, Caller caller, bool asksToImpersonate = false)
     {
+        if (properties.UserId is { } named && !caller.MayPublishAs(named, asksToImpersonate))
+        {
+            throw Refused($"user_id property set to '{named}' but authenticated user was '{caller.Login.User}'", null);
+        }
+
         publish = publish with { Priority = properties.Priority, TimeToLiveMs = TimeToLiveOf(properties.Expiration) };
         foreach (Field header in properties.Headers ?? default)
         {
@@ -36,5 +43,5 @@ public static class PropertyRules
             && milliseconds is >= 0 and <= EngineLimits.MaxDelayMs ? milliseconds
         : throw Refused($"invalid expiration '{expiration}'", $"use whole milliseconds from 0 to {EngineLimits.MaxDelayMs}");
 
-    private static ProblemException Refused(string what, string advice) => new(Problem.Of(Reason.BadValue, what, advice));
+    private static ProblemException Refused(string what, string? advice) => new(Problem.Of(Reason.BadValue, what, advice));
 }

@@ -18,6 +18,8 @@ public static class Outcomes
             RequestOutcome.NotLeader => new Problem(Reason.NotLeader),
             RequestOutcome.NotReady when status.Phase == NodePhase.Recovering => new Problem(Reason.NotReady),
             RequestOutcome.NotReady => new Problem(Reason.NotReady, "a snapshot from the leader is on its way to it"),
+            RequestOutcome.Overloaded when result.FollowsTimeout =>
+                new Problem(Reason.Overloaded, "not sent, because an earlier message got no result in time"),
             RequestOutcome.Overloaded => OfTheNode(Reason.Overloaded, limit),
             RequestOutcome.DiskFull when limit.Limit == NodeLimit.NodesWithSpace => OfTheNode(Reason.NodesFull, limit),
             RequestOutcome.DiskFull => OfTheNode(Reason.DiskFull, limit),

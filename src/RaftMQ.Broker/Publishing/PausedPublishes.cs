@@ -29,8 +29,8 @@ internal sealed class PausedPublishes : IDisposable
     /// <summary>The size that the oldest message will have in the log, in bytes.</summary>
     public int FirstBytes => _messages.Peek().Publish.Content.EncodedBytes;
 
-    /// <summary>The memory that is counted for each message of a list, in bytes.</summary>
-    public static int BytesOfEach(in QueueRequest list) => PlaceBytes + (list.Encoded.Length / list.ListCount);
+    /// <summary>The memory that is counted for the messages of a list, in bytes.</summary>
+    public static long BytesOf(in QueueRequest list) => (long)BytesOfEach(list) * list.ListCount;
 
     public void Dispose()
     {
@@ -74,4 +74,6 @@ internal sealed class PausedPublishes : IDisposable
 
         _pause.Count(-bytes);
     }
+
+    private static int BytesOfEach(in QueueRequest list) => PlaceBytes + (list.Encoded.Length / list.ListCount);
 }

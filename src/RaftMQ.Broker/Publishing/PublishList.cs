@@ -57,7 +57,8 @@ internal sealed class PublishList(BrokerSession session, RequestClient client, u
     /// <param name="cancellation">Drops the submitted list, unless the node has sent it to the leader.</param>
     public async ValueTask SendAsync(CancellationToken stopWaiting, CancellationToken cancellation)
     {
-        await session.Node.Window.EnterAsync(Request, stopWaiting);
+        IDisposable reservation = await session.Node.ReserveAsync(Request, stopWaiting);
+        _request = _request with { Reservation = reservation };
 #pragma warning disable CA2012 // TakeResultAsync awaits the result once. A Task would cost an allocation and a work item.
         (_result, IsSubmitted) = (session.SubmitAsync(_request, cancellation), true);
 #pragma warning restore CA2012
@@ -72,7 +73,7 @@ internal sealed class PublishList(BrokerSession session, RequestClient client, u
         }
         finally
         {
-            session.Node.Window.Leave(_request);
+            _request.Reservation!.Dispose();
         }
     }
 

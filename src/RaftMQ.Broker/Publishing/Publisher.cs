@@ -26,6 +26,9 @@ public sealed class Publisher
     /// </summary>
     private volatile bool _isCatchingUp;
 
+    /// <summary>Whether the background loop has failed. The connection is closing then, and no result is reported.</summary>
+    private volatile bool _hasFailed;
+
     // The numbers of messages that were added, and that were reported. The connection's reader writes the first number, and the
     // background loop writes the second.
     private volatile int _added;
@@ -37,8 +40,8 @@ public sealed class Publisher
         _ = RunAsync();
     }
 
-    /// <summary>Whether the listener has the results of all messages. Thread-safe.</summary>
-    public bool IsIdle => _reported == _added;
+    /// <summary>Whether the listener has all results that it will get. Thread-safe.</summary>
+    public bool IsIdle => _reported == _added || _hasFailed;
 
     /// <summary>Backpressure: whether the next message must stay in the socket until <see cref="WaitAsync"/> completes.</summary>
     public bool MustWait => _isCatchingUp || _pause.IsBufferFull;
@@ -61,7 +64,7 @@ public sealed class Publisher
     public ValueTask SendAsync()
     {
         (PublishList? list, _collected) = (_collected, null);
-        return list is null ? ValueTask.CompletedTask : SubmitAsync(list);
+        return list is null || _hasFailed ? ValueTask.CompletedTask : SubmitAsync(list);
     }
 
     /// <summary>Completes when <see cref="MustWait"/> is false, or the client has disconnected.</summary>
@@ -128,16 +131,18 @@ public sealed class Publisher
             _fence = new PublishFence(_pause.Epoch);
         }
 
-        _added++;
+        // TryAdd may throw, so a message counts only afterwards.
         Publish publish = message.ToOperation();
         if (_collected?.TryAdd(publish) == true)
         {
+            _added++;
             return ValueTask.CompletedTask;
         }
 
-        ValueTask sent = SendAsync();
         var next = new PublishList(_session, Client, _fence.Epoch) { Fence = _fence };
         next.TryAdd(publish);
+        _added++;
+        ValueTask sent = SendAsync();
         _collected = next;
         return sent;
     }
@@ -147,7 +152,7 @@ public sealed class Publisher
         if (list.Fence!.IsBroken)
         {
             // Earlier messages are paused. This list must wait behind those messages.
-            _pause.Count((long)PausedPublishes.BytesOfEach(list.Request) * list.Request.ListCount);
+            _pause.Count(PausedPublishes.BytesOf(list.Request));
         }
         else
         {
@@ -179,6 +184,25 @@ public sealed class Publisher
         catch (Exception error)
         {
             _session.Client.Fail(error);
+            (_hasFailed, _isCatchingUp) = (true, false);
+            OnReported(0);
+            await DropAllAsync();
+        }
+    }
+
+    /// <summary>Frees the lists that the failed loop has left, in the window or in the pause buffer.</summary>
+    private async Task DropAllAsync()
+    {
+        await foreach (PublishList list in _pending.Reader.ReadAllAsync())
+        {
+            if (list.IsSubmitted)
+            {
+                await ((Task)list.TakeResultAsync().AsTask()).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            }
+            else
+            {
+                _pause.Count(-PausedPublishes.BytesOf(list.Request));
+            }
         }
     }
 
@@ -272,7 +296,10 @@ public sealed class Publisher
         }
     }
 
-    /// <summary>A later list may take the window first. Only this loop frees that list, so it must not just wait.</summary>
+    /// <summary>
+    /// Submits a retry. A list keeps its space in the window until this loop takes its result, and a later list may get that
+    /// space first. So the loop must keep taking results while the retry waits; otherwise it would wait for itself.
+    /// </summary>
     private async ValueTask<OperationResult> SubmitRetryAsync(PublishList retry, PausedPublishes paused)
     {
         Task submitted = retry.SendAsync(CancellationToken.None, CancellationToken.None).AsTask();

@@ -58,7 +58,7 @@ public sealed class Caller
     /// <param name="asksToImpersonate">
     /// Whether the client has asked to use any name. An administrator may ask, because it could give itself the tag.
     /// </param>
-    public bool MayPublishAs(string user, bool asksToImpersonate = false) =>
+    internal bool MayPublishAs(string user, bool asksToImpersonate) =>
         user == Login.User || UserRules.HasTag(Tags, UserRules.Impersonator) || (asksToImpersonate && Role == UserRole.Admin);
 
     /// <summary>Whether the client may publish to all exchanges of a virtual host, with any routing key.</summary>

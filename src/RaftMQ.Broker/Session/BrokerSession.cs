@@ -104,7 +104,7 @@ public class BrokerSession
         Caller = Caller.WithAdminRights();
     }
 
-    /// <summary>Checks a message before it enters a <see cref="PublishList"/>.</summary>
+    /// <summary>Checks a message before it enters a <see cref="PublishList"/> or a transaction.</summary>
     /// <exception cref="ProblemException">The permission is missing, or the message is too large.</exception>
     public virtual ValueTask CheckPublishAsync(in NewMessage message) =>
         // The engine would also refuse a large message, but only after every node has written it to its log.
@@ -228,12 +228,26 @@ public class BrokerSession
         return ValueOf(isStale ? new ReadResult<TValue>(RequestOutcome.NotReady, 0, result.Leader) : result);
     }
 
-    /// <summary>Reads messages from this node's state. Returns null if the node is busy, so that a retry may help.</summary>
-    internal async ValueTask<IReadOnlyList<ReceivedMessage>?> TryReadMessagesAsync(
-        Func<QueueEngine, Delivery[]> find, CancellationToken cancellation)
+    /// <summary>Reads messages from this node's state, and retries while the node is busy.</summary>
+    /// <returns>Null if the read was cancelled, or <paramref name="givesUp"/> has ended the retries.</returns>
+    internal async ValueTask<IReadOnlyList<ReceivedMessage>?> ReadMessagesWithRetryAsync(
+        Func<QueueEngine, Delivery[]> find, Func<bool>? givesUp, CancellationToken cancellation)
     {
-        ReadResult<IReadOnlyList<ReceivedMessage>> read = await Node.ReadMessagesAsync(find, isLocal: true, cancellation);
-        return read.Outcome == RequestOutcome.ReadFailed ? throw new ProblemException(new Problem(Reason.Internal)) : read.Value;
+        while (true)
+        {
+            ReadResult<IReadOnlyList<ReceivedMessage>> read = await Node.ReadMessagesAsync(find, isLocal: true, cancellation);
+            if (read.Outcome == RequestOutcome.ReadFailed)
+            {
+                throw new ProblemException(new Problem(Reason.Internal));
+            }
+
+            if (read.Value is not null || cancellation.IsCancellationRequested || givesUp?.Invoke() == true)
+            {
+                return read.Value;
+            }
+
+            await Task.Delay(RetryInterval, Clock, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
     }
 
     internal TValue ValueOf<TValue>(in ReadResult<TValue> result)
@@ -287,7 +301,7 @@ public class BrokerSession
     }
 
     /// <summary>The messages have a lease. With a key, an accepted message stays as long as the key, for a retry.</summary>
-    internal virtual Receive ToReceive(QueueName queue, in ReceiveOptions options, bool hasKey) => options.AutoAccept
+    internal virtual Receive ToReceive(QueueName queue, in ReceiveOptions options, bool hasKey) => options.IsAutoAck
         ? new Receive(queue, options.MaxMessages, hasKey ? 0 : MessageSession.OwnLeaseMs) { RemoveAtDeadline = true }
         : new Receive(queue, options.MaxMessages, options.LeaseMs);
 

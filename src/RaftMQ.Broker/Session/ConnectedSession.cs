@@ -155,11 +155,12 @@ public sealed class ConnectedSession : BrokerSession, IHoldingSession
     /// <summary>
     /// Settles and publishes messages atomically. Waits while the broker is full, and ignores the settlements of deleted queues.
     /// </summary>
+    /// <param name="messages">Each has passed <see cref="MessageSession.CheckTransactionMessageAsync"/>.</param>
     /// <returns>One result for each message. If any part is refused, the method throws and nothing has changed.</returns>
     public async Task<PublishResult[]> CommitAsync(IReadOnlyList<SettledReceipts> settled, IReadOnlyList<NewMessage> messages)
     {
         Settle[] settles = [.. settled.Select(each => new Settle(each.Queue, each.Outcome, ReceiptList.Of(each.Receipts)))];
-        QueueRequest request = Encode(Messages.ToTransaction(settles, messages) with { SkipsDeletedQueues = true });
+        QueueRequest request = Encode(MessageSession.ToTransaction(settles, messages) with { SkipsDeletedQueues = true });
         OperationResult result = await _pause.CommitAsync(
             () => SubmitAsync(request, Aborted), messages.Sum(message => (long)message.Content.EncodedBytes));
         Accept(result, Messages.OfTransaction([.. settled.Select(each => $"queue {each.Queue}")], messages));
@@ -202,7 +203,7 @@ public sealed class ConnectedSession : BrokerSession, IHoldingSession
             Consumer = consumer,
             Session = Id,
             User = UserTag,
-            AutoAck = options.AutoAccept,
+            AutoAck = options.IsAutoAck,
         };
     }
 

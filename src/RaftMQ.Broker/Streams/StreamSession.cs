@@ -29,13 +29,8 @@ public sealed class StreamSession(BrokerSession session)
 
         if (gaps.CountBetween(offset, end) == 0 && options.WaitMs > 0)
         {
-            using var waiting = CancellationTokenSource.CreateLinkedTokenSource(session.Aborted, options.StopWaiting);
-            RequestOutcome outcome = await session.Node.WaitForAppendAsync(id, end, options.WaitMs, waiting.Token);
-            outcome = options.StopWaiting.IsCancellationRequested ? RequestOutcome.Stopping : outcome;
-            session.Accept(new OperationResult(outcome, session.Node.Status.Leader), session.Usual($"{queue}"));
-
-            // The permission may have ended during the wait.
-            await session.Caller.RequireReadAsync(queue, session.Aborted);
+            OperationResult waited = await session.Messages.LongPollAsync(queue, PollAsync, options.StopWaiting);
+            session.Accept(waited, session.Usual($"{queue}"));
         }
 
         await session.Connection.ReserveResponseAsync();
@@ -49,6 +44,9 @@ public sealed class StreamSession(BrokerSession session)
         session.Broker.StreamGaps.Record(id, offset == 0 && options.Reader is null ? 0 : skipped);
         MessageSpans.RecordDeliveries(queue, messages, session.Connection.Protocol);
         return new StreamMessages(messages, new StreamPosition(page.Next, id), skipped);
+
+        async ValueTask<OperationResult> PollAsync(CancellationToken ended) =>
+            new(await session.Node.WaitForAppendAsync(id, end, options.WaitMs, ended), session.Node.Status.Leader);
     }
 
     /// <summary>The stored offsets of a stream by reader, and a function that counts the messages from an offset on.</summary>
@@ -103,8 +101,8 @@ public sealed class StreamSession(BrokerSession session)
     }
 
     /// <summary>
-    /// Reads the next messages for a cursor, and retries while the node is busy. The page keeps no payload: the consumer loads
-    /// payloads as fast as its socket accepts them.
+    /// Reads the next messages for a cursor, and keeps its permits while the node is busy. The page keeps no payload: the
+    /// consumer loads payloads as fast as its socket accepts them.
     /// </summary>
     /// <returns>Null if the stream was deleted.</returns>
     internal async Task<StreamPage?> ReadPageAsync(
@@ -112,22 +110,16 @@ public sealed class StreamSession(BrokerSession session)
     {
         (StreamPage? page, string user) = (null, session.Caller.Login.User);
         FairSemaphore ofConnection = LazyInitializer.EnsureInitialized(ref _pageReads, () => new(permits: 4, permitsOfUser: 4));
-        while (true)
+        using (await ofConnection.TakeAsync(user, stopped))
+        using (await session.Broker.StreamReads.TakeAsync(user, stopped))
         {
-            using (await ofConnection.TakeAsync(user, stopped))
-            using (await session.Broker.StreamReads.TakeAsync(user, stopped))
+            IReadOnlyList<ReceivedMessage> loaded = await session.ReadMessagesWithRetryAsync(FindToFilter, givesUp: null, stopped)
+                ?? throw new OperationCanceledException(stopped);
+            session.Broker.StreamGaps.Record(stream, page?.Skipped ?? 0);
+            return page is null || !arguments.HasFilter ? page : page with
             {
-                if (await session.TryReadMessagesAsync(FindToFilter, stopped) is { } loaded)
-                {
-                    session.Broker.StreamGaps.Record(stream, page?.Skipped ?? 0);
-                    return page is null || !arguments.HasFilter ? page : page with
-                    {
-                        Deliveries = [.. loaded.Where(each => arguments.Matches(each.Content)).Select(each => each.Delivery)],
-                    };
-                }
-            }
-
-            await Task.Delay(BrokerSession.RetryInterval, session.Clock, stopped);
+                Deliveries = [.. loaded.Where(each => arguments.Matches(each.Content)).Select(each => each.Delivery)],
+            };
         }
 
         Delivery[] FindToFilter(QueueEngine state)

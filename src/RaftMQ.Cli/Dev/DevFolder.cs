@@ -77,7 +77,7 @@ internal sealed class DevFolder : IDisposable
         {
             throw new CommandFailedException(
                 ExitCode.ClusterRefused,
-                $"another `raftmq dev add` or `raftmq dev remove` is under way on the folder {path}; wait for it");
+                $"another `raftmq dev add` or `raftmq dev remove` is in progress on the folder {path}; wait for it");
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {

@@ -27,7 +27,7 @@ internal static class AuthorityCommand
         if (old.Trusted.Count > 1)
         {
             throw new TlsFolderException(
-                "a change of the authority is under way; finish it with `raftmq secure authority remove-old`");
+                "a change of the authority is in progress; finish it with `raftmq secure authority remove-old`");
         }
 
         secrets.WriteAuthority(CertificateAuthority.Create(old.Trusted));

@@ -78,7 +78,7 @@ internal static class CourseEndpoints
     {
         OtherSites.RequireKnownSender(context.Request.Headers);
         return session.Messages.ReceiveAsync(
-            QueueName.Of(RoutePaths.NewName(topic)), new ReceiveOptions(MaxMessages: 1) { AutoAccept = true },
+            QueueName.Of(RoutePaths.NewName(topic)), new ReceiveOptions(MaxMessages: 1) { SettleWith = SettleOutcome.Accept },
             received => received.Messages is [var message] ? CourseResponse.MessageAsync(context, message.Content.Body)
                 : CourseResponse.EmptyAsync(context),
             key.Text);

@@ -15,19 +15,15 @@ internal static class MessageRoutes
         Utf8Text exchange = ExchangeRoutes.NameOf(context);
         ManagementFields fields = await ManagementFields.ReadAsync(context);
         MessageProperties properties = MessagePropertiesJson.Read(fields.Object("properties"));
-        if (properties.UserId is { } named && context.Caller().Login.User is var user && !context.Caller().MayPublishAs(named))
-        {
-            throw new ProblemException(Problem.Of(Reason.BadValue, $"user_id is '{named}', but the user is '{user}'"));
-        }
-
         byte[] payload = fields.Utf8("payload") ?? throw ManagementFields.Missing("payload");
         byte[] body = fields.Choice("payload_encoding", "string", "base64") == "base64" ? Decode(payload) : payload;
         var content = new MessageContent(exchange.Bytes, Utf8Text.Of(fields.Text("routing_key") ?? "").Bytes, body)
         {
             Properties = properties.Encode(),
         };
-        var message = new NewMessage(content) { VirtualHost = host.Id, MayBePartial = true };
-        PublishResult result = (await context.Session().Messages.PublishAsync([PropertyRules.Apply(message, properties)]))[0];
+        NewMessage message = PropertyRules.Apply(
+            new NewMessage(content) { VirtualHost = host.Id, MayBePartial = true }, properties, context.Caller());
+        PublishResult result = (await context.Session().Messages.PublishAsync([message]))[0];
         if (result.Problem is { } problem)
         {
             throw new ProblemException(problem);
@@ -56,23 +52,18 @@ internal static class MessageRoutes
         int count = await CountAsync(context, name, fields.Number("count") ?? 1);
         int truncate = (int)Math.Clamp(fields.Number("truncate") ?? int.MaxValue, 0, int.MaxValue);
         bool isBase64 = fields.Choice("encoding", "auto", "base64") == "base64";
-        await ApiRequest.Of(context).ReserveResponseAsync();
-        await context.Session().Messages.ReceiveAsync(name, new ReceiveOptions(count), async received =>
-        {
-            if (received.Messages.Count > 0)
-            {
-                // As in RabbitMQ, the messages are settled before the client gets them.
-                await context.Session().Messages.SettleAsync(
-                    new Settlement(name, outcome, [.. received.Messages.Select(each => (each.Delivery.Queue, each.Receipt))]));
-            }
 
-            await SendAsync(context, received.Messages, received.Ready, isBase64, truncate);
-        });
+        // As in RabbitMQ, the messages are settled before the client gets them.
+        var options = new ReceiveOptions(count) { SettleWith = outcome, SettlesBeforeSending = true };
+        await context.Session().Messages.ReceiveAsync(
+            name, options, received => SendAsync(context, received.Messages, received.Ready, isBase64, truncate));
     }
 
     private static async Task SendAsync(
         HttpContext context, IReadOnlyList<ReceivedMessage> messages, long left, bool isBase64, int truncate)
     {
+        await MessageWriter.ReserveHeadsAsync(
+            context, messages.Select(message => ManagementResponse.Encode(Describe(message, left)).Length));
         context.Response.ContentType = MediaType.Json;
         context.Response.Headers.CacheControl = "no-store";
         PipeWriter output = context.Response.BodyWriter;

@@ -23,13 +23,7 @@ internal static class MessageWriter
     /// <param name="moreFields">The JSON of further fields, with a leading comma.</param>
     public static async Task SendAsync(HttpContext context, IReadOnlyList<MessageJson> messages, string moreFields = "")
     {
-        // Treat the response as large if a message has large headers. Headers are encoded in one piece, and may need six times
-        // their stored size after escaping.
-        if (messages.Any(message => message.HeadBytes > PieceBytes))
-        {
-            await ApiRequest.Of(context).ReserveResponseAsync();
-        }
-
+        await ReserveHeadsAsync(context, messages.Select(message => message.HeadBytes));
         PipeWriter body = context.Response.BodyWriter;
         byte[] end = Encoding.UTF8.GetBytes($"]{moreFields}}}");
         int commas = Math.Max(0, messages.Count - 1);
@@ -65,11 +59,7 @@ internal static class MessageWriter
         }
 
         ReceivedMessage message = received[0];
-        if (message.Content.Properties.Length > PieceBytes)
-        {
-            await ApiRequest.Of(context).ReserveResponseAsync();
-        }
-
+        await ReserveHeadsAsync(context, [message.Content.Properties.Length]);
         Message stored = message.Delivery.Message;
         MessageProperties.TryRead(message.Content.Properties, out MessageProperties properties);
         response.ContentType = properties.ContentType is { } type && IsPrintable(type) ? type : UnknownType;
@@ -84,6 +74,13 @@ internal static class MessageWriter
 
         await JsonResponse.SendAsync(context, message.Content.Body);
     }
+
+    /// <summary>
+    /// Treats the response as large if a message has large headers. The receive has reserved their stored size, but they are
+    /// encoded in one piece, and may need six times as much after escaping.
+    /// </summary>
+    public static Task ReserveHeadsAsync(HttpContext context, IEnumerable<int> headBytes) =>
+        headBytes.Any(bytes => bytes > PieceBytes) ? ApiRequest.Of(context).ReserveResponseAsync() : Task.CompletedTask;
 
     /// <summary>The message headers that HTTP can represent.</summary>
     private static IEnumerable<(string Name, string Value)> HeadersOf(MessageProperties properties)

@@ -29,7 +29,7 @@ internal readonly struct NewMessages(HttpRequest http, BrokerSession session, Ut
             "headers", $"the headers have {encoded.Length} bytes", $"{MessageContent.MaxPropertyBytes} are allowed");
     }
 
-    /// <exception cref="ProblemException">A field is wrong, or the message is too large.</exception>
+    /// <exception cref="ProblemException">A field is wrong.</exception>
     public NewMessage FromJson(MessageRequest message)
     {
         if (message is { Body: not null, BodyBase64: not null })
@@ -45,7 +45,7 @@ internal readonly struct NewMessages(HttpRequest http, BrokerSession session, Ut
     /// Builds a message from a raw payload. The other fields come from the request's headers and query, which
     /// <see cref="QueryCheck"/> has checked.
     /// </summary>
-    /// <exception cref="ProblemException">A header is wrong, or the message is too large.</exception>
+    /// <exception cref="ProblemException">A header is wrong.</exception>
     public NewMessage FromRaw(byte[] payload)
     {
         FieldTable? headers = HeaderTable.Read(http.Headers);
@@ -88,11 +88,6 @@ internal readonly struct NewMessages(HttpRequest http, BrokerSession session, Ut
         };
         byte[] encoded = Encode(properties);
         QueueName queue = isExchange ? default : new QueueName(name.Bytes, session.VirtualHost.Id);
-        if (payload.Length > session.Limits.MaxMessageBytes)
-        {
-            throw new ProblemException(Outcomes.MessageTooLarge(session.Limits.MaxMessageBytes, queue));
-        }
-
         MessageContent content = MessageContent.For(queue, payload) with { Properties = WithTrace(properties) ?? encoded };
         ExchangeMessageRequest? routed = isExchange ? (ExchangeMessageRequest)message : null;
         return new NewMessage(

@@ -30,7 +30,7 @@ internal static class ReceiveEndpoints
         var options = new ReceiveOptions(request.MaxMessages)
         {
             LeaseMs = request.VisibilityTimeoutMs,
-            AutoAccept = request.AutoAccept,
+            SettleWith = request.AutoAccept ? SettleOutcome.Accept : null,
             WaitMs = request.WaitMs,
             StopWaiting = service.Connections.Draining,
         };

@@ -38,6 +38,9 @@ public readonly record struct OperationResult(RequestOutcome Outcome, NodeId? Le
     /// </summary>
     public int? FirstUnsent { get; init; }
 
+    /// <summary>Whether a publish was not sent to the leader, because an earlier publish got no result in time.</summary>
+    public bool FollowsTimeout { get; private init; }
+
     /// <summary>Whether the request was executed, and no queue has refused its message.</summary>
     public bool IsComplete => this is { Outcome: RequestOutcome.Replied, Reply: { Refusal: Refusal.None, FullQueue: null } };
 
@@ -55,7 +58,7 @@ public readonly record struct OperationResult(RequestOutcome Outcome, NodeId? Le
     {
         _ when place < Published.Count => new(RequestOutcome.Replied, Leader) { Reply = Published[place], Index = Index },
         RequestOutcome.OutcomeUnknown when place >= FirstUnsent =>
-            new(Leader is null ? RequestOutcome.NoLeader : RequestOutcome.Overloaded, Leader),
+            new(Leader is null ? RequestOutcome.NoLeader : RequestOutcome.Overloaded, Leader) { FollowsTimeout = true },
         _ => this,
     };
 

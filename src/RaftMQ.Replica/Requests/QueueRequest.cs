@@ -25,6 +25,9 @@ public readonly record struct QueueRequest
     /// <summary>The earlier publishes that the request must not overtake; null for none.</summary>
     public PublishFence? Fence { get; init; }
 
+    /// <summary>The space that the node has reserved for the request in advance, if any. The replica does not use it.</summary>
+    public IDisposable? Reservation { get; init; }
+
     /// <summary>The number of publishes in a list; 0 for a single request.</summary>
     public int ListCount { get; private init; }
 

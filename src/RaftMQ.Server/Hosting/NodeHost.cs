@@ -109,7 +109,7 @@ internal sealed partial class NodeHost : IAsyncDisposable
     public Task StartAsync(IFileSystem files, StopSignal stop)
     {
         Node.Start(files);
-        Broker.Connect(Node.Inquiries);
+        Broker.Connect(Node.Rpc);
         return _startup.RunAsync(Broker, stop);
     }
 

@@ -26,5 +26,5 @@ internal enum FrameType : byte
 
     Batch = 48,
     StatusReport = 49,
-    Inquiry = 50,
+    PeerRpc = 50,
 }

@@ -24,7 +24,7 @@ internal static class PeerMessageCodec
         RaftPeerMessage { Message: InstallSnapshotResponse } => FrameType.InstallSnapshotResponse,
         BatchMessage => FrameType.Batch,
         StatusReport => FrameType.StatusReport,
-        Inquiry => FrameType.Inquiry,
+        PeerRpcMessage => FrameType.PeerRpc,
         BootstrapMessage => FrameType.BootstrapMessage,
         _ => throw new ArgumentException($"there is no frame type for {message.GetType().Name}", nameof(message)),
     };
@@ -44,7 +44,7 @@ internal static class PeerMessageCodec
         RaftPeerMessage { Message: InstallSnapshotResponse } => InstallSnapshotCodec.ResponseBytes,
         BatchMessage batch => batch.Entry.Length,
         StatusReport => StatusReportCodec.Bytes,
-        Inquiry inquiry => sizeof(ulong) + 1 + sizeof(uint) + (long)inquiry.Body.Length,
+        PeerRpcMessage rpc => sizeof(ulong) + 1 + sizeof(uint) + (long)rpc.Body.Length,
         BootstrapMessage bootstrap => sizeof(ulong) + (long)EntryCodec.Size(bootstrap.Entry),
         _ => throw new ArgumentException($"there is no frame type for {message.GetType().Name}", nameof(message)),
     };
@@ -88,11 +88,11 @@ internal static class PeerMessageCodec
             case StatusReport report:
                 StatusReportCodec.Write(ref writer, report);
                 break;
-            case Inquiry inquiry:
-                writer.UInt64(inquiry.Number);
-                writer.Bool(inquiry.IsResponse);
-                writer.UInt32((uint)inquiry.Body.Length);
-                writer.Bytes(inquiry.Body.Span);
+            case PeerRpcMessage rpc:
+                writer.UInt64(rpc.Number);
+                writer.Bool(rpc.IsResponse);
+                writer.UInt32((uint)rpc.Body.Length);
+                writer.Bytes(rpc.Body.Span);
                 break;
             case BootstrapMessage bootstrap:
                 writer.UInt64(bootstrap.Entry.Index.Value);
@@ -152,7 +152,7 @@ internal static class PeerMessageCodec
     {
         FrameType.Batch => new BatchMessage(from, to, reader.Rest()),
         FrameType.StatusReport => StatusReportCodec.Read(ref reader, from, to),
-        FrameType.Inquiry => new Inquiry(from, to, reader.UInt64(), reader.Bool(), reader.Bytes(reader.UInt32())),
+        FrameType.PeerRpc => new PeerRpcMessage(from, to, reader.UInt64(), reader.Bool(), reader.Bytes(reader.UInt32())),
         FrameType.BootstrapMessage => new BootstrapMessage(from, to, EntryCodec.Read(ref reader, reader.Index())),
         _ => new RaftPeerMessage(ReadRaftFields(ref reader, type, from, to)),
     };

@@ -254,7 +254,9 @@ public sealed class FrameworkFeatureTests
         await CommitAsync(2);
         await Should.ThrowAsync<Exception>(() => CommitAsync(3));
 
-        channel.CloseReason!.ReplyText.ShouldBe("PRECONDITION_FAILED - a transaction may publish 200000 bytes; commit earlier");
+        channel.CloseReason!.ReplyText.ShouldBe(
+            "PRECONDITION_FAILED - the transaction is too large; nothing was done: its messages may have 200000 bytes; "
+            + "commit earlier");
     }
 
     private static async Task<BasicGetResult> GetAsync(IChannel channel, string queue)

@@ -327,8 +327,8 @@ public sealed class ClusterClientTests : IAsyncLifetime
                 {
                     socket.Connect(listener.LocalEndPoint!);
                 }
-                catch (SocketException underWay) when (
-                    underWay.SocketErrorCode is SocketError.WouldBlock or SocketError.InProgress)
+                catch (SocketException pending) when (
+                    pending.SocketErrorCode is SocketError.WouldBlock or SocketError.InProgress)
                 {
                     // The connection attempt has been sent. On the loopback interface it is accepted or queued by now.
                 }

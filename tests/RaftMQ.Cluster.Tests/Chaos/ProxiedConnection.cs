@@ -63,12 +63,12 @@ internal sealed class ProxiedConnection(Socket dialler, Socket dialled, Link for
 
     private async Task PassAsync(Socket from, Socket to, Link link)
     {
-        var underWay = Channel.CreateBounded<Chunk>(
+        var inFlight = Channel.CreateBounded<Chunk>(
             new BoundedChannelOptions(MaxChunks) { SingleReader = true, SingleWriter = true });
-        await Task.WhenAll(TakeAsync(from, link, underWay.Writer), GiveAsync(to, link, underWay.Reader));
+        await Task.WhenAll(TakeAsync(from, link, inFlight.Writer), GiveAsync(to, link, inFlight.Reader));
     }
 
-    private async Task TakeAsync(Socket from, Link link, ChannelWriter<Chunk> underWay)
+    private async Task TakeAsync(Socket from, Link link, ChannelWriter<Chunk> inFlight)
     {
         long due = 0;
         try
@@ -83,7 +83,7 @@ internal sealed class ProxiedConnection(Socket dialler, Socket dialled, Link for
                 }
 
                 due = Math.Max(due, Stopwatch.GetTimestamp() + (long)(link.Draw().TotalSeconds * Stopwatch.Frequency));
-                await underWay.WriteAsync(new Chunk(bytes, length, due), _end.Token);
+                await inFlight.WriteAsync(new Chunk(bytes, length, due), _end.Token);
             }
         }
         catch (Exception ended) when (IsEnd(ended))
@@ -91,14 +91,14 @@ internal sealed class ProxiedConnection(Socket dialler, Socket dialled, Link for
             // This counts as a regular end. Data that was sent before still arrives.
         }
 
-        underWay.TryComplete();
+        inFlight.TryComplete();
     }
 
-    private async Task GiveAsync(Socket to, Link link, ChannelReader<Chunk> underWay)
+    private async Task GiveAsync(Socket to, Link link, ChannelReader<Chunk> inFlight)
     {
         try
         {
-            await foreach (Chunk piece in underWay.ReadAllAsync(_end.Token))
+            await foreach (Chunk piece in inFlight.ReadAllAsync(_end.Token))
             {
                 long now = Stopwatch.GetTimestamp();
                 if (piece.Due > now)

@@ -440,7 +440,7 @@ public sealed class Section7_LogCompactionTests
 
         NeedsEntry2(leader);
         leader.Peer(S3).Mode.ShouldBe(PeerMode.Snapshot);
-        leader.Core.SnapshotsUnderWay().ShouldBe([At(7, 1)]);
+        leader.Core.SnapshotsInFlight().ShouldBe([At(7, 1)]);
         leader.SnapshotLoads.ShouldHaveSingleItem().ShouldBe(new SnapshotLoad(S3, At(7, 1), 0, PieceBytes));
         for (long offset = 0; offset < SnapshotBytes; offset += PieceBytes)
         {
@@ -453,9 +453,9 @@ public sealed class Section7_LogCompactionTests
         AppendEntries next = leader.Sent<AppendEntries>().ShouldHaveSingleItem();
         (next.Previous, next.Entries.Length).ShouldBe((At(7, 1), 1));
         (leader.Peer(S3).Mode, leader.Peer(S3).MatchIndex).ShouldBe((PeerMode.Replicate, new LogIndex(7)));
-        leader.Core.SnapshotsUnderWay().ShouldBe([At(7, 1)], "S3 still needs the log after it");
+        leader.Core.SnapshotsInFlight().ShouldBe([At(7, 1)], "S3 still needs the log after it");
         leader.Acknowledges(S3, 8).Ticks(1);
-        leader.Core.SnapshotsUnderWay().ShouldBeEmpty();
+        leader.Core.SnapshotsInFlight().ShouldBeEmpty();
     }
 
     [Fact]
@@ -466,7 +466,7 @@ public sealed class Section7_LogCompactionTests
         InstallSnapshot first = leader.OwnerLoads(SnapshotBytes).Sent<InstallSnapshot>().ShouldHaveSingleItem();
 
         leader.Compacts(8, 8);
-        leader.Core.SnapshotsUnderWay().ShouldBe([Snapshot]);
+        leader.Core.SnapshotsInFlight().ShouldBe([Snapshot]);
         leader.Responds(S3, Snapshot, 4, first.Number);
         leader.SnapshotLoads.Peek().ShouldBe(new SnapshotLoad(S3, Snapshot, 4, PieceBytes));
         InstallSnapshot second = leader.OwnerLoads(8).Sent<InstallSnapshot>().ShouldHaveSingleItem();
@@ -631,17 +631,17 @@ public sealed class Section7_LogCompactionTests
         leader.OwnerLoads(SnapshotBytes);
         leader.Core.OnSnapshotSaved(At(7, 1));
         WaitWithMajority(leader, (50 * ElectionTimeoutTicks) - 1);
-        leader.Core.SnapshotsUnderWay().ShouldBe([Snapshot]);
+        leader.Core.SnapshotsInFlight().ShouldBe([Snapshot]);
 
         WaitWithMajority(leader, 1);
-        leader.Core.SnapshotsUnderWay().ShouldBeEmpty();
+        leader.Core.SnapshotsInFlight().ShouldBeEmpty();
         leader.SnapshotLoads.ShouldBeEmpty();
         leader.Sent();
         InstallSnapshot heartbeat = leader.Ticks(HeartbeatTicks).Sent<InstallSnapshot>().ShouldHaveSingleItem();
         (heartbeat.IsPiece, heartbeat.Snapshot).ShouldBe((false, At(7, 1)));
 
         leader.Responds(S3, At(7, 1), 0, heartbeat.Number);
-        leader.Core.SnapshotsUnderWay().ShouldBe([At(7, 1)]);
+        leader.Core.SnapshotsInFlight().ShouldBe([At(7, 1)]);
         leader.SnapshotLoads.ShouldHaveSingleItem().Snapshot.ShouldBe(At(7, 1));
     }
 
@@ -657,7 +657,7 @@ public sealed class Section7_LogCompactionTests
         leader.Responds(S3, Snapshot, 4, leader.Ticks(HeartbeatTicks).Sent<InstallSnapshot>()[^1].Number);
         WaitWithMajority(leader, (50 * ElectionTimeoutTicks) - 1);
 
-        leader.Core.SnapshotsUnderWay().ShouldBe([Snapshot]);
+        leader.Core.SnapshotsInFlight().ShouldBe([Snapshot]);
     }
 
     [Fact]
@@ -666,12 +666,12 @@ public sealed class Section7_LogCompactionTests
         Server leader = OfFiveCompactedTo(5, 1, 1, 1, 1, 1, 1, 1).Elected();
         NeedsEntry2(leader);
         leader.Acknowledges(S4, 8).Acknowledges(S5, 8).Compacts(8, 8);
-        leader.Core.SnapshotsUnderWay().ShouldBe([Snapshot]);
+        leader.Core.SnapshotsInFlight().ShouldBe([Snapshot]);
 
         leader.Receive(new AppendEntriesResponse(S2, S1, leader.Core.CurrentTerm, false, LogIndex.Zero, At(2, 0), 0, true));
 
         leader.Peer(S2).Transfer!.Snapshot.ShouldBe(At(8, 2));
-        leader.Core.SnapshotsUnderWay().ShouldBe([At(8, 2), Snapshot], ignoreOrder: true);
+        leader.Core.SnapshotsInFlight().ShouldBe([At(8, 2), Snapshot], ignoreOrder: true);
     }
 
     /// <summary>
@@ -682,13 +682,13 @@ public sealed class Section7_LogCompactionTests
     public void The_log_after_an_installed_snapshot_is_kept_until_the_follower_reaches_a_newer_one()
     {
         Server leader = LeaderAfterTransfer(transferTicks: 1);
-        leader.Core.SnapshotsUnderWay().ShouldBe([Snapshot]);
+        leader.Core.SnapshotsInFlight().ShouldBe([Snapshot]);
         leader.Acknowledges(S3, 6).Ticks(1);
-        leader.Core.SnapshotsUnderWay().ShouldBe([Snapshot]);
+        leader.Core.SnapshotsInFlight().ShouldBe([Snapshot]);
 
         leader.Acknowledges(S3, 7).Ticks(1);
 
-        leader.Core.SnapshotsUnderWay().ShouldBeEmpty();
+        leader.Core.SnapshotsInFlight().ShouldBeEmpty();
     }
 
     [Theory]
@@ -699,11 +699,11 @@ public sealed class Section7_LogCompactionTests
     {
         Server leader = LeaderAfterTransfer(transferTimeouts * ElectionTimeoutTicks);
         WaitWithoutProgress(leader, (keptTimeouts * ElectionTimeoutTicks) - 1);
-        leader.Core.SnapshotsUnderWay().ShouldBe([Snapshot]);
+        leader.Core.SnapshotsInFlight().ShouldBe([Snapshot]);
 
         WaitWithoutProgress(leader, 1);
 
-        leader.Core.SnapshotsUnderWay().ShouldBeEmpty();
+        leader.Core.SnapshotsInFlight().ShouldBeEmpty();
     }
 
     [Fact]
@@ -714,22 +714,22 @@ public sealed class Section7_LogCompactionTests
         leader.Core.OnSnapshotSaved(At(7, 1));
         WaitWithoutProgress(leader, 1);
 
-        leader.Core.SnapshotsUnderWay().ShouldBe([Snapshot]);
+        leader.Core.SnapshotsInFlight().ShouldBe([Snapshot]);
     }
 
     [Fact]
     public void The_log_after_a_snapshot_is_not_kept_for_a_silent_follower_or_on_a_full_disk()
     {
         Server leader = LeaderAfterTransfer(60 * ElectionTimeoutTicks);
-        var underWay = new List<LogPosition>();
-        leader.Core.CollectSnapshotsInUse(underWay, isShortOfSpace: true);
-        underWay.ShouldBeEmpty();
+        var inFlight = new List<LogPosition>();
+        leader.Core.CollectSnapshotsInUse(inFlight, isShortOfSpace: true);
+        inFlight.ShouldBeEmpty();
 
         WaitWithMajority(leader, (50 * ElectionTimeoutTicks) - 1);
-        leader.Core.SnapshotsUnderWay().ShouldBe([Snapshot]);
+        leader.Core.SnapshotsInFlight().ShouldBe([Snapshot]);
         WaitWithMajority(leader, 1);
 
-        leader.Core.SnapshotsUnderWay().ShouldBeEmpty();
+        leader.Core.SnapshotsInFlight().ShouldBeEmpty();
     }
 
     [Fact]
@@ -743,9 +743,9 @@ public sealed class Section7_LogCompactionTests
             leader.Acknowledges(S3, 6);
         }
 
-        leader.Core.SnapshotsUnderWay().ShouldBe([Snapshot]);
+        leader.Core.SnapshotsInFlight().ShouldBe([Snapshot]);
         WaitWithMajority(leader, ElectionTimeoutTicks);
-        leader.Core.SnapshotsUnderWay().ShouldBeEmpty();
+        leader.Core.SnapshotsInFlight().ShouldBeEmpty();
     }
 
     [Theory]
@@ -766,10 +766,10 @@ public sealed class Section7_LogCompactionTests
             leader.Responds(S3, Snapshot, offset, number, isBusy: true);
         }
 
-        leader.Core.SnapshotsUnderWay().Contains(Snapshot).ShouldBe(isKept);
-        var underWay = new List<LogPosition>();
-        leader.Core.CollectSnapshotsInUse(underWay, isShortOfSpace: true);
-        underWay.ShouldNotContain(Snapshot);
+        leader.Core.SnapshotsInFlight().Contains(Snapshot).ShouldBe(isKept);
+        var inFlight = new List<LogPosition>();
+        leader.Core.CollectSnapshotsInUse(inFlight, isShortOfSpace: true);
+        inFlight.ShouldNotContain(Snapshot);
     }
 
     private static Server LeaderAfterTransfer(int transferTicks, bool isSaved = true)
@@ -808,7 +808,7 @@ public sealed class Section7_LogCompactionTests
         leader.Compacts(9, 9);
 
         leader.Peer(S3).Mode.ShouldBe(PeerMode.Snapshot);
-        leader.Core.SnapshotsUnderWay().ShouldBeEmpty();
+        leader.Core.SnapshotsInFlight().ShouldBeEmpty();
         leader.SnapshotLoads.ShouldBeEmpty();
     }
 
@@ -822,7 +822,7 @@ public sealed class Section7_LogCompactionTests
         leader.Receive(Replicates(S2, 9, At(8, 2), 0));
         leader.Core.OnSnapshotLoaded(load, new byte[4], isLast: false);
 
-        leader.Core.SnapshotsUnderWay().ShouldBeEmpty();
+        leader.Core.SnapshotsInFlight().ShouldBeEmpty();
         leader.Sent<InstallSnapshot>().ShouldBeEmpty();
     }
 
@@ -872,7 +872,7 @@ public sealed class Section7_LogCompactionTests
 
         (leader.Peer(S3).Mode, leader.Peer(S3).NextIndex).ShouldBe((PeerMode.Replicate, new LogIndex(9)));
         leader.Acknowledges(S3, 8).Ticks(1);
-        leader.Core.SnapshotsUnderWay().ShouldBeEmpty();
+        leader.Core.SnapshotsInFlight().ShouldBeEmpty();
     }
 
     [Fact]

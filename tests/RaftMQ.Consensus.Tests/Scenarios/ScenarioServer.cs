@@ -176,7 +176,7 @@ internal sealed class ScenarioServer
     private string DescribePeers() => Core!.Role != Role.Leader
         ? string.Empty
         : ", matchIndex " + string.Join(" ", Core.Peers.Select(peer => $"S{peer.Server.Node}:{peer.MatchIndex}"))
-            + string.Concat(Core.SnapshotsUnderWay().Select(snapshot => $", snapshot {snapshot} under way"));
+            + string.Concat(Core.SnapshotsInFlight().Select(snapshot => $", snapshot {snapshot} under way"));
 
     private string DescribeLog()
     {

@@ -75,7 +75,7 @@ public sealed class MessageBodyTests
         TestCluster cluster = WithBacklog(seed: 5, messages: 3);
         PendingOperation pop = PopWhoseBodyIsHeld(cluster);
 
-        cluster[1].Replica.HasRequestsUnderWay.ShouldBeTrue();
+        cluster[1].Replica.HasRequestsInFlight.ShouldBeTrue();
         cluster[1].Replica.EndAllRequests();
 
         pop.Result.Outcome.ShouldBe(RequestOutcome.OutcomeUnknown);
@@ -93,7 +93,7 @@ public sealed class MessageBodyTests
 
         cluster[1].DiskIsHeld = false;
         cluster.Pass(5);
-        cluster[1].Replica.HasRequestsUnderWay.ShouldBeFalse();
+        cluster[1].Replica.HasRequestsInFlight.ShouldBeFalse();
         cluster.Do(2, PopOrders).Text().ShouldBe(TextOf(0));
     }
 

@@ -13,8 +13,8 @@ internal sealed record TwoNodes(Service Leader, Service Follower) : IAsyncDispos
         foreach (uint node in cluster.Nodes)
         {
             // A busy machine must not make a node look silent.
-            PeerRpcChannel inquiries = cluster.HostOf(node).Node.Inquiries;
-            cluster.BrokerOf(node).Peers.Send = (to, question, _) => inquiries.AskAsync(to, question, TestCluster.Patience);
+            PeerRpcChannel rpc = cluster.HostOf(node).Node.Rpc;
+            cluster.BrokerOf(node).Peers.Send = (to, question, _) => rpc.AskAsync(to, question, TestCluster.Patience);
         }
 
         return new TwoNodes(new Service(cluster, 1), new Service(cluster, 2));

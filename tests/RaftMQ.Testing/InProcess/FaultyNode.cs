@@ -22,13 +22,11 @@ public sealed class FaultyNode(RaftNode node, TimeProvider clock) : IQueueServic
     private readonly TaskCompletionSource _abandoned = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource _polled = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private Tuple<NodeStatus, NodeStatus>? _pinned;
-    private (int, long)? _underWay;
+    private (int, long)? _inFlight;
     private int _localReads;
     private int _receivedBytes;
 
     public TimeProvider Clock => clock;
-
-    public RequestWindow Window => node.Window;
 
     /// <summary>
     /// A status that a test sets stays in force. Only its applied index, limits, users and virtual hosts follow the log.
@@ -54,10 +52,10 @@ public sealed class FaultyNode(RaftNode node, TimeProvider clock) : IQueueServic
         set => (Status, field) = (Status, value);
     }
 
-    public (int Count, long Bytes) RequestsUnderWay
+    public (int Count, long Bytes) RequestsInFlight
     {
-        get => _underWay ?? node.Window.InFlight;
-        set => _underWay = value;
+        get => _inFlight ?? node.RequestsInFlight;
+        set => _inFlight = value;
     }
 
     /// <summary>The requests in order, including those that are paused or refused.</summary>
@@ -108,7 +106,7 @@ public sealed class FaultyNode(RaftNode node, TimeProvider clock) : IQueueServic
     /// <summary>Completes when a held request was cancelled by its client.</summary>
     public Task Abandoned => _abandoned.Task;
 
-    /// <summary>Completes when the node has got a receive that may wait for a message.</summary>
+    /// <summary>Completes when the node has got a receive, or a read of a stream, that may wait for a message.</summary>
     public Task Polled => _polled.Task;
 
     /// <summary>Whether receives and readers of streams never wait for a message.</summary>
@@ -170,6 +168,9 @@ public sealed class FaultyNode(RaftNode node, TimeProvider clock) : IQueueServic
     /// <summary>Every request is applied at index 42 from now on, with this result.</summary>
     public void Prescribe(RequestResult reply) =>
         Prescribed = new OperationResult(RequestOutcome.Replied, null) { Reply = reply, Index = 42 };
+
+    public ValueTask<IDisposable> ReserveAsync(QueueRequest list, CancellationToken cancellation) =>
+        node.ReserveAsync(list, cancellation);
 
     public ValueTask<OperationResult> SubmitAsync(QueueRequest request, CancellationToken cancellation) =>
         SubmitAsync(request, null, cancellation);
@@ -248,8 +249,11 @@ public sealed class FaultyNode(RaftNode node, TimeProvider clock) : IQueueServic
     }
 
     public ValueTask<RequestOutcome> WaitForAppendAsync(
-        uint stream, long nextOffset, int waitMs, CancellationToken cancellation) => IgnoresWaits
-        ? new(RequestOutcome.Replied) : node.WaitForAppendAsync(stream, nextOffset, waitMs, cancellation);
+        uint stream, long nextOffset, int waitMs, CancellationToken cancellation)
+    {
+        _polled.TrySetResult();
+        return IgnoresWaits ? new(RequestOutcome.Replied) : node.WaitForAppendAsync(stream, nextOffset, waitMs, cancellation);
+    }
 
     public async ValueTask<ChangeResult> ChangeAsync(ClusterChange change, CancellationToken cancellation)
     {

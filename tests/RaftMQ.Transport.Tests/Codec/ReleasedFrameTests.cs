@@ -86,7 +86,7 @@ public sealed class ReleasedFrameTests
             MemoryBudgetBytes = 1 << 20,
             AwaitsMessages = true,
         },
-        ["inquiry"] = new Inquiry(One, Two, Number: 6, IsResponse: true, Data),
+        ["inquiry"] = new PeerRpcMessage(One, Two, Number: 6, IsResponse: true, Data),
     };
 
     private readonly Dictionary<string, byte[]> _recorded = Releases.Recorded(Fixture);

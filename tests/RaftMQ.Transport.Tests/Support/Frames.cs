@@ -36,7 +36,7 @@ internal static class Frames
             x with { Data = default } == y with { Data = default } && x.Data.Span.SequenceEqual(y.Data.Span),
         (BatchMessage x, BatchMessage y) =>
             x with { Entry = default } == y with { Entry = default } && x.Entry.Span.SequenceEqual(y.Entry.Span),
-        (Inquiry x, Inquiry y) =>
+        (PeerRpcMessage x, PeerRpcMessage y) =>
             x with { Body = default } == y with { Body = default } && x.Body.Span.SequenceEqual(y.Body.Span),
         (BootstrapMessage x, BootstrapMessage y) => x.From == y.From && x.To == y.To && AreEqual([x.Entry], [y.Entry]),
         _ => a == b,

@@ -62,7 +62,7 @@ internal static class Gens
         Gen.Select(Server, Server, Payload, (from, to, entry) => (PeerMessage)new BatchMessage(from, to, entry)),
         Gen.Select(
             Server, Server, Gen.ULong, Gen.Bool, Payload,
-            (from, to, number, isResponse, body) => (PeerMessage)new Inquiry(from, to, number, isResponse, body)),
+            (from, to, number, isResponse, body) => (PeerMessage)new PeerRpcMessage(from, to, number, isResponse, body)),
         Gen.Select(
             Server, Server, Gen.Long, Gen.Int[0, 1], Gen.Byte, Gen.Long,
             (from, to, wallMs, refusal, limit, value) => (PeerMessage)new StatusReport(from, to, wallMs)

@@ -20,7 +20,7 @@ internal sealed class Scene(SimulatedCluster cluster, Actions actions, Flights f
         ?? 0;
 
     /// <summary>Whether no message is in flight.</summary>
-    public bool IsQuiet => !flights.UnderWay.Any();
+    public bool IsQuiet => !flights.InFlight.Any();
 
     /// <summary>Whether there is a leader, and all active nodes have applied its whole log.</summary>
     public bool IsInSync => Leader is > 0 and var leader && Active.All(node =>
@@ -84,5 +84,5 @@ internal sealed class Scene(SimulatedCluster cluster, Actions actions, Flights f
     public long TimerMs(int node) => (NodeViews.TimerEndOf(cluster, cluster.Nodes[node].Process!) - Now) / 1_000;
 
     /// <summary>Whether a message of this kind is in flight.</summary>
-    public bool IsSending(string kind) => flights.UnderWay.Any(flight => flight.Kind == kind && !flight.IsLost);
+    public bool IsSending(string kind) => flights.InFlight.Any(flight => flight.Kind == kind && !flight.IsLost);
 }

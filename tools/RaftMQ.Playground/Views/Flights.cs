@@ -20,7 +20,7 @@ internal sealed class Flights
         cluster.Network.OnSent = OnSent;
     }
 
-    public IEnumerable<Flight> UnderWay => _flights.Where(flight => flight.ArrivesAt > _cluster.Now);
+    public IEnumerable<Flight> InFlight => _flights.Where(flight => flight.ArrivesAt > _cluster.Now);
 
     public Flight Add(string from, string to, string kind, string label, long arrivesAt)
     {

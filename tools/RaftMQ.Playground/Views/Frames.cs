@@ -47,7 +47,7 @@ internal static class Frames
             Nodes = nodes,
             Entries = EntriesOf(playback, first, nodes),
             Links = LinksOf(cluster, shown),
-            Flights = [.. playback.Flights.UnderWay.Take(MaxFlights)],
+            Flights = [.. playback.Flights.InFlight.Take(MaxFlights)],
             Queues = QueuesOf(cluster),
             Notes = [.. playback.Journal.Notes],
             Clients = manual is null ? null : ClientsOf(manual.Actions),

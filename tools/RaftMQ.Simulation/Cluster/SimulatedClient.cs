@@ -29,7 +29,7 @@ internal sealed class SimulatedClient
     private readonly ClientSettles _settles;
     private ClientRequest? _request;
     private ClientRequest? _responded;
-    private Attempt? _underWay;
+    private Attempt? _inFlight;
     private PendingGone? _pending;
     private SimulatedSession? _session;
     private Probe? _probe;
@@ -56,10 +56,10 @@ internal sealed class SimulatedClient
     /// <summary>The client id, which changes after every unknown result.</summary>
     public int Number { get; private set; }
 
-    public bool IsWaiting => _underWay is not null;
+    public bool IsWaiting => _inFlight is not null;
 
     /// <summary>The node that the client waits for; 0 if the client is not waiting.</summary>
-    public int WaitsFor => _underWay?.Node ?? 0;
+    public int WaitsFor => _inFlight?.Node ?? 0;
 
     /// <summary>The input to send to a node when the client disconnects.</summary>
     private sealed record PendingGone(SimulatedNode Node, ulong ProcessNumber, ReplicaInput Gone);
@@ -76,11 +76,11 @@ internal sealed class SimulatedClient
             return;
         }
 
-        if (_underWay is null && _cluster.Clients.MayBegin)
+        if (_inFlight is null && _cluster.Clients.MayBegin)
         {
             Begin();
         }
-        else if (_underWay is not null && _cluster.Clients.MayAsk)
+        else if (_inFlight is not null && _cluster.Clients.MayAsk)
         {
             // In the liveness phase, clients never give up.
             GiveUp();
@@ -91,15 +91,15 @@ internal sealed class SimulatedClient
     public void OnEnded(Ending ending)
     {
         bool isInDoubt = ending is Ending.Unknown or Ending.Open;
-        bool isDone = ending == Ending.Replied && _underWay!.Operation.Result.Reply.Refusal == Refusal.None;
-        if (isDone && _underWay!.Operation.Result.Messages is { Count: > 0 } messages)
+        bool isDone = ending == Ending.Replied && _inFlight!.Operation.Result.Reply.Refusal == Refusal.None;
+        if (isDone && _inFlight!.Operation.Result.Messages is { Count: > 0 } messages)
         {
             var receive = (Receive)RequestIdentity.Read(_request!.Request!.Value.Encoded).ReadOperation();
-            _settles.Plan(receive, messages, _cluster.Nodes[_underWay.Node].Replica?.Machine.LastTimeMs);
+            _settles.Plan(receive, messages, _cluster.Nodes[_inFlight.Node].Replica?.Machine.LastTimeMs);
         }
 
         _session?.OnEnded(_request!, ending);
-        (_underWay, _pending) = (null, null);
+        (_inFlight, _pending) = (null, null);
         if (_probe is { } probe)
         {
             _cluster.Clients.Probes.OnEnded(probe, ending);
@@ -131,7 +131,7 @@ internal sealed class SimulatedClient
     /// <summary>Called when the process of a node has ended, which closes the connections to the node.</summary>
     public void OnNodeEnded(int node)
     {
-        if (_underWay?.Node == node)
+        if (_inFlight?.Node == node)
         {
             LeaveOpen();
         }
@@ -142,7 +142,7 @@ internal sealed class SimulatedClient
     /// <summary>Abandons the current operation without a result.</summary>
     public void LeaveOpen()
     {
-        _cluster.Clients.Abandon(_underWay!);
+        _cluster.Clients.Abandon(_inFlight!);
         OnEnded(Ending.Open);
     }
 
@@ -267,7 +267,7 @@ internal sealed class SimulatedClient
             CommittedBefore = _cluster.Model.Cluster?.Committed.Last ?? 0,
             LeaderBefore = core.Leader is { } leader ? (leader, core.CurrentTerm) : null,
         };
-        _underWay = attempt;
+        _inFlight = attempt;
         bool loses = _isImpatient && _cluster.Clients.MayAsk && _random.Percent(40);
         ScheduleAction(loses ? 5_000 + _random.Exponential(1_000_000) : LastPatienceUs);
         ReplicaInput? gone = node.Submit(request, attempt);

@@ -25,7 +25,7 @@ internal sealed class SimulatedProcess : IDisposable
     private readonly SimulatedPorts _ports;
     private readonly Queue<ReplicaInput> _inbox = new();
     private bool _turnIsDue;
-    private int _requestsUnderWay;
+    private int _requestsInFlight;
 
     /// <summary>Creates the replica. <see cref="Begin"/> starts the threads.</summary>
     /// <param name="random">The random numbers of the node.</param>
@@ -98,7 +98,7 @@ internal sealed class SimulatedProcess : IDisposable
 
     public void Post(ReplicaInput input)
     {
-        _requestsUnderWay += AttemptOf(input) is null ? 0 : 1;
+        _requestsInFlight += AttemptOf(input) is null ? 0 : 1;
         _inbox.Enqueue(input);
         ScheduleTurn();
     }
@@ -107,7 +107,7 @@ internal sealed class SimulatedProcess : IDisposable
     /// <returns>The input to post if the client disconnects; null if the node has too many requests.</returns>
     public ReplicaInput? Submit(ClientRequest asked, Attempt attempt)
     {
-        if (_requestsUnderWay >= _plan.MaxRequests)
+        if (_requestsInFlight >= _plan.MaxRequests)
         {
             _cluster.Events++;
             return null;
@@ -123,7 +123,7 @@ internal sealed class SimulatedProcess : IDisposable
     /// <summary>Called when the replica has completed a client's request. Checks that no request is completed twice.</summary>
     public void OnEnded(Attempt attempt)
     {
-        _requestsUnderWay--;
+        _requestsInFlight--;
         if (attempt.HasEnded)
         {
             _cluster.Findings.Report("I22", $"node {Node.Id} ends a request twice");

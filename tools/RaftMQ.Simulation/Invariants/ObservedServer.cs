@@ -12,7 +12,7 @@ namespace RaftMQ.Simulation.Invariants;
 /// <param name="memoryTicks">For how many ticks the server's commits as a leader are remembered.</param>
 internal sealed class ObservedServer(ServerId server, int memoryTicks)
 {
-    private readonly Queue<(ulong WriteId, WalWrite Records)> _underWay = new();
+    private readonly Queue<(ulong WriteId, WalWrite Records)> _inFlight = new();
     private readonly Queue<(ulong WriteId, WalWrite Records)> _unreported = new();
 
     public ServerId Server { get; } = server;
@@ -87,14 +87,14 @@ internal sealed class ObservedServer(ServerId server, int memoryTicks)
         }
     }
 
-    public void Give(ulong write, in WalWrite records) => _underWay.Enqueue((write, records));
+    public void Give(ulong write, in WalWrite records) => _inFlight.Enqueue((write, records));
 
     /// <summary>Records that all writes up to <paramref name="write"/> are durable.</summary>
     public void OnSynced(ulong write)
     {
-        while (_underWay.TryPeek(out (ulong WriteId, WalWrite Records) first) && first.WriteId <= write)
+        while (_inFlight.TryPeek(out (ulong WriteId, WalWrite Records) first) && first.WriteId <= write)
         {
-            _unreported.Enqueue(_underWay.Dequeue());
+            _unreported.Enqueue(_inFlight.Dequeue());
             Apply(first.Records, Durable);
         }
     }
@@ -128,13 +128,13 @@ internal sealed class ObservedServer(ServerId server, int memoryTicks)
     {
         hasTermWithoutLog = false;
         bool found = Durable.Equals(recovered) || (Installing is { } snapshot && IsInstalling(snapshot, recovered, committed));
-        while (!found && _underWay.TryDequeue(out (ulong WriteId, WalWrite Records) next))
+        while (!found && _inFlight.TryDequeue(out (ulong WriteId, WalWrite Records) next))
         {
             found = ApplyUntil(next.Records, recovered, out bool lacksLog);
             hasTermWithoutLog = lacksLog && next.Records.HardState is not null;
         }
 
-        _underWay.Clear();
+        _inFlight.Clear();
         _unreported.Clear();
         Given.CopyFrom(Durable);
         Reported.CopyFrom(Durable);
@@ -161,7 +161,7 @@ internal sealed class ObservedServer(ServerId server, int memoryTicks)
         }
 
         bool found = Durable.Equals(recovered);
-        foreach ((ulong _, WalWrite records) in _underWay)
+        foreach ((ulong _, WalWrite records) in _inFlight)
         {
             if (!found)
             {

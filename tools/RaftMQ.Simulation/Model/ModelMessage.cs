@@ -56,7 +56,7 @@ internal sealed record ModelMessage
     public bool IsActive { get; set; }
 
     public static ModelMessage Of(in StoredMessage stored, QueueEngine engine, QueueName queue) =>
-        Of(stored.Position, stored.Message, stored.Holder, stored.UntilMs, engine.OriginOf(queue, stored)) with
+        Of(stored.Position, stored.Message, stored.Holder, stored.UntilMs, engine.DeliveryOf(queue, stored).Origin) with
         {
             Group = engine.GroupOf(queue, stored.Position)?.Group,
             IsActive = engine.GroupOf(queue, stored.Position) is { IsActive: true },

@@ -23,7 +23,7 @@ internal sealed class Runner(Func<SimulationOptions, SimulationResult> make, IRe
     private readonly long _began = Stopwatch.GetTimestamp();
     private long _busyTicks;
     private int _nextPlace;
-    private ActiveSimulation?[] _underWay = [];
+    private ActiveSimulation?[] _inFlight = [];
 
     /// <summary>The number of simulations that run in parallel.</summary>
     public int Workers { get; init; } = 1;
@@ -74,7 +74,7 @@ internal sealed class Runner(Func<SimulationOptions, SimulationResult> make, IRe
     private bool Make(int first, int end, Action<Runner> progress, CancellationToken stop)
     {
         _nextPlace = first;
-        _underWay = new ActiveSimulation?[Workers];
+        _inFlight = new ActiveSimulation?[Workers];
         Thread[] threads =
             [.. Enumerable.Range(0, Workers)
             .Select(worker => new Thread(() => Work(worker, end, stop)) { IsBackground = true, Name = $"worker-{worker + 1}" })];
@@ -92,7 +92,7 @@ internal sealed class Runner(Func<SimulationOptions, SimulationResult> make, IRe
                 if (stop.IsCancellationRequested
                     && Stopwatch.GetElapsedTime(askedToStop ??= Stopwatch.GetTimestamp()) > StopTimeout)
                 {
-                    Abandoned = [.. _underWay.OfType<ActiveSimulation>()];
+                    Abandoned = [.. _inFlight.OfType<ActiveSimulation>()];
                     return false;
                 }
             }
@@ -113,11 +113,11 @@ internal sealed class Runner(Func<SimulationOptions, SimulationResult> make, IRe
 
             SimulationOptions options = plan[place];
             long began = Stopwatch.GetTimestamp();
-            Volatile.Write(ref _underWay[worker], new ActiveSimulation(options.Seed, began));
+            Volatile.Write(ref _inFlight[worker], new ActiveSimulation(options.Seed, began));
             SimulationResult result = Attempt.Make(make, options);
             Interlocked.Add(ref _busyTicks, Stopwatch.GetTimestamp() - began);
             Totals.Add(place, options, result);
-            Volatile.Write(ref _underWay[worker], null);
+            Volatile.Write(ref _inFlight[worker], null);
         }
     }
 }

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using RabbitMQ.Client;
 using RabbitMQ.Client.Events;
 using RaftMQ.Amqp.Wire;
@@ -126,6 +127,67 @@ public sealed class PublisherTests : ChannelTest
         await asking.CloseAsync();
 
         (await RefusalAsync(Channel.QueueDeclarePassiveAsync(replyTo))).ShouldStartWith("404");
+    }
+
+    [Fact]
+    public async Task Direct_replies_hide_BCC_and_their_tags_rise_with_those_of_consumers()
+    {
+        await DeclareAsync("a");
+        var got = new ConcurrentQueue<(ulong Tag, bool HasBcc)>();
+        await using IConnection client = await Cluster.ConnectAsync();
+        IChannel asking = await client.CreateChannelAsync();
+        var consumer = new AsyncEventingBasicConsumer(asking);
+        consumer.ReceivedAsync += (_, message) =>
+        {
+            got.Enqueue((message.DeliveryTag, message.BasicProperties.Headers?.ContainsKey("BCC") == true));
+            return Task.CompletedTask;
+        };
+        await asking.BasicConsumeAsync("amq.rabbitmq.reply-to", autoAck: true, consumer);
+        await asking.BasicPublishAsync("", "a", false, new BasicProperties { ReplyTo = "amq.rabbitmq.reply-to" }, default);
+        await WhenReadyAsync("a", 1);
+        string replyTo = (await Channel.BasicGetAsync("a", autoAck: true))!.BasicProperties.ReplyTo!;
+        var hidden = new BasicProperties { Headers = new Dictionary<string, object?> { ["BCC"] = new List<object> { "b" } } };
+        await Channel.QueueDeclareAsync("s", true, false, false, new Dictionary<string, object?> { ["x-queue-type"] = "stream" });
+        await Channel.BasicPublishAsync("", "s", new byte[1]);
+        await WhenReadyAsync("s", 1);
+
+        // The reply enters the outbox while an earlier delivery waits there. The first read finds it, and a later one loads it.
+        (var loaded, int reads) = (new TaskCompletionSource(), 0);
+        Cluster.Node.BeforeLoad = () => Interlocked.Increment(ref reads) == 1 ? Task.CompletedTask : loaded.Task;
+        await asking.BasicQosAsync(0, 1, global: false);
+        await asking.BasicConsumeAsync("s", false, "", new Dictionary<string, object?> { ["x-stream-offset"] = 0 }, consumer);
+        await TestCluster.EventuallyAsync(() => reads > 1);
+        await Channel.BasicPublishAsync("", replyTo, false, hidden, default);
+        await Channel.MessageCountAsync("a");
+        loaded.SetResult();
+
+        await TestCluster.EventuallyAsync(() => got.Count == 2);
+        got.ShouldBe([(1ul, false), (2ul, false)]);
+    }
+
+    [Fact]
+    public async Task A_publisher_whose_loop_fails_frees_its_lists_and_lets_its_connection_end()
+    {
+        await FillAsync("a", 1);
+        await WhenReadyAsync("a", 1);
+        await using IConnection failing = await Cluster.ConnectAsync();
+        IChannel channel = await failing.CreateChannelAsync();
+        await channel.BasicGetAsync("a", autoAck: false);
+        var results = new TaskCompletionSource();
+        int before = Cluster.Node.Submitted.Count;
+        Cluster.Node.Pause = results.Task;
+        for (int i = 0; i < 3; i++)
+        {
+            await channel.BasicPublishAsync("", "a", new byte[40_000]);
+        }
+
+        await TestCluster.EventuallyAsync(() => Cluster.Node.Submitted.Count == before + 3);
+        Cluster.Node.Pause = Task.CompletedTask;
+        results.SetException(new InvalidOperationException("a bug in a publish"));
+
+        await TestCluster.EventuallyAsync(() => failing.CloseReason is { ReplyCode: 541 });
+        await WhenReadyAsync("a", 1);
+        await TestCluster.EventuallyAsync(() => Cluster.Node.RequestsInFlight == (0, 0));
     }
 
     [Fact]

@@ -40,7 +40,7 @@ public sealed class DevFolderTests : IDisposable
         {
             using DevFolder first = DevFolder.OpenRunning(_path);
             Should.Throw<CommandFailedException>(
-                () => DevFolder.OpenRunning(_path)).Message.ShouldContain("is under way on the folder");
+                () => DevFolder.OpenRunning(_path)).Message.ShouldContain("is in progress on the folder");
         }
 
         var none = Should.Throw<CommandFailedException>(() => DevFolder.OpenRunning(_path));

@@ -127,7 +127,7 @@ public sealed class ClusterChangeTests
         (ChangeResult End, int Status, string? Reason)[] ends =
         [
             (new ChangeResult(ChangeOutcome.Refused, new LastVoter(new NodeId(4)), null), 409, "change-refused"),
-            (new ChangeResult(ChangeOutcome.Busy, null, null), 503, "change-under-way"),
+            (new ChangeResult(ChangeOutcome.Busy, null, null), 503, "change-in-progress"),
             (new ChangeResult(ChangeOutcome.TooFewVoters, new MajorityUnreachable(2), null), 503, "too-few-voters"),
             (new ChangeResult(ChangeOutcome.OutcomeUnknown, null, null), 504, "outcome-unknown"),
             (new ChangeResult(ChangeOutcome.NotLeader, null, null), 503, "no-leader"),

@@ -31,7 +31,7 @@ public sealed class PeerRequestTests
         replies.ShouldAllBe(reply => reply.Status == 200);
         nodes.Leader.Node.Changes.ShouldBe(follower.Node.Changes);
         nodes.Leader.Node.ChangeEnds = new ChangeResult(ChangeOutcome.Busy, null, null);
-        (await follower.Delete("/v1/cluster/members/3")).Reason.ShouldBe(Reason.ChangeUnderWay.Token);
+        (await follower.Delete("/v1/cluster/members/3")).Reason.ShouldBe(Reason.ChangeInProgress.Token);
     }
 
     [Fact]

@@ -183,7 +183,7 @@ public sealed class QueueRequestTests
                 .ShouldBe(numbers.Select(i => ($"{i}", $"{results[i].GetProperty("id")}")));
         }
 
-        service.Node.Window.InFlight.ShouldBe((0, 0));
+        service.Node.RequestsInFlight.ShouldBe((0, 0));
     }
 
     [Fact]
@@ -211,6 +211,18 @@ public sealed class QueueRequestTests
         (reply.Reason, service.Node.Refused).ShouldBe(("outcome-unknown", 1));
         reply.Json.GetProperty("messages").EnumerateArray().Select(result => $"{result.GetProperty("error").GetProperty("code")}")
             .ShouldBe([.. Enumerable.Repeat("outcome-unknown", 256), .. Enumerable.Repeat("no-leader", 44)]);
+    }
+
+    [Fact]
+    public async Task A_message_that_was_not_sent_after_a_timeout_says_why()
+    {
+        await using Service service = await Service.StartAsync(EngineLimits.Default);
+        service.Node.Prescribed = new OperationResult(RequestOutcome.OutcomeUnknown, service.Node.Status.Leader);
+        var messages = Enumerable.Repeat(new { body = "" }, 300);
+
+        Reply reply = await service.Post(Jobs + "/messages", JsonSerializer.Serialize(new { messages }));
+
+        $"{reply.Json.GetProperty("messages")[299]}".ShouldContain("not sent, because an earlier message got no result in time");
     }
 
     [Fact]

@@ -68,7 +68,7 @@ public sealed class DiagnosticsTests
     public async Task A_node_reports_the_use_of_each_limit()
     {
         await using Service service = await Service.StartAsync(http: new HttpOptions { MaxConnections = 9 });
-        service.Node.RequestsUnderWay = (11, 12);
+        service.Node.RequestsInFlight = (11, 12);
         service.Node.Status = service.Node.Status with
         {
             MessageCount = 5,

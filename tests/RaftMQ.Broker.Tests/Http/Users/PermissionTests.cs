@@ -134,6 +134,19 @@ public sealed class PermissionTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_waiting_read_of_a_stream_ends_with_its_right()
+    {
+        await Admin.Put("/v1/queues/shop.events", """{"type": "stream"}""");
+        Task<Reply> waiting = Shop.Post("/v1/queues/shop.events/read", """{"waitMs": 60000}""");
+        await _node.Http.Node.Polled.WaitAsync(TimeSpan.FromSeconds(10), TestContext.Current.CancellationToken);
+
+        await Admin.Delete("/v1/users/shop/permissions/%2F");
+        _node.Http.Cluster.Clock.Advance(TimeSpan.FromSeconds(1));
+
+        (await waiting.WaitAsync(TimeSpan.FromSeconds(10), TestContext.Current.CancellationToken)).Status.ShouldBe(403);
+    }
+
+    [Fact]
     public async Task Each_user_has_its_own_request_keys()
     {
         await Admin.Post("/v1/queues/secret/messages", """{"body": "m"}""", key: "1");

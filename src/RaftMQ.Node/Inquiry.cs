@@ -1,6 +1,0 @@
-namespace RaftMQ.Node;
-
-/// <summary>A question to another node, or the reply. The replica never sees inquiries.</summary>
-/// <param name="Number">The id of the question. The reply repeats the id.</param>
-public sealed record Inquiry(ServerId From, ServerId To, ulong Number, bool IsResponse, ReadOnlyMemory<byte> Body)
-    : PeerMessage(From, To);
