@@ -116,8 +116,8 @@ internal sealed class FrameReader(PipeReader input, AmqpConnection connection)
                 while (goesOn && !_memory.IsEvicted && Frame.TryRead(ref buffer, connection.MaxFrameBytes, out Frame frame))
                 {
                     _memory.PartialFrameSince = 0;
-                    Task turn = TimeSlices.YieldAsync();
-                    ValueTask<bool> handled = turn.IsCompleted ? handle(frame) : HandleAfterAsync(turn, frame);
+                    await TimeSlices.YieldAsync();
+                    ValueTask<bool> handled = handle(frame);
                     if (!handled.IsCompleted)
                     {
                         // Count the payload twice more: it may have been copied out of the buffer, and again into a request.
@@ -152,12 +152,6 @@ internal sealed class FrameReader(PipeReader input, AmqpConnection connection)
             {
                 return;
             }
-        }
-
-        async ValueTask<bool> HandleAfterAsync(Task turn, Frame frame)
-        {
-            await turn;
-            return await handle(frame);
         }
     }
 
