@@ -146,9 +146,9 @@ internal sealed class Outbox(ByteBudget.Holder memory)
             {
                 await work;
                 memory.Time?.Enter();
-                await TimeSlices.YieldAsync();
                 while (_next < _taken.Count)
                 {
+                    await TimeSlices.YieldAsync();
                     if (_taken[_next] is ConsumerMessage { MustLoad: true })
                     {
                         await FlushAsync(output, abort);

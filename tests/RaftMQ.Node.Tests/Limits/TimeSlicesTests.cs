@@ -20,7 +20,7 @@ public sealed class TimeSlicesTests
     {
         var tenant = new TimeSlices(() => false);
 
-        await Task.Run(async () =>
+        await RunOnPool(async () =>
         {
             tenant.Enter();
             await Task.Yield();
@@ -28,13 +28,13 @@ public sealed class TimeSlicesTests
             await Task.Yield();
         });
 
-        Task turn = await Task.Run<Task>(() =>
+        await RunOnPool(() =>
         {
             tenant.Enter();
-            return TimeSlices.YieldAsync();
+            Task turn = TimeSlices.YieldAsync();
+            turn.ShouldNotBeSameAs(Task.CompletedTask);
+            return turn;
         });
-        turn.ShouldNotBeSameAs(Task.CompletedTask);
-        await turn;
     }
 
     [Fact]
@@ -64,7 +64,7 @@ public sealed class TimeSlicesTests
         var tenant = new TimeSlices(isHeapAlmostGone: () => true);
         long began = Stopwatch.GetTimestamp();
 
-        await Task.Run(async () =>
+        await RunOnPool(async () =>
         {
             tenant.Enter();
             for (int i = 0; i < 5; i++)
