@@ -37,6 +37,7 @@ internal sealed class PublishMethods : IPublishListener
 
     /// <summary>The rented buffer for a body in several frames.</summary>
     private byte[] _parts = [];
+    private int _reservedBytes;
     private int _size;
     private int _received;
     private bool _isMandatory;
@@ -118,10 +119,12 @@ internal sealed class PublishMethods : IPublishListener
 
         if (_received < _size)
         {
-            // Check the permission early, so that a client without permission cannot use memory with an incomplete message.
-            return _received == 0 && _properties.Length <= HeadBytes ? ValueTask.CompletedTask
-                : _channel.Session.CheckPublishAsync(
-                    new NewMessage(new(_exchange, _routingKey, default)) { VirtualHost = _channel.Session.VirtualHost.Id });
+            if (_received == 0 && _size > _channel.Connection.MaxFrameBytes)
+            {
+                return BeginLargeBodyAsync();
+            }
+
+            return _received == 0 && _properties.Length <= HeadBytes ? ValueTask.CompletedTask : CheckPermissionAsync();
         }
 
         _next = FrameType.Method;
@@ -135,8 +138,8 @@ internal sealed class PublishMethods : IPublishListener
     public void Release()
     {
         ReleaseProperties();
-        _channel.Memory.Release(_parts.Length);
-        (_body, _parts) = (default, []);
+        _channel.Memory.Release(_reservedBytes);
+        (_body, _parts, _reservedBytes) = (default, [], 0);
     }
 
     public ValueTask SelectConfirmsAsync(ReadOnlyMemory<byte> payload)
@@ -257,11 +260,22 @@ internal sealed class PublishMethods : IPublishListener
 
         // The request has its own copy of the body. Drop this buffer, so that only one copy stays in memory while the request
         // waits to be submitted.
-        int bytes = _parts.Length;
+        int bytes = _reservedBytes;
         ByteBuffers.Return(_parts);
-        _parts = [];
+        (_parts, _reservedBytes) = ([], 0);
         await _channel.SendCollectedAsync();
         _channel.Memory.Release(bytes);
+    }
+
+    /// <summary>An early check, so that a client without permission cannot use memory with an incomplete message.</summary>
+    private ValueTask CheckPermissionAsync() => _channel.Session.CheckPublishAsync(
+        new NewMessage(new(_exchange, _routingKey, default)) { VirtualHost = _channel.Session.VirtualHost.Id });
+
+    private async ValueTask BeginLargeBodyAsync()
+    {
+        await CheckPermissionAsync();
+        await _channel.Memory.ReserveBodyAsync(_size);
+        _reservedBytes = _size;
     }
 
     private void BeginBody(ReadOnlyMemory<byte> header)
@@ -326,14 +340,10 @@ internal sealed class PublishMethods : IPublishListener
             return;
         }
 
-        if (part.Length > _parts.Length - _received)
+        if (_parts.Length == 0)
         {
-            // Allocate for the bytes that have arrived, not for the size that the header announces.
-            byte[] larger = ByteBuffers.Rent(Math.Min(_size, Math.Max(_received + part.Length, _parts.Length * 2)));
-            _channel.Memory.Reserve(larger.Length - _parts.Length);
-            _parts.AsSpan(0, _received).CopyTo(larger);
-            ByteBuffers.Return(_parts);
-            _parts = larger;
+            _channel.Memory.Reserve(_size - _reservedBytes);
+            (_parts, _reservedBytes) = (ByteBuffers.Rent(_size), _size);
         }
 
         part.Span.CopyTo(_parts.AsSpan(_received));

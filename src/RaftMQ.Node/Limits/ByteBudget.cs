@@ -212,6 +212,8 @@ public sealed class ByteBudget(long limit, TimeProvider clock)
         /// <summary>Whether the tenant uses more than half of its share, or waits for a lease. Lock-free.</summary>
         public bool IsScarce => !FitsHalfShare(0);
 
+        public bool HasIncoming => Usage[MemoryUse.Incoming] > 0;
+
         /// <summary>Whether the tenant has paused publishes, and has used up its share of the memory for them.</summary>
         public bool IsPauseBufferFull => Account?.Usage[MemoryUse.Paused] is > 0 and long own
             && own >= SharedLimit.ShareOf(_budget.Limit / 4, _budget._all[MemoryUse.Paused] - own);
@@ -270,6 +272,10 @@ public sealed class ByteBudget(long limit, TimeProvider clock)
 
             bool IsNewUnderPressure(Holder holder) => _budget.IsUnderPressure && holder._openedInEpoch == _budget._pressureEpoch;
         }
+
+        /// <summary>Whether the tenant's uploads would leave half of its share to deliveries. One upload always fits.</summary>
+        public bool IncomingFitsHalfShare(long bytes) => Account is not { } account
+            || (account.Usage[MemoryUse.Incoming] is var held && (held == 0 || held + bytes <= _budget.ShareOf(account) / 2));
 
         /// <summary>Counts memory that is in use already. A negative amount frees memory, also reserved memory.</summary>
         public void Add(long bytes, MemoryUse use = MemoryUse.Buffered)

@@ -102,6 +102,34 @@ public sealed class ConnectionMemoryTests
     }
 
     [Fact]
+    public async Task Large_messages_of_many_publishers_wait_for_each_other()
+    {
+        const int Publishers = 8;
+        await using TestCluster cluster = await TestCluster.StartAsync(
+            configure: node => node with { ClientBytes = 4_000_000 },
+            limits: options => options with { ConnectionBytes = 10_000, MaxFrameBytes = 8_192 });
+        RawConnection[] clients = [.. Enumerable.Range(0, Publishers).Select(_ => new RawConnection(cluster))];
+        FrameWriter frames = RawClient.WithChannel();
+        frames.Add(1, AmqpMethod.ConfirmSelect, (byte)0);
+        frames.Add(1, AmqpMethod.BasicPublish, (ushort)0, "", "a", (byte)0);
+        frames.Content(1, default, new byte[800_000], 8_192);
+
+        // Together the bodies are larger than the budget. None is complete until all publishers have begun.
+        Task[] begun = [.. clients.Select(client => client.SendAsync(frames.Written[..^1]).AsTask())];
+        await TestCluster.EventuallyAsync(() => cluster.Clients.All.Count == Publishers && cluster.MemoryBytes >= 1_600_000);
+
+        await cluster.Clock.AdvanceUntilAsync(
+            Task.WhenAll(clients.Select(async (client, i) =>
+            {
+                await begun[i];
+                await client.SendAsync(new[] { Frame.End });
+                return await client.ReadAsync(AmqpMethod.BasicAck);
+            })),
+            TimeSpan.FromMilliseconds(10));
+        Array.ForEach(clients, client => client.Dispose());
+    }
+
+    [Fact]
     public async Task Empty_messages_of_transactions_count()
     {
         await using TestCluster cluster = await StartAsync();
