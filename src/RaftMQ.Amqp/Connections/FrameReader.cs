@@ -8,6 +8,9 @@ internal sealed class FrameReader(PipeReader input, AmqpConnection connection)
 {
     private const int KeptCapacity = 128;
 
+    /// <summary>All clients in their handshake share one tenant's time, so none of them may send frames without end.</summary>
+    private const int MaxEarlyHeartbeats = 100;
+
     private readonly ByteBudget.Holder _memory = connection.Memory;
     private readonly ConcurrentDictionary<ushort, AmqpChannel> _channels = new(concurrencyLevel: 1, capacity: 1);
 
@@ -45,12 +48,14 @@ internal sealed class FrameReader(PipeReader input, AmqpConnection connection)
     public async Task<ReadOnlyMemory<byte>> ReadMethodAsync(AmqpMethod method)
     {
         ReadOnlyMemory<byte>? arguments = null;
+        int heartbeats = 0;
         await ReadAsync(
             frame =>
             {
                 if (frame.Type == FrameType.Heartbeat)
                 {
-                    return ValueTask.FromResult(true);
+                    return ++heartbeats <= MaxEarlyHeartbeats ? ValueTask.FromResult(true)
+                        : throw new AmqpException(ReplyCode.CommandInvalid, $"too many heartbeats before {method}");
                 }
 
                 if (ArgumentReader.MethodOf(frame) == AmqpMethod.ConnectionCloseOk && connection.HasEnded)

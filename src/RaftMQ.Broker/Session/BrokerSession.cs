@@ -139,6 +139,8 @@ public class BrokerSession
                 session.Broker.Audit.Record(session.Caller, Request.Decode(request.Encoded), result);
             }
 
+            // One log entry can complete thousands of requests, whose responses must not all be built back to back.
+            await TimeSlices.YieldAsync();
             return result;
         }
     }

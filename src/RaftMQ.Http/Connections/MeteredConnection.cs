@@ -11,6 +11,9 @@ public sealed class MeteredConnection : IDisposable
     /// <summary>The fixed cost of a connection: Kestrel's objects, the headers, and a small request or response.</summary>
     internal const int FixedBytes = 16 * 1024;
 
+    /// <summary>The objects of a header, without its text.</summary>
+    internal const int BytesPerHeader = 128;
+
     /// <summary>How long a slow client may keep a list in memory while another request waits for that memory.</summary>
     internal static readonly TimeSpan SlowClientTimeout = TimeSpan.FromSeconds(5);
 
@@ -23,8 +26,8 @@ public sealed class MeteredConnection : IDisposable
     /// <summary>What a response that waits for its client pays besides its bytes, for the objects of its handler.</summary>
     private const int HandlerBytes = 64 * 1024;
 
-    /// <summary>The objects of a request's header, without its text.</summary>
-    private const int BytesPerHeader = 128;
+    /// <summary>The target of a request is kept as it came, split into path and query, and decoded.</summary>
+    private const int TargetCopies = 3;
 
     private const long MaxListBytes = 16 * 1024 * 1024;
 
@@ -64,16 +67,21 @@ public sealed class MeteredConnection : IDisposable
         }
 
         connection.BeginRequest(context);
+        string target = context.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget;
+        int headBytes = BytesOf(context.Request.Headers) + (TargetCopies * sizeof(char) * target.Length);
+        headBytes = headBytes > ByteBudget.SmallBytes ? headBytes : 0;
+        connection.Memory.Add(headBytes);
         try
         {
             await next(context);
+            connection.FreeRequest(context);
+            await connection._response.FlushLargeRestAsync();
         }
         finally
         {
             connection.FreeRequest(context);
+            connection.Memory.Add(-headBytes);
         }
-
-        await connection._response.FlushLargeRestAsync();
     }
 
     public void Dispose()
@@ -108,10 +116,6 @@ public sealed class MeteredConnection : IDisposable
         {
             throw Overloaded(Memory.Shortage);
         }
-
-        int headerBytes = context.Request.Headers.Sum(
-            header => BytesPerHeader + (sizeof(char) * (header.Key.Length + header.Value.ToString().Length)));
-        Reserve(headerBytes > ByteBudget.SmallBytes ? headerBytes : 0);
 
         ProblemException Closing(ProblemException refusal)
         {
@@ -184,6 +188,9 @@ public sealed class MeteredConnection : IDisposable
         Memory.IsEssential = false;
         (_unmeteredBody, _lease, _requestBytes, _incomingBytes, _settlingBytes) = (null, null, 0, 0, 0);
     }
+
+    private static int BytesOf(IHeaderDictionary headers) =>
+        headers.Sum(header => BytesPerHeader + (sizeof(char) * (header.Key.Length + header.Value.ToString().Length)));
 
     private static ProblemException Overloaded(string what) => new(new Problem(Reason.Overloaded, what));
 
@@ -357,6 +364,7 @@ public sealed class MeteredConnection : IDisposable
         {
             ByteBudget.Holder memory = connection.Memory;
             memory.BlockedSince = memory.Budget.Clock.GetTimestamp();
+            heldBytes += BytesOf(_context.Response.Headers);
             memory.Add(heldBytes);
             try
             {

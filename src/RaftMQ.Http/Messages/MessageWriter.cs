@@ -59,9 +59,10 @@ internal static class MessageWriter
         }
 
         ReceivedMessage message = received[0];
-        await ReserveHeadsAsync(context, [message.Content.Properties.Length]);
         Message stored = message.Delivery.Message;
         MessageProperties.TryRead(message.Content.Properties, out MessageProperties properties);
+        int objectBytes = HeadersOf(properties).Count() * MeteredConnection.BytesPerHeader;
+        await ReserveHeadsAsync(context, [message.Content.Properties.Length + objectBytes]);
         response.ContentType = properties.ContentType is { } type && IsPrintable(type) ? type : UnknownType;
         response.ContentLength = message.Content.Body.Length;
         response.Headers[HeaderNames.Receipt] = signer.Write(queue, message.Delivery);

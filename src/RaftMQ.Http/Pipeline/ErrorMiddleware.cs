@@ -16,6 +16,12 @@ internal sealed partial class ErrorMiddleware(HttpService service, ILogger logge
         try
         {
             RoutePaths.UseEncodedPath(context);
+            if (context.Request.QueryString.Value.AsSpan().Count('&') >= HttpLimits.MaxQueryParameters)
+            {
+                throw new ProblemException(
+                    new Problem(Reason.BadRequest, $"the query has more than {HttpLimits.MaxQueryParameters} parameters"));
+            }
+
             await next(context);
             if (context.Response is { StatusCode: StatusCodes.Status405MethodNotAllowed, HasStarted: false, ContentType: null })
             {

@@ -175,7 +175,17 @@ public sealed class GreedyClientTests : IAsyncDisposable
         await (await ConnectAsync()).GetStream().WriteAsync(request, _limit.Token);
         await _node.Http.Node.Polled;
 
-        UsedBytes.ShouldBeGreaterThan(30_000);
+        (UsedBytes + MeteredConnection.FixedBytes).ShouldBeGreaterThan(30_000);
+    }
+
+    [Fact]
+    public async Task A_query_of_very_many_parameters_is_refused()
+    {
+        await StartAsync();
+
+        Reply refused = await _node.As("eve").Get($"/v1/queues?{string.Join('&', Enumerable.Range(0, 65))}");
+
+        refused.Body.ShouldContain("more than 64 parameters");
     }
 
     [Fact]
