@@ -284,6 +284,7 @@ internal sealed class AmqpConnection : IConnectedClient, IDisposable
     {
         var handshake = new Handshake(this, _frames, _socket);
         await handshake.RunAsync();
+        Outbox.Time = Memory.Time;
         using CancellationTokenRegistration cutOff = Session.CloseWhenCutOff();
         await Handler.Quotas.AddAsync(Session, Resource.Connections);
         _listed = new ListedClient(this, handshake, _socket, _frames);
@@ -402,8 +403,10 @@ internal sealed class AmqpConnection : IConnectedClient, IDisposable
         bool maySend = _closedWith is not null || _frames.LastMethod == AmqpMethod.ConnectionClose;
         try
         {
+            (Outbox.Time ?? Memory.Time)?.Enter();
             while (maySend && !_hasCloseOk)
             {
+                await TimeSlices.YieldAsync();
                 ReadResult read = await input.ReadAsync();
                 _hasCloseOk = new SequenceReader<byte>(read.Buffer).TryReadTo(out ReadOnlySequence<byte> _, CloseOkFrame.Span);
                 maySend = !read.IsCompleted;

@@ -8,7 +8,7 @@ internal sealed class FrameReader(PipeReader input, AmqpConnection connection)
 {
     private const int KeptCapacity = 128;
 
-    /// <summary>All clients in their handshake share one tenant's time, so none of them may send frames without end.</summary>
+    /// <summary>A handshake counts for no tenant's time, so its frames must be few.</summary>
     private const int MaxEarlyHeartbeats = 100;
 
     private readonly ByteBudget.Holder _memory = connection.Memory;
@@ -40,7 +40,11 @@ internal sealed class FrameReader(PipeReader input, AmqpConnection connection)
 
     /// <summary>Serves an open connection until the client closes it or disconnects.</summary>
     /// <exception cref="AmqpException">An error closes the connection.</exception>
-    public Task RunAsync() => ReadAsync(HandleAsync, OnReadAsync);
+    public async Task RunAsync()
+    {
+        _memory.Time?.Enter();
+        await ReadAsync(HandleAsync, OnReadAsync);
+    }
 
     /// <summary>Reads the arguments of the next method of the handshake.</summary>
     /// <exception cref="AmqpException">The client has sent another method.</exception>
@@ -106,7 +110,6 @@ internal sealed class FrameReader(PipeReader input, AmqpConnection connection)
     /// <param name="onRead">Runs after all received frames are handled.</param>
     private async Task ReadAsync(Func<Frame, ValueTask<bool>> handle, Func<Task> onRead)
     {
-        _memory.Time?.Enter();
         while (true)
         {
             _isWaiting = true;

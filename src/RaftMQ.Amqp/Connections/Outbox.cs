@@ -59,6 +59,9 @@ internal sealed class Outbox(ByteBudget.Holder memory)
     private long _turnBegan;
     private bool _hasLease;
 
+    /// <summary>The time of the client's tenant; null during the handshake.</summary>
+    public TimeSlices? Time { get; set; }
+
     /// <summary>Whether the outbox accepts nothing more.</summary>
     public bool HasEnded { get; private set; }
 
@@ -145,7 +148,7 @@ internal sealed class Outbox(ByteBudget.Holder memory)
             while (TakeAsync() is { } work)
             {
                 await work;
-                memory.Time?.Enter();
+                Time?.Enter();
                 while (_next < _taken.Count)
                 {
                     await TimeSlices.YieldAsync();

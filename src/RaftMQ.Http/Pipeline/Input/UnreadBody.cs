@@ -6,7 +6,7 @@ namespace RaftMQ.Http.Pipeline;
 /// </summary>
 internal static class UnreadBody
 {
-    /// <summary>The timeout for draining. Kestrel waits 5 seconds more, and then closes the connection.</summary>
+    /// <summary>The connection is closed if the rest of a body takes longer.</summary>
     public static readonly TimeSpan DrainTimeout = TimeSpan.FromSeconds(30);
 
     /// <summary>
@@ -42,18 +42,18 @@ internal static class UnreadBody
             {
                 read = await body.ReadAsync(limit.Token);
                 body.AdvanceTo(read.Buffer.End);
+                await TimeSlices.YieldAsync();
             }
             while (!read.IsCompleted);
         }
-        catch (IOException) when (context.Response.HasStarted)
-        {
-            // The body has ended early, and the response is already sent. Abort the connection, or Kestrel would read the body
-            // again and log an error.
-            context.Abort();
-        }
         catch (Exception end) when (end is IOException or OperationCanceledException)
         {
-            // The client has closed the connection, or takes too long.
+            // The body has ended early, or takes too long. If the response is sent, abort the connection. Otherwise Kestrel would
+            // read the body again and log an error.
+            if (context.Response.HasStarted)
+            {
+                context.Abort();
+            }
         }
         catch (InvalidOperationException)
         {
