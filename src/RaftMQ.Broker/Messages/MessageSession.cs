@@ -72,7 +72,8 @@ public sealed class MessageSession(BrokerSession session)
                 : await LongPollAsync(
                     queue, end => session.SubmitAsync(request with { WaitMs = options.WaitMs }, end), options.StopWaiting);
         }
-        while (received.Reply.Refusal == Refusal.ConsumerExists);
+        while (received.Reply.Refusal == Refusal.ConsumerExists
+            || (received.Outcome == RequestOutcome.Overloaded && await session.WaitToRetryAsync()));
 
         session.Accept(received, session.Usual($"{queue}"));
         SettleOutcome? lastOutcome = SettleOutcome.Unseen;

@@ -282,6 +282,9 @@ public class BrokerSession
         return Array.FindAll(found, item => visible.Contains(virtualHostOf(item)));
     }
 
+    /// <summary>Waits after an overloaded node has refused a request. False if the client can repeat it itself.</summary>
+    internal virtual ValueTask<bool> WaitToRetryAsync() => ValueTask.FromResult(false);
+
     /// <summary>The current log time. The time of the engine stands still while the cluster is idle.</summary>
     internal long NowMsOf(QueueEngine state) => Node.Status.LogTimeMs ?? state.LastTimeMs;
 

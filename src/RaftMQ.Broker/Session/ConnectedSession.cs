@@ -207,6 +207,13 @@ public sealed class ConnectedSession : BrokerSession, IHoldingSession
         };
     }
 
+    /// <summary>A refusal would cost the client its connection, so the session repeats the request.</summary>
+    internal override async ValueTask<bool> WaitToRetryAsync()
+    {
+        await Task.Delay(RetryInterval, Clock);
+        return !Client.IsDisconnected && !Client.Memory.IsEvicted;
+    }
+
     internal override QueueRequest Encode<T>(in T operation, byte[]? storedKey = null)
     {
         QueueRequest request = base.Encode(operation, storedKey);

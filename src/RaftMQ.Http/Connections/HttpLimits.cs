@@ -25,7 +25,7 @@ public static class HttpLimits
     public const int MaxHeaderCount = 64;
 
     /// <summary>A parsed parameter needs about 100 bytes, and may have only 2 in the request.</summary>
-    public const int MaxQueryParameters = 64;
+    public const int MaxQueryParameters = 128;
 
     /// <summary>The maximum number of buffered bytes for each connection and direction.</summary>
     public const int MaxBufferBytes = 64 * 1024;

@@ -7,7 +7,7 @@ internal sealed class PayloadWriter(int capacity = 64, int largestKeptBytes = 2 
 {
     /// <summary>
     /// The size from which a buffer grows to exactly the needed size, and is handed over instead of copied. The body of a message
-    /// is the last field of its request. So a message of up to 2 MiB is copied only once.
+    /// is the last field of its request. So a message needs only one buffer.
     /// </summary>
     private const int LargeBytes = 32 * 1024;
 
@@ -16,7 +16,12 @@ internal sealed class PayloadWriter(int capacity = 64, int largestKeptBytes = 2 
     /// </summary>
     private const int UsualPrefixBytes = 3;
 
+    private const int LargestUsualLength = (1 << (7 * UsualPrefixBytes)) - 1;
+
     private byte[] _bytes = new byte[capacity];
+
+    /// <summary>Where the fields after <see cref="BeginSized"/> begin; null outside of such fields.</summary>
+    private int? _sizedStart;
 
     public int Count { get; private set; }
 
@@ -57,6 +62,7 @@ internal sealed class PayloadWriter(int capacity = 64, int largestKeptBytes = 2 
     public int BeginSized()
     {
         Reserve(UsualPrefixBytes);
+        _sizedStart = Count;
         return Count;
     }
 
@@ -64,6 +70,7 @@ internal sealed class PayloadWriter(int capacity = 64, int largestKeptBytes = 2 
     public void EndSized(int start)
     {
         int length = Count - start;
+        _sizedStart = null;
         int shift = (BitOperations.Log2((uint)length) / 7) + 1 - UsualPrefixBytes;
         if (Count + shift > _bytes.Length)
         {
@@ -160,7 +167,9 @@ internal sealed class PayloadWriter(int capacity = 64, int largestKeptBytes = 2 
     {
         if (bytes > _bytes.Length - Count)
         {
-            Grow(bytes >= Math.Max(LargeBytes, Count) ? Count + bytes : Math.Max(_bytes.Length * 2, Count + bytes));
+            // Leave space for a longer prefix, or EndSized would need a second large buffer for one byte.
+            int exact = Count + bytes + (Count + bytes - _sizedStart > LargestUsualLength ? 1 : 0);
+            Grow(bytes >= Math.Max(LargeBytes, Count) ? exact : Math.Max(_bytes.Length * 2, Count + bytes));
         }
 
         Count += bytes;

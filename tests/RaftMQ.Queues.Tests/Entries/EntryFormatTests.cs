@@ -201,6 +201,7 @@ public sealed class EntryFormatTests
     [Theory]
     [InlineData(64 * 1024)]
     [InlineData(1024 * 1024)]
+    [InlineData(3 * 1024 * 1024)]
     public void A_large_message_is_allocated_once_for_its_request_and_once_for_its_batch(int bodyBytes)
     {
         var large = new Publish(MessageContent.For(Name, new byte[bodyBytes]));

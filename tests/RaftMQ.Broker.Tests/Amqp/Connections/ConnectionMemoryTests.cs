@@ -130,6 +130,23 @@ public sealed class ConnectionMemoryTests
     }
 
     [Fact]
+    public async Task A_get_waits_while_the_node_is_overloaded()
+    {
+        await using TestCluster cluster = await StartAsync();
+        await using IConnection connection = await cluster.ConnectAsync();
+        IChannel channel = await connection.CreateChannelAsync(new CreateChannelOptions(true, true));
+        await channel.QueueDeclareAsync("a", true, false, false);
+        await channel.BasicPublishAsync("", "a", new byte[1]);
+        cluster.Node.Prescribed = new Replica.Requests.OperationResult(Replica.Requests.RequestOutcome.Overloaded, null);
+
+        Task<BasicGetResult?> get = channel.BasicGetAsync("a", autoAck: true);
+
+        await cluster.Clock.AdvanceUntilAsync(() => cluster.Node.Refused >= 3, TimeSpan.FromMilliseconds(100));
+        cluster.Node.Prescribed = null;
+        (await cluster.Clock.AdvanceUntilAsync(get, TimeSpan.FromMilliseconds(100))).ShouldNotBeNull();
+    }
+
+    [Fact]
     public async Task Empty_messages_of_transactions_count()
     {
         await using TestCluster cluster = await StartAsync();

@@ -183,9 +183,9 @@ public sealed class GreedyClientTests : IAsyncDisposable
     {
         await StartAsync();
 
-        Reply refused = await _node.As("eve").Get($"/v1/queues?{string.Join('&', Enumerable.Range(0, 65))}");
+        Reply refused = await _node.As("eve").Get($"/v1/queues?{string.Join('&', Enumerable.Range(0, 129))}");
 
-        refused.Body.ShouldContain("more than 64 parameters");
+        refused.Body.ShouldContain("more than 128 parameters");
     }
 
     [Fact]
