@@ -22,9 +22,6 @@ public sealed class AmqpHandler(MessageBroker broker, AmqpOptions options, ILogg
     /// </summary>
     internal RateLimit UnconfirmedWarnings { get; } = new(10, TimeSpan.FromHours(1), broker.Clock);
 
-    /// <summary>For each virtual host, the line of large bodies that wait for memory.</summary>
-    internal FairSemaphore Uploads { get; } = new(int.MaxValue, permitsOfUser: 1);
-
     /// <summary>Limits the warnings about a PROXY header from an address that may not send one.</summary>
     internal RateLimit ProxyWarnings { get; } = new();
 

@@ -295,7 +295,8 @@ internal sealed class AmqpChannel
         Settlements.Send();
         if (!await _publishes.Publisher.FlushAsync())
         {
-            throw new OperationCanceledException("the client has disconnected during a pause");
+            throw Connection.Memory.IsEvicted ? Refusals.Of(Connection.Memory)
+                : new OperationCanceledException("the client has disconnected during a pause");
         }
 
         await Settlements.Returned;

@@ -6,11 +6,6 @@ internal sealed class ChannelMemory
     /// <summary>The fixed cost of a channel. After the channel is closed, no limit on channels bounds it any more.</summary>
     private const int ChannelBytes = 4 * 1024;
 
-    private static readonly TimeSpan CheckInterval = TimeSpan.FromMilliseconds(10);
-
-    /// <summary>After this wait, a body may use the upper half of the share, too. Transactions may fill the lower half.</summary>
-    private static readonly TimeSpan ShortWait = TimeSpan.FromSeconds(1);
-
     private readonly AmqpConnection _connection;
     private readonly Lock _gate = new();
     private long _reserved;
@@ -30,38 +25,12 @@ internal sealed class ChannelMemory
     /// <exception cref="Wire.AmqpException">The virtual host has used up its share of the memory.</exception>
     public void Reserve(long bytes)
     {
-        if (bytes > 0 && !TryReserve(bytes))
+        if (!_connection.Memory.TryReserve(bytes, MemoryUse.Incoming, _reserved))
         {
             throw Refusals.Of(_connection.Memory);
         }
-    }
 
-    /// <summary>
-    /// Backpressure: reserves memory for a whole body, which waits in its socket while other bodies of the virtual host arrive.
-    /// A connection that has reserved memory already does not wait, because two such connections could wait for each other.
-    /// </summary>
-    /// <exception cref="Wire.AmqpException">There is no memory within <see cref="AmqpOptions.PublishMs"/>.</exception>
-    public async ValueTask ReserveBodyAsync(long bytes)
-    {
-        (ByteBudget.Holder memory, TimeProvider clock) = (_connection.Memory, _connection.Clock);
-        if (memory.HasIncoming)
-        {
-            Reserve(bytes);
-            return;
-        }
-
-        long untilMs = clock.NowMs() + _connection.Options.PublishMs;
-        using IDisposable first = await _connection.Handler.Uploads.TakeAsync($"{_connection.Session.VirtualHost.Id}", default);
-        long began = clock.GetTimestamp();
-        while (!((memory.IncomingFitsHalfShare(bytes) || clock.GetElapsedTime(began) >= ShortWait) && TryReserve(bytes)))
-        {
-            if (clock.NowMs() >= untilMs || memory.IsEvicted || ((IConnectedClient)_connection).IsDisconnected)
-            {
-                throw Refusals.Of(memory);
-            }
-
-            await Task.Delay(CheckInterval, clock);
-        }
+        _reserved += bytes;
     }
 
     public void Release(long bytes)
@@ -107,12 +76,5 @@ internal sealed class ChannelMemory
         _connection.Memory.Add(-_added);
         _connection.Memory.Add(-ChannelBytes, MemoryUse.Fixed);
         _connection.Outbox.CountUntilSent(_added + ChannelBytes);
-    }
-
-    private bool TryReserve(long bytes)
-    {
-        bool fits = _connection.Memory.TryReserve(bytes, MemoryUse.Incoming, _reserved);
-        _reserved += fits ? bytes : 0;
-        return fits;
     }
 }

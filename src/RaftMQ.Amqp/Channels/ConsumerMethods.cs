@@ -298,7 +298,11 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues)
         var reader = new ArgumentReader(payload);
         reader.Short();
         (QueueName queue, bool needsNoAck) = (queues.Named(reader.ShortBytes()), reader.Octet() != 0);
-        var options = new ReceiveOptions(MaxMessages: 1) { SettleWith = needsNoAck ? SettleOutcome.Accept : null };
+        var options = new ReceiveOptions(MaxMessages: 1)
+        {
+            SettleWith = needsNoAck ? SettleOutcome.Accept : null,
+            Settlements = channel.Settlements,
+        };
         Task get = channel.Session.Messages.ReceiveAsync(queue, options, SendAsync);
         await channel.Connection.ExecuteAsync(get, $"queue '{queue}'");
 
@@ -313,7 +317,8 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues)
                 channel.Reply(AmqpMethod.BasicGetEmpty, writer => writer.Octet(0));
             }
 
-            return Task.CompletedTask;
+            // The message stays reserved until the outbox has space, so that its copies cannot pile up.
+            return channel.Connection.Outbox.WhenSpaceAsync();
         }
     }
 
@@ -325,30 +330,19 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues)
         }
 
         var receipt = new DeliveryReceipt(message.Delivery.Queue, message.Receipt);
-        if (!TryReturn(receipt))
-        {
-            new DeliveryFrames(channel, ConsumerTag: null, ready).Send(message, needsNoAck ? channel.Unsettled.NextTag : AddTag);
-        }
+        new DeliveryFrames(channel, ConsumerTag: null, ready).Send(message, needsNoAck ? channel.Unsettled.NextTag : AddTag);
 
         ulong AddTag()
         {
             ulong tag = channel.Unsettled.Add(receipt, isShared: false);
-            TryReturn(receipt);
+            if (channel.HasEnded)
+            {
+                channel.Settlements.Add(receipt, SettleOutcome.Close);
+                channel.Settlements.Send();
+            }
+
             return tag;
         }
-    }
-
-    /// <summary>Returns the message of a <c>basic.get</c> to its queue, if the channel has ended.</summary>
-    private bool TryReturn(DeliveryReceipt receipt)
-    {
-        bool hasEnded = channel.HasEnded;
-        if (hasEnded)
-        {
-            channel.Settlements.Add(receipt, SettleOutcome.Close);
-            channel.Settlements.Send();
-        }
-
-        return hasEnded;
     }
 
     /// <summary>Handles <c>basic.recover</c>: returns all messages that the client has not settled to their queues.</summary>

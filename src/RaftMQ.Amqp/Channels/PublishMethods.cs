@@ -37,6 +37,9 @@ internal sealed class PublishMethods : IPublishListener
 
     /// <summary>The rented buffer for a body in several frames.</summary>
     private byte[] _parts = [];
+
+    /// <summary>A large body waits for its memory in advance. Any other body in several frames reserves its buffer.</summary>
+    private long _uploadBytes;
     private int _reservedBytes;
     private int _size;
     private int _received;
@@ -119,7 +122,8 @@ internal sealed class PublishMethods : IPublishListener
 
         if (_received < _size)
         {
-            if (_received == 0 && _size > _channel.Connection.MaxFrameBytes)
+            if (frame.Type == FrameType.Header && _channel.Connection.Memory is { UploadBytes: 0 } memory
+                && _size > memory.FixedBytes)
             {
                 return BeginLargeBodyAsync();
             }
@@ -131,15 +135,16 @@ internal sealed class PublishMethods : IPublishListener
         NewMessage message = ToMessage();
         ReleaseProperties();
         (_exchange, _routingKey, _body) = (default, default, default);
-        return _parts.Length == 0 ? PublishAsync(message) : SendPartsAsync(PublishAsync(message));
+        return _parts.Length + _uploadBytes == 0 ? PublishAsync(message) : SendPartsAsync(PublishAsync(message));
     }
 
     /// <summary>Releases the memory of large properties, and of a body in several frames.</summary>
     public void Release()
     {
         ReleaseProperties();
+        _channel.Connection.Memory.Add(-_uploadBytes, MemoryUse.Uploading);
         _channel.Memory.Release(_reservedBytes);
-        (_body, _parts, _reservedBytes) = (default, [], 0);
+        (_body, _parts, _uploadBytes, _reservedBytes) = (default, [], 0, 0);
     }
 
     public ValueTask SelectConfirmsAsync(ReadOnlyMemory<byte> payload)
@@ -251,8 +256,8 @@ internal sealed class PublishMethods : IPublishListener
     }
 
     /// <summary>
-    /// Submits a message whose body came in several frames. The body counts in the channel's memory until the message enters the
-    /// broker's window of publishes in flight.
+    /// Submits a message whose body is large, or came in several frames. The body counts as an upload until the message
+    /// enters the broker's window of publishes in flight.
     /// </summary>
     private async ValueTask SendPartsAsync(ValueTask collected)
     {
@@ -260,11 +265,10 @@ internal sealed class PublishMethods : IPublishListener
 
         // The request has its own copy of the body. Drop this buffer, so that only one copy stays in memory while the request
         // waits to be submitted.
-        int bytes = _reservedBytes;
         ByteBuffers.Return(_parts);
-        (_parts, _reservedBytes) = ([], 0);
+        _parts = [];
         await _channel.SendCollectedAsync();
-        _channel.Memory.Release(bytes);
+        Release();
     }
 
     /// <summary>An early check, so that a client without permission cannot use memory with an incomplete message.</summary>
@@ -274,8 +278,9 @@ internal sealed class PublishMethods : IPublishListener
     private async ValueTask BeginLargeBodyAsync()
     {
         await CheckPermissionAsync();
-        await _channel.Memory.ReserveBodyAsync(_size);
-        _reservedBytes = _size;
+        await _channel.SendCollectedAsync();
+        _uploadBytes = await _channel.Connection.BeginUploadAsync(
+            _size + (FrameReader.FrameCopies * Math.Min(_size, _channel.Connection.MaxFrameBytes)));
     }
 
     private void BeginBody(ReadOnlyMemory<byte> header)
@@ -340,10 +345,19 @@ internal sealed class PublishMethods : IPublishListener
             return;
         }
 
-        if (_parts.Length == 0)
+        if (part.Length > _parts.Length - _received)
         {
-            _channel.Memory.Reserve(_size - _reservedBytes);
-            (_parts, _reservedBytes) = (ByteBuffers.Rent(_size), _size);
+            // Allocate in proportion to the bytes that have arrived. Otherwise a few bytes could cause megabytes of garbage.
+            byte[] larger = ByteBuffers.Rent((int)Math.Min(_size, 8L * (_received + part.Length)));
+            if (_uploadBytes == 0)
+            {
+                _channel.Memory.Reserve(larger.Length - _reservedBytes);
+                _reservedBytes = larger.Length;
+            }
+
+            _parts.AsSpan(0, _received).CopyTo(larger);
+            ByteBuffers.Return(_parts);
+            _parts = larger;
         }
 
         part.Span.CopyTo(_parts.AsSpan(_received));

@@ -6,6 +6,9 @@ namespace RaftMQ.Amqp.Connections;
 /// <summary>Reads the frames of a client, and passes each to its channel. Only this loop opens and ends channels.</summary>
 internal sealed class FrameReader(PipeReader input, AmqpConnection connection)
 {
+    /// <summary>A frame is in the buffers of the socket, which may be half empty, and is then copied out of them.</summary>
+    public const int FrameCopies = 3;
+
     private const int KeptCapacity = 128;
 
     /// <summary>A handshake counts for no tenant's time, so its frames must be few.</summary>
@@ -22,6 +25,9 @@ internal sealed class FrameReader(PipeReader input, AmqpConnection connection)
     private volatile int _reads;
     private volatile bool _isWaiting;
     private long _countedBytes;
+
+    /// <summary>The upload of a large frame that belongs to no large body.</summary>
+    private long _frameUploadBytes;
 
     /// <summary>The open channels. Thread-safe.</summary>
     public IEnumerable<AmqpChannel> Channels => _channels.Select(open => open.Value);
@@ -117,7 +123,7 @@ internal sealed class FrameReader(PipeReader input, AmqpConnection connection)
             _isWaiting = false;
             _reads++;
             ReadOnlySequence<byte> buffer = read.Buffer;
-            (long readBytes, long restBytes) = (buffer.Length, 0);
+            (long readBytes, long restBytes, long nextBytes) = (buffer.Length, 0, 0);
             bool goesOn = true;
             try
             {
@@ -133,6 +139,8 @@ internal sealed class FrameReader(PipeReader input, AmqpConnection connection)
                     }
 
                     goesOn = await handled;
+                    _memory.Add(-_frameUploadBytes, MemoryUse.Uploading);
+                    _frameUploadBytes = 0;
                 }
 
                 if (goesOn && _memory.IsEvicted)
@@ -141,7 +149,7 @@ internal sealed class FrameReader(PipeReader input, AmqpConnection connection)
                     throw Refusals.Of(_memory);
                 }
 
-                restBytes = buffer.Length;
+                (restBytes, nextBytes) = (buffer.Length, goesOn ? Frame.PayloadBytesOf(buffer) : 0);
             }
             finally
             {
@@ -155,6 +163,12 @@ internal sealed class FrameReader(PipeReader input, AmqpConnection connection)
             }
 
             await sent;
+            if (nextBytes > _memory.FixedBytes && _memory.UploadBytes == 0 && connection.Session is not null)
+            {
+                _memory.PartialFrameSince = 0;
+                _frameUploadBytes = await connection.BeginUploadAsync(FrameCopies * nextBytes);
+            }
+
             OnPartialFrame(goesOn ? restBytes : 0);
             if (!goesOn || read.IsCompleted)
             {
@@ -304,7 +318,7 @@ internal sealed class FrameReader(PipeReader input, AmqpConnection connection)
 
     private void OnPartialFrame(long bytes)
     {
-        if (bytes > 0 && _memory.PartialFrameSince == 0)
+        if (bytes + _memory.UploadBytes > 0 && _memory.PartialFrameSince == 0)
         {
             _memory.PartialFrameSince = connection.Clock.GetTimestamp();
         }
@@ -316,6 +330,8 @@ internal sealed class FrameReader(PipeReader input, AmqpConnection connection)
     /// <summary>Updates how much memory is counted for the bytes that are received but not handled yet.</summary>
     private void Count(long bytes)
     {
+        // An upload includes its frames.
+        bytes = Math.Max(0, bytes - _memory.UploadBytes);
         _memory.Add(bytes - _countedBytes);
         _countedBytes = bytes;
     }

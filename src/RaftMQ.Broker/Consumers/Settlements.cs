@@ -49,14 +49,15 @@ public sealed class Settlements
     public Task Lingered => _lingering is { Count: > 0, Done: var done } ? done : Task.CompletedTask;
 
     /// <summary>
-    /// Backpressure: waits while the node has no space for the client's earlier requests. Otherwise a client could leave it one
-    /// retry for each of its messages, which no budget counts.
+    /// Backpressure: waits while the node has no space for the client's earlier requests. Otherwise their retries would fill the
+    /// memory of the connection, and it would be closed.
     /// </summary>
     public async ValueTask WhenSpaceAsync()
     {
-        while (_session.Retrying >= MaxRetrying && !_session.Client.IsDisconnected)
+        while (_session.Retrying >= MaxRetrying
+            && await _session.WaitUnreadAsync(Task.Delay(PublishPause.Tick, _session.Clock)))
         {
-            await Task.Delay(BrokerSession.RetryInterval, _session.Clock);
+            // The loop condition does the waiting.
         }
     }
 

@@ -62,6 +62,7 @@ public sealed class MessageSession(BrokerSession session)
     public async Task ReceiveAsync(QueueName queue, ReceiveOptions options, Func<ReceiveResult, Task> send, string? key = null)
     {
         OperationResult received;
+        int backoffMs = 0;
         do
         {
             // The id of a new consumer is in use only after the ids have wrapped around. A retry soon finds a free id.
@@ -73,15 +74,16 @@ public sealed class MessageSession(BrokerSession session)
                     queue, end => session.SubmitAsync(request with { WaitMs = options.WaitMs }, end), options.StopWaiting);
         }
         while (received.Reply.Refusal == Refusal.ConsumerExists
-            || (received.Outcome == RequestOutcome.Overloaded && await session.WaitToRetryAsync()));
+            || (received.Outcome == RequestOutcome.Overloaded
+                && await session.WaitToRetryAsync(backoffMs = PublishPause.NextBackoffMs(backoffMs))));
 
         session.Accept(received, session.Usual($"{queue}"));
         SettleOutcome? lastOutcome = SettleOutcome.Unseen;
         try
         {
-            if (options.SettlesBeforeSending)
+            if (options.SettlesBeforeSending && received.Messages.Count > 0)
             {
-                await SettleForClientAsync(received, options.SettleWith);
+                await session.ExecuteAsync(received.ToSettle(options.SettleWith!.Value), $"{queue}");
                 lastOutcome = null;
             }
 
@@ -97,7 +99,7 @@ public sealed class MessageSession(BrokerSession session)
         finally
         {
             session.Node.Release(received);
-            Task settled = SettleForClientAsync(received, key is null ? lastOutcome : null);
+            Task settled = SettleForClientAsync(received, key is null ? lastOutcome : null, options.Settlements);
 
             // The client does not wait for an acknowledgement, but its next request must find requeued messages.
             await (lastOutcome == SettleOutcome.Accept ? Task.CompletedTask : settled);
@@ -292,19 +294,27 @@ public sealed class MessageSession(BrokerSession session)
         }
     }
 
-    /// <summary>The only way in which the node settles the messages of a receive. Does nothing without an outcome.</summary>
-    private Task SettleForClientAsync(in OperationResult received, SettleOutcome? outcome)
+    /// <summary>Settles the messages of a receive in the background. Does nothing without an outcome.</summary>
+    private Task SettleForClientAsync(in OperationResult received, SettleOutcome? outcome, Settlements? ofChannel = null)
     {
         if (received.Messages.Count == 0 || outcome is null)
         {
             return Task.CompletedTask;
         }
 
-        // Retries stop when the end of a lease has settled the messages. A connection holds its messages without a lease.
-        QueueRequest settle = session.Encode(received.ToSettle(outcome.Value));
-        return session is ConnectedSession
-            ? session.SubmitWithRetryAsync(settle with { MayLinger = outcome == SettleOutcome.Accept })
-            : session.SubmitWithRetryAsync(settle, untilMs: session.Clock.NowMs() + OwnLeaseMs);
+        if (ofChannel is null)
+        {
+            // Retries stop when the end of the lease has settled the messages.
+            return session.SubmitWithRetryAsync(
+                session.Encode(received.ToSettle(outcome.Value)), untilMs: session.Clock.NowMs() + OwnLeaseMs);
+        }
+
+        foreach (ReceivedMessage message in received.Messages)
+        {
+            ofChannel.Add(new DeliveryReceipt(message.Delivery.Queue, message.Receipt), outcome.Value);
+        }
+
+        return Task.CompletedTask;
     }
 
     /// <summary>
@@ -338,6 +348,9 @@ public readonly record struct ReceiveOptions(int MaxMessages)
 
     /// <summary>Whether <see cref="SettleWith"/> comes first. A client that disconnects then loses accepted messages.</summary>
     public bool SettlesBeforeSending { get; init; }
+
+    /// <summary>A connected client settles everything through these, so that its settlements keep their order.</summary>
+    public Settlements? Settlements { get; init; }
 
     /// <summary>How long to wait for a message if the queue is empty, in milliseconds.</summary>
     public int WaitMs { get; init; }

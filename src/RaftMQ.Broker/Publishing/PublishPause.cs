@@ -100,11 +100,11 @@ internal sealed class PublishPause(ConnectedSession session)
     /// <summary>
     /// Waits for a task, for one <see cref="Tick"/> at most. Records that the node did not read from the client meanwhile.
     /// </summary>
-    /// <returns>False if the client has disconnected. The connection's reader must then stop waiting, so that it can end the
-    /// client's consumers.</returns>
+    /// <returns>False if the client has disconnected or is evicted. The connection's reader must then stop waiting, so that it
+    /// can end the client's consumers and free its memory.</returns>
     public async ValueTask<bool> WaitUnreadAsync(Task task)
     {
-        if (session.Client.IsDisconnected)
+        if (session.Client.IsDisconnected || Memory.IsEvicted)
         {
             return false;
         }

@@ -90,12 +90,17 @@ public sealed class Publisher
     }
 
     /// <summary>Submits the collected messages, and completes when the listener has the results of all messages.</summary>
-    /// <returns>False if the client has disconnected during a pause. Its messages keep waiting for space.</returns>
+    /// <returns>False if the client is evicted, or has disconnected during a pause. Its messages go on without it.</returns>
     public async ValueTask<bool> FlushAsync()
     {
         await SendAsync();
         while (WhenReportedAsync() is { IsCompleted: false } reported)
         {
+            if (_pause.HasOverflowed)
+            {
+                return false;
+            }
+
             if (!_fence.IsBroken)
             {
                 await reported.WaitAsync(PublishPause.Tick, _session.Clock)

@@ -14,7 +14,7 @@ public class BrokerSession
     /// <summary>The pause before a request is repeated that the node could not execute.</summary>
     internal static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(100);
 
-    private int _retrying;
+    private RetryQueue? _retries;
 
     internal BrokerSession(MessageBroker broker, Caller caller, IClientConnection connection) =>
         (Broker, Caller, Connection) = (broker, caller, connection);
@@ -74,7 +74,7 @@ public class BrokerSession
     internal CancellationToken Aborted => Connection.Aborted;
 
     /// <summary>How many requests of <see cref="SubmitWithRetryAsync"/> are repeated in the background.</summary>
-    internal int Retrying => Volatile.Read(ref _retrying);
+    internal int Retrying => _retries?.Count ?? 0;
 
     /// <summary>Sets <see cref="VirtualHost"/>. This method checks no permission; each later request does.</summary>
     public async Task UseVirtualHostAsync(string name)
@@ -157,7 +157,8 @@ public class BrokerSession
     {
         if (MustRetry(await SubmitAsync(request, CancellationToken.None, cancelled)))
         {
-            _ = RetryAsync(request, cancelled, untilMs);
+            Interlocked.CompareExchange(ref _retries, _retries ?? new RetryQueue(this), null);
+            _retries.Add(request, cancelled, untilMs);
         }
     }
 
@@ -283,7 +284,7 @@ public class BrokerSession
     }
 
     /// <summary>Waits after an overloaded node has refused a request. False if the client can repeat it itself.</summary>
-    internal virtual ValueTask<bool> WaitToRetryAsync() => ValueTask.FromResult(false);
+    internal virtual ValueTask<bool> WaitToRetryAsync(int backoffMs) => ValueTask.FromResult(false);
 
     /// <summary>The current log time. The time of the engine stands still while the cluster is idle.</summary>
     internal long NowMsOf(QueueEngine state) => Node.Status.LogTimeMs ?? state.LastTimeMs;
@@ -317,23 +318,6 @@ public class BrokerSession
     /// </summary>
     private protected virtual bool WasCheckedBefore(in QueueRequest request) => request.ListCount > 0
         || request.Kind is OperationKind.Settle or OperationKind.SetPrefetch or OperationKind.Cancel or OperationKind.EndSession;
-
-    private async Task RetryAsync(QueueRequest request, IDeliveryTarget? cancelled, long untilMs)
-    {
-        Interlocked.Increment(ref _retrying);
-        try
-        {
-            do
-            {
-                await Task.Delay(RetryInterval, Clock);
-            }
-            while (MustRetry(await SubmitAsync(request, CancellationToken.None, cancelled)) && Clock.NowMs() < untilMs);
-        }
-        finally
-        {
-            Interlocked.Decrement(ref _retrying);
-        }
-    }
 }
 
 /// <summary>Turns a refusal into a problem whose text suits the operation. Returns null if there is no refusal.</summary>

@@ -143,6 +143,9 @@ public sealed class ConnectedSession : BrokerSession, IHoldingSession
     /// <summary>Creates a publisher for one ordered stream of messages. A session may have many publishers.</summary>
     public Publisher CreatePublisher(IPublishListener listener) => new(this, _pause, listener);
 
+    /// <inheritdoc cref="PublishPause.WaitUnreadAsync"/>
+    public ValueTask<bool> WaitUnreadAsync(Task task) => _pause.WaitUnreadAsync(task);
+
     /// <summary>Declares a queue by RabbitMQ's rules, with RabbitMQ's error texts.</summary>
     /// <param name="exclusive">Whether the queue belongs to this session, and ends with it.</param>
     /// <param name="isServerNamed">Whether the protocol has chosen the name. A server-named queue must be classic.</param>
@@ -208,9 +211,14 @@ public sealed class ConnectedSession : BrokerSession, IHoldingSession
     }
 
     /// <summary>A refusal would cost the client its connection, so the session repeats the request.</summary>
-    internal override async ValueTask<bool> WaitToRetryAsync()
+    internal override async ValueTask<bool> WaitToRetryAsync(int backoffMs)
     {
-        await Task.Delay(RetryInterval, Clock);
+        Task backoff = Task.Delay(TimeSpan.FromMilliseconds(backoffMs), Clock);
+        while (!backoff.IsCompleted && await WaitUnreadAsync(backoff))
+        {
+            // The loop condition does the waiting.
+        }
+
         return !Client.IsDisconnected && !Client.Memory.IsEvicted;
     }
 

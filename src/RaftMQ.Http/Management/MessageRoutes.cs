@@ -53,7 +53,8 @@ internal static class MessageRoutes
         int truncate = (int)Math.Clamp(fields.Number("truncate") ?? int.MaxValue, 0, int.MaxValue);
         bool isBase64 = fields.Choice("encoding", "auto", "base64") == "base64";
 
-        // As in RabbitMQ, the messages are settled before the client gets them.
+        // As in RabbitMQ, the messages are settled before the client gets them. So the response must not wait for memory later.
+        await ApiRequest.Of(context).ReserveResponseAsync();
         var options = new ReceiveOptions(count) { SettleWith = outcome, SettlesBeforeSending = true };
         await context.Session().Messages.ReceiveAsync(
             name, options, received => SendAsync(context, received.Messages, received.Ready, isBase64, truncate));
@@ -62,8 +63,6 @@ internal static class MessageRoutes
     private static async Task SendAsync(
         HttpContext context, IReadOnlyList<ReceivedMessage> messages, long left, bool isBase64, int truncate)
     {
-        await MessageWriter.ReserveHeadsAsync(
-            context, messages.Select(message => ManagementResponse.Encode(Describe(message, left)).Length));
         context.Response.ContentType = MediaType.Json;
         context.Response.Headers.CacheControl = "no-store";
         PipeWriter output = context.Response.BodyWriter;

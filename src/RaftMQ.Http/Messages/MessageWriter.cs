@@ -80,7 +80,7 @@ internal static class MessageWriter
     /// Treats the response as large if a message has large headers. The receive has reserved their stored size, but they are
     /// encoded in one piece, and may need six times as much after escaping.
     /// </summary>
-    public static Task ReserveHeadsAsync(HttpContext context, IEnumerable<int> headBytes) =>
+    private static Task ReserveHeadsAsync(HttpContext context, IEnumerable<int> headBytes) =>
         headBytes.Any(bytes => bytes > PieceBytes) ? ApiRequest.Of(context).ReserveResponseAsync() : Task.CompletedTask;
 
     /// <summary>The message headers that HTTP can represent.</summary>

@@ -11,6 +11,9 @@ public sealed class ConnectionGate
 {
     private const int IPv6NetworkBytes = 8;
 
+    /// <summary>Only the oldest handshakes are compared. A flood is among them.</summary>
+    private const int EvictionCandidates = 64;
+
     private readonly Lock _gate = new();
     private readonly Dictionary<IPAddress, int> _ofAddresses = [];
     private readonly Dictionary<string, int> _ofUsers = [];
@@ -88,7 +91,7 @@ public sealed class ConnectionGate
         {
             if (_handshakes.Count >= MaxHandshakes())
             {
-                evicted = _handshakes.MaxBy(handshake => _handshakesOfAddresses[handshake.Network]);
+                evicted = _handshakes.Take(EvictionCandidates).MaxBy(handshake => _handshakesOfAddresses[handshake.Network]);
                 evicted?.Dispose();
             }
 
@@ -164,9 +167,14 @@ public sealed class ConnectionGate
 
         public void Dispose()
         {
+            if (Entry?.List is null)
+            {
+                return;
+            }
+
             lock (owner._gate)
             {
-                if (Entry?.List is { } handshakes)
+                if (Entry.List is { } handshakes)
                 {
                     handshakes.Remove(Entry);
                     Add(owner._handshakesOfAddresses, network, -1);

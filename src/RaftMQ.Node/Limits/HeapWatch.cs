@@ -22,7 +22,7 @@ public sealed class HeapWatch : IDisposable
 
     /// <summary>
     /// A tenant could keep the pressure, and so the ceiling of the whole cluster, for as long as it likes. So after this time,
-    /// connections are closed at any level, while together they hold <see cref="WorthClosing"/> percent of the heap.
+    /// the pressure ends below 70 %. Above that, connections are closed while they hold <see cref="WorthClosing"/> percent.
     /// </summary>
     private const int PatienceMs = 10_000;
     private const int WorthClosing = 10;
@@ -43,18 +43,31 @@ public sealed class HeapWatch : IDisposable
     private long _pressureSinceMs;
     private long _closeFromBytes;
     private int _connectionsToClose = 1;
+    private long _glancedAtMs = long.MinValue;
+    private bool _isAlmostGone;
 
     public HeapWatch(IHeap heap, ByteBudget budget, Action<HeapPressureInput> tellReplica, ILogger logger)
     {
         (_heap, _budget, _tellReplica, _logger) = (heap, budget, tellReplica, logger);
         _closeFromBytes = Percent(CloseFrom);
         budget.NegligibleBytes = Percent(Negligible);
-        budget.IsHeapAlmostGone = () => heap.UsedBytes >= Percent(StopAtOnceFrom);
+        budget.IsHeapAlmostGone = IsAlmostGone;
         _timer = budget.Clock.CreateTimer(_ => OnTimer(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
         ScheduleCheck();
     }
 
     public void Dispose() => _timer.Dispose();
+
+    /// <summary>Each publish may ask, and the heap takes a lock to answer. So an answer holds for its millisecond.</summary>
+    private bool IsAlmostGone()
+    {
+        if (_budget.Clock.NowMs() is var nowMs && nowMs != _glancedAtMs)
+        {
+            (_isAlmostGone, _glancedAtMs) = (_heap.UsedBytes >= Percent(StopAtOnceFrom), nowMs);
+        }
+
+        return _isAlmostGone;
+    }
 
     private void OnTimer()
     {
@@ -99,7 +112,8 @@ public sealed class HeapWatch : IDisposable
     private void OnMeasured(long liveBytes)
     {
         bool wasUnderPressure = _budget.IsUnderPressure;
-        bool isUnderPressure = liveBytes >= Percent(wasUnderPressure ? RecoverBelow : StopGrowthFrom);
+        bool hasLasted = wasUnderPressure && _collectedAtMs - _pressureSinceMs >= PatienceMs;
+        bool isUnderPressure = liveBytes >= Percent(wasUnderPressure && !hasLasted ? RecoverBelow : StopGrowthFrom);
         if (!wasUnderPressure && !isUnderPressure)
         {
             return;
@@ -125,8 +139,7 @@ public sealed class HeapWatch : IDisposable
         else if (liveBytes < Percent(CloseFrom))
         {
             (_connectionsToClose, _closeFromBytes) = (1, Percent(CloseFrom));
-            if (isUnderPressure && _collectedAtMs - _pressureSinceMs >= PatienceMs
-                && _budget.BytesWithFixed >= Percent(WorthClosing))
+            if (isUnderPressure && hasLasted && _budget.BytesWithFixed >= Percent(WorthClosing))
             {
                 Log.ConnectionsShed(_logger, liveBytes >> 20, _heap.LimitBytes >> 20, _budget.EndLargestHolders(1).Closed);
             }

@@ -15,8 +15,11 @@ public enum MemoryUse
     /// <summary>Publishes that wait until the broker has space. Like <see cref="Buffered"/>, but at most a quarter.</summary>
     Paused,
 
-    /// <summary>Incomplete messages, transactions and request bodies. Beyond the share, they are refused.</summary>
+    /// <summary>Transactions, request bodies, and uploads that cannot wait. Beyond the share, they are refused.</summary>
     Incoming,
+
+    /// <summary>A large frame or body while it arrives. Beyond half of the share, it waits in its socket, like a lease.</summary>
+    Uploading,
 
     /// <summary>
     /// Received messages, at most half of the limit. Each tenant is guaranteed a sixteenth of the limit, or one reservation of
@@ -46,7 +49,7 @@ internal sealed class MemoryUsage
 
     /// <summary>The memory that only the client can free.</summary>
     public long Held => this[MemoryUse.Buffered] + this[MemoryUse.Paused] + this[MemoryUse.Incoming]
-        + this[MemoryUse.Consuming] + this[MemoryUse.Settling];
+        + this[MemoryUse.Uploading] + this[MemoryUse.Consuming] + this[MemoryUse.Settling];
 
     public long Total => Held + this[MemoryUse.Leased];
 

@@ -54,6 +54,12 @@ public sealed class TimeSlices(Func<bool> isHeapAlmostGone)
     private async Task WaitForNextSliceAsync()
     {
         using IDisposable first = await _line.TakeAsync("", CancellationToken.None);
+        if (_usedTicks < SliceTicks)
+        {
+            // An earlier connection has got the next slice, and has left a part of it.
+            return;
+        }
+
         if (isHeapAlmostGone())
         {
             await Task.Delay(Pause, TimeProvider.System);

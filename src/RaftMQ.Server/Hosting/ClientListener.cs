@@ -83,6 +83,9 @@ internal sealed class ClientListener : IAsyncDisposable
     private static void SetLimits(KestrelServerOptions kestrel, HttpOptions options)
     {
         kestrel.AddServerHeader = false;
+
+        // Otherwise an idle connection keeps the headers of its last request, in memory that nobody counts.
+        kestrel.DisableStringReuse = true;
         KestrelServerLimits limits = kestrel.Limits;
         limits.MaxRequestLineSize = HttpLimits.MaxRequestLineBytes;
         limits.MaxRequestHeadersTotalSize = options.MaxHeaderBytes;

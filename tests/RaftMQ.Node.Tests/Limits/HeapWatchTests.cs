@@ -54,6 +54,7 @@ public sealed class HeapWatchTests : IDisposable
         (_heap.LivePercent, _heap.GarbagePercent) = (50, 34);
         tenants.Select(tenant => tenant.MustNotGrow).ShouldBe([false, false]);
         _heap.GarbagePercent = 36;
+        Pass(10);
         tenants.Select(tenant => tenant.MustNotGrow).ShouldBe([true, false]);
     }
 

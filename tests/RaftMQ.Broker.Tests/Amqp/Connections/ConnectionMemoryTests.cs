@@ -130,6 +130,25 @@ public sealed class ConnectionMemoryTests
     }
 
     [Fact]
+    public async Task An_announced_body_that_never_comes_gives_way_to_a_waiting_one()
+    {
+        await using TestCluster cluster = await StartAsync(frameBytes: 8_192);
+        using var silent = new RawConnection(cluster);
+        FrameWriter frames = RawClient.WithChannel();
+        frames.Add(1, AmqpMethod.BasicPublish, (ushort)0, "", "a", (byte)0);
+        frames.ContentHeader(1, [0, 0], 300_000);
+        await silent.SendAsync(frames.Written);
+        await TestCluster.EventuallyAsync(() => cluster.MemoryBytes > 300_000);
+        await using IConnection connection = await cluster.ConnectAsync();
+        IChannel channel = await connection.CreateChannelAsync(new CreateChannelOptions(true, true));
+
+        await cluster.Clock.AdvanceUntilAsync(
+            channel.BasicPublishAsync("", "a", new byte[300_000]).AsTask(), TimeSpan.FromMilliseconds(100));
+
+        await silent.ReadAsync(AmqpMethod.ConnectionClose);
+    }
+
+    [Fact]
     public async Task A_get_waits_while_the_node_is_overloaded()
     {
         await using TestCluster cluster = await StartAsync();
