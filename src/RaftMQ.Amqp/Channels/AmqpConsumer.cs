@@ -1,7 +1,7 @@
 namespace RaftMQ.Amqp.Channels;
 
 /// <summary>Puts the deliveries of one subscription into the outbox.</summary>
-internal sealed class AmqpConsumer : IConsumer
+internal sealed class AmqpConsumer : IConsumer, IRecipient
 {
     /// <summary>
     /// The maximum number of messages that wait for the socket if the client has set no prefetch count. A quorum queue of
@@ -34,6 +34,8 @@ internal sealed class AmqpConsumer : IConsumer
 
     /// <summary>The consumer tag, encoded once for use in every <c>basic.deliver</c>.</summary>
     public ReadOnlyMemory<byte> EncodedTag { get; }
+
+    public DeliveryFrames Frames => new(Channel, EncodedTag);
 
     public required QueueName Queue { get; init; }
 
@@ -85,9 +87,15 @@ internal sealed class AmqpConsumer : IConsumer
         return Prefetch != before;
     }
 
-    /// <summary>Called when a message of this consumer leaves the outbox. Only the outbox's loop calls this method.</summary>
-    public void OnSending()
+    public bool Begin(ConsumerMessage message, FrameWriter frames)
     {
+        if (HasEnded)
+        {
+            _ = Subscription.StopDeliveriesAsync();
+            Channel.Settlements.Add(ReceiptOf(message.Delivery), SettleOutcome.Unseen);
+            return false;
+        }
+
         if (_isMetered && ++_sentSinceGrant == Grant)
         {
             _sentSinceGrant = 0;
@@ -96,7 +104,19 @@ internal sealed class AmqpConsumer : IConsumer
                 GrantPrefetch();
             }
         }
+
+        return Channel.Prefetch?.Begin(this, message, frames) ?? message.WriteHead(frames);
     }
+
+    public void OnAllWritten(bool isWritten)
+    {
+        if (NeedsNoAck || !isWritten)
+        {
+            Channel.Settlements.Send();
+        }
+    }
+
+    public DeliveryReceipt ReceiptOf(in Delivery delivery) => Subscription.ReceiptOf(delivery);
 
     /// <summary>
     /// Allows the subscription more deliveries, to replace the messages that were sent. Used only if the client has set no
@@ -132,7 +152,6 @@ internal sealed class AmqpConsumer : IConsumer
         Channel.Prefetch?.OnCancelled(this);
     }
 
-    /// <summary>Gives a message the next delivery tag of the channel.</summary>
     public ulong NextDeliveryTag(in Delivery delivery) =>
         NeedsNoAck ? Channel.Unsettled.NextTag() : Channel.Unsettled.Add(Subscription.ReceiptOf(delivery), SharesPrefetch);
 }

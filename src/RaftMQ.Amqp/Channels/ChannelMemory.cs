@@ -25,7 +25,7 @@ internal sealed class ChannelMemory
     /// <exception cref="Wire.AmqpException">The virtual host has used up its share of the memory.</exception>
     public void Reserve(long bytes)
     {
-        if (!_connection.Memory.TryReserve(bytes, MemoryUse.Incoming, _reserved))
+        if (!_connection.Memory.TryReserve(bytes, MemoryUse.Incoming, _reserved + _connection.Memory.UploadBytes))
         {
             throw Refusals.Of(_connection.Memory);
         }

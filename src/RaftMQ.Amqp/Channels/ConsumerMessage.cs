@@ -4,8 +4,8 @@ using RaftMQ.Node.Telemetry;
 
 namespace RaftMQ.Amqp.Channels;
 
-/// <summary>A message on its way to a consumer. After it enters the outbox, only the outbox's loop touches its payload.</summary>
-internal sealed class ConsumerMessage(AmqpConsumer consumer, in Delivery delivery)
+/// <summary>A message on its way to a client. After it enters the outbox, only the outbox's loop touches its payload.</summary>
+internal sealed class ConsumerMessage(IRecipient recipient, in Delivery delivery)
 {
     /// <summary>The memory of this object and of its slot in the outbox's queue.</summary>
     private const int OwnBytes = 136;
@@ -35,7 +35,7 @@ internal sealed class ConsumerMessage(AmqpConsumer consumer, in Delivery deliver
     private bool _hasLeftQueue;
     private bool _isWritten;
 
-    public AmqpConsumer Consumer => consumer;
+    public IRecipient Recipient => recipient;
 
     public ref readonly Delivery Delivery => ref _delivery;
 
@@ -48,11 +48,11 @@ internal sealed class ConsumerMessage(AmqpConsumer consumer, in Delivery deliver
 
     public bool HasPayload => !_kept.IsEmpty || _loaded is not null;
 
-    public bool MustLoad => !HasPayload && !_hasLeftQueue && !consumer.HasEnded;
+    public bool MustLoad => !HasPayload && !_hasLeftQueue && !recipient.Channel.HasEnded;
 
     private MessageContent Content => _loaded?.Value ?? MessageContent.Of(_kept);
 
-    private DeliveryReceipt Receipt => consumer.Subscription.ReceiptOf(_delivery);
+    private DeliveryReceipt Receipt => recipient.ReceiptOf(_delivery);
 
     /// <summary>The memory that <see cref="Keep"/> uses.</summary>
     public static int BytesToKeep(ReadOnlyMemory<byte> payload) =>
@@ -96,26 +96,14 @@ internal sealed class ConsumerMessage(AmqpConsumer consumer, in Delivery deliver
         }
     }
 
-    /// <summary>Writes the method and the header. If the channel has ended, returns the message to its queue instead.</summary>
-    /// <returns>Whether the body must follow.</returns>
-    public bool Begin(FrameWriter frames)
-    {
-        if (consumer.HasEnded)
-        {
-            _ = consumer.Subscription.StopDeliveriesAsync();
-            consumer.Channel.Settlements.Add(Receipt, SettleOutcome.Unseen);
-            return false;
-        }
-
-        consumer.OnSending();
-        return consumer.Channel.Prefetch?.Begin(this, frames) ?? WriteHead(frames);
-    }
+    /// <inheritdoc cref="IRecipient.Begin"/>
+    public bool Begin(FrameWriter frames) => recipient.Begin(this, frames);
 
     /// <summary>Returns the message to its place in the queue, as if it had never been delivered.</summary>
     public void ReturnUnseen()
     {
-        consumer.Channel.Settlements.Add(Receipt, SettleOutcome.Unseen);
-        consumer.Channel.Settlements.Send();
+        recipient.Channel.Settlements.Add(Receipt, SettleOutcome.Unseen);
+        recipient.Channel.Settlements.Send();
     }
 
     /// <summary>Writes the method and the header, unless the message has left the queue.</summary>
@@ -127,16 +115,16 @@ internal sealed class ConsumerMessage(AmqpConsumer consumer, in Delivery deliver
             if (_delivery.IsOfStream)
             {
                 // The retention of the stream was faster. Only this node knows that the message occupies the prefetch.
-                consumer.Channel.Settlements.Add(Receipt, SettleOutcome.Discard);
+                recipient.Channel.Settlements.Add(Receipt, SettleOutcome.Discard);
             }
 
             return false;
         }
 
         MessageContent content = Content;
-        int tagAt = new DeliveryFrames(consumer.Channel, consumer.EncodedTag).WriteHead(frames, new(_delivery, content));
-        frames.SetLongLong(tagAt, consumer.NextDeliveryTag(_delivery));
-        MessageSpans.RecordDelivery(consumer.Queue, content, "amqp");
+        int tagAt = recipient.Frames.WriteHead(frames, new(_delivery, content));
+        frames.SetLongLong(tagAt, recipient.NextDeliveryTag(_delivery));
+        MessageSpans.RecordDelivery(recipient.Queue, content, "amqp");
         return true;
     }
 
@@ -146,7 +134,7 @@ internal sealed class ConsumerMessage(AmqpConsumer consumer, in Delivery deliver
     {
         ReadOnlySpan<byte> body = Content.Body.Span;
         int end = offset + Math.Min(body.Length - offset, maxBytes);
-        frames.Body(consumer.Channel.Number, body, offset, end, consumer.Channel.Connection.MaxFrameBytes);
+        frames.Body(recipient.Channel.Number, body, offset, end, recipient.Channel.Connection.MaxFrameBytes);
         offset = end;
         return _isWritten = end == body.Length;
     }
@@ -154,20 +142,14 @@ internal sealed class ConsumerMessage(AmqpConsumer consumer, in Delivery deliver
     /// <summary>Called when the socket has accepted the message.</summary>
     public void OnWritten()
     {
-        if (consumer.NeedsNoAck && _isWritten)
+        if (recipient.NeedsNoAck && _isWritten)
         {
-            consumer.Channel.Settlements.Add(Receipt, SettleOutcome.Accept);
+            recipient.Channel.Settlements.Add(Receipt, SettleOutcome.Accept);
         }
     }
 
     /// <summary>Called when the socket has accepted all messages that were written together with this message.</summary>
-    public void OnAllWritten()
-    {
-        if (consumer.NeedsNoAck || !_isWritten)
-        {
-            consumer.Channel.Settlements.Send();
-        }
-    }
+    public void OnAllWritten() => recipient.OnAllWritten(_isWritten);
 
     private static bool IsCopied(ReadOnlyMemory<byte> payload) =>
         payload.Length <= MaxCopiedBytes && !IsMostOf(payload.Length, ArrayBytesOf(payload));
@@ -177,4 +159,28 @@ internal sealed class ConsumerMessage(AmqpConsumer consumer, in Delivery deliver
     /// <summary>The length of the array that a slice keeps in memory, usually a whole log entry.</summary>
     private static int ArrayBytesOf(ReadOnlyMemory<byte> slice) =>
         MemoryMarshal.TryGetArray(slice, out ArraySegment<byte> part) ? part.Array!.Length : slice.Length;
+}
+
+/// <summary>Who gets a <see cref="ConsumerMessage"/>: a consumer, or one <c>basic.get</c>.</summary>
+internal interface IRecipient
+{
+    AmqpChannel Channel { get; }
+
+    QueueName Queue { get; }
+
+    bool NeedsNoAck { get; }
+
+    DeliveryFrames Frames { get; }
+
+    DeliveryReceipt ReceiptOf(in Delivery delivery);
+
+    /// <summary>Gives a message the next delivery tag of the channel.</summary>
+    ulong NextDeliveryTag(in Delivery delivery);
+
+    /// <summary>Writes the method and the header. If the channel has ended, returns the message to its queue instead.</summary>
+    /// <returns>Whether the body must follow.</returns>
+    bool Begin(ConsumerMessage message, FrameWriter frames);
+
+    /// <inheritdoc cref="ConsumerMessage.OnAllWritten"/>
+    void OnAllWritten(bool isWritten);
 }

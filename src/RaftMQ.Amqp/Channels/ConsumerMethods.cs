@@ -298,51 +298,10 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues)
         var reader = new ArgumentReader(payload);
         reader.Short();
         (QueueName queue, bool needsNoAck) = (queues.Named(reader.ShortBytes()), reader.Octet() != 0);
-        var options = new ReceiveOptions(MaxMessages: 1)
-        {
-            SettleWith = needsNoAck ? SettleOutcome.Accept : null,
-            Settlements = channel.Settlements,
-        };
-        Task get = channel.Session.Messages.ReceiveAsync(queue, options, SendAsync);
+        var options = new ReceiveOptions(MaxMessages: 1) { SettleWith = needsNoAck ? SettleOutcome.Accept : null };
+        Task get = channel.Session.Messages.ReceiveAsync(
+            queue, options, received => new GetReply(channel, queue, needsNoAck, received.Ready).SendAsync(received.Messages));
         await channel.Connection.ExecuteAsync(get, $"queue '{queue}'");
-
-        Task SendAsync(ReceiveResult received)
-        {
-            if (received.Messages is [var message])
-            {
-                SendGetOk(message, received.Ready, needsNoAck);
-            }
-            else
-            {
-                channel.Reply(AmqpMethod.BasicGetEmpty, writer => writer.Octet(0));
-            }
-
-            // The message stays reserved until the outbox has space, so that its copies cannot pile up.
-            return channel.Connection.Outbox.WhenSpaceAsync();
-        }
-    }
-
-    private void SendGetOk(ReceivedMessage message, uint ready, bool needsNoAck)
-    {
-        if (channel.Session.IsCutOff)
-        {
-            throw Refusals.Of(SessionEnd.CutOff, channel.Session);
-        }
-
-        var receipt = new DeliveryReceipt(message.Delivery.Queue, message.Receipt);
-        new DeliveryFrames(channel, ConsumerTag: null, ready).Send(message, needsNoAck ? channel.Unsettled.NextTag : AddTag);
-
-        ulong AddTag()
-        {
-            ulong tag = channel.Unsettled.Add(receipt, isShared: false);
-            if (channel.HasEnded)
-            {
-                channel.Settlements.Add(receipt, SettleOutcome.Close);
-                channel.Settlements.Send();
-            }
-
-            return tag;
-        }
     }
 
     /// <summary>Handles <c>basic.recover</c>: returns all messages that the client has not settled to their queues.</summary>

@@ -36,7 +36,7 @@ internal readonly record struct DeliveryFrames(AmqpChannel Channel, ReadOnlyMemo
         return tagAt;
     }
 
-    /// <summary>Copies a whole message into the outbox. A <see cref="ConsumerMessage"/> is written in pieces.</summary>
+    /// <summary>Copies a direct reply into the outbox. It is in no queue, so it could not be loaded again later.</summary>
     public void Send(in ReceivedMessage message, Func<ulong> nextTag)
     {
         var frames = new FrameWriter();

@@ -131,20 +131,28 @@ internal sealed class PublishMethods : IPublishListener
             return _received == 0 && _properties.Length <= HeadBytes ? ValueTask.CompletedTask : CheckPermissionAsync();
         }
 
+        if (_uploadBytes > 0 && Publisher.MustWait)
+        {
+            // The pause has begun during the upload. The body waits without the lease.
+            EndUpload();
+            _channel.Memory.Reserve(_size);
+            _reservedBytes = _size;
+        }
+
         _next = FrameType.Method;
         NewMessage message = ToMessage();
         ReleaseProperties();
         (_exchange, _routingKey, _body) = (default, default, default);
-        return _parts.Length + _uploadBytes == 0 ? PublishAsync(message) : SendPartsAsync(PublishAsync(message));
+        return _reservedBytes + _uploadBytes + _parts.Length == 0 ? PublishAsync(message) : SendPartsAsync(PublishAsync(message));
     }
 
     /// <summary>Releases the memory of large properties, and of a body in several frames.</summary>
     public void Release()
     {
         ReleaseProperties();
-        _channel.Connection.Memory.Add(-_uploadBytes, MemoryUse.Uploading);
+        EndUpload();
         _channel.Memory.Release(_reservedBytes);
-        (_body, _parts, _uploadBytes, _reservedBytes) = (default, [], 0, 0);
+        (_body, _parts, _reservedBytes) = (default, [], 0);
     }
 
     public ValueTask SelectConfirmsAsync(ReadOnlyMemory<byte> payload)
@@ -278,9 +286,22 @@ internal sealed class PublishMethods : IPublishListener
     private async ValueTask BeginLargeBodyAsync()
     {
         await CheckPermissionAsync();
-        await _channel.SendCollectedAsync();
-        _uploadBytes = await _channel.Connection.BeginUploadAsync(
-            _size + (FrameReader.FrameCopies * Math.Min(_size, _channel.Connection.MaxFrameBytes)));
+        AmqpConnection connection = _channel.Connection;
+        long bytes = _size + (FrameReader.FrameCopies * Math.Min(_size, connection.MaxFrameBytes));
+        _uploadBytes = await connection.BeginUploadAsync(bytes);
+        while (Publisher.MustWait && !((IConnectedClient)connection).IsDisconnected)
+        {
+            // A paused publisher must not keep its lease: a worker may wait for it, with acknowledgements behind its publish.
+            EndUpload();
+            await Publisher.WaitAsync();
+            _uploadBytes = await connection.BeginUploadAsync(bytes);
+        }
+    }
+
+    private void EndUpload()
+    {
+        _channel.Connection.Memory.Add(-_uploadBytes, MemoryUse.Uploading);
+        _uploadBytes = 0;
     }
 
     private void BeginBody(ReadOnlyMemory<byte> header)

@@ -24,17 +24,17 @@ internal sealed class SharedPrefetch(AmqpChannel channel)
     /// Starts to write a message, if the limit allows it and no earlier message waits. Otherwise the message waits here.
     /// </summary>
     /// <returns>Whether the body must follow.</returns>
-    public bool Begin(ConsumerMessage message, FrameWriter frames)
+    public bool Begin(AmqpConsumer consumer, ConsumerMessage message, FrameWriter frames)
     {
         lock (_gate)
         {
             bool hasBegun = false;
-            if (_resumed.Remove(message) || !message.Consumer.SharesPrefetch
+            if (_resumed.Remove(message) || !consumer.SharesPrefetch
                 || (_waiting.Count + _resumed.Count == 0 && HasSpace))
             {
                 hasBegun = message.WriteHead(frames);
             }
-            else if (message.Consumer.IsCancelled)
+            else if (consumer.IsCancelled)
             {
                 message.ReturnUnseen();
             }
@@ -74,13 +74,13 @@ internal sealed class SharedPrefetch(AmqpChannel channel)
     {
         lock (_gate)
         {
-            foreach (ConsumerMessage message in _waiting.Where(message => message.Consumer == consumer))
+            foreach (ConsumerMessage message in _waiting.Where(message => message.Recipient == consumer))
             {
                 channel.Memory.Add(-message.ObjectBytes);
                 message.ReturnUnseen();
             }
 
-            _waiting = new Queue<ConsumerMessage>(_waiting.Where(message => message.Consumer != consumer));
+            _waiting = new Queue<ConsumerMessage>(_waiting.Where(message => message.Recipient != consumer));
         }
     }
 }

@@ -167,24 +167,8 @@ internal sealed class AmqpConnection : IConnectedClient, IDisposable
         }
     }
 
-    /// <summary>
-    /// Backpressure: waits for the memory of a large frame or body, which stays in the socket meanwhile. The connection must
-    /// have no other upload, because two such connections could wait for each other.
-    /// </summary>
-    /// <returns>The bytes to free as <see cref="MemoryUse.Uploading"/>.</returns>
-    /// <exception cref="AmqpException">The connection is evicted.</exception>
-    public async ValueTask<long> BeginUploadAsync(long bytes)
-    {
-        Task lease = Memory.LeaseAsync(bytes, MemoryUse.Uploading);
-        while (!lease.IsCompleted && await Session.WaitUnreadAsync(lease))
-        {
-            Memory.EvictStalledUploader();
-        }
-
-        // A client that has disconnected gets no lease. Only the bytes that it has sent already are still read.
-        Memory.CancelLease(MemoryUse.Uploading);
-        return Memory.IsEvicted ? throw Refusals.Of(Memory) : Memory.UploadBytes;
-    }
+    /// <inheritdoc cref="FrameReader.BeginUploadAsync"/>
+    public ValueTask<long> BeginUploadAsync(long bytes) => _frames.BeginUploadAsync(bytes);
 
     /// <param name="what">The subject of the request, for example "queue 'a'".</param>
     public AmqpException RefusalOf(Problem problem, string what) =>

@@ -11,6 +11,9 @@ internal sealed class FrameReader(PipeReader input, AmqpConnection connection)
 
     private const int KeptCapacity = 128;
 
+    /// <summary>An upload makes progress with each of these bytes. Heartbeats or a trickle must not keep its lease.</summary>
+    private const int ProgressBytes = 64 * 1024;
+
     /// <summary>A handshake counts for no tenant's time, so its frames must be few.</summary>
     private const int MaxEarlyHeartbeats = 100;
 
@@ -29,6 +32,10 @@ internal sealed class FrameReader(PipeReader input, AmqpConnection connection)
     /// <summary>The upload of a large frame that belongs to no large body.</summary>
     private long _frameUploadBytes;
 
+    /// <summary>The bytes that the last read has left, and what has arrived and been waited since the last progress.</summary>
+    private long _restBytes;
+    private (long Bytes, TimeSpan Waited) _sinceProgress;
+
     /// <summary>The open channels. Thread-safe.</summary>
     public IEnumerable<AmqpChannel> Channels => _channels.Select(open => open.Value);
 
@@ -42,14 +49,21 @@ internal sealed class FrameReader(PipeReader input, AmqpConnection connection)
     public int Reads => _reads;
 
     /// <summary>Whether the node waits for the client to send or to read. False while the node waits for the cluster.</summary>
-    public bool WaitsForClient => _isWaiting || !connection.Outbox.WhenSpaceAsync().IsCompleted;
+    public bool WaitsForClient => _isWaiting || _memory.BlockedSince != 0 || !connection.Outbox.WhenSpaceAsync().IsCompleted;
 
     /// <summary>Serves an open connection until the client closes it or disconnects.</summary>
     /// <exception cref="AmqpException">An error closes the connection.</exception>
     public async Task RunAsync()
     {
         _memory.Time?.Enter();
-        await ReadAsync(HandleAsync, OnReadAsync);
+        try
+        {
+            await ReadAsync(HandleAsync, OnReadAsync);
+        }
+        finally
+        {
+            EndFrameUpload();
+        }
     }
 
     /// <summary>Reads the arguments of the next method of the handshake.</summary>
@@ -99,6 +113,30 @@ internal sealed class FrameReader(PipeReader input, AmqpConnection connection)
     }
 
     /// <summary>
+    /// Backpressure: waits for the memory of a large frame or body, which stays in the socket meanwhile. The connection must
+    /// have no other upload, because two such connections could wait for each other.
+    /// </summary>
+    /// <returns>The bytes to free as <see cref="MemoryUse.Uploading"/>.</returns>
+    /// <exception cref="AmqpException">The connection is evicted, or has waited <see cref="AmqpOptions.PublishMs"/>.</exception>
+    public async ValueTask<long> BeginUploadAsync(long bytes)
+    {
+        // Nothing that is collected may wait for this lease, and the lease must not wait for the window.
+        await SendCollectedAsync();
+        (_memory.PartialFrameSince, _sinceProgress) = (0, default);
+        long untilMs = connection.Clock.NowMs() + connection.Options.PublishMs;
+        Task lease = _memory.LeaseAsync(bytes, MemoryUse.Uploading);
+        while (!lease.IsCompleted && connection.Clock.NowMs() < untilMs && await connection.Session.WaitUnreadAsync(lease))
+        {
+            // The loop condition does the waiting.
+        }
+
+        // A client that has disconnected gets no lease. Only the bytes that it has sent already are still read.
+        _memory.CancelLease(MemoryUse.Uploading);
+        bool isRefused = _memory.IsEvicted || (_memory.UploadBytes == 0 && connection.Clock.NowMs() >= untilMs);
+        return isRefused ? throw Refusals.Of(_memory) : _memory.UploadBytes;
+    }
+
+    /// <summary>
     /// Frees the channels of an ended session. Their quota bounds their memory, so both end together, also if the socket stays.
     /// </summary>
     public void RemoveChannels()
@@ -119,7 +157,7 @@ internal sealed class FrameReader(PipeReader input, AmqpConnection connection)
         while (true)
         {
             _isWaiting = true;
-            ReadResult read = await input.ReadAsync();
+            ReadResult read = await (_memory.UploadBytes == 0 ? input.ReadAsync() : ReadUploadAsync());
             _isWaiting = false;
             _reads++;
             ReadOnlySequence<byte> buffer = read.Buffer;
@@ -139,8 +177,7 @@ internal sealed class FrameReader(PipeReader input, AmqpConnection connection)
                     }
 
                     goesOn = await handled;
-                    _memory.Add(-_frameUploadBytes, MemoryUse.Uploading);
-                    _frameUploadBytes = 0;
+                    EndFrameUpload();
                 }
 
                 if (goesOn && _memory.IsEvicted)
@@ -156,6 +193,7 @@ internal sealed class FrameReader(PipeReader input, AmqpConnection connection)
                 input.AdvanceTo(buffer.Start, goesOn ? buffer.End : buffer.Start);
             }
 
+            _restBytes = restBytes;
             Task sent = onRead();
             if (!sent.IsCompleted)
             {
@@ -165,8 +203,7 @@ internal sealed class FrameReader(PipeReader input, AmqpConnection connection)
             await sent;
             if (nextBytes > _memory.FixedBytes && _memory.UploadBytes == 0 && connection.Session is not null)
             {
-                _memory.PartialFrameSince = 0;
-                _frameUploadBytes = await connection.BeginUploadAsync(FrameCopies * nextBytes);
+                _frameUploadBytes = await BeginUploadAsync(FrameCopies * nextBytes);
             }
 
             OnPartialFrame(goesOn ? restBytes : 0);
@@ -174,6 +211,31 @@ internal sealed class FrameReader(PipeReader input, AmqpConnection connection)
             {
                 return;
             }
+        }
+    }
+
+    private async ValueTask<ReadResult> ReadUploadAsync()
+    {
+        Task<ReadResult> reading = input.ReadAsync().AsTask();
+        TimeSpan waited = _sinceProgress.Waited;
+        waited += await _memory.WaitForClientAsync(reading, MemoryUse.Uploading, waited, stalled: waited);
+        ReadResult read = await reading;
+        long bytes = _sinceProgress.Bytes + read.Buffer.Length - _restBytes;
+        _sinceProgress = bytes < ProgressBytes ? (bytes, waited) : default;
+        return read;
+    }
+
+    private void EndFrameUpload()
+    {
+        _memory.Add(-_frameUploadBytes, MemoryUse.Uploading);
+        _frameUploadBytes = 0;
+    }
+
+    private async ValueTask SendCollectedAsync()
+    {
+        foreach (AmqpChannel channel in _used)
+        {
+            await channel.SendCollectedAsync();
         }
     }
 
@@ -287,11 +349,7 @@ internal sealed class FrameReader(PipeReader input, AmqpConnection connection)
     /// </summary>
     private async Task OnReadAsync()
     {
-        foreach (AmqpChannel channel in _used)
-        {
-            await channel.SendCollectedAsync();
-        }
-
+        await SendCollectedAsync();
         _used.Clear();
         _used.Capacity = Math.Min(_used.Capacity, KeptCapacity);
         if (Interlocked.Exchange(ref _toClose, null) is { } reasons)
@@ -318,7 +376,7 @@ internal sealed class FrameReader(PipeReader input, AmqpConnection connection)
 
     private void OnPartialFrame(long bytes)
     {
-        if (bytes + _memory.UploadBytes > 0 && _memory.PartialFrameSince == 0)
+        if (bytes > 0 && _memory.PartialFrameSince == 0)
         {
             _memory.PartialFrameSince = connection.Clock.GetTimestamp();
         }

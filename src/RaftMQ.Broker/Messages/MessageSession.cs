@@ -58,7 +58,10 @@ public sealed class MessageSession(BrokerSession session)
     /// If sending fails or the client disconnects, unsettled messages are requeued as if they had never been delivered. With an
     /// idempotency key, the messages stay reserved for the client's retry instead.
     /// </summary>
-    /// <param name="send">Sends the messages to the client. Must not keep them.</param>
+    /// <param name="send">
+    /// Sends the messages to the client. Must not keep them. A <see cref="ConnectedSession"/> gets only the deliveries: its
+    /// protocol loads, sends and settles them like those of a consumer.
+    /// </param>
     public async Task ReceiveAsync(QueueName queue, ReceiveOptions options, Func<ReceiveResult, Task> send, string? key = null)
     {
         OperationResult received;
@@ -78,32 +81,9 @@ public sealed class MessageSession(BrokerSession session)
                 && await session.WaitToRetryAsync(backoffMs = PublishPause.NextBackoffMs(backoffMs))));
 
         session.Accept(received, session.Usual($"{queue}"));
-        SettleOutcome? lastOutcome = SettleOutcome.Unseen;
-        try
-        {
-            if (options.SettlesBeforeSending && received.Messages.Count > 0)
-            {
-                await session.ExecuteAsync(received.ToSettle(options.SettleWith!.Value), $"{queue}");
-                lastOutcome = null;
-            }
-
-            MessageSpans.RecordDeliveries(queue, received.Messages, session.Connection.Protocol);
-            await send(new ReceiveResult(received.Messages, received.Reply.Received.ReadyCount));
-
-            // A write to a closed connection does not fail, so check for a disconnect.
-            if (!options.SettlesBeforeSending && !session.Aborted.IsCancellationRequested)
-            {
-                lastOutcome = options.SettleWith;
-            }
-        }
-        finally
-        {
-            session.Node.Release(received);
-            Task settled = SettleForClientAsync(received, key is null ? lastOutcome : null, options.Settlements);
-
-            // The client does not wait for an acknowledgement, but its next request must find requeued messages.
-            await (lastOutcome == SettleOutcome.Accept ? Task.CompletedTask : settled);
-        }
+        var result = new ReceiveResult(received.Messages, received.Reply.Received.ReadyCount);
+        await (session is ConnectedSession ? send(result)
+            : SendAndSettleAsync(queue, received, options, () => send(result), key));
     }
 
     /// <summary>Writes and reads the receipts of this cluster. A node that is still starting waits until it can.</summary>
@@ -294,28 +274,48 @@ public sealed class MessageSession(BrokerSession session)
         }
     }
 
-    /// <summary>Settles the messages of a receive in the background. Does nothing without an outcome.</summary>
-    private Task SettleForClientAsync(in OperationResult received, SettleOutcome? outcome, Settlements? ofChannel = null)
+    private async Task SendAndSettleAsync(
+        QueueName queue, OperationResult received, ReceiveOptions options, Func<Task> send, string? key)
     {
-        if (received.Messages.Count == 0 || outcome is null)
+        SettleOutcome? lastOutcome = SettleOutcome.Unseen;
+        try
         {
-            return Task.CompletedTask;
-        }
+            if (options.SettlesBeforeSending && received.Messages.Count > 0)
+            {
+                // If the outcome is unknown, the messages may be gone. So they are sent, and the settlement is repeated.
+                OperationResult settled = await session.SubmitAsync(
+                    session.Encode(received.ToSettle(options.SettleWith!.Value)), CancellationToken.None);
+                lastOutcome = settled.Outcome == RequestOutcome.OutcomeUnknown ? options.SettleWith : null;
+                if (lastOutcome is null && session.ProblemOf(settled, session.Usual($"{queue}")) is { } problem)
+                {
+                    lastOutcome = SettleOutcome.Unseen;
+                    throw new ProblemException(problem);
+                }
+            }
 
-        if (ofChannel is null)
+            MessageSpans.RecordDeliveries(queue, received.Messages, session.Connection.Protocol);
+            await send();
+
+            // A write to a closed connection does not fail, so check for a disconnect.
+            if (!options.SettlesBeforeSending && !session.Aborted.IsCancellationRequested)
+            {
+                lastOutcome = options.SettleWith;
+            }
+        }
+        finally
         {
-            // Retries stop when the end of the lease has settled the messages.
-            return session.SubmitWithRetryAsync(
-                session.Encode(received.ToSettle(outcome.Value)), untilMs: session.Clock.NowMs() + OwnLeaseMs);
-        }
+            session.Node.Release(received);
+            Task requeued = SettleForClientAsync(received, key is null ? lastOutcome : null);
 
-        foreach (ReceivedMessage message in received.Messages)
-        {
-            ofChannel.Add(new DeliveryReceipt(message.Delivery.Queue, message.Receipt), outcome.Value);
+            // The client does not wait for an acknowledgement, but its next request must find requeued messages.
+            await (lastOutcome == SettleOutcome.Accept ? Task.CompletedTask : requeued);
         }
-
-        return Task.CompletedTask;
     }
+
+    /// <summary>Settles leased messages in the background, until their lease ends. Does nothing without an outcome.</summary>
+    private Task SettleForClientAsync(in OperationResult received, SettleOutcome? outcome) =>
+        received.Messages.Count == 0 || outcome is null ? Task.CompletedTask : session.SubmitWithRetryAsync(
+            session.Encode(received.ToSettle(outcome.Value)), untilMs: session.Clock.NowMs() + OwnLeaseMs);
 
     /// <summary>
     /// Derives the idempotency key of one message from the key of its list. Each message has its own key, so a retry of the list
@@ -348,9 +348,6 @@ public readonly record struct ReceiveOptions(int MaxMessages)
 
     /// <summary>Whether <see cref="SettleWith"/> comes first. A client that disconnects then loses accepted messages.</summary>
     public bool SettlesBeforeSending { get; init; }
-
-    /// <summary>A connected client settles everything through these, so that its settlements keep their order.</summary>
-    public Settlements? Settlements { get; init; }
 
     /// <summary>How long to wait for a message if the queue is empty, in milliseconds.</summary>
     public int WaitMs { get; init; }

@@ -155,10 +155,15 @@ public class BrokerSession
     internal async Task SubmitWithRetryAsync(
         QueueRequest request, IDeliveryTarget? cancelled = null, long untilMs = long.MaxValue)
     {
-        if (MustRetry(await SubmitAsync(request, CancellationToken.None, cancelled)))
+        if (_retries is { Count: > 0 } earlier)
+        {
+            // The end of a session must not overtake its acknowledgements.
+            await earlier.Add(request, cancelled, untilMs);
+        }
+        else if (MustRetry(await SubmitAsync(request, CancellationToken.None, cancelled)))
         {
             Interlocked.CompareExchange(ref _retries, _retries ?? new RetryQueue(this), null);
-            _retries.Add(request, cancelled, untilMs);
+            _ = _retries.Add(request, cancelled, untilMs);
         }
     }
 

@@ -233,6 +233,7 @@ public sealed class ConnectedSession : BrokerSession, IHoldingSession
         return request with
         {
             AddsToQueues = request.AddsToQueues && !isSmallDeclaration,
+            SkipsContents = operation is Receive,
             HoldingSession = operation is DeclareQueue { Owner: not 0 } or Receive { AutoAck: false } ? this : null,
         };
     }

@@ -11,24 +11,22 @@ internal sealed class RetryQueue(BrokerSession session)
 
     private readonly Lock _gate = new();
     private readonly Queue<Retry> _waiting = new();
+    private TaskCompletionSource? _attempted;
 
     public int Count => _waiting.Count;
 
     /// <inheritdoc cref="BrokerSession.SubmitWithRetryAsync" path="/param"/>
-    public void Add(in QueueRequest request, IDeliveryTarget? cancelled, long untilMs)
+    /// <returns>A task that completes when all requests are executed, or when an attempt has failed.</returns>
+    public Task Add(in QueueRequest request, IDeliveryTarget? cancelled, long untilMs)
     {
         var retry = new Retry(request with { MayLinger = false }, cancelled, untilMs);
         CountMemory(retry, 1);
         lock (_gate)
         {
             _waiting.Enqueue(retry);
-            if (_waiting.Count > 1)
-            {
-                return;
-            }
+            _ = _waiting.Count == 1 ? RunAsync(retry) : null;
+            return (_attempted ??= new(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
         }
-
-        _ = RunAsync(retry);
     }
 
     private async Task RunAsync(Retry? next)
@@ -36,17 +34,37 @@ internal sealed class RetryQueue(BrokerSession session)
         for (bool mustWait = true; next is not null;)
         {
             await (mustWait ? Task.Delay(BrokerSession.RetryInterval, session.Clock) : Task.CompletedTask);
-            mustWait = BrokerSession.MustRetry(await session.SubmitAsync(next.Request, CancellationToken.None, next.Cancelled))
-                && session.Clock.NowMs() < next.UntilMs;
-            if (!mustWait)
+            mustWait = await MustRepeatAsync(next);
+            CountMemory(next, mustWait ? 0 : -1);
+            lock (_gate)
             {
-                CountMemory(next, -1);
-                lock (_gate)
+                if (!mustWait)
                 {
                     _waiting.Dequeue();
                     _waiting.TryPeek(out next);
                 }
+
+                if (mustWait || next is null)
+                {
+                    _attempted?.SetResult();
+                    _attempted = null;
+                }
             }
+        }
+    }
+
+    private async Task<bool> MustRepeatAsync(Retry retry)
+    {
+        try
+        {
+            return BrokerSession.MustRetry(await session.SubmitAsync(retry.Request, CancellationToken.None, retry.Cancelled))
+                && session.Clock.NowMs() < retry.UntilMs;
+        }
+        catch (Exception error)
+        {
+            // Nobody awaits the loop, and the later requests must still be executed.
+            (session as ConnectedSession)?.Client.Fail(error);
+            return false;
         }
     }
 

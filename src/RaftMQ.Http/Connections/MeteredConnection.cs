@@ -14,9 +14,6 @@ public sealed class MeteredConnection : IDisposable
     /// <summary>The objects of a header, without its text.</summary>
     internal const int BytesPerHeader = 128;
 
-    /// <summary>How long a slow client may keep a list in memory while another request waits for that memory.</summary>
-    internal static readonly TimeSpan SlowClientTimeout = TimeSpan.FromSeconds(5);
-
     /// <summary>A body is in memory twice: first in its buffer and as parsed JSON, later as JSON and as messages.</summary>
     private const int BodyCopies = 2;
 
@@ -272,8 +269,6 @@ public sealed class MeteredConnection : IDisposable
     /// <summary>Counts what a response holds while it waits for its client.</summary>
     private sealed class ResponseWriter(MeteredConnection connection) : PipeWriter, IHttpResponseBodyFeature
     {
-        private const int ChecksPerTimeout = 10;
-
         private HttpContext _context = null!;
         private IHttpResponseBodyFeature _body = null!;
         private long _unflushedBytes;
@@ -368,34 +363,17 @@ public sealed class MeteredConnection : IDisposable
             memory.Add(heldBytes);
             try
             {
-                await (connection._lease is null ? Task.CompletedTask : YieldListAsync(flush, memory));
+                if (connection._lease is not null)
+                {
+                    _waited += await memory.WaitForClientAsync(flush, MemoryUse.Leased, _waited, stalled: TimeSpan.Zero);
+                }
+
                 return await flush;
             }
             finally
             {
                 memory.Add(-heldBytes);
                 memory.BlockedSince = 0;
-            }
-        }
-
-        /// <summary>
-        /// Disconnects a client that reads a list slowly while another user needs the memory, or that reads nothing while another
-        /// request of the same user needs it.
-        /// </summary>
-        private async Task YieldListAsync(Task flush, ByteBudget.Holder memory)
-        {
-            (TimeProvider clock, TimeSpan earlier) = (memory.Budget.Clock, _waited);
-            while (!flush.IsCompleted)
-            {
-                await flush.WaitAsync(SlowClientTimeout / ChecksPerTimeout, clock)
-                    .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-                TimeSpan stalled = clock.GetElapsedTime(memory.BlockedSince);
-                _waited = earlier + stalled;
-                if (_waited >= SlowClientTimeout && memory.WhoWaits() is var (sameUser, otherUser)
-                    && (otherUser || (sameUser && stalled >= SlowClientTimeout)))
-                {
-                    _context.Abort();
-                }
             }
         }
     }

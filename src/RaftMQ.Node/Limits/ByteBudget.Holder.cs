@@ -194,34 +194,37 @@ public sealed partial class ByteBudget
                 }
 
                 var waiter = new Waiter(this, bytes, use);
-                WaiterOf(use) = (use == MemoryUse.Leased ? account.Waiting : account.WaitingUploads).AddLast(waiter);
+                WaiterOf(use) = account.LineOf(use).AddLast(waiter);
                 _budget._waitingAccounts.Add(account);
                 _budget.GrantLeases();
                 return waiter.Granted.Task;
             }
         }
 
-        /// <summary>If this holder is the next to upload, evicts a stalled connection whose memory it waits for.</summary>
-        public void EvictStalledUploader()
+        /// <summary>
+        /// Waits for a client whose connection holds a lease. Evicts it if it is slow while another tenant has no such lease and
+        /// waits for one, or if it is stalled while its own tenant waits. Both mean <see cref="SlowClientTimeout"/>.
+        /// </summary>
+        /// <param name="waited">How long the lease has waited for its client before.</param>
+        /// <param name="stalled">The part of that time since the client's last progress.</param>
+        /// <returns>The duration of this wait.</returns>
+        public async Task<TimeSpan> WaitForClientAsync(Task client, MemoryUse use, TimeSpan waited, TimeSpan stalled)
         {
-            lock (_budget._gate)
+            long began = _budget.Clock.GetTimestamp();
+            while (true)
             {
-                if (Account is { } account && _uploadWaiter is not null && account.WaitingUploads.First == _uploadWaiter)
+                await client.WaitAsync(SlowClientTimeout / 10, _budget.Clock)
+                    .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                TimeSpan now = _budget.Clock.GetElapsedTime(began);
+                if (waited + now >= SlowClientTimeout)
                 {
-                    account.Holders.FirstOrDefault(holder => holder.UploadBytes > 0 && holder.IsLongAgo(holder.PartialFrameSince))
-                        ?.Evict(isShed: false);
-                    _budget.GrantLeases();
+                    GiveWay(use, toOwnTenant: stalled + now >= SlowClientTimeout);
                 }
-            }
-        }
 
-        /// <summary>Who waits for a lease: this tenant, or another tenant that has none.</summary>
-        public (bool SameTenant, bool OtherTenant) WhoWaits()
-        {
-            lock (_budget._gate)
-            {
-                return (Account?.Waiting.Count > 0,
-                    _budget._waitingAccounts.Any(each => each.Waiting.Count > 0 && each.Usage[MemoryUse.Leased] == 0));
+                if (client.IsCompleted)
+                {
+                    return now;
+                }
             }
         }
 
@@ -292,6 +295,19 @@ public sealed partial class ByteBudget
                 Book(use, bytes);
                 Book(MemoryUse.Buffered, (Usage[use] == 0 ? 0 : _lastBytes) - Usage[MemoryUse.Buffered]);
                 MoveTo(Usage[use] == 0 || _isEvicted ? null : _tenant);
+            }
+        }
+
+        private void GiveWay(MemoryUse use, bool toOwnTenant)
+        {
+            lock (_budget._gate)
+            {
+                if (Account is { } own && _budget._waitingAccounts.Any(
+                    account => account.LineOf(use).Count > 0 && (account == own ? toOwnTenant : account.Usage[use] == 0)))
+                {
+                    Evict(isShed: false);
+                    _budget.GrantLeases();
+                }
             }
         }
 

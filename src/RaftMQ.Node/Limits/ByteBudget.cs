@@ -13,6 +13,9 @@ public sealed partial class ByteBudget(long limit, TimeProvider clock)
     /// <summary>How many connections a tenant may open under pressure. Consumers and operators must still get in.</summary>
     public const int MaxConnectionsUnderPressure = 32;
 
+    /// <summary>How long a slow client may keep a lease while another connection waits for one.</summary>
+    public static readonly TimeSpan SlowClientTimeout = TimeSpan.FromSeconds(5);
+
     /// <summary>A client is stalled if the node has waited this long for it to read, or to complete a frame.</summary>
     private static readonly TimeSpan StallTime = TimeSpan.FromSeconds(1);
 
@@ -180,6 +183,8 @@ public sealed partial class ByteBudget(long limit, TimeProvider clock)
 
         /// <summary>A line of their own, because a slow upload must not delay deliveries.</summary>
         public LinkedList<Waiter> WaitingUploads { get; } = [];
+
+        public LinkedList<Waiter> LineOf(MemoryUse use) => use == MemoryUse.Leased ? Waiting : WaitingUploads;
     }
 
     internal sealed record Waiter(Holder Holder, long Bytes, MemoryUse Use)

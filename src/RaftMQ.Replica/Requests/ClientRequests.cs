@@ -359,6 +359,10 @@ internal sealed class ClientRequests(
             // The queue is empty, because other consumers received the messages first.
             PollOrEnd(operation);
         }
+        else if (operation.Request.SkipsContents)
+        {
+            EndWith(operation, Array.ConvertAll(operation.Received, delivery => new ReceivedMessage(delivery, default)));
+        }
         else if (operation.BodyReservation?.Reserve(operation.Received.Sum(delivery => delivery.Message.Length)) is { } limit)
         {
             // There is no memory for the payloads. If the request has a key, its messages stay reserved for a retry. The request

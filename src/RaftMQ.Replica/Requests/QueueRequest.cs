@@ -49,6 +49,9 @@ public readonly record struct QueueRequest
     /// </summary>
     public QueueName? ReceivesFrom { get; private init; }
 
+    /// <summary>Whether a receive returns its messages without contents, because the caller loads them when it sends.</summary>
+    public bool SkipsContents { get; init; }
+
     /// <summary>The id of the queue of a settle request; otherwise 0.</summary>
     internal uint SettledQueue { get; private init; }
 

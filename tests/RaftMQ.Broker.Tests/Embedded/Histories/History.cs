@@ -92,6 +92,7 @@ internal sealed class History(int seed, EmbeddedBroker broker, Ledger ledger) : 
             await publishers.WaitAsync(Aborted);
         }
 
+        await Task.WhenAll(broker.Nodes.Select(FlushAsync));
         await Eventually.TrueAsync(async () => consumers.IsCompleted || await IsSettledAsync(), () => "messages stay unsettled");
         List<int> stored = await http.ReadAsync(_random, follows: false);
         await Eventually.TrueAsync(() => AmqpOffset == stored.Count, () => $"the AMQP reader stays at the offset {AmqpOffset}");
@@ -112,6 +113,18 @@ internal sealed class History(int seed, EmbeddedBroker broker, Ledger ledger) : 
         await channel.QueueBindAsync(Queue, Exchange, "");
         await channel.QueueBindAsync(Stream, Exchange, "");
     }
+
+    /// <summary>
+    /// A node that was cut off still sends the publishes of its lost clients. A later write through this node follows them.
+    /// </summary>
+    private static Task FlushAsync(EmbeddedNode node) => Eventually.TrueAsync(
+        async () =>
+        {
+            using var client = new HttpClient();
+            using HttpResponseMessage created = await client.PutAsync(new Uri(node.HttpUri, $"/v1/queues/of-{node.Id}"), null);
+            return created.IsSuccessStatusCode;
+        },
+        () => $"node {node.Id} accepts no write");
 
     private Task StartAll(params Func<Random, Task>[] clients) => Task.WhenAll(
         [.. clients.Select(client => (client, random: new Random(_random.Next())))

@@ -56,7 +56,7 @@ public sealed class GreedyClientTests : IAsyncDisposable
         }
 
         _node.Access.Memory.BytesOf(MemoryUse.Leased).ShouldBe(FiveListsBytes);
-        (await _node.Clock.AdvanceUntilAsync(_node.As(waiting).Get("/v1/queues"), MeteredConnection.SlowClientTimeout))
+        (await _node.Clock.AdvanceUntilAsync(_node.As(waiting).Get("/v1/queues"), ByteBudget.SlowClientTimeout))
             .Status.ShouldBe(200);
     }
 
