@@ -427,6 +427,9 @@ internal sealed class AmqpConnection : IConnectedClient, IDisposable
         {
             // The client has disconnected.
         }
+
+        // Free an incomplete frame now. Its lease has ended, and the end of the session takes a commit.
+        await input.CompleteAsync();
     }
 
     private void AbortAfter(int milliseconds) =>

@@ -158,12 +158,12 @@ public class BrokerSession
         if (_retries is { Count: > 0 } earlier)
         {
             // The end of a session must not overtake its acknowledgements.
-            await earlier.Add(request, cancelled, untilMs);
+            await earlier.AddAsync(request, cancelled, untilMs);
         }
         else if (MustRetry(await SubmitAsync(request, CancellationToken.None, cancelled)))
         {
             Interlocked.CompareExchange(ref _retries, _retries ?? new RetryQueue(this), null);
-            _ = _retries.Add(request, cancelled, untilMs);
+            _ = _retries.AddAsync(request, cancelled, untilMs);
         }
     }
 

@@ -17,7 +17,7 @@ internal sealed class RetryQueue(BrokerSession session)
 
     /// <inheritdoc cref="BrokerSession.SubmitWithRetryAsync" path="/param"/>
     /// <returns>A task that completes when all requests are executed, or when an attempt has failed.</returns>
-    public Task Add(in QueueRequest request, IDeliveryTarget? cancelled, long untilMs)
+    public Task AddAsync(in QueueRequest request, IDeliveryTarget? cancelled, long untilMs)
     {
         var retry = new Retry(request with { MayLinger = false }, cancelled, untilMs);
         CountMemory(retry, 1);
