@@ -98,8 +98,9 @@ public sealed class RaftNode : IQueueService, IAsyncDisposable, IPeerEvents
             });
         }
 
-        ReceivedBytes? reservation = request is { Kind: OperationKind.Receive, Client.Connection: ByteBudget.Holder holder }
-            ? new ReceivedBytes(holder) : null;
+        ReceivedBytes? reservation =
+            request is { Kind: OperationKind.Receive, SkipsContents: false, Client.Connection: ByteBudget.Holder holder }
+                ? new ReceivedBytes(holder) : null;
         var operation = new PendingOperation(request) { BodyReservation = reservation, Consumer = consumer };
         ValueTask<OperationResult> result =
             request.Reservation is null ? PostLimitedAsync(operation, bytes, cancellation) : PostAsync(operation, cancellation);

@@ -60,6 +60,9 @@ internal sealed class AmqpChannel
     /// <inheritdoc cref="PublishMethods.HasPendingConfirms"/>
     public bool HasPendingConfirms => _publishes.HasPendingConfirms;
 
+    /// <summary>The latest <c>basic.get</c> that has found a message. A close waits until its reply is written.</summary>
+    public GetReply? LastGet { get; set; }
+
     private bool HoldsTooMuch => Memory.IsScarce && Unsettled.Count >= AmqpConsumer.Window;
 
     /// <inheritdoc cref="PublishMethods.CountTick"/>
@@ -129,6 +132,7 @@ internal sealed class AmqpChannel
         AmqpMethod method = ArgumentReader.MethodOf(frame);
         if (method is AmqpMethod.ChannelClose or AmqpMethod.ChannelCloseOk)
         {
+            await Connection.WhenWrittenAsync(LastGet);
             await EndAsync();
             if (method == AmqpMethod.ChannelClose)
             {
@@ -292,6 +296,7 @@ internal sealed class AmqpChannel
     /// <summary>Executes a method after all earlier settlements and publishes.</summary>
     private async ValueTask HandleInOrderAsync(AmqpMethod method, ReadOnlyMemory<byte> payload)
     {
+        await Connection.WhenWrittenAsync(LastGet is { HasBegun: true } ? LastGet : null);
         Settlements.Send();
         if (!await _publishes.Publisher.FlushAsync())
         {

@@ -299,9 +299,23 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues)
         reader.Short();
         (QueueName queue, bool needsNoAck) = (queues.Named(reader.ShortBytes()), reader.Octet() != 0);
         var options = new ReceiveOptions(MaxMessages: 1) { SettleWith = needsNoAck ? SettleOutcome.Accept : null };
-        Task get = channel.Session.Messages.ReceiveAsync(
-            queue, options, received => new GetReply(channel, queue, needsNoAck, received.Ready).SendAsync(received.Messages));
+        Task get = channel.Session.Messages.ReceiveAsync(queue, options, SendAsync);
         await channel.Connection.ExecuteAsync(get, $"queue '{queue}'");
+
+        Task SendAsync(ReceiveResult received)
+        {
+            if (received.Messages is [var message])
+            {
+                channel.LastGet = new GetReply(channel, queue, needsNoAck, received.Ready);
+                channel.LastGet.Send(message.Delivery);
+            }
+            else
+            {
+                channel.Reply(AmqpMethod.BasicGetEmpty, writer => writer.Octet(0));
+            }
+
+            return Task.CompletedTask;
+        }
     }
 
     /// <summary>Handles <c>basic.recover</c>: returns all messages that the client has not settled to their queues.</summary>

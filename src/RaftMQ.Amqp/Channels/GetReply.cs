@@ -13,21 +13,13 @@ internal sealed class GetReply(AmqpChannel channel, QueueName queue, bool needsN
 
     public DeliveryFrames Frames => new(channel, ConsumerTag: null, ready);
 
-    /// <summary>Completes when the reply is written, so that a later method cannot end the channel before that.</summary>
-    public async Task SendAsync(IReadOnlyList<ReceivedMessage> messages)
-    {
-        if (messages is not [var message])
-        {
-            channel.Reply(AmqpMethod.BasicGetEmpty, writer => writer.Octet(0));
-            return;
-        }
+    /// <summary>Whether the client may have seen the reply.</summary>
+    public bool HasBegun { get; private set; }
 
-        channel.Connection.Outbox.Send(new ConsumerMessage(this, message.Delivery), payload: default);
-        while (!_written.Task.IsCompleted && await channel.Session.WaitUnreadAsync(_written.Task))
-        {
-            // The loop condition does the waiting.
-        }
-    }
+    /// <summary>Completes when the socket has the reply, and the acknowledgement of <c>no-ack</c> is submitted.</summary>
+    public Task Written => _written.Task;
+
+    public void Send(in Delivery delivery) => channel.Connection.Outbox.Send(new ConsumerMessage(this, delivery), default);
 
     public DeliveryReceipt ReceiptOf(in Delivery delivery) => new(delivery.Queue, ReceivedMessage.ReceiptOf(delivery));
 
@@ -36,6 +28,7 @@ internal sealed class GetReply(AmqpChannel channel, QueueName queue, bool needsN
 
     public bool Begin(ConsumerMessage message, FrameWriter frames)
     {
+        HasBegun = true;
         if (channel.HasEnded)
         {
             message.ReturnUnseen();
@@ -52,13 +45,13 @@ internal sealed class GetReply(AmqpChannel channel, QueueName queue, bool needsN
         return hasBody;
     }
 
-    /// <summary>The reader submits the acknowledgement of <c>no-ack</c>, so that it can join the next request.</summary>
     public void OnAllWritten(bool isWritten)
     {
-        _written.SetResult();
-        if (channel.HasEnded)
+        if (needsNoAck)
         {
-            channel.Settlements.Send();
+            channel.Settlements.Send(maxLingering: 1);
         }
+
+        _written.SetResult();
     }
 }

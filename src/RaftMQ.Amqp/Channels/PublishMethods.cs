@@ -15,6 +15,8 @@ internal sealed class PublishMethods : IPublishListener
     /// <summary>The size of <see cref="_head"/>. Exchange and routing key always fit.</summary>
     private const int HeadBytes = 1_024;
 
+    private static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(100);
+
     /// <summary>The refusals of a publish that are the client's fault, and close its channel.</summary>
     private static readonly Reason[] ChannelErrors =
         [Reason.NoSuchExchange, Reason.InternalExchange, Reason.MessageTooLarge, Reason.TooMuchWork, Reason.BadValue];
@@ -294,6 +296,9 @@ internal sealed class PublishMethods : IPublishListener
             // A paused publisher must not keep its lease: a worker may wait for it, with acknowledgements behind its publish.
             EndUpload();
             await Publisher.WaitAsync();
+
+            // The lease itself may be what stops the tenant, so the next attempt must not follow at once.
+            await connection.Session.WaitUnreadAsync(Task.Delay(RetryInterval, connection.Clock));
             _uploadBytes = await connection.BeginUploadAsync(bytes);
         }
     }

@@ -24,6 +24,9 @@ internal sealed class AmqpConnection : IConnectedClient, IDisposable
     /// <summary>Aborts a client that takes too long to log in or to disconnect.</summary>
     private readonly ITimer _deadline;
 
+    /// <summary>The loop of the outbox.</summary>
+    private Task _sending = Task.CompletedTask;
+
     /// <summary>Completes when the node's <c>connection.close</c> is in the outbox.</summary>
     private Task _closing = Task.CompletedTask;
 
@@ -100,7 +103,7 @@ internal sealed class AmqpConnection : IConnectedClient, IDisposable
     /// <param name="stopping">Cancelled when the node accepts no more clients.</param>
     public async Task RunAsync(CancellationToken stopping)
     {
-        Task sending = SendAsync();
+        _sending = SendAsync();
         using CancellationTokenRegistration stop =
             stopping.Register(() => Close(new AmqpException(ReplyCode.ConnectionForced, Refusals.Stopping)));
         try
@@ -126,7 +129,7 @@ internal sealed class AmqpConnection : IConnectedClient, IDisposable
         }
         finally
         {
-            await EndAsync(sending);
+            await EndAsync();
         }
     }
 
@@ -166,6 +169,10 @@ internal sealed class AmqpConnection : IConnectedClient, IDisposable
             return false;
         }
     }
+
+    /// <summary>Lets the reader wait until a reply is written, or nothing more can be.</summary>
+    public Task WhenWrittenAsync(GetReply? reply) => reply is { Written.IsCompleted: false }
+        ? _frames.WaitForClientAsync(Task.WhenAny(reply.Written, _sending)) : Task.CompletedTask;
 
     /// <inheritdoc cref="FrameReader.BeginUploadAsync"/>
     public ValueTask<long> BeginUploadAsync(long bytes) => _frames.BeginUploadAsync(bytes);
@@ -344,7 +351,7 @@ internal sealed class AmqpConnection : IConnectedClient, IDisposable
         Outbox.Send(reason.ToCloseFrame(0, reason.Method));
     }
 
-    private async Task EndAsync(Task sending)
+    private async Task EndAsync()
     {
         Task lingering = LingerAsync();
         if (_listed is not null)
@@ -370,7 +377,7 @@ internal sealed class AmqpConnection : IConnectedClient, IDisposable
             // The outbox first returns the unsent messages, so that they do not count as failed deliveries.
             await Task.WhenAll(_frames.Channels.Select(channel => channel.StopDeliveriesAsync()));
             CompleteOutbox();
-            await sending.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await _sending.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
         if (_listed is not null)
@@ -385,7 +392,7 @@ internal sealed class AmqpConnection : IConnectedClient, IDisposable
         }
 
         CompleteOutbox();
-        await Task.WhenAll(sending, lingering).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await Task.WhenAll(_sending, lingering).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
     private void CompleteOutbox()

@@ -49,7 +49,7 @@ internal sealed class FrameReader(PipeReader input, AmqpConnection connection)
     public int Reads => _reads;
 
     /// <summary>Whether the node waits for the client to send or to read. False while the node waits for the cluster.</summary>
-    public bool WaitsForClient => _isWaiting || _memory.BlockedSince != 0 || !connection.Outbox.WhenSpaceAsync().IsCompleted;
+    public bool WaitsForClient => _isWaiting || !connection.Outbox.WhenSpaceAsync().IsCompleted;
 
     /// <summary>Serves an open connection until the client closes it or disconnects.</summary>
     /// <exception cref="AmqpException">An error closes the connection.</exception>
@@ -136,6 +136,14 @@ internal sealed class FrameReader(PipeReader input, AmqpConnection connection)
         return isRefused ? throw Refusals.Of(_memory) : _memory.UploadBytes;
     }
 
+    /// <summary>Awaits something that only the client can cause. Its heartbeat timeout applies meanwhile.</summary>
+    public async Task WaitForClientAsync(Task client)
+    {
+        _isWaiting = true;
+        await client;
+        _isWaiting = false;
+    }
+
     /// <summary>
     /// Frees the channels of an ended session. Their quota bounds their memory, so both end together, also if the socket stays.
     /// </summary>
@@ -169,11 +177,12 @@ internal sealed class FrameReader(PipeReader input, AmqpConnection connection)
                 {
                     _memory.PartialFrameSince = 0;
                     await TimeSlices.YieldAsync();
-                    ValueTask<bool> handled = handle(frame);
+                    Task<bool> handled = handle(frame).AsTask();
                     if (!handled.IsCompleted)
                     {
                         // Count the payload twice more: it may have been copied out of the buffer, and again into a request.
                         Count(readBytes + (2 * frame.Payload.Length));
+                        await (frame.Type == FrameType.Method ? WaitWithUploadAsync(handled) : Task.CompletedTask);
                     }
 
                     goesOn = await handled;
@@ -198,6 +207,7 @@ internal sealed class FrameReader(PipeReader input, AmqpConnection connection)
             if (!sent.IsCompleted)
             {
                 Count(readBytes);
+                await WaitWithUploadAsync(sent);
             }
 
             await sent;
@@ -217,12 +227,21 @@ internal sealed class FrameReader(PipeReader input, AmqpConnection connection)
     private async ValueTask<ReadResult> ReadUploadAsync()
     {
         Task<ReadResult> reading = input.ReadAsync().AsTask();
-        TimeSpan waited = _sinceProgress.Waited;
-        waited += await _memory.WaitForClientAsync(reading, MemoryUse.Uploading, waited, stalled: waited);
+        await WaitWithUploadAsync(reading);
         ReadResult read = await reading;
-        long bytes = _sinceProgress.Bytes + read.Buffer.Length - _restBytes;
-        _sinceProgress = bytes < ProgressBytes ? (bytes, waited) : default;
+        _sinceProgress.Bytes += read.Buffer.Length - _restBytes;
+        _sinceProgress = _sinceProgress.Bytes < ProgressBytes ? _sinceProgress : default;
         return read;
+    }
+
+    /// <summary>While an upload waits for its client, or for another method of this client, its lease must give way.</summary>
+    private async Task WaitWithUploadAsync(Task task)
+    {
+        if (_memory.UploadBytes > 0)
+        {
+            TimeSpan waited = _sinceProgress.Waited;
+            _sinceProgress.Waited = waited + await _memory.WaitForClientAsync(task, MemoryUse.Uploading, waited, stalled: waited);
+        }
     }
 
     private void EndFrameUpload()
@@ -288,6 +307,11 @@ internal sealed class FrameReader(PipeReader input, AmqpConnection connection)
         {
             case AmqpMethod.ConnectionClose or AmqpMethod.ConnectionCloseOk:
                 LastMethod = method;
+                foreach (AmqpChannel channel in Channels)
+                {
+                    await connection.WhenWrittenAsync(channel.LastGet);
+                }
+
                 return false;
             case var _ when connection.HasEnded:
                 return true;
@@ -376,7 +400,7 @@ internal sealed class FrameReader(PipeReader input, AmqpConnection connection)
 
     private void OnPartialFrame(long bytes)
     {
-        if (bytes > 0 && _memory.PartialFrameSince == 0)
+        if (bytes + _memory.UploadBytes > 0 && _memory.PartialFrameSince == 0)
         {
             _memory.PartialFrameSince = connection.Clock.GetTimestamp();
         }

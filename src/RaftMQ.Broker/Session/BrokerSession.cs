@@ -155,9 +155,9 @@ public class BrokerSession
     internal async Task SubmitWithRetryAsync(
         QueueRequest request, IDeliveryTarget? cancelled = null, long untilMs = long.MaxValue)
     {
-        if (_retries is { Count: > 0 } earlier)
+        if (request.Kind is OperationKind.EndSession or OperationKind.Cancel && _retries is { Count: > 0 } earlier)
         {
-            // The end of a session must not overtake its acknowledgements.
+            // These return the unsettled messages, so they must not overtake an acknowledgement that is being repeated.
             await earlier.AddAsync(request, cancelled, untilMs);
         }
         else if (MustRetry(await SubmitAsync(request, CancellationToken.None, cancelled)))

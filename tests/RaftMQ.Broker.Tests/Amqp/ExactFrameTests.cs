@@ -73,9 +73,10 @@ public sealed class ExactFrameTests
         frames.Add(1, AmqpMethod.BasicQos, 0u, (ushort)Prefetch, (byte)0);
         frames.Add(1, AmqpMethod.BasicConsume, (ushort)0, "a", "me", (byte)0, default(FieldTable));
         frames.Add(1, AmqpMethod.BasicGet, (ushort)0, "a", (byte)0);
+        frames.Add(1, AmqpMethod.QueueDeclare, (ushort)0, "done", (byte)0, default(FieldTable));
         await client.SendAsync(frames.Written);
         await TestCluster.EventuallyAsync(() =>
-            cluster.Node.ReadAsync(state => state.FindQueue(QueueName.Of("a")), default).AsTask().Result.Value?.Held > Prefetch);
+            cluster.Node.ReadAsync(state => state.FindQueue(QueueName.Of("done")), default).AsTask().Result.Value is not null);
 
         new ArgumentReader((await client.ReadAsync(AmqpMethod.BasicGetOk)).Arguments).LongLong().ShouldBe(Prefetch + 1UL);
     }
