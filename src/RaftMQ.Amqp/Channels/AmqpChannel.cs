@@ -134,6 +134,13 @@ internal sealed class AmqpChannel
         {
             await Connection.WhenWrittenAsync(LastGet);
             await EndAsync();
+            if (LastGet is not null)
+            {
+                // The reply may have begun while the node was closing the channel.
+                ReturnAll();
+                Settlements.Send();
+            }
+
             if (method == AmqpMethod.ChannelClose)
             {
                 Reply(AmqpMethod.ChannelCloseOk);
@@ -296,7 +303,8 @@ internal sealed class AmqpChannel
     /// <summary>Executes a method after all earlier settlements and publishes.</summary>
     private async ValueTask HandleInOrderAsync(AmqpMethod method, ReadOnlyMemory<byte> payload)
     {
-        await Connection.WhenWrittenAsync(LastGet is { HasBegun: true } ? LastGet : null);
+        bool mayTakeMessage = method is AmqpMethod.QueueDelete or AmqpMethod.BasicCancel or AmqpMethod.BasicRecover;
+        await Connection.WhenWrittenAsync(mayTakeMessage || LastGet is { HasBegun: true } ? LastGet : null);
         Settlements.Send();
         if (!await _publishes.Publisher.FlushAsync())
         {

@@ -3,6 +3,9 @@ namespace RaftMQ.Amqp.Channels;
 /// <summary>The reply to one <c>basic.get</c>. Its message takes the same way through the outbox as that of a consumer.</summary>
 internal sealed class GetReply(AmqpChannel channel, QueueName queue, bool needsNoAck, uint ready) : IRecipient
 {
+    /// <summary>The memory of this object and its task. It counts as a reply, so unread replies stop further gets.</summary>
+    private const int ObjectBytes = 200;
+
     private readonly TaskCompletionSource _written = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     public AmqpChannel Channel => channel;
@@ -19,7 +22,11 @@ internal sealed class GetReply(AmqpChannel channel, QueueName queue, bool needsN
     /// <summary>Completes when the socket has the reply, and the acknowledgement of <c>no-ack</c> is submitted.</summary>
     public Task Written => _written.Task;
 
-    public void Send(in Delivery delivery) => channel.Connection.Outbox.Send(new ConsumerMessage(this, delivery), default);
+    public void Send(in Delivery delivery)
+    {
+        channel.Connection.Outbox.Send(new ConsumerMessage(this, delivery), payload: default);
+        channel.Connection.Outbox.CountUntilSent(ObjectBytes + queue.Utf8.Length);
+    }
 
     public DeliveryReceipt ReceiptOf(in Delivery delivery) => new(delivery.Queue, ReceivedMessage.ReceiptOf(delivery));
 

@@ -41,7 +41,7 @@ internal sealed class PublishMethods : IPublishListener
     private byte[] _parts = [];
 
     /// <summary>A large body waits for its memory in advance. Any other body in several frames reserves its buffer.</summary>
-    private long _uploadBytes;
+    private Upload? _upload;
     private int _reservedBytes;
     private int _size;
     private int _received;
@@ -133,19 +133,11 @@ internal sealed class PublishMethods : IPublishListener
             return _received == 0 && _properties.Length <= HeadBytes ? ValueTask.CompletedTask : CheckPermissionAsync();
         }
 
-        if (_uploadBytes > 0 && Publisher.MustWait)
-        {
-            // The pause has begun during the upload. The body waits without the lease.
-            EndUpload();
-            _channel.Memory.Reserve(_size);
-            _reservedBytes = _size;
-        }
-
         _next = FrameType.Method;
         NewMessage message = ToMessage();
         ReleaseProperties();
         (_exchange, _routingKey, _body) = (default, default, default);
-        return _reservedBytes + _uploadBytes + _parts.Length == 0 ? PublishAsync(message) : SendPartsAsync(PublishAsync(message));
+        return _upload is null && _parts.Length == 0 ? PublishAsync(message) : SendPartsAsync(PublishAsync(message));
     }
 
     /// <summary>Releases the memory of large properties, and of a body in several frames.</summary>
@@ -290,23 +282,23 @@ internal sealed class PublishMethods : IPublishListener
         await CheckPermissionAsync();
         AmqpConnection connection = _channel.Connection;
         long bytes = _size + (FrameReader.FrameCopies * Math.Min(_size, connection.MaxFrameBytes));
-        _uploadBytes = await connection.BeginUploadAsync(bytes);
+        _upload = await connection.BeginUploadAsync(bytes);
         while (Publisher.MustWait && !((IConnectedClient)connection).IsDisconnected)
         {
-            // A paused publisher must not keep its lease: a worker may wait for it, with acknowledgements behind its publish.
+            // The pause has begun during the wait. The body stays in the socket, and needs no memory yet.
             EndUpload();
             await Publisher.WaitAsync();
 
             // The lease itself may be what stops the tenant, so the next attempt must not follow at once.
             await connection.Session.WaitUnreadAsync(Task.Delay(RetryInterval, connection.Clock));
-            _uploadBytes = await connection.BeginUploadAsync(bytes);
+            _upload = await connection.BeginUploadAsync(bytes);
         }
     }
 
     private void EndUpload()
     {
-        _channel.Connection.Memory.Add(-_uploadBytes, MemoryUse.Uploading);
-        _uploadBytes = 0;
+        _upload?.End();
+        _upload = null;
     }
 
     private void BeginBody(ReadOnlyMemory<byte> header)
@@ -375,7 +367,7 @@ internal sealed class PublishMethods : IPublishListener
         {
             // Allocate in proportion to the bytes that have arrived. Otherwise a few bytes could cause megabytes of garbage.
             byte[] larger = ByteBuffers.Rent((int)Math.Min(_size, 8L * (_received + part.Length)));
-            if (_uploadBytes == 0)
+            if (_upload is null)
             {
                 _channel.Memory.Reserve(larger.Length - _reservedBytes);
                 _reservedBytes = larger.Length;

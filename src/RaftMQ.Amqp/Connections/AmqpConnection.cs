@@ -175,7 +175,7 @@ internal sealed class AmqpConnection : IConnectedClient, IDisposable
         ? _frames.WaitForClientAsync(Task.WhenAny(reply.Written, _sending)) : Task.CompletedTask;
 
     /// <inheritdoc cref="FrameReader.BeginUploadAsync"/>
-    public ValueTask<long> BeginUploadAsync(long bytes) => _frames.BeginUploadAsync(bytes);
+    public ValueTask<Upload> BeginUploadAsync(long bytes) => _frames.BeginUploadAsync(bytes);
 
     /// <param name="what">The subject of the request, for example "queue 'a'".</param>
     public AmqpException RefusalOf(Problem problem, string what) =>
@@ -232,8 +232,9 @@ internal sealed class AmqpConnection : IConnectedClient, IDisposable
         }
     }
 
-    void IConnectedClient.SendSettlements()
+    void IConnectedClient.OnUnread()
     {
+        _frames.GiveUpLease();
         foreach (AmqpChannel channel in _frames.Channels)
         {
             channel.SendSettlements();

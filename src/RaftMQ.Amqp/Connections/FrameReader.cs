@@ -30,7 +30,10 @@ internal sealed class FrameReader(PipeReader input, AmqpConnection connection)
     private long _countedBytes;
 
     /// <summary>The upload of a large frame that belongs to no large body.</summary>
-    private long _frameUploadBytes;
+    private Upload? _ofFrame;
+
+    /// <summary>The latest upload. No other one can have a lease.</summary>
+    private Upload? _latest;
 
     /// <summary>The bytes that the last read has left, and what has arrived and been waited since the last progress.</summary>
     private long _restBytes;
@@ -116,13 +119,12 @@ internal sealed class FrameReader(PipeReader input, AmqpConnection connection)
     /// Backpressure: waits for the memory of a large frame or body, which stays in the socket meanwhile. The connection must
     /// have no other upload, because two such connections could wait for each other.
     /// </summary>
-    /// <returns>The bytes to free as <see cref="MemoryUse.Uploading"/>.</returns>
     /// <exception cref="AmqpException">The connection is evicted, or has waited <see cref="AmqpOptions.PublishMs"/>.</exception>
-    public async ValueTask<long> BeginUploadAsync(long bytes)
+    public async ValueTask<Upload> BeginUploadAsync(long bytes)
     {
         // Nothing that is collected may wait for this lease, and the lease must not wait for the window.
         await SendCollectedAsync();
-        (_memory.PartialFrameSince, _sinceProgress) = (0, default);
+        (_memory.PartialFrameSince, _sinceProgress, _latest) = (0, default, null);
         long untilMs = connection.Clock.NowMs() + connection.Options.PublishMs;
         Task lease = _memory.LeaseAsync(bytes, MemoryUse.Uploading);
         while (!lease.IsCompleted && connection.Clock.NowMs() < untilMs && await connection.Session.WaitUnreadAsync(lease))
@@ -133,8 +135,11 @@ internal sealed class FrameReader(PipeReader input, AmqpConnection connection)
         // A client that has disconnected gets no lease. Only the bytes that it has sent already are still read.
         _memory.CancelLease(MemoryUse.Uploading);
         bool isRefused = _memory.IsEvicted || (_memory.UploadBytes == 0 && connection.Clock.NowMs() >= untilMs);
-        return isRefused ? throw Refusals.Of(_memory) : _memory.UploadBytes;
+        return isRefused ? throw Refusals.Of(_memory) : _latest = new Upload(_memory, _memory.UploadBytes);
     }
+
+    /// <inheritdoc cref="Upload.GiveUpLease"/>
+    public void GiveUpLease() => _latest?.GiveUpLease();
 
     /// <summary>Awaits something that only the client can cause. Its heartbeat timeout applies meanwhile.</summary>
     public async Task WaitForClientAsync(Task client)
@@ -182,7 +187,7 @@ internal sealed class FrameReader(PipeReader input, AmqpConnection connection)
                     {
                         // Count the payload twice more: it may have been copied out of the buffer, and again into a request.
                         Count(readBytes + (2 * frame.Payload.Length));
-                        await (frame.Type == FrameType.Method ? WaitWithUploadAsync(handled) : Task.CompletedTask);
+                        await (_memory.BlockedSince != 0 ? WaitWithUploadAsync(handled) : Task.CompletedTask);
                     }
 
                     goesOn = await handled;
@@ -207,13 +212,13 @@ internal sealed class FrameReader(PipeReader input, AmqpConnection connection)
             if (!sent.IsCompleted)
             {
                 Count(readBytes);
-                await WaitWithUploadAsync(sent);
+                await (_memory.BlockedSince != 0 ? WaitWithUploadAsync(sent) : Task.CompletedTask);
             }
 
             await sent;
-            if (nextBytes > _memory.FixedBytes && _memory.UploadBytes == 0 && connection.Session is not null)
+            if (nextBytes > _memory.FixedBytes && _memory.UploadBytes == 0 && _ofFrame is null && connection.Session is not null)
             {
-                _frameUploadBytes = await BeginUploadAsync(FrameCopies * nextBytes);
+                _ofFrame = await BeginUploadAsync(FrameCopies * nextBytes);
             }
 
             OnPartialFrame(goesOn ? restBytes : 0);
@@ -234,20 +239,21 @@ internal sealed class FrameReader(PipeReader input, AmqpConnection connection)
         return read;
     }
 
-    /// <summary>While an upload waits for its client, or for another method of this client, its lease must give way.</summary>
+    /// <summary>While an upload waits for its client to send or to read, its lease must give way.</summary>
     private async Task WaitWithUploadAsync(Task task)
     {
         if (_memory.UploadBytes > 0)
         {
             TimeSpan waited = _sinceProgress.Waited;
-            _sinceProgress.Waited = waited + await _memory.WaitForClientAsync(task, MemoryUse.Uploading, waited, stalled: waited);
+            waited += await _memory.WaitForClientAsync(task, MemoryUse.Uploading, waited, stalled: waited);
+            _sinceProgress.Waited = waited;
         }
     }
 
     private void EndFrameUpload()
     {
-        _memory.Add(-_frameUploadBytes, MemoryUse.Uploading);
-        _frameUploadBytes = 0;
+        _ofFrame?.End();
+        _ofFrame = null;
     }
 
     private async ValueTask SendCollectedAsync()

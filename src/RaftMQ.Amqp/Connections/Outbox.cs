@@ -227,6 +227,11 @@ internal sealed class Outbox(ByteBudget.Holder memory)
             {
                 _taken.Add(next);
                 bytes += next is ConsumerMessage message ? message.Length : ((Reply)next).Frames.Length;
+                if (next is ConsumerMessage { Recipient: GetReply })
+                {
+                    // The client's next method waits until this batch is written.
+                    break;
+                }
             }
 
             if (_waiting.Capacity > 2 * MaxAtOnce && _waiting.Count < _waiting.Capacity / 4)

@@ -27,7 +27,7 @@ internal static class PropertyBytes
             return properties;
         }
 
-        properties = delivery.Origin is { Deaths.Count: > 0 } ? With(properties, Expiration, []) : properties;
+        properties = DeliveryHeaders.KeepsExpiration(delivery) ? properties : With(properties, Expiration, []);
         return With(properties, Headers, DeliveryHeaders.Of(read, delivery).Encoded.Span);
     }
 

@@ -6,8 +6,8 @@ namespace RaftMQ.Broker.Consumers;
 
 /// <summary>
 /// Collects the settlements of a client, so that many acknowledgements become one request for each queue. The settlements of one
-/// queue keep their order. A request is retried in the background. The caller gets no result, because a receipt that arrives too
-/// late is simply ignored. Thread-safe.
+/// queue keep their order, unless a request must be retried in the background. The caller gets no result, because a receipt that
+/// arrives too late is simply ignored. Thread-safe.
 /// </summary>
 public sealed class Settlements
 {

@@ -17,6 +17,9 @@ public static class DeliveryHeaders
         delivery.IsOfStream || FailuresOf(delivery) > 0 || AcquiredCountOf(delivery) > 0
         || delivery.Origin is { Deaths.Count: > 0 } or { HasMoreKeys: true } or { WasDelayed: true };
 
+    /// <summary>A dead letter loses its expiration, so that it does not expire again.</summary>
+    public static bool KeepsExpiration(in Delivery delivery) => delivery.Origin is not { Deaths.Count: > 0 };
+
     /// <summary>The headers for a consumer. Headers that the broker adds replace published headers of the same name.</summary>
     /// <param name="published">The properties of the message. The caller removes the expiration of a dead letter.</param>
     public static FieldTable Of(MessageProperties published, in Delivery delivery)

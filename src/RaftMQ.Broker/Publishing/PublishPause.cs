@@ -109,7 +109,7 @@ internal sealed class PublishPause(ConnectedSession session)
             return false;
         }
 
-        session.Client.SendSettlements();
+        session.Client.OnUnread();
         await task.WaitAsync(Tick, session.Clock).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         LastUnreadMs = session.Clock.NowMs();
         return true;

@@ -26,9 +26,10 @@ public interface IConnectedClient : IClientConnection
     void OnUnblocked();
 
     /// <summary>
-    /// Submits all collected <see cref="Settlements"/>. Called during a pause, because settling may free space.
+    /// Called by the reader while it is paused. Submits all collected <see cref="Settlements"/>, because settling may free space,
+    /// and gives up what other connections could wait for.
     /// </summary>
-    void SendSettlements();
+    void OnUnread();
 }
 
 public enum SessionEnd

@@ -110,7 +110,7 @@ internal static class MessageRoutes
         properties = !DeliveryHeaders.MayChange(message.Delivery) ? properties : properties with
         {
             Headers = DeliveryHeaders.Of(properties, message.Delivery),
-            Expiration = message.Delivery.Origin is { Deaths.Count: > 0 } ? null : properties.Expiration,
+            Expiration = DeliveryHeaders.KeepsExpiration(message.Delivery) ? properties.Expiration : null,
         };
         return new JsonObject
         {

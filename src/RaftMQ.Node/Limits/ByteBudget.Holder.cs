@@ -302,7 +302,7 @@ public sealed partial class ByteBudget
         {
             lock (_budget._gate)
             {
-                if (Account is { } own && _budget._waitingAccounts.Any(
+                if (Account is { } own && Usage[use] > 0 && _budget._waitingAccounts.Any(
                     account => account.LineOf(use).Count > 0 && (account == own ? toOwnTenant : account.Usage[use] == 0)))
                 {
                     Evict(isShed: false);

@@ -3,7 +3,6 @@ using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
 using RaftMQ.Replica.Capacity;
-using RaftMQ.Replica.Members;
 using RaftMQ.Replica.Requests;
 using RaftMQ.Storage;
 

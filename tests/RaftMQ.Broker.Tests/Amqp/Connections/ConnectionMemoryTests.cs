@@ -149,6 +149,28 @@ public sealed class ConnectionMemoryTests
     }
 
     [Fact]
+    public async Task A_reader_that_is_paused_gives_up_the_lease_of_its_upload()
+    {
+        await using TestCluster cluster = await TestCluster.StartAsync();
+        ByteBudget memory = cluster.BrokerOf(1).Memory;
+        using var client = new RawConnection(cluster);
+        FrameWriter frames = RawClient.WithChannel();
+        frames.Add(2, AmqpMethod.ChannelOpen, "");
+        frames.Add(1, AmqpMethod.BasicPublish, (ushort)0, "", "a", (byte)0);
+        frames.ContentHeader(1, [0, 0], 300_000);
+        await client.SendAsync(frames.Written);
+        await TestCluster.EventuallyAsync(() => memory.BytesOf(MemoryUse.Uploading) > 300_000);
+
+        memory.IsUnderPressure = true;
+        frames.Clear();
+        frames.Add(2, AmqpMethod.BasicPublish, (ushort)0, "", "a", (byte)0);
+        await client.SendAsync(frames.Written);
+
+        await TestCluster.EventuallyAsync(() => memory.BytesOf(MemoryUse.Uploading) == 0);
+        memory.BytesOf(MemoryUse.Incoming).ShouldBeGreaterThan(300_000);
+    }
+
+    [Fact]
     public async Task A_get_waits_while_the_node_is_overloaded()
     {
         await using TestCluster cluster = await StartAsync();
