@@ -69,6 +69,8 @@ public static class HttpLimits
     // Space for braces, field names, white space, and a few unknown fields.
     private const int BodyOverheadBytes = 4 * 1024;
 
+    private const int EscapedMegabyte = (LongestEscape * 1024 * 1024) + BodyOverheadBytes;
+
     /// <summary>
     /// Returns the maximum size of a request body in bytes: the largest message and topic that the cluster accepts, fully
     /// escaped, but at most <see cref="LargestBodyBytes"/>.
@@ -85,8 +87,11 @@ public static class HttpLimits
 
     /// <summary>
     /// Returns the maximum size of a JSON body in bytes. This is <see cref="MaxBodyBytes"/>, capped at a quarter of the budget
-    /// for clients, because a body briefly needs four times its size. The cap always allows twice the largest message.
+    /// for clients, because a body briefly needs four times its size. The cap always allows twice the largest message, and a
+    /// fully escaped message of 1 MiB if that is at most half of the budget.
     /// </summary>
     public static int MaxJsonBytes(EngineLimits limits, long clientBytes) => (int)Math.Min(
-        MaxBodyBytes(limits), Math.Max(clientBytes / 4, (2L * limits.MaxMessageBytes) + BodyOverheadBytes));
+        MaxBodyBytes(limits),
+        Math.Max(
+            Math.Clamp(EscapedMegabyte, clientBytes / 4, clientBytes / 2), (2L * limits.MaxMessageBytes) + BodyOverheadBytes));
 }
