@@ -10,6 +10,7 @@ public sealed class SmallContainerTests
 {
     private const int Nodes = 3;
     private const int Messages = 100;
+    private const int NoResponse = 0;
     private const int MessageBytes = 1_000_000;
 
     private static readonly Dictionary<string, string> SmallMemory = new()
@@ -32,7 +33,10 @@ public sealed class SmallContainerTests
 
         cluster.Running.Count().ShouldBe(Nodes, cluster.Outputs());
         statuses.ShouldContain(200, cluster.Outputs());
-        statuses.ShouldBeSubsetOf([200, 429, 503, 504], cluster.Outputs());
+
+        // On a slow machine, an upload waits at the barrier for over a second. It then counts as stalled, and may be evicted.
+        bool hasEvicted = cluster.Outputs().Contains("hold their share", StringComparison.Ordinal);
+        statuses.ShouldBeSubsetOf([200, 429, 503, 504, .. hasEvicted ? [NoResponse] : (int[])[]], cluster.Outputs());
         await Eventually.TrueAsync(async () => (await leader.PublishAsync("orders", "after it")).IsDone, cluster.Outputs);
     }
 
@@ -155,19 +159,22 @@ public sealed class SmallContainerTests
         byte[] request = RawRequest.Bytes("PUT /message", Encoding.ASCII.GetBytes(body), "Content-Type: application/json");
         using var client = new TcpClient();
         await client.ConnectAsync(node.Address);
-        using var response = new StreamReader(client.GetStream());
+        NetworkStream stream = client.GetStream();
+        using var response = new StreamReader(stream);
         Task<string?> status = response.ReadLineAsync();
         await SendAsync(request.AsMemory(..^1));
         together.Join();
         await Task.WhenAny(together.AllArrived, status);
         await SendAsync(request.AsMemory(^1..));
-        return int.Parse((await status).ShouldNotBeNull().Split(' ')[1], null as IFormatProvider);
+        await ((Task)status).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return status.IsCompletedSuccessfully && await status is { } line
+            ? int.Parse(line.Split(' ')[1], null as IFormatProvider) : NoResponse;
 
         async Task SendAsync(ReadOnlyMemory<byte> bytes)
         {
             try
             {
-                await client.GetStream().WriteAsync(bytes);
+                await stream.WriteAsync(bytes);
             }
             catch (IOException)
             {
