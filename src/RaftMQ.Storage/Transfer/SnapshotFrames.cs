@@ -9,7 +9,6 @@ public static class SnapshotFrames
     /// <summary>Returns the frames in order: header, state, bodies, end.</summary>
     /// <param name="chunks">The chunks of the serialised state.</param>
     /// <param name="live">The bodies that the snapshot needs. They must exist until the last frame has been requested.</param>
-    /// <param name="read">Reads the bodies.</param>
     /// <param name="keptUpTo">
     /// Returns the entry up to which the receiver needs no bodies. The value may rise between two frames. Null to send all.
     /// </param>

@@ -7,7 +7,6 @@ namespace RaftMQ.Storage.Transfer;
 /// </summary>
 /// <param name="snapshot">The last entry of the snapshot.</param>
 /// <param name="live">The bodies that the snapshot needs. They must exist as long as this object is used.</param>
-/// <param name="read">Reads the bodies.</param>
 public sealed class SnapshotSource(IFileSystem files, LogPosition snapshot, LiveBodies live, PartReader read) : IDisposable
 {
     private readonly string _name = SnapshotName.Of(snapshot.Index.Value);

@@ -40,6 +40,18 @@ public sealed class ConnectionGateTests
     }
 
     [Fact]
+    public void A_full_port_admits_a_connection_only_if_it_can_replace_a_handshake()
+    {
+        var gate = new ConnectionGate { MaxConnections = 1, MaxHandshakes = () => 1 };
+        using ConnectionGate.Ticket first = gate.TryEnter(null)!;
+        gate.TryEnter(null).ShouldBeNull();
+
+        using ConnectionGate.Handshake anonymous = gate.BeginHandshake(null, () => { });
+
+        gate.TryEnter(null).ShouldNotBeNull();
+    }
+
+    [Fact]
     public void A_flood_from_one_address_evicts_only_its_own_handshakes()
     {
         var gate = new ConnectionGate { MaxHandshakes = () => 3 };
