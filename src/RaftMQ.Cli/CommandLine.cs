@@ -133,9 +133,8 @@ internal static class CommandLine
         }
 
         IEnumerable<Symbol> known = command.Subcommands.Concat<Symbol>(command.Options).Where(symbol => !symbol.Hidden);
-        string nearest = ConfigurationKeys.Nearest(unknown, known.Select(symbol => symbol.Name));
-        return $"`{name}` does not know \"{unknown}\""
-            + (ConfigurationKeys.IsNear(unknown, nearest) ? $"; the nearest known name is \"{nearest}\"" : "");
+        string? closest = Spelling.Closest(unknown, known.Select(symbol => symbol.Name));
+        return $"`{name}` does not know \"{unknown}\"" + (closest is null ? "" : $" (did you mean \"{closest}\"?)");
     }
 
     /// <summary>Returns the names of all missing options and arguments. The parser library would name only one of them.</summary>

@@ -34,8 +34,9 @@ internal static class EnvironmentOverrides
 
             if (setting is null)
             {
-                string nearest = ConfigurationKeys.Nearest(name, Settings.All.Select(each => each.Variable));
-                unknown.Add($"the environment variable {name} is not a variable of RaftMQ; the nearest one is {nearest}");
+                string? closest = Spelling.Closest(name, Settings.All.Select(each => each.Variable));
+                unknown.Add($"the environment variable {name} is not a variable of RaftMQ"
+                    + (closest is null ? "" : $"; did you mean {closest}?"));
                 continue;
             }
 

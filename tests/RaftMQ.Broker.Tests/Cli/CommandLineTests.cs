@@ -31,13 +31,13 @@ public sealed class CommandLineTests
     [InlineData("", "a command is missing")]
     [InlineData("bogus", "`raftmq` does not know \"bogus\"")]
     [InlineData("receive jobs --count 20", "does not know \"--count\"; see `raftmq receive --help`")]
-    [InlineData("serv --config x", "the nearest known name is \"serve\"")]
+    [InlineData("serv --config x", "(did you mean \"serve\"?)")]
     [InlineData("serve --config", "--config")]
-    [InlineData("serve --confg x", "`raftmq serve` does not know \"--confg\"; the nearest known name is \"--config\"")]
+    [InlineData("serve --confg x", "`raftmq serve` does not know \"--confg\" (did you mean \"--config\"?)")]
     [InlineData("publish jobs --priorty 5",
-        "`raftmq publish` does not know \"--priorty\"; the nearest known name is \"--priority\"")]
+        "`raftmq publish` does not know \"--priorty\" (did you mean \"--priority\"?)")]
     [InlineData("publish jobs --priorty",
-        "`raftmq publish` does not know \"--priorty\"; the nearest known name is \"--priority\"")]
+        "`raftmq publish` does not know \"--priorty\" (did you mean \"--priority\"?)")]
     [InlineData("serve --config a --log-format xml", "--log-format is text or json, not \"xml\"")]
     [InlineData("serve --config @missing.json", "@missing.json: there is no such file")]
     [InlineData("classroom", "CONFIG")]

@@ -115,7 +115,7 @@ public sealed class ServeConfigurationLoaderTests
     [InlineData("[]", "config.json: a list instead of an object")]
     [InlineData($$"""{"dataFolder": "d", {{Members}}}""", "config.json: the key \"nodeId\" is missing")]
     [InlineData($$"""{"nodeId": 1, {{Members}}}""", "config.json: the key \"dataFolder\" is missing")]
-    [InlineData("""{"nodeID": 1}""", "config.json: the key \"nodeID\" is not known; the nearest is \"nodeId\"")]
+    [InlineData("""{"nodeID": 1}""", "config.json: the key \"nodeID\" is not known; did you mean \"nodeId\"?")]
     [InlineData("""{"nodeId": 1, "nodeId": 2}""", "config.json: the key \"nodeId\" occurs twice")]
     [InlineData("""{"nodeId": "1"}""", "config.json: nodeId: a string instead of a number")]
     [InlineData("""{"nodeId": 0}""", "config.json: nodeId: 0 is not a whole number from 1 to")]
@@ -127,7 +127,7 @@ public sealed class ServeConfigurationLoaderTests
     [InlineData("""{"nodeId": 1, "members": ["a"]}""", "config.json: members[0]: a string instead of a member")]
     [InlineData("""{"members": [{"node": 1, "client": "h:1"}]}""", "config.json: members[0]: the key \"peer\" is missing")]
     [InlineData("""{"members": [{"node": 1, "adress": "h:1"}]}""",
-        "config.json: members[0]: the key \"adress\" is not known; the nearest is")]
+        "config.json: members[0]: the key \"adress\" is not known; the keys are node, client, peer")]
     [InlineData("""{"members": [{"node": 0, "client": "h:1", "peer": "h:2"}]}""",
         "config.json: members[0].node: 0 is not a whole number from 1")]
     [InlineData("""{"members": [{"node": 1, "client": 1, "peer": "h:2"}]}""",
@@ -156,7 +156,7 @@ public sealed class ServeConfigurationLoaderTests
     [InlineData("""{"clientListen": "0.0.0.0"}""", "config.json: clientListen: \"0.0.0.0\" has no port")]
     [InlineData("""{"limits": 5}""", "config.json: limits: a number instead of an object")]
     [InlineData("""{"limits": {"maxQueue": 5}}""",
-        "config.json: limits: the key \"maxQueue\" is not known; the nearest is \"maxQueues\"")]
+        "config.json: limits: the key \"maxQueue\" is not known; did you mean \"maxQueues\"?")]
     [InlineData("""{"limits": {"maxQueues": 0}}""", "config.json: limits.maxQueues: 0 is not a whole number from 1 to 1000000")]
     [InlineData("""{"limits": {"maxMessageBytes": 16777217}}""",
         "config.json: limits.maxMessageBytes: 16777217 is not a whole number from 1 to 16777216")]
@@ -295,7 +295,7 @@ public sealed class ServeConfigurationLoaderTests
 
         loaded.Warnings.Count.ShouldBe(2);
         loaded.Warnings[0]
-            .ShouldContain("RAFTMQ_LIMITS_MAXQUEUES is not a variable of RaftMQ; the nearest one is RAFTMQ_LIMITS_MAX_QUEUES");
+            .ShouldContain("RAFTMQ_LIMITS_MAXQUEUES is not a variable of RaftMQ; did you mean RAFTMQ_LIMITS_MAX_QUEUES?");
         loaded.Configuration.Node.Replica.Limits.MaxQueues.ShouldBe(30_000);
     }
 }
