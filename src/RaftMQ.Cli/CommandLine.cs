@@ -20,6 +20,7 @@ internal static class CommandLine
         root.Add(ClassroomCommand.Build());
         root.Add(ClusterCommand.Build());
         root.Add(TopCommand.Build());
+        root.Add(DiagnosisCommands.Drops());
         root.Add(ConnectionCommand.Build());
         root.Add(QueueCommand.Build());
         root.Add(ExchangeCommand.Build());

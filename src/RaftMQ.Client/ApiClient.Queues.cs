@@ -57,6 +57,19 @@ internal sealed partial class ApiClient
         SendAsync<ChangeQueueResponse>(
             new(HttpMethod.Post, $"queues/{Segment(queue)}/{(isPaused ? "pause" : "resume")}") { Key = NewKey() }, cancellation);
 
+    /// <summary>Mutes one warning about a queue or an exchange, or unmutes it.</summary>
+    /// <param name="kind">queue or exchange.</param>
+    public Task<ApiReply<EmptyResponse>> MuteAsync(
+        string kind, string name, string state, bool isMuted, CancellationToken cancellation) => SendAsync<EmptyResponse>(
+        new(isMuted ? HttpMethod.Put : HttpMethod.Delete, $"{kind}s/{Segment(name)}/muted/{Segment(state)}"), cancellation);
+
+    /// <summary>Lists the recent drops of the virtual host, or only those of a queue or an exchange.</summary>
+    public Task<ApiReply<DropListResponse>> ListDropsAsync(string? queue, string? exchange, CancellationToken cancellation)
+    {
+        string query = Parameter("queue", queue) + Parameter("exchange", exchange);
+        return SendAsync<DropListResponse>(new(HttpMethod.Get, query is "" ? "drops" : $"drops?{query[1..]}"), cancellation);
+    }
+
     /// <summary>Lists the first 1,000 AMQP consumers of a queue.</summary>
     public Task<ApiReply<ConsumerListResponse>> ListConsumersAsync(string queue, CancellationToken cancellation) =>
         SendAsync<ConsumerListResponse>(new(HttpMethod.Get, $"queues/{Segment(queue)}/consumers?limit={PageSize}"), cancellation);
@@ -132,7 +145,7 @@ internal sealed partial class ApiClient
         while (after is not null);
 
         return new ApiReply<T>(new ApiReply(ReplyKind.Done, ApiJson.ElementOf(new JsonObject { [list] = items })));
-
-        static string Parameter(string name, string? value) => value is null ? "" : $"&{name}={Uri.EscapeDataString(value)}";
     }
+
+    private static string Parameter(string name, string? value) => value is null ? "" : $"&{name}={Uri.EscapeDataString(value)}";
 }

@@ -13,6 +13,7 @@ namespace RaftMQ.Contracts;
 [JsonSerializable(typeof(ConnectionList))]
 [JsonSerializable(typeof(QueueSettingValues))]
 [JsonSerializable(typeof(QueueListResponse))]
+[JsonSerializable(typeof(DropListResponse))]
 [JsonSerializable(typeof(CreateQueueResponse))]
 [JsonSerializable(typeof(ChangeQueueResponse))]
 [JsonSerializable(typeof(MessageCountResponse))]

@@ -24,6 +24,9 @@ public sealed record Overview
     /// <summary>What is wrong, the critical problems first.</summary>
     public required IReadOnlyList<OverviewProblem> Problems { get; init; }
 
+    /// <summary>The findings about queues that are worth a look, but may be normal.</summary>
+    public required IReadOnlyList<OverviewProblem> Notices { get; init; }
+
     /// <summary>The members; empty for a user without a role.</summary>
     public required IReadOnlyList<OverviewNode> Nodes { get; init; }
 
@@ -46,8 +49,8 @@ public sealed record Overview
 public sealed record OverviewVhost(string Vhost, OverviewTotals Totals, OverviewRates? Rates);
 
 /// <summary>Something that is wrong with the cluster, a node or a queue.</summary>
-/// <param name="Severity">critical or warning.</param>
-/// <param name="Code">The kind of problem, for programs.</param>
+/// <param name="Severity">critical or warning; among the notices, notice.</param>
+/// <param name="Code">The kind of problem, for programs. For a queue or an exchange: the state of its finding.</param>
 /// <param name="Text">What is wrong.</param>
 /// <param name="Advice">What to do.</param>
 /// <param name="Node">The node that has the problem, if any.</param>
@@ -56,6 +59,9 @@ public sealed record OverviewVhost(string Vhost, OverviewTotals Totals, Overview
 public sealed record OverviewProblem(
     string Severity, string Code, string Text, string Advice, uint? Node = null, string? Vhost = null, string? Queue = null)
 {
+    /// <summary>The exchange that has the problem, if any. The default exchange is named amq.default.</summary>
+    public string? Exchange { get; init; }
+
     /// <summary>The severity of a problem that makes the cluster refuse clients, now or soon.</summary>
     public const string Critical = "critical";
 
@@ -63,30 +69,31 @@ public sealed record OverviewProblem(
     public const string Warning = "warning";
 }
 
-/// <summary>The message counts of one or several queues. The counters from published to moved never decrease.</summary>
+/// <summary>The message counts of one or several queues. The counters from published to dropped never decrease.</summary>
 /// <param name="Queues">How many queues are counted.</param>
 /// <param name="Consumers">Subscribed consumers.</param>
-/// <param name="Ready">Messages that can be received, and the messages of streams.</param>
+/// <param name="Ready">Messages that can be received. The messages of streams do not count.</param>
 /// <param name="Held">Messages that were received and are not settled.</param>
 /// <param name="Delayed">Messages that are not due yet.</param>
 /// <param name="Blocked">Messages that wait for other messages of their group.</param>
 /// <param name="Parked">Messages that wait for a redrive.</param>
+/// <param name="Stored">The messages of streams.</param>
 /// <param name="Bytes">The size of the messages in all states.</param>
 /// <param name="Published">Messages that were added.</param>
 /// <param name="Delivered">Deliveries since the reporting node loaded its state.</param>
 /// <param name="Accepted">Messages that consumers have accepted.</param>
-/// <param name="Expired">Messages whose time to live has expired.</param>
-/// <param name="Dropped">Messages that were removed from a full queue.</param>
-/// <param name="Moved">Messages that went to another queue: dead letters, and redrives.</param>
+/// <param name="DeadLettered">Messages that have reached a dead-letter target.</param>
+/// <param name="Dropped">Messages that a queue has dropped: expired, over its limit, or rejected.</param>
 public sealed record OverviewTotals(
-    int Queues, int Consumers, long Ready, long Held, long Delayed, long Blocked, long Parked, long Bytes,
-    long Published, long Delivered, long Accepted, long Expired, long Dropped, long Moved);
+    int Queues, int Consumers, long Ready, long Held, long Delayed, long Blocked, long Parked, long Stored, long Bytes,
+    long Published, long Delivered, long Accepted, long DeadLettered, long Dropped);
 
-/// <summary>How fast the counters grow.</summary>
-/// <param name="Published">Published messages per second.</param>
-/// <param name="Delivered">Deliveries per second.</param>
-/// <param name="Accepted">Accepted messages per second.</param>
-public sealed record OverviewRates(double Published, double Delivered, double Accepted);
+/// <summary>How fast the counters grow, in messages per second.</summary>
+/// <param name="Redelivered">The part of the deliveries that repeats a message.</param>
+/// <param name="Dropped">Messages that a queue has dropped: expired, over its limit, or rejected.</param>
+/// <param name="Unroutable">Messages that an exchange has dropped, because they had no route; 0 for a queue.</param>
+public sealed record OverviewRates(
+    double Published, double Delivered, double Accepted, double Redelivered, double Dropped, double Unroutable);
 
 /// <summary>The event <c>queue</c> of the event stream.</summary>
 /// <param name="TimeMs">When the counts were read, in milliseconds since 1970.</param>
@@ -109,7 +116,7 @@ public sealed record OverviewHistory(IReadOnlyList<HistoryPoint> Overview, IRead
 public sealed record HistoryPoint(long TimeMs, StateTotals Totals, OverviewRates? Rates);
 
 /// <summary>The number of messages in each state.</summary>
-public sealed record StateTotals(long Ready, long Held, long Delayed, long Blocked, long Parked);
+public sealed record StateTotals(long Ready, long Held, long Delayed, long Blocked, long Parked, long Stored);
 
 /// <summary>Source-generated JSON for the overview and its events.</summary>
 [JsonSerializable(typeof(Overview))]

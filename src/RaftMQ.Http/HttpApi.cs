@@ -70,6 +70,7 @@ public static class HttpApi
         NodeEndpoints.Map(routes);
         MetricsEndpoint.Map(routes);
         OverviewEndpoints.Map(routes);
+        DiagnosisEndpoints.Map(routes);
         ConnectionEndpoints.Map(routes);
         OpenApiEndpoint.Map(routes);
         CourseEndpoints.Map(routes);

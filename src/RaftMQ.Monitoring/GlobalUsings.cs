@@ -14,6 +14,7 @@ global using RaftMQ.Broker.Streams;
 global using RaftMQ.Consensus;
 global using RaftMQ.Contracts;
 global using RaftMQ.Monitoring.Clients;
+global using RaftMQ.Monitoring.Diagnosis;
 global using RaftMQ.Monitoring.History;
 global using RaftMQ.Monitoring.Metrics;
 global using RaftMQ.Monitoring.Status;

@@ -19,6 +19,8 @@ public sealed class MonitorSession
 
     public StatisticsSession Statistics => new(_session, _monitor);
 
+    public DiagnosisSession Diagnosis => new(_session, _monitor);
+
     public ClientsSession Clients => new(_session, _monitor);
 
     private Caller Caller => _session.Caller;

@@ -14,7 +14,7 @@ public sealed class NodeMonitor
         long heapBytes = broker.Configuration.Replica.Heap.Bytes;
         History = new Sampler(broker.Node, broker.Clients.Counts, broker.Clock, Sampler.BudgetOf(heapBytes));
         Poll = new ClusterPoll(this, broker.Peers, broker.Clock);
-        Overviews = new OverviewSampler(broker.Node, Poll, History, broker.StreamGaps);
+        Overviews = new OverviewSampler(broker.Node, Poll, Observe);
         Streams = new OverviewStreams(broker.Node, this, Overviews, History);
         Clients = new ClusterClients(broker, new NodeClients(broker.Node, broker.Clients, History, Node));
     }
@@ -95,6 +95,9 @@ public sealed class NodeMonitor
     /// <summary>The ports that accept connections now. The AMQP ports are closed while the node is cut off or stops.</summary>
     public IEnumerable<OpenPort> OpenPorts() =>
         Status.Serving?.HasEnded == true || IsStopping ? Ports.Where(port => port.Use != PortUse.Amqp) : Ports;
+
+    /// <summary>Call this on the replica's thread.</summary>
+    internal Observation Observe(QueueEngine state) => new(state, Status.LogTimeMs, History.View(), _broker.StreamGaps);
 
     /// <summary>Takes time linear in the number of open files.</summary>
     internal ProcessFacts MeasureProcess()

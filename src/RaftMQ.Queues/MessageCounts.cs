@@ -40,7 +40,13 @@ public readonly record struct MessageCounts
     public long Total => Ready + Held + Delayed + Blocked + Parked;
 
     /// <summary>The messages as RabbitMQ's tools see them: blocked messages are ready.</summary>
-    public Depth Depth => new(Ready + Blocked, Held, Parked) { Blocked = Blocked, Delayed = Delayed, DeadLetters = DeadLetters };
+    public Depth Depth => new(Ready + Blocked, Held, Parked)
+    {
+        Blocked = Blocked,
+        InStreams = InStreams,
+        Delayed = Delayed,
+        DeadLetters = DeadLetters,
+    };
 
     /// <summary>The bytes of the messages in all states.</summary>
     public long Bytes { get; init; }
@@ -50,6 +56,9 @@ public readonly record struct MessageCounts
     /// not include this counter. So its value differs between nodes, but it grows at the same rate on all nodes.
     /// </summary>
     public long Delivered { get; init; }
+
+    /// <summary>The part of <see cref="Delivered"/> that had the redelivered flag.</summary>
+    public long Redelivered { get; init; }
 
     /// <summary>The total numbers of messages that were published, accepted, expired and so on.</summary>
     public QueueCounters Counters { get; init; }
@@ -68,6 +77,7 @@ public readonly record struct MessageCounts
         Parked = Parked + other.Parked,
         Bytes = Bytes + other.Bytes,
         Delivered = Delivered + other.Delivered,
+        Redelivered = Redelivered + other.Redelivered,
         Counters = Counters.Plus(other.Counters),
     };
 }

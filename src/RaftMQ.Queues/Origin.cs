@@ -183,6 +183,18 @@ public sealed class Origin : IEquatable<Origin>
         return false;
     }
 
+    /// <summary>How often a queue has dead-lettered the message because a consumer rejected it, or because it failed.</summary>
+    internal int RejectionsBy(Utf8Text queue)
+    {
+        long count = 0;
+        foreach (Death death in _deaths)
+        {
+            count += death.Reason is DeathReason.Rejected or DeathReason.Failures && death.Queue == queue ? death.Count : 0;
+        }
+
+        return int.CreateSaturating(count);
+    }
+
     /// <summary>Origins are equal if all their values are.</summary>
     public bool Equals(Origin? other) =>
         ReferenceEquals(this, other) || (other is not null && Encoded.Span.SequenceEqual(other.Encoded.Span));

@@ -1,6 +1,6 @@
 namespace RaftMQ.Queues;
 
-// Reads for statistics. The types are in Statistics.cs.
+// Reads for statistics and diagnoses. The types are in Statistics.cs, QueueView.cs and Drop.cs.
 public sealed partial class QueueEngine
 {
     /// <summary>
@@ -60,9 +60,37 @@ public sealed partial class QueueEngine
     public ulong? ActiveConsumerOf(QueueName name) =>
         _state.Queues.Find(name) is { Settings.SingleActiveConsumer: true } queue ? queue.Active?.Id ?? 0 : null;
 
-    private ExchangeStatistics StatisticsOf(Exchange exchange) => new(
-        exchange.Id, exchange.VirtualHost, exchange.Name, exchange.Counters.Published, exchange.Counters.Enqueued, CountedSince);
+    /// <summary>Null if the queue does not exist.</summary>
+    public QueueView? ViewOf(QueueName queue) => _state.Queues.Find(queue) is { } found ? new QueueView(found, _state) : null;
+
+    /// <summary>The view of an exchange, even if the exchange does not exist.</summary>
+    public ExchangeView ViewOf(uint virtualHost, Utf8Text exchange) => new(QueueName.OfExchange(virtualHost, exchange), _state);
+
+    /// <summary>All queues. Apply no entry while you enumerate.</summary>
+    public IEnumerable<QueueView> QueueViews() => _state.Queues.Visible.Select(queue => new QueueView(queue, _state));
+
+    /// <summary>
+    /// The exchanges that have delayed messages, or have dropped a message without a route. These may be deleted exchanges, and
+    /// default exchanges. Apply no entry while you enumerate.
+    /// </summary>
+    public IEnumerable<ExchangeView> ExchangeViews() => _state.Queues.InOrder
+        .Where(queue => queue.IsDelayQueue).Select(queue => queue.Name)
+        .Union(_state.Topology.Exchanges.Where(each => each is { IsDeleted: false, Counters.Unroutable: > 0 })
+            .Select(each => each.DelayQueue))
+        .Concat(_state.VirtualHosts.States.Where(host => host.DefaultExchange.Unroutable > 0)
+            .Select(host => QueueName.OfExchange(host.Id, default)))
+        .Select(name => new ExchangeView(name, _state));
+
+    /// <summary>The recent drops of a virtual host, the most recent first. Apply no entry while you enumerate.</summary>
+    public IEnumerable<Drop> DropsOf(uint virtualHost) => _state.Drops.Of(virtualHost);
+
+    /// <summary>Adds the ids that publishers gave to the messages that the last entry has dropped.</summary>
+    /// <param name="payloadOf">Returns the payload of the log entry with an index, or null if it is not in memory.</param>
+    public void IdentifyDrops(Func<ulong, ReadOnlyMemory<byte>?> payloadOf) => _state.Drops.Identify(payloadOf);
+
+    private ExchangeStatistics StatisticsOf(Exchange exchange) =>
+        new(exchange.Id, exchange.VirtualHost, exchange.Name, exchange.Counters, CountedSince);
 
     private ExchangeStatistics StatisticsOfDefault(VirtualHostState host) =>
-        new(0, host.Id, default, host.DefaultExchange.Published, host.DefaultExchange.Enqueued, CountedSince);
+        new(0, host.Id, default, host.DefaultExchange, CountedSince);
 }

@@ -84,6 +84,7 @@ public sealed partial class QueueEngine
     public void Apply(in CommittedEntry entry, EngineResults results)
     {
         results.Clear();
+        _state.Drops.BeginEntry();
         Invariant.Require(entry.Index > _state.LastIndex, "entries are applied in the order of the log");
         Invariant.Require(entry.Index <= Message.MaxEntry, "a message can name its entry");
         Invariant.Require(entry.TimeMs >= _state.NowMs && entry.TimeMs <= Message.MaxTimeMs, "log time never falls");
@@ -245,31 +246,14 @@ public sealed partial class QueueEngine
     public IEnumerable<(QueueName Name, MessageCounts Counts)> Counts() =>
         _state.Queues.Visible.Select(queue => (queue.Name, queue.Counts));
 
-    /// <summary>The counts of each delay queue; see <see cref="QueueName.IsOfExchange"/>.</summary>
-    /// <returns>With each queue, how many of its messages are due but cannot leave.</returns>
-    public IEnumerable<(QueueName Name, MessageCounts Counts, long Overdue)> CountsOfExchanges() => _state.Queues.InOrder
-        .Where(queue => queue.IsDelayQueue)
-        .Select(queue => (queue.Name, queue.Counts, queue.Messages.Retried + queue.Messages.Parked));
-
     public MessageCounts? CountsOf(QueueName name) => _state.Queues.Find(name)?.Counts;
 
-    /// <summary>
-    /// How long the queue has been unused, in milliseconds of log time. The time counts from the last declaration or receive
-    /// request. The value is meaningless while the queue has consumers.
-    /// </summary>
-    public long UnusedMsOf(QueueName name) => _state.NowMs - _state.Queues.Find(name)?.UsedAtMs ?? 0;
-
-    /// <summary>
-    /// The queues with stalled consumers, in any order, and how many messages these consumers hold. A consumer is stalled if it
-    /// has held messages from the log time <paramref name="timeMs"/> until now without settling any. Apply no entry while you
-    /// enumerate.
-    /// </summary>
-    public IEnumerable<(QueueName Name, long Held)> StalledSince(long timeMs) => _state.Consumers.Unordered
-        .Where(consumer => consumer.Held > 0 && consumer.ProgressAtMs <= timeMs)
-        .GroupBy(consumer => consumer.Queue, consumer => (long)consumer.Held)
-        .Select(queue => (_state.Queues.Find(queue.Key)!.Name, queue.Sum()));
-
-    public MessageCounts CountsOfDeleted => new() { Counters = _state.Deleted, Delivered = _state.DeliveredByDeleted };
+    public MessageCounts CountsOfDeleted => new()
+    {
+        Counters = _state.Deleted,
+        Delivered = _state.DeliveredByDeleted.Total,
+        Redelivered = _state.DeliveredByDeleted.Redelivered,
+    };
 
     /// <summary>
     /// How many publishes reached no queue and were dropped without a refusal. Like <see cref="MessageCounts.Delivered"/>, this

@@ -10,8 +10,8 @@ public readonly record struct QueueName(ReadOnlyMemory<byte> Utf8, uint VirtualH
 
     /// <summary>
     /// Whether this is the name of a <em>delay queue</em>: the hidden queue with the messages that wait in the delayed exchange
-    /// of the same name (docs/decisions/0061). Only <see cref="Operations.ChangeMessage"/> encodes this flag, so no other
-    /// operation can name a delay queue.
+    /// of the same name (docs/decisions/0061). Such a name also stands for the exchange itself. Only
+    /// <see cref="Operations.ChangeMessage"/> and <see cref="Operations.MuteWarnings"/> encode this flag.
     /// </summary>
     public bool IsOfExchange { get; init; }
 

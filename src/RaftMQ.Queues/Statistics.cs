@@ -35,6 +35,9 @@ public readonly record struct QueueStatistics(uint Id, uint VirtualHost, ulong C
     /// <summary>See <see cref="QueueCounters.Accepted"/>. This counter is replicated.</summary>
     public long Accepted { get; init; }
 
+    /// <summary>See <see cref="QueueCounters.Dropped"/>. This counter is replicated.</summary>
+    public long Dropped { get; init; }
+
     public DeliveryCounters Deliveries { get; init; }
 
     /// <summary>The accounted memory of the queue with its messages and consumers, in bytes. Bodies are on disk.</summary>
@@ -65,6 +68,9 @@ public readonly record struct Depth(long Ready, long Held, long Parked)
     /// <summary>The part of <see cref="Ready"/> that waits for its group. Only set for numbers of messages.</summary>
     public long Blocked { get; init; }
 
+    /// <summary>The part of <see cref="Ready"/> that streams store. Only set for numbers of messages.</summary>
+    public long InStreams { get; init; }
+
     /// <summary>The delayed messages, including <see cref="DeadLetters"/>. Only set for numbers of messages.</summary>
     public long Delayed { get; init; }
 
@@ -77,6 +83,7 @@ public readonly record struct Depth(long Ready, long Held, long Parked)
     public Depth Plus(in Depth other) => new(Ready + other.Ready, Held + other.Held, Parked + other.Parked)
     {
         Blocked = Blocked + other.Blocked,
+        InStreams = InStreams + other.InStreams,
         Delayed = Delayed + other.Delayed,
         DeadLetters = DeadLetters + other.DeadLetters,
     };
@@ -85,11 +92,34 @@ public readonly record struct Depth(long Ready, long Held, long Parked)
 /// <summary>The counters of an exchange that clients have published to.</summary>
 /// <param name="Id">The id of the exchange; 0 for a default exchange.</param>
 /// <param name="Name">Empty for a default exchange.</param>
-/// <param name="Published">Messages that clients have published to the exchange.</param>
-/// <param name="Enqueued">Copies of these messages in queues.</param>
 /// <param name="CountedSince">See <see cref="QueueEngine.CountedSince"/>.</param>
 public readonly record struct ExchangeStatistics(
-    uint Id, uint VirtualHost, Utf8Text Name, long Published, long Enqueued, ulong CountedSince);
+    uint Id, uint VirtualHost, Utf8Text Name, ExchangeCounters Counters, ulong CountedSince);
+
+/// <summary>What has become of the messages that clients have published to an exchange. Dead letters do not count.</summary>
+public record struct ExchangeCounters
+{
+    /// <summary>Refused messages do not count.</summary>
+    public long Published { get; internal set; }
+
+    /// <summary>The copies of the messages in queues.</summary>
+    public long Enqueued { get; internal set; }
+
+    /// <summary>Messages that matched no queue and were dropped.</summary>
+    public long Unroutable { get; internal set; }
+
+    /// <summary>Messages that matched no queue and went back to their publisher.</summary>
+    public long Returned { get; internal set; }
+
+    /// <summary>Messages that matched a queue, or wait in a delayed exchange.</summary>
+    public readonly long Routed => Math.Max(0, Published - Unroutable - Returned);
+
+    /// <inheritdoc cref="ExchangeView.Unroutable"/>
+    internal Streak RecentlyUnroutable { get; set; }
+
+    /// <inheritdoc cref="ExchangeView.Unheard"/>
+    internal Streak RecentlyUnheard { get; set; }
+}
 
 /// <summary>The counters of a virtual host. They include its deleted queues, so they never decrease.</summary>
 public record struct HostCounters
@@ -101,6 +131,9 @@ public record struct HostCounters
     public long Enqueued { get; internal set; }
 
     /// <summary>Messages that matched no queue and were dropped.</summary>
+    public long Unroutable { get; internal set; }
+
+    /// <inheritdoc cref="QueueCounters.Dropped"/>
     public long Dropped { get; internal set; }
 
     /// <summary>Messages that matched no queue and went back to their publisher.</summary>

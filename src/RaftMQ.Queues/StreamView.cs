@@ -27,6 +27,9 @@ public readonly struct StreamView
     /// <summary>The stored offsets by the names of their readers. Any thread may keep and read this table.</summary>
     public ImmutableSortedDictionary<Utf8Text, long> StoredOffsets => _queue.Offsets.ByName;
 
+    /// <summary>How many messages a reader at this offset has not read, including those that the stream has removed.</summary>
+    public long LagOf(long offset) => Gaps.CountBetween(offset, NextOffset);
+
     public static long OffsetOf(ulong position) => (long)Position.SequenceOf(position) - 1;
 
     /// <summary>

@@ -31,6 +31,9 @@ public readonly record struct VirtualHostInfo(uint Id, Utf8Text Name)
     /// </summary>
     public uint Epoch { get; init; }
 
+    /// <inheritdoc cref="Operations.MuteWarnings.Warnings"/>
+    public uint MutedOfDefaultExchange { get; init; }
+
     /// <summary>Reads the number of a type plus one, or 0 for none.</summary>
     internal static QueueType? ReadQueueType(ref Entries.PayloadReader reader) =>
         reader.Number((long)QueueType.Stream + 1) is > 0 and var number ? (QueueType)(number - 1) : null;

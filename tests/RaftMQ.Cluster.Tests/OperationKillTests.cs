@@ -186,7 +186,7 @@ public sealed class OperationKillTests
         JsonElement work = await requests.SendAsync(HttpMethod.Get, "queues/work", null);
         (work.GetProperty("held").GetInt32(), work.GetProperty("parked").GetInt32()).ShouldBe((0, 0));
         work.GetProperty("published").GetInt32().ShouldBe(all.Length);
-        work.GetProperty("moved").GetInt32().ShouldBe(all.Count(number => number % 3 == 1));
+        work.GetProperty("deadLettered").GetInt32().ShouldBe(all.Count(number => number % 3 == 1));
     }
 
     /// <summary>Drains a queue, and returns the numbers in its messages in ascending order.</summary>

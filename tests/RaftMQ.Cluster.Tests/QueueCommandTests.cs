@@ -16,10 +16,10 @@ public sealed class QueueCommandTests
 
         (await RunAsync(node, "queue", "create", "jobs", "--max-failures", "3")).ShouldBe((0, "created\n"));
         (await RunAsync(node, "queue", "explain", "jobs")).ShouldBe((
-            0, "the queue is empty: no message has reached it yet\n"
-                + "these overrides apply (remove them with raftmq queue unset jobs): max-failures 3\n"));
+            0, "unused: the queue is empty: no message has reached it yet\n  if messages were sent, look for them: raftmq drops\n"
+                + "these overrides apply (raftmq queue unset removes them): max-failures 3\n"));
         (await RunAsync(node, "bind", "amq.topic", "jobs", "--routing-key", "job.nwe")).Code.ShouldBe(0);
-        (await RunAsync(node, "queue", "explain", "jobs")).Output.ShouldContain("bound to amq.topic with \"job.nwe\"; compare");
+        (await RunAsync(node, "queue", "explain", "jobs")).Output.ShouldContain("bound to amq.topic with \"job.nwe\"\n");
         (await RunAsync(node, "publish", "jobs", "--lines", "--file", file)).ShouldBe((0, "published 2,500 messages\n"));
         (await RunAsync(node, "publish", "jobs", "later", "--delay-ms", "3600000")).Code.ShouldBe(0);
         (await RunAsync(node, "receive", "jobs", "--max", "2")).ShouldBe((0, "m1\nm2\n"));

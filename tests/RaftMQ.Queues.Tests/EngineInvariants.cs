@@ -103,9 +103,7 @@ internal sealed class EngineInvariants
             || (messages.Length == 0 && state.Topology.Find(queue.Host.Id, new(queue.Name.Utf8))?.Settings.IsDelayed != true)))
             .ShouldBeFalse("Q18: a delay queue delivers nothing, and has a delayed exchange or a message");
         QueueCounters counters = queue.Counters;
-        (counters.Accepted + counters.Removed + counters.Expired + counters.Purged + counters.Dropped + counters.Moved
-            + messages.Length)
-            .ShouldBe(counters.Published, "Q2: no message appears or disappears uncounted");
+        (counters.Departed + messages.Length).ShouldBe(counters.Published, "Q2: no message appears or disappears uncounted");
         queue.Messages.ComputeHash().ShouldBe(queue.Messages.Hash, "Q4: the hash kept is the hash of the messages");
 
         foreach (

@@ -72,7 +72,7 @@ public sealed class QueueOverflowTests
             _engine.Do(TestEngine.Message("a", $"{priority}") with { Priority = priority }).Refusal.ShouldBe(Refusal.None);
         }
 
-        _engine.Queue("a").Counters.Dropped.ShouldBe(2);
+        _engine.Queue("a").Counters[Departure.OverLimit].ShouldBe(2);
         _engine.Receive("a", max: 5);
         _engine.Delivered().ShouldBe(["1", "0", "0"]);
     }
@@ -101,7 +101,7 @@ public sealed class QueueOverflowTests
         _engine.Publish("a", "2");
 
         _engine.Delivered().ShouldBeEmpty();
-        _engine.Queue("a").Counters.Dropped.ShouldBe(1);
+        _engine.Queue("a").Counters[Departure.OverLimit].ShouldBe(1);
     }
 
     [Fact]

@@ -13,12 +13,12 @@ internal readonly record struct BlockingMessage(StoredMessage Stored, uint Node,
     {
         0 or Holder.Isolated when !HasConsumers => "is ready, but no consumer is subscribed",
         0 => "is ready, but the consumers are busy or paused",
-        Holder.Isolated => "waits for a consumer that holds no other message",
+        Holder.Isolated => "waits for a consumer that has no unacked message",
         Holder.Delayed => $"waits for a retry{Until}",
         Holder.DeadLetter => "is a dead letter that has not left yet",
         Holder.Retried => "is a dead letter whose target is missing or full",
-        _ when Holder.IsReceive(Stored.Holder) => $"is held by an HTTP client{Until}",
-        _ => $"is held by consumer {Node}-{(uint)Stored.Holder}{Until}",
+        _ when Holder.IsReceive(Stored.Holder) => $"is unacked at an HTTP client{Until}",
+        _ => $"is unacked at consumer {Node}-{(uint)Stored.Holder}{Until}",
     };
 
     private string Until => Stored.UntilMs == long.MaxValue ? "" : string.Create(

@@ -97,6 +97,12 @@ public sealed class QueueSession(BrokerSession session)
     public async Task PauseAsync(QueueName queue, bool isPaused, string? key = null) =>
         await session.ExecuteAsync(new PauseQueue(queue, isPaused), $"{queue}", key);
 
+    /// <summary>Mutes or unmutes warnings about a queue or an exchange. Needs the configure permission.</summary>
+    /// <inheritdoc cref="MuteWarnings"/>
+    public async Task MuteAsync(QueueName subject, uint warnings, bool isMuted, string? key = null) => await session.ExecuteAsync(
+        new MuteWarnings(subject, warnings, isMuted),
+        subject.IsOfExchange ? session.OfExchange(new(subject.Utf8)) : session.Usual($"{subject}"), key);
+
     /// <summary>Makes the parked messages of a queue ready again.</summary>
     /// <param name="toSource">Whether to send the queue's dead letters back to their source queues instead.</param>
     /// <returns>The number of moved messages.</returns>
@@ -128,16 +134,16 @@ public sealed class QueueSession(BrokerSession session)
         session.ListAsync(virtualHost, state => state.QueueNames(), name => name.VirtualHost);
 
     /// <summary>One page of the queues of a virtual host.</summary>
-    /// <param name="sortKey">The count to sort by; null to sort by name. Queues with equal counts are sorted by name.</param>
+    /// <param name="sortKey">Runs on the replica's thread. Null sorts by name, and so do equal keys.</param>
     public async Task<ListPage<QueueInfo>> ListAsync(
-        uint virtualHost, PageQuery query, Func<MessageCounts, long>? sortKey = null)
+        uint virtualHost, PageQuery query, Func<QueueEngine, Func<QueueName, long>>? sortKey = null)
     {
         await session.RequireVisibleAsync(virtualHost);
         return await session.ScanAsync(state => query.Select(
             state.QueueNames().Where(name => name.VirtualHost == virtualHost),
             name => name.Utf8,
             name => state.FindQueue(name)!,
-            sortKey is null ? null : name => sortKey(state.CountsOf(name)!.Value)));
+            sortKey?.Invoke(state)));
     }
 
     /// <summary>Lists the consumers of a queue on all nodes, up to <paramref name="limit"/>.</summary>

@@ -74,6 +74,21 @@ public sealed class Caller
     public bool MayRead(QueueName queue) =>
         Current is { } rights && rights.Missing(Access.Read, "queue", queue.VirtualHost, queue.Utf8) is null;
 
+    /// <summary>Whether the client could have read the dropped messages, and so may see their routing keys and ids.</summary>
+    public bool MayRead(Drop drop)
+    {
+        (uint host, Utf8Text name) = (drop.Source.VirtualHost, new(drop.Source.Utf8));
+        if (!drop.Source.IsOfExchange)
+        {
+            return MayRead(drop.Source)
+                && (drop.OwningUser == 0 || drop.OwningUser == User.TagOf(Login.User) || Role == UserRole.Admin);
+        }
+
+        ReadOnlyMemory<byte> permitted = (name.IsEmpty ? Utf8Text.Of(ExchangeResponse.DefaultName) : name).Bytes;
+        return Current is { } rights && rights.Missing(Access.Read, "exchange", host, permitted) is null
+            && rights.MissingTopic(Access.Read, host, name, drop.RoutingKey) is null;
+    }
+
     public bool MayConfigureExchange(uint virtualHost, Utf8Text name) =>
         Current is { } rights && rights.Missing(Access.Configure, "exchange", virtualHost, name.Bytes) is null;
 

@@ -7,6 +7,7 @@ internal static class ExchangeCommand
         "raftmq exchange create orders --type topic\nraftmq bind orders jobs --routing-key 'order.*'")
     {
         Create(), List(), Show(), Delete(),
+        DiagnosisCommands.Mute("exchange", isMuted: true), DiagnosisCommands.Mute("exchange", isMuted: false),
     };
 
     private static Command Create()
@@ -43,8 +44,16 @@ internal static class ExchangeCommand
             "show", "Show the settings and the bindings of an exchange.", "raftmq exchange show orders") { exchange };
         return command.Runs(async call =>
         {
-            ApiReply reply = await call.Api.GetExchangeAsync(call.Get(exchange), call.Cancellation);
-            Table table = Rows.Of(reply);
+            ApiReply<ExchangeResponse> reply = await call.Api.GetExchangeAsync(call.Get(exchange), call.Cancellation);
+            Table table = Rows.Without(reply, ["counts", "rates", "findings", "muted"]);
+            (double published, double routed, double unroutable, double returned) = reply.Value.Counts;
+            table.Add("published", $"{published:N0} = {routed:N0} routed + {unroutable:N0} unroutable + {returned:N0} returned");
+            table.Add("muted", string.Join(", ", reply.Value.Muted.DefaultIfEmpty(Field.None)));
+            foreach (FindingResponse finding in reply.Value.Findings)
+            {
+                table.Add("finding", DiagnosisCommands.LineOf(finding));
+            }
+
             ApiReply<BindingListResponse> bindings =
                 await call.Api.ListExchangeBindingsAsync(call.Get(exchange), call.Cancellation);
             foreach (BindingResponse binding in bindings.Value.Bindings)

@@ -15,7 +15,9 @@ internal static class QueueCommand
         Redrive(),
         Pause("pause", "Stop the deliveries of a queue. Publishes go on.", isPaused: true),
         Pause("resume", "Deliver the messages of a paused queue again.", isPaused: false),
-        ExplainCommand.Build(),
+        DiagnosisCommands.Explain(),
+        DiagnosisCommands.Mute("queue", isMuted: true),
+        DiagnosisCommands.Mute("queue", isMuted: false),
         Consumers(),
         OffsetsCommand.Build(),
     };
@@ -46,7 +48,7 @@ internal static class QueueCommand
         return command.Runs(async call =>
         {
             ApiReply<QueueListResponse> reply = await call.Api.ListQueuesAsync(call.Get(search), call.Cancellation);
-            string[] more = reply.Value.Queues.Any(queue => queue.NextOffset >= 0) ? ["blocked", "firstOffset", "nextOffset"]
+            string[] more = reply.Value.Queues.Any(queue => queue.NextOffset >= 0) ? ["blocked", "stored", "firstOffset", "nextOffset"]
                 : reply.Value.Queues.Any(queue => queue.Blocked > 0) ? ["blocked"] : [];
             Table table = Rows.Of(reply, "queues", ["queue", "type", "ready", "held", "delayed", "parked", "consumers", .. more]);
             call.Print(reply, table, "no queues");
@@ -175,7 +177,7 @@ internal static class QueueCommand
             if (!call.Get(yes))
             {
                 QueueResponse counts = (await call.Api.GetQueueAsync(call.Get(queue), call.Cancellation)).Value;
-                long messages = counts.Ready + counts.Held + counts.Delayed + counts.Blocked + counts.Parked;
+                long messages = counts.Stored ?? (counts.Ready + counts.Held + counts.Delayed + counts.Blocked + counts.Parked);
                 Confirmation.OfProcess().Require(
                     $"the queue {call.Get(queue)} and its {Plural.Of(messages, "message")} will be deleted");
             }
@@ -197,7 +199,8 @@ internal static class QueueCommand
             if (!call.Get(yes))
             {
                 QueueResponse counts = (await call.Api.GetQueueAsync(call.Get(queue), call.Cancellation)).Value;
-                long messages = counts.Ready + counts.Delayed + counts.Blocked + (call.Get(parked) ? counts.Parked : 0);
+                long messages =
+                    counts.Stored ?? (counts.Ready + counts.Delayed + counts.Blocked + (call.Get(parked) ? counts.Parked : 0));
                 Confirmation.OfProcess().Require(
                     $"{Plural.Of(messages, "message")} of the queue {call.Get(queue)} will be removed");
             }

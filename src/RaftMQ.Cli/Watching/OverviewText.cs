@@ -21,6 +21,7 @@ internal static class OverviewText
         string[] parts =
         [
             head, Problems(overview.Problems, isLimited ? "no problems in your virtual hosts" : "no problems"),
+            string.Join('\n', overview.Notices.Take(MaxProblems).Select(notice => Table.Printable($"notice: {notice.Text}"))),
             isLimited ? "to see the nodes and their problems, you need the role monitor" : Nodes(overview.Nodes),
             Messages(overview), Vhosts(overview.Vhosts),
         ];
@@ -58,19 +59,20 @@ internal static class OverviewText
             return $"node {overview.Node} cannot read its queues at the moment";
         }
 
-        var counts = new Table("queues", "consumers", "ready", "held", "delayed", "blocked", "parked", "size");
+        var counts = new Table("queues", "consumers", "ready", "unacked", "delayed", "blocked", "parked", "size");
         counts.Add(
             Number(totals.Queues), Number(totals.Consumers), Number(totals.Ready), Number(totals.Held), Number(totals.Delayed),
             Number(totals.Blocked), Number(totals.Parked), Size(totals.Bytes));
         string rates = overview.Stale ? $"these numbers may be old: node {overview.Node} has no leader, or is behind"
             : $"per second: {Number(overview.Rates?.Published)} published, {Number(overview.Rates?.Delivered)} delivered, "
-                + $"{Number(overview.Rates?.Accepted)} accepted";
+                + $"{Number(overview.Rates?.Accepted)} acked, {Number(overview.Rates?.Redelivered)} redelivered, "
+                + $"{Number(overview.Rates?.Dropped)} dropped, {Number(overview.Rates?.Unroutable)} unroutable";
         return $"{counts.Text(isTerminal: true)}\n{rates}";
     }
 
     private static string Vhosts(IReadOnlyList<OverviewVhost> hosts)
     {
-        var table = new Table("vhost", "published/s", "delivered/s", "ready", "held", "blocked", "size");
+        var table = new Table("vhost", "published/s", "delivered/s", "ready", "unacked", "blocked", "size");
         foreach ((string name, OverviewTotals totals, OverviewRates? rates) in hosts)
         {
             table.Add(

@@ -27,7 +27,29 @@ public sealed record ExchangeResponse(
     string Exchange,
     [property: AllowedValues("direct", "fanout", "topic", "headers", "consistent-hash", "modulus-hash")] string Type,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] string? AlternateExchange, bool AutoDelete, bool Internal,
-    bool Delayed, long Messages, string? HashHeader = null, string? HashProperty = null);
+    bool Delayed, long Messages, string? HashHeader = null, string? HashProperty = null)
+{
+    /// <summary>The name under which the default exchange is shown, and can be muted.</summary>
+    public const string DefaultName = "amq.default";
+
+    /// <summary>What has become of the published messages, since this node last loaded a snapshot.</summary>
+    public ExchangeTraffic Counts { get; init; } = new(0, 0, 0, 0);
+
+    /// <summary>The counts per second, in the last 5 to 10 seconds. Missing if the node has no sample to compare with.</summary>
+    public ExchangeTraffic? Rates { get; init; }
+
+    /// <summary>Empty if there is nothing to report.</summary>
+    public IReadOnlyList<FindingResponse> Findings { get; init; } = [];
+
+    /// <summary>The muted states, whether they apply or not.</summary>
+    public IReadOnlyList<string> Muted { get; init; } = [];
+}
+
+/// <summary>Published is the sum of the other three. Dead letters do not count.</summary>
+/// <param name="Routed">Messages that have reached a queue, or wait in a delayed exchange.</param>
+/// <param name="Unroutable">Messages without a route that were dropped.</param>
+/// <param name="Returned">Messages without a route that went back to their publisher.</param>
+public sealed record ExchangeTraffic(double Published, double Routed, double Unroutable, double Returned);
 
 /// <summary>One page of exchanges.</summary>
 /// <param name="Next">The value of the parameter "after" for the next page; null on the last page.</param>

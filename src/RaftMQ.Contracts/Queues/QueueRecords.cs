@@ -8,25 +8,33 @@ namespace RaftMQ.Contracts;
 [Example("""{"maxFailures": 5, "retryDelayMs": 1000}""")]
 public sealed class QueueSettingValues : Dictionary<string, JsonNode?>;
 
-/// <summary>A queue with its counts and its effective settings.</summary>
+/// <summary>
+/// A queue with its counts and its effective settings. The books balance: published is the sum of the messages in the queue
+/// (ready, held, delayed, blocked, parked, stored) and of the messages that have left (accepted to removedByRetention).
+/// </summary>
 /// <param name="Queue">The name of the queue.</param>
-/// <param name="Ready">Messages that the next request can receive. In a stream: all stored messages.</param>
-/// <param name="Held">Messages that are received and not yet settled.</param>
+/// <param name="Ready">Messages that the next request can receive; 0 in a stream.</param>
+/// <param name="Held">Unacked messages: received, and not yet settled.</param>
 /// <param name="Delayed">Messages that wait for their delay to end.</param>
 /// <param name="Parked">Messages that failed too often or were rejected, and dead letters that could not be routed.</param>
 /// <param name="Bytes">The size of all messages in the queue.</param>
 /// <param name="Consumers">Subscribed consumers.</param>
-/// <param name="Published">Messages published since the queue was created.</param>
-/// <param name="Accepted">Messages accepted since the queue was created.</param>
-/// <param name="Expired">Messages expired since the queue was created.</param>
-/// <param name="Dropped">Messages dropped from the full queue since it was created.</param>
-/// <param name="Moved">Messages moved to another queue since the queue was created: as dead letters, or by a redrive to their
-/// source.</param>
+/// <param name="Published">Messages that have entered the queue since it was created.</param>
+/// <param name="Accepted">Messages that were acked.</param>
+/// <param name="DeadLettered">Messages that have reached the dead-letter target.</param>
+/// <param name="Moved">Messages that an operator has moved to another queue, or has sent back to their source.</param>
+/// <param name="Expired">Messages that were dropped, because their time to live had ended.</param>
+/// <param name="OverLimit">Messages that were dropped, because too many messages waited or were parked.</param>
+/// <param name="Rejected">Messages that were dropped, because a consumer had rejected them.</param>
+/// <param name="Purged">Messages that a purge has removed.</param>
+/// <param name="Deleted">Messages that were deleted one by one, and dead letters whose target queue was deleted.</param>
+/// <param name="RemovedByRetention">Messages that a stream has removed, because of their age or its size.</param>
 /// <param name="Policy">The policy that applies to the queue.</param>
 public sealed record QueueResponse(
-    string Queue, long Ready, long Held, long Delayed, long Parked, long Bytes, int Consumers,
-    long Published, long Accepted, long Expired, long Dropped, long Moved,
-    [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] string? Policy, QueueSettingValues Settings)
+    string Queue, long Ready, long Held, long Delayed, long Parked, long Bytes, int Consumers, long Published,
+    long Accepted, long DeadLettered, long Moved, long Expired, long OverLimit, long Rejected, long Purged, long Deleted,
+    long RemovedByRetention, [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] string? Policy,
+    QueueSettingValues Settings)
 {
     /// <summary>The type, which never changes.</summary>
     [AllowedValues("classic", "quorum", "stream")]
@@ -40,6 +48,9 @@ public sealed record QueueResponse(
 
     /// <summary>Messages that wait for other messages of their group.</summary>
     public long Blocked { get; init; }
+
+    /// <summary>For a stream: how many messages it stores.</summary>
+    public long? Stored { get; init; }
 
     /// <summary>For a stream: the offset of the oldest message.</summary>
     public long? FirstOffset { get; init; }
@@ -57,19 +68,33 @@ public sealed record QueueResponse(
     public QueueDiagnosis? Diagnosis { get; init; }
 }
 
-/// <summary>What a queue is doing now, and why.</summary>
-/// <param name="State">The state of the queue. If several values apply, the first in the list of allowed values is shown.</param>
+/// <summary>One thing that a queue or an exchange is doing, or that is wrong with it.</summary>
+/// <param name="State">The name of the rule that applies.</param>
+/// <param name="Severity">A warning is also a problem of the overview. A notice is worth a look, and may be normal.</param>
 /// <param name="Text">One sentence for people. Its words may change.</param>
-public sealed record QueueDiagnosis(
+/// <param name="Advice">What to do; missing if nothing is to do.</param>
+public sealed record FindingResponse(
     [property: AllowedValues(
-        "stream", "paused", "full", "failing", "at-prefetch", "no-consumer", "blocked-group", "holding", "growing", "parked",
-        "flowing", "unused", "idle")]
+        "paused", "losing", "no-dead-letter-route", "full", "failing", "stalled-consumer", "at-prefetch", "no-consumer",
+        "blocked-group", "growing", "parked", "no-retention", "reader-overtaken", "stream", "delaying", "dropping", "flowing",
+        "unacked", "delayed", "unused", "unroutable", "no-subscriber", "exchange-overdue", "exchange-deleted", "idle")]
     string State,
-    string Text)
+    [property: AllowedValues("warning", "notice", "normal")] string Severity, string Text, string? Advice)
 {
+    /// <summary>True if the state is muted for this queue or exchange; otherwise missing.</summary>
+    public bool? Muted { get; init; }
+
     /// <summary>The session of the first consumer that the text names.</summary>
     public string? Session { get; init; }
+}
 
+/// <summary>What a queue is doing now, and why.</summary>
+/// <param name="State">The state of the first finding.</param>
+/// <param name="Text">The text of the first finding.</param>
+/// <param name="Findings">All that apply: warnings first, then notices, then normal states, and then muted ones.</param>
+/// <param name="Muted">The muted states, whether they apply or not.</param>
+public sealed record QueueDiagnosis(string State, string Text, IReadOnlyList<FindingResponse> Findings, IReadOnlyList<string> Muted)
+{
     /// <summary>The message rates. Missing during the first second after the node has begun to take samples.</summary>
     public OverviewRates? Rates { get; init; }
 

@@ -37,11 +37,12 @@ internal static class ExchangeEndpoints
     /// <param name="limit">The maximum number of exchanges in the response.</param>
     /// <param name="after">List only exchanges whose name sorts after this name.</param>
     internal static async Task<Ok<ExchangeListResponse>> ListExchangesAsync(
-        BrokerSession session, string? search, [Range(1, 1_000)] int limit = 100, string? after = null)
+        BrokerSession session, MonitorSession monitor, string? search, [Range(1, 1_000)] int limit = 100, string? after = null)
     {
         var query = new PageQuery(limit) { Search = Utf8Text.Of(search ?? "").Bytes, After = Utf8Text.Of(after ?? "").Bytes };
         ListPage<ExchangeInfo> page = await session.Exchanges.ListAsync(session.VirtualHost.Id, query);
-        return TypedResults.Ok(new ExchangeListResponse([.. page.Items.Select(ResponseOf)], page.Next));
+        return TypedResults.Ok(new ExchangeListResponse(
+            await monitor.Diagnosis.DiagnoseAsync(session.VirtualHost.Id, [.. page.Items.Select(ResponseOf)]), page.Next));
     }
 
     /// <summary>Create an exchange, or confirm that it exists with the same settings.</summary>
@@ -66,11 +67,16 @@ internal static class ExchangeEndpoints
         return isNew ? TypedResults.Created((string?)null, response) : TypedResults.Ok(response);
     }
 
-    /// <summary>Show the settings of an exchange.</summary>
-    internal static async Task<Ok<ExchangeResponse>> GetExchangeAsync(BrokerSession session, string exchange)
+    /// <summary>Show the settings, the counts and the findings of an exchange. The default exchange is amq.default.</summary>
+    internal static async Task<Ok<ExchangeResponse>> GetExchangeAsync(
+        BrokerSession session, MonitorSession monitor, string exchange)
     {
-        ExchangeInfo? found = await session.Exchanges.FindAsync(session.VirtualHost.Id, RoutePaths.ExistingName(exchange));
-        return TypedResults.Ok(ResponseOf(found ?? throw new ProblemException(Outcomes.NoSuchExchange(exchange))));
+        uint host = session.VirtualHost.Id;
+        ExchangeInfo found = exchange == ExchangeResponse.DefaultName
+            ? new(host, Utf8Text.Of(exchange), new ExchangeSettings(ExchangeType.Direct), Bindings: 0)
+            : await session.Exchanges.FindAsync(host, RoutePaths.ExistingName(exchange))
+                ?? throw new ProblemException(Outcomes.NoSuchExchange(exchange));
+        return TypedResults.Ok((await monitor.Diagnosis.DiagnoseAsync(host, [ResponseOf(found)]))[0]);
     }
 
     /// <summary>Delete an exchange with its bindings, and the messages that wait in it.</summary>

@@ -3,10 +3,9 @@ namespace RaftMQ.Http.Queues;
 /// <summary>Queues, their settings and their consumers (<c>docs/reference/queues.md</c>).</summary>
 internal static class QueueEndpoints
 {
-    private static readonly Dictionary<string, Func<MessageCounts, long>?> _sortKeys = new()
+    private static readonly Dictionary<string, Func<MessageCounts, long>> _counts = new()
     {
-        ["name"] = null,
-        ["ready"] = counts => counts.Ready,
+        ["ready"] = counts => counts.Ready - counts.InStreams,
         ["held"] = counts => counts.Held,
         ["delayed"] = counts => counts.Delayed,
         ["blocked"] = counts => counts.Blocked,
@@ -37,13 +36,16 @@ internal static class QueueEndpoints
     /// <param name="search">List only queues whose name contains this text.</param>
     /// <param name="limit">The maximum number of queues in the response.</param>
     /// <param name="after">List only queues whose name sorts after this name.</param>
-    /// <param name="sort">The field to sort by.</param>
+    /// <param name="sort">The field to sort by. In descending order, state begins with the warnings. The age is that of the
+    /// oldest message, and the rate is the sum of the published and the acked messages per second.</param>
     /// <param name="order">The sort order: ascending or descending.</param>
     /// <param name="offset">How many queues to skip.</param>
     /// <param name="diagnose">Add what each queue is doing, with its rates.</param>
     internal static async Task<Ok<QueueListResponse>> ListQueuesAsync(
         BrokerSession session, MonitorSession monitor, string? search, [Range(1, 1_000)] int limit = 100, string? after = null,
-        [AllowedValues("name", "ready", "held", "delayed", "blocked", "parked", "bytes", "consumers", "published", "accepted")]
+        [AllowedValues(
+            "name", "state", "age", "rate", "ready", "held", "delayed", "blocked", "parked", "bytes", "consumers", "published",
+            "accepted")]
         string sort = "name",
         [AllowedValues("asc", "desc")] string order = "asc", [Range(0, int.MaxValue)] int offset = 0, bool diagnose = false)
     {
@@ -59,9 +61,12 @@ internal static class QueueEndpoints
             Offset = offset,
             IsDescending = order == "desc",
         };
-        ListPage<QueueInfo> page = await session.Queues.ListAsync(session.VirtualHost.Id, query, _sortKeys[sort]);
+        Func<QueueEngine, Func<QueueName, long>>? sortKey = _counts.TryGetValue(sort, out Func<MessageCounts, long>? count)
+            ? state => name => count(state.CountsOf(name)!.Value)
+            : monitor.Diagnosis.SortKeyOf(sort);
+        ListPage<QueueInfo> page = await session.Queues.ListAsync(session.VirtualHost.Id, query, sortKey);
         IEnumerable<QueueResponse> queues = !diagnose ? page.Items.Select(ResponseOf)
-            : (await monitor.Statistics.DiagnoseAsync(page.Items.Select(queue => queue.Name)))
+            : (await monitor.Diagnosis.DiagnoseAsync(page.Items.Select(queue => queue.Name)))
                 .Select(each => ResponseOf(each.Queue) with { Diagnosis = each.Diagnosis });
         return TypedResults.Ok(new QueueListResponse([.. queues], page.Next, page.Total));
     }
@@ -85,7 +90,7 @@ internal static class QueueEndpoints
         BrokerSession session, MonitorSession monitor, string queue, bool diagnose = false)
     {
         QueueName name = session.QueueNamed(queue);
-        (QueueInfo found, QueueDiagnosis? diagnosis) = diagnose ? await monitor.Statistics.DiagnoseAsync(name)
+        (QueueInfo found, QueueDiagnosis? diagnosis) = diagnose ? await monitor.Diagnosis.DiagnoseAsync(name)
             : (await session.Queues.FindAsync(name) ?? throw new ProblemException(Outcomes.NoSuchQueue(queue)), null!);
         return TypedResults.Ok(ResponseOf(found) with
         {
@@ -172,10 +177,13 @@ internal static class QueueEndpoints
     private static Ok<MessageCountResponse> Count(long messages) => TypedResults.Ok(new MessageCountResponse(messages));
 
     private static QueueResponse ResponseOf(QueueInfo queue) => new(
-        $"{queue.Name}", queue.Ready + queue.Isolated, queue.Held, queue.Delayed, queue.Parked, queue.Bytes, queue.Subscribed,
-        queue.Counters.Published, queue.Counters.Accepted, queue.Counters.Expired, queue.Counters.Dropped, queue.Counters.Moved,
-        queue.Policy?.ToString(), SettingValues.Of(queue.Settings, _ => true))
+        $"{queue.Name}", queue.Settings.IsStream ? 0 : queue.Ready + queue.Isolated, queue.Held, queue.Delayed, queue.Parked,
+        queue.Bytes, queue.Subscribed, queue.Counters.Published, queue.Counters.Accepted, queue.Counters[Departure.DeadLettered],
+        queue.Counters[Departure.Moved], queue.Counters[Departure.Expired], queue.Counters[Departure.OverLimit],
+        queue.Counters[Departure.Rejected], queue.Counters[Departure.Purged], queue.Counters[Departure.Deleted],
+        queue.Counters[Departure.Retention], queue.Policy?.ToString(), SettingValues.Of(queue.Settings, _ => true))
     {
+        Stored = queue.Settings.IsStream ? queue.Ready : null,
         Type = QueueDeclaration.NameOf(queue.Settings.Type),
         OperatorPolicy = queue.OperatorPolicy?.ToString(),
         Overrides = queue.Layers.Overrides.IsEmpty ? null : SettingValues.Of(queue.Layers.Overrides),

@@ -1,7 +1,7 @@
 namespace RaftMQ.Monitoring.History;
 
 /// <summary>
-/// A number that the history records. All figures except the six lengths are counters. The figures that most subjects have come
+/// A number that the history records. All figures except the seven lengths are counters. The figures that most subjects have come
 /// first, because a sample does not store zeros at its end.
 /// </summary>
 public enum Figure
@@ -53,8 +53,14 @@ public enum Figure
     /// <summary>See <see cref="Depth.Parked"/>.</summary>
     Parked,
 
-    /// <summary>See <see cref="HostCounters.Dropped"/>.</summary>
+    /// <summary>See <see cref="Depth.InStreams"/>.</summary>
+    InStreams,
+
+    /// <summary>See <see cref="QueueCounters.Dropped"/>.</summary>
     Dropped,
+
+    /// <summary>See <see cref="HostCounters.Unroutable"/>.</summary>
+    Unroutable,
 
     /// <summary>See <see cref="HostCounters.Returned"/>.</summary>
     Returned,
@@ -110,15 +116,20 @@ internal readonly struct Figures
     public long this[Figure figure] => _values is { } values && (int)figure < values.Length ? values[(int)figure] : 0;
 
     public static (Subject, Figures) Of(in QueueStatistics queue) =>
-        (new(SubjectKind.Queue, queue.Id), Of(queue.Enqueued, queue.Accepted, queue.Deliveries, queue.Messages, default));
+        (new(SubjectKind.Queue, queue.Id),
+            Of(queue.Enqueued, queue.Accepted, queue.Dropped, queue.Deliveries, queue.Messages, default));
 
     public static (Subject, Figures) Of(in ExchangeStatistics exchange) => (
         exchange.Name.IsEmpty ? new(SubjectKind.DefaultExchange, exchange.VirtualHost) : new(SubjectKind.Exchange, exchange.Id),
-        new((Figure.Published, exchange.Published), (Figure.Enqueued, exchange.Enqueued)));
+        new(
+            (Figure.Published, exchange.Counters.Published), (Figure.Enqueued, exchange.Counters.Enqueued),
+            (Figure.Unroutable, exchange.Counters.Unroutable), (Figure.Returned, exchange.Counters.Returned)));
 
     public static (Subject, Figures) Of(in HostStatistics host) => (
         new(SubjectKind.VirtualHost, host.Id),
-        Of(host.Counters.Enqueued, host.Counters.Accepted, host.Counters.Deliveries, host.Messages, host.Counters));
+        Of(
+            host.Counters.Enqueued, host.Counters.Accepted, host.Counters.Dropped, host.Counters.Deliveries, host.Messages,
+            host.Counters));
 
     public static Figures Of(ClientCounts clients)
     {
@@ -132,7 +143,8 @@ internal readonly struct Figures
     public bool IsSameAs(Figures other) => _values.AsSpan().SequenceEqual(other._values);
 
     /// <summary>The figures that both a queue and a virtual host have, and those that only a virtual host has.</summary>
-    private static Figures Of(long enqueued, long accepted, DeliveryCounters deliveries, Depth messages, HostCounters host) =>
+    private static Figures Of(
+        long enqueued, long accepted, long dropped, DeliveryCounters deliveries, Depth messages, HostCounters host) =>
         new(
             (Figure.Enqueued, enqueued), (Figure.Messages, messages.Total), (Figure.Ready, messages.Ready),
             (Figure.Held, messages.Held), (Figure.Delivered, deliveries.Total), (Figure.Accepted, accepted),
@@ -140,7 +152,8 @@ internal readonly struct Figures
             (Figure.PushedAutoAck, deliveries.PushedAutoAck), (Figure.Pulled, deliveries.Pulled),
             (Figure.PulledAutoAck, deliveries.PulledAutoAck), (Figure.Redelivered, deliveries.Redelivered),
             (Figure.Delayed, messages.Delayed), (Figure.Blocked, messages.Blocked), (Figure.Parked, messages.Parked),
-            (Figure.Published, host.Published), (Figure.Dropped, host.Dropped), (Figure.Returned, host.Returned),
+            (Figure.InStreams, messages.InStreams), (Figure.Dropped, dropped),
+            (Figure.Published, host.Published), (Figure.Unroutable, host.Unroutable), (Figure.Returned, host.Returned),
             (Figure.QueuesCreated, host.QueuesCreated), (Figure.QueuesDeleted, host.QueuesDeleted));
 }
 

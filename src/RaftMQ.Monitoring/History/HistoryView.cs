@@ -70,6 +70,9 @@ public sealed class Trend
 
     internal Trend(HistoryView view, (Figures Now, Point[]? Series)[] parts) => (_view, _parts) = (view, parts);
 
+    /// <summary>Null if the node has no sample to compare with.</summary>
+    internal OverviewRates? Rates => RateOf(Figure.Enqueued) is null ? null : RatesOf(figure => RateOf(figure)!.Value);
+
     public long this[Figure figure] => _parts.Sum(part => part.Now[figure]);
 
     /// <summary>
@@ -115,11 +118,9 @@ public sealed class Trend
         {
             Figures[] parts = [.. _parts.Select(part => Samples.At(part.Series!, moment)!.Value)];
             var totals = new StateTotals(
-                Sum(Figure.Ready) - Sum(Figure.Blocked), Sum(Figure.Held), Sum(Figure.Delayed), Sum(Figure.Blocked),
-                Sum(Figure.Parked));
-            points.Add(new HistoryPoint(
-                moment.UnixMs, totals,
-                previous is null ? null : new(Rate(Figure.Enqueued), Rate(Figure.Delivered), Rate(Figure.Accepted))));
+                Sum(Figure.Ready) - Sum(Figure.Blocked) - Sum(Figure.InStreams), Sum(Figure.Held), Sum(Figure.Delayed),
+                Sum(Figure.Blocked), Sum(Figure.Parked), Sum(Figure.InStreams));
+            points.Add(new HistoryPoint(moment.UnixMs, totals, previous is null ? null : RatesOf(Rate)));
             previous = (moment, parts);
 
             long Sum(Figure figure) => parts.Sum(part => part[figure]);
@@ -137,6 +138,10 @@ public sealed class Trend
         TimeSpan age = _view.Moments is [var first, ..] ? _view.AgeOf(first) : default;
         return [.. SamplesOf(figure, age, age / count).Take(count).Reverse().Select(sample => sample.Value), this[figure]];
     }
+
+    private static OverviewRates RatesOf(Func<Figure, double> rateOf) => new(
+        rateOf(Figure.Enqueued), rateOf(Figure.Delivered), rateOf(Figure.Accepted), rateOf(Figure.Redelivered),
+        rateOf(Figure.Dropped), rateOf(Figure.Unroutable));
 
     /// <summary>Rounds a rate to one decimal place. A small rate keeps more digits, because 0 means no traffic.</summary>
     private static double Rounded(double rate) => Math.Round(rate, 1) is not 0 and var rounded ? rounded : rate;

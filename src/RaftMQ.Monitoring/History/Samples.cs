@@ -18,7 +18,7 @@ internal sealed record Samples
     public static readonly TimeSpan Interval = TimeSpan.FromSeconds(5);
 
     /// <summary>The memory of the largest point: its slot in the series, and the array of a virtual host's figures.</summary>
-    internal const int PointBytes = 192;
+    internal const int PointBytes = 208;
 
     /// <summary>The points that a series always keeps, whatever the budget is. A rate needs no more.</summary>
     internal const int MinPoints = 3;

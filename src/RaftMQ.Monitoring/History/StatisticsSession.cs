@@ -1,6 +1,6 @@
 namespace RaftMQ.Monitoring.History;
 
-/// <summary>The statistics, rates and diagnoses that a logged-in client can see. The counts are linearizable.</summary>
+/// <summary>The statistics and rates that a logged-in client can see. The counts are linearizable.</summary>
 public sealed class StatisticsSession
 {
     /// <summary>The largest message that is loaded from the disk only for its timestamp.</summary>
@@ -9,14 +9,10 @@ public sealed class StatisticsSession
     /// <summary>How many delayed and parked messages are skipped in the search for the head of a queue.</summary>
     private const int MaxSkippedMessages = 100;
 
-    private const int MaxNamedConsumers = 100;
-
     private readonly BrokerSession _session;
     private readonly NodeMonitor _monitor;
 
     internal StatisticsSession(BrokerSession session, NodeMonitor monitor) => (_session, _monitor) = (session, monitor);
-
-    private Caller Caller => _session.Caller;
 
     private CancellationToken Aborted => _session.Aborted;
 
@@ -25,30 +21,6 @@ public sealed class StatisticsSession
     {
         await _monitor.History.WaitForRatesAsync(Aborted);
         return (await read(), _monitor.History.View());
-    }
-
-    /// <summary>Says what a queue is doing, and names the consumers that it waits for.</summary>
-    /// <exception cref="ProblemException">The queue does not exist.</exception>
-    public async Task<(QueueInfo Queue, QueueDiagnosis Diagnosis)> DiagnoseAsync(QueueName queue)
-    {
-        await _session.RequireVisibleAsync(queue.VirtualHost);
-        await _monitor.History.WaitForRatesAsync(Aborted);
-        QueueCondition condition = await _session.ReadAsync(state => ConditionOf(state, queue))
-            ?? throw new ProblemException(Outcomes.NoSuchQueue($"{queue}"));
-        ListPage<ListedConsumer> consumers = condition.WaitsForConsumers
-            ? await new ClientsSession(_session, _monitor).ListNamedConsumersAsync(queue, MaxNamedConsumers)
-            : new([], 0);
-        return (condition.Info, condition.Diagnose(consumers.Items));
-    }
-
-    /// <summary>Says what the queues of one page are doing, without asking other nodes. Leaves out deleted queues.</summary>
-    public async Task<IEnumerable<(QueueInfo Queue, QueueDiagnosis Diagnosis)>> DiagnoseAsync(IEnumerable<QueueName> queues)
-    {
-        QueueName[] visible = [.. queues.Where(queue => Caller.MaySee(queue.VirtualHost))];
-        await _monitor.History.WaitForRatesAsync(Aborted);
-        QueueCondition?[] found =
-            await _session.ScanAsync(state => Array.ConvertAll(visible, queue => ConditionOf(state, queue)));
-        return found.OfType<QueueCondition>().Select(condition => (condition.Info, condition.Diagnose([])));
     }
 
     /// <summary>The statistics of a virtual host; null means all virtual hosts that the client may see.</summary>
@@ -89,10 +61,6 @@ public sealed class StatisticsSession
                 .Select(stored => new Delivery(stored.Holder, state.FindQueue(queue)!.Id, stored.Position, stored.Message)),
         ];
     }
-
-    private QueueCondition? ConditionOf(QueueEngine state, QueueName queue) => state.FindQueue(queue) is { } info
-        ? QueueCondition.Of(state, info, _monitor.History.View(), _monitor.Status.LogTimeMs ?? state.LastTimeMs)
-        : null;
 }
 
 /// <summary>The statistics of a virtual host, and the numbers of its objects.</summary>

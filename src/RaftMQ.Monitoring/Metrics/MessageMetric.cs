@@ -18,12 +18,11 @@ internal sealed record MessageMetric(string Name, string Unit, string Help, para
         new("consumers", "{consumer}", "AMQP consumers", new Value(c => c.Consumers)),
         Counter("messages.published", "Messages that came into a queue", new Value(c => c.Counters.Published)),
         Counter("messages.delivered", "Messages that were delivered, also repeatedly", new Value(c => c.Delivered)),
-        Counter("messages.accepted", "Messages that a consumer has accepted", new Value(c => c.Counters.Accepted)),
+        Counter("messages.redelivered", "Deliveries that repeat a message", new Value(c => c.Redelivered) { IsRare = true }),
+        Counter("messages.accepted", "Messages that a consumer has acked", new Value(c => c.Counters.Accepted)),
         Counter(
-            "messages.removed", "Messages that left a queue without being accepted",
-            new(c => c.Counters.Removed, Reason("discarded")), new(c => c.Counters.Expired, Reason("expired")),
-            new(c => c.Counters.Purged, Reason("purged")), new(c => c.Counters.Dropped, Reason("dropped")),
-            new(c => c.Counters.Moved, Reason("moved"))) with
+            "messages.removed", "Messages that left a queue without being acked",
+            [.. Enum.GetValues<Departure>().Skip(1).Select(why => new Value(c => c.Counters[why], Reason(why)))]) with
         {
             IsRare = true,
         },
@@ -39,7 +38,8 @@ internal sealed record MessageMetric(string Name, string Unit, string Help, para
 
     private static KeyValuePair<string, object?> State(string state) => new("state", state);
 
-    private static KeyValuePair<string, object?> Reason(string reason) => new("reason", reason);
+    private static KeyValuePair<string, object?> Reason(Departure why) =>
+        new("reason", JsonNamingPolicy.KebabCaseLower.ConvertName($"{why}"));
 
     public sealed record Value(Func<MessageCounts, long> Of, params KeyValuePair<string, object?>[] Tags)
     {

@@ -3,7 +3,7 @@ using System.Diagnostics.CodeAnalysis;
 namespace RaftMQ.Monitoring.Metrics;
 
 /// <summary>The metrics of all queues together, from the state of this node.</summary>
-internal sealed class MessageTotals(IQueueService queues)
+internal sealed class MessageTotals(IQueueService queues, Func<QueueEngine, Observation> observe)
 {
     /// <summary>How long a read is cached, so that all instruments of one collection share one read.</summary>
     private const int FreshMs = 1_000;
@@ -44,11 +44,17 @@ internal sealed class MessageTotals(IQueueService queues)
             "raftmq.messages.unroutable",
             IEnumerable<Measurement<long>> () => Current() is { Totals: not null } last ? [new(last.Unroutable)] : [],
             "{message}", "Messages that were dropped, because no queue is bound for them");
+        meter.CreateObservableGauge(
+            "raftmq.stream.lag",
+            IEnumerable<Measurement<long>> () => Current() is { Totals: not null } last ? [new(last.StreamLag)] : [],
+            "{message}", "The largest lag of a named reader of a stream, even if the reader is down");
+        meter.CreateObservableGauge(
+            "raftmq.diagnoses", () => Current().Diagnoses, "{queue}", "Queues and exchanges with a finding that is not muted");
     }
 
     /// <summary>Reads the totals, so that the next collection need not wait for them.</summary>
     public async Task RefreshAsync() =>
-        _last = (await ReadAsync(Reading.Of) ?? new Reading(null)) with { AtMs = queues.Clock.NowMs() };
+        _last = (await ReadAsync(state => Reading.Of(observe(state))) ?? new Reading(null)) with { AtMs = queues.Clock.NowMs() };
 
     /// <summary>
     /// The cached totals, which are read again if they are too old. May block the thread: an exporter cannot await, and it
@@ -72,8 +78,25 @@ internal sealed class MessageTotals(IQueueService queues)
     {
         public long AtMs { get; init; }
 
-        public static Reading Of(QueueEngine state) => new(
-            state.Totals(), state.Unroutable, state.Returned,
-            LimitUse.OfCluster(state).Any(use => use is { Resource: Resource.MemoryBytes, IsAlarm: true }));
+        public long StreamLag { get; init; }
+
+        public IEnumerable<Measurement<long>> Diagnoses { get; init; } = [];
+
+        public static Reading Of(Observation moment)
+        {
+            (QueueEngine state, var survey) = (moment.Engine, QueueSurvey.Of(moment));
+            bool lacksMemory = survey.Limits.Any(use => use is { Resource: Resource.MemoryBytes, IsAlarm: true });
+            return new(survey.Sum(maySee: null).Counts, state.Unroutable, state.Returned, lacksMemory)
+            {
+                StreamLag = QueueMetrics.ReadersOf(state).Select(reader => reader.Lag).DefaultIfEmpty().Max(),
+                Diagnoses =
+                    from rule in RuleTable.Alarming
+                    from severity in (Severity[])[Severity.Notice, Severity.Warning]
+                    let verdict = new Verdict(rule, severity, IsMuted: false)
+                    select new Measurement<long>(
+                        survey.Hosts.Values.Sum(host => host.Findings.GetValueOrDefault(verdict)?.Count ?? 0),
+                        new("state", rule.State), new("severity", verdict.SeverityName)),
+            };
+        }
     }
 }

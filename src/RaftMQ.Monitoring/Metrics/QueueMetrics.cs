@@ -6,12 +6,21 @@ internal static class QueueMetrics
     /// <summary>The size of one chunk of the response. The whole response may have many megabytes.</summary>
     private const int ChunkBytes = 64 * 1024;
 
-    public static Task WriteAsync(
+    private const string QueueLabel = "messaging_destination_name";
+
+    public static async Task WriteAsync(
         MessageTotals source, QueueSelection selection, PipeWriter output, CancellationToken cancellation)
     {
         IEnumerable<(string, MessageMetric)> metrics = MessageMetric.All.Select(
             metric => (PrometheusText.NameOf($"raftmq.queue.{metric.Name}", metric.Unit, metric.IsCounter), metric));
-        return WriteAsync(source, selection, "messaging_destination_name", metrics, output, cancellation);
+        State state = await ReadAsync(source);
+        await WriteAsync(state.Select(state.Queues, selection, QueueLabel), metrics, output, cancellation);
+
+        // A reader is written like a queue with a further label, whose ready messages are the lag.
+        var lag = new MessageMetric("", "", "Messages that a named reader has not read", new MessageMetric.Value(c => c.Ready));
+        IEnumerable<Series> readers =
+            state.Readers.Select(each => new Series(each.Stream, new() { Ready = each.Lag }, each.Name));
+        await WriteAsync(state.Select(readers, selection, QueueLabel), [("raftmq_queue_reader_lag", lag)], output, cancellation);
     }
 
     /// <param name="metrics">Each metric with its name in Prometheus.</param>
@@ -19,7 +28,22 @@ internal static class QueueMetrics
         MessageTotals source, QueueSelection selection, string label, IEnumerable<(string, MessageMetric)> metrics,
         PipeWriter output, CancellationToken cancellation)
     {
-        (byte[] Labels, MessageCounts Counts)[] selected = await ReadAsync(source, selection, label);
+        State state = await ReadAsync(source);
+        await WriteAsync(state.Select(state.Queues, selection, label), metrics, output, cancellation);
+    }
+
+    /// <summary>The stored offsets of all streams. Apply no entry while you enumerate.</summary>
+    public static IEnumerable<(QueueName Stream, Utf8Text Name, long Lag)> ReadersOf(QueueEngine engine) =>
+        from queue in engine.QueueViews()
+        where queue.Settings.IsStream
+        let stream = engine.FindStream(queue.Id)!.Value
+        from reader in stream.StoredOffsets
+        select (queue.Name, reader.Key, stream.LagOf(reader.Value));
+
+    private static async Task WriteAsync(
+        (byte[] Labels, MessageCounts Counts)[] selected, IEnumerable<(string, MessageMetric)> metrics, PipeWriter output,
+        CancellationToken cancellation)
+    {
         var chunk = new ArrayBufferWriter<byte>();
         foreach ((string name, MessageMetric metric) in metrics)
         {
@@ -58,29 +82,34 @@ internal static class QueueMetrics
         return next;
     }
 
-    private static async Task<(byte[] Labels, MessageCounts Counts)[]> ReadAsync(
-        MessageTotals source, QueueSelection selection, string label)
+    /// <summary>Only copies the counts on the replica's thread. Filtering and formatting there would delay commits.</summary>
+    private static async Task<State> ReadAsync(MessageTotals source) => await source.ReadAsync(engine =>
     {
-        // Only copy the counts on the replica's thread. Filtering and formatting there would delay commits.
-        State state = await source.ReadAsync(engine =>
+        var all = new List<Series>(engine.QueueCount);
+        all.AddRange(engine.Counts().Select(queue => new Series(queue.Name, queue.Counts)));
+        return new State(all, [.. ReadersOf(engine)], [.. engine.VirtualHosts()]);
+    }) ?? throw new ProblemException(new Problem(Reason.NotReady));
+
+    private readonly record struct Series(QueueName Queue, MessageCounts Counts, Utf8Text? Reader = null);
+
+    private sealed record State(
+        List<Series> Queues, (QueueName Stream, Utf8Text Name, long Lag)[] Readers, VirtualHostInfo[] Hosts)
+    {
+        public (byte[] Labels, MessageCounts Counts)[] Select(IEnumerable<Series> all, QueueSelection selection, string label)
         {
-            var all = new List<(QueueName Name, MessageCounts Counts)>(engine.QueueCount);
-            all.AddRange(engine.Counts());
-            return new State(all, [.. engine.VirtualHosts()]);
-        }) ?? throw new ProblemException(new Problem(Reason.NotReady));
-        Dictionary<uint, string> hosts = state.Hosts.Where(host => selection.HasHost(host.Name.ToString()))
-            .ToDictionary(host => host.Id, host => PrometheusText.Escaped(host.Name.ToString()));
-        return
-        [
-            .. state.Queues.Where(queue => hosts.ContainsKey(queue.Name.VirtualHost) && selection.HasQueue(queue.Name))
-                .Select(queue => (LabelsOf(queue.Name, hosts[queue.Name.VirtualHost], label), queue.Counts)),
-        ];
+            Dictionary<uint, string> hosts = Hosts.Where(host => selection.HasHost(host.Name.ToString()))
+                .ToDictionary(host => host.Id, host => PrometheusText.Escaped(host.Name.ToString()));
+            return
+            [
+                .. from series in all
+                   where hosts.ContainsKey(series.Queue.VirtualHost) && selection.HasQueue(series.Queue)
+                   let queue = $"{label}=\"{PrometheusText.Escaped($"{series.Queue}")}\""
+                   let reader = series.Reader is { } name ? $",reader=\"{PrometheusText.Escaped($"{name}")}\"" : ""
+                   let labels = $"vhost=\"{hosts[series.Queue.VirtualHost]}\",{queue}{reader}}}"
+                   select (Encoding.UTF8.GetBytes(labels), series.Counts),
+            ];
+        }
     }
-
-    private static byte[] LabelsOf(QueueName queue, string host, string label) =>
-        Encoding.UTF8.GetBytes($"vhost=\"{host}\",{label}=\"{PrometheusText.Escaped(queue.ToString())}\"}}");
-
-    private sealed record State(List<(QueueName Name, MessageCounts Counts)> Queues, VirtualHostInfo[] Hosts);
 }
 
 /// <summary>The queues whose metrics a client asks for. An empty list selects everything.</summary>

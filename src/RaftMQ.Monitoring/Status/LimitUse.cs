@@ -88,7 +88,7 @@ internal sealed record LimitUse(
     {
         { IsOwn: true } => (
             row.LimitName,
-            $", or raise the limit: raftmq vhost limits {QueueProblems.Quoted(hostName)} --set {row.LimitName}=NUMBER"),
+            $", or raise the limit: raftmq vhost limits {Facts.Quoted(hostName)} --set {row.LimitName}=NUMBER"),
         { Node: not null, Resource: Resource.Bytes } => (null, ", or give the node more disk (docs/operations/full-disks.md)"),
         { Node: not null } => (Resource == Resource.Connections ? "http.maxConnections" : null, ", or connect to other nodes"),
         { Resource: Resource.MemoryBytes } => (ClusterLimits.SettingOf(row), ", or give the smallest node more memory"),

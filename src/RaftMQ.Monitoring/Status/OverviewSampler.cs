@@ -1,7 +1,7 @@
 namespace RaftMQ.Monitoring.Status;
 
 /// <summary>Samples the overview at most once a second for all clients, and only on demand.</summary>
-internal sealed class OverviewSampler(IQueueService queues, ClusterPoll poll, Sampler history, StreamGaps gaps)
+internal sealed class OverviewSampler(IQueueService queues, ClusterPoll poll, Func<QueueEngine, Observation> observe)
 {
     private static readonly TimeSpan _interval = TimeSpan.FromSeconds(1);
 
@@ -45,8 +45,7 @@ internal sealed class OverviewSampler(IQueueService queues, ClusterPoll poll, Sa
     private async Task<OverviewSample> SampleAsync()
     {
         long timeMs = queues.Clock.GetUtcNow().ToUnixTimeMilliseconds();
-        long? logTimeMs = queues.Status.LogTimeMs;
-        Task<ReadResult<QueueSurvey>?> reading = _reads.ReadAsync(engine => QueueSurvey.Of(engine, logTimeMs, history, gaps));
+        Task<ReadResult<QueueSurvey>?> reading = _reads.ReadAsync(engine => QueueSurvey.Of(observe(engine)));
         ClusterSurvey cluster = await poll.GetAsync(TimeSpan.Zero, CancellationToken.None);
         ReadResult<QueueSurvey>? read = await reading;
         return new OverviewSample(timeMs, cluster, queues.Status, read?.Value, isHanging: read is null);
@@ -74,7 +73,7 @@ internal sealed class OverviewSample(long timeMs, ClusterSurvey cluster, NodeSta
         IEnumerable<OverviewProblem?> problems =
         [
             _refusal, .. seesAll ? _ofMembers : [], .. LimitsFor(caller).Select(each => each.Problem),
-            .. QueueProblems.Summarize([.. queues?.Visible(maySee) ?? []]),
+            .. queues?.Summarize(caller, maySee, Severity.Warning) ?? [],
         ];
         ClusterReport own = cluster.Own.Cluster;
         ClusterReport newest = own.Leader is null ? own : cluster.Report;
@@ -87,6 +86,7 @@ internal sealed class OverviewSample(long timeMs, ClusterSurvey cluster, NodeSta
             Leader = newest.Leader,
             Stale = IsStale,
             Problems = [.. problems.OfType<OverviewProblem>().OrderBy(problem => problem.Severity != OverviewProblem.Critical)],
+            Notices = [.. queues?.Summarize(caller, maySee, Severity.Notice) ?? []],
             Nodes = seesAll ? cluster.Nodes : [],
             Totals = now?.Totals,
             Rates = IsStale ? null : now?.Rates,

@@ -1,3 +1,5 @@
+using System.Runtime.InteropServices;
+
 namespace RaftMQ.Monitoring.Status;
 
 /// <summary>The sums and the problems of all queues at one moment, by virtual host.</summary>
@@ -11,56 +13,65 @@ internal sealed record QueueSurvey(
     /// <summary>Keeps the overview small, because it is sent each second and a cluster may have 1,000 virtual hosts.</summary>
     private const int MaxBusiest = 5;
 
-    /// <summary>
-    /// Surveys all queues. Reads each queue and consumer once, and allocates memory only for queues that have a problem or
-    /// blocked messages.
-    /// </summary>
-    /// <param name="logTimeMs">The current time on the clock of the log, if known. It is needed because the engine's clock stands
-    /// still while the cluster is idle.</param>
-    public static QueueSurvey Of(QueueEngine queues, long? logTimeMs, Sampler history, StreamGaps gaps)
+    /// <summary>Applies the rules to all queues and exchanges. Builds texts only for those that the overview may name.</summary>
+    public static QueueSurvey Of(Observation moment)
     {
-        long idleMs = Math.Max(0, logTimeMs - queues.LastTimeMs ?? 0);
+        QueueEngine queues = moment.Engine;
         var hosts = queues.VirtualHosts().ToDictionary(
             host => host.Id,
             host => new HostSurvey(host, DiskShare.UsedBy(queues, host.Id), HostStatistics.Of(queues, host.Id, default))
             {
                 SnapshotBytes = queues.MaxSnapshotBytesOf(host.Id),
             });
-        foreach ((QueueName name, MessageCounts counts) in queues.Counts())
+        foreach (QueueView queue in queues.QueueViews())
         {
-            HostSurvey host = hosts[name.VirtualHost];
-            host.Counts = host.Counts.Plus(counts);
-            QueueProblems.Check(host, name, counts, queues, idleMs);
+            hosts[queue.Name.VirtualHost].Add(new Facts(moment, queue));
         }
 
-        foreach ((QueueName name, MessageCounts counts, long overdue) in queues.CountsOfExchanges())
+        foreach (ExchangeView exchange in queues.ExchangeViews())
         {
-            HostSurvey host = hosts[name.VirtualHost];
-            host.Counts = host.Counts.Plus(counts);
-            if (queues.FindExchange(name.VirtualHost, new(name.Utf8)) is null)
+            hosts[exchange.Name.VirtualHost].Add(new Facts(moment, exchange));
+        }
+
+        foreach (WorstFindings worst in hosts.Values.SelectMany(host => host.Findings.Values))
+        {
+            worst.Complete();
+        }
+
+        return new QueueSurvey(hosts, queues.CountsOfDeleted, LimitUse.OfCluster(queues), moment.History);
+    }
+
+    /// <summary>
+    /// For each rule, returns the findings with the highest weights. If more queues or exchanges have the finding than are
+    /// listed, adds one entry with their number.
+    /// </summary>
+    /// <inheritdoc cref="Visible"/>
+    public IEnumerable<OverviewProblem> Summarize(Caller caller, Func<uint, bool>? maySee, Severity severity)
+    {
+        ILookup<Verdict, WorstFindings> byRule =
+            Visible(maySee).SelectMany(host => host.Findings).ToLookup(each => each.Key, each => each.Value);
+        foreach (Rule rule in RuleTable.Alarming)
+        {
+            IEnumerable<WorstFindings> ofHosts = byRule[new(rule, severity, IsMuted: false)];
+            OverviewProblem[] named =
+            [
+                .. ofHosts.SelectMany(worst => worst.Reports).OrderByDescending(report => report.Weight)
+                    .Take(WorstFindings.MaxKept).Select(report => ProblemOf(report, caller)),
+            ];
+            foreach (OverviewProblem problem in named)
             {
-                host.Orphaned.Add(name, counts.Delayed + counts.Parked);
+                yield return problem;
             }
-            else if (overdue > 0)
+
+            if (ofHosts.Sum(worst => worst.Count) is > WorstFindings.MaxKept and var all)
             {
-                host.Overdue.Add(name, overdue);
+                bool areQueues = rule.Subjects != Targets.Exchanges;
+                yield return new OverviewProblem(
+                    named[0].Severity, rule.State, $"in all, {all:N0} {(areQueues ? "queues" : "exchanges")} have the state "
+                        + rule.State,
+                    areQueues ? "to see them, sort the list of queues by state" : "begin with those that are named");
             }
         }
-
-        foreach ((QueueName name, long held) in queues.StalledSince(queues.LastTimeMs + idleMs - QueueProblems.StalledMs))
-        {
-            hosts[name.VirtualHost].Stalled.Add(name, held);
-        }
-
-        foreach ((uint stream, long skipped) in gaps.Recent())
-        {
-            if (queues.NameOf(stream) is { } name)
-            {
-                hosts[name.VirtualHost].Overtaken.Add(name, skipped);
-            }
-        }
-
-        return new QueueSurvey(hosts, queues.CountsOfDeleted, LimitUse.OfCluster(queues), history.View());
     }
 
     /// <param name="maySee">Null if the client may see all virtual hosts.</param>
@@ -88,7 +99,20 @@ internal sealed record QueueSurvey(
         return all.Take(MaxBusiest).Union(all.OrderByDescending(MessagesOf).Take(MaxBusiest));
 
         static long MessagesOf(OverviewVhost row) =>
-            row.Totals.Ready + row.Totals.Held + row.Totals.Delayed + row.Totals.Blocked + row.Totals.Parked;
+            row.Totals.Ready + row.Totals.Held + row.Totals.Delayed + row.Totals.Blocked + row.Totals.Parked + row.Totals.Stored;
+    }
+
+    private OverviewProblem ProblemOf(Report report, Caller caller)
+    {
+        (FindingResponse finding, string name) = (report.For(caller, []), Facts.NameOf(report.Name));
+        (string host, bool isExchange) = ($"{Hosts[report.Name.VirtualHost].Host.Name}", report.Name.IsOfExchange);
+        string subject = $"{(isExchange ? "exchange " : "")}{name}{(report.Name.VirtualHost == 0 ? "" : $" in {host}")}";
+        return new OverviewProblem(
+            finding.Severity, finding.State, $"{subject}: {finding.Text}", finding.Advice ?? "", Vhost: host,
+            Queue: isExchange ? null : name)
+        {
+            Exchange = isExchange ? name : null,
+        };
     }
 }
 
@@ -104,78 +128,65 @@ internal sealed class HostSurvey(VirtualHostInfo host, long diskBytes, HostStati
 
     public long SnapshotBytes { get; init; }
 
-    public MessageCounts Counts { get; set; }
+    public MessageCounts Counts { get; private set; }
 
-    public WorstQueues Full { get; } = new();
+    /// <summary>The notices and warnings that are not muted.</summary>
+    public Dictionary<Verdict, WorstFindings> Findings { get; } = [];
 
-    public WorstQueues Parked { get; } = new();
-
-    public WorstQueues Paused { get; } = new();
-
-    /// <summary>Queues with many ready messages that nobody receives.</summary>
-    public WorstQueues Unread { get; } = new();
-
-    /// <summary>Queues whose consumers hold messages and settle none.</summary>
-    public WorstQueues Stalled { get; } = new();
-
-    /// <summary>Queues in which a group has waited for a long time.</summary>
-    public WorstQueues Blocked { get; } = new();
-
-    /// <summary>Streams that grow and have no retention.</summary>
-    public WorstQueues Unlimited { get; } = new();
-
-    /// <summary>Streams that have removed messages before a reader of this node had read them.</summary>
-    public WorstQueues Overtaken { get; } = new();
-
-    /// <summary>Delayed exchanges with messages that are due but cannot leave.</summary>
-    public WorstQueues Overdue { get; } = new();
-
-    /// <summary>Deleted exchanges whose delayed messages still wait.</summary>
-    public WorstQueues Orphaned { get; } = new();
-}
-
-/// <summary>Counts the queues that have one kind of problem, and keeps the queues with the most messages.</summary>
-internal sealed class WorstQueues
-{
-    public const int MaxKept = 5;
-
-    public int Count { get; private set; }
-
-    /// <summary>The queues with the most messages, in descending order.</summary>
-    public List<AffectedQueue> Kept { get; } = [];
-
-    public void Add(QueueName name, long messages, BlockingMessage? cause = null)
+    public void Add(in Facts facts)
     {
-        Count++;
-        int place = Kept.Count;
-        while (place > 0 && Kept[place - 1].Messages < messages)
+        Counts = Counts.Plus(facts.Counts);
+        foreach (Rule rule in RuleTable.Alarming)
         {
-            place--;
-        }
-
-        Kept.Insert(place, new AffectedQueue(name, messages, cause));
-        if (Kept.Count > MaxKept)
-        {
-            Kept.RemoveAt(MaxKept);
+            if (rule.Judge(facts) is { Severity: > Severity.Normal, IsMuted: false } verdict)
+            {
+                (CollectionsMarshal.GetValueRefOrAddDefault(Findings, verdict, out _) ??= new(verdict)).Add(facts);
+            }
         }
     }
 }
 
-/// <summary>A queue that has a problem, and the number of affected messages.</summary>
-internal readonly record struct AffectedQueue(QueueName Name, long Messages, BlockingMessage? Cause);
+/// <summary>Counts the queues or exchanges that have one finding, and keeps those with the highest weights.</summary>
+internal sealed class WorstFindings(Verdict verdict)
+{
+    public const int MaxKept = 5;
+
+    /// <summary>In descending order.</summary>
+    private List<(Facts Facts, long Weight)> _kept = [];
+
+    public int Count { get; private set; }
+
+    /// <summary>Empty until <see cref="Complete"/> is called.</summary>
+    public Report[] Reports { get; private set; } = [];
+
+    public void Add(in Facts facts)
+    {
+        Count++;
+        (long weight, int place) = (verdict.Rule.Weight(facts), _kept.Count);
+        while (place > 0 && _kept[place - 1].Weight < weight)
+        {
+            place--;
+        }
+
+        if (place < MaxKept)
+        {
+            _kept.Insert(place, (facts, weight));
+            _kept.RemoveRange(Math.Min(_kept.Count, MaxKept), Math.Max(0, _kept.Count - MaxKept));
+        }
+    }
+
+    /// <summary>Builds the texts and drops the facts, which are valid only during the read.</summary>
+    public void Complete() => (Reports, _kept) = ([.. _kept.Select(each => new Report(verdict, each.Facts))], []);
+}
 
 /// <summary>Message counts, and their trend.</summary>
 internal sealed record Reading(MessageCounts Counts, Trend Trend)
 {
     public OverviewTotals Totals => new(
-        Counts.Queues, Counts.Consumers, Counts.Ready, Counts.Held, Counts.Delayed, Counts.Blocked, Counts.Parked, Counts.Bytes,
-        Counts.Counters.Published, Counts.Delivered, Counts.Counters.Accepted, Counts.Counters.Expired, Counts.Counters.Dropped,
-        Counts.Counters.Moved);
+        Counts.Queues, Counts.Consumers, Counts.Ready - Counts.InStreams, Counts.Held, Counts.Delayed, Counts.Blocked,
+        Counts.Parked, Counts.InStreams, Counts.Bytes, Counts.Counters.Published, Counts.Delivered, Counts.Counters.Accepted,
+        Counts.Counters[Departure.DeadLettered], Counts.Counters.Dropped);
 
-    /// <summary>Null if the history has no sample to compare with.</summary>
-    public OverviewRates? Rates =>
-        (Trend.RateOf(Figure.Enqueued), Trend.RateOf(Figure.Delivered), Trend.RateOf(Figure.Accepted))
-            is ({ } published, { } delivered, { } accepted)
-            ? new OverviewRates(published, delivered, accepted)
-            : null;
+    /// <inheritdoc cref="Trend.Rates"/>
+    public OverviewRates? Rates => Trend.Rates;
 }

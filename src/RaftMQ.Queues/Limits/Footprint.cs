@@ -41,7 +41,7 @@ internal static class Footprint
     public const int SharedBody = 48;
 
     /// <summary>The bytes for a queue, not counting its name and the names in its settings.</summary>
-    public const int Queue = 2_732;
+    public const int Queue = 3_072;
 
     /// <summary>
     /// The bytes for the settings that a queue derives from its arguments. In addition, the bytes of the arguments count
@@ -71,7 +71,7 @@ internal static class Footprint
     /// </summary>
     public const int KeyGeneration = 768;
 
-    public const int Exchange = 1_200;
+    public const int Exchange = 1_264;
 
     public const int Binding = 640;
 

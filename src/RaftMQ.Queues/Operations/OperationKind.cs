@@ -41,6 +41,7 @@ public enum OperationKind : byte
     ChangeMessage = 36,
     PauseQueue = 37,
     SkipIds = 38,
+    MuteWarnings = 39,
 }
 
 /// <summary>
@@ -109,6 +110,7 @@ internal abstract class OperationType(OperationTraits traits)
         OperationKind.ChangeMessage => new Of<ChangeMessage>(),
         OperationKind.PauseQueue => new Of<PauseQueue>(),
         OperationKind.SkipIds => new Of<SkipIds>(),
+        OperationKind.MuteWarnings => new Of<MuteWarnings>(),
     };
 #pragma warning restore CS8524
 

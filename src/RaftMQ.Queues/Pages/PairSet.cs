@@ -29,6 +29,15 @@ internal sealed class PairSet(PageStore<Pair, PairSet.Nothing> store)
     public bool TryGetWithin(ulong first, ulong second, out Pair pair) =>
         TryGetFrom(first, second, out pair) && pair.First == first;
 
+    /// <summary>The second values of the pairs that have this first value, in ascending order.</summary>
+    public IEnumerable<ulong> SecondsOf(ulong first)
+    {
+        for (ulong from = 0; TryGetFrom(first, from, out Pair pair) && pair.First == first; from = pair.Second + 1)
+        {
+            yield return pair.Second;
+        }
+    }
+
     public IEnumerable<Pair> Pairs() => _pairs.Capture().Items().Select(item => item.Key);
 
     /// <summary>The empty value that is stored with each pair.</summary>

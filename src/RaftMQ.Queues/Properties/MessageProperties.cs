@@ -129,24 +129,23 @@ public sealed record MessageProperties
     public static Field? FindHeader(ReadOnlyMemory<byte> encoded, ReadOnlySpan<byte> name)
     {
         var reader = new FieldReader(encoded);
-        int flags = reader.TryTake(sizeof(ushort), out ReadOnlyMemory<byte> start)
-            ? BinaryPrimitives.ReadUInt16BigEndian(start.Span) : 0;
-        if ((!Has(ContentTypeBit) || reader.TryReadShortText(out _))
-            && (!Has(ContentEncodingBit) || reader.TryReadShortText(out _))
-            && Has(HeadersBit) && reader.TryReadLongText(out ReadOnlyMemory<byte> headers))
+        foreach (Field header in new FieldTable(ReadUpToHeaders(ref reader, out _)))
         {
-            foreach (Field header in new FieldTable(headers))
+            if (header.Name.Span.SequenceEqual(name))
             {
-                if (header.Name.Span.SequenceEqual(name))
-                {
-                    return header;
-                }
+                return header;
             }
         }
 
         return null;
+    }
 
-        bool Has(int bit) => (flags & (1 << bit)) != 0;
+    /// <summary>Whether the <see cref="DeliveryMode"/> of encoded properties is 1. Allocates nothing.</summary>
+    internal static bool IsTransient(ReadOnlyMemory<byte> encoded)
+    {
+        var reader = new FieldReader(encoded);
+        ReadUpToHeaders(ref reader, out int flags);
+        return (flags & (1 << DeliveryModeBit)) != 0 && reader.TryTake(1, out ReadOnlyMemory<byte> mode) && mode.Span[0] == 1;
     }
 
     /// <summary>
@@ -200,5 +199,15 @@ public sealed record MessageProperties
                 writer.Byte(small);
             }
         }
+    }
+
+    /// <summary>Reads the presence bits and the first three properties, and returns the headers, if any.</summary>
+    private static ReadOnlyMemory<byte> ReadUpToHeaders(ref FieldReader reader, out int flags)
+    {
+        flags = reader.TryTake(sizeof(ushort), out ReadOnlyMemory<byte> start)
+            ? BinaryPrimitives.ReadUInt16BigEndian(start.Span) : 0;
+        return ((flags & (1 << ContentTypeBit)) == 0 || reader.TryReadShortText(out _))
+            && ((flags & (1 << ContentEncodingBit)) == 0 || reader.TryReadShortText(out _))
+            && (flags & (1 << HeadersBit)) != 0 && reader.TryReadLongText(out ReadOnlyMemory<byte> headers) ? headers : default;
     }
 }

@@ -17,7 +17,7 @@ internal sealed class Arrivals(EngineState state, RequestScope scope, Grouping g
     /// <param name="untilMs">The log time until which the message is delayed, or at which it is retried.</param>
     public void Add(Queue queue, Message message, Origin? origin, ulong? group, ulong holder = 0, long untilMs = 0)
     {
-        queue.Counters = queue.Counters with { Published = queue.Counters.Published + 1 };
+        queue.Counters.Published++;
         queue.Host.Counters.Enqueued += queue.IsDelayQueue ? 0 : 1;
         scope.Messages++;
         scope.Work += Work.Copy;
@@ -27,7 +27,8 @@ internal sealed class Arrivals(EngineState state, RequestScope scope, Grouping g
         {
             // The time to live is 0 and no consumer is free, so the message expires without being stored. Storing the message
             // could push the queue over its length limit, and evict an older message that has a longer time to live.
-            queue.Counters = queue.Counters with { Expired = queue.Counters.Expired + 1 };
+            queue.Count(Departure.Expired);
+            state.Drops.Add(queue, DropReason.Expired, origin, message, state.NowMs);
             return;
         }
 

@@ -63,6 +63,7 @@ internal sealed class Cleanup(EngineState state, RequestScope scope, QueueRemova
             else
             {
                 state.VirtualHosts.Remove(host);
+                state.Drops.Remove(host.Id);
                 return work - 1;
             }
         }

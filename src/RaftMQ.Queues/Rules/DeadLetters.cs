@@ -38,6 +38,9 @@ internal sealed class DeadLetters(
     private (Origin? Before, Queue? Queue, DeathReason Reason, long Seconds, DeadLetterTarget? Target) _last;
     private Origin? _lastOrigin;
 
+    /// <summary>Whether the last dead letter had a route. If it was refused anyway, its targets were full or a cycle.</summary>
+    public bool HadRoute { get; private set; }
+
     /// <summary>
     /// The log time of the next retry. The time is rounded, so that one entry retries all waiting dead letters.
     /// </summary>
@@ -264,6 +267,7 @@ internal sealed class DeadLetters(
     {
         _fullTargets.Clear();
         (int routed, int kept) = (_targets.Count, 0);
+        HadRoute = routed > 0;
         for (int i = 0; i < routed; i++)
         {
             Queue to = _targets[i];

@@ -97,7 +97,7 @@ internal sealed class Dispatcher(EngineState state, RequestScope scope, MessageM
             }
             else
             {
-                moves.Drop(queue, victim.Position, victim.Message);
+                moves.Drop(queue, victim.Position, victim.Message, DropReason.OverLimit);
             }
         }
         else if (queue is { Settings.Type: QueueType.Classic, HeadCannotWait: true })
@@ -113,7 +113,7 @@ internal sealed class Dispatcher(EngineState state, RequestScope scope, MessageM
         else if (queue.HasTooManyParked && queue.Messages.TryGetFirstOf(Holder.Parked, 0, out StoredMessage parked))
         {
             moves.Detach(queue, parked);
-            moves.Drop(queue, parked.Position, parked.Message);
+            moves.Drop(queue, parked.Position, parked.Message, DropReason.TooManyParked);
         }
         else
         {

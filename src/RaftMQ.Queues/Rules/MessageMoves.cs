@@ -19,6 +19,7 @@ internal sealed class MessageMoves(EngineState state, RequestScope scope, DeadLe
             return;
         }
 
+        queue.Activity.SettledAtMs = state.NowMs;
         if (Holder.IsReceive(stored.Holder))
         {
             queue.UsedAtMs = state.NowMs;
@@ -81,7 +82,9 @@ internal sealed class MessageMoves(EngineState state, RequestScope scope, DeadLe
         }
 
         queue.Count(CountersOf(message, consumer));
-        scope.Results.Add(queue.DeliveryTo(holder, stored.Position, message));
+        Delivery delivery = queue.DeliveryTo(holder, stored.Position, message);
+        Watch(queue, delivery);
+        scope.Results.Add(delivery);
         return true;
     }
 
@@ -126,6 +129,11 @@ internal sealed class MessageMoves(EngineState state, RequestScope scope, DeadLe
     /// </summary>
     public void GiveUp(Queue queue, ulong position, in Message message, DeathReason reason, bool isDiscarded = false)
     {
+        if (reason is DeathReason.Rejected or DeathReason.Failures)
+        {
+            queue.Activity.CountGivenUp(state.NowMs);
+        }
+
         if (queue.Settings.DeadLetters is not null && queue.HasDeadLetterBacklog)
         {
             queue.AddDeadLetter(position, message, reason);
@@ -185,20 +193,71 @@ internal sealed class MessageMoves(EngineState state, RequestScope scope, DeadLe
         return default;
     }
 
-    /// <summary>
-    /// Removes a detached message and counts it as dropped. Called when the queue is full, or a dead letter cannot reach its
-    /// target.
-    /// </summary>
-    public void Drop(Queue queue, ulong position, in Message message) =>
-        Remove(queue, position, message, queue.Counters with { Dropped = queue.Counters.Dropped + 1 });
-
-    /// <summary>Removes a detached message from its queue permanently.</summary>
-    /// <param name="counters">The new counters of the queue, in which the caller has counted the removal.</param>
-    public void Remove(Queue queue, ulong position, in Message message, in QueueCounters counters)
+    /// <summary>Removes a detached message that goes nowhere, and records it in the recent drops.</summary>
+    public void Drop(Queue queue, ulong position, in Message message, DropReason reason)
     {
-        queue.Counters = counters;
+        if (queue.IsStream && reason is DropReason.Expired or DropReason.OverLimit)
+        {
+            Remove(queue, position, message, Departure.Retention);
+            return;
+        }
+
+        Drop drop = state.Drops.Add(queue, reason, queue.Messages.OriginOf(position, message), message, state.NowMs);
+        drop.DeadLetter = reason != DropReason.DeadLetterLost ? null
+            : new(message.Reason, queue.Settings.DeadLetters!, deadLetters.HadRoute);
+        Remove(queue, position, message, DepartureOf(reason, message.Reason));
+    }
+
+    /// <summary>Removes a detached message from its queue permanently. Only this method lets a single message leave.</summary>
+    public void Remove(Queue queue, ulong position, in Message message, Departure why)
+    {
+        queue.Count(why);
         grouping.Leave(queue, position);
         queue.Messages.Forget(position, message);
+        if (why == Departure.Accepted)
+        {
+            queue.Activity.CountAccepted();
+        }
+
+        // A dead letter may come back through a retry queue.
+        if (why != Departure.DeadLettered && queue.Activity.Repeated?.Position == position)
+        {
+            queue.Activity.Repeated = null;
+        }
+    }
+
+    /// <param name="cause">Why a dead letter has died.</param>
+    private static Departure DepartureOf(DropReason reason, DeathReason cause) => (reason, cause) switch
+    {
+        (DropReason.Expired, _) or (DropReason.DeadLetterLost, DeathReason.Expired) => Departure.Expired,
+        (DropReason.OverLimit or DropReason.TooManyParked, _) => Departure.OverLimit,
+        (DropReason.DeadLetterLost, DeathReason.QueueFull) => Departure.OverLimit,
+        (DropReason.Rejected or DropReason.DeadLetterLost, _) => Departure.Rejected,
+        (DropReason.Unroutable, _) => Departure.Unroutable,
+        (DropReason.Duplicate, _) => Departure.Duplicate,
+        (DropReason.Purged, _) => Departure.Purged,
+        (DropReason.Deleted or DropReason.QueueDeleted, _) => Departure.Deleted,
+        _ => throw new ArgumentOutOfRangeException(nameof(reason), "a returned or refused message never enters a queue"),
+    };
+
+    /// <summary>Records a delivery for the diagnosis, which finds a poison message even among many good ones.</summary>
+    private void Watch(Queue queue, in Delivery delivery)
+    {
+        (QueueActivity activity, Message message) = (queue.Activity, delivery.Message);
+        activity.DeliveredAtMs = state.NowMs;
+        int rounds = delivery.Origin?.RejectionsBy(new(queue.Name.Utf8)) ?? 0;
+        if ((long)message.DeliveryCount + rounds < QueueActivity.ManyAttempts)
+        {
+            return;
+        }
+
+        var repeated = new RepeatedMessage(
+            new(message.Entry, message.Offset), delivery.Position, message.DeliveryCount, rounds, state.NowMs);
+        if (activity.Repeated is not { } worst || repeated.Attempts >= worst.Attempts
+            || new QueueView(queue, state).RepeatedMessage is null)
+        {
+            activity.Repeated = repeated;
+        }
     }
 
     /// <summary>The counters for one delivery. The consumer of a receive request is cancelled from the beginning.</summary>
@@ -220,13 +279,10 @@ internal sealed class MessageMoves(EngineState state, RequestScope scope, DeadLe
         bool mayDrop = strategy == DeadLetterStrategy.AtMostOnce && message.Reason != DeathReason.Failures;
         DeadLetterOutcome? outcome =
             queue.Settings.DeadLetters is null ? null : deadLetters.Send(queue, position, message, properties);
-
-        // Read the counters only after sending. Sending changes them if the queue is its own dead-letter target.
-        QueueCounters counters = queue.Counters;
         switch (outcome)
         {
             case DeadLetterOutcome.Sent:
-                Remove(queue, position, message, counters with { Moved = counters.Moved + 1 });
+                Remove(queue, position, message, Departure.DeadLettered);
                 break;
             case DeadLetterOutcome.NoSpace or DeadLetterOutcome.NoWorkLeft or DeadLetterOutcome.NeedsHeaders:
                 queue.AddDeadLetter(position, message, message.Reason);
@@ -238,14 +294,16 @@ internal sealed class MessageMoves(EngineState state, RequestScope scope, DeadLe
                 queue.Messages.AddHeld(position, message, Holder.Retried, deadLetters.NextRetryMs(queue, properties is not null));
                 break;
             case DeadLetterOutcome.Refused when mayDrop:
+                Drop(queue, position, message, DropReason.DeadLetterLost);
+                break;
             case DeadLetterOutcome.TargetGone:
-                Drop(queue, position, message);
+                Drop(queue, position, message, DropReason.QueueDeleted);
                 break;
             case null when isDiscarded && strategy != DeadLetterStrategy.Park:
-                Remove(queue, position, message, counters with { Removed = counters.Removed + 1 });
+                Drop(queue, position, message, DropReason.Rejected);
                 break;
             case null when message.Reason == DeathReason.Expired:
-                Remove(queue, position, message, counters with { Expired = counters.Expired + 1 });
+                Drop(queue, position, message, DropReason.Expired);
                 break;
             case null or DeadLetterOutcome.Refused or DeadLetterOutcome.TooMuchWork or DeadLetterOutcome.TooManyDeaths:
                 Park(queue, position, message);
@@ -257,20 +315,22 @@ internal sealed class MessageMoves(EngineState state, RequestScope scope, DeadLe
     private void SendDue(Queue queue, in StoredMessage due, ReadOnlyMemory<byte>? properties)
     {
         (ulong position, Message message) = (due.Position, due.Message);
-        DeadLetterOutcome outcome = deadLetters.Send(queue, position, message, properties);
-        QueueCounters counters = queue.Counters;
-        switch (outcome)
+        switch (deadLetters.Send(queue, position, message, properties))
         {
             case DeadLetterOutcome.Sent:
-                Remove(queue, position, message, counters with { Moved = counters.Moved + 1 });
+                Remove(queue, position, message, Departure.Moved);
                 break;
-            case DeadLetterOutcome.Unroutable or DeadLetterOutcome.Duplicate:
-                Remove(queue, position, message, counters with { Removed = counters.Removed + 1 });
-                state.Unroutable += outcome == DeadLetterOutcome.Unroutable ? 1 : 0;
-                queue.Host.Counters.Dropped += outcome == DeadLetterOutcome.Unroutable ? 1 : 0;
+            case DeadLetterOutcome.Unroutable:
+                Drop(queue, position, message, DropReason.Unroutable);
+                Exchange? exchange = state.Topology.Find(queue.Host.Id, new(queue.Name.Utf8));
+                ExchangeCounters ofDeleted = default;
+                state.CountUnroutable(queue.Host, ref exchange is null ? ref ofDeleted : ref exchange.Counters, isUnheard: false);
+                break;
+            case DeadLetterOutcome.Duplicate:
+                Drop(queue, position, message, DropReason.Duplicate);
                 break;
             case DeadLetterOutcome.TargetGone:
-                Drop(queue, position, message);
+                Drop(queue, position, message, DropReason.QueueDeleted);
                 break;
             case DeadLetterOutcome.NoWorkLeft:
                 queue.Messages.AddHeld(position, message, due.Holder, due.UntilMs);

@@ -77,7 +77,9 @@ internal sealed class Publishing(
         if (refused.Refusal == Refusal.NoRoute)
         {
             CountPublish(publish).Counters.Returned++;
+            EngineState.CountersOf(state.VirtualHosts.Find(publish.VirtualHost)!, _exchange).Returned++;
             state.Returned++;
+            AddDrop(publish, DropReason.Returned);
         }
 
         return refused.Refusal != Refusal.None ? refused : Store(publish);
@@ -173,8 +175,14 @@ internal sealed class Publishing(
 
         if (_targets.Count == 0)
         {
-            state.Unroutable += _first is null ? 1 : 0;
-            host.Counters.Dropped += _first is null ? 1 : 0;
+            Drop drop = AddDrop(publish, _first is null ? DropReason.Unroutable : DropReason.Duplicate);
+            if (_first is null)
+            {
+                drop.IsTransient = MessageProperties.IsTransient(publish.Content.Properties)
+                    || (_exchange is null && publish.Content.RoutingKey.Span.StartsWith("amq."u8));
+                state.CountUnroutable(host, ref EngineState.CountersOf(host, _exchange), drop.IsTransient);
+            }
+
             MessageId firstId = _first?.ToPublished().Id ?? id;
             return new RequestResult { Published = new(firstId, QueueCount: 0), IsDuplicate = _first is not null };
         }
@@ -240,17 +248,16 @@ internal sealed class Publishing(
     {
         VirtualHostState host = state.VirtualHosts.Find(publish.VirtualHost)!;
         host.Counters.Published++;
-        if (_exchange is null)
-        {
-            host.DefaultExchange = host.DefaultExchange.PlusOne(_targets.Count);
-        }
-        else
-        {
-            _exchange.Counters = _exchange.Counters.PlusOne(_targets.Count);
-        }
-
+        ref ExchangeCounters ofExchange = ref EngineState.CountersOf(host, _exchange);
+        ofExchange.Published++;
+        ofExchange.Enqueued += _targets.Count;
         return host;
     }
+
+    /// <summary>Records the planned message in the recent drops of its exchange.</summary>
+    private Drop AddDrop(in Publish publish, DropReason reason) => state.Drops.Add(
+        QueueName.OfExchange(publish.VirtualHost, _exchange?.Name ?? default), reason, publish.Content, state.LastIndex,
+        state.NowMs);
 
     /// <summary>Removes the full queues from the plan, except queues that dead-letter a refused message.</summary>
     /// <returns>The refusal of a full queue if no queue may get the message.</returns>
@@ -267,7 +274,13 @@ internal sealed class Publishing(
         {
             Queue queue = _targets[i];
             RequestResult full = space.CheckQueue(queue, publish.Content.Body.Length, publish.IsStrict);
-            queue.Refused += full.FullQueue is null ? 0 : 1;
+            if (full.FullQueue is not null)
+            {
+                queue.Refused++;
+                state.Drops.Add(queue.Name, DropReason.Refused, publish.Content, state.LastIndex, state.NowMs).OwningUser =
+                    queue.OwningUser;
+            }
+
             if (full.FullQueue is not null && (!publish.MayBePartial || queue.Settings.AllOrNone))
             {
                 return full;

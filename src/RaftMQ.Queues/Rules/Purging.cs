@@ -11,6 +11,7 @@ internal sealed class Purging(
     {
         Purge,
         PurgeWithParked,
+        Delete,
         Redrive,
         SendBack,
     }
@@ -42,7 +43,7 @@ internal sealed class Purging(
             return new RequestResult { Refusal = Refusal.NoSuchMessage };
         }
 
-        Treatment treatment = change.Action == MessageAction.Redrive ? Treatment.Redrive : Treatment.Purge;
+        Treatment treatment = change.Action == MessageAction.Redrive ? Treatment.Redrive : Treatment.Delete;
         RequestResult result = change.Action switch
         {
             _ when stored.State == MessageState.Held => new() { Refusal = Refusal.MessageHeld },
@@ -96,7 +97,7 @@ internal sealed class Purging(
             // Look the message up again: a copy that joins its group in the same queue may have unblocked it.
             queue.Messages.TryGet(stored.Position, out StoredMessage original);
             moves.Detach(queue, original);
-            moves.Remove(queue, stored.Position, stored.Message, queue.Counters with { Moved = queue.Counters.Moved + 1 });
+            moves.Remove(queue, stored.Position, stored.Message, Departure.Moved);
         }
 
         return result;
@@ -152,8 +153,8 @@ internal sealed class Purging(
         }
         else
         {
-            QueueCounters counters = queue.Counters;
-            moves.Remove(queue, stored.Position, stored.Message, counters with { Purged = counters.Purged + 1 });
+            DropReason reason = treatment == Treatment.Delete ? DropReason.Deleted : DropReason.Purged;
+            moves.Drop(queue, stored.Position, stored.Message, reason);
         }
 
         return true;
@@ -168,7 +169,7 @@ internal sealed class Purging(
             return false;
         }
 
-        moves.Remove(queue, stored.Position, stored.Message, queue.Counters with { Moved = queue.Counters.Moved + 1 });
+        moves.Remove(queue, stored.Position, stored.Message, Departure.Moved);
         return true;
     }
 

@@ -55,6 +55,18 @@ internal sealed class QueueChanges(EngineState state, RequestScope scope, QueueR
         return new RequestResult { Declared = new(queue.Id, false) };
     }
 
+    public RequestResult Execute(in MuteWarnings mute)
+    {
+        if (state.Queues.Find(mute.Subject) is not { } queue)
+        {
+            return new RequestResult { Refusal = Refusal.NoSuchQueue };
+        }
+
+        queue.Muted = mute.After(queue.Muted);
+        scope.Change(queue);
+        return new RequestResult { Declared = new(queue.Id, false) };
+    }
+
     /// <summary>Refuses a queue that does not exist, is exclusive to another session, or is a stream.</summary>
     public RequestResult CheckNoStream(QueueName name, uint session = 0) =>
         Check(name, session) is { Refusal: not Refusal.None } refused ? refused

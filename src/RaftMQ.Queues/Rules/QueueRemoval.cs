@@ -21,9 +21,15 @@ internal sealed class QueueRemoval(EngineState state, RequestScope scope)
             }
         }
 
+        if (queue.Messages.Count > 0)
+        {
+            state.Drops.AddAll(queue, state.NowMs);
+        }
+
         QueueCounters counters = queue.Counters;
-        state.Deleted = state.Deleted.Plus(counters with { Purged = counters.Purged + queue.Messages.Count });
-        state.DeliveredByDeleted += queue.Deliveries.Total;
+        counters[Departure.Deleted] += queue.Messages.Count;
+        state.Deleted = state.Deleted.Plus(counters);
+        state.DeliveredByDeleted = state.DeliveredByDeleted.Plus(queue.Deliveries);
         queue.Host.Counters.QueuesDeleted += queue.IsDelayQueue ? 0 : 1;
         if (queue.Messages.Shared == 0)
         {

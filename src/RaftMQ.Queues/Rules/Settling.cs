@@ -71,21 +71,12 @@ internal sealed class Settling(EngineState state, RequestScope scope, MessageMov
         }
     }
 
-    /// <summary>Counts an accepted message in the statistics. The message must still have its holder.</summary>
-    private void CountAccepted(Queue queue, in StoredMessage stored)
-    {
-        queue.Host.Counters.Accepted++;
-        if (state.Consumers.Find(stored.Holder)?.AutoAck ?? stored.Message.IsRemovedAtDeadline)
-        {
-            queue.Count(new DeliveryCounters { AutoAccepted = 1 });
-        }
-    }
-
     private void End(Queue queue, in StoredMessage stored, in Settle settle)
     {
-        if (settle.Outcome == SettleOutcome.Accept)
+        if (settle.Outcome == SettleOutcome.Accept
+            && (state.Consumers.Find(stored.Holder)?.AutoAck ?? stored.Message.IsRemovedAtDeadline))
         {
-            CountAccepted(queue, stored);
+            queue.Count(new DeliveryCounters { AutoAccepted = 1 });
         }
 
         moves.Detach(queue, stored);
@@ -93,11 +84,10 @@ internal sealed class Settling(EngineState state, RequestScope scope, MessageMov
         Message returned = stored.Message.Returned(settle.Outcome == SettleOutcome.Unseen
             ? Message.Flag.ReceiptClosed
             : Message.Flag.ReceiptClosed | Message.Flag.Redelivered);
-        QueueCounters counters = queue.Counters;
         switch (settle.Outcome)
         {
             case SettleOutcome.Accept:
-                moves.Remove(queue, position, returned, counters with { Accepted = counters.Accepted + 1 });
+                moves.Remove(queue, position, returned, Departure.Accepted);
                 break;
             case SettleOutcome.Reject or SettleOutcome.Discard:
                 bool isDiscarded = settle.Outcome == SettleOutcome.Discard;

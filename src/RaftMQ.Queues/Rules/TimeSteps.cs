@@ -140,8 +140,8 @@ internal sealed class TimeSteps(
         }
         else if (message.IsRemovedAtDeadline)
         {
-            QueueCounters counters = queue.Counters;
-            moves.Remove(queue, held.Position, message, counters with { Removed = counters.Removed + 1 });
+            queue.Count(new DeliveryCounters { AutoAccepted = 1 });
+            moves.Remove(queue, held.Position, message, Departure.Accepted);
         }
         else
         {

@@ -75,6 +75,26 @@ internal sealed class TopologyChanges(EngineState state, RequestScope scope, Que
         return new RequestResult { ExchangeDeleted = new(bindings) };
     }
 
+    public RequestResult Execute(in MuteWarnings mute)
+    {
+        (uint hostId, Utf8Text name) = (mute.Subject.VirtualHost, new(mute.Subject.Utf8));
+        if (name.IsEmpty && state.VirtualHosts.Find(hostId)?.Info is { } host)
+        {
+            scope.Work += state.VirtualHosts.All.Count;
+            state.VirtualHosts.Set(host with { MutedOfDefaultExchange = mute.After(host.MutedOfDefaultExchange) });
+        }
+        else if (Topology.Find(hostId, name) is { } exchange)
+        {
+            Topology.Change(exchange, exchange.Policy, mute.After(exchange.Muted));
+        }
+        else
+        {
+            return new RequestResult { Refusal = Refusal.NoSuchExchange };
+        }
+
+        return new RequestResult { Declared = new(0, IsNew: false) };
+    }
+
     /// <summary>Marks the delay queue of a deleted exchange as changed, so that the queue is deleted if it is empty.</summary>
     public void OnDeleted(Exchange exchange)
     {

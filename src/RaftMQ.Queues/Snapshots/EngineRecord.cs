@@ -42,7 +42,7 @@ internal sealed record EngineRecord(ulong LastIndex, long NowMs, ulong LogHash, 
         writer.Number(NowMs);
         writer.UInt64(LogHash);
         LimitChanges.To(Limits).Write(writer);
-        QueueRecord.Write(writer, Deleted);
+        Deleted.Write(writer);
         writer.Number(MemoryBytes);
         Calendar.Write(writer);
         writer.Number(NextQueue);
@@ -59,7 +59,7 @@ internal sealed record EngineRecord(ulong LastIndex, long NowMs, ulong LogHash, 
             reader.Number(long.MaxValue),
             reader.UInt64(),
             LimitChanges.Read(ref reader).ApplyTo(EngineLimits.Default),
-            QueueRecord.ReadCounters(ref reader))
+            QueueCounters.Read(ref reader))
         {
             MemoryBytes = reader.Number(long.MaxValue),
             Calendar = LogCalendar.Read(ref reader),

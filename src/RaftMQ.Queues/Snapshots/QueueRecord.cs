@@ -28,6 +28,8 @@ internal sealed record QueueRecord(uint Id, QueueName Name, QueueDeclaration Dec
 
     public bool IsPaused { get; private init; }
 
+    public uint Muted { get; private init; }
+
     /// <summary>Whether the queue was deleted and still waits for cleanup; see <see cref="QueueTable.PendingCleanup"/>.</summary>
     public bool IsDeleted { get; private init; }
 
@@ -53,6 +55,7 @@ internal sealed record QueueRecord(uint Id, QueueName Name, QueueDeclaration Dec
         DeadLettersDueMs = queue.DeadLettersDueMs,
         HadConsumer = queue.HadConsumer,
         IsPaused = queue.IsPaused,
+        Muted = queue.Muted,
         IsDeleted = queue.IsDeleted,
         Policy = queue.IsDeleted ? default : queue.Layers.Policy?.Name ?? default,
         OperatorPolicy = queue.IsDeleted ? default : queue.Layers.OperatorPolicy?.Name ?? default,
@@ -65,7 +68,7 @@ internal sealed record QueueRecord(uint Id, QueueName Name, QueueDeclaration Dec
         writer.Flag(Name.IsOfExchange);
         Declared.Write(writer);
         writer.UInt64(Owner);
-        Write(writer, Counters);
+        Counters.Write(writer);
         Overrides.Write(writer);
         writer.UInt64(OwningUser);
         writer.UInt64(NextSequence);
@@ -78,6 +81,7 @@ internal sealed record QueueRecord(uint Id, QueueName Name, QueueDeclaration Dec
         writer.Number(DeadLettersDueMs);
         writer.Flag(HadConsumer);
         writer.Flag(IsPaused);
+        writer.Number(Muted);
         writer.Flag(IsDeleted);
         writer.Text(Policy);
         writer.Text(OperatorPolicy);
@@ -88,7 +92,7 @@ internal sealed record QueueRecord(uint Id, QueueName Name, QueueDeclaration Dec
         uint id = reader.SmallNumber();
         QueueName name = reader.Name() with { IsOfExchange = reader.Flag() };
         QueueDeclaration declared = QueueDeclaration.Read(ref reader);
-        return new QueueRecord(id, name, declared, reader.UInt64(), ReadCounters(ref reader))
+        return new QueueRecord(id, name, declared, reader.UInt64(), QueueCounters.Read(ref reader))
         {
             Overrides = SettingChanges.Read(ref reader) is { IsEmpty: false } overrides ? overrides : SettingChanges.None,
             OwningUser = reader.UInt64(),
@@ -102,6 +106,7 @@ internal sealed record QueueRecord(uint Id, QueueName Name, QueueDeclaration Dec
             DeadLettersDueMs = reader.Number(long.MaxValue),
             HadConsumer = reader.Flag(),
             IsPaused = reader.Flag(),
+            Muted = reader.SmallNumber(),
             IsDeleted = reader.Flag(),
             Policy = reader.Text(),
             OperatorPolicy = reader.Text(),
@@ -132,27 +137,8 @@ internal sealed record QueueRecord(uint Id, QueueName Name, QueueDeclaration Dec
             DeadLettersDueMs = DeadLettersDueMs,
             HadConsumer = HadConsumer,
             IsPaused = IsPaused,
+            Muted = Muted,
             IsDeleted = IsDeleted,
         };
     }
-
-    public static void Write(PayloadWriter writer, in QueueCounters counters)
-    {
-        writer.Number(counters.Published);
-        writer.Number(counters.Accepted);
-        writer.Number(counters.Removed);
-        writer.Number(counters.Expired);
-        writer.Number(counters.Purged);
-        writer.Number(counters.Dropped);
-        writer.Number(counters.Moved);
-    }
-
-    public static QueueCounters ReadCounters(ref PayloadReader reader) => new(
-        reader.Number(long.MaxValue),
-        reader.Number(long.MaxValue),
-        reader.Number(long.MaxValue),
-        reader.Number(long.MaxValue),
-        reader.Number(long.MaxValue),
-        reader.Number(long.MaxValue),
-        reader.Number(long.MaxValue));
 }

@@ -62,9 +62,9 @@ internal sealed class SnapshotEncoder(CapturedState state, int chunkBytes)
             yield return default;
         }
 
-        foreach ((Exchange exchange, bool isDeleted, Policy? policy) in topology.Exchanges)
+        foreach ((Exchange exchange, bool isDeleted, Policy? policy, uint muted) in topology.Exchanges)
         {
-            exchange.Write(_writer, isDeleted, policy);
+            exchange.Write(_writer, isDeleted, policy, muted);
             yield return default;
         }
 

@@ -26,17 +26,17 @@ internal static class SnapshotSize
     public const int Consumer = 64;
 
     /// <summary>Without its name, its arguments, and the names in its overrides and of its policies.</summary>
-    public const int Queue = 431 + OffsetGaps.MaxEncodedBytes;
+    public const int Queue = 481 + OffsetGaps.MaxEncodedBytes;
 
     /// <summary>Without its name, its pattern and its definition.</summary>
     public const int Policy = 24;
 
-    private const int Head = 264 + LogCalendar.MaxEncodedBytes;
+    private const int Head = 309 + LogCalendar.MaxEncodedBytes;
     private const int AccountHead = 24;
     private const int Run = 27;
 
     /// <summary>Without its description and its tags, but with the longest name and all limits.</summary>
-    private static readonly int VirtualHost = 5 + 256 + 3 + 5 + 5 + (9 * ResourceRow.All.Count) + 4;
+    private static readonly int VirtualHost = 5 + 256 + 3 + 5 + 5 + 5 + (9 * ResourceRow.All.Count) + 4;
 
     /// <summary>An upper bound for a whole snapshot: the contents of the virtual hosts, and what administrators create.</summary>
     public static long Of(EngineState state) => Head

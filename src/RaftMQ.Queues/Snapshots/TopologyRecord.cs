@@ -6,8 +6,8 @@ internal sealed class TopologyRecord(EngineState state)
     public (VirtualHostInfo Info, uint ServedLast)[] Hosts { get; } =
         [.. state.VirtualHosts.States.Select(host => (host.Info, host.ServedLast))];
 
-    public (Exchange Exchange, bool IsDeleted, Policy? Policy)[] Exchanges { get; } =
-        [.. state.Topology.Exchanges.Select(exchange => (exchange, exchange.IsDeleted, exchange.Policy))];
+    public (Exchange Exchange, bool IsDeleted, Policy? Policy, uint Muted)[] Exchanges { get; } =
+        [.. state.Topology.Exchanges.Select(exchange => (exchange, exchange.IsDeleted, exchange.Policy, exchange.Muted))];
 
     public Binding[] Bindings { get; } = [.. state.Topology.Bindings];
 
@@ -23,6 +23,7 @@ internal sealed class TopologyRecord(EngineState state)
         host.Limits.Write(writer);
         writer.String(host.Description);
         writer.String(host.Tags);
+        writer.Number(host.MutedOfDefaultExchange);
         writer.Number(servedLast);
     }
 
@@ -35,6 +36,7 @@ internal sealed class TopologyRecord(EngineState state)
             Limits = ResourceLimits.Read(ref reader),
             Description = reader.String(VirtualHostInfo.MaxDescriptionBytes),
             Tags = reader.String(),
+            MutedOfDefaultExchange = reader.SmallNumber(),
         },
         reader.SmallNumber());
 

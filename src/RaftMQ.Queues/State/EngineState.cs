@@ -42,13 +42,15 @@ internal sealed class EngineState
     public QueueCounters Deleted { get; set; }
 
     /// <summary>The deliveries of all deleted queues. Not replicated.</summary>
-    public long DeliveredByDeleted { get; set; }
+    public DeliveryCounters DeliveredByDeleted { get; set; }
 
     /// <inheritdoc cref="QueueEngine.Unroutable"/>
     public long Unroutable { get; set; }
 
     /// <inheritdoc cref="QueueEngine.Returned"/>
     public long Returned { get; set; }
+
+    public DropSample Drops { get; } = new();
 
     public QueueTable Queues { get; }
 
@@ -82,6 +84,27 @@ internal sealed class EngineState
         var state = new EngineState();
         state.Topology.AddPredefined(state.VirtualHosts.Default);
         return state;
+    }
+
+    /// <summary>The counters of an exchange; null is the default exchange.</summary>
+    public static ref ExchangeCounters CountersOf(VirtualHostState host, Exchange? exchange) =>
+        ref exchange is null ? ref host.DefaultExchange : ref exchange.Counters;
+
+    /// <summary>Counts a message that matched no queue and is dropped.</summary>
+    /// <param name="isUnheard">See <see cref="ExchangeView.Unheard"/>.</param>
+    public void CountUnroutable(VirtualHostState host, ref ExchangeCounters ofExchange, bool isUnheard)
+    {
+        Unroutable++;
+        host.Counters.Unroutable++;
+        ofExchange.Unroutable++;
+        if (isUnheard)
+        {
+            ofExchange.RecentlyUnheard = ofExchange.RecentlyUnheard.Plus(1, NowMs);
+        }
+        else
+        {
+            ofExchange.RecentlyUnroutable = ofExchange.RecentlyUnroutable.Plus(1, NowMs);
+        }
     }
 
     /// <summary>

@@ -2,6 +2,8 @@ namespace RaftMQ.Queues.State;
 
 internal sealed class Exchange(uint id, VirtualHostState host, Utf8Text name, ExchangeSettings settings)
 {
+    private ExchangeCounters _counters;
+
     /// <summary>A delay queue has no limits, and no time to live.</summary>
     public static SettingLayers DelayQueueLayers { get; } = new(QueueDeclaration.WithPresets(QueueType.Classic));
 
@@ -45,8 +47,11 @@ internal sealed class Exchange(uint id, VirtualHostState host, Utf8Text name, Ex
     /// </summary>
     public bool IsDeleted { get; set; }
 
+    /// <summary>See <see cref="Operations.MuteWarnings"/>. Change it only with <see cref="Topology.Change"/>.</summary>
+    public uint Muted { get; set; }
+
     /// <summary>Not replicated.</summary>
-    public ExchangeCounters Counters { get; set; }
+    public ref ExchangeCounters Counters => ref _counters;
 
     public int MemoryBytes => MemoryBytesOf(name, settings);
 
@@ -55,8 +60,9 @@ internal sealed class Exchange(uint id, VirtualHostState host, Utf8Text name, Ex
         + settings.Arguments.Encoded.Length;
 
     /// <param name="isDeleted"><see cref="IsDeleted"/> at the moment of the snapshot.</param>
-    /// <param name="policy"><see cref="Policy"/> at the moment of the snapshot. The other fields never change.</param>
-    public void Write(PayloadWriter writer, bool isDeleted, Policy? policy)
+    /// <param name="policy"><see cref="Policy"/> at the moment of the snapshot.</param>
+    /// <param name="muted"><see cref="Muted"/> at the moment of the snapshot. The other fields never change.</param>
+    public void Write(PayloadWriter writer, bool isDeleted, Policy? policy, uint muted)
     {
         writer.Number(id);
         writer.Number(VirtualHost);
@@ -64,6 +70,7 @@ internal sealed class Exchange(uint id, VirtualHostState host, Utf8Text name, Ex
         settings.Write(writer);
         writer.Flag(isDeleted);
         writer.Text(policy?.Name ?? default);
+        writer.Number(muted);
     }
 
     public static Exchange Read(ref PayloadReader reader, EngineState state)
@@ -73,15 +80,10 @@ internal sealed class Exchange(uint id, VirtualHostState host, Utf8Text name, Ex
         {
             IsDeleted = reader.Flag(),
             Policy = state.Policies.Restore(hostId, reader.Text(), isOperator: false),
+            Muted = reader.SmallNumber(),
         };
     }
 
     public ExchangeInfo ToInfo(Queue? delayQueue) =>
         new(VirtualHost, name, settings, Outgoing.Count) { Policy = Policy?.Name, Messages = delayQueue?.Messages.Count ?? 0 };
-}
-
-/// <summary>The messages that clients have published to an exchange, and the copies of these messages in queues.</summary>
-internal readonly record struct ExchangeCounters(long Published, long Enqueued)
-{
-    public ExchangeCounters PlusOne(int queues) => new(Published + 1, Enqueued + queues);
 }

@@ -9,6 +9,8 @@ internal sealed class Queue(
     /// </summary>
     private const int MaxRetried = 32;
 
+    private QueueCounters _counters;
+
     public uint Id => id;
 
     public QueueName Name => name;
@@ -91,7 +93,12 @@ internal sealed class Queue(
     /// </summary>
     public bool IsDeleted { get; set; }
 
-    public QueueCounters Counters { get; set; }
+    /// <summary>See <see cref="Operations.MuteWarnings"/>.</summary>
+    public uint Muted { get; set; }
+
+    public ref QueueCounters Counters => ref _counters;
+
+    public QueueActivity Activity { get; } = new();
 
     /// <summary>Not replicated.</summary>
     public DeliveryCounters Deliveries { get; private set; }
@@ -124,6 +131,9 @@ internal sealed class Queue(
     } = StoredOffsets.None;
 
     public bool IsStream => Settings.IsStream;
+
+    /// <summary>Whether the queue ends with its client: it is exclusive, auto-delete, or transient with an expiry.</summary>
+    public bool IsTemporary => owner != 0 || Settings.AutoDelete || (Settings.ExpiresUnusedMs > 0 && !Layers.Declaration.Durable);
 
     /// <inheritdoc cref="QueueName.IsOfExchange"/>
     public bool IsDelayQueue => name.IsOfExchange;
@@ -281,6 +291,7 @@ internal sealed class Queue(
         Parked = Messages.Parked,
         Bytes = Messages.Bytes,
         Delivered = Deliveries.Total,
+        Redelivered = Deliveries.Redelivered,
         Counters = Counters,
     };
 
@@ -298,11 +309,20 @@ internal sealed class Queue(
         Host.Counters.Deliveries = Host.Counters.Deliveries.Plus(more);
     }
 
+    /// <summary>Counts a message that leaves, in the books of the queue and in the counters of its virtual host.</summary>
+    public void Count(Departure why)
+    {
+        _counters[why]++;
+        Host.Counters.Accepted += why == Departure.Accepted ? 1 : 0;
+        Host.Counters.Dropped += why is Departure.Expired or Departure.OverLimit or Departure.Rejected ? 1 : 0;
+    }
+
     public QueueStatistics ToStatistics(ulong countedSince) => new(id, Host.Id, countedSince)
     {
         Messages = new(Backlog.Messages, Messages.Held, Messages.Parked)
         {
             Blocked = Messages.Blocked,
+            InStreams = IsStream ? Messages.Ready : 0,
             Delayed = Messages.Delayed + Messages.DeadLetters + Messages.Retried,
             DeadLetters = Messages.DeadLetters + Messages.Retried,
         },
@@ -312,6 +332,7 @@ internal sealed class Queue(
         },
         Enqueued = Counters.Published,
         Accepted = Counters.Accepted,
+        Dropped = Counters.Dropped,
         Deliveries = Deliveries,
         MemoryBytes = QueueTable.MemoryBytesOf(name, Layers) + Messages.MemoryBytes + (Consumers.Count * Footprint.Consumer),
         UsedAtMs = UsedAtMs,

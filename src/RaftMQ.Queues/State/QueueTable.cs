@@ -52,6 +52,9 @@ internal sealed class QueueTable(EngineMemory memory)
     public Queue? FirstOf(VirtualHostState host) =>
         _byHost.TryGetWithin(host.Id, 0, out Pair pair) ? _byId[(uint)pair.Second] : null;
 
+    /// <summary>The queues of a virtual host, also its delay queues, by id.</summary>
+    public IEnumerable<Queue> Of(uint virtualHost) => _byHost.SecondsOf(virtualHost).Select(id => _byId[(uint)id]);
+
     /// <summary>Adds a queue. A queue that a snapshot marks as deleted goes to the <see cref="PendingCleanup"/>.</summary>
     public void Add(Queue queue)
     {

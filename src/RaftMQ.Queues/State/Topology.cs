@@ -78,6 +78,9 @@ internal sealed class Topology(EngineMemory memory)
     public Exchange? FirstExchangeOf(VirtualHostState host) =>
         _exchangesByHost.TryGetWithin(host.Id, 0, out Pair pair) ? _exchanges[(uint)pair.Second] : null;
 
+    public IEnumerable<Exchange> ExchangesOf(uint virtualHost) =>
+        _exchangesByHost.SecondsOf(virtualHost).Select(id => _exchanges[(uint)id]);
+
     public Binding? FirstBindingOf(VirtualHostState host) =>
         _bindingsByHost.TryGetWithin(host.Id, 0, out Pair pair) ? _bindings[(uint)pair.Second] : null;
 
@@ -137,10 +140,12 @@ internal sealed class Topology(EngineMemory memory)
     /// </summary>
     public void ForgetRoutes() => Version++;
 
-    public void SetPolicy(Exchange exchange, Policy? policy)
+    public void SetPolicy(Exchange exchange, Policy? policy) => Change(exchange, policy, exchange.Muted);
+
+    public void Change(Exchange exchange, Policy? policy, uint muted)
     {
         Count(exchange, -1);
-        exchange.Policy = policy;
+        (exchange.Policy, exchange.Muted) = (policy, muted);
         Count(exchange, 1);
     }
 
@@ -289,7 +294,7 @@ internal sealed class Topology(EngineMemory memory)
     private static ulong HashOf(Exchange exchange, out int bytes)
     {
         var writer = new PayloadWriter();
-        exchange.Write(writer, exchange.IsDeleted, exchange.Policy);
+        exchange.Write(writer, exchange.IsDeleted, exchange.Policy, exchange.Muted);
         bytes = writer.Count;
         return RecordHash.OfBytes(HashSeeds.Of(HashSeeds.Exchange, 0), writer.Written.Span);
     }

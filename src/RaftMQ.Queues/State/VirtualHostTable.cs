@@ -121,6 +121,7 @@ internal sealed class VirtualHostState(VirtualHostInfo info, VirtualHostTable cl
     private readonly long[] _used = new long[ResourceRow.All.Count + 1];
     private readonly Dictionary<ulong, int> _consumersByUser = [];
     private HostCounters _counters;
+    private ExchangeCounters _defaultExchange;
 
     public VirtualHostInfo Info { get; set; } = info;
 
@@ -136,7 +137,7 @@ internal sealed class VirtualHostState(VirtualHostInfo info, VirtualHostTable cl
     public ref HostCounters Counters => ref _counters;
 
     /// <summary>The <see cref="Exchange.Counters"/> of the default exchange.</summary>
-    public ExchangeCounters DefaultExchange { get; set; }
+    public ref ExchangeCounters DefaultExchange => ref _defaultExchange;
 
     /// <summary>Pairs of due time and queue id, for the queues of this virtual host; derived.</summary>
     public PairSet? Due { get; set; }

@@ -9,6 +9,9 @@ internal sealed class Applier(ReplicaContext context, SnapshotScheduler snapshot
 {
     private readonly EngineResults _results = new();
 
+    private readonly Func<ulong, ReadOnlyMemory<byte>?> _payloadOf = index =>
+        context.Core.Log.TryGet(new LogIndex(index), out LogEntry entry) ? entry.Payload : default(ReadOnlyMemory<byte>?);
+
     /// <summary>The last entry that came from the disk at startup. Later entries were validated when they arrived.</summary>
     private readonly LogIndex _recovered = context.Core.Log.Last.Index;
     private ReadOnlyMemory<LogEntry> _loaded;
@@ -49,6 +52,7 @@ internal sealed class Applier(ReplicaContext context, SnapshotScheduler snapshot
 
             if (hasResults)
             {
+                context.Machine.IdentifyDrops(_payloadOf);
                 context.LeaderEntryWork = _results.Run == 0 ? _work : context.LeaderEntryWork;
                 requests.OnApplied(entry, _results);
             }

@@ -32,7 +32,7 @@ public static class IdentityFile
     internal const string Name = "identity";
 
     private const string TemporaryName = "identity.tmp";
-    private const uint Version = 3;
+    private const uint Version = 4;
     private const int Size = 48;
     private const int JoinsOffset = 40;
     private const int CrcOffset = 44;

@@ -5,7 +5,7 @@ public static class BackupFile
 {
     public const int HeadBytes = 12;
 
-    public const uint Version = 3;
+    public const uint Version = 4;
 
     private static ReadOnlySpan<byte> Magic => "RAFTMQBK"u8;
 

@@ -148,7 +148,7 @@ public sealed class MessageRulesTests : ChannelTest
         await PublishAsync("", "bounded", "1", "2", "3", "4", "5");
 
         (await Channel.MessageCountAsync("bounded")).ShouldBe(2U);
-        (await InfoAsync("bounded")).Counters.Dropped.ShouldBe(3);
+        (await InfoAsync("bounded")).Counters[Departure.OverLimit].ShouldBe(3);
     }
 
     [Fact]

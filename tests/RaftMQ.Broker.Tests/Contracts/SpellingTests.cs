@@ -1,3 +1,5 @@
+using RaftMQ.Contracts;
+
 namespace RaftMQ.Broker.Tests.Contracts;
 
 public sealed class SpellingTests

@@ -22,7 +22,7 @@ public sealed class StuckQueueTests(Chromium chromium, SharedCluster shared)
         await using Tab tab = await chromium.OpenAsync();
 
         await tab.Page.GotoAsync(cluster.Url(1));
-        await Expect(tab.Card("Not moving now")).ToContainTextAsync("hung: the only consumer");
+        await Expect(tab.Card("Worth a look")).ToContainTextAsync("hung: the only consumer");
         await tab.Link("Queues").ClickAsync();
         await Expect(tab.Row("hung")).ToContainTextAsync("at prefetch");
         await tab.Link("hung").ClickAsync();
@@ -201,10 +201,10 @@ public sealed class StuckQueueTests(Chromium chromium, SharedCluster shared)
         await cluster.PublishAsync("ring", "a");
         await using Tab tab = await chromium.OpenConsoleAsync(cluster.Url(1), "queues/ring");
 
-        await tab.ActAsync("Raise the limit", "Changed", ("Message limit", "2"));
+        await tab.ActAsync("Change the limit", "Changed", ("Message limit", "2"));
         await cluster.PublishAsync("ring", "b", "c");
 
-        await Expect(tab.Card("Diagnosis")).ToContainTextAsync("full with 2 messages, so each new message pushes one out");
+        await Expect(tab.Card("Diagnosis")).ToContainTextAsync("newest 2 messages, so each new message pushes one out");
     }
 
     [BrowserFact]

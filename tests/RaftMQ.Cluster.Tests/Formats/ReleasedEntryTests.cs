@@ -95,6 +95,7 @@ public sealed class ReleasedEntryTests
         new ChangeMessage(Jobs, new MessageHandle(QueueId: 3, Position: 4), MessageAction.Move, Target),
         new ChangeMessage(QueueName.OfExchange(Host, Name), new MessageHandle(QueueId: 3, Position: 4), MessageAction.Redrive),
         new PauseQueue(Jobs, IsPaused: true),
+        new MuteWarnings(Jobs with { IsOfExchange = true }, 1 << 14, IsMuted: true),
         default(SkipIds),
     ];
 

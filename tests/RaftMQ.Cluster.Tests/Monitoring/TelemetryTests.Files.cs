@@ -87,11 +87,16 @@ public sealed partial class TelemetryTests
 
     private static string Read(string path) => File.ReadAllText(Path.Combine(ReferencePages.Root(), path));
 
-    /// <summary>The metrics of the totals and of each queue, after a publish and a purge.</summary>
+    /// <summary>The metrics of the totals and of each queue, after a redelivery, a purge, and a stored offset.</summary>
     private async Task<string[]> AllLinesAsync()
     {
         int leader = await PublishOnLeaderAsync("jobs");
+        await cluster.SendAsync(leader, HttpMethod.Post, "/v1/queues/jobs/receive", """{"visibilityTimeoutMs":1}""");
+        await cluster.SendAsync(leader, HttpMethod.Post, "/v1/queues/jobs/receive", """{"waitMs":20000}""");
+        await cluster.SendAsync(leader, HttpMethod.Post, "/v1/queues/jobs/messages", """{"body":"m"}""");
         await cluster.SendAsync(leader, HttpMethod.Post, "/v1/queues/jobs/purge");
+        await cluster.SendAsync(leader, HttpMethod.Put, "/v1/queues/log", """{"stream":true}""");
+        await cluster.SendAsync(leader, HttpMethod.Put, "/v1/queues/log/offsets/audit", """{"offset":0}""");
         IEnumerable<Task<string[]>> totals = cluster.Serve.Nodes.Select(node => cluster.ScrapeAsync(node.Id));
         return [.. (await Task.WhenAll(totals)).SelectMany(lines => lines), .. await cluster.ScrapeAsync(leader, "?queue=*")];
     }

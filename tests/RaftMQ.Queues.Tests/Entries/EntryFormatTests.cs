@@ -48,6 +48,7 @@ public sealed class EntryFormatTests
         new RedriveQueue(Name, 14) { QueueId = 15, Below = 16 },
         new ChangeMessage(Name, new MessageHandle(21, ulong.MaxValue), MessageAction.Move, Utf8Text.Of("other")),
         new PauseQueue(Name, IsPaused: true),
+        new MuteWarnings(Name with { IsOfExchange = true }, uint.MaxValue, IsMuted: true),
         new ChangeLimits(LimitChanges.To(new EngineLimits { MaxQueues = 17, MaxBytes = 18 })),
         new ChangeVirtualHostLimits(19, ResourceLimits.None.With(Resource.Queues, 0).With(Resource.Connections, null)),
         new DeleteVirtualHost(Utf8Text.Of("shop")) { IfEmpty = true },

@@ -100,13 +100,13 @@ public sealed class WorkTests
         _test.Now += 200;
         _test.Apply(BatchWriter.Alone(default(AdvanceTime)));
 
-        _test.Engine.Totals().Counters.Moved.ShouldBeInRange(1, 4);
+        _test.Engine.Totals().Counters[Departure.DeadLettered].ShouldBeInRange(1, 4);
         for (int tick = 0; tick < 20; tick++)
         {
             _test.Wait(1);
         }
 
-        _test.Engine.Totals().Counters.Moved.ShouldBe(10);
+        _test.Engine.Totals().Counters[Departure.DeadLettered].ShouldBe(10);
     }
 
     [Theory]

@@ -28,7 +28,7 @@ public sealed class RareHistoryTests
         _run = 0;
         Do(default(AdvanceTime), waitMs: 100);
 
-        (Queue("second").Delayed, Queue("third").Counters.Expired).ShouldBe((1, 1));
+        (Queue("second").Delayed, Queue("third").Counters[Departure.Expired]).ShouldBe((1, 1));
     }
 
     private void Declare(string queue, QueueSettings settings) => Do(new DeclareQueue(QueueName.Of(queue), settings, 0));

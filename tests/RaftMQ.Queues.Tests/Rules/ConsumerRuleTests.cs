@@ -132,7 +132,7 @@ public sealed class ConsumerRuleTests
 
         _engine.Settle(_engine.Results.Deliveries.ShouldHaveSingleItem(), SettleOutcome.Release);
 
-        _engine.Queue("a").Counters.Expired.ShouldBe(2);
+        _engine.Queue("a").Counters[Departure.Expired].ShouldBe(2);
     }
 
     [Fact]

@@ -20,7 +20,7 @@ public sealed class DeadLettersTests
 
         _engine.Settle(_engine.Receive("work").Single(), SettleOutcome.Reject).ShouldBe(SettleResult.Done);
 
-        (_engine.Queue("work").Counters.Moved, _engine.Queue("work").Bytes).ShouldBe((1, 0));
+        (_engine.Queue("work").Counters[Departure.DeadLettered], _engine.Queue("work").Bytes).ShouldBe((1, 0));
         Delivery delivery = _engine.Receive("dead").ShouldHaveSingleItem();
         _engine.BodyOf(delivery.Message).ShouldBe("1");
         Death death = delivery.Origin!.Deaths.ShouldHaveSingleItem();
@@ -50,7 +50,7 @@ public sealed class DeadLettersTests
         _engine.Wait(1_001);
 
         _engine.Queue("dead").Ready.ShouldBe(1);
-        _engine.Queue("work").Counters.Expired.ShouldBe(0, "it has not disappeared");
+        _engine.Queue("work").Counters[Departure.Expired].ShouldBe(0, "it has not disappeared");
     }
 
     /// <summary>A queue for retries: rejected messages come back after a while.</summary>

@@ -110,7 +110,7 @@ public sealed class DelayedExchangeTests
             _test.Do(new PurgeQueue(QueueName.Of("other")));
         }
 
-        (_test.Queue("work").Counters.Purged, BodiesIn("latest"), Waiting).ShouldBe((20, "18 19", 0));
+        (_test.Queue("work").Counters[Departure.Purged], BodiesIn("latest"), Waiting).ShouldBe((20, "18 19", 0));
     }
 
     [Fact]
@@ -171,7 +171,7 @@ public sealed class DelayedExchangeTests
         _test.Do(new DeleteVirtualHost(Utf8Text.Of("h")));
         _test.Do(new DeleteExchange(0, Utf8Text.Of("later")) { DeletesMessages = true });
 
-        (_test.Engine.CountsOfDeleted.Counters.Purged, _test.Engine.MessageCount).ShouldBe((2, 0));
+        (_test.Engine.CountsOfDeleted.Counters[Departure.Deleted], _test.Engine.MessageCount).ShouldBe((2, 0));
     }
 
     [CiTheory]

@@ -23,7 +23,7 @@ public sealed class SettlingTests
         _engine.Settle(delivery, SettleOutcome.Accept).ShouldBe(SettleResult.Done);
 
         _engine.Settle(delivery, SettleOutcome.Accept).ShouldBe(SettleResult.Gone);
-        _engine.Queue("a").Counters.ShouldBe(default(QueueCounters) with { Published = 1, Accepted = 1 });
+        _engine.Queue("a").Counters.ShouldBe(new QueueCounters { Published = 1, [Departure.Accepted] = 1 });
     }
 
     [Fact]
@@ -252,7 +252,7 @@ public sealed class SettlingTests
 
         _engine.Wait(Lease);
 
-        _engine.Queue("a").Counters.Removed.ShouldBe(1);
+        _engine.Queue("a").Counters[Departure.Accepted].ShouldBe(1);
         _engine.Receive("a").ShouldBeEmpty();
     }
 }

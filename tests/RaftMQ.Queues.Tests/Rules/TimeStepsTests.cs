@@ -55,7 +55,7 @@ public sealed class TimeStepsTests
         _engine.Receive("a", max: 2);
 
         _engine.Delivered().ShouldBe(["2"]);
-        _engine.Queue("a").Counters.Expired.ShouldBe(1);
+        _engine.Queue("a").Counters[Departure.Expired].ShouldBe(1);
     }
 
     [Fact]
@@ -68,7 +68,7 @@ public sealed class TimeStepsTests
 
         _engine.Do(TestEngine.Message("a", "2") with { TimeToLiveMs = 0 });
         _engine.Wait(1);
-        _engine.Queue("a").Counters.Expired.ShouldBe(1);
+        _engine.Queue("a").Counters[Departure.Expired].ShouldBe(1);
     }
 
     [Fact]
@@ -84,7 +84,7 @@ public sealed class TimeStepsTests
 
         _engine.Receive("a").ShouldHaveSingleItem().Position.ShouldBe(Position.Of(0, 1));
         _engine.Wait(0);
-        _engine.Queue("a").Counters.Expired.ShouldBe(1);
+        _engine.Queue("a").Counters[Departure.Expired].ShouldBe(1);
     }
 
     [Fact]

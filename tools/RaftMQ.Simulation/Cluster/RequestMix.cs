@@ -222,7 +222,7 @@ internal sealed class RequestMix(SimulatedCluster cluster, Plan plan)
     /// Returns a request that deletes an exchange with overdue messages; null if there is none. The targets of these messages may
     /// never have space.
     /// </summary>
-    private ClientRequest? DeleteOverdue() => Reference?.CountsOfExchanges().Where(each => each.Overdue > 0)
+    private ClientRequest? DeleteOverdue() => Reference?.ExchangeViews().Where(each => each.Overdue > 0)
         .Select(each => (ClientRequest?)ClientRequest.Of(
             new DeleteExchange(each.Name.VirtualHost, new(each.Name.Utf8)) { DeletesMessages = true }))
         .FirstOrDefault();

@@ -37,7 +37,8 @@ internal sealed class QueueSituations(SituationCounts situations, CommittedLog c
         }
 
         long parked = machine.State.Queues.InOrder.Sum(queue => queue.Messages.Parked);
-        long moved = machine.CountsOfDeleted.Counters.Moved + machine.State.Queues.InOrder.Sum(queue => queue.Counters.Moved);
+        QueueCounters all = machine.Totals().Counters;
+        long moved = all[Departure.DeadLettered] + all[Departure.Moved];
         situations.CountIf(parked > _parked, Situation.MessageParked);
         situations.CountIf(
             moved > _moved && committed.TermOfCommit(machine.LastIndex) > term, Situation.DeadLetterDuringFailover);

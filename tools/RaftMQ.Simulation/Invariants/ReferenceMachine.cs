@@ -94,12 +94,19 @@ internal sealed class ReferenceMachine(Findings findings, CommittedLog committed
     private void RequireAllMessages(ulong index)
     {
         findings.Checks++;
-        QueueCounters all = Machine.State.Queues.InOrder
-            .Aggregate(Machine.CountsOfDeleted.Counters, (sum, each) => sum.Plus(each.Counters));
-        long left = all.Accepted + all.Removed + all.Expired + all.Purged + all.Dropped + all.Moved;
-        if (all.Published != left + Machine.MessageCount)
+        IEnumerable<(string Name, MessageCounts Counts)> books = Machine.State.Queues.InOrder
+            .Select(queue => ($"{queue.Name}", queue.Counts)).Append(("the deleted queues", Machine.CountsOfDeleted));
+        foreach ((string name, MessageCounts counts) in books)
         {
-            findings.Report("I14", $"after entry {index}, {all} and {Machine.MessageCount} messages do not add up");
+            if (counts.Counters.Published != counts.Counters.Departed + counts.Total)
+            {
+                findings.Report("I14", $"after entry {index}, {counts.Counters} and {counts.Total} in {name} do not add up");
+            }
+        }
+
+        if (Machine.Totals().Total != Machine.MessageCount)
+        {
+            findings.Report("I14", $"after entry {index}, the queues do not have the {Machine.MessageCount} counted messages");
         }
     }
 

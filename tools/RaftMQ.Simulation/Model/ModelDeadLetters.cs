@@ -44,12 +44,12 @@ internal sealed class ModelDeadLetters(ModelEngine engine)
         else if (reason == DeathReason.Expired)
         {
             queue.Messages.Remove(message);
-            queue.Counters = queue.Counters with { Expired = queue.Counters.Expired + 1 };
+            queue.Counters[queue.Settings.IsStream ? Departure.Retention : Departure.Expired]++;
         }
         else if (isDiscarded && queue.Settings.DeadLetterStrategy != DeadLetterStrategy.Park)
         {
             queue.Messages.Remove(message);
-            queue.Counters = queue.Counters with { Removed = queue.Counters.Removed + 1 };
+            queue.Counters[Departure.Rejected]++;
         }
 
         // A dead letter that waits keeps the place in its group.
@@ -107,7 +107,7 @@ internal sealed class ModelDeadLetters(ModelEngine engine)
                 WasDelayed = message.Origin.WasDelayed,
             };
         target.Add(CopyOf(message, copies: 1) with { Origin = origin });
-        RemoveMoved(queue, message);
+        RemoveMoved(queue, message, Departure.Moved);
         queue.LeaveGroup(message);
     }
 
@@ -142,7 +142,13 @@ internal sealed class ModelDeadLetters(ModelEngine engine)
             case not (TooMuchWork or TooManyDeaths)
                 when strategy == DeadLetterStrategy.AtMostOnce && reason != DeathReason.Failures:
                 engine.Record($"drops a dead letter: {obstacle}");
-                queue.Drop(message);
+                queue.Drop(message, (obstacle, reason) switch
+                {
+                    (TargetGone, _) => Departure.Deleted,
+                    (_, DeathReason.Expired) => Departure.Expired,
+                    (_, DeathReason.QueueFull) => Departure.OverLimit,
+                    _ => Departure.Rejected,
+                });
                 break;
             default:
                 engine.Record($"parks a dead letter: {obstacle}");
@@ -262,7 +268,7 @@ internal sealed class ModelDeadLetters(ModelEngine engine)
             from.Add(letter with { Origin = owing, Holder = Holder.Retried, UntilMs = NextSecondMs }, reason);
         }
 
-        RemoveMoved(from, message);
+        RemoveMoved(from, message, Departure.DeadLettered);
         return null;
     }
 
@@ -276,10 +282,10 @@ internal sealed class ModelDeadLetters(ModelEngine engine)
         : outcome == DeadLetterOutcome.NoSpace && engine.HasMemoryLimit ? NoSpace
         : null;
 
-    private static void RemoveMoved(ModelQueue from, ModelMessage message)
+    private static void RemoveMoved(ModelQueue from, ModelMessage message, Departure why)
     {
         from.Messages.Remove(message);
-        from.Counters = from.Counters with { Moved = from.Counters.Moved + 1 };
+        from.Counters[why]++;
     }
 
     /// <summary>Returns a new message with the same content and group.</summary>

@@ -43,14 +43,14 @@ internal sealed class ModelDelays(ModelEngine engine)
         {
             case DeadLetterOutcome.Sent:
                 queue.Messages.Remove(message);
-                queue.Counters = queue.Counters with { Moved = queue.Counters.Moved + 1 };
+                queue.Counters[Departure.Moved]++;
                 break;
             case DeadLetterOutcome.Unroutable or DeadLetterOutcome.Duplicate:
                 queue.Messages.Remove(message);
-                queue.Counters = queue.Counters with { Removed = queue.Counters.Removed + 1 };
+                queue.Counters[outcome == DeadLetterOutcome.Unroutable ? Departure.Unroutable : Departure.Duplicate]++;
                 break;
             case DeadLetterOutcome.TargetGone:
-                queue.Drop(message);
+                queue.Drop(message, Departure.Deleted);
                 break;
             case DeadLetterOutcome.NoWorkLeft:
                 engine.DeadLetters.HasPostponed = true;

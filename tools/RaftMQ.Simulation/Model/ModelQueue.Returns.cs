@@ -51,7 +51,7 @@ internal sealed partial class ModelQueue
             case SettleOutcome.Accept:
                 Messages.Remove(message);
                 LeaveGroup(message);
-                Counters = Counters with { Accepted = Counters.Accepted + 1 };
+                Counters[Departure.Accepted]++;
                 break;
             case SettleOutcome.Discard:
                 (message.IsReceiptClosed, message.IsRedelivered) = (true, true);
@@ -252,7 +252,7 @@ internal sealed partial class ModelQueue
                 {
                     Messages.Remove(message);
                     LeaveGroup(message);
-                    Counters = Counters with { Removed = Counters.Removed + 1 };
+                    Counters[Departure.Accepted]++;
                 }
                 else
                 {
@@ -283,11 +283,11 @@ internal sealed partial class ModelQueue
                 _ => Holder.IsQueue(message.Holder),
             }),
             below);
-        Purge(treated);
+        Purge(treated, Departure.Purged);
         return (treated.Length, isMoreLeft);
     }
 
-    public void Purge(ModelMessage[] treated)
+    public void Purge(ModelMessage[] treated, Departure why)
     {
         foreach (ModelMessage message in treated)
         {
@@ -295,7 +295,7 @@ internal sealed partial class ModelQueue
             LeaveGroup(message);
         }
 
-        Counters = Counters with { Purged = Counters.Purged + treated.Length };
+        Counters[why] += treated.Length;
     }
 
     /// <summary>

@@ -10,6 +10,7 @@ namespace RaftMQ.Simulation.Model;
 internal sealed partial class ModelQueue(ModelEngine engine, uint id, DeclareQueue declaration, ulong owner)
 {
     private (ImmutableList<Policy> Policies, QueueSettings Settings)? _settings;
+    private QueueCounters _counters;
 
     public uint Id { get; } = id;
 
@@ -53,7 +54,7 @@ internal sealed partial class ModelQueue(ModelEngine engine, uint id, DeclareQue
     /// <summary>Whether the queue has ever had a subscribed consumer.</summary>
     public bool HadSubscriber { get; set; }
 
-    public QueueCounters Counters { get; set; }
+    public ref QueueCounters Counters => ref _counters;
 
     /// <summary>The consumers by highest priority, then by highest initial prefetch, then oldest first.</summary>
     public IEnumerable<ModelConsumer> InOrder => Consumers
@@ -95,11 +96,11 @@ internal sealed partial class ModelQueue(ModelEngine engine, uint id, DeclareQue
     public bool HasSpaceFor(ModelMessage message) =>
         IsWithinLimits([.. Counted.Where(other => !ReferenceEquals(other, message)), message]);
 
-    public void Drop(ModelMessage message)
+    public void Drop(ModelMessage message, Departure why)
     {
         engine.Record("drops");
         Messages.Remove(message);
-        Counters = Counters with { Dropped = Counters.Dropped + 1 };
+        Counters[why]++;
     }
 
     public IEnumerable<ModelMessage> HeldBy(ulong holder) => Messages.Where(message => message.Holder == holder);
@@ -109,13 +110,13 @@ internal sealed partial class ModelQueue(ModelEngine engine, uint id, DeclareQue
     /// <summary>Adds a message at the next position of its priority.</summary>
     public void Add(ModelMessage message, DeathReason reason = default)
     {
-        Counters = Counters with { Published = Counters.Published + 1 };
+        Counters.Published++;
         engine.Work += engine.Limits.WorkPerMessage;
         engine.MarkChanged(this);
         if (Settings is { Type: QueueType.Classic, TimeToLiveMs: 0, DeadLetters: null } && message.Holder == 0
             && Next(idle: false) is null)
         {
-            Counters = Counters with { Expired = Counters.Expired + 1 };
+            Counters[Departure.Expired]++;
             return;
         }
 
@@ -195,7 +196,7 @@ internal sealed partial class ModelQueue(ModelEngine engine, uint id, DeclareQue
         {
             engine.Record("drops a parked message");
             ModelMessage parked = HeldBy(Holder.Parked).First();
-            Drop(parked);
+            Drop(parked, Departure.OverLimit);
             LeaveGroup(parked);
         }
 
@@ -253,7 +254,7 @@ internal sealed partial class ModelQueue(ModelEngine engine, uint id, DeclareQue
             return;
         }
 
-        Drop(oldest);
+        Drop(oldest, Settings.IsStream ? Departure.Retention : Departure.OverLimit);
         LeaveGroup(oldest);
     }
 

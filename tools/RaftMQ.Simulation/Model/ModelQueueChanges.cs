@@ -182,7 +182,7 @@ internal sealed class ModelQueueChanges(ModelEngine engine)
         }
         else if (change.Action == MessageAction.Delete)
         {
-            queue!.Purge([message!]);
+            queue!.Purge([message!], Departure.Deleted);
         }
 
         engine.Record($"does {change.Action}");
@@ -227,14 +227,9 @@ internal sealed class ModelQueueChanges(ModelEngine engine)
         engine.Record("deletes");
         engine.Results.EndedConsumers.AddRange(queue.InOrder.Where(consumer => consumer.IsActive)
             .Select(consumer => new ConsumerEnd(consumer.Id, queue.Id)));
-        Deleted = new QueueCounters(
-            Deleted.Published + queue.Counters.Published,
-            Deleted.Accepted + queue.Counters.Accepted,
-            Deleted.Removed + queue.Counters.Removed,
-            Deleted.Expired + queue.Counters.Expired,
-            Deleted.Purged + queue.Counters.Purged + queue.Messages.Count,
-            Deleted.Dropped + queue.Counters.Dropped,
-            Deleted.Moved + queue.Counters.Moved);
+        QueueCounters counters = queue.Counters;
+        counters[Departure.Deleted] += queue.Messages.Count;
+        Deleted = Deleted.Plus(counters);
         engine.Exchanges.RemoveBindingsTo(queue);
         engine.Publishing.Ids.RemoveAll($"{queue.Id} ");
         if (queue.Messages.Exists(message => message.IsShared))

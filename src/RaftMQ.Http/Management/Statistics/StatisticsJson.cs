@@ -14,7 +14,7 @@ internal static class StatisticsJson
 
     private static readonly (string, Figure)[] _ofHost =
     [
-        ("publish", Figure.Published), .. _ofDeliveries, ("drop_unroutable", Figure.Dropped),
+        ("publish", Figure.Published), .. _ofDeliveries, ("drop_unroutable", Figure.Unroutable),
         ("return_unroutable", Figure.Returned),
     ];
 
@@ -130,7 +130,7 @@ internal static class StatisticsJson
         StatisticsSession session = context.Monitor().Statistics;
         (ExchangeStatistics[] exchanges, HistoryView history) = await session.WithHistoryAsync(() => read(session));
         query.RequireFewSamples(exchanges.Length);
-        var byName = exchanges.Where(each => each.Published > 0).ToDictionary(each => (each.VirtualHost, each.Name));
+        var byName = exchanges.Where(each => each.Counters.Published > 0).ToDictionary(each => (each.VirtualHost, each.Name));
         return (json, exchange) =>
         {
             if (byName.TryGetValue((exchange.VirtualHost, exchange.Name), out ExchangeStatistics statistics))

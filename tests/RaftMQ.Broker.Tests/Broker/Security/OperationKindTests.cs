@@ -31,6 +31,7 @@ public sealed class OperationKindTests
         new DeclareQueue(_queue, QueueSettings.Default), new ChangeQueue(_queue, new SettingChanges()),
         new DeleteQueue(_queue), new PurgeQueue(_queue), new RedriveQueue(_queue),
         new ChangeMessage(_queue, default, MessageAction.Move, _name), new PauseQueue(_queue, IsPaused: true),
+        new MuteWarnings(_queue, 1, IsMuted: true),
         new DeclareExchange(0, _name, default), new DeleteExchange(0, _name), new Bind(0, _name, _name, _name),
         new SetPolicy(new Policy(0, _name, _name, 0, default).Define(new SettingChanges().Set(QueueSetting.MaxBytes, 1), out _)!),
         new DeletePolicy(0, _name),

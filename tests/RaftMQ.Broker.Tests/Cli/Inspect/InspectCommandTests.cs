@@ -158,7 +158,7 @@ public sealed class InspectCommandTests : IDisposable
         (int code, string output, string error) = await NodeFolder.Inspect(_folder.Path);
 
         (code, output).ShouldBe((3, ""));
-        error.ShouldEndWith($"the identity file has format {3 + newerBy}, and this program supports format 3: {advice}\n");
+        error.ShouldEndWith($"the identity file has format {4 + newerBy}, and this program supports format 4: {advice}\n");
     }
 
     [Fact]

@@ -59,10 +59,10 @@ public sealed class DelayedMessageCommandTests : ServiceCommandTestBase
         await FillAsync();
         await OutputAsync("queue set later --max-messages 0");
         await Api.SkipTimeAsync(7_200_000);
-        await ShouldReportAsync("later is an exchange with 2 due messages that cannot leave");
+        await ShouldReportAsync("exchange later: 2 delayed messages are due, and cannot leave");
 
         await Api.Delete("/api/exchanges/%2F/later");
-        await ShouldReportAsync("later is a deleted exchange that has left 3 delayed messages");
+        await ShouldReportAsync("exchange later: the exchange is deleted, and has left 3 delayed messages");
 
         await OutputAsync("exchange delete later --yes");
         (await RunAsync("peek later --exchange")).Error.ShouldContain("no delayed exchange has the name");

@@ -15,7 +15,7 @@ public sealed class GroupCommandTests : ServiceCommandTestBase
         (await OutputAsync("peek jobs --state blocking")).ShouldEndWith("\tanna\tready\tone\n");
         string findings = await OutputAsync("queue explain jobs");
         findings.ShouldContain($"the group \"anna\" waits for message {id}, which is ready, but no consumer is subscribed\n");
-        findings.ShouldStartWith("the queue is full");
+        findings.ShouldStartWith("full (warning): the queue is full");
         (await RunAsync("queue purge jobs")).Error.ShouldContain("2 messages");
         (await RunAsync("queue delete jobs")).Error.ShouldContain("2 messages");
     }

@@ -64,13 +64,15 @@ public sealed class StreamCommandTests : ServiceCommandTestBase
         await Api.Put("/v1/queues/log/offsets/audit", """{"offset":1}""");
         await OutputAsync("queue set log --max-messages 2");
 
-        (await OutputAsync("queue list")).ShouldEndWith("first-offset\tnext-offset\nlog\tstream\t2\t0\t0\t0\t0\t0\t3\t5\n");
+        (await OutputAsync("queue list"))
+            .ShouldEndWith("stored\tfirst-offset\tnext-offset\nlog\tstream\t0\t0\t0\t0\t0\t0\t2\t3\t5\n");
         (await OutputAsync("queue show log"))
             .ShouldEndWith("first-offset\t3\nnext-offset\t5\noverrides\tmax-messages\nreader audit\toffset 1, lag 4\n");
-        (await OutputAsync("queue explain log")).ShouldEndWith(
-            "raftmq read log\nits retention (max-messages 2) has removed 3 messages\n"
-            + "the reader \"audit\" is 4 messages behind; the stream has removed 2 of them\n"
-            + "these overrides apply (remove them with raftmq queue unset log): max-messages 2\n");
+        string explained = await OutputAsync("queue explain log");
+        explained.ShouldStartWith("reader-overtaken (warning): the stream has removed 2 messages before the reader \"audit\"");
+        explained.ShouldEndWith(
+            "raftmq read log\nthe reader \"audit\" is 4 messages behind\n5 published = 2 stored + 3 removed by retention\n"
+            + "these overrides apply (raftmq queue unset removes them): max-messages 2\n");
         (await RunAsync("read log --reader audit"))
             .ShouldBe((0, "m3\nm4\n", "skipped 2 messages that the stream no longer has; continuing at offset 3\n"));
     }

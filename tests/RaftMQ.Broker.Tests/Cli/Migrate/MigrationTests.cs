@@ -257,7 +257,7 @@ public sealed class MigrationTests : IAsyncLifetime
         await _source.SendAsync("DELETE", "api/exchanges/%2F/later");
         _source.Cluster.Clock.Advance(TimeSpan.FromSeconds(2));
         await Eventually.TrueAsync(
-            async () => (await RunAsync()).Warnings.Any(text => text.Contains("later is a deleted", StringComparison.Ordinal)),
+            async () => (await RunAsync()).Warnings.Any(text => text.Contains("exchange is deleted", StringComparison.Ordinal)),
             () => "no warning");
         ((bool?)(await _target.GetAsync("v1/exchanges/later"))?["delayed"]).ShouldBe(true);
     }
@@ -296,7 +296,7 @@ public sealed class MigrationTests : IAsyncLifetime
         report.Warnings.ShouldHaveSingleItem()
             .ShouldStartWith("queues 'empty', 'log': the messages and stored offsets of a stream are NOT moved");
         report.Left.Select(left => $"{left.Queue} {left.Messages} {left.Kind}").ShouldBe(["log 3 stream"]);
-        (report.SourceIsEmpty, await _source.CountAsync("log", "ready")).ShouldBe((false, 3));
+        (report.SourceIsEmpty, await _source.CountAsync("log", "stored")).ShouldBe((false, 3));
         (await _target.CountAsync("log", "nextOffset")).ShouldBe(isDryRun ? null : 0);
     }
 

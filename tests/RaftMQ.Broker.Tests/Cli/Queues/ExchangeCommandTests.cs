@@ -12,14 +12,16 @@ public sealed class ExchangeCommandTests
     [Fact]
     public async Task An_exchange_is_shown_with_its_bindings()
     {
-        using FakeApi api = new FakeApi()
-            .On("GET /v1/exchanges/orders", """{"exchange":"orders","type":"topic"}""").On($"GET {Bindings}", All);
+        const string Head =
+            """{"exchange":"orders","type":"topic","counts":{"published":2,"routed":2},"findings":[],"muted":[]""";
+        using FakeApi api = new FakeApi().On("GET /v1/exchanges/orders", Head + "}").On($"GET {Bindings}", All);
 
         (await api.RunAsync("exchange", "show", "orders")).Output.ShouldBe(
-            "exchange\torders\ntype\ttopic\nbinding\tqueue jobs\tb\nbinding\tqueue jobs\ta.*\n"
+            "exchange\torders\ntype\ttopic\npublished\t2 = 2 routed + 0 unroutable + 0 returned\nmuted\tnone\n"
+            + "binding\tqueue jobs\tb\nbinding\tqueue jobs\ta.*\n"
             + "binding\texchange jobs\tany of {\"n\":1}\n");
         (await api.RunAsync("exchange", "show", "orders", "--json")).Output.ShouldBe(
-            """{"exchange":"orders","type":"topic",""" + All[1..] + "\n");
+            Head + "," + All[1..] + "\n");
     }
 
     [Fact]

@@ -49,6 +49,6 @@ public sealed class TopologyCommandTests : ServiceCommandTestBase
         await Api.Put("/v1/queues/jobs", "{}");
         await Api.Post("/v1/queues/jobs/messages", """{"messages":[{"body":"m","delayMs":3600000}]}""");
 
-        (await OutputAsync("queue explain jobs")).ShouldContain("1 message delayed; the first is ready at ");
+        (await OutputAsync("queue explain jobs")).ShouldContain("1 message is delayed; the first is ready at ");
     }
 }

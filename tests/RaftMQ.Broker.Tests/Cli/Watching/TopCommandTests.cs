@@ -11,6 +11,7 @@ public sealed class TopCommandTests
     private const string Response = """
         {"node":1,"cluster":null,"timeMs":0,"term":3,"leader":1,"stale":false,
          "problems":[{"severity":"warning","code":"parked","text":"a\u001bb has 2 parked messages","advice":"look"}],
+         "notices":[{"severity":"notice","code":"growing","text":"c\u001bd: the queue grows","advice":""}],
          "nodes":[{"node":1,"role":"leader","suffrage":"voter","client":"a:1","peer":"a:2","term":3,"lagEntries":0,
                    "diskBytes":2097152,"diskFreeBytes":3221225472,"processBytes":94371840,"connections":4},
                   {"node":2,"role":"unreachable","suffrage":"learner","client":"b:1","peer":"b:2","lagEntries":1200}],
@@ -33,17 +34,19 @@ public sealed class TopCommandTests
             WARNING: a\u001Bb has 2 parked messages
               look
 
+            notice: c\u001Bd: the queue grows
+
             node  role                   term  lag    disk   free     resident  connections
             1     leader                 3     0      2 MiB  3.0 GiB  90 MiB    4
             2     unreachable (learner)  -     1,200  -      -        -         -
 
-            queues  consumers  ready   held  delayed  blocked  parked  size
-            3       1          10,000  1     0        7        2       2 KiB
-            per second: 1,200 published, 0 delivered, 7 accepted
+            queues  consumers  ready   unacked  delayed  blocked  parked  size
+            3       1          10,000  1        0        7        2       2 KiB
+            per second: 1,200 published, 0 delivered, 7 acked, 0 redelivered, 0 dropped, 0 unroutable
 
-            vhost       published/s  delivered/s  ready  held  blocked  size
-            sh\u001Bop  1,200        0            1,000  1     0        200 B
-            /           -            -            9,000  0     0        2 KiB
+            vhost       published/s  delivered/s  ready  unacked  blocked  size
+            sh\u001Bop  1,200        0            1,000  1        0        200 B
+            /           -            -            9,000  0        0        2 KiB
 
             """, ""));
     }
@@ -83,7 +86,7 @@ public sealed class TopCommandTests
     public async Task A_user_without_a_role_is_told_that_problems_of_nodes_are_hidden()
     {
         using FakeApi api = new FakeApi().On("GET /v1/overview", """
-            {"node":1,"cluster":null,"timeMs":0,"term":3,"leader":1,"stale":false,"problems":[],"nodes":[],"totals":{},"rates":{},
+            {"node":1,"cluster":null,"timeMs":0,"term":3,"leader":1,"stale":false,"problems":[],"notices":[],"nodes":[],"totals":{},"rates":{},
              "vhosts":[]}
             """);
 

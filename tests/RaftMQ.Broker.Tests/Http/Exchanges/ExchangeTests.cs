@@ -162,7 +162,8 @@ public sealed class ExchangeTests
         (await service.Get("/v1/exchanges?search=news")).ShouldRespond(
             200,
             """{"exchanges":[{"exchange":"news","type":"fanout","alternateExchange":"rest","autoDelete":true"""
-            + ""","internal":false,"delayed":false,"messages":0}],"next":null}""");
+            + ""","internal":false,"delayed":false,"messages":0"""
+            + ""","counts":{"published":0,"routed":0,"unroutable":0,"returned":0},"findings":[],"muted":[]}],"next":null}""");
         (await service.Get("/v1/exchanges?limit=2")).Json.GetProperty("next").GetString().ShouldBe("amq.fanout");
         (await service.Put("/v1/exchanges/amq.mine", """{"type":"fanout"}""")).Reason.ShouldBe("reserved-exchange");
     }

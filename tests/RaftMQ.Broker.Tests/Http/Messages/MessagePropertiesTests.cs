@@ -111,7 +111,7 @@ public sealed class MessagePropertiesTests
         (death.GetProperty("queue").GetString(), death.GetProperty("reason").GetString(), death.GetProperty("count").GetInt32())
             .ShouldBe(("jobs", "rejected", 1));
         JsonElement queue = (await service.Get(Jobs)).Json;
-        queue.GetProperty("moved").GetInt32().ShouldBe(1);
+        queue.GetProperty("deadLettered").GetInt32().ShouldBe(1);
         queue.GetProperty("settings").GetProperty("deadLetterQueue").GetString().ShouldBe("failed");
     }
 

@@ -54,7 +54,8 @@ public sealed class QueueRequestTests
 
         reply.Status.ShouldBe(200);
         reply.Body.ShouldStartWith("""{"queue":"say \"hi\"","ready":1,"held":0,"delayed":0,"parked":0"""
-            + ""","bytes":17,"consumers":0,"published":1,"accepted":0,"expired":0,"dropped":0,"moved":0,"policy":null"""
+            + ""","bytes":17,"consumers":0,"published":1,"accepted":0,"deadLettered":0,"moved":0,"expired":0"""
+            + ""","overLimit":0,"rejected":0,"purged":0,"deleted":0,"removedByRetention":0,"policy":null"""
             + ""","settings":{"maxFailures":10,"retryDelayMs":1000"""
             + ""","retryFactor":2,"maxRetryDelayMs":600000,"timeToLiveMs":null,"maxPriority":0,"singleActiveConsumer":false"""
             + ""","autoDelete":false,"expiresUnusedMs":0,"deduplicationWindowMs":0,"maxMessages":null,"maxBytes":null"""

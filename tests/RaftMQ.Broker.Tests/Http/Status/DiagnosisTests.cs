@@ -25,10 +25,10 @@ public sealed class DiagnosisTests : IAsyncLifetime
 
     [Theory]
     [InlineData(0, 0, "unused the queue is empty: no message has reached it yet")]
-    [InlineData(5, 0, "no-consumer nobody is receiving, with 5 messages ready; at this rate it is full within 2 minutes")]
-    [InlineData(6, 5, "growing the queue grows: 1.2/s arrive and 1/s are accepted; at this rate it is full within 9 minutes")]
-    [InlineData(5, 5, "flowing messages flow: 1/s arrive and 1/s are accepted")]
-    [InlineData(100, 0, "full the queue is full with 100 messages, so each new message pushes one out")]
+    [InlineData(5, 0, "no-consumer nobody is receiving, with 5 messages ready; at this rate it is full in about 95 seconds")]
+    [InlineData(6, 5, "growing the queue grows: 1.2/s arrive and 1/s are acked; at this rate it is full in about 8 minutes")]
+    [InlineData(5, 5, "flowing messages flow: 1/s arrive and 1/s are acked")]
+    [InlineData(100, 0, "dropping the queue keeps only the newest 100 messages, so each new message pushes one out")]
     public async Task The_diagnosis_follows_the_traffic(int published, int accepted, string expected)
     {
         await PublishAsync(published);
@@ -43,8 +43,8 @@ public sealed class DiagnosisTests : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData(null, @"^at-prefetch the only consumer .* 1 message ready: .+ at 127\.0\.0\.1:\d+ holds 2$")]
-    [InlineData("a", "^blocked-group a group waits for message .* held by consumer 1-")]
+    [InlineData(null, @"^at-prefetch the only consumer .* 1 message ready: .+ at 127\.0\.0\.1:\d+ has 2 unacked$")]
+    [InlineData("a", "^blocked-group 2 messages wait .* the first waits for message .* unacked at consumer 1-")]
     public async Task A_consumer_that_hangs_is_reported_at_once(string? group, string expected)
     {
         await PublishAsync(3, group);
@@ -52,7 +52,8 @@ public sealed class DiagnosisTests : IAsyncLifetime
         await WatchedCluster.ConsumeAsync(_channel, "jobs", "worker");
 
         (await DiagnoseAsync()).ShouldMatch(expected);
-        (await _cluster.GetAsync(3, "/v1/queues/jobs?diagnose=true")).Show("diagnosis.session").ShouldStartWith("1-");
+        (await _cluster.GetAsync(3, "/v1/queues/jobs?diagnose=true")).At("diagnosis.findings")!.Value[0].Show("session")
+            .ShouldStartWith("1-");
     }
 
     [Theory]
@@ -69,6 +70,18 @@ public sealed class DiagnosisTests : IAsyncLifetime
         string diagnosis = await DiagnoseAsync();
         diagnosis.StartsWith("failing", StringComparison.Ordinal).ShouldBe(isFailing);
         diagnosis.Contains("no failure limit", StringComparison.Ordinal).ShouldBe(isFailing);
+    }
+
+    [Fact]
+    public async Task Queues_are_sorted_by_their_rate()
+    {
+        await _channel.QueueDeclareAsync("bare", true, false, false, cancellationToken: Token);
+        await _channel.QueueDeclareAsync("calm", true, false, false, cancellationToken: Token);
+        await PublishAsync(5);
+        await _channel.BasicPublishAsync("", "calm", new byte[1], Token);
+
+        (await _cluster.GetAsync(3, "/v1/queues?sort=rate&order=desc")).GetProperty("queues").EnumerateArray()
+            .Select(queue => queue.Show("queue")).ShouldBe(["jobs", "calm", "bare"]);
     }
 
     [Fact]

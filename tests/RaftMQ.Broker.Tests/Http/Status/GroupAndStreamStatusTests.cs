@@ -33,8 +33,8 @@ public sealed class GroupAndStreamStatusTests : IAsyncLifetime
         OverviewProblem problem = (await ProblemsAsync()).ShouldHaveSingleItem();
 
         problem.Text.ShouldStartWith(
-            "old has 2 blocked messages, and the first has waited for over five minutes: "
-            + $"message {held.GetProperty("id")} of its group is held by an HTTP client until ");
+            "old: 2 messages wait for others of the same group; the first waits for "
+            + $"message {held.GetProperty("id")}, which is unacked at an HTTP client until ");
         $"{problem}".ShouldNotContain("anna");
     }
 
@@ -51,7 +51,8 @@ public sealed class GroupAndStreamStatusTests : IAsyncLifetime
         }
 
         JsonElement holder = (await _service.Get("/v1/queues/idle/consumers")).Json.GetProperty("consumers")[0];
-        (await ProblemsAsync()).ShouldHaveSingleItem().Text.ShouldEndWith($"is held by consumer {holder.GetProperty("id")}");
+        (await ProblemsAsync()).ShouldHaveSingleItem().Text
+            .ShouldEndWith($"is unacked at consumer {holder.GetProperty("id")}");
     }
 
     [Fact]
@@ -85,8 +86,8 @@ public sealed class GroupAndStreamStatusTests : IAsyncLifetime
 
         (await ProblemsAsync()).Select(problem => problem.Text).ShouldBe(
         [
-            "jobs is full with 1,000 messages, and refuses new ones",
-            "jobs has 1,000 waiting messages, and nobody has received one for over a minute",
+            "jobs: the queue is full with 1,000 messages, and refuses new ones",
+            "jobs: nobody is receiving, with 1,000 messages ready",
         ]);
     }
 
@@ -113,7 +114,8 @@ public sealed class GroupAndStreamStatusTests : IAsyncLifetime
 
         await _service.Delete("/v1/queues/deleted");
 
-        (await ProblemsAsync()).ShouldHaveSingleItem().Text.ShouldBe("log has removed 3 messages before a reader had read them");
+        (await ProblemsAsync()).ShouldHaveSingleItem().Text
+            .ShouldBe("log: the stream has removed 3 messages before a reader had read them");
     }
 
     [Fact]

@@ -127,11 +127,10 @@ public sealed class OverviewTests
 
         problems.Select(problem => $"{problem.Code} {problem.Queue}").ShouldBe(
         [
-            "queue-full it's full", "parked p7", "parked p6", "parked p5", "parked p4", "parked p3", "parked ",
-            "no-consumer unread",
+            "full it's full", "no-consumer unread", "parked p7", "parked p6", "parked p5", "parked p4", "parked p3", "parked ",
         ]);
-        problems[0].Advice.ShouldEndWith(@"raftmq queue set 'it'\''s full'");
-        problems[6].Text.ShouldBe("in all, 7 queues have parked messages");
+        problems[0].Advice.ShouldEndWith(@"raftmq queue set 'it'\''s full' --max-messages N");
+        problems[^1].Text.ShouldBe("in all, 7 queues have the state parked");
     }
 
     [Fact]
@@ -156,7 +155,7 @@ public sealed class OverviewTests
         OverviewProblem problem = (await GetAsync(service)).Problems.Where(each => each.Node is null).ShouldHaveSingleItem();
 
         (problem.Code, problem.Text).ShouldBe(
-            ("stalled-consumer", "hung has 4 messages held by consumers that have settled none for over five minutes"));
+            ("stalled-consumer", "hung: 4 messages are unacked, and their consumers have settled none for five minutes"));
         problem.Advice.ShouldEndWith("raftmq queue consumers hung");
     }
 
@@ -171,7 +170,7 @@ public sealed class OverviewTests
         service.Node.Status = service.Node.Status with { LogTimeOffsetMs = service.Node.Status.LogTimeOffsetMs + 300_000 };
 
         (await GetAsync(service)).Problems.Where(problem => problem.Node is null).Select(problem => problem.Code)
-            .ShouldBe(["no-consumer", "stalled-consumer"]);
+            .ShouldBe(["stalled-consumer", "no-consumer"]);
     }
 
     [Fact]
@@ -187,7 +186,7 @@ public sealed class OverviewTests
             (await service.Post($"/v1/queues/{queue}/messages", message)).Status.ShouldBe(third);
         }
 
-        (await GetAsync(service)).Problems.Where(problem => problem.Code == "queue-full").Select(problem => problem.Queue)
+        (await GetAsync(service)).Problems.Where(problem => problem.Code == "full").Select(problem => problem.Queue)
             .ShouldBe(["full"]);
     }
 

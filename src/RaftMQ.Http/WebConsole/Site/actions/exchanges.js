@@ -6,6 +6,9 @@ import { link, route } from '../lib/route.js';
 import { defineAction } from '../lib/submission.js';
 import { headersField, readHeaders } from './messages.js';
 
+/** The exchange that routes by the name of a queue. It has no bindings and no settings. */
+export const DEFAULT_EXCHANGE = 'amq.default';
+
 const TYPES = {
     topic: 'topic: the routing key matches a pattern',
     direct: 'direct: the routing key is equal',

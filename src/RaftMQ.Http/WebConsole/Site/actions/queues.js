@@ -8,7 +8,8 @@ import { changedSettings, lossOfChange, settingFields, typeField } from './queue
 const COUNTING = 'Counting the messages…';
 
 /** @param {Api.QueueResponse} queue */
-const messagesOf = ({ ready, held, delayed, blocked, parked }) => ready + held + delayed + blocked + parked;
+const messagesOf = ({ ready, held, delayed, blocked, parked, stored = 0 }) =>
+    ready + held + delayed + blocked + parked + stored;
 
 /** @param {Pick<Api.QueueSettingValues, 'type'>} values */
 const newSettings = ({ type, ...values }) => ({ type, ...changedSettings(values, { type }) });
@@ -63,7 +64,7 @@ export const purgeQueue = queue => defineAction({
     verb: 'Purge',
     reads: inHost('GET /v1/queues/{queue}', { queue }),
     loss: (_, now) => (!now ? COUNTING : 'All ready, blocked and delayed messages will be lost: '
-        + `${count(now.ready + now.blocked + now.delayed, 'message')} now. Held and parked ones stay.`),
+        + `${count(now.stored ?? now.ready + now.blocked + now.delayed, 'message')} now. Held and parked ones stay.`),
     name: queue,
     takesKey: true,
     request: () => inHost('POST /v1/queues/{queue}/purge', { queue }),
@@ -117,3 +118,19 @@ const changeDeliveries = (verb, text) => queue => defineAction({
 export const pauseQueue = changeDeliveries('Pause', 'Consumers stay connected, and get no more messages. A message that they '
     + 'return can then be moved or deleted. Publishes go on, and a limit or a time to live can still remove messages.');
 export const resumeQueue = changeDeliveries('Resume', 'Consumers get messages again.');
+
+/** @param {'queue' | 'exchange'} kind @param {string} name @param {string} state @param {boolean} isMuted */
+export const mute = (kind, name, state, isMuted) => defineAction({
+    title: `${isMuted ? 'Mute' : 'Unmute'} "${state}" for ${name}`,
+    verb: isMuted ? 'Mute' : 'Unmute',
+    text: isMuted
+        ? `The overview, raftmq top and the alerts will no longer report this state of this ${kind}, for any user. `
+            + 'Dropped messages are still counted.'
+        : 'The overview, raftmq top and the alerts will report this state again.',
+    takesKey: true,
+    request: () => (kind === 'queue'
+        ? inHost(`${isMuted ? 'PUT' : 'DELETE'} /v1/queues/{queue}/muted/{state}`, { queue: name, state })
+        : inHost(`${isMuted ? 'PUT' : 'DELETE'} /v1/exchanges/{exchange}/muted/{state}`, { exchange: name, state })),
+    command: () => raftmq(`${kind} ${isMuted ? 'mute' : 'unmute'}`, [name, state], hostOption()),
+    done: () => (isMuted ? 'Muted.' : 'Unmuted.'),
+});

@@ -6,7 +6,7 @@ const HEIGHT = 150;
 const SHORTEST_SECONDS = 30;
 
 // Rates are often equal. Dashes keep all lines visible, and do not depend on seeing colours.
-const DASHES = [[], [6, 4], [2, 3], [10, 3, 2, 3], [2, 6]];
+const DASHES = [[], [6, 4], [2, 3], [10, 3, 2, 3], [2, 6], [14, 4]];
 
 /**
  * `valuesOf` returns the values of a point, by the ids of the series.

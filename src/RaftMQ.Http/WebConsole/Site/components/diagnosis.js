@@ -1,12 +1,13 @@
-// What the node says about one queue, and the button that helps (docs/operations/stuck-queues.md).
+// What the node says about one queue or exchange, and the button that helps (docs/operations/stuck-queues.md).
 import { bind } from '../actions/exchanges.js';
 import { receiveOne } from '../actions/messages.js';
-import { changeQueue, pauseQueue, redrive, resumeQueue } from '../actions/queues.js';
+import { changeQueue, mute, pauseQueue, redrive, resumeQueue } from '../actions/queues.js';
 import { hasRole } from '../lib/login.js';
 import { html } from '../lib/preact.js';
 import { link } from '../lib/route.js';
 import { ActionButton } from './action.js';
 import { Badge } from './parts.js';
+import { Advice } from './problems.js';
 
 /** @param {string} label @param {() => AnyAction} action */
 const button = (label, action) => html`<${ActionButton} action=${action}>${label}<//>`;
@@ -16,36 +17,77 @@ const button = (label, action) => html`<${ActionButton} action=${action}>${label
 const change = (label, ...settings) => queue => (settings.some(id => queue.diagnosis.origins[id] === 'operator-policy')
     ? html`<a href=${link('policies')}>Open the policies</a>` : button(label, () => changeQueue(queue)));
 
-/** @param {Api.QueueResponse} queue */
-const openConnection = ({ diagnosis: { session } }) =>
+/** @type {(queue: Api.QueueResponse, finding: Api.FindingResponse) => unknown} */
+const openConnection = (_, { session }) =>
     session && hasRole('monitor') && html`<a href=${link('connections', session)}>Open the connection</a>`;
 
-/** @type {{[State in Api.QueueDiagnosis['state']]?: {tone?: string, remedy?: (queue: Api.QueueResponse) => unknown}}} */
-const STATES = {
-    paused: { tone: 'warning', remedy: ({ queue }) => button('Resume deliveries', () => resumeQueue(queue)) },
-    full: { tone: 'critical', remedy: change('Raise the limit', 'maxMessages', 'maxBytes') },
-    failing: { tone: 'warning', remedy: ({ queue }) => button('Pause to see the message', () => pauseQueue(queue)) },
-    'at-prefetch': { tone: 'warning', remedy: openConnection },
-    'no-consumer': { tone: 'warning', remedy: ({ queue }) => button('Try to receive', () => receiveOne(queue)) },
-    'blocked-group': { tone: 'warning', remedy: openConnection },
-    holding: { tone: 'warning', remedy: openConnection },
-    growing: { tone: 'warning', remedy: change('Change the limit', 'maxMessages', 'maxBytes') },
-    parked: { tone: 'warning', remedy: queue => button('Redrive the messages', () => redrive(queue)) },
-    unused: { remedy: ({ queue }) => button('Bind to an exchange', () => bind({ queue })) },
-    flowing: { tone: 'good' },
+/** @type {{[State in Api.FindingResponse['state']]?: (queue: Api.QueueResponse, finding: Api.FindingResponse) => unknown}} */
+const REMEDIES = {
+    paused: ({ queue }) => button('Resume deliveries', () => resumeQueue(queue)),
+    'no-dead-letter-route': change('Change the target'),
+    full: change('Raise the limit', 'maxMessages', 'maxBytes'),
+    failing: ({ queue, paused }) => !paused && button('Pause to inspect it', () => pauseQueue(queue)),
+    'stalled-consumer': openConnection,
+    'at-prefetch': openConnection,
+    'no-consumer': ({ queue }) => button('Try to receive', () => receiveOne(queue)),
+    'blocked-group': openConnection,
+    unacked: openConnection,
+    parked: queue => button('Redrive them', () => redrive(queue)),
+    dropping: change('Change the limit', 'maxMessages', 'maxBytes'),
+    unused: ({ queue }) => button('Bind to an exchange', () => bind({ queue })),
 };
 
+/** @param {string} state */
+export const stateName = state => (state === 'no-dead-letter-route' ? 'no dead-letter route' : state.replace('-', ' '));
+
+/** @param {{finding: Api.FindingResponse}} props */
+export function StateBadge({ finding: { state, severity, muted } }) {
+    const tone = { warning: 'warning', notice: 'accent', normal: state === 'flowing' ? 'good' : '' }[severity];
+    return html`<${Badge} tone=${muted ? '' : tone}>${stateName(state)}${muted && ', muted'}<//>`;
+}
+
 /**
- * A consumer that has never got a message points to a missing binding.
- * @param {{queue: Api.QueueResponse}} props
+ * The first finding, and all others that are not normal. `remedy` returns the button that helps.
+ * @param {{kind: 'queue' | 'exchange', name: string, findings: Api.FindingResponse[], muted: string[], children?: unknown,
+ *     remedy?: (finding: Api.FindingResponse) => unknown}} props
  */
-export const StateBadge = ({ queue: { consumers, diagnosis: { state } } }) => html`
-    <${Badge} tone=${state === 'unused' && consumers > 0 ? 'warning' : STATES[state]?.tone}>${state.replace('-', ' ')}<//>`;
+export function Findings({ kind, name, findings, muted, remedy, children }) {
+    const shown = findings.filter(({ severity }, index) => index === 0 || severity !== 'normal');
+    const silent = muted.filter(state => !shown.some(finding => finding.state === state));
+    const muteButton = (/** @type {string} */ state) => html`
+        <${ActionButton} kind="quiet" of=${stateName(state)} action=${() => mute(kind, name, state, !muted.includes(state))}>
+            ${muted.includes(state) ? 'Unmute' : 'Mute'}
+        <//>`;
+    return shown.length + silent.length > 0 && html`
+        <section class="card" aria-label="Diagnosis">
+            <ul class="problems">
+                ${shown.map(finding => html`
+                    <li key=${finding.state}>
+                        <${StateBadge} finding=${finding} />
+                        <div>
+                            <strong>${finding.text}</strong>
+                            ${finding.severity !== 'normal' && html`<${Advice} text=${finding.advice} isFolded />`}
+                        </div>
+                        ${remedy?.(finding)}
+                        ${(finding.severity !== 'normal' || muted.includes(finding.state)) && muteButton(finding.state)}
+                    </li>`)}
+                ${silent.map(state => html`
+                    <li key=${state}>
+                        <${Badge}>muted<//><div>The warning "${stateName(state)}" is muted. It does not apply now.</div>
+                        ${muteButton(state)}
+                    </li>`)}
+                ${children}
+            </ul>
+        </section>`;
+}
 
 /** @param {{queue: Api.QueueResponse}} props */
-export const Diagnosis = ({ queue, queue: { diagnosis: { state, text } } }) => html`
-    <section class="card" aria-label="Diagnosis">
-        <ul class="problems">
-            <li><${StateBadge} queue=${queue} /><div><strong>${text}</strong></div>${STATES[state]?.remedy?.(queue)}</li>
-        </ul>
-    </section>`;
+export const Diagnosis = ({ queue, queue: { diagnosis: { findings, muted, idleArguments } } }) => html`
+    <${Findings} kind="queue" name=${queue.queue} findings=${findings} muted=${muted}
+        remedy=${(/** @type {Api.FindingResponse} */ finding) => REMEDIES[finding.state]?.(queue, finding)}>
+        ${idleArguments && html`
+            <li>
+                <${Badge} tone="accent">no effect<//>
+                <div>These have no effect on this queue: <code>${idleArguments.join(', ')}</code>. Check their spelling.</div>
+            </li>`}
+    <//>`;

@@ -47,7 +47,7 @@ export function Table({ rows, rowKey, columns, buttons, empty }) {
 function Title({ title, isNumber, sort }) {
     const { sort: current = 'name', order = 'asc' } = useListParameters();
     const isCurrent = sort === current;
-    const next = (isCurrent ? order === 'asc' : isNumber) ? 'desc' : 'asc';
+    const next = (isCurrent ? order === 'asc' : sort !== 'name') ? 'desc' : 'asc';
     return html`
         <th scope="col" class=${isNumber ? 'number' : ''} aria-sort=${isCurrent ? `${order}ending` : null}>
             ${sort ? html`<button onClick=${() => setParameters({ sort, order: next, offset: 0 })}>${title}</button>` : title}

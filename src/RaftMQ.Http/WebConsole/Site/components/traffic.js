@@ -15,20 +15,28 @@ const RATES = /** @type {const} */ ([
     { id: 'published', title: 'Published' },
     { id: 'delivered', title: 'Delivered' },
     { id: 'accepted', title: 'Acked' },
+    { id: 'redelivered', title: 'Redelivered', hint: 'Delivered again, because a consumer has returned them.' },
+    { id: 'dropped', title: 'Dropped', hint: 'Expired, over a length limit, or rejected, and not dead-lettered.' },
+    { id: 'unroutable', title: 'Unroutable', hint: 'Dropped by an exchange, because no binding matched.' },
 ]);
+
+const STORED = /** @type {const} */ ([{ id: 'stored', title: 'Stored', hint: 'Messages stay in a stream when they are read.' }]);
+
+/** How many of the rates each kind of chart has. */
+const RATE_COUNTS = { cluster: 6, queue: 5, stream: 1 };
 
 /**
  * The charts of messages and rates, of the cluster or of one queue.
- * @param {{points: ChartPoint[]}} props
+ * @param {{points: ChartPoint[], of?: keyof typeof RATE_COUNTS}} props
  */
-export const Traffic = ({ points }) => html`
+export const Traffic = ({ points, of = 'cluster' }) => html`
     <div class="pair">
         <${Card} title="Messages">
-            <${Chart} label="Messages of the last hour" points=${points} series=${STATES}
+            <${Chart} label="Messages of the last hour" points=${points} series=${of === 'stream' ? STORED : STATES}
                 valuesOf=${point => point.totals} format=${number} isWhole />
         <//>
         <${Card} title="Messages per second">
-            <${Chart} label="Rates of the last hour" points=${points} series=${RATES}
+            <${Chart} label="Rates of the last hour" points=${points} series=${RATES.slice(0, RATE_COUNTS[of])}
                 valuesOf=${point => point.rates} format=${rate} />
         <//>
     </div>`;

@@ -1,12 +1,14 @@
-import { bind, deleteExchange } from '../actions/exchanges.js';
+import { DEFAULT_EXCHANGE, bind, deleteExchange } from '../actions/exchanges.js';
 import { headersField, publishToExchange } from '../actions/messages.js';
 import { ActionButton } from '../components/action.js';
 import { Bindings } from '../components/bindings.js';
+import { Findings } from '../components/diagnosis.js';
+import { RecentDrops } from '../components/drops.js';
 import { Fields, initialInputs, valuesIn, valuesOf } from '../components/fields.js';
 import { Card, ExchangeLink, Facts, Failure, Heading, Loaded, QueueLink } from '../components/parts.js';
 import { Pager, useListParameters } from '../components/table.js';
 import { attempt, inHost } from '../lib/api.js';
-import { count } from '../lib/format.js';
+import { count, number, rate } from '../lib/format.js';
 import { html, useState } from '../lib/preact.js';
 import { useResource } from '../lib/resource.js';
 import { link, route } from '../lib/route.js';
@@ -29,13 +31,18 @@ export function ExchangePage() {
     return html`
         <a class="back" href=${link('exchanges')}>All exchanges</a>
         <${Heading} title=${name}>
-            ${resource.data?.internal === false && html`
+            ${resource.data?.internal === false && name !== DEFAULT_EXCHANGE && html`
                 <${ActionButton} kind="primary" action=${() => publishToExchange(name)}>Publish<//>`}
             ${resource.data && !name.startsWith('amq.') && html`
                 <${ActionButton} kind="risky" action=${() => deleteExchange(name)}>Delete<//>`}
         <//>
+        ${resource.data && html`
+            <${Findings} kind="exchange" name=${name} findings=${resource.data.findings} muted=${resource.data.muted} />`}
+        <${RecentDrops} exchange=${name} />
+        ${resource.data && html`<${Routing} ...${resource.data} />`}
         <${Loaded} resource=${resource}>
-            ${({ type, hashHeader, hashProperty, alternateExchange, internal, autoDelete, delayed, messages }) => html`
+            ${({ type, hashHeader, hashProperty, alternateExchange, internal, autoDelete, delayed, messages }) =>
+                name !== DEFAULT_EXCHANGE && html`
                 <div class="pair">
                     <${RouteTest} name=${name} hashProperty=${hashProperty} />
                     <${Card} title="Settings">
@@ -53,6 +60,21 @@ export function ExchangePage() {
                 </div>
                 ${(delayed || messages > 0) && html`<${DelayedMessages} name=${name} total=${messages} />`}
                 <${ExchangeBindings} name=${name} />`}
+        <//>`;
+}
+
+/** @param {Api.ExchangeResponse} exchange */
+function Routing({ exchange, counts, rates }) {
+    const figure = (/** @type {keyof Api.ExchangeTraffic} */ id) => `${number(counts[id])} (${rate(rates?.[id])}/s)`;
+    const purpose = exchange === DEFAULT_EXCHANGE ? 'The routing key of a message is the name of its queue. ' : '';
+    return html`
+        <${Card} title="Where the messages went" hint="${purpose}The counts may begin again when this node restarts.">
+            <${Facts} facts=${[
+                ['Published', html`<strong>${figure('published')}</strong>`],
+                ['Routed to a queue', figure('routed')],
+                ['No route: dropped', figure('unroutable')],
+                ['No route: returned to the publisher', figure('returned')],
+            ]} />
         <//>`;
 }
 

@@ -1,12 +1,13 @@
-import { bind, createExchange, deleteExchange } from '../actions/exchanges.js';
+import { DEFAULT_EXCHANGE, bind, createExchange, deleteExchange } from '../actions/exchanges.js';
 import { publishToExchange } from '../actions/messages.js';
 import { ActionButton } from '../components/action.js';
 import { Bindings } from '../components/bindings.js';
-import { Badge, Card, Empty, ExchangeLink, Heading, Loaded } from '../components/parts.js';
+import { StateBadge } from '../components/diagnosis.js';
+import { Badge, Card, Count, Empty, ExchangeLink, Heading, Loaded } from '../components/parts.js';
 import { RoutingPicture } from '../components/routing-picture.js';
 import { PAGE_SIZE, Pager, Search, Table, useListParameters } from '../components/table.js';
 import { inHost } from '../lib/api.js';
-import { count } from '../lib/format.js';
+import { count, rate } from '../lib/format.js';
 import { html } from '../lib/preact.js';
 import { useResource } from '../lib/resource.js';
 
@@ -23,6 +24,14 @@ const COLUMNS = [
             ${delayed && html`<${Badge}>delayed: ${count(messages, 'message')}<//>`}`,
     },
     {
+        title: 'State',
+        cell: ({ findings: [first], rates }) => html`
+            ${first && html`<span title=${first.text}><${StateBadge} finding=${first} /></span>`}
+            <p class="hint">in ${rate(rates?.published)}/s, routed ${rate(rates?.routed)}/s</p>`,
+    },
+    { title: 'Routed', isNumber: true, cell: ({ counts }) => html`<${Count} value=${counts.routed} />` },
+    { title: 'No route', isNumber: true, cell: ({ counts }) => html`<${Count} value=${counts.unroutable + counts.returned} />` },
+    {
         title: 'Alternate exchange',
         cell: ({ alternateExchange: name }) =>
             (name ? html`<${ExchangeLink} name=${name} />` : html`<span class="faint">none</span>`),
@@ -30,7 +39,7 @@ const COLUMNS = [
 ];
 
 /** @param {Api.ExchangeResponse} exchange */
-const buttonsOf = ({ exchange, internal }) => html`
+const buttonsOf = ({ exchange, internal }) => exchange !== DEFAULT_EXCHANGE && html`
     ${!internal && html`
         <${ActionButton} kind="quiet" of="to ${exchange}" action=${() => publishToExchange(exchange)}>Publish<//>`}
     <${ActionButton} kind="quiet" of=${exchange} action=${() => bind({ exchange })}>Bind<//>
@@ -41,6 +50,7 @@ export function ExchangesPage() {
     const { search, offset, limit } = useListParameters();
     const bindings = useResource(inHost('GET /v1/bindings', { search, offset, limit }));
     const exchanges = useResource(inHost('GET /v1/exchanges', { search, limit }));
+    const byName = useResource(inHost('GET /v1/exchanges/{exchange}', { exchange: DEFAULT_EXCHANGE }));
     const known = useResource(inHost('GET /v1/exchanges', { limit: MAX_KNOWN }), { refreshMs: 10_000 });
     const settings = new Map([known, exchanges].flatMap(({ data }) => data?.exchanges ?? []).map(each => [each.exchange, each]));
     const noBindings = search ? `No binding has "${search}" in a name or in its key.`
@@ -66,7 +76,8 @@ export function ExchangesPage() {
         <${Card} title="Exchanges" hint=${exchanges.data?.next && `The first ${PAGE_SIZE} are shown. Search for others.`}>
             <${Loaded} resource=${exchanges}>
                 ${data => html`
-                    <${Table} rows=${data.exchanges} rowKey=${each => each.exchange} columns=${COLUMNS} buttons=${buttonsOf}
+                    <${Table} rows=${byName.data && !search ? [byName.data, ...data.exchanges] : data.exchanges}
+                        rowKey=${each => each.exchange} columns=${COLUMNS} buttons=${buttonsOf}
                         empty=${search ? `No exchange has "${search}" in its name.` : 'There are no exchanges yet.'} />`}
             <//>
         <//>`;

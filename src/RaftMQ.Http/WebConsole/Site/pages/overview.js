@@ -1,34 +1,27 @@
-import { StateBadge } from '../components/diagnosis.js';
+import { RecentDrops } from '../components/drops.js';
 import { nodeColumns, summaryOf } from '../components/nodes.js';
-import { Card, Heading, Loaded, QueueLink } from '../components/parts.js';
+import { Card, Heading, Loaded } from '../components/parts.js';
 import { Problems } from '../components/problems.js';
 import { Table } from '../components/table.js';
 import { Traffic } from '../components/traffic.js';
-import { inHost } from '../lib/api.js';
 import { bytes, count } from '../lib/format.js';
 import { live } from '../lib/live.js';
 import { html } from '../lib/preact.js';
-import { useResource } from '../lib/resource.js';
 import { link } from '../lib/route.js';
 import { useStore } from '../lib/store.js';
 
-/** @type {Api.QueueDiagnosis['state'][]} */
-const STUCK = ['failing', 'at-prefetch', 'holding', 'blocked-group'];
-const MOST_HELD = /** @type {const} */ ({ sort: 'held', order: 'desc', limit: 20, diagnose: true });
-
 export function OverviewPage() {
     const { overview, history, error } = useStore(live);
-
-    // The warnings of the node wait for minutes. A person who is looking wants to know now.
-    const busy = useResource(overview?.totals?.held > 0 && inHost('GET /v1/queues', MOST_HELD), { refreshMs: 5_000 });
-    const stuck = (busy.isPrevious || busy.error ? [] : busy.data?.queues ?? [])
-        .filter(({ diagnosis }) => STUCK.includes(diagnosis.state));
     return html`
         <${Heading} title="Overview" />
         <${Loaded} resource=${{ data: overview }}>
             ${() => html`
-                <${Health} overview=${overview} isCurrent=${!error && !overview.stale} isStuck=${stuck.length > 0} />
-                ${stuck.length > 0 && html`<${Stuck} queues=${stuck} />`}
+                <${Health} overview=${overview} isCurrent=${!error && !overview.stale} />
+                ${overview.notices.length > 0 && html`
+                    <${Card} title="Worth a look" hint="These may be normal, so they are not counted as problems.">
+                        <${Problems} problems=${overview.notices} hasLinks />
+                    <//>`}
+                <${RecentDrops} />
                 <${Traffic} points=${history} />
                 ${overview.nodes.length > 0 && html`
                     <${Card} title="Nodes">
@@ -38,24 +31,13 @@ export function OverviewPage() {
         <//>`;
 }
 
-/** @param {{queues: Api.QueueResponse[]}} props */
-const Stuck = ({ queues }) => html`
-    <${Card} title="Not moving now" hint="Checks the ${MOST_HELD.limit} queues of this virtual host with most unacked messages.">
-        <ul class="problems">
-            ${queues.map(queue => html`
-                <li key=${queue.queue}>
-                    <${StateBadge} queue=${queue} /><div><${QueueLink} name=${queue.queue} />: ${queue.diagnosis.text}</div>
-                </li>`)}
-        </ul>
-    <//>`;
-
-/** @param {{overview: Api.Overview, isCurrent: boolean, isStuck: boolean}} props */
-function Health({ overview, isCurrent, isStuck }) {
+/** @param {{overview: Api.Overview, isCurrent: boolean}} props */
+function Health({ overview, isCurrent }) {
     const { problems, totals } = overview;
     const { tone, title } = [
         { applies: problems.length > 0, tone: problems[0]?.severity, title: count(problems.length, 'problem') },
         { applies: !isCurrent, tone: '', title: 'The current state is unknown' },
-        { applies: isStuck, tone: '', title: 'No warnings yet' },
+        { applies: overview.notices.length > 0, tone: '', title: 'No warnings' },
         { applies: true, tone: 'good', title: 'All is well' },
     ].find(state => state.applies);
     const size = totals

@@ -5,12 +5,12 @@ import { changeQueue, deleteQueue, pauseQueue, purgeQueue, removeOverride } from
 import { ActionButton } from '../components/action.js';
 import { Bindings } from '../components/bindings.js';
 import { Diagnosis } from '../components/diagnosis.js';
+import { RecentDrops } from '../components/drops.js';
 import { Badge, Card, Count, Facts, Heading, Loaded, QueueLink } from '../components/parts.js';
-import { Problems } from '../components/problems.js';
 import { Table } from '../components/table.js';
 import { Traffic } from '../components/traffic.js';
 import { inHost } from '../lib/api.js';
-import { bytes, number } from '../lib/format.js';
+import { bytes, count, number } from '../lib/format.js';
 import { live } from '../lib/live.js';
 import { hasRole } from '../lib/login.js';
 import { html } from '../lib/preact.js';
@@ -19,18 +19,10 @@ import { link, route } from '../lib/route.js';
 import { useStore } from '../lib/store.js';
 import { BlockingMessages, QueueMessages } from './queue-messages.js';
 
-/**
- * The page leaves out a warning of the overview that the diagnosis repeats.
- * @type {Record<string, Api.QueueDiagnosis['state']>}
- */
-const SAME_STATE = { 'queue-full': 'full', 'stalled-consumer': 'at-prefetch' };
-
 export function QueuePage() {
-    const { name, vhost } = useStore(route);
-    const { overview, queueHistory } = useStore(live);
+    const { name } = useStore(route);
+    const { queueHistory } = useStore(live);
     const resource = useResource(inHost('GET /v1/queues/{queue}', { queue: name, diagnose: true }));
-    const problems = (overview?.problems ?? []).filter(problem => problem.queue === name && problem.vhost === vhost
-        && (SAME_STATE[problem.code] ?? problem.code) !== resource.data?.diagnosis.state);
     return html`
         <a class="back" href=${link('queues')}>All queues</a>
         <${Heading} title=${name}>
@@ -43,10 +35,10 @@ export function QueuePage() {
                 <${ActionButton} kind="risky" action=${() => deleteQueue(name)}>Delete<//>`}
         <//>
         ${resource.data && html`<${Diagnosis} queue=${resource.data} />`}
-        ${problems.length > 0 && html`<div class="card"><${Problems} problems=${problems} /></div>`}
+        <${RecentDrops} queue=${name} />
         <${Loaded} resource=${resource}>
             ${queue => html`
-                <${Traffic} points=${queueHistory} />
+                <${Traffic} key=${queue.type} points=${queueHistory} of=${queue.type === 'stream' ? 'stream' : 'queue'} />
                 ${queue.blocked > 0 && html`<${BlockingMessages} name=${name} />`}
                 ${queue.type === 'stream' && html`<${Stream} ...${queue} />`}
                 <div class="pair"><${Consumers} name=${name} /><${QueueBindings} name=${name} /></div>
@@ -58,9 +50,9 @@ export function QueuePage() {
 const MAX_READERS = 100;
 
 /** @param {Api.QueueResponse} queue */
-function Stream({ ready, firstOffset, nextOffset, offsets }) {
+function Stream({ stored, firstOffset, nextOffset, offsets }) {
     const missed = (/** @type {number} */ lag) =>
-        lag > ready && html` <${Badge} tone="warning">${number(lag - ready)} removed unread<//>`;
+        lag > stored && html` <${Badge} tone="warning">${number(lag - stored)} removed unread<//>`;
 
     /** @type {Column<Api.OffsetResponse>[]} */
     const columns = [
@@ -142,16 +134,28 @@ function Settings({ queue }) {
         <//>`;
 }
 
-/** @param {{queue: Api.QueueResponse}} props */
-const Totals = ({ queue }) => html`
-    <${Card} title="Totals" hint="Since the queue was created.">
-        <${Facts} facts=${[
-            ['Published', number(queue.published)],
-            ['Acked', number(queue.accepted)],
-            ['Expired', number(queue.expired)],
-            ['Dropped', number(queue.dropped)],
-            ['Dead-lettered or moved', number(queue.moved)],
-            ['Refused publishes (this node only)', number(queue.diagnosis.refused)],
-            ['Size now', bytes(queue.bytes)],
-        ]} />
-    <//>`;
+/**
+ * The books of the queue. A row of messages that have left is shown only if there are any.
+ * @param {{queue: Api.QueueResponse}} props
+ */
+function Totals({ queue }) {
+    const { ready, held, delayed, blocked, parked, stored = 0, diagnosis: { refused } } = queue;
+    const ifAny = (/** @type {number} */ value) => (value ? number(value) : null);
+    return html`
+        <${Card} title="Where the messages went" hint="Since the queue was created. The rows below Published add up to it.">
+            <${Facts} facts=${[
+                ['Published', html`<strong>${number(queue.published)}</strong>`],
+                ['Still in the queue', `${number(ready + held + delayed + blocked + parked + stored)} (${bytes(queue.bytes)})`],
+                ['Acked', queue.type === 'stream' ? null : number(queue.accepted)],
+                ['Dead-lettered', ifAny(queue.deadLettered)],
+                ['Moved to another queue', ifAny(queue.moved)],
+                ['Dropped: expired', ifAny(queue.expired)],
+                ['Dropped: over the limit', ifAny(queue.overLimit)],
+                ['Dropped: rejected', ifAny(queue.rejected)],
+                ['Purged', ifAny(queue.purged)],
+                ['Deleted', ifAny(queue.deleted)],
+                ['Removed by retention', ifAny(queue.removedByRetention)],
+            ]} />
+            ${refused > 0 && html`<p class="note">The full queue has also refused ${count(refused, 'message')}.</p>`}
+        <//>`;
+}

@@ -5,7 +5,7 @@ import { StateBadge } from '../components/diagnosis.js';
 import { Count, Heading, Loaded, QueueLink } from '../components/parts.js';
 import { Pager, Search, Table, useListParameters } from '../components/table.js';
 import { inHost } from '../lib/api.js';
-import { bytes, duration, rate } from '../lib/format.js';
+import { bytes, duration, number, rate } from '../lib/format.js';
 import { html } from '../lib/preact.js';
 import { useResource } from '../lib/resource.js';
 
@@ -19,17 +19,27 @@ const COLUMNS = [
     { title: 'Name', sort: 'name', cell: ({ queue }) => html`<${QueueLink} name=${queue} />` },
     {
         title: 'State',
-        cell: (queue, { text, oldestAgeMs } = queue.diagnosis) => html`
-            <span title=${text}><${StateBadge} queue=${queue} /></span>
-            ${oldestAgeMs != null && html`<p class="hint">oldest ${duration(oldestAgeMs)}</p>`}`,
+        sort: 'state',
+        cell: ({ diagnosis: { findings: [first] } }) => html`<span title=${first.text}><${StateBadge} finding=${first} /></span>`,
     },
     {
-        title: 'Last hour',
-        cell: ({ diagnosis: { lengths, rates } }) => html`
-            <${Sparkline} label="Messages" values=${lengths} />
-            <p class="hint">in ${rate(rates?.published)}/s, out ${rate(rates?.accepted)}/s</p>`,
+        title: 'Oldest',
+        sort: 'age',
+        isNumber: true,
+        cell: ({ diagnosis: { oldestAgeMs: ms } }) => html`<span class=${ms == null ? 'faint' : ''}>${duration(ms)}</span>`,
     },
-    counted('Ready', 'ready'),
+    {
+        title: 'Rate',
+        sort: 'rate',
+        cell: ({ stored, diagnosis: { lengths, rates } }) => html`
+            <${Sparkline} label="Messages of the last hour" values=${lengths} />
+            <p class="hint">in ${rate(rates?.published)}/s${stored == null && `, acked ${rate(rates?.accepted)}/s`}</p>`,
+    },
+    {
+        ...counted('Ready', 'ready'),
+        cell: ({ ready, stored }) =>
+            (stored == null ? html`<${Count} value=${ready} />` : html`<span class="faint">${number(stored)} stored</span>`),
+    },
     counted('Unacked', 'held'),
     counted('Delayed', 'delayed'),
     counted('Blocked', 'blocked'),

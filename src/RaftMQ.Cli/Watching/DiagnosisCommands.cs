@@ -1,0 +1,132 @@
+namespace RaftMQ.Cli.Watching;
+
+/// <summary>The commands that show the node's diagnosis and its recent drops, and that mute its warnings.</summary>
+internal static class DiagnosisCommands
+{
+    private const int MaxListed = 5;
+
+    public static Command Explain()
+    {
+        Argument<string> queue = ApiCommand.Queue();
+        var command = new CommandWithExample(
+            "explain", "Say what a queue is doing, and where its messages went.", "raftmq queue explain jobs") { queue };
+        return command.Runs(async call =>
+        {
+            QueueResponse info = (await call.Api.DiagnoseQueueAsync(call.Get(queue), call.Cancellation)).Value;
+            string[] lines = [.. Findings(info.Diagnosis!), .. await DetailsAsync(call, info), .. Books(info), .. Layers(info)];
+            var json = new JsonObject
+            {
+                ["queue"] = info.Queue,
+                ["state"] = info.Diagnosis!.State,
+                ["findings"] = new JsonArray([.. lines.Select(line => JsonValue.Create(line.Trim()))]),
+            };
+
+            // Clients choose the names of groups and readers, and the routing keys.
+            call.Print(json, string.Join('\n', lines.Select(Table.Printable)));
+        });
+    }
+
+    public static Command Drops()
+    {
+        var queue = new Option<string>("--queue") { Description = "Show only the drops of this queue.", HelpName = "QUEUE" };
+        var exchange = new Option<string>("--exchange")
+        {
+            Description = "Show only the drops of this exchange. The default exchange is amq.default.",
+            HelpName = "EXCHANGE",
+        };
+        var command = new CommandWithExample(
+            "drops", "Show messages that were dropped lately, and why.", "raftmq drops --exchange orders") { queue, exchange };
+        return command.Runs(async call =>
+        {
+            ApiReply<DropListResponse> reply =
+                await call.Api.ListDropsAsync(call.Get(queue), call.Get(exchange), call.Cancellation);
+            (IReadOnlyList<DropResponse> drops, int hidden) = reply.Value;
+            IEnumerable<string> lines = drops.SelectMany(drop => (string[])[HeadOf(drop), $"  {drop.Reason}: {drop.Text}"])
+                .Concat(hidden == 0 ? [] : [$"you need the read permission to see {Plural.Of(hidden, "entry", "entries")} more"]);
+            call.Print(reply, string.Join('\n', lines.DefaultIfEmpty("no recent drops").Select(Table.Printable)));
+        });
+    }
+
+    /// <summary>The commands <c>mute</c> and <c>unmute</c>.</summary>
+    /// <param name="kind">queue or exchange.</param>
+    public static Command Mute(string kind, bool isMuted)
+    {
+        Argument<string> name = kind == "queue" ? ApiCommand.Queue() : ApiCommand.Exchange();
+        (string verb, string example) = (isMuted ? "mute" : "unmute", kind == "queue" ? "losing" : "unroutable");
+        var state = new Argument<string>("STATE") { Description = $"The state that the warning names, for example {example}." };
+        string description = isMuted ? $"Stop one warning about this {kind}, in the console, in top and in alerts."
+            : "Show a muted warning again.";
+        return new CommandWithExample(verb, description, $"raftmq {kind} {verb} orders {example}") { name, state }.Runs(
+            async call => call.Print(
+                await call.Api.MuteAsync(kind, call.Get(name), call.Get(state), isMuted, call.Cancellation), $"{verb}d"));
+    }
+
+    public static string LineOf(FindingResponse finding) => (finding.Muted, finding.Severity) switch
+    {
+        (true, _) => $"{finding.State} (muted): {finding.Text}",
+        (_, "normal") => $"{finding.State}: {finding.Text}",
+        _ => $"{finding.State} ({finding.Severity}): {finding.Text}",
+    };
+
+    private static string HeadOf(DropResponse drop) =>
+        $"{TimeText.Of(DateTimeOffset.FromUnixTimeMilliseconds(drop.TimeMs))}  "
+        + $"{(drop.Queue is null ? $"exchange {drop.Exchange}" : $"queue {drop.Queue}")}: {Plural.Of(drop.Count, "message")}"
+        + (drop.Id is null ? ""
+            : $"; the latest has the key {drop.RoutingKey}, the id {drop.MessageId ?? drop.Id} and {drop.Bytes:N0} B");
+
+    private static IEnumerable<string> Findings(QueueDiagnosis diagnosis) => diagnosis.Findings
+        .SelectMany(finding => finding.Advice is null ? [LineOf(finding)] : (string[])[LineOf(finding), $"  {finding.Advice}"])
+        .Concat(diagnosis.IdleArguments is { } idle ? [$"these have no effect here: {string.Join(", ", idle)}"] : []);
+
+    /// <summary>The facts that need requests of their own. A monitor may not read messages, and gets the others.</summary>
+    private static async Task<IEnumerable<string>> DetailsAsync(ApiCall call, QueueResponse info)
+    {
+        List<string> lines = [];
+        if (info.Blocked > 0)
+        {
+            ApiReply<PeekResponse> reply =
+                await call.Api.PeekAsync(info.Queue, "blocking", MaxListed, maxBodyBytes: 0, search: null, call.Cancellation);
+            bool isRefused = reply.Is(Reason.NotPermitted) || reply.ExitCode == ExitCode.AccessRefused;
+            lines.AddRange((isRefused ? [] : reply.Value.Messages).Select(
+                message => $"the group \"{message.Group}\" waits for message {message.Id}, which {message.Why}"));
+        }
+
+        if (info.Published == 0)
+        {
+            lines.AddRange((await call.Api.ListQueueBindingsAsync(info.Queue, call.Cancellation)).Value.Bindings.Take(MaxListed)
+                .Select(binding => $"it is bound to {binding.Exchange} with \"{binding.RoutingKey}\""));
+        }
+
+        lines.AddRange((info.Offsets ?? []).OrderByDescending(reader => reader.Lag).Take(MaxListed).Select(reader =>
+            $"the reader \"{reader.Reader}\" is "
+            + (reader.Lag == 0 ? "at the end" : $"{Plural.Of(reader.Lag, "message")} behind")));
+        return lines;
+    }
+
+    /// <summary>The equation of all messages that have entered the queue; nothing for an unused queue.</summary>
+    private static IEnumerable<string> Books(QueueResponse info)
+    {
+        (long Count, string Name)[] terms =
+        [
+            (info.Ready, "ready"), (info.Held, "unacked"), (info.Delayed, "delayed"), (info.Blocked, "blocked"),
+            (info.Parked, "parked"), (info.Stored ?? 0, "stored"), (info.Accepted, "acked"), (info.DeadLettered, "dead-lettered"),
+            (info.Moved, "moved"), (info.Expired, "expired"), (info.OverLimit, "over the limit"), (info.Rejected, "rejected"),
+            (info.Purged, "purged"), (info.Deleted, "deleted"), (info.RemovedByRetention, "removed by retention"),
+        ];
+        IEnumerable<string> sum = terms.Where(term => term.Count > 0).Select(term => $"{term.Count:N0} {term.Name}");
+        return info.Published == 0 ? [] : [$"{info.Published:N0} published = {string.Join(" + ", sum)}"];
+    }
+
+    /// <summary>Names the values that the queue has got after its declaration.</summary>
+    private static IEnumerable<string> Layers(QueueResponse info) =>
+        from layer in ((string Origin, string Who)[])
+        [
+            ("policy", $"the policy {info.Policy} sets"),
+            ("override", "these overrides apply (raftmq queue unset removes them)"),
+            ("operator-policy", $"the operator policy {info.OperatorPolicy} sets"),
+        ]
+        let values = info.Diagnosis!.Origins!.Where(each => each.Value == layer.Origin)
+            .Select(each => $"{Field.TitleOf(each.Key)} {info.Settings.GetValueOrDefault(each.Key)?.ToString() ?? Field.None}")
+        where values.Any()
+        select $"{layer.Who}: {string.Join(", ", values)}";
+}

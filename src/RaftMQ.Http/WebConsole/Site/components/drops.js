@@ -1,0 +1,53 @@
+// The node's sample of dropped messages (docs/operations/lost-messages.md).
+import { inHost } from '../lib/api.js';
+import { bytes, clock, count, number, time } from '../lib/format.js';
+import { html, useState } from '../lib/preact.js';
+import { useResource } from '../lib/resource.js';
+import { Card, ExchangeLink, QueueLink } from './parts.js';
+import { Table } from './table.js';
+
+const SHOWN_AT_FIRST = 6;
+const DAY_MS = 86_400_000;
+
+/** @type {Column<Api.DropResponse>} */
+const WHERE = {
+    title: 'Dropped by',
+    cell: ({ queue, exchange }) => (queue == null ? html`<span class="faint">exchange</span> <${ExchangeLink} name=${exchange} />`
+        : html`<span class="faint">queue</span> <${QueueLink} name=${queue} />`),
+};
+
+/** @type {Column<Api.DropResponse>[]} */
+const COLUMNS = [
+    { title: 'Why', cell: ({ text }) => text },
+    { title: 'Routing key', cell: ({ routingKey }) => (routingKey ? html`<code>${routingKey}</code>` : '–') },
+    {
+        title: 'Messages',
+        isNumber: true,
+        cell: drop => html`<span title="Since ${time(drop.firstMs)}">${number(drop.count)}</span>`,
+    },
+    {
+        title: 'Latest',
+        cell: ({ timeMs, id, messageId = id, bytes: size }) => html`
+            ${Date.now() - timeMs < DAY_MS ? clock(timeMs) : time(timeMs)}
+            ${id && html`<p class="hint">id ${messageId}, ${bytes(size)}</p>`}`,
+    },
+];
+
+/**
+ * Shows nothing while nothing was dropped. Without a queue or an exchange, it shows the whole virtual host.
+ * @param {{queue?: string, exchange?: string}} props
+ */
+export function RecentDrops({ queue, exchange }) {
+    const { data, isPrevious } = useResource(inHost('GET /v1/drops', { queue, exchange }));
+    const [showsAll, setShowsAll] = useState(false);
+    const { drops = [], hidden = 0 } = (!isPrevious && data) || {};
+    const hint = 'A sample of the messages that no consumer has processed, without their bodies.'
+        + (hidden > 0 ? ` You need the read permission to see ${count(hidden, 'further row')}.` : '');
+    return drops.length + hidden > 0 && html`
+        <${Card} title="Recent drops" hint=${hint} buttons=${drops.length > SHOWN_AT_FIRST && html`
+            <button onClick=${() => setShowsAll(!showsAll)}>${showsAll ? 'Show fewer' : `Show all ${drops.length}`}</button>`}>
+            <${Table} rows=${showsAll ? drops : drops.slice(0, SHOWN_AT_FIRST)}
+                rowKey=${drop => [drop.queue, drop.exchange, drop.reason, drop.routingKey].join('\n')}
+                columns=${queue || exchange ? COLUMNS : [WHERE, ...COLUMNS]} empty="None that you may see." />
+        <//>`;
+}

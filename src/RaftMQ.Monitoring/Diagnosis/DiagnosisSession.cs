@@ -1,0 +1,173 @@
+namespace RaftMQ.Monitoring.Diagnosis;
+
+/// <summary>The diagnoses and the recent drops that a logged-in client can see. The counts are linearizable.</summary>
+public sealed class DiagnosisSession
+{
+    private const int MaxNamedConsumers = 100;
+    private const int OutlinePoints = 30;
+
+    private readonly BrokerSession _session;
+    private readonly NodeMonitor _monitor;
+
+    internal DiagnosisSession(BrokerSession session, NodeMonitor monitor) => (_session, _monitor) = (session, monitor);
+
+    private Caller Caller => _session.Caller;
+
+    /// <summary>The warning of a state, for <see cref="QueueSession.MuteAsync"/>.</summary>
+    /// <exception cref="ProblemException">The state is not one that a queue, or an exchange, can warn about.</exception>
+    public static uint WarningOf(string state, bool isOfExchange)
+    {
+        Rule[] rules = [.. RuleTable.Alarming.Where(rule => rule.Subjects.HasFlag(Targets.Exchanges) == isOfExchange)];
+        return Array.Find(rules, rule => rule.State == state)?.Mask ?? throw new ProblemException(Problem.Of(
+            Reason.BadValue, $"{(isOfExchange ? "an exchange" : "a queue")} has no warning \"{state}\"",
+            $"use {string.Join(", ", rules.Select(rule => rule.State))}"));
+    }
+
+    /// <summary>Says what a queue is doing, and names the consumers that it waits for.</summary>
+    /// <exception cref="ProblemException">The queue does not exist.</exception>
+    public async Task<(QueueInfo Queue, QueueDiagnosis Diagnosis)> DiagnoseAsync(QueueName queue)
+    {
+        await _session.RequireVisibleAsync(queue.VirtualHost);
+        await _monitor.History.WaitForRatesAsync(_session.Aborted);
+        Examined found = await _session.ScanAsync(state => Examine(_monitor.Observe(state), queue), isLarge: false)
+            ?? throw new ProblemException(Outcomes.NoSuchQueue($"{queue}"));
+        ListPage<ListedConsumer> consumers = found.Info.Consumers > 0 && found.Reports.Any(report => report.WantsConsumers)
+            ? await new ClientsSession(_session, _monitor).ListNamedConsumersAsync(queue, MaxNamedConsumers)
+            : new([], 0);
+        return found.For(Caller, consumers.Items);
+    }
+
+    /// <summary>Says what the queues of one page are doing, without asking other nodes. Leaves out deleted queues.</summary>
+    public async Task<IEnumerable<(QueueInfo Queue, QueueDiagnosis Diagnosis)>> DiagnoseAsync(IEnumerable<QueueName> queues)
+    {
+        QueueName[] visible = [.. queues.Where(queue => Caller.MaySee(queue.VirtualHost))];
+        await _monitor.History.WaitForRatesAsync(_session.Aborted);
+        Examined?[] found = await _session.ScanAsync(state =>
+        {
+            Observation moment = _monitor.Observe(state);
+            return Array.ConvertAll(visible, queue => Examine(moment, queue));
+        });
+        return found.OfType<Examined>().Select(each => each.For(Caller, []));
+    }
+
+    /// <summary>Adds the counts, the rates and the findings to exchanges of one virtual host.</summary>
+    public async Task<ExchangeResponse[]> DiagnoseAsync(uint virtualHost, IEnumerable<ExchangeResponse> exchanges)
+    {
+        await _session.RequireVisibleAsync(virtualHost);
+        (ExchangeResponse Exchange, Report[] Reports)[] found = await _session.ScanAsync(
+            state =>
+            {
+                Observation moment = _monitor.Observe(state);
+                return exchanges.Select(exchange => Examine(moment, virtualHost, exchange)).ToArray();
+            },
+            isLarge: false);
+        return Array.ConvertAll(
+            found, each => each.Exchange with { Findings = Array.ConvertAll(each.Reports, report => report.For(Caller, [])) });
+    }
+
+    /// <summary>The key by which <see cref="QueueSession"/> sorts queues by their state, age or rate; otherwise null.</summary>
+    public Func<QueueEngine, Func<QueueName, long>>? SortKeyOf(string sort)
+    {
+        Func<Facts, long>? key = sort switch
+        {
+            "state" => RuleTable.RankOf,
+            "age" => facts => facts.OldestAgeMs ?? -1,
+            "rate" => facts => (long)(1_000 * (facts.Rate(Figure.Enqueued) + facts.Rate(Figure.Accepted))),
+            _ => null,
+        };
+        return key is null ? null : state =>
+        {
+            Observation moment = _monitor.Observe(state);
+            return queue => key(new Facts(moment, state.ViewOf(queue)!.Value));
+        };
+    }
+
+    /// <summary>The recent drops of a virtual host that the client may read, the most recent first.</summary>
+    /// <param name="source">Lists only the drops of this queue or exchange; null lists all.</param>
+    public async Task<DropListResponse> ListDropsAsync(uint virtualHost, QueueName? source)
+    {
+        await _session.RequireVisibleAsync(virtualHost);
+        (Drop Drop, RouteHint? Hint, LogCalendar Calendar)[] all = await _session.ScanAsync(
+            state =>
+            {
+                Observation moment = _monitor.Observe(state);
+                return state.DropsOf(virtualHost).Where(drop => source is null || drop.Source == source)
+                    .Select(drop => (drop, moment.HintFor(drop), state.Calendar)).ToArray();
+            },
+            isLarge: false);
+        DropResponse[] visible =
+            [.. all.Where(each => Caller.MayRead(each.Drop)).Select(each => ResponseOf(each.Drop, each.Hint, each.Calendar))];
+        return new DropListResponse(visible, all.Length - visible.Length);
+    }
+
+    private static DropResponse ResponseOf(Drop drop, RouteHint? hint, LogCalendar calendar) => new(
+        JsonNamingPolicy.KebabCaseLower.ConvertName($"{drop.Reason}"), Sentences.Of(drop, hint), drop.Count,
+        calendar.DateOf(drop.FirstMs), calendar.DateOf(drop.LastMs))
+    {
+        Queue = drop.Source.IsOfExchange ? null : Facts.NameOf(drop.Source),
+        Exchange = drop.Source.IsOfExchange ? Facts.NameOf(drop.Source) : null,
+        RoutingKey = drop.Id is null ? null : $"{drop.RoutingKey}",
+        Id = drop.Id is { } id ? $"{id.Entry}-{id.Offset}" : null,
+        MessageId = drop.PublishersId,
+        Bytes = drop.Id is null ? null : drop.BodyBytes,
+        Closest = hint?.Closest,
+    };
+
+    private static Report[] ReportsOf(Facts facts) => [.. RuleTable.Judge(facts).Select(verdict => new Report(verdict, facts))];
+
+    private static string[] MutedOf(Facts facts) =>
+        [.. RuleTable.Alarming.Where(rule => (facts.Muted & rule.Mask) != 0).Select(rule => rule.State)];
+
+    private static Examined? Examine(Observation moment, QueueName name)
+    {
+        if (moment.Engine.ViewOf(name) is not { } queue)
+        {
+            return null;
+        }
+
+        var facts = new Facts(moment, queue);
+        return new Examined(
+            moment.Engine.FindQueue(name)!, ReportsOf(facts), MutedOf(facts), moment.Engine.StatisticsOf(queue.Id)!.Value,
+            facts.Trend, facts.OldestAgeMs);
+    }
+
+    private static (ExchangeResponse, Report[]) Examine(Observation moment, uint virtualHost, ExchangeResponse exchange)
+    {
+        Utf8Text name = exchange.Exchange == ExchangeResponse.DefaultName ? default : Utf8Text.Of(exchange.Exchange);
+        if (moment.Engine.StatisticsOf(virtualHost, name) is not { Counters: var counters } statistics)
+        {
+            return (exchange, []);
+        }
+
+        var facts = new Facts(moment, moment.Engine.ViewOf(virtualHost, name));
+        Trend trend = moment.History.Of(statistics);
+        ExchangeTraffic? rates = (trend.RateOf(Figure.Published), trend.RateOf(Figure.Unroutable), trend.RateOf(Figure.Returned))
+            is ({ } published, { } unroutable, { } returned)
+            ? new(published, Math.Round(Math.Max(0, published - unroutable - returned), 3), unroutable, returned) : null;
+        var counts = new ExchangeTraffic(counters.Published, counters.Routed, counters.Unroutable, counters.Returned);
+        return (exchange with { Counts = counts, Rates = rates, Muted = MutedOf(facts) }, ReportsOf(facts));
+    }
+
+    /// <summary>What was read about a queue on the replica's thread.</summary>
+    private sealed record Examined(
+        QueueInfo Info, Report[] Reports, string[] Muted, QueueStatistics Statistics, Trend Trend, long? OldestAgeMs)
+    {
+        public (QueueInfo, QueueDiagnosis) For(Caller caller, IEnumerable<ListedConsumer> consumers)
+        {
+            FindingResponse[] findings = Array.ConvertAll(Reports, report => report.For(caller, consumers));
+            string[] idle =
+            [
+                .. new EffectiveSettings(Info.Layers).Idle,
+                .. Statistics.HasIgnoredOptions ? ["the delay, priority or time to live of a message"] : Array.Empty<string>(),
+            ];
+            return (Info, new QueueDiagnosis(findings[0].State, findings[0].Text, findings, Muted)
+            {
+                Rates = Trend.Rates,
+                Refused = Statistics.Refused,
+                OldestAgeMs = OldestAgeMs,
+                Lengths = Trend.OutlineOf(Figure.Messages, OutlinePoints),
+                IdleArguments = idle.Length > 0 ? idle : null,
+            });
+        }
+    }
+}

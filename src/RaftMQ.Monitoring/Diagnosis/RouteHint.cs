@@ -1,0 +1,90 @@
+namespace RaftMQ.Monitoring.Diagnosis;
+
+/// <summary>
+/// Says why a message has no route, and what its publisher probably meant. The search runs at the first use, so not on the
+/// replica's thread.
+/// </summary>
+/// <param name="exchange">Empty for the default exchange.</param>
+/// <param name="type">Null if the exchange does not exist.</param>
+/// <param name="choices">See <see cref="ExchangeView.Choices"/>.</param>
+internal sealed class RouteHint(string exchange, ExchangeType? type, string routingKey, Utf8Text[] choices)
+{
+    private const int MaxListed = 3;
+
+    private readonly Lazy<string?> _closest = new(() => type switch
+    {
+        null => Spelling.Closest(exchange, choices.Select(name => $"{name}")),
+        ExchangeType.Direct or ExchangeType.Topic => ClosestKey(routingKey, choices, type == ExchangeType.Topic),
+        _ => null,
+    });
+
+    /// <summary>The binding key, queue or exchange that was probably meant; null if none is close.</summary>
+    public string? Closest => _closest.Value;
+
+    public string Text => type switch
+    {
+        null => $"the exchange \"{exchange}\" does not exist{Question}",
+        _ when exchange.Length == 0 => $"no queue has the name \"{routingKey}\"{Question}",
+        _ when choices.Length == 0 => $"the exchange \"{exchange}\" has no binding",
+        ExchangeType.Headers => $"the headers match no binding of \"{exchange}\"",
+        ExchangeType.Direct or ExchangeType.Topic => $"\"{routingKey}\" matches nothing{(Closest is null ? Keys : Question)}",
+        _ => $"no binding of \"{exchange}\" led to a queue",
+    };
+
+    private string Question => Closest is null ? "" : $"; did you mean \"{Closest}\"?";
+
+    private string Keys
+    {
+        get
+        {
+            string[] keys = [.. choices.Select(key => $"\"{key}\"").Distinct().Order(StringComparer.Ordinal)];
+            return $"; the bindings of \"{exchange}\" are now {string.Join(", ", keys.Take(MaxListed))}"
+                + (keys.Length > MaxListed ? " and more" : "");
+        }
+    }
+
+    /// <summary>Null if a binding matches the key now, because somebody has added it since.</summary>
+    private static string? ClosestKey(string key, Utf8Text[] bindings, bool arePatterns)
+    {
+        string[] words = key.Split('.');
+        Dictionary<string, string> byExample = [];
+        foreach (string binding in bindings.Select(each => $"{each}").Order(StringComparer.Ordinal))
+        {
+            byExample.TryAdd(arePatterns ? ExampleOf(binding.Split('.'), words) : binding, binding);
+        }
+
+        if (byExample.ContainsKey(key) || Spelling.Closest(key, byExample.Keys) is not { } closest)
+        {
+            return null;
+        }
+
+        // The words that differ must be similar by themselves. A long common part does not make "user" a typo of "order".
+        string[] others = closest.Split('.');
+        return Spelling.Closest(string.Join('.', words.Except(others)), [string.Join('.', others.Except(words))]) is null ? null
+            : byExample[closest];
+    }
+
+    /// <summary>
+    /// Fills the wildcards of a topic pattern with the words that the key has in their places. So <c>order.*.paid</c> and the key
+    /// <c>order.eu.piad</c> give <c>order.eu.paid</c>, and only the typo is left as a difference.
+    /// </summary>
+    private static string ExampleOf(string[] pattern, string[] key)
+    {
+        List<string> words = [];
+        int spare = Math.Max(0, key.Length - pattern.Count(word => word != "#"));
+        foreach (string word in pattern)
+        {
+            if (word == "#")
+            {
+                words.AddRange(key.Skip(words.Count).Take(spare));
+                spare = 0;
+            }
+            else
+            {
+                words.Add(word == "*" ? key.ElementAtOrDefault(words.Count) ?? word : word);
+            }
+        }
+
+        return string.Join('.', words);
+    }
+}

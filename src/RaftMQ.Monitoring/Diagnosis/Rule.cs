@@ -1,0 +1,109 @@
+namespace RaftMQ.Monitoring.Diagnosis;
+
+internal enum Severity
+{
+    Normal,
+
+    /// <summary>Worth a look, but may be normal. The overview lists notices apart from its problems.</summary>
+    Notice,
+
+    /// <summary>A problem of the overview.</summary>
+    Warning,
+}
+
+/// <summary>Returns null if a rule does not apply. Runs for every queue, each second while the overview is watched.</summary>
+internal delegate Severity? Test(in Facts facts);
+
+/// <summary>One row of the <see cref="RuleTable"/>. All its functions run on the replica's thread.</summary>
+internal sealed class Rule(string state, Targets subjects, Test test, Func<Facts, string> text)
+{
+    /// <summary>The name of the rule in the API, in the console and in the metrics.</summary>
+    public string State => state;
+
+    /// <summary>The kinds of queues, or the exchanges, that the rule examines.</summary>
+    public Targets Subjects => subjects;
+
+    /// <summary>One sentence that does not name the queue or exchange.</summary>
+    public Func<Facts, string> Text => text;
+
+    /// <summary>
+    /// The bit of the rule in the muted warnings. The numbers are part of the log format. Null if the state is always normal.
+    /// </summary>
+    public int? Bit { get; init; }
+
+    public Func<Facts, string>? Advice { get; init; }
+
+    /// <summary>The overview names the queues with the highest weights. The default is the number of messages.</summary>
+    public Func<Facts, long> Weight { get; init; } = facts => facts.Counts.Total;
+
+    /// <summary>The drop whose missing route the finding explains to a client that may read it.</summary>
+    public Func<Facts, Drop?>? Drop { get; init; }
+
+    /// <summary>A missing route that the finding explains to every client.</summary>
+    public Func<Facts, RouteHint>? Hint { get; init; }
+
+    /// <summary>Whether the finding names the consumers that have unacked messages.</summary>
+    public bool NamesConsumers { get; init; }
+
+    /// <summary>The id of the one consumer that the finding is about.</summary>
+    public Func<Facts, ulong>? Consumer { get; init; }
+
+    public uint Mask => Bit is { } bit ? 1u << bit : 0;
+
+    public Verdict? Judge(in Facts facts) => (Subjects & facts.Kind) != 0 && test(facts) is { } severity
+        ? new Verdict(this, severity, IsMuted: severity > Severity.Normal && (facts.Muted & Mask) != 0)
+        : null;
+}
+
+/// <summary>A rule that applies.</summary>
+internal readonly record struct Verdict(Rule Rule, Severity Severity, bool IsMuted)
+{
+    public string SeverityName => JsonNamingPolicy.CamelCase.ConvertName($"{Severity}");
+}
+
+/// <summary>A verdict with its texts. Any thread may use it, and may complete it for a client.</summary>
+internal sealed class Report
+{
+    private const int MaxNamedConsumers = 3;
+
+    private readonly string _text;
+    private readonly string? _advice;
+    private readonly Drop? _drop;
+    private readonly RouteHint? _hint;
+    private readonly ulong? _consumer;
+
+    /// <summary>Runs on the replica's thread.</summary>
+    public Report(Verdict verdict, Facts facts)
+    {
+        Rule rule = verdict.Rule;
+        (Verdict, Name, Weight) = (verdict, facts.Name, rule.Weight(facts));
+        (_text, _advice, _consumer) = (rule.Text(facts), rule.Advice?.Invoke(facts), rule.Consumer?.Invoke(facts));
+        _drop = rule.Drop?.Invoke(facts);
+        _hint = _drop is null ? rule.Hint?.Invoke(facts) : facts.Moment.HintFor(_drop);
+    }
+
+    public Verdict Verdict { get; }
+
+    public QueueName Name { get; }
+
+    public long Weight { get; }
+
+    /// <summary>Whether <see cref="For"/> can use the names of the consumers.</summary>
+    public bool WantsConsumers => _consumer is not null || Verdict is { Rule.NamesConsumers: true, Severity: > Severity.Normal };
+
+    /// <param name="consumers">Some consumers of the queue, with their names. May be empty.</param>
+    public FindingResponse For(Caller caller, IEnumerable<ListedConsumer> consumers)
+    {
+        ListedConsumer[] named = !WantsConsumers ? []
+            : [.. consumers.Where(each => _consumer is null ? each.Consumer.Held > 0 : each.Consumer.Id == _consumer)];
+        string details = _hint is not null && (_drop is null || caller.MayRead(_drop)) ? _hint.Text
+            : string.Join(", ", named.Take(MaxNamedConsumers)
+                .Select(each => $"{each.Client ?? each.Session} has {each.Consumer.Held:N0} unacked")
+                .Concat(named.Length > MaxNamedConsumers ? ["…"] : []));
+        return new FindingResponse(Verdict.Rule.State, Verdict.SeverityName, details.Length == 0 ? _text : $"{_text}: {details}", _advice)
+        {
+            Muted = Verdict.IsMuted ? true : null,
+            Session = named is [var first, ..] ? first.Session : null,
+        };
+    }
+}

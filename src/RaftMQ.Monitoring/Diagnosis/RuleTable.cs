@@ -1,0 +1,265 @@
+using System.Collections.Immutable;
+using static RaftMQ.Monitoring.Diagnosis.Severity;
+
+namespace RaftMQ.Monitoring.Diagnosis;
+
+/// <summary>
+/// The one table of rules that diagnoses queues and exchanges (docs/decisions/0064). The overview, the page of a queue,
+/// <c>raftmq top</c>, <c>raftmq queue explain</c> and the metrics all show its findings.
+/// </summary>
+internal static class RuleTable
+{
+    /// <summary>A shorter silence of a consumer may just be a long job.</summary>
+    public const int StalledMs = 5 * 60_000;
+
+    /// <summary>From this many attempts on, a failing message is a warning. The presets park it at the same number.</summary>
+    private const int TooManyAttempts = 10;
+
+    private const int LongUnackedMs = 30_000;
+
+    /// <summary>A queue without a consumer is a warning from this many messages on.</summary>
+    private const int UnreadMessages = 1_000;
+
+    /// <summary>HTTP workers do not subscribe, so only the time since their last request shows that they have stopped.</summary>
+    private const int UnreadMs = 60_000;
+
+    /// <summary>Of the arriving messages, a growing queue keeps more than this share. Less is noise.</summary>
+    private const double GrowingShare = 0.05;
+
+    private const int NoticeableBacklog = 100;
+
+    /// <summary>A stream without retention is reported from this many messages, or from <see cref="UnlimitedBytes"/>.</summary>
+    private const int UnlimitedMessages = 10_000;
+
+    private const int UnlimitedBytes = 100 << 20;
+
+    /// <summary>A stream is growing if its last message is younger than this.</summary>
+    private const int GrowingMs = 60 * 60_000;
+
+    /// <summary>The state of a queue to which no other rule applies.</summary>
+    public static Rule Idle { get; } = new("idle", Targets.AllQueues, (in _) => Normal, Sentences.Idle);
+
+    /// <summary>Among findings of equal severity, the earlier rule comes first.</summary>
+    public static ImmutableArray<Rule> All { get; } =
+    [
+        new("paused", Targets.Queues, (in q) => If(q.Queue.IsPaused, q.Counts.Ready > 0 ? Warning : Notice), Sentences.Paused)
+        {
+            Bit = 0,
+            Advice = q => $"to deliver again: raftmq queue resume {q.Argument}",
+        },
+        new("losing", Targets.Queues, (in q) => If(q.Lost > 0, Warning), Sentences.Losing)
+        {
+            Bit = 1,
+            Weight = q => q.Lost,
+            Drop = q => q.LacksDeadLetterRoute ? null : q.LatestDrop(drop => drop.Reason == DropReason.DeadLetterLost),
+            Advice = q => $"to see them: raftmq drops --queue {q.Argument}; if this is intended: "
+                + $"raftmq queue mute {q.Argument} losing",
+        },
+
+        // Celery declares delay queues that it may never use, and binds their last exchange only if it does.
+        new("no-dead-letter-route", Targets.Queues,
+            (in q) => If(q.LacksDeadLetterRoute, q.Counts is { Counters.Published: 0, Consumers: 0 } ? Notice : Warning),
+            Sentences.NoDeadLetterRoute)
+        {
+            Bit = 2,
+            Hint = q => q.Moment.HintFor(q.Name.VirtualHost, q.Settings.DeadLetters!),
+            Advice = q => $"create and bind the target, or correct its name: raftmq queue set {q.Argument} "
+                + $"--dead-letter-{(q.Settings.DeadLetters!.Exchange.IsEmpty ? "queue" : "exchange")} NAME",
+        },
+        new("full", Targets.Queues, Full, Sentences.Full)
+        {
+            Bit = 3,
+            Advice = q => $"consume messages, or raise the limit: raftmq queue set {q.Argument} "
+                + $"--max-{(q.Waiting >= q.Settings.MaxMessages ? "messages" : "bytes")} N",
+        },
+        new("failing", Targets.Queues, Failing, Sentences.Failing)
+        {
+            Bit = 4,
+            Advice = q => q.Repeated is null ? "look for the error in the log of the consumers"
+                : $"to take it out, stop the deliveries: raftmq queue pause {q.Argument}; then find it: raftmq peek {q.Argument}",
+        },
+        new("stalled-consumer", Targets.Queues, (in q) => If(q.Stalled > 0, Warning), Sentences.Stalled)
+        {
+            Bit = 5,
+            NamesConsumers = true,
+            Advice = CheckConsumers,
+        },
+        new("at-prefetch", Targets.Queues,
+            (in q) => If(q is { Counts: { Ready: > 0, Consumers: > 0 }, Queue.IsPaused: false, IsSettling: false, Stalled: 0 },
+                Notice),
+            Sentences.AtPrefetch)
+        {
+            Bit = 6,
+            NamesConsumers = true,
+            Advice = CheckConsumers,
+        },
+        new("no-consumer", Targets.Queues, NoConsumer, Sentences.NoConsumer)
+        {
+            Bit = 7,
+            Advice = q => q.Settings is { SingleActiveConsumer: true, Type: not QueueType.Classic }
+                ? "subscribe an AMQP consumer, or allow other clients: "
+                    + $"raftmq queue set {q.Argument} --single-active-consumer false"
+                : $"start a consumer; to get one message: raftmq receive {q.Argument}",
+        },
+        new("blocked-group", Targets.Queues, BlockedGroup, Sentences.BlockedGroup)
+        {
+            Bit = 8,
+            Weight = q => q.Counts.Blocked,
+            Consumer = q => q.Queue.First(MessageState.Blocking)!.Value.Holder,
+            Advice = q => $"to see what blocks the groups: raftmq peek {q.Argument} --state blocking",
+        },
+        new("growing", Targets.Queues, Growing, Sentences.Growing)
+        {
+            Bit = 9,
+            Advice = _ => "start more consumers, or make them faster",
+        },
+        new("parked", Targets.Queues, (in q) => If(q.Counts.Parked > 0, Warning), Sentences.Parked)
+        {
+            Bit = 10,
+            Weight = q => q.Counts.Parked,
+            Advice = q =>
+                $"to see them: raftmq peek {q.Argument} --state parked; to try again: raftmq queue redrive {q.Argument}",
+        },
+        new("no-retention", Targets.Stream, NoRetention, Sentences.NoRetention)
+        {
+            Bit = 11,
+            Advice = q =>
+                $"limit it before it fills the cluster: raftmq queue set {q.Argument} --max-bytes N, or --time-to-live-ms N",
+        },
+        new("reader-overtaken", Targets.Stream, (in q) => If(q.Missed.Messages > 0, Warning), Sentences.Overtaken)
+        {
+            Bit = 12,
+            Weight = q => q.Missed.Messages,
+            Advice = q => $"read faster, or raise the retention; to see the readers: raftmq queue offsets list {q.Argument}",
+        },
+        new("stream", Targets.Stream, (in _) => Normal, Sentences.Stream)
+        {
+            Advice = q => $"an AMQP consumer without x-stream-offset gets only new ones; to read all: raftmq read {q.Argument}",
+        },
+        new("delaying", Targets.Queues, (in q) => If(q is { IsDelayQueue: true, Counts.Counters.Published: > 0 }, Normal),
+            Sentences.Delaying),
+        new("dropping", Targets.Queues, (in q) => If(q.LostOnPurpose > 0 || q.IsFullOfNewest, Normal), Sentences.Dropping)
+        {
+            Advice = q => $"to see what was dropped: raftmq drops --queue {q.Argument}",
+        },
+        new("flowing", Targets.Queues, (in q) => If(q.Rate(Figure.Accepted) > 0, Normal), Sentences.Flowing),
+        new("unacked", Targets.Queues, Unacked, Sentences.Unacked) { Bit = 13, NamesConsumers = true },
+        new("delayed", Targets.Queues, (in q) => If(q.Counts.Delayed > 0, Normal), Sentences.Delayed),
+        new("unused", Targets.Queues, (in q) => If(q.Counts.Counters.Published == 0, Normal), Sentences.Unused)
+        {
+            Advice = q => $"if messages were sent, look for them: raftmq drops{q.HostOption}",
+        },
+        new("unroutable", Targets.Exchanges, (in x) => If(x.Unroutable > 0, Warning), Sentences.Unroutable)
+        {
+            Bit = 14,
+            Weight = x => x.Unroutable,
+            Drop = x => x.LatestDrop(drop => drop is { Reason: DropReason.Unroutable, IsTransient: false })
+                ?? x.LatestDrop(drop => drop.Reason == DropReason.Unroutable),
+            Advice = x => $"correct the publisher, or add a binding; to see them: raftmq drops --exchange {x.Argument}; "
+                + $"if this is intended: raftmq exchange mute {x.Argument} unroutable",
+        },
+        new("no-subscriber", Targets.Exchanges, (in x) => If(x.Unheard > 0, Normal), Sentences.NoSubscriber)
+        {
+            Advice = x => $"to see them: raftmq drops --exchange {x.Argument}",
+        },
+        new("exchange-overdue", Targets.Exchanges, (in x) => If(x.Exchange is { Exists: true, Overdue: > 0 }, Warning),
+            x => $"{Plural.Of(x.Exchange.Overdue, "delayed message is", "delayed messages are")} due, and cannot leave")
+        {
+            Bit = 15,
+            Advice = x => $"to see why: raftmq peek {x.Argument} --exchange",
+        },
+        new("exchange-deleted", Targets.Exchanges, (in x) => If(!x.Exchange.Exists && x.Counts.Total > 0, Warning),
+            x => $"the exchange is deleted, and has left {Plural.Of(x.Counts.Total, "delayed message")}")
+        {
+            Bit = 16,
+            Advice = x => $"declare it again before they are due, or delete them: raftmq exchange delete {x.Argument} --yes",
+        },
+    ];
+
+    /// <summary>The rules that can give a notice or a warning. Only these can be muted.</summary>
+    public static ImmutableArray<Rule> Alarming { get; } = [.. All.Where(rule => rule.Bit is not null)];
+
+    /// <summary>
+    /// The rules that apply: warnings first, then notices, then normal states, and then muted ones. A queue always has one that
+    /// is not muted.
+    /// </summary>
+    public static IEnumerable<Verdict> Judge(Facts facts)
+    {
+        List<Verdict> all = [.. All.Select(rule => rule.Judge(facts)).OfType<Verdict>()];
+        if (all.TrueForAll(verdict => verdict.IsMuted) && Idle.Judge(facts) is { } idle)
+        {
+            all.Add(idle);
+        }
+
+        return all.OrderBy(verdict => verdict.IsMuted).ThenByDescending(verdict => verdict.Severity);
+    }
+
+    /// <summary>A number that is higher for a worse state.</summary>
+    public static long RankOf(Facts facts)
+    {
+        Verdict first = Judge(facts).First();
+        return ((int)first.Severity * (All.Length + 1)) + (first.Rule == Idle ? 0 : All.Length - All.IndexOf(first.Rule));
+    }
+
+    private static Severity? If(bool applies, Severity severity) => applies ? severity : null;
+
+    private static string CheckConsumers(Facts q) =>
+        "check that the consumers ack and do not hang; raftmq connection close SESSION returns their messages; "
+        + $"to see the sessions: raftmq queue consumers {q.Argument}";
+
+    /// <summary>A queue that has pushed out messages is <c>losing</c> or <c>dropping</c> instead.</summary>
+    private static Severity? Full(in Facts q) => q.Counts.FullQueues > 0 ? Warning
+        : If(q is { Waiting: > 0, Queue.IsAtLimit: true, KeepsNewest: false } && q.LostBy(DropReason.OverLimit) == 0, Notice);
+
+    private static Severity? Failing(in Facts q) => Math.Max(q.Repeated?.Attempts ?? 0, q.GivenUp) switch
+    {
+        >= TooManyAttempts => Warning,
+        >= QueueActivity.ManyAttempts => Notice,
+        _ => null,
+    };
+
+    private static Severity? NoConsumer(in Facts q)
+    {
+        if (q is not { Counts: { Ready: > 0, Consumers: 0 }, Queue.IsPaused: false, IsDelivering: false }
+            || q.IsDelayQueue || q.IsFullOfNewest)
+        {
+            return null;
+        }
+
+        return q.Counts is { Depth.Ready: >= UnreadMessages, Held: 0 } && q.NowMs - q.Queue.UsedAtMs >= UnreadMs
+            ? Warning : Notice;
+    }
+
+    /// <summary>
+    /// Examines only the group of the first blocked message, which needs no scan. A backlog is no problem of groups while all
+    /// consumers have work, unless a message keeps failing. HTTP workers do not subscribe, so they may always be idle.
+    /// </summary>
+    private static Severity? BlockedGroup(in Facts q)
+    {
+        if (q.Counts.Blocked == 0 || q.Queue.IsPaused)
+        {
+            return null;
+        }
+
+        StoredMessage active = q.Queue.First(MessageState.Blocking)!.Value;
+        bool hasIdleWorkers = q.Counts.Ready == 0 && (q.Counts.Consumers == 0 || q.Counts.Consumers > q.Counts.Held);
+        bool isStuck = hasIdleWorkers || active.Message.Failures > 1 || active.Holder == Holder.Retried;
+        return isStuck && q.AgeOfFirstMs(MessageState.Blocked) >= StalledMs ? Warning : If(!q.IsSettling, Notice);
+    }
+
+    /// <summary>The rates cost more than the other facts, so they are read last.</summary>
+    private static Severity? Growing(in Facts q) => If(
+        q is { Counts.Ready: > 0, IsSettling: true, Queue.IsPaused: false }
+            && q.Rate(Figure.Enqueued) is > 0 and var arriving && q.Rate(Figure.Ready) > GrowingShare * arriving,
+        q.Counts.Ready >= NoticeableBacklog ? Notice : Normal);
+
+    private static Severity? NoRetention(in Facts q) => If(
+        q.Counts is { InStreams: >= UnlimitedMessages } or { Bytes: >= UnlimitedBytes }
+            && q.Settings is { TimeToLiveMs: null, MaxBytes: null, MaxMessages: null }
+            && q.Stream.OffsetAt(q.NowMs - GrowingMs) < q.Stream.NextOffset,
+        Warning);
+
+    /// <summary>The age counts from the publish. Without a backlog, that is about the time of the delivery.</summary>
+    private static Severity? Unacked(in Facts q) => q is not { Counts.Held: > 0, Stalled: 0 } ? null
+        : If(q.Counts.Ready + q.Counts.Blocked == 0 && q.AgeOfFirstMs(MessageState.Held) >= LongUnackedMs, Notice) ?? Normal;
+}

@@ -1,0 +1,185 @@
+namespace RaftMQ.Monitoring.Diagnosis;
+
+/// <summary>The texts of the <see cref="RuleTable"/> and of drops. Only a hint has the routing key of a message.</summary>
+internal static class Sentences
+{
+    public static string Paused(Facts q) => $"deliveries are paused, with {Messages(q.Waiting)} waiting{WhenFull(q)}";
+
+    public static string Losing(Facts q) => string.Join("; ", Losses(q, isIntended: false));
+
+    public static string Dropping(Facts q) => q.IsFullOfNewest
+        ? $"the queue keeps only the newest {Messages(q.Waiting)}, so each new message pushes one out"
+        : $"{string.Join("; ", Losses(q, isIntended: true))}; that is normal for a queue with these settings";
+
+    public static string NoDeadLetterRoute(Facts q) => q.Settings.DeadLetterStrategy == DeadLetterStrategy.AtMostOnce
+        ? "dead letters have nowhere to go, so rejected and expired messages are dropped"
+        : "dead letters have nowhere to go, so they stay in this queue";
+
+    public static string Full(Facts q)
+    {
+        long refused = q.Moment.Engine.StatisticsOf(q.Queue.Id)!.Value.Refused;
+        return $"the queue is full with {Messages(q.Waiting)}, " + (q.Counts.FullQueues == 0
+            ? "so each new message pushes one out"
+            : $"and refuses new ones{(refused > 0 ? $" ({refused:N0} so far)" : "")}");
+    }
+
+    public static string Failing(Facts q)
+    {
+        string others = q.Rate(Figure.Accepted) > 0 ? "while other messages are acked" : "and no message is acked";
+        return q.Repeated switch
+        {
+            null => $"the consumers {(q.Rate(Figure.Accepted) > 0 ? "fail on more messages than they ack" : "ack no message")}; "
+                + $"{Messages(q.Counts.Counters[Departure.DeadLettered])} went to the dead-letter target so far",
+            { Rounds: > 0 } message =>
+                $"message {IdOf(message)} was rejected {Times(message.Rounds)} and has come back each time, {others}",
+            { } message => $"message {IdOf(message)} was delivered {Times(message.Deliveries)}, {others}{WhyEndless(q)}",
+        };
+    }
+
+    public static string Stalled(Facts q) =>
+        $"{Plural.Of(q.Stalled, "message is", "messages are")} unacked, and their consumers have settled none for five minutes";
+
+    public static string AtPrefetch(Facts q)
+    {
+        string who = q.Counts.Consumers == 1 ? "the only consumer"
+            : q.Settings.SingleActiveConsumer ? "the single active consumer" : $"each of the {q.Counts.Consumers} consumers";
+        return $"{who} has used up its prefetch, and has not acked a message lately, with {Messages(q.Counts.Ready)} ready";
+    }
+
+    public static string NoConsumer(Facts q) => $"nobody is receiving, with {Messages(q.Counts.Depth.Ready)} ready{WhenFull(q)}";
+
+    public static string BlockedGroup(Facts q)
+    {
+        var blocking = BlockingMessage.Of(q.Moment.Engine, q.Queue.First(MessageState.Blocking)!.Value, q.Counts.Consumers);
+        return $"{Plural.Of(q.Counts.Blocked, "message waits", "messages wait")} for others of the same group; "
+            + $"the first waits for message {blocking.Id}, which {blocking.Why}";
+    }
+
+    public static string Growing(Facts q) => $"the queue grows: {Rates(q)}{WhenFull(q)}";
+
+    public static string Parked(Facts q) => $"{Plural.Of(q.Counts.Parked, "message is", "messages are")} parked, because "
+        + (q.Settings.DeadLetters is null ? "they have failed too often or were rejected"
+            : "they could not reach the dead-letter target");
+
+    public static string NoRetention(Facts q) => $"the stream grows, has {Messages(q.Counts.InStreams)}, and has no retention";
+
+    public static string Overtaken(Facts q) => $"the stream has removed {Messages(q.Missed.Messages)} before "
+        + $"{(q.Missed.Reader is { } reader ? $"the reader \"{reader}\"" : "a reader")} had read them";
+
+    public static string Stream(Facts q) => $"the stream stores {Messages(q.Counts.InStreams)}, which stay when they are read; "
+        + $"{PerSecond(q.Rate(Figure.Enqueued))} arrive";
+
+    public static string Delaying(Facts q) => $"a delay queue: {Plural.Of(q.Waiting, "message waits", "messages wait")} for the "
+        + "end of the time to live, and then go to the dead-letter target";
+
+    public static string Flowing(Facts q) => $"messages flow: {Rates(q)}";
+
+    public static string Unacked(Facts q) => $"{Plural.Of(q.Counts.Held, "message is", "messages are")} unacked"
+        + (q.Queue.First(MessageState.Held)!.Value.UntilMs is < long.MaxValue and var untilMs
+            ? $"; the first returns at {TimeOf(q, untilMs)} unless it is acked"
+            : $"; the first was published {Duration(q.AgeOfFirstMs(MessageState.Held)!.Value)} ago");
+
+    public static string Delayed(Facts q) => q.Counts.DeadLetters > 0
+        ? $"{Plural.Of(q.Counts.DeadLetters, "dead letter waits", "dead letters wait")} for a target that is missing or full"
+        : $"{Plural.Of(q.Counts.Delayed, "message is", "messages are")} delayed; the first is ready at "
+            + TimeOf(q, q.Queue.First(MessageState.Delayed)!.Value.UntilMs);
+
+    public static string Unused(Facts q) => "the queue is empty: no message has reached it yet";
+
+    public static string Idle(Facts q) =>
+        q.Counts.Total == 0 ? "the queue is empty" : $"the queue has {Messages(q.Counts.Total)}";
+
+    public static string Unroutable(Facts x)
+    {
+        long lastMs = x.Exchange.Unroutable.CountAt(x.NowMs) > 0 ? x.Exchange.Unroutable.LastMs : x.Exchange.Unheard.LastMs;
+        return $"{Dropped(x.Unroutable, x.NowMs - lastMs)} because no queue is bound for them";
+    }
+
+    public static string NoSubscriber(Facts x) =>
+        $"{Plural.Of(x.Unheard, "message was", "messages were")} dropped, because nobody listens; that is normal for events and "
+        + "late replies";
+
+    /// <summary>Why the latest message of a drop has reached no consumer.</summary>
+    public static string Of(Drop drop, RouteHint? hint) => drop switch
+    {
+        { DeadLetter: { Cause: var cause } } => $"{CauseOf(cause)}, and the dead letter was dropped: "
+            + (hint?.Text ?? "its target queue was full, or it would have gone round in a cycle"),
+        { Reason: DropReason.Unroutable } => hint!.Text,
+        { Reason: DropReason.Returned } => $"returned to the publisher: {hint!.Text}",
+        _ => WhyDropped(drop.Reason),
+    };
+
+#pragma warning disable CS8524 // Only named values come here. Without a default, a missing value is a compiler error.
+    private static string WhyDropped(DropReason reason) => reason switch
+    {
+        DropReason.Expired => "the time to live ended before a delivery",
+        DropReason.OverLimit => "the queue was at its length limit, and drops its oldest messages",
+        DropReason.Rejected => "a consumer rejected them, and the queue has no dead-letter exchange",
+        DropReason.TooManyParked => "too many messages were parked",
+        DropReason.DeadLetterLost => "they were dead letters that could not reach their target",
+        DropReason.Unroutable or DropReason.Returned => "no queue is bound for them",
+        DropReason.Refused => "the queue was full and refused them, which a publisher learns only with confirms",
+        DropReason.Duplicate => "the queue knew their deduplication id",
+        DropReason.Purged => "the queue was purged",
+        DropReason.Deleted => "a user deleted them",
+        DropReason.QueueDeleted => "their queue was deleted, or has expired",
+    };
+
+    private static string CauseOf(DeathReason cause) => cause switch
+    {
+        DeathReason.Expired => "the time to live ended",
+        DeathReason.Rejected => "a consumer rejected the message",
+        DeathReason.Failures => "the message failed too often",
+        DeathReason.QueueFull => "the queue was at its length limit",
+    };
+#pragma warning restore CS8524
+
+    private static IEnumerable<string> Losses(Facts q, bool isIntended) =>
+        from reason in Enum.GetValues<DropReason>().Where(reason => reason <= DropReason.DeadLetterLost)
+        where q.LostBy(reason) > 0 && q.IsIntended(reason) == isIntended
+        select $"{Dropped(q.LostBy(reason), q.NowMs - q.Queue.Activity.LostBy(reason).LastMs)} because {WhyDropped(reason)}";
+
+    /// <summary>A warning lasts for ten minutes, so it says when the drops have stopped.</summary>
+    private static string Dropped(long count, long sinceLastMs) => $"{Plural.Of(count, "message was", "messages were")} dropped"
+        + (sinceLastMs < 10_000 ? "," : $", the last one {Duration(sinceLastMs)} ago,");
+
+    private static string WhyEndless(Facts q) => q.Settings switch
+    {
+        { MaxFailures: 0 } => "; the queue has no failure limit (max-failures)",
+        _ when q.Queue.RepeatedMessage?.Message.Failures > 0 => "",
+        { CountedFailures: FailureCounting.AllButNacks } =>
+            "; basic.nack counts as a failure only with counted-failures all-returns",
+        _ => "; the outcome release counts no failure, so use fail",
+    };
+
+    /// <summary>Assumes that the growth and the average size of a message stay as they are.</summary>
+    private static string WhenFull(Facts q)
+    {
+        double averageBytes = Math.Max(1, (double)q.Counts.Bytes / q.Counts.Total);
+        double?[] capacities = [q.Settings.MaxMessages, q.Settings.MaxBytes / averageBytes];
+        double? seconds = (capacities.Min() - q.Waiting) / q.Rate(Figure.Ready);
+        return seconds is > 0 and < 1e8 ? $"; at this rate it is full in about {Duration((long)(seconds * 1_000))}" : "";
+    }
+
+    private static string Rates(Facts q) =>
+        $"{PerSecond(q.Rate(Figure.Enqueued))} arrive and {PerSecond(q.Rate(Figure.Accepted))} are acked";
+
+    private static string Duration(long ms) => (ms / 1_000) switch
+    {
+        < 120 and var seconds => Plural.Of(seconds, "second"),
+        < 7_200 and var seconds => Plural.Of(seconds / 60, "minute"),
+        var seconds => Plural.Of(seconds / 3_600, "hour"),
+    };
+
+    private static string TimeOf(Facts q, long logTimeMs) => string.Create(
+        CultureInfo.InvariantCulture,
+        $"{DateTimeOffset.FromUnixTimeMilliseconds(q.Moment.Engine.Calendar.DateOf(logTimeMs)):yyyy-MM-dd HH:mm:ss} UTC");
+
+    private static string IdOf(RepeatedMessage message) => $"{message.Id.Entry}-{message.Id.Offset}";
+
+    private static string Messages(long count) => Plural.Of(count, "message");
+
+    private static string Times(long count) => Plural.Of(count, "time");
+
+    private static string PerSecond(double rate) => string.Create(CultureInfo.InvariantCulture, $"{rate:#,0.#}/s");
+}

@@ -1,0 +1,175 @@
+namespace RaftMQ.Queues;
+
+/// <summary>
+/// The facts from which a queue is diagnosed. Reading them changes nothing, and a view is valid until the engine applies the next
+/// entry. All times are log times in milliseconds.
+/// </summary>
+public readonly struct QueueView
+{
+    private readonly Queue _queue;
+    private readonly EngineState _state;
+
+    internal QueueView(Queue queue, EngineState state) => (_queue, _state) = (queue, state);
+
+    public uint Id => _queue.Id;
+
+    public QueueName Name => _queue.Name;
+
+    public QueueSettings Settings => _queue.Settings;
+
+    public SettingLayers Layers => _queue.Layers;
+
+    public MessageCounts Counts => _queue.Counts;
+
+    /// <summary>What this node has seen since it loaded its state.</summary>
+    public QueueActivity Activity => _queue.Activity;
+
+    public bool IsPaused => _queue.IsPaused;
+
+    /// <inheritdoc cref="QueueStatistics.IsAtLimit"/>
+    public bool IsAtLimit => _queue.IsAtLimit;
+
+    /// <inheritdoc cref="Queue.IsTemporary"/>
+    public bool IsTemporary => _queue.IsTemporary;
+
+    /// <summary>Whether a consumer has ever subscribed, or a client has ever acknowledged a message.</summary>
+    public bool WasConsumed => _queue.HadConsumer || _queue.Counters.Accepted > 0;
+
+    /// <inheritdoc cref="Queue.UsedAtMs"/>
+    public long UsedAtMs => _queue.UsedAtMs;
+
+    /// <inheritdoc cref="Operations.MuteWarnings.Warnings"/>
+    public uint Muted => _queue.Muted;
+
+    /// <summary>The message that <see cref="QueueActivity.Repeated"/> names; null if the message has left or is parked.</summary>
+    public StoredMessage? RepeatedMessage => _queue.Activity.Repeated is { } repeated
+        && _queue.Messages.TryGet(repeated.Position, out StoredMessage stored) && stored.Holder != Holder.Parked ? stored : null;
+
+    /// <summary>The first message of a state; null if there is none.</summary>
+    public StoredMessage? First(MessageState state) =>
+        _queue.Messages.In(state).Select(stored => (StoredMessage?)stored).FirstOrDefault();
+
+    /// <summary>How many messages the consumers hold that have held messages since this time, and have settled none.</summary>
+    public long HeldByStalled(long sinceMs)
+    {
+        long held = 0;
+        foreach (ulong id in _queue.Consumers.Count == 0 ? [] : _queue.Consumers.Ids())
+        {
+            held += _state.Consumers.Find(id) is { } consumer && consumer.ProgressAtMs <= sinceMs ? consumer.Held : 0;
+        }
+
+        return held;
+    }
+}
+
+/// <summary>The facts from which an exchange is diagnosed; see <see cref="QueueView"/>.</summary>
+public readonly struct ExchangeView
+{
+    private readonly EngineState _state;
+
+    /// <summary>Null for the default exchange, and for a deleted exchange.</summary>
+    private readonly Exchange? _exchange;
+
+    internal ExchangeView(QueueName name, EngineState state) =>
+        (Name, _state, _exchange) = (name, state, state.Topology.Find(name.VirtualHost, new(name.Utf8)));
+
+    /// <summary>Has <see cref="QueueName.IsOfExchange"/>. The name of the default exchange is empty.</summary>
+    public QueueName Name { get; }
+
+    public bool IsDefault => Name.Utf8.IsEmpty;
+
+    public bool Exists => IsDefault || _exchange is not null;
+
+    public ExchangeType Type => _exchange?.Settings.Type ?? ExchangeType.Direct;
+
+    /// <summary>Whether the exchange has a binding or an alternate exchange.</summary>
+    public bool LeadsAnywhere => _exchange is { Outgoing.Count: > 0 } or { Alternate: not null };
+
+    /// <summary>Whether a binding leads to an exchange, or to a queue that is not temporary.</summary>
+    public bool HasLastingBinding => _exchange?.Outgoing.Any(binding => binding.Queue?.IsTemporary != true) == true;
+
+    /// <summary>The dropped messages without a route, except the <see cref="Unheard"/> ones.</summary>
+    public Streak Unroutable => Counters.RecentlyUnroutable;
+
+    /// <summary>
+    /// The dropped messages without a route that their publisher has marked as transient, or has sent to a reply queue with a
+    /// generated name. Events and replies are sent like this, and are only for whoever listens now.
+    /// </summary>
+    public Streak Unheard => Counters.RecentlyUnheard;
+
+    /// <inheritdoc cref="Operations.MuteWarnings.Warnings"/>
+    public uint Muted => IsDefault ? Host.Info.MutedOfDefaultExchange : _exchange?.Muted ?? 0;
+
+    /// <summary>The counts of the messages that wait in a delayed exchange.</summary>
+    public MessageCounts Counts => _state.Queues.Find(Name)?.Counts ?? default;
+
+    /// <summary>How many waiting messages are due, but cannot leave.</summary>
+    public long Overdue => _state.Queues.Find(Name)?.Messages is { } waiting ? waiting.Retried + waiting.Parked : 0;
+
+    /// <summary>
+    /// What a publisher may have meant: the routing keys of the bindings. For the default exchange, these are the names of the
+    /// queues. For an exchange that does not exist, they are the names of those that do.
+    /// </summary>
+    public IEnumerable<Utf8Text> Choices => _exchange switch
+    {
+        not null => _exchange.Outgoing.Where(binding => !binding.IsDead).Select(binding => binding.RoutingKey),
+        _ when IsDefault => _state.Queues.Of(Name.VirtualHost).Where(queue => !queue.IsDelayQueue)
+            .Select(queue => new Utf8Text(queue.Name.Utf8)),
+        _ => _state.Topology.ExchangesOf(Name.VirtualHost).Where(other => !other.IsDeleted).Select(other => other.Name),
+    };
+
+    private VirtualHostState Host => _state.VirtualHosts.FindOrDeleted(Name.VirtualHost);
+
+    private ExchangeCounters Counters => IsDefault ? Host.DefaultExchange : _exchange?.Counters ?? default;
+}
+
+/// <summary>What has happened in a queue lately. Not replicated, and no rule reads it. All times are log times.</summary>
+public sealed class QueueActivity
+{
+    /// <summary>From this many attempts on, a message is <see cref="Repeated"/>.</summary>
+    public const int ManyAttempts = 4;
+
+    private const int MaxGivenUp = 20;
+
+    private Streak[]? _losses;
+
+    /// <summary>The time of the last delivery; 0 for none.</summary>
+    public long DeliveredAtMs { get; internal set; }
+
+    /// <summary>When a client last acknowledged or returned a message; 0 for never.</summary>
+    public long SettledAtMs { get; internal set; }
+
+    /// <summary>
+    /// By how many the recent messages that were rejected, or have failed too often, outnumber the acknowledged ones. At most
+    /// 20, so that the count soon falls when the consumers recover.
+    /// </summary>
+    public Streak GivenUp { get; private set; }
+
+    /// <summary>Of the messages with many attempts that nobody has acknowledged, the message with the most.</summary>
+    public RepeatedMessage? Repeated { get; internal set; }
+
+    /// <summary>The drops for one of the reasons up to <see cref="DropReason.DeadLetterLost"/>.</summary>
+    public Streak LostBy(DropReason reason) => _losses?[(int)reason] ?? default;
+
+    internal void CountGivenUp(long nowMs) => GivenUp = new(Math.Min(GivenUp.CountAt(nowMs) + 1, MaxGivenUp), nowMs);
+
+    internal void CountAccepted() => GivenUp = GivenUp with { Count = Math.Max(GivenUp.Count - 1, 0) };
+
+    internal void Count(DropReason reason, long nowMs)
+    {
+        if (reason <= DropReason.DeadLetterLost)
+        {
+            _losses ??= new Streak[(int)DropReason.DeadLetterLost + 1];
+            _losses[(int)reason] = _losses[(int)reason].Plus(1, nowMs);
+        }
+    }
+}
+
+/// <summary>A message that is delivered again and again.</summary>
+/// <param name="Deliveries">How often the message was delivered since it last entered the queue.</param>
+/// <param name="Rounds">How often the queue has rejected the message before, and has got it back from a retry queue.</param>
+/// <param name="AtMs">The log time of the last delivery.</param>
+public readonly record struct RepeatedMessage(MessageId Id, ulong Position, int Deliveries, int Rounds, long AtMs)
+{
+    public long Attempts => (long)Deliveries + Rounds;
+}

@@ -1,0 +1,68 @@
+namespace RaftMQ.Cli.Tests.Watching;
+
+/// <summary><c>queue explain</c>, <c>drops</c> and <c>mute</c>, against a node.</summary>
+public sealed class DiagnosisCommandsTests : ServiceCommandTestBase
+{
+    [Fact]
+    public async Task Explain_and_top_have_the_same_sentence_and_the_books_name_the_true_reason()
+    {
+        await Api.Put("/v1/queues/jobs", """{"timeToLiveMs":5}""");
+        await Api.Post("/v1/queues/jobs/messages", """{"messages":[{"body":"a"},{"body":"b"},{"body":"c"}]}""");
+        await OutputAsync("receive jobs");
+        await Api.SkipTimeAsync(6);
+        const string Sentence = "2 messages were dropped, because the time to live ended before a delivery";
+
+        (await OutputAsync("queue explain jobs")).ShouldBe($"""
+            losing (warning): {Sentence}
+              to see them: raftmq drops --queue jobs; if this is intended: raftmq queue mute jobs losing
+            3 published = 1 acked + 2 expired
+            these overrides apply (raftmq queue unset removes them): time-to-live-ms 5
+
+            """);
+        (await OutputAsync("top")).ShouldContain($"WARNING: jobs: {Sentence}\n");
+        (await OutputAsync("queue mute jobs losing")).ShouldBe("muted\n");
+        (await OutputAsync("queue explain jobs")).ShouldStartWith($"idle: the queue is empty\nlosing (muted): {Sentence}");
+        (await OutputAsync("queue unmute jobs losing")).ShouldBe("unmuted\n");
+        (await OutputAsync("queue explain jobs")).ShouldStartWith("losing (warning)");
+    }
+
+    [Fact]
+    public async Task Drops_are_listed_with_the_closest_binding_and_without_control_characters()
+    {
+        await Api.Put("/v1/queues/jobs");
+        await OutputAsync("bind amq.topic jobs --routing-key job.new");
+        (await OutputAsync("drops")).ShouldBe("no recent drops\n");
+        await Api.Post("/v1/exchanges/amq.topic/messages", """{"body":"m","routingKey":"job.nw\u001b","mustRoute":false}""");
+
+        string drops = await OutputAsync("drops --exchange amq.topic");
+
+        drops.ShouldMatch(@"UTC  exchange amq.topic: 1 message; the latest has the key job.nw\\u001B, the id \d+-\d+ and 1 B\n");
+        drops.ShouldMatch(@"\n  unroutable: .* matches nothing; did you mean .*job\.new");
+        drops.ShouldNotContain("\u001b");
+        (await OutputAsync("drops --queue jobs")).ShouldBe("no recent drops\n");
+        await OutputAsync("exchange mute amq.topic unroutable");
+        string shown = await OutputAsync("exchange show amq.topic");
+        shown.ShouldContain("published\t1 = 0 routed + 1 unroutable + 0 returned\nmuted\tunroutable\n");
+        shown.ShouldContain("unroutable (muted): 1 message was dropped");
+    }
+
+    [Fact]
+    public async Task Arguments_without_effect_are_named()
+    {
+        Api.Login = "guest:guest";
+        await Api.Put("/api/queues/%2F/jobs", """{"durable":true,"arguments":{"x-retyr":1}}""");
+
+        (await OutputAsync("queue explain jobs")).ShouldEndWith("these have no effect here: x-retyr\n");
+    }
+
+    [Fact]
+    public async Task A_missing_virtual_host_is_an_error()
+    {
+        using FakeApi api = new FakeApi().On(
+            "GET /v1/queues/jobs?diagnose=true&vhost=typo",
+            """{"title":"The virtual host does not exist","code":"no-such-vhost"}""", 404);
+
+        (await api.RunAsync("queue", "explain", "jobs", "--vhost", "typo"))
+            .ShouldBe((6, "", "raftmq: the virtual host does not exist\n"));
+    }
+}

@@ -1,0 +1,169 @@
+using System.Text;
+using System.Text.Json;
+using RabbitMQ.Client;
+using RaftMQ.Broker.Security;
+using RaftMQ.Http.Tests.Management.Statistics;
+using RaftMQ.Monitoring.Diagnosis;
+using RaftMQ.Queues;
+using RaftMQ.Testing.Http;
+
+namespace RaftMQ.Http.Tests.Status;
+
+/// <summary>Messages that vanish: the recent drops, the counts of exchanges, and the warnings about them.</summary>
+public sealed class DropTests
+{
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    [Theory]
+    [InlineData("order.creatd", "order.created order.paid", "order.created")]
+    [InlineData("Order.Paid", "order.created order.paid", "order.paid")]
+    [InlineData("order.eu.piad", "order.*.paid order.*.sent", "order.*.paid")]
+    [InlineData("oder.eu.north.paid", "invoice.# order.#", "order.#")]
+    [InlineData("eu.north.eror", "#.error #.info", "#.error")]
+    [InlineData("user.new", "order.created order.*", null)]
+    [InlineData("order.paid", "order.* order.pain", null)]
+    public void The_closest_binding_is_found_also_through_wildcards(string key, string bindings, string? closest) =>
+        new RouteHint("x", RaftMQ.Queues.ExchangeType.Topic, key, [.. bindings.Split(' ').Select(Utf8Text.Of)]).Closest
+            .ShouldBe(closest);
+
+    [Fact]
+    public async Task A_typo_in_a_routing_key_is_counted_sampled_and_reported_by_every_node()
+    {
+        await using WatchedCluster cluster = await WatchedCluster.StartAsync();
+        IChannel channel = await OpenShopAsync(cluster);
+        await cluster.SampleAsync();
+        await PublishAsync(channel, "shop", "order.created", 5);
+        await PublishAsync(channel, "shop", "order.creatd", 10);
+
+        JsonElement drop = (await cluster.GetAsync(3, "/v1/drops")).GetProperty("drops").EnumerateArray().ShouldHaveSingleItem();
+        JsonElement exchange = await cluster.GetAsync(2, "/v1/exchanges/shop");
+
+        drop.Show("reason", "exchange", "routingKey", "count", "messageId", "bytes", "closest")
+            .ShouldBe("unroutable shop order.creatd 10 m9 6 order.created");
+        drop.GetRawText().ShouldNotContain("secret");
+        exchange.Show("counts.published", "counts.routed", "counts.unroutable", "rates.routed", "rates.unroutable")
+            .ShouldBe("15 5 10 1 2");
+        JsonElement overview = await cluster.GetAsync(3, "/v1/overview");
+        overview.Show("rates.unroutable").ShouldBe("2");
+        overview.GetProperty("problems").EnumerateArray().ShouldHaveSingleItem().Show("code", "exchange", "text").ShouldBe(
+            "unroutable shop exchange shop: 10 messages were dropped, because no queue is bound for them: "
+            + "\"order.creatd\" matches nothing; did you mean \"order.created\"?");
+    }
+
+    [Theory]
+    [InlineData("", "ordrs", DeliveryModes.Persistent, "unroutable")]
+    [InlineData("amq.direct", "orders", DeliveryModes.Persistent, "unroutable")]
+    [InlineData("amq.headers", "", DeliveryModes.Persistent, "unroutable")]
+    [InlineData("shop", "order.creatd", DeliveryModes.Transient, "unroutable")]
+    [InlineData("amq.fanout", "", DeliveryModes.Persistent, "no-subscriber")]
+    [InlineData("amq.topic", "task.sent", DeliveryModes.Transient, "no-subscriber")]
+    [InlineData("", "4b1f-reply", DeliveryModes.Transient, "no-subscriber")]
+    [InlineData("", "amq.gen-gone", DeliveryModes.Persistent, "no-subscriber")]
+    public async Task Events_and_late_replies_that_nobody_waits_for_are_no_warning(
+        string exchange, string key, DeliveryModes mode, string state)
+    {
+        await using Service service = await Service.StartAsync(new EngineLimits());
+        await using IConnection connection = await service.Cluster.ConnectAsync();
+        IChannel channel = await DeclareShopAsync(await connection.CreateChannelAsync(new(true, true), Token));
+        string listener = await channel.QueueDeclareAsync(cancellationToken: Token);
+        await channel.QueueBindAsync(listener, "amq.topic", "worker.#", cancellationToken: Token);
+
+        Dictionary<string, object?> headers = new() { ["a"] = 1 };
+        var properties = new BasicProperties { ContentType = "a", Headers = headers, DeliveryMode = mode };
+        await channel.BasicPublishAsync(exchange, key, false, properties, new byte[1], Token);
+
+        string path = $"/v1/exchanges/{(exchange == "" ? "amq.default" : exchange)}";
+        (await service.Get(path)).Json.GetProperty("findings").EnumerateArray().ShouldHaveSingleItem().Show("state")
+            .ShouldBe(state);
+        await service.Put($"{path}/muted/unroutable");
+        (await service.Get(path)).Json.Show("muted").ShouldBe("""["unroutable"]""");
+        (await service.Get("/v1/overview")).Json.GetProperty("problems").GetArrayLength().ShouldBe(0);
+    }
+
+    [Theory]
+    [InlineData(null, "a consumer rejected them, and the queue has no dead-letter exchange")]
+    [InlineData("shpo", "a consumer rejected the message, and the dead letter was dropped: the exchange \"shpo\" does not")]
+    [InlineData("shop", "a consumer rejected the message, and the dead letter was dropped: \"work\" matches nothing; the bind")]
+    public async Task A_rejected_message_is_counted_as_rejected_and_says_where_it_should_have_gone(string? target, string why)
+    {
+        await using WatchedCluster cluster = await WatchedCluster.StartAsync();
+        IChannel channel = await OpenShopAsync(cluster);
+        Dictionary<string, object?> arguments = target is null ? [] : new() { ["x-dead-letter-exchange"] = target };
+        await channel.QueueDeclareAsync("work", true, false, false, arguments, cancellationToken: Token);
+        await PublishAsync(channel, "", "work", 3);
+        await channel.BasicAckAsync((await channel.BasicGetAsync("work", false, Token))!.DeliveryTag, false, Token);
+        await channel.BasicRejectAsync((await channel.BasicGetAsync("work", false, Token))!.DeliveryTag, false, Token);
+        await channel.QueueDeclarePassiveAsync("work", Token);
+
+        JsonElement queue = await cluster.GetAsync(3, "/v1/queues/work?diagnose=true");
+        JsonElement drop = (await cluster.GetAsync(3, "/v1/drops?queue=work")).GetProperty("drops")[0];
+
+        queue.Show("published", "ready", "accepted", "rejected", "overLimit", "diagnosis.state").ShouldBe("3 1 1 1 0 losing");
+        drop.Show("messageId", "text").ShouldStartWith($"m1 {why}");
+        (await cluster.GetAsync(3, "/v1/drops?exchange=work")).GetProperty("drops").GetArrayLength().ShouldBe(0);
+    }
+
+    [Theory]
+    [InlineData("admin", "amq.topic jobs", 0)]
+    [InlineData("reader", "jobs", 1)]
+    [InlineData("monitor", "", 2)]
+    public async Task Routing_keys_and_ids_need_the_read_permission(string user, string sources, int hidden)
+    {
+        await using SecuredService node = await SecuredService.StartAsync();
+        await node.AddUserAsync("monitor", "monitor");
+        await node.AddUserAsync("reader");
+        await node.PermitAsync("reader", "", ".*", "^jobs$");
+        await node.Http.Put("/v1/queues/jobs", """{"timeToLiveMs":0}""");
+        await node.Http.Post("/v1/queues/jobs/messages", """{"body":"m"}""");
+        await node.Http.Post("/v1/exchanges/amq.topic/bindings", """{"queue":"jobs","routingKey":"a"}""");
+        await node.Http.Post("/v1/exchanges/amq.topic/messages", """{"body":"m","routingKey":"anna","mustRoute":false}""");
+
+        JsonElement list = (await node.As(user).Get("/v1/drops")).Json;
+        string overview = (await node.As(user).Get("/v1/overview")).Body;
+
+        IEnumerable<string> seen = list.GetProperty("drops").EnumerateArray().Select(drop => drop.Show("queue", "exchange"));
+        (string.Join(' ', seen.Select(name => name.Trim('-', ' '))), list.GetProperty("hidden").GetInt32())
+            .ShouldBe((sources, hidden));
+        overview.ShouldContain("exchange amq.topic: 1 message was dropped");
+        overview.Contains("anna", StringComparison.Ordinal).ShouldBe(user == "admin");
+        (await node.As(user).Put("/v1/queues/jobs/muted/losing")).Status.ShouldBe(user == "admin" ? 200 : 403);
+    }
+
+    [Fact]
+    public async Task Drops_of_another_virtual_host_and_of_another_users_exclusive_queue_are_not_shown()
+    {
+        await using SecuredService node = await SecuredService.StartAsync(access => access with { Guest = GuestAccess.Loopback });
+        await node.Http.Put("/v1/vhosts/other");
+        await node.AddUserAsync("anna");
+        await node.PermitAsync("anna", ".*", ".*", ".*");
+        await using IConnection connection = await node.Http.Cluster.ConnectAsync();
+        IChannel channel = await connection.CreateChannelAsync(new(true, true), Token);
+        string own = await channel.QueueDeclareAsync(cancellationToken: Token);
+        await PublishAsync(channel, "", own, 1);
+        await channel.QueuePurgeAsync(own, Token);
+
+        (await node.As("anna").Get("/v1/drops")).Body.ShouldBe("""{"drops":[],"hidden":1}""");
+        (await node.As("anna").Get("/v1/drops?vhost=other")).Status.ShouldBe(403);
+        (await node.As("admin").Get("/v1/drops?vhost=other")).Body.ShouldBe("""{"drops":[],"hidden":0}""");
+    }
+
+    private static async Task<IChannel> OpenShopAsync(WatchedCluster cluster) =>
+        await DeclareShopAsync(await cluster.OpenAsync(1));
+
+    private static async Task<IChannel> DeclareShopAsync(IChannel channel)
+    {
+        await channel.ExchangeDeclareAsync("shop", "topic", durable: true, cancellationToken: Token);
+        await channel.QueueDeclareAsync("orders", true, false, false, cancellationToken: Token);
+        await channel.QueueBindAsync("orders", "shop", "order.created", cancellationToken: Token);
+        return channel;
+    }
+
+    private static async Task PublishAsync(IChannel channel, string exchange, string key, int count)
+    {
+        for (int i = 0; i < count; i++)
+        {
+            await channel.BasicPublishAsync(
+                exchange, key, false, new BasicProperties { MessageId = $"m{i}" }, Encoding.UTF8.GetBytes("secret"), Token);
+        }
+    }
+}

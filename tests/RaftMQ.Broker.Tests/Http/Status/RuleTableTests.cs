@@ -1,0 +1,339 @@
+using System.Reflection;
+using System.Text.Json;
+using RaftMQ.Contracts;
+using RaftMQ.Http.Tests.Management.Statistics;
+using RaftMQ.Monitoring.Diagnosis;
+using RaftMQ.Queues;
+using RaftMQ.Queues.Operations;
+using RaftMQ.Replica.Requests;
+using RaftMQ.Testing.Http;
+
+namespace RaftMQ.Http.Tests.Status;
+
+/// <summary>The diagnosis of one queue. The test sets the time of the log. Each reading also checks the list of queues.</summary>
+public sealed class RuleTableTests : IAsyncLifetime
+{
+    private const string Jobs = "/v1/queues/jobs";
+
+    private Service _service = null!;
+
+    public async ValueTask InitializeAsync() => _service = await Service.StartAsync(new EngineLimits());
+
+    public ValueTask DisposeAsync() => _service.DisposeAsync();
+
+    [Fact]
+    public void The_API_lists_all_states_and_each_warning_has_its_own_bit()
+    {
+        typeof(FindingResponse).GetProperty(nameof(FindingResponse.State))!
+            .GetCustomAttribute<System.ComponentModel.DataAnnotations.AllowedValuesAttribute>()!.Values
+            .ShouldBe([.. RuleTable.All.Append(RuleTable.Idle).Select(rule => rule.State)]);
+
+        // The bits are in the log and in snapshots.
+        string.Join(' ', RuleTable.Alarming.Select(rule => $"{rule.Bit}:{rule.State}")).ShouldBe(
+            "0:paused 1:losing 2:no-dead-letter-route 3:full 4:failing 5:stalled-consumer 6:at-prefetch 7:no-consumer "
+            + "8:blocked-group 9:growing 10:parked 11:no-retention 12:reader-overtaken 13:unacked 14:unroutable "
+            + "15:exchange-overdue 16:exchange-deleted");
+    }
+
+    [Theory]
+    [InlineData(29_000, "normal")]
+    [InlineData(30_000, "notice")]
+    public async Task An_unacked_message_is_a_notice_after_half_a_minute(int heldMs, string severity)
+    {
+        await FillAsync("{}", 1);
+        await ReceiveAsync();
+
+        await _service.SkipTimeAsync(heldMs);
+
+        (await FindingsAsync()).ShouldHaveSingleItem()
+            .ShouldMatch($"^unacked {severity} 1 message is unacked; the first returns at .* UTC unless it is acked$");
+    }
+
+    [Theory]
+    [InlineData("release", "; the outcome release counts no failure, so use fail")]
+    [InlineData("fail", "")]
+    public async Task Only_returns_that_are_not_counted_get_the_advice_to_count_them(string outcome, string advice)
+    {
+        await FillAsync("""{"maxFailures":9,"retryDelayMs":0}""", 1);
+        await SettleAsync(outcome, 3);
+
+        await ReceiveAsync();
+
+        (await FindingsAsync())[0].ShouldEndWith($"was delivered 4 times, and no message is acked{advice}");
+    }
+
+    [Theory]
+    [InlineData("accept", "idle")]
+    [InlineData("reject", "parked")]
+    public async Task A_poison_message_is_found_behind_other_messages_until_it_is_gone(string end, string after)
+    {
+        await FillAsync("{}", 2);
+        string older = await ReceiveAsync();
+        await SettleAsync("release", 10);
+        await SettleAsync("accept", older);
+        (await FindingsAsync())[0].ShouldMatch(@"^failing warning message \d+-\d+ was delivered 10 times");
+
+        await SettleAsync(end, 1);
+
+        (await FindingsAsync()).ShouldHaveSingleItem().ShouldStartWith(after);
+    }
+
+    [Fact]
+    public async Task A_message_that_goes_round_through_a_retry_queue_is_failing()
+    {
+        await _service.Put("/v1/queues/retry", """{"timeToLiveMs":1000,"deadLetterQueue":"jobs"}""");
+        await FillAsync("""{"deadLetterQueue":"retry"}""", 1);
+        for (int round = 0; round < 10; round++)
+        {
+            await _service.SkipTimeAsync(1_001);
+            await SettleAsync("reject", 1);
+        }
+
+        (await FindingsAsync()).ShouldHaveSingleItem().ShouldMatch("^failing warning .* rejected 9 times and has come back");
+        (await FindingsAsync("retry")).ShouldHaveSingleItem().ShouldStartWith("delaying normal");
+        await _service.SkipTimeAsync(1_001);
+        await SettleAsync("accept", 1);
+        (await FindingsAsync()).ShouldNotContain(finding => finding.Contains("warning", StringComparison.Ordinal));
+    }
+
+    [Theory]
+    [InlineData(12, 0, true)]
+    [InlineData(5, 1, true)]
+    [InlineData(1, 1, false)]
+    public async Task Consumers_fail_if_they_reject_more_messages_than_they_ack(int rejected, int accepted, bool isFailing)
+    {
+        await _service.Put("/v1/queues/failed");
+        await FillAsync("""{"deadLetterQueue":"failed"}""", 3 * (rejected + accepted));
+        for (int round = 0; round < 3; round++)
+        {
+            await SettleAsync("reject", rejected);
+            await SettleAsync("accept", accepted);
+        }
+
+        (await FindingsAsync())[0].StartsWith("failing warning the consumers", StringComparison.Ordinal).ShouldBe(isFailing);
+    }
+
+    [Theory]
+    [InlineData("""{"timeToLiveMs":50}""", 7, "losing warning 7 messages were dropped, because the time to live ended")]
+    [InlineData("""{"maxMessages":101,"overflow":"drop-oldest"}""", 103, "losing warning 2 messages were dropped, because")]
+    [InlineData("""{"maxBytes":2,"overflow":"drop-oldest"}""", 3, "losing warning 1 message was dropped, because the queue")]
+    [InlineData("""{"maxMessages":100,"overflow":"drop-oldest"}""", 103, "dropping normal the queue keeps only the newest 100")]
+    [InlineData("""{"timeToLiveMs":50,"autoDelete":true}""", 7, "dropping normal 7 messages were dropped, because the time")]
+    [InlineData("""{"timeToLiveMs":0}""", 7, "dropping normal 7 messages")]
+    [InlineData("""{"timeToLiveMs":9000,"deadLetterQueue":"work"}""", 1_000, "delaying normal a delay queue: 1,000 messages")]
+    [InlineData("""{"maxMessages":101,"overflow":"drop-oldest"}""", 101, "full notice the queue is full with 101 messages, so")]
+    [InlineData("""{"maxMessages":2}""", 2, "full warning the queue is full with 2 messages, and refuses new ones")]
+    [InlineData("{}", 3, "no-consumer notice nobody is receiving, with 3 messages ready")]
+    public async Task Drops_are_a_warning_unless_they_are_the_purpose_of_the_queue(string settings, int count, string first)
+    {
+        await _service.Put("/v1/queues/work");
+        await FillAsync(settings, count);
+
+        await _service.SkipTimeAsync(51);
+
+        string[] findings = await FindingsAsync();
+        findings[0].ShouldStartWith(first);
+        (first.Contains(" normal ", StringComparison.Ordinal) ? findings.Length : 1).ShouldBe(1);
+        (await WarningsAsync()).ShouldBe(
+            findings.Select(finding => finding.Split(' ', 3)).Where(parts => parts[1] == "warning")
+                .Select(parts => $"{parts[0]} jobs: {parts[2]}"));
+    }
+
+    [Theory]
+    [InlineData(10, "dropping")]
+    [InlineData(11, "losing")]
+    public async Task A_queue_with_a_consumer_is_meant_to_drop_only_if_it_is_very_short(int limit, string state)
+    {
+        await FillAsync($$"""{"maxMessages":{{limit}},"overflow":"drop-oldest"}""", 20);
+
+        await SettleAsync("accept", 1);
+
+        (await FindingsAsync())[0].ShouldStartWith(state);
+    }
+
+    [Fact]
+    public async Task A_loss_is_reported_for_ten_minutes_and_says_when_it_has_stopped()
+    {
+        await FillAsync("""{"timeToLiveMs":50}""", 2);
+        await _service.SkipTimeAsync(51);
+
+        await _service.SkipTimeAsync(599_000);
+        (await FindingsAsync())[0].ShouldStartWith("losing warning 2 messages were dropped, the last one 9 minutes ago, because");
+        await _service.SkipTimeAsync(1_000);
+        (await FindingsAsync()).ShouldBe(["idle normal the queue is empty"]);
+    }
+
+    [Theory]
+    [InlineData("""{"deadLetterExchange":"daed"}""", "the exchange \"daed\" does not exist; did you mean \"dead\"?")]
+    [InlineData("""{"deadLetterExchange":"dead"}""", "the exchange \"dead\" has no binding")]
+    [InlineData("""{"deadLetterQueue":"faild"}""", "no queue has the name \"faild\"; did you mean \"failed\"?")]
+    [InlineData("""{"deadLetterQueue":"failed"}""", null)]
+    [InlineData("""{"deadLetterExchange":"amq.fanout"}""", null)]
+    public async Task A_missing_dead_letter_route_is_a_warning_once_the_queue_is_in_use(string settings, string? why)
+    {
+        await _service.Put("/v1/exchanges/dead", """{"type":"direct"}""");
+        await _service.Put("/v1/queues/failed");
+        await _service.Post("/v1/exchanges/amq.fanout/bindings", """{"queue":"failed"}""");
+        await _service.Put(Jobs, settings);
+        (await FindingsAsync())[0].ShouldStartWith(why is null ? "unused" : "no-dead-letter-route notice");
+
+        await FillAsync(settings, 1);
+
+        (await WarningsAsync()).ShouldBe(why is null ? []
+            : [$"no-dead-letter-route jobs: dead letters have nowhere to go, so they stay in this queue: {why}"]);
+    }
+
+    [Theory]
+    [InlineData("{}", "they have failed too often or were rejected")]
+    [InlineData("""{"deadLetterQueue":"missing"}""", "they could not reach the dead-letter target")]
+    public async Task The_reason_for_parked_messages_depends_on_the_settings(string settings, string reason)
+    {
+        await FillAsync(settings, 2);
+
+        await SettleAsync("reject", 2);
+
+        (await FindingsAsync()).ShouldContain($"parked warning 2 messages are parked, because {reason}");
+    }
+
+    [Theory]
+    [InlineData("""{"maxMessages":2,"maxBytes":99}""", "raftmq queue set jobs --max-messages N")]
+    [InlineData("""{"maxMessages":5,"maxBytes":2}""", "raftmq queue set jobs --max-bytes N")]
+    [InlineData("""{"maxBytes":2}""", "raftmq queue set jobs --max-bytes N")]
+    [InlineData("""{"type":"quorum","singleActiveConsumer":true}""", "raftmq queue set jobs --single-active-consumer false")]
+    [InlineData("{}", "raftmq receive jobs")]
+    public async Task The_advice_names_the_command_that_helps(string settings, string command)
+    {
+        await FillAsync(settings, 2);
+
+        (await _service.Get($"{Jobs}?diagnose=true")).Json.At("diagnosis.findings")!.Value[0].Show("advice")
+            .ShouldEndWith(command);
+    }
+
+    [Theory]
+    [InlineData(false, "each of the 2 consumers")]
+    [InlineData(true, "the single active consumer")]
+    public async Task Consumers_that_have_used_up_their_prefetch_are_a_notice(bool isSingle, string who)
+    {
+        await FillAsync(isSingle ? """{"singleActiveConsumer":true}""" : "{}", 5);
+        foreach (uint consumer in (uint[])[1, 2])
+        {
+            var subscribe = new Subscribe(QueueName.Of("jobs"), consumer, Session: 1, Prefetch: 1);
+            await _service.Node.SubmitAsync(QueueRequest.Of(subscribe), CancellationToken.None);
+        }
+
+        JsonElement overview = (await _service.Get("/v1/overview")).Json;
+
+        overview.GetProperty("notices").EnumerateArray().ShouldHaveSingleItem().Show("severity", "code", "text")
+            .ShouldStartWith($"notice at-prefetch jobs: {who} has used up its prefetch");
+        overview.GetProperty("problems").GetArrayLength().ShouldBe(0);
+    }
+
+    [Fact]
+    public async Task A_muted_warning_leaves_the_overview_and_the_metrics_and_no_other_does()
+    {
+        await FillAsync("""{"timeToLiveMs":50}""", 3);
+        await SettleAsync("reject", 1);
+        await _service.SkipTimeAsync(51);
+
+        (await _service.Put($"{Jobs}/muted/losing")).Status.ShouldBe(200);
+
+        (await FindingsAsync()).Select(finding => finding.Split(' ')[0]).ShouldBe(["parked", "losing"]);
+        (await WarningsAsync()).ShouldHaveSingleItem().ShouldStartWith("parked");
+        string metrics = (await _service.Get("/metrics")).Body;
+        metrics.ShouldContain("raftmq_diagnoses{state=\"losing\",severity=\"warning\"} 0");
+        metrics.ShouldContain("raftmq_diagnoses{state=\"parked\",severity=\"warning\"} 1");
+        await _service.Delete($"{Jobs}/muted/losing");
+        (await FindingsAsync())[0].ShouldStartWith("losing");
+    }
+
+    [Theory]
+    [InlineData("queues/jobs/muted/loosing", 400, "use paused, losing, ")]
+    [InlineData("queues/jobs/muted/unroutable", 400, "a queue has no warning")]
+    [InlineData("queues/jobs/muted/flowing", 400, "a queue has no warning")]
+    [InlineData("exchanges/amq.topic/muted/losing", 400, "use unroutable, ")]
+    [InlineData("queues/other/muted/losing", 404, "no-such-queue")]
+    [InlineData("exchanges/other/muted/unroutable", 404, "no-such-exchange")]
+    public async Task Only_a_warning_that_can_occur_can_be_muted(string path, int status, string words)
+    {
+        await _service.Put(Jobs);
+
+        Reply reply = await _service.Put($"/v1/{path}");
+
+        reply.Status.ShouldBe(status);
+        reply.Body.ShouldContain(words);
+    }
+
+    [Fact]
+    public async Task A_stream_has_no_ready_messages_and_names_a_reader_that_is_down()
+    {
+        await FillAsync("""{"stream":true,"maxMessages":4}""", 2);
+        await _service.Put($"{Jobs}/offsets/billing", """{"offset":1}""");
+        await PublishAsync(7);
+
+        (await _service.Get(Jobs)).Json.Show("ready", "stored", "removedByRetention").ShouldBe("0 4 5");
+        (await _service.Get("/v1/overview")).Json.Show("totals.ready", "totals.stored").ShouldBe("0 4");
+        (await WarningsAsync()).ShouldBe(
+            ["reader-overtaken jobs: the stream has removed 4 messages before the reader \"billing\" had read them"]);
+        (await _service.Get("/metrics")).Body.ShouldContain("\nraftmq_stream_lag 8\n");
+        (await _service.Get("/metrics?queue=*")).Body
+            .ShouldContain("raftmq_queue_reader_lag{vhost=\"/\",messaging_destination_name=\"jobs\",reader=\"billing\"} 8\n");
+    }
+
+    [Theory]
+    [InlineData("state", "jobs old young empty")]
+    [InlineData("age", "old young jobs empty")]
+    public async Task Queues_are_sorted_by_their_state_and_age(string sort, string expected)
+    {
+        await _service.Put("/v1/queues/empty");
+        foreach (string queue in (string[])["old", "young"])
+        {
+            await _service.Put($"/v1/queues/{queue}");
+            await _service.Post($"/v1/queues/{queue}/messages", """{"body":"m"}""");
+            await _service.SkipTimeAsync(1_000);
+        }
+
+        await FillAsync("""{"maxMessages":1}""", 1);
+
+        JsonElement queues = (await _service.Get($"/v1/queues?sort={sort}&order=desc")).Json.GetProperty("queues");
+        string.Join(' ', queues.EnumerateArray().Select(queue => queue.Show("queue"))).ShouldBe(expected);
+    }
+
+    private async Task FillAsync(string settings, int count)
+    {
+        (await _service.Put(Jobs, settings)).Status.ShouldBeOneOf(200, 201);
+        await PublishAsync(count);
+    }
+
+    private Task<Reply> PublishAsync(int count) => _service.Post(
+        $"{Jobs}/messages", JsonSerializer.Serialize(new { messages = Enumerable.Repeat(new { body = "m" }, count) }));
+
+    private async Task<string> ReceiveAsync() =>
+        (await _service.Post($"{Jobs}/receive", """{"visibilityTimeoutMs":600000}"""))
+            .Json.GetProperty("messages")[0].Show("receipt");
+
+    private Task<Reply> SettleAsync(string outcome, string receipt) =>
+        _service.Post($"{Jobs}/settle", $$"""{"outcome":"{{outcome}}","receipts":["{{receipt}}"]}""");
+
+    private async Task SettleAsync(string outcome, int count)
+    {
+        for (int i = 0; i < count; i++)
+        {
+            await SettleAsync(outcome, await ReceiveAsync());
+        }
+    }
+
+    private async Task<string[]> FindingsAsync(string queue = "jobs")
+    {
+        JsonElement findings = (await _service.Get($"/v1/queues/{queue}?diagnose=true")).Json.At("diagnosis.findings")!.Value;
+        JsonElement listed = (await _service.Get($"/v1/queues?diagnose=true&search={queue}")).Json.GetProperty("queues")[0];
+        listed.Show("diagnosis.state").ShouldBe(findings[0].Show("state"));
+        return [.. findings.EnumerateArray().Select(finding => finding.Show("state", "severity", "text"))];
+    }
+
+    /// <summary>The overview is kept for a second, so a test reads it once.</summary>
+    private async Task<string[]> WarningsAsync() =>
+    [
+        .. (await _service.Get("/v1/overview")).Json.GetProperty("problems").EnumerateArray()
+            .Select(problem => problem.Show("code", "text")),
+    ];
+}
