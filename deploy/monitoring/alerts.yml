@@ -1,4 +1,5 @@
 # Alert rules for Prometheus (docs/operations/monitoring.md). Give each cluster a job of its own.
+# Each rule has a test in alerts.test.yml. Run scripts/alert-tests after a change.
 groups:
   - name: raftmq
     rules:
@@ -88,12 +89,13 @@ groups:
           summary: "{{ $labels.instance }} has {{ $value | humanize1024 }}B left for messages"
           description: "Consume or purge messages, or enlarge the disk."
 
+      # The settings limits.* belong to the cluster, and give one alert. The others belong to a node.
       - alert: RaftMQLimitAlmostReached
-        expr: raftmq_limit_used / raftmq_limit_max > 0.85
+        expr: max by (job, limit) (raftmq_limit_used{limit=~"limits.+"} / raftmq_limit_max) > 0.85 or raftmq_limit_used{limit!~"limits.+"} / raftmq_limit_max > 0.85
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of {{ $labels.limit }}"
+          summary: "{{ or $labels.instance $labels.job }} uses {{ $value | humanizePercentage }} of {{ $labels.limit }}"
           description: "Reduce the use, or raise the limit. See docs/reference/limits.md."
 
       - alert: RaftMQSlowDisk
@@ -112,14 +114,6 @@ groups:
           summary: "Work waits {{ $value | humanizeDuration }} for the {{ $labels.thread }} thread of {{ $labels.instance }}"
           description: "The replica thread needs processor time, the others a faster disk. See docs/operations/sizing.md."
 
-      - alert: RaftMQParkedMessages
-        expr: max by (job) (raftmq_messages{state="parked"}) > 0
-        for: 15m
-        labels: {severity: warning}
-        annotations:
-          summary: "{{ $labels.job }} has {{ $value }} parked messages"
-          description: "The overview says where they are. Remove the cause, then run raftmq queue redrive."
-
       - alert: RaftMQQueueFull
         expr: sum by (job) (rate(raftmq_refusals_total{error_type=~"queue-full|cluster-full"}[5m])) > 0
         for: 10m
@@ -129,7 +123,7 @@ groups:
           description: "Find the queue with raftmq queue list. Start more consumers, or raise the limit."
 
       - alert: RaftMQInternalErrors
-        expr: increase(raftmq_refusals_total{error_type="internal-error"}[15m]) > 0 or increase(raftmq_amqp_errors_total{error_type="541"}[15m]) > 0
+        expr: sum by (job, instance) (increase(raftmq_refusals_total{error_type="internal-error"}[15m]) or increase(raftmq_amqp_errors_total{error_type="541"}[15m])) > 0
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} had an internal error"
@@ -148,3 +142,107 @@ groups:
         annotations:
           summary: "A certificate of {{ $labels.instance }} expires in less than 30 days"
           description: "Renew it with raftmq secure node. See docs/operations/secure-a-cluster.md."
+
+  # Every node reports the whole cluster, so these rules take the maximum. A node that is cut off has old values, so a node
+  # counts only if it was ready in the last minute. The minute keeps an election from ending an alert.
+  # raftmq_diagnoses counts the findings that the console shows. It omits muted findings, and queues that are meant to drop.
+  - name: raftmq-messages
+    rules:
+      - alert: RaftMQMessagesDropped
+        expr: max by (job) (raftmq_diagnoses{state="losing",severity="warning"} and on (job, instance) max_over_time(raftmq_node_ready[1m]) == 1) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "Queues of {{ $labels.job }} drop messages ({{ $value }})"
+          description: "Run raftmq top for the queues, and raftmq drops for the reasons. If a queue is meant to drop, run raftmq queue mute NAME losing."
+
+      - alert: RaftMQUnroutableMessages
+        expr: max by (job) (raftmq_diagnoses{state="unroutable",severity="warning"} and on (job, instance) max_over_time(raftmq_node_ready[1m]) == 1) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "Exchanges of {{ $labels.job }} drop messages that match no binding ({{ $value }})"
+          description: "Run raftmq drops for the routing keys. If an exchange is meant to drop, run raftmq exchange mute NAME unroutable."
+
+      - alert: RaftMQNoDeadLetterRoute
+        expr: max by (job) (raftmq_diagnoses{state="no-dead-letter-route",severity="warning"} and on (job, instance) max_over_time(raftmq_node_ready[1m]) == 1) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Queues of {{ $labels.job }} have no route for their dead letters ({{ $value }})"
+          description: "Run raftmq top for the queues. Create the dead-letter exchange or queue, and bind it. raftmq drops shows what was lost."
+
+      - alert: RaftMQMessagesFail
+        expr: max by (job) (raftmq_diagnoses{state="failing",severity="warning"} and on (job, instance) max_over_time(raftmq_node_ready[1m]) == 1) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Queues of {{ $labels.job }} have messages that fail repeatedly ({{ $value }})"
+          description: "Run raftmq top for the queues. Fix the consumer, move the message, or set a failure limit."
+
+      # Finds many messages that each fail a few times. RaftMQMessagesFail does not see them.
+      - alert: RaftMQManyRedeliveries
+        expr: max by (job) (rate(raftmq_messages_redelivered_total[5m]) / rate(raftmq_messages_delivered_total[5m]) and rate(raftmq_messages_redelivered_total[5m]) > 1) > 0.5
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value | humanizePercentage }} of the deliveries of {{ $labels.job }} are redeliveries"
+          description: "Run raftmq top. Look for consumers that requeue messages, crash or time out."
+
+      - alert: RaftMQNoConsumer
+        expr: max by (job) (raftmq_diagnoses{state="no-consumer",severity="warning"} and on (job, instance) max_over_time(raftmq_node_ready[1m]) == 1) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Queues of {{ $labels.job }} have many messages and no consumer ({{ $value }})"
+          description: "Run raftmq top for the queues. Start their consumers, or run raftmq queue mute NAME no-consumer."
+
+      # Compares the lowest backlog of the last 15 minutes with that of the 15 minutes before. So bursts that drain do not count.
+      - alert: RaftMQBacklogGrows
+        expr: max by (job) (sum by (job, instance) (min_over_time(raftmq_messages{state=~"ready|blocked"}[15m]) - min_over_time(raftmq_messages{state=~"ready|blocked"}[15m] offset 15m))) > 1000
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "The backlog of {{ $labels.job }} keeps growing, by {{ $value | humanize }} messages in 15 minutes"
+          description: "Run raftmq top for the queues. Start more consumers, or make them faster."
+
+      - alert: RaftMQParkedMessages
+        expr: max by (job) (raftmq_messages{state="parked"} and on (job, instance) raftmq_diagnoses{state="parked",severity="warning"} > 0 and on (job, instance) max_over_time(raftmq_node_ready[1m]) == 1) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }} has {{ $value }} parked messages"
+          description: "The overview says where they are. Remove the cause, then run raftmq queue redrive."
+
+      - alert: RaftMQDelayedMessagesOverdue
+        expr: max by (job) (raftmq_diagnoses{state="exchange-overdue",severity="warning"} and on (job, instance) max_over_time(raftmq_node_ready[1m]) == 1) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Delayed exchanges of {{ $labels.job }} have overdue messages ({{ $value }})"
+          description: "Run raftmq top for the exchanges. Their messages usually wait for space in a full queue."
+
+      # resets() counts how often the lag has fallen. The lag of a reader that keeps up falls again and again.
+      - alert: RaftMQStreamReaderStopped
+        expr: max by (job) (raftmq_stream_lag and min_over_time(raftmq_stream_lag[15m]) > 100 and delta(raftmq_stream_lag[15m]) > 0 and resets(raftmq_stream_lag[15m]) == 0)
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "A stream reader of {{ $labels.job }} is {{ $value | humanize }} messages behind, and its lag only grows"
+          description: "Find the reader with raftmq queue offsets list. Start it, or delete its offset if it is gone for good."
+
+      # Offsets are stored once a second, so a reader of a busy stream always lags. One minute of publishes is allowed.
+      - alert: RaftMQStreamReaderLags
+        expr: max by (job) (raftmq_stream_lag > 1000 and raftmq_stream_lag > 60 * rate(raftmq_messages_published_total[5m]) and on (job, instance) max_over_time(raftmq_node_ready[1m]) == 1)
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "A stream reader of {{ $labels.job }} is {{ $value | humanize }} messages behind"
+          description: "Find the reader with raftmq queue offsets list. Start it or make it faster, before the retention removes its messages."
+
+      # The warnings that have no rule of their own, such as stalled-consumer and reader-overtaken. For full, see RaftMQQueueFull.
+      - alert: RaftMQOtherDiagnosis
+        expr: max by (job, state) (raftmq_diagnoses{severity="warning",state!~"losing|unroutable|no-dead-letter-route|failing|no-consumer|parked|exchange-overdue|full"} and on (job, instance) max_over_time(raftmq_node_ready[1m]) == 1) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Queues or exchanges of {{ $labels.job }} have the warning {{ $labels.state }} ({{ $value }})"
+          description: "Run raftmq top for their names, and raftmq queue explain for what to do."
