@@ -152,19 +152,10 @@ public class BrokerSession
     /// <param name="cancelled">The consumer that the request cancels, if any.</param>
     /// <param name="untilMs">When to give up, on the clock of <see cref="Clocks.NowMs"/>.</param>
     /// <returns>A task that completes after the first attempt.</returns>
-    internal async Task SubmitWithRetryAsync(
-        QueueRequest request, IDeliveryTarget? cancelled = null, long untilMs = long.MaxValue)
+    internal Task SubmitWithRetryAsync(QueueRequest request, IDeliveryTarget? cancelled = null, long untilMs = long.MaxValue)
     {
-        if (request.Kind is OperationKind.EndSession or OperationKind.Cancel && _retries is { Count: > 0 } earlier)
-        {
-            // These return the unsettled messages, so they must not overtake an acknowledgement that is being repeated.
-            await earlier.AddAsync(request, cancelled, untilMs);
-        }
-        else if (MustRetry(await SubmitAsync(request, CancellationToken.None, cancelled)))
-        {
-            Interlocked.CompareExchange(ref _retries, _retries ?? new RetryQueue(this), null);
-            _ = _retries.AddAsync(request, cancelled, untilMs);
-        }
+        Interlocked.CompareExchange(ref _retries, _retries ?? new RetryQueue(this), null);
+        return _retries.SubmitAsync(request, cancelled, untilMs);
     }
 
     /// <summary>

@@ -13,11 +13,48 @@ internal sealed class RetryQueue(BrokerSession session)
     private readonly Queue<Retry> _waiting = new();
     private TaskCompletionSource? _attempted;
 
+    /// <summary>Completes when each earlier settlement is executed, or waits in this queue.</summary>
+    private Task _settling = Task.CompletedTask;
+
     public int Count => _waiting.Count;
 
-    /// <inheritdoc cref="BrokerSession.SubmitWithRetryAsync" path="/param"/>
+    /// <inheritdoc cref="BrokerSession.SubmitWithRetryAsync"/>
+    public Task SubmitAsync(in QueueRequest request, IDeliveryTarget? cancelled, long untilMs)
+    {
+        if (request.Kind is OperationKind.EndSession or OperationKind.Cancel)
+        {
+            return SubmitAfterSettlementsAsync(request, cancelled, untilMs);
+        }
+
+        Task attempt = AttemptAsync(request, cancelled, untilMs);
+        if (request.Kind == OperationKind.Settle)
+        {
+            lock (_gate)
+            {
+                _settling = _settling.IsCompleted ? attempt : Task.WhenAll(_settling, attempt);
+            }
+        }
+
+        return attempt;
+    }
+
+    /// <summary>For a request that returns the unsettled messages. It must not overtake an acknowledgement.</summary>
+    private async Task SubmitAfterSettlementsAsync(QueueRequest request, IDeliveryTarget? cancelled, long untilMs)
+    {
+        await _settling.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await (Count > 0 ? AddAsync(request, cancelled, untilMs) : AttemptAsync(request, cancelled, untilMs));
+    }
+
+    private async Task AttemptAsync(QueueRequest request, IDeliveryTarget? cancelled, long untilMs)
+    {
+        if (BrokerSession.MustRetry(await session.SubmitAsync(request, CancellationToken.None, cancelled)))
+        {
+            _ = AddAsync(request, cancelled, untilMs);
+        }
+    }
+
     /// <returns>A task that completes when all requests are executed, or when an attempt has failed.</returns>
-    public Task AddAsync(in QueueRequest request, IDeliveryTarget? cancelled, long untilMs)
+    private Task AddAsync(in QueueRequest request, IDeliveryTarget? cancelled, long untilMs)
     {
         var retry = new Retry(request with { MayLinger = false }, cancelled, untilMs);
         CountMemory(retry, 1);
