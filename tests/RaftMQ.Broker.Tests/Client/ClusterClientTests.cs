@@ -125,6 +125,8 @@ public sealed class ClusterClientTests : IAsyncLifetime
         Say(_one, node: 3, leader: 3);
         Say(_two, node: 2, leader: 3);
         using ClusterCall cluster = ClientOf(_one);
+        using var output = new MemoryStream();
+        CommandConsole.Redirection = new(Stream.Null, output, TextWriter.Null, new Dictionary<string, string>());
         Task watching = cluster.UntilAsync(_ => null, new Deadline(86_400, _clock), Cancelled);
         await _clock.AdvanceUntilAsync(() => _heard.Count > 0, TimeSpan.FromSeconds(1));
 
@@ -132,6 +134,7 @@ public sealed class ClusterClientTests : IAsyncLifetime
         await watching;
 
         _heard.ShouldBe(["done, and the members elect a leader"]);
+        System.Text.Encoding.UTF8.GetString(output.ToArray()).ShouldStartWith("done; members: 1, 2");
     }
 
     /// <summary>
