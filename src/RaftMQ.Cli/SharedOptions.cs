@@ -24,6 +24,24 @@ internal static class SharedOptions
         },
     };
 
+    public static Option<LogLevel?> LogLevel() => new("--log-level")
+    {
+        Description = $"The lowest level that is logged: {Logs.LevelNames}. [default: info]",
+        HelpName = "LEVEL",
+        CustomParser = result =>
+        {
+            try
+            {
+                return Logs.LevelNamed(result.Tokens[0].Value);
+            }
+            catch (FormatException)
+            {
+                result.AddError($"--log-level is {Logs.LevelNames}, not \"{result.Tokens[0].Value}\"");
+                return null;
+            }
+        },
+    };
+
     public static Option<bool> AllowInsecure() => new("--allow-insecure")
     {
         Description = "Allow clear text on addresses that other machines can reach.",

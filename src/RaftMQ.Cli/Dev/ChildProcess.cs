@@ -22,11 +22,12 @@ internal sealed class ChildProcess : IDisposable
     /// <summary>Starts a node with this program.</summary>
     /// <param name="configuration">The configuration file of the node.</param>
     /// <param name="onLine">Gets each line of the node's output, on threads of the pool.</param>
-    public static ChildProcess Start(string configuration, Action<string> onLine)
+    public static ChildProcess Start(string configuration, string? logLevel, Action<string> onLine)
     {
         string[] arguments =
         [
             .. ThisProgram.Command[1..], "serve", "--config", configuration, SupervisedProcess.Option, ReferencePage.Option,
+            .. logLevel is null ? [] : new[] { "--log-level", logLevel },
         ];
         var start = new ProcessStartInfo(ThisProgram.Command[0], arguments)
         {
@@ -36,7 +37,7 @@ internal sealed class ChildProcess : IDisposable
         };
 
         // Remove the variables that a node reads. With them, all nodes would get the same id and folder, or have no guest.
-        foreach (string name in start.Environment.Keys
+        foreach (string name in start.Environment.Keys.Where(name => name != Setting.VariableOf(Logs.LevelKey))
             .Where(name => OverridePrefixes.Any(prefix => name.StartsWith(prefix, StringComparison.OrdinalIgnoreCase))).ToArray())
         {
             start.Environment.Remove(name);

@@ -27,12 +27,13 @@ internal static class DevCommand
                 + $"[default: {DevPlan.UsualManagementPort}]",
             "PORT", DevPlan.LargestPort);
         Option<string> data = Data();
+        Option<LogLevel?> logLevel = SharedOptions.LogLevel();
 
         var command = new CommandWithExample(
             "dev", "Run a cluster on this machine, a new one or the existing one.",
             "raftmq dev\nraftmq dev --nodes 5 --port 9000 --data /tmp/five\nraftmq dev add")
         {
-            nodes, port, amqpPort, managementPort, data,
+            nodes, port, amqpPort, managementPort, data, logLevel,
         };
         command.Add(DevAddCommand.Build());
         command.Add(DevRemoveCommand.Build());
@@ -42,7 +43,8 @@ internal static class DevCommand
                 arguments.GetValue(port),
                 arguments.GetValue(amqpPort) ?? DevPlan.UsualAmqpPort,
                 arguments.GetValue(managementPort) ?? DevPlan.UsualManagementPort,
-                arguments.GetRequiredValue(data)));
+                arguments.GetRequiredValue(data),
+                arguments.GetResult(logLevel)?.Tokens[0].Value));
         return command;
     }
 
@@ -62,7 +64,7 @@ internal static class DevCommand
         return $"{ThisProgram.InShell} dev {change}{(data == DefaultFolder ? "" : $" --data {data}")}";
     }
 
-    private static async Task<int> RunAsync(int? nodes, int? port, int amqpPort, int managementPort, string data)
+    private static async Task<int> RunAsync(int? nodes, int? port, int amqpPort, int managementPort, string data, string? logLevel)
     {
         int count = nodes ?? DefaultNodes;
         if (port + count - 1 > DevPlan.LargestPort)
@@ -91,7 +93,7 @@ internal static class DevCommand
             screen.Port(node, "the management API", node.ManagementPort, managementPort + node.Id - 1);
         }
 
-        return await new Supervisor(folder, plan, screen).RunAsync(stop);
+        return await new Supervisor(folder, plan, screen, logLevel).RunAsync(stop);
     }
 
     private static string OnSeparateLine(string sentence) => sentence + Environment.NewLine;

@@ -8,17 +8,19 @@ internal sealed class SupervisedNode
 {
     private readonly DevFolder _folder;
     private readonly DevScreen _screen;
+    private readonly string? _logLevel;
     private readonly Func<bool> _showsWarnings;
     private readonly Lock _gate = new();
     private readonly CancellationTokenSource _stop = new();
     private ChildProcess? _running;
 
     /// <param name="showsWarnings">Returns whether the node's warnings are currently shown. Errors are always shown.</param>
-    public SupervisedNode(int id, DevFolder folder, DevScreen screen, Func<bool> showsWarnings)
+    public SupervisedNode(int id, DevFolder folder, DevScreen screen, string? logLevel, Func<bool> showsWarnings)
     {
         Id = id;
         _folder = folder;
         _screen = screen;
+        _logLevel = logLevel;
         _showsWarnings = showsWarnings;
         Ended = SuperviseAsync();
     }
@@ -97,7 +99,7 @@ internal sealed class SupervisedNode
                 return null;
             }
 
-            _running = ChildProcess.Start(_folder.ConfigurationOf(Id), line => OnOutput(line, log));
+            _running = ChildProcess.Start(_folder.ConfigurationOf(Id), _logLevel, line => OnOutput(line, log));
             _folder.WritePid(Id, _running.Pid);
             return _running;
         }

@@ -4,7 +4,7 @@ namespace RaftMQ.Cli.Dev;
 /// Runs the nodes in the plan of a <c>dev</c> cluster, shows events, and stops all nodes on request. The supervisor polls the
 /// plan, because <c>raftmq dev add</c> and <c>remove</c> change the plan from another terminal.
 /// </summary>
-internal sealed class Supervisor(DevFolder folder, DevPlan first, DevScreen screen)
+internal sealed class Supervisor(DevFolder folder, DevPlan first, DevScreen screen, string? logLevel)
 {
     /// <summary>The polling interval while all nodes run and the cluster has a leader.</summary>
     private const int SettledIntervalMs = 2_000;
@@ -96,7 +96,7 @@ internal sealed class Supervisor(DevFolder folder, DevPlan first, DevScreen scre
     {
         foreach (DevNode node in _plan.Nodes.Where(node => !_nodes.ContainsKey(node.Id)))
         {
-            _nodes.Add(node.Id, new SupervisedNode(node.Id, folder, screen, () => _tableIsShown));
+            _nodes.Add(node.Id, new SupervisedNode(node.Id, folder, screen, logLevel, () => _tableIsShown));
             if (_tableIsShown)
             {
                 screen.Added(node.Id, _plan.ClientAddress(node.Id));

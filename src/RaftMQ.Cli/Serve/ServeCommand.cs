@@ -22,6 +22,7 @@ internal static partial class ServeCommand
             HelpName = "DIR",
         };
         Option<LogFormat> logFormat = SharedOptions.LogFormat();
+        Option<LogLevel?> logLevel = SharedOptions.LogLevel();
         Option<bool> allowInsecure = SharedOptions.AllowInsecure();
         var supervised = new Option<bool>(SupervisedProcess.Option) { Hidden = true };
         var reference = new Option<bool>(ReferencePage.Option) { Hidden = true };
@@ -30,13 +31,14 @@ internal static partial class ServeCommand
             "serve", "Run one node, alone or in a cluster.",
             "raftmq serve\nraftmq serve --config node1.json\nraftmq serve --config node4.json --join http://127.0.0.1:8081")
         {
-            config, join, tlsFolder, logFormat, allowInsecure, supervised, reference,
+            config, join, tlsFolder, logFormat, logLevel, allowInsecure, supervised, reference,
         };
         command.SetAction((arguments, _) => RunAsync(
             arguments.GetValue(config),
             arguments.GetValue(join),
             arguments.GetValue(tlsFolder),
             arguments.GetValue(logFormat),
+            arguments.GetValue(logLevel),
             arguments.GetValue(allowInsecure),
             arguments.GetValue(supervised),
             arguments.GetValue(reference) ? UseDevPages : null));
@@ -44,13 +46,14 @@ internal static partial class ServeCommand
     }
 
     private static async Task<int> RunAsync(
-        string? config, string? join, string? tlsFolder, LogFormat logFormat, bool allowInsecure, bool supervised,
-        Action<IApplicationBuilder>? usePages)
+        string? config, string? join, string? tlsFolder, LogFormat logFormat, LogLevel? logLevel, bool allowInsecure,
+        bool supervised, Action<IApplicationBuilder>? usePages)
     {
         using ILoggerFactory logs = Logs.Create(logFormat);
         ILogger logger = logs.CreateLogger("RaftMQ.Server");
         var stop = StopSignal.OfProcess(supervised, logger);
         LoadedConfiguration loaded = ServeConfigurationLoader.Load(config, EnvironmentOverrides.OfProcess(), join, tlsFolder);
+        Logs.Level = logLevel ?? loaded.Configuration.LogLevel ?? Logs.Level;
         foreach (string warning in loaded.Warnings)
         {
             LogWarning(logger, warning);

@@ -76,6 +76,9 @@ internal sealed record ServeConfiguration : NodeSettings
     /// <summary>Whether the node also offers metrics with the names of RabbitMQ; null means only in a container.</summary>
     public bool? RabbitMqMetrics { get; init; }
 
+    /// <summary>The lowest level that is logged; null for the default.</summary>
+    public LogLevel? LogLevel { get; init; }
+
     /// <summary>This node's own entry in <see cref="Members"/>.</summary>
     public MemberAddresses Self => Members.First(member => member.Id == NodeId);
 

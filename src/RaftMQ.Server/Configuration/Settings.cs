@@ -53,6 +53,7 @@ internal static class Settings
         OfNode("repair.scrubPauseMs", 0, Week, n => n.ScrubPauseMs, (n, v) => n with { ScrubPauseMs = (int)v }),
         new SwitchSetting("metrics.enabled", (c, v) => c with { MetricsEnabled = v }),
         new SwitchSetting("metrics.rabbitmq", (c, v) => c with { RabbitMqMetrics = v }),
+        new TextSetting(Logs.LevelKey, (c, v) => c with { LogLevel = Logs.LevelNamed(v) }),
         new TextSetting("statusSocket", (c, v) => c with { StatusSocket = NotEmpty(v) }),
     ];
 

@@ -3,6 +3,25 @@ namespace RaftMQ.Server.Logging;
 /// <summary>The logs of the program. They go to standard error, because standard output is for the result of a command.</summary>
 internal static class Logs
 {
+    public const string LevelKey = "log.level";
+    public const string LevelNames = "debug, info, warning, error, critical or none";
+
+    /// <summary>The lowest level that is logged. It is set later, because reading the configuration needs a log.</summary>
+    public static LogLevel Level { get; set; } = LogLevel.Information;
+
+    /// <summary>Reads a level. RabbitMQ's further names mean the nearest one.</summary>
+    /// <exception cref="FormatException">The name is unknown.</exception>
+    public static LogLevel LevelNamed(string name) => name switch
+    {
+        "debug" => LogLevel.Debug,
+        "info" or "notice" => LogLevel.Information,
+        "warning" or "warn" => LogLevel.Warning,
+        "error" => LogLevel.Error,
+        "critical" or "alert" or "emergency" => LogLevel.Critical,
+        "none" => LogLevel.None,
+        _ => throw new FormatException($"the level is {LevelNames}"),
+    };
+
     /// <summary>
     /// Creates the loggers of this process. After this call, the process never waits for the reader of standard error.
     /// </summary>
@@ -15,8 +34,8 @@ internal static class Logs
 
     private static void Configure(ILoggingBuilder logging, string formatter)
     {
-        logging.SetMinimumLevel(LogLevel.Information);
-        logging.AddFilter("Microsoft", LogLevel.Warning);
+        logging.AddFilter(level => level >= Level);
+        logging.AddFilter("Microsoft", level => level >= Level && level >= LogLevel.Warning);
 
         // Disable this category, or the framework would create an activity for every request.
         logging.AddFilter("Microsoft.AspNetCore.Hosting.Diagnostics", LogLevel.None);

@@ -38,6 +38,7 @@ public sealed class CommandLineTests
         "`raftmq publish` does not know \"--priorty\"; the nearest known name is \"--priority\"")]
     [InlineData("publish jobs --priorty",
         "`raftmq publish` does not know \"--priorty\"; the nearest known name is \"--priority\"")]
+    [InlineData("dev --log-level loud", "--log-level is debug, info, warning, error, critical or none, not \"loud\"")]
     [InlineData("serve --config a --log-format xml", "--log-format is text or json, not \"xml\"")]
     [InlineData("serve --config @missing.json", "@missing.json: there is no such file")]
     [InlineData("classroom", "CONFIG")]

@@ -22,6 +22,7 @@ internal sealed partial class RabbitMqSettings(RabbitMqKeys keys, ICollection<st
         keys.ReadAll(folder);
         RequireOwnLogins();
         configuration = WithQueueType(WithMessageSize(WithLoopbackUsers(WithManagementPort(WithAmqpPort(configuration)))));
+        configuration = WithLogLevel(WithLogLevel(configuration, "log.console.level"), "log.default.level");
         return configuration.Definitions.Location is not null ? configuration
             : configuration with { Definitions = configuration.Definitions with { Location = TakeDefinitions(folder) } };
     }
@@ -237,6 +238,19 @@ internal sealed partial class RabbitMqSettings(RabbitMqKeys keys, ICollection<st
             ? configuration.With(ListenerKind.Client, client) : configuration;
         return isClientOpen && address == client ? configuration.Without(ListenerKind.Management)
             : configuration.With(ListenerKind.Management, address);
+    }
+
+    private ServeConfiguration WithLogLevel(ServeConfiguration configuration, string key)
+    {
+        try
+        {
+            return configuration.LogLevel is not null || keys.Take(key) is not { } name ? configuration
+                : configuration with { LogLevel = Logs.LevelNamed(name) };
+        }
+        catch (FormatException wrong)
+        {
+            throw new ConfigurationException(key, wrong.Message);
+        }
     }
 
     private ServeConfiguration WithQueueType(ServeConfiguration configuration)

@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using Microsoft.Extensions.Logging;
 using RaftMQ.Server.Logging;
 
 namespace RaftMQ.Server.Tests.Logging;
@@ -25,7 +26,24 @@ public sealed class StandardErrorTests : IDisposable
         $"{notice["level"]} {notice["event"]} {notice["message"]}".ShouldStartWith("warn LinesLost lost lines: 1;");
     }
 
-    public void Dispose() => Console.SetError(_original);
+    [Theory]
+    [InlineData("debug", LogLevel.Debug, LogLevel.Warning)]
+    [InlineData("error", LogLevel.Error, LogLevel.Error)]
+    public void The_level_applies_to_loggers_that_exist_already(string name, LogLevel own, LogLevel ofFramework)
+    {
+        using ILoggerFactory logs = Logs.Create(LogFormat.Text);
+        ILogger[] loggers = [logs.CreateLogger("RaftMQ.Node"), logs.CreateLogger("Microsoft.AspNetCore")];
+
+        Logs.Level = Logs.LevelNamed(name);
+
+        loggers.Select(logger => Enum.GetValues<LogLevel>().First(logger.IsEnabled)).ShouldBe([own, ofFramework]);
+    }
+
+    public void Dispose()
+    {
+        Logs.Level = LogLevel.Information;
+        Console.SetError(_original);
+    }
 
     private sealed class FailingWriter : StringWriter
     {

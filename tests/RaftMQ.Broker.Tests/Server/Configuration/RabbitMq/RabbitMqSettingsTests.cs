@@ -38,6 +38,18 @@ public sealed class RabbitMqSettingsTests : IDisposable
         loaded.Warnings.ShouldBeEmpty();
     }
 
+    [Theory]
+    [InlineData("log.default.level = error", "Error")]
+    [InlineData("log.default.level = error\nlog.console.level = notice", "Information")]
+    [InlineData("log.console.level = none", "Debug", "RAFTMQ_LOG_LEVEL=debug")]
+    public void The_log_level_is_applied(string text, string level, params string[] variables)
+    {
+        _root.Write(Conf, text);
+
+        $"{_root.Load([Container, .. variables]).Configuration.LogLevel}".ShouldBe(level);
+        Should.Throw<ConfigurationException>(() => _root.Load("RAFTMQ_LOG_LEVEL=loud")).Message.ShouldContain("debug, info");
+    }
+
     [Fact]
     public void The_usual_file_of_definitions_is_loaded_without_a_key()
     {
