@@ -22,9 +22,6 @@ public sealed class AmqpHandler(MessageBroker broker, AmqpOptions options, ILogg
     /// </summary>
     internal RateLimit UnconfirmedWarnings { get; } = new(10, TimeSpan.FromHours(1), broker.Clock);
 
-    /// <summary>Limits the warnings about a PROXY header from an address that may not send one.</summary>
-    internal RateLimit ProxyWarnings { get; } = new();
-
     /// <summary>
     /// The connections that have not logged in yet. They must not fill the connection slots that are kept for other virtual
     /// hosts, so they get only half of the free slots.

@@ -15,7 +15,7 @@ public sealed partial class MessageBroker
     private readonly FirstAccounts _firstAccounts;
     private readonly WeakHashes _weakHashes;
 
-    public MessageBroker(IQueueService node, NodeOptions configuration, AccessOptions options, ILogger auditLog)
+    public MessageBroker(IQueueService node, NodeOptions configuration, AccessOptions options, ILoggerFactory logs)
     {
         (Node, Configuration, Options, Clock) = (node, configuration, options, node.Clock);
         Peers = new PeerRpc(node, configuration.Node.Value);
@@ -23,7 +23,8 @@ public sealed partial class MessageBroker
         RemoteClients = new RemoteClients(Peers, Clients, configuration.Node.Value);
         Memory = new ByteBudget(Configuration.ClientBytes, Clock);
         StreamGaps = new StreamGaps(Clock);
-        Audit = new AuditLog(auditLog, node, Clock);
+        Audit = new AuditLog(logs.CreateLogger(AuditLog.Category), node);
+        ClientErrors = new ClientErrors(logs.CreateLogger(ClientErrors.Category), Clock, configuration.Node.Value);
         Passwords = new Passwords(options.PasswordIterations);
         _firstAccounts = new FirstAccounts(this, options);
         Accounts = new KnownAccounts(node, _firstAccounts);
@@ -37,8 +38,10 @@ public sealed partial class MessageBroker
     /// <inheritdoc cref="IQueueService.Clock"/>
     public TimeProvider Clock { get; }
 
-    /// <summary>The audit log of changes and refusals. A protocol that refuses a login by itself records that here.</summary>
     public AuditLog Audit { get; }
+
+    /// <summary><see cref="LogInAsync"/> records refused logins here. The protocols record all other errors.</summary>
+    public ClientErrors ClientErrors { get; }
 
     /// <summary>The clients that keep a connection to this node.</summary>
     public ClientDirectory Clients { get; } = new();
@@ -118,7 +121,8 @@ public sealed partial class MessageBroker
             string? name = credentials.User ?? credentials.Certificate?.Name;
             bool isKnown = name is not null && (name == Login.Guest.User || Accounts.Latest.FindUser(name) is not null);
             RefusalCounters.RecordFailedLogin();
-            Audit.RecordRefusal(isKnown ? name : null, credentials.Address, refused.Problem);
+            ClientErrorReport error = connection.DescribeRefusedLogin(credentials, refused.Problem);
+            ClientErrors.Record(error with { User = isKnown ? name : null });
             throw;
         }
     }
@@ -153,4 +157,8 @@ public interface IClientConnection
     /// calls this when it changes the cluster, writes a backup, or closes a connection.
     /// </summary>
     (string Action, string Target) DescribeRequest() => (Protocol, "");
+
+    /// <summary>Describes a refused login in the protocol's terms, without the user.</summary>
+    ClientErrorReport DescribeRefusedLogin(in Credentials shown, Problem problem) =>
+        new(ClientErrorReport.LoginRefused, Protocol, problem.Text, Address: $"{shown.Address}");
 }

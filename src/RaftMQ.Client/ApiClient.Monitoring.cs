@@ -37,6 +37,10 @@ internal sealed partial class ApiClient
         SendAsync<ConnectionList>(
             new(HttpMethod.Get, $"connections?limit={limit}&search={Uri.EscapeDataString(search)}"), cancellation);
 
+    /// <summary>Lists the client errors whose text, code, user, virtual host or client contains the search text.</summary>
+    public Task<ApiReply<ClientErrorList>> ListClientErrorsAsync(string search, CancellationToken cancellation) =>
+        SendAsync<ClientErrorList>(new(HttpMethod.Get, $"client-errors?search={Uri.EscapeDataString(search)}"), cancellation);
+
     /// <summary>Closes an AMQP connection, or only one of its channels.</summary>
     /// <param name="id">The id or the session of the connection.</param>
     /// <param name="reason">The reason that is sent to the AMQP client; null for the default.</param>

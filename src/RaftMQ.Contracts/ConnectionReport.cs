@@ -16,9 +16,13 @@ namespace RaftMQ.Contracts;
 /// <param name="Consumers">The number of subscribed consumers.</param>
 /// <param name="Held">The number of unsettled messages. They return to their queues when the connection closes.</param>
 /// <param name="WithoutConfirms">Whether the client has published with neither a confirm nor a transaction.</param>
+/// <param name="PublishRate">The messages that the client has published per second, in the last 5 to 10 seconds.</param>
+/// <param name="DeliveryRate">The messages that the client has received per second, in the same time.</param>
+/// <param name="Queues">The first 10 queues that the client consumes from.</param>
 public sealed record ConnectionReport(
     string Id, string Session, uint Node, string Name, string? ClientName, string? Product, string User, string Vhost, bool Tls,
-    long ConnectedMs, int ChannelCount, int[] Channels, int Consumers, int Held, bool WithoutConfirms = false);
+    long ConnectedMs, int ChannelCount, int[] Channels, int Consumers, int Held, bool WithoutConfirms = false,
+    double PublishRate = 0, double DeliveryRate = 0, string[]? Queues = null);
 
 /// <summary>One page of the AMQP connections of all nodes.</summary>
 /// <param name="Connections">The connections, ordered by node and name.</param>

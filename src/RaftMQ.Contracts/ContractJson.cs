@@ -11,6 +11,7 @@ namespace RaftMQ.Contracts;
 [JsonSerializable(typeof(AddMemberRequest))]
 [JsonSerializable(typeof(MoveMemberRequest))]
 [JsonSerializable(typeof(ConnectionList))]
+[JsonSerializable(typeof(ClientErrorList))]
 [JsonSerializable(typeof(QueueSettingValues))]
 [JsonSerializable(typeof(QueueListResponse))]
 [JsonSerializable(typeof(CreateQueueResponse))]

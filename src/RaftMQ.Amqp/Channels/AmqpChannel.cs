@@ -195,7 +195,7 @@ internal sealed class AmqpChannel
         }
 
         _isClosing = true;
-        RefusalCounters.RecordAmqpError((int)reason.Code);
+        Connection.Errors.Record(ClientErrorReport.ChannelClosed, reason);
         Connection.Outbox.Send(reason.ToCloseFrame(Number, method));
     }
 

@@ -124,6 +124,7 @@ internal sealed class ConsumerMessage(IRecipient recipient, in Delivery delivery
         MessageContent content = Content;
         int tagAt = recipient.Frames.WriteHead(frames, new(_delivery, content));
         frames.SetLongLong(tagAt, recipient.NextDeliveryTag(_delivery));
+        recipient.Channel.Connection.Traffic.OnDelivered();
         MessageSpans.RecordDelivery(recipient.Queue, content, "amqp");
         return true;
     }

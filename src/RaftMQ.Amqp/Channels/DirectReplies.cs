@@ -56,6 +56,7 @@ internal sealed class DirectReplies(AmqpChannel channel)
             // A reply was in no queue, so it has no delivery.
             var message = new ReceivedMessage(default, reply with { Properties = PropertyBytes.WithoutBcc(reply.Properties) });
             new DeliveryFrames(channel, FrameWriter.Encode(_tag)).Send(message, channel.Unsettled.NextTag);
+            channel.Connection.Traffic.OnDelivered();
         }
     }
 }

@@ -50,11 +50,12 @@ internal sealed class ExchangeMethods(AmqpChannel channel)
         }
     }
 
-    private async Task RequireAsync(Utf8Text name)
+    private async Task RequireAsync(Utf8Text name, bool isProbe = false)
     {
         if (!name.IsEmpty && await Session.Exchanges.FindAsync(Host, name) is null)
         {
-            throw new AmqpException(ReplyCode.NotFound, $"no exchange '{name}' in vhost '{Session.VirtualHost.Name}'");
+            string text = $"no exchange '{name}' in vhost '{Session.VirtualHost.Name}'";
+            throw new AmqpException(ReplyCode.NotFound, text) { IsRoutine = isProbe };
         }
     }
 
@@ -66,7 +67,7 @@ internal sealed class ExchangeMethods(AmqpChannel channel)
             (new(reader.Name()), reader.ShortText(), reader.Octet(), reader.Table());
         if ((flags & Passive) != 0)
         {
-            await RequireAsync(NotDefault(name));
+            await RequireAsync(NotDefault(name), isProbe: true);
         }
         else
         {

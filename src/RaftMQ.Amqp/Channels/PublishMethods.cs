@@ -120,6 +120,7 @@ internal sealed class PublishMethods : IPublishListener
         else
         {
             AddToBody(frame.Payload);
+            _upload?.OnBodyFrame(frame.Payload.Length);
         }
 
         if (_received < _size)
@@ -134,6 +135,7 @@ internal sealed class PublishMethods : IPublishListener
         }
 
         _next = FrameType.Method;
+        _channel.Connection.Traffic.OnPublished();
         NewMessage message = ToMessage();
         ReleaseProperties();
         (_exchange, _routingKey, _body) = (default, default, default);

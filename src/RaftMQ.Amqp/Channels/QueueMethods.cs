@@ -43,6 +43,10 @@ internal sealed class QueueMethods(AmqpChannel channel, ExchangeMethods exchange
             : !_last.Utf8.IsEmpty ? _last
             : throw new AmqpException(ReplyCode.NotFound, "no previously declared queue");
 
+    /// <param name="isProbe">Frameworks such as Celery use a passive declaration to ask whether a queue exists.</param>
+    private AmqpException Missing(QueueName name, bool isProbe) =>
+        new(ReplyCode.NotFound, $"no queue '{name}' in vhost '{Session.VirtualHost.Name}'") { IsRoutine = isProbe };
+
     private async ValueTask DeclareAsync(ReadOnlyMemory<byte> payload)
     {
         var reader = new ArgumentReader(payload);
@@ -58,12 +62,12 @@ internal sealed class QueueMethods(AmqpChannel channel, ExchangeMethods exchange
 
         if (isPseudoQueue && $"{name}" != DirectReplies.QueueName && !await Session.Consumers.IsReplyAwaitedAsync($"{name}"))
         {
-            throw new AmqpException(ReplyCode.NotFound, $"no queue '{name}' in vhost '{Session.VirtualHost.Name}'");
+            throw Missing(name, isProbe: isPassive);
         }
 
         // The declaration has succeeded, even if the queue has expired or was deleted after the declaration.
         QueueInfo? queue = isPseudoQueue ? null
-            : isPassive ? await RequireAsync(name)
+            : isPassive ? await RequireAsync(name, isProbe: true)
             : await Session.Queues.FindAsync(name);
         _last = name;
         if ((flags & NoWait) == 0)
@@ -85,10 +89,9 @@ internal sealed class QueueMethods(AmqpChannel channel, ExchangeMethods exchange
         : queue.Consumers - (queue.Settings.SingleActiveConsumer ? Math.Max(0, queue.Subscribed - 1) : 0);
 
     /// <exception cref="AmqpException">The queue is missing, or belongs to another connection.</exception>
-    public async ValueTask<QueueInfo> RequireAsync(QueueName name)
+    public async ValueTask<QueueInfo> RequireAsync(QueueName name, bool isProbe = false)
     {
-        QueueInfo queue = await Session.Queues.FindAsync(name)
-            ?? throw new AmqpException(ReplyCode.NotFound, $"no queue '{name}' in vhost '{Session.VirtualHost.Name}'");
+        QueueInfo queue = await Session.Queues.FindAsync(name) ?? throw Missing(name, isProbe);
         if (queue.Owner != 0 || queue.Settings.ExpiresUnusedMs != 0)
         {
             await Connection.ExecuteAsync(Session.Queues.TouchAsync(name), $"queue '{name}'");

@@ -39,12 +39,14 @@ internal sealed class AmqpConnection : IConnectedClient, IDisposable
     public AmqpConnection(ConnectionContext socket, AmqpHandler handler, ILogger logger)
     {
         (_socket, _socketClosed, Handler, _logger) = (socket, socket.ConnectionClosed, handler, logger);
+        Errors = new ConnectionErrors(handler.Broker.ClientErrors, socket.RemoteEndPoint);
+        Traffic = new Traffic(Clock);
         Memory = handler.Broker.Memory.Open(Options.ConnectionBytes, OnEvicted);
         Outbox = new Outbox(Memory);
         _frames = new FrameReader(socket.Transport.Input, this);
         _deadline = Clock.CreateTimer(
-            _ => Abort("the client took too long"), null, TimeSpan.FromMilliseconds(Options.HandshakeMs),
-            Timeout.InfiniteTimeSpan);
+            _ => Abort("the client took too long to open the connection", isRoutine: Errors.User is null), null,
+            TimeSpan.FromMilliseconds(Options.HandshakeMs), Timeout.InfiniteTimeSpan);
     }
 
     public AmqpHandler Handler { get; }
@@ -56,6 +58,10 @@ internal sealed class AmqpConnection : IConnectedClient, IDisposable
     public Outbox Outbox { get; }
 
     public ByteBudget.Holder Memory { get; }
+
+    public ConnectionErrors Errors { get; }
+
+    public Traffic Traffic { get; }
 
     /// <summary>The session with the broker. Null until the handshake has opened the virtual host.</summary>
     public ConnectedSession Session { get; set; } = null!;
@@ -104,8 +110,8 @@ internal sealed class AmqpConnection : IConnectedClient, IDisposable
     public async Task RunAsync(CancellationToken stopping)
     {
         _sending = SendAsync();
-        using CancellationTokenRegistration stop =
-            stopping.Register(() => Close(new AmqpException(ReplyCode.ConnectionForced, Refusals.Stopping)));
+        using CancellationTokenRegistration stop = stopping.Register(
+            () => Close(new AmqpException(ReplyCode.ConnectionForced, Refusals.Stopping) { IsRoutine = true }));
         try
         {
             // Without a leader, close the socket before connection.start. If the socket closes later in the handshake, clients
@@ -174,6 +180,19 @@ internal sealed class AmqpConnection : IConnectedClient, IDisposable
     public Task WhenWrittenAsync(GetReply? reply) => reply is { Written.IsCompleted: false }
         ? _frames.WaitForClientAsync(Task.WhenAny(reply.Written, _sending)) : Task.CompletedTask;
 
+    /// <summary>Waits for the replies to the gets of a client that has closed the connection, for a limited time.</summary>
+    public async Task WhenLastGetsWrittenAsync()
+    {
+        IEnumerable<Task> replies = _frames.Channels.Select(channel => channel.LastGet?.Written).OfType<Task>();
+        Task written = Task.WhenAny(Task.WhenAll(replies), _sending);
+        await written.WaitAsync(TimeSpan.FromMilliseconds(Options.LeaveMs), Clock)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (!written.IsCompleted)
+        {
+            Abort("the client has closed the connection, and did not read the reply to its basic.get");
+        }
+    }
+
     /// <inheritdoc cref="FrameReader.BeginUploadAsync"/>
     public ValueTask<Upload> BeginUploadAsync(long bytes) => _frames.BeginUploadAsync(bytes);
 
@@ -198,7 +217,7 @@ internal sealed class AmqpConnection : IConnectedClient, IDisposable
         {
             if (!HasEnded)
             {
-                RefusalCounters.RecordAmqpError((int)reason.Code);
+                Errors.Record(ClientErrorReport.ConnectionClosed, reason);
                 (HasEnded, _closedWith) = (true, reason.Code);
                 _closing = SendCloseAsync(reason);
             }
@@ -207,13 +226,25 @@ internal sealed class AmqpConnection : IConnectedClient, IDisposable
 
     public void Close(SessionEnd reason) => Close(Refusals.Of(reason, Session));
 
-    public void Abort(string reason) => _socket.Abort(new ConnectionAbortedException(reason));
+    /// <summary>Closes the socket. The client does not learn the reason.</summary>
+    public void Abort(string reason, bool isRoutine = false)
+    {
+        if (!HasEnded)
+        {
+            Errors.RecordAbort(reason, isRoutine);
+        }
+
+        _socket.Abort(new ConnectionAbortedException(reason));
+    }
 
     public void Fail(Exception error)
     {
         Log.InternalError(_logger, error);
         Close(new AmqpException(ReplyCode.InternalError, Refusals.InternalError));
     }
+
+    ClientErrorReport IClientConnection.DescribeRefusedLogin(in Credentials shown, Problem problem) =>
+        Errors.Describe(ClientErrorReport.LoginRefused, new AmqpException(ReplyCode.AccessRefused, problem.What ?? problem.Text));
 
     void IConnectedClient.OnBlocked(string shortage)
     {
@@ -248,7 +279,7 @@ internal sealed class AmqpConnection : IConnectedClient, IDisposable
     {
         try
         {
-            await Outbox.RunAsync(_socket.Transport.Output, LoadPayloadsAsync, Abort);
+            await Outbox.RunAsync(_socket.Transport.Output, LoadPayloadsAsync, reason => Abort(reason));
         }
         catch (Exception error) when (error is not (IOException or OperationCanceledException))
         {
@@ -280,12 +311,7 @@ internal sealed class AmqpConnection : IConnectedClient, IDisposable
         if (!isAmqp)
         {
             Outbox.Send(ProtocolHeader);
-        }
-
-        if ((first.StartsWith("PROXY "u8) || first.StartsWith("\r\n\r\n\0"u8))
-            && Handler.ProxyWarnings.TryTake(out int suppressed))
-        {
-            Log.UnlistedBalancer(_logger, _socket.RemoteEndPoint, suppressed);
+            Errors.RecordWrongHeader(first);
         }
 
         return isAmqp;
@@ -325,7 +351,6 @@ internal sealed class AmqpConnection : IConnectedClient, IDisposable
     private void OnEvicted()
     {
         Close(Refusals.Of(Memory));
-        Log.Evicted(_logger, _socket.RemoteEndPoint, Session?.Caller.Login.User, Memory.Shortage);
         _socket.Transport.Input.CancelPendingRead();
         if (Memory.BlockedSince != 0)
         {

@@ -52,7 +52,9 @@ internal sealed class ConnectionTimers : IAsyncDisposable
             reads = _frames.Reads;
             if (silent > MaxSilentTicks)
             {
-                _connection.Abort("the client was silent for two heartbeats");
+                _connection.Abort(
+                    $"missed heartbeats from client, timeout: {seconds}s; the network has failed, or the client is too busy "
+                    + "to send heartbeats");
                 return;
             }
         }
@@ -85,6 +87,7 @@ internal sealed class ConnectionTimers : IAsyncDisposable
         int idleTicks = 0;
         while (await timer.WaitForNextTickAsync(CancellationToken.None))
         {
+            _connection.Traffic.OnTick();
             if (idleTicks-- > 0)
             {
                 continue;

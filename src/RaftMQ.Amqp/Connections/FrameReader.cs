@@ -11,9 +11,6 @@ internal sealed class FrameReader(PipeReader input, AmqpConnection connection)
 
     private const int KeptCapacity = 128;
 
-    /// <summary>An upload makes progress with each of these bytes. Heartbeats or a trickle must not keep its lease.</summary>
-    private const int ProgressBytes = 64 * 1024;
-
     /// <summary>A handshake counts for no tenant's time, so its frames must be few.</summary>
     private const int MaxEarlyHeartbeats = 100;
 
@@ -24,7 +21,7 @@ internal sealed class FrameReader(PipeReader input, AmqpConnection connection)
     private readonly List<AmqpChannel> _used = [];
 
     /// <summary>The channels that other threads have asked this loop to close, each with the reason.</summary>
-    private ImmutableDictionary<ushort, string>? _toClose;
+    private ImmutableDictionary<ushort, AmqpException>? _toClose;
     private volatile int _reads;
     private volatile bool _isWaiting;
     private long _countedBytes;
@@ -34,10 +31,6 @@ internal sealed class FrameReader(PipeReader input, AmqpConnection connection)
 
     /// <summary>The latest upload. No other one can have a lease.</summary>
     private Upload? _latest;
-
-    /// <summary>The bytes that the last read has left, and what has arrived and been waited since the last progress.</summary>
-    private long _restBytes;
-    private (long Bytes, TimeSpan Waited) _sinceProgress;
 
     /// <summary>The open channels. Thread-safe.</summary>
     public IEnumerable<AmqpChannel> Channels => _channels.Select(open => open.Value);
@@ -102,40 +95,28 @@ internal sealed class FrameReader(PipeReader input, AmqpConnection connection)
 
     /// <summary>Wakes the loop to close a channel, for an operator or after a consumer timeout. Thread-safe.</summary>
     /// <returns>False if the channel is not open.</returns>
-    public bool RequestClose(int number, string reason)
+    public bool RequestClose(int number, string reason, bool isRoutine = false)
     {
         if (number is < 0 or > ushort.MaxValue || !_channels.ContainsKey((ushort)number))
         {
             return false;
         }
 
-        ImmutableInterlocked.Update(
-            ref _toClose, asked => (asked ?? ImmutableDictionary<ushort, string>.Empty).SetItem((ushort)number, reason));
+        // Do not use the code connection-forced (320) here: clients would assume that the whole connection is closed.
+        var error = new AmqpException(ReplyCode.PreconditionFailed, reason) { IsRoutine = isRoutine };
+        ImmutableInterlocked.Update(ref _toClose, asked => (asked ?? []).SetItem((ushort)number, error));
         input.CancelPendingRead();
         return true;
     }
 
-    /// <summary>
-    /// Backpressure: waits for the memory of a large frame or body, which stays in the socket meanwhile. The connection must
-    /// have no other upload, because two such connections could wait for each other.
-    /// </summary>
-    /// <exception cref="AmqpException">The connection is evicted, or has waited <see cref="AmqpOptions.PublishMs"/>.</exception>
+    /// <summary>The connection must have no other upload, because two such connections could wait for each other.</summary>
+    /// <inheritdoc cref="Upload.BeginAsync" path="/exception"/>
     public async ValueTask<Upload> BeginUploadAsync(long bytes)
     {
         // Nothing that is collected may wait for this lease, and the lease must not wait for the window.
         await SendCollectedAsync();
-        (_memory.PartialFrameSince, _sinceProgress, _latest) = (0, default, null);
-        long untilMs = connection.Clock.NowMs() + connection.Options.PublishMs;
-        Task lease = _memory.LeaseAsync(bytes, MemoryUse.Uploading);
-        while (!lease.IsCompleted && connection.Clock.NowMs() < untilMs && await connection.Session.WaitUnreadAsync(lease))
-        {
-            // The loop condition does the waiting.
-        }
-
-        // A client that has disconnected gets no lease. Only the bytes that it has sent already are still read.
-        _memory.CancelLease(MemoryUse.Uploading);
-        bool isRefused = _memory.IsEvicted || (_memory.UploadBytes == 0 && connection.Clock.NowMs() >= untilMs);
-        return isRefused ? throw Refusals.Of(_memory) : _latest = new Upload(_memory, _memory.UploadBytes);
+        _latest = null;
+        return _latest = await Upload.BeginAsync(connection, bytes);
     }
 
     /// <inheritdoc cref="Upload.GiveUpLease"/>
@@ -167,87 +148,73 @@ internal sealed class FrameReader(PipeReader input, AmqpConnection connection)
     /// <param name="onRead">Runs after all received frames are handled.</param>
     private async Task ReadAsync(Func<Frame, ValueTask<bool>> handle, Func<Task> onRead)
     {
-        while (true)
+        (bool GoesOn, long Bytes, long PayloadBytes) rest = (true, 0, 0);
+        for (bool isCompleted = false; rest.GoesOn && !isCompleted;)
         {
             _isWaiting = true;
-            ReadResult read = await (_memory.UploadBytes == 0 ? input.ReadAsync() : ReadUploadAsync());
+            ReadResult read = await (_latest is { IsLease: true } ? _latest.ReadAsync(input, rest.Bytes) : input.ReadAsync());
             _isWaiting = false;
             _reads++;
-            ReadOnlySequence<byte> buffer = read.Buffer;
-            (long readBytes, long restBytes, long nextBytes) = (buffer.Length, 0, 0);
-            bool goesOn = true;
-            try
+            (long readBytes, isCompleted) = (read.Buffer.Length, read.IsCompleted);
+            rest = await HandleFramesAsync(read.Buffer, handle);
+            await CountWhileAsync(onRead(), readBytes);
+            if (rest.PayloadBytes > _memory.FixedBytes && _memory.UploadBytes == 0 && _ofFrame is null
+                && connection.Session is not null)
             {
-                while (goesOn && !_memory.IsEvicted && Frame.TryRead(ref buffer, connection.MaxFrameBytes, out Frame frame))
-                {
-                    _memory.PartialFrameSince = 0;
-                    await TimeSlices.YieldAsync();
-                    Task<bool> handled = handle(frame).AsTask();
-                    if (!handled.IsCompleted)
-                    {
-                        // Count the payload twice more: it may have been copied out of the buffer, and again into a request.
-                        Count(readBytes + (2 * frame.Payload.Length));
-                        await (_memory.BlockedSince != 0 ? WaitWithUploadAsync(handled) : Task.CompletedTask);
-                    }
-
-                    goesOn = await handled;
-                    EndFrameUpload();
-                }
-
-                if (goesOn && _memory.IsEvicted)
-                {
-                    buffer = buffer.Slice(buffer.End);
-                    throw Refusals.Of(_memory);
-                }
-
-                (restBytes, nextBytes) = (buffer.Length, goesOn ? Frame.PayloadBytesOf(buffer) : 0);
-            }
-            finally
-            {
-                input.AdvanceTo(buffer.Start, goesOn ? buffer.End : buffer.Start);
+                _ofFrame = await BeginUploadAsync(FrameCopies * rest.PayloadBytes);
             }
 
-            _restBytes = restBytes;
-            Task sent = onRead();
-            if (!sent.IsCompleted)
-            {
-                Count(readBytes);
-                await (_memory.BlockedSince != 0 ? WaitWithUploadAsync(sent) : Task.CompletedTask);
-            }
-
-            await sent;
-            if (nextBytes > _memory.FixedBytes && _memory.UploadBytes == 0 && _ofFrame is null && connection.Session is not null)
-            {
-                _ofFrame = await BeginUploadAsync(FrameCopies * nextBytes);
-            }
-
-            OnPartialFrame(goesOn ? restBytes : 0);
-            if (!goesOn || read.IsCompleted)
-            {
-                return;
-            }
+            OnPartialFrame(rest.Bytes);
         }
     }
 
-    private async ValueTask<ReadResult> ReadUploadAsync()
+    /// <returns>Whether to read on; the received bytes of the incomplete last frame; and the size that it announces.</returns>
+    private async ValueTask<(bool, long, long)> HandleFramesAsync(
+        ReadOnlySequence<byte> buffer, Func<Frame, ValueTask<bool>> handle)
     {
-        Task<ReadResult> reading = input.ReadAsync().AsTask();
-        await WaitWithUploadAsync(reading);
-        ReadResult read = await reading;
-        _sinceProgress.Bytes += read.Buffer.Length - _restBytes;
-        _sinceProgress = _sinceProgress.Bytes < ProgressBytes ? _sinceProgress : default;
-        return read;
-    }
-
-    /// <summary>While an upload waits for its client to send or to read, its lease must give way.</summary>
-    private async Task WaitWithUploadAsync(Task task)
-    {
-        if (_memory.UploadBytes > 0)
+        long readBytes = buffer.Length;
+        bool goesOn = true;
+        try
         {
-            TimeSpan waited = _sinceProgress.Waited;
-            waited += await _memory.WaitForClientAsync(task, MemoryUse.Uploading, waited, stalled: waited);
-            _sinceProgress.Waited = waited;
+            while (goesOn && !_memory.IsEvicted && Frame.TryRead(ref buffer, connection.MaxFrameBytes, out Frame frame))
+            {
+                _memory.PartialFrameSince = 0;
+                await TimeSlices.YieldAsync();
+                Task<bool> handled = handle(frame).AsTask();
+
+                // Count the payload twice more: it may have been copied out of the buffer, and again into a request.
+                await CountWhileAsync(handled, readBytes + (2 * frame.Payload.Length));
+                goesOn = await handled;
+                EndFrameUpload();
+            }
+
+            if (goesOn && _memory.IsEvicted)
+            {
+                buffer = buffer.Slice(buffer.End);
+                throw Refusals.Of(_memory);
+            }
+
+            return goesOn ? (true, buffer.Length, Frame.PayloadBytesOf(buffer)) : (false, 0, 0);
         }
+        finally
+        {
+            input.AdvanceTo(buffer.Start, goesOn ? buffer.End : buffer.Start);
+        }
+    }
+
+    /// <summary>Awaits a step of the reader. If the step has to wait, the received bytes count as memory.</summary>
+    private async ValueTask CountWhileAsync(Task step, long bytes)
+    {
+        if (!step.IsCompleted)
+        {
+            Count(bytes);
+            if (_memory.BlockedSince != 0 && _latest is { IsLease: true })
+            {
+                await _latest.WaitForClientAsync(step);
+            }
+        }
+
+        await step;
     }
 
     private void EndFrameUpload()
@@ -313,11 +280,7 @@ internal sealed class FrameReader(PipeReader input, AmqpConnection connection)
         {
             case AmqpMethod.ConnectionClose or AmqpMethod.ConnectionCloseOk:
                 LastMethod = method;
-                foreach (AmqpChannel channel in Channels)
-                {
-                    await connection.WhenWrittenAsync(channel.LastGet);
-                }
-
+                await connection.WhenLastGetsWrittenAsync();
                 return false;
             case var _ when connection.HasEnded:
                 return true;
@@ -391,22 +354,21 @@ internal sealed class FrameReader(PipeReader input, AmqpConnection connection)
         await connection.Outbox.WhenSpaceAsync();
     }
 
-    private async Task CloseChannelsAsync(ImmutableDictionary<ushort, string> reasons)
+    private async Task CloseChannelsAsync(ImmutableDictionary<ushort, AmqpException> reasons)
     {
-        foreach ((ushort number, string reason) in reasons)
+        foreach ((ushort number, AmqpException reason) in reasons)
         {
             if (!connection.HasEnded && _channels.TryGetValue(number, out AmqpChannel? channel))
             {
-                // Do not use the code connection-forced (320) here: clients would assume that the whole connection is closed.
                 await channel.EndAsync();
-                channel.Close(new AmqpException(ReplyCode.PreconditionFailed, reason), AmqpMethod.None);
+                channel.Close(reason, AmqpMethod.None);
             }
         }
     }
 
     private void OnPartialFrame(long bytes)
     {
-        if (bytes + _memory.UploadBytes > 0 && _memory.PartialFrameSince == 0)
+        if (bytes > 0 && _memory.PartialFrameSince == 0)
         {
             _memory.PartialFrameSince = connection.Clock.GetTimestamp();
         }

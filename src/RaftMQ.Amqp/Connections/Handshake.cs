@@ -42,6 +42,7 @@ internal sealed class Handshake(AmqpConnection connection, FrameReader frames, C
             writer.LongBytes("en_US"u8);
         }));
         BrokerSession login = await LogInAsync(await frames.ReadMethodAsync(AmqpMethod.ConnectionStartOk));
+        connection.Errors.User = login.Caller.Login.User;
         connection.Outbox.Send(FrameWriter.Method(0, AmqpMethod.ConnectionTune, writer =>
         {
             writer.Short((ushort)_options.MaxChannels);
@@ -50,6 +51,7 @@ internal sealed class Handshake(AmqpConnection connection, FrameReader frames, C
         }));
         int maxFrameBytes = Tune(await frames.ReadMethodAsync(AmqpMethod.ConnectionTuneOk));
         connection.Session = await OpenAsync(login, await frames.ReadMethodAsync(AmqpMethod.ConnectionOpen));
+        connection.Errors.VirtualHost = connection.Session.VirtualHost;
 
         // The memory of large frames is counted for a virtual host, so large frames are allowed only after connection.open.
         if (!connection.Memory.TryJoin(new Tenant(connection.Session.VirtualHost.Id)))
@@ -86,7 +88,8 @@ internal sealed class Handshake(AmqpConnection connection, FrameReader frames, C
         {
             // A client without the capability authentication_failure_close expects that the socket just closes.
             string reason = $"Login was refused using authentication mechanism {Mechanism}: {refused.Problem.What}";
-            throw wantsReason ? new AmqpException(ReplyCode.AccessRefused, reason) : new ConnectionAbortedException(reason);
+            throw wantsReason ? new AmqpException(ReplyCode.AccessRefused, reason) { IsRecorded = true }
+                : new ConnectionAbortedException(reason);
         }
     }
 
@@ -95,6 +98,7 @@ internal sealed class Handshake(AmqpConnection connection, FrameReader frames, C
         var reader = new ArgumentReader(arguments);
         FieldTable properties = reader.Table();
         ClientProperties = new FieldTable(properties.Encoded.ToArray());
+        connection.Errors.ClientName = ValueOf(properties, "connection_name") as string;
         Mechanism = reader.ShortText();
         ReadOnlyMemory<byte> response = reader.LongBytes();
         connection.WantsCancels = HasCapability(properties, "consumer_cancel_notify");

@@ -36,12 +36,15 @@ internal sealed class ListedClient(AmqpConnection connection, Handshake handshak
 
     public bool PublishesWithoutConfirms => connection.PublishesWithoutConfirms;
 
+    public (double Published, double Delivered) Rates => connection.Traffic.Rates;
+
     public ChannelDetails? DescribeChannel(int number) => frames.Find(number)?.Describe();
 
     public IEnumerable<ConsumerDetails> ConsumersOf(int channel, uint fromId) =>
         frames.Find(channel)?.DescribeConsumers(fromId) ?? [];
 
-    public void Close(string reason) => connection.Close(new AmqpException(ReplyCode.ConnectionForced, reason));
+    public void Close(string reason) =>
+        connection.Close(new AmqpException(ReplyCode.ConnectionForced, reason) { IsRoutine = true });
 
-    public bool CloseChannel(int number, string reason) => frames.RequestClose(number, reason);
+    public bool CloseChannel(int number, string reason) => frames.RequestClose(number, reason, isRoutine: true);
 }

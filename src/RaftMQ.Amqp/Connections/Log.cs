@@ -16,16 +16,4 @@ internal static partial class Log
         + "node crashes; turn on publisher confirms in the client, for example confirm_publish in Celery or "
         + "confirm_delivery() in pika ({Suppressed} similar lines were left out before this one)")]
     public static partial void WithoutConfirms(ILogger logger, EndPoint remote, string user, int suppressed);
-
-    [LoggerMessage(
-        LogLevel.Warning,
-        "the AMQP client at {Remote} (user {User}) was disconnected, because {Shortage}; let the client read and acknowledge "
-        + "earlier, or give the node more memory")]
-    public static partial void Evicted(ILogger logger, EndPoint? remote, string? user, string shortage);
-
-    [LoggerMessage(
-        LogLevel.Warning,
-        "closed a connection from {Remote}, which began with a PROXY header; if that is your load balancer, add its address to "
-        + "proxyProtocol.amqpFrom ({Suppressed} similar lines were left out before this one)")]
-    public static partial void UnlistedBalancer(ILogger logger, EndPoint? remote, int suppressed);
 }

@@ -1,9 +1,68 @@
 namespace RaftMQ.Amqp.Connections;
 
-/// <summary>The memory of one large frame or body. It begins as a lease. Only the reader of the connection uses it.</summary>
+/// <summary>
+/// The memory of one large frame or body. It begins as a lease, which must give way if the client stalls. Only the reader of the
+/// connection uses it.
+/// </summary>
 internal sealed class Upload(ByteBudget.Holder memory, long bytes)
 {
+    /// <summary>An upload makes progress with each of these bytes. A trickle must not keep its lease.</summary>
+    private const int ProgressBytes = 64 * 1024;
+
     private MemoryUse _use = MemoryUse.Uploading;
+
+    /// <summary>The bytes of the body in complete frames. Heartbeats and frames of other channels do not count.</summary>
+    private long _bodyBytes;
+    private long _bytesAtProgress;
+
+    /// <summary>How long the node has waited for the client since the last progress.</summary>
+    private TimeSpan _stalled;
+
+    public bool IsLease => _use == MemoryUse.Uploading && bytes > 0;
+
+    /// <summary>Backpressure: waits for the memory. The frame or body stays in the socket meanwhile.</summary>
+    /// <exception cref="AmqpException">The connection is evicted, or has waited <see cref="AmqpOptions.PublishMs"/>.</exception>
+    public static async ValueTask<Upload> BeginAsync(AmqpConnection connection, long bytes)
+    {
+        ByteBudget.Holder memory = connection.Memory;
+        memory.PartialFrameSince = 0;
+        long untilMs = connection.Clock.NowMs() + connection.Options.PublishMs;
+        Task lease = memory.LeaseAsync(bytes, MemoryUse.Uploading);
+        while (!lease.IsCompleted && connection.Clock.NowMs() < untilMs && await connection.Session.WaitUnreadAsync(lease))
+        {
+            // The loop condition does the waiting.
+        }
+
+        // A client that has disconnected gets no lease. Only the bytes that it has sent already are still read.
+        memory.CancelLease(MemoryUse.Uploading);
+        bool isRefused = memory.IsEvicted || (memory.UploadBytes == 0 && connection.Clock.NowMs() >= untilMs);
+        return isRefused ? throw Refusals.Of(memory) : new Upload(memory, memory.UploadBytes);
+    }
+
+    public void OnBodyFrame(int frameBytes) => _bodyBytes += frameBytes;
+
+    /// <summary>Waits for more input.</summary>
+    /// <param name="partialBytes">The incomplete frame that the last read has left. It counts only until it is complete.</param>
+    public async ValueTask<ReadResult> ReadAsync(PipeReader input, long partialBytes)
+    {
+        if (_bodyBytes + partialBytes >= _bytesAtProgress + ProgressBytes)
+        {
+            (_bytesAtProgress, _stalled) = (_bodyBytes + partialBytes, TimeSpan.Zero);
+        }
+
+        Task<ReadResult> reading = input.ReadAsync().AsTask();
+        await WaitForClientAsync(reading);
+        return await reading;
+    }
+
+    /// <summary>Waits until the client sends or reads. The budget evicts a stalled client if others need its memory.</summary>
+    public async Task WaitForClientAsync(Task client)
+    {
+        TimeProvider clock = memory.Budget.Clock;
+        memory.PartialFrameSince = clock.GetTimestamp() - (long)(_stalled.TotalSeconds * clock.TimestampFrequency);
+        _stalled += await memory.WaitForClientAsync(client, MemoryUse.Uploading, waited: _stalled, _stalled);
+        memory.PartialFrameSince = 0;
+    }
 
     /// <summary>
     /// Turns the lease into a reservation, if the share allows. A paused reader must not keep the next upload waiting: a worker's

@@ -9,6 +9,12 @@ internal sealed class AmqpException(ReplyCode code, string message) : Exception(
     /// <summary>The method that caused the error, if any.</summary>
     public AmqpMethod Method { get; set; }
 
+    /// <summary>Whether the error needs nobody's attention: a client has probed for a queue, or an operator has acted.</summary>
+    public bool IsRoutine { get; init; }
+
+    /// <summary>Whether the broker has recorded the error already, as a refused login.</summary>
+    public bool IsRecorded { get; init; }
+
     public bool ClosesConnection =>
         code is ReplyCode.ConnectionForced or ReplyCode.InvalidPath or >= ReplyCode.FrameError;
 

@@ -59,6 +59,9 @@ public interface IListedClient
     /// <summary>Whether the client has published with neither a confirm nor a transaction.</summary>
     bool PublishesWithoutConfirms { get; }
 
+    /// <summary>The messages per second, in the last 5 to 10 seconds.</summary>
+    (double Published, double Delivered) Rates { get; }
+
     /// <summary>Describes a channel, with an empty list of consumers; null if the channel does not exist.</summary>
     ChannelDetails? DescribeChannel(int number);
 

@@ -133,7 +133,6 @@ public sealed class Caller
         };
         if (problem is not null)
         {
-            _access.Audit.RecordRefusal(Login.User, Address, problem);
             throw new ProblemException(problem);
         }
     }

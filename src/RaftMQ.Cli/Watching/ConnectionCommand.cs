@@ -5,9 +5,10 @@ internal static class ConnectionCommand
     private const int MaxListed = ConnectionList.MaxListed;
 
     public static Command Build() => new CommandWithExample(
-        "connection", "List and close the AMQP connections of all nodes.", "raftmq connection list --search billing")
+        "connection", "List and close the AMQP connections of all nodes, and show the errors of clients.",
+        "raftmq connection list --search billing\nraftmq connection errors")
     {
-        List(), Close(),
+        List(), Errors(), Close(),
     };
 
     private static Command List()
@@ -37,6 +38,48 @@ internal static class ConnectionCommand
                     $"these are the first of {total:N0}; find the others with --search");
             }
         });
+    }
+
+    private static Command Errors()
+    {
+        var search = new Option<string>("--search")
+        {
+            Description = "Show only those with this text in reason, code, user, virtual host or client.",
+            HelpName = "TEXT",
+        };
+        var command = new CommandWithExample(
+            "errors", "Show the closed channels and connections, and the refused logins, of the last hour.",
+            "raftmq connection errors --search 406") { search };
+        return command.RunsOnCluster(async call =>
+        {
+            ApiReply<ClientErrorList> reply = await call.Api.ListClientErrorsAsync(call.Get(search) ?? "", call.Cancellation);
+            IReadOnlyList<ClientErrorReport> errors = reply.Value.Errors;
+            call.Print(reply, errors.Count == 0 ? "no client errors in the last hour" : string.Join('\n', errors.Select(TextOf)));
+            foreach (uint node in reply.Value.Unreachable)
+            {
+                await CommandConsole.Error.WriteLineAsync($"node {node} does not respond, so its errors are missing");
+            }
+
+            if (reply.Value.Truncated)
+            {
+                await CommandConsole.Error.WriteLineAsync("there are more errors; find them with --search");
+            }
+        });
+    }
+
+    /// <summary>Two lines, because a table would cut the text.</summary>
+    private static string TextOf(ClientErrorReport error)
+    {
+        string?[] facts =
+        [
+            $"{error.Kind.Replace('-', ' ')} {Plural.Of(error.Count, "time")}{(error.Routine ? " (routine)" : "")}",
+            error.User is null ? null : $"user {error.User}",
+            error.Vhost is null ? null : $"vhost {error.Vhost}",
+            $"last at {DateTimeOffset.FromUnixTimeMilliseconds(error.LastMs):HH':'mm':'ss} UTC",
+            $"client {error.ClientName} {error.Address}".Replace("  ", " ", StringComparison.Ordinal),
+        ];
+        string reason = $"{error.Code} {error.Text}".TrimStart();
+        return $"{Table.Printable(reason)}\n  {Table.Printable(string.Join(", ", facts.OfType<string>()))}";
     }
 
     private static Command Close()

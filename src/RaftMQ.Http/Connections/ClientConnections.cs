@@ -1,21 +1,16 @@
-using System.Net;
-using Microsoft.Extensions.Logging;
-using Microsoft.Extensions.Logging.Abstractions;
-
 namespace RaftMQ.Http.Connections;
 
 /// <summary>
 /// Passes the connections of clients through a <see cref="ConnectionGate"/>. A connection over the limit gets an error response
 /// to its first request, and is closed. Only a few such connections may wait for their first request at the same time.
 /// </summary>
-public sealed partial class ClientConnections(HttpOptions options, ByteBudget memory)
+public sealed class ClientConnections(HttpOptions options, ByteBudget memory)
 {
     private readonly CancellationTokenSource _draining = new();
-    private readonly RateLimit _warnings = new();
     private readonly ConnectionGate _refused = new() { MaxHandshakes = () => HttpLimits.MaxRefusedConnections };
     private readonly ConnectionGate _gate = GateFor(options.MaxConnections);
 
-    public ILogger Logger { get; init; } = NullLogger.Instance;
+    public ClientErrors? Errors { get; init; }
 
     public HttpOptions Options => options;
 
@@ -126,20 +121,10 @@ public sealed partial class ClientConnections(HttpOptions options, ByteBudget me
         return !(reader.TryAdvanceTo((byte)' ') && reader.IsNext("/v1/"u8));
     }
 
-    [LoggerMessage(
-        Level = LogLevel.Warning, EventName = "HttpClientEvicted",
-        Message = "the HTTP client at {Remote} was disconnected, because {Reason} "
-            + "({Suppressed} similar lines were left out before this one)")]
-    private static partial void LogEvicted(ILogger logger, EndPoint? remote, string reason, int suppressed);
-
-    /// <summary>HTTP cannot give a reason in the middle of a request or a response, so only the log has it.</summary>
+    /// <summary>HTTP cannot give a reason in the middle of a request or a response, so the client does not learn it.</summary>
     private void Evict(ConnectionContext connection, string reason)
     {
-        if (_warnings.TryTake(out int suppressed))
-        {
-            LogEvicted(Logger, connection.RemoteEndPoint, reason, suppressed);
-        }
-
+        Errors?.Record(new(ClientErrorReport.ConnectionClosed, "http", reason, Address: $"{connection.RemoteEndPoint}"));
         connection.Abort(new ConnectionAbortedException(reason));
     }
 

@@ -9,6 +9,7 @@ internal static class ConnectionEndpoints
     {
         RouteGroupBuilder api = routes.MapFeature("Cluster");
         api.MapGet("/v1/connections", ListConnectionsAsync).AndHead().Requires(Requirement.Monitor);
+        api.MapGet("/v1/client-errors", ListClientErrorsAsync).AndHead().Requires(Requirement.User);
         api.MapDelete("/v1/connections/{connection}", CloseConnectionAsync).Requires(Requirement.Operator);
         api.MapDelete("/v1/connections/{connection}/channels/{channel}", CloseChannelAsync).Requires(Requirement.Operator);
     }
@@ -28,6 +29,11 @@ internal static class ConnectionEndpoints
         return TypedResults.Ok(new ConnectionList(
             [.. found.Connections.Skip(offset).Take(limit).Select(each => each.ToReport())], found.Total, found.Unreachable));
     }
+
+    /// <summary>List the closed channels and connections, and the refused logins, of the last hour.</summary>
+    /// <param name="search">List only errors with this text in their text, code, user, vhost, address or clientName.</param>
+    internal static async Task<Ok<ClientErrorList>> ListClientErrorsAsync(MonitorSession monitor, string? search = null) =>
+        TypedResults.Ok(await monitor.Clients.ListErrorsAsync(search));
 
     /// <summary>Close an AMQP connection with its channels and consumers.</summary>
     /// <param name="connection">The id or the session of the connection.</param>

@@ -73,8 +73,7 @@ internal static class AccessMiddleware
         }
         catch (ProblemException refused)
         {
-            var client = new Credentials(context.Connection.RemoteIpAddress);
-            context.Service().Access.Audit.RecordRefusal(null, client.Address, refused.Problem);
+            context.Service().Access.ClientErrors.Record(ApiRequest.Of(context).DescribeRefusedLogin(default, refused.Problem));
             throw;
         }
     }

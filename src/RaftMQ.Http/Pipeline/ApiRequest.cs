@@ -44,6 +44,36 @@ internal sealed class ApiRequest : IClientConnection
     public (string Action, string Target) DescribeRequest() =>
         (_context.Request.Method, _context.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget.Split('?')[0]);
 
+    /// <summary>
+    /// A request without credentials is routine, because many clients send them only after a 401. So is the expired token of a
+    /// console.
+    /// </summary>
+    public ClientErrorReport DescribeRefusedLogin(in Credentials shown, Problem problem) =>
+        Describe(ClientErrorReport.LoginRefused, problem) with
+        {
+            Routine = shown is { User: null, Certificate: null }
+                && (_context.Request.Headers.Authorization.Count == 0 || IsReadOfConsole()),
+        };
+
+    /// <summary>Records that a client has logged in, but lacks a permission.</summary>
+    public void RecordIfDenied(Problem problem)
+    {
+        if (problem.IsAccessDenied && Session is { Caller: var caller, VirtualHost: var host })
+        {
+            // The console reads all parts of a page, also those that its user may not see.
+            Service.Access.ClientErrors.Record(
+                Describe(ClientErrorReport.RequestRefused, problem) with { User = caller.Login.User, Routine = IsReadOfConsole() },
+                caller.MayUse(host.Id) ? host : null);
+        }
+    }
+
+    private bool IsReadOfConsole() => HttpMethods.IsGet(_context.Request.Method)
+        && _context.Request.Headers.Referer.ToString().TrimEnd('/').EndsWith(ConsolePages.Path, StringComparison.Ordinal);
+
+    private ClientErrorReport Describe(string kind, Problem problem) => new(
+        kind, Protocol, $"{problem.Reason.Token}: {problem.What}", problem.Reason.Status,
+        Address: $"{new Credentials(_context.Connection.RemoteIpAddress).Address}");
+
     private Task AddHeadersAsync()
     {
         IHeaderDictionary headers = _context.Response.Headers;

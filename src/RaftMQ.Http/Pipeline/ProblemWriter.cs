@@ -39,6 +39,7 @@ internal static class ProblemWriter
     public static void SetReason(HttpResponse response, Problem problem)
     {
         RefusalCounters.RecordHttp(problem.Reason);
+        response.HttpContext.Features.Get<ApiRequest>()?.RecordIfDenied(problem);
         response.Headers[HeaderNames.Reason] = problem.Reason.Token;
         response.Headers[HeaderNames.Leader] = problem.LeaderAddress;
         if (problem.Reason == Reason.NotAuthenticated)

@@ -69,9 +69,17 @@ public sealed record ConnectionDetails(
 
     public bool WithoutConfirms { get; init; }
 
+    public double PublishRate { get; init; }
+
+    public double DeliveryRate { get; init; }
+
+    /// <summary>The first queues that it consumes from. Only for <see cref="ClientDepth.Summaries"/>.</summary>
+    public string[] Queues { get; init; } = [];
+
     public ConnectionReport ToReport() => new(
         RemoteClients.IdOf(Node, Session, ConnectedMs), $"{Node}-{Session}", Node, Name, ClientName, Product, User, VirtualHost,
-        IsEncrypted, ConnectedMs, ChannelCount, FirstChannels, Consumers, Unsettled, WithoutConfirms);
+        IsEncrypted, ConnectedMs, ChannelCount, FirstChannels, Consumers, Unsettled, WithoutConfirms, PublishRate, DeliveryRate,
+        Queues);
 }
 
 /// <summary>The numbers of AMQP connections and channels, on one node or on several.</summary>

@@ -23,6 +23,13 @@ public sealed class ClientsSession
         return await AskNodesAsync(all => all.ListAsync(query));
     }
 
+    /// <inheritdoc cref="ClusterErrors.ListAsync"/>
+    public async Task<ClientErrorList> ListErrorsAsync(string? search)
+    {
+        await _session.Connection.ReserveResponseAsync();
+        return await AskNodesAsync(all => all.ListErrorsAsync(Caller, search));
+    }
+
     /// <summary>The AMQP consumers of a virtual host on all nodes; null means all visible virtual hosts.</summary>
     public async Task<ClientList> ListConsumerDetailsAsync(uint? virtualHost)
     {

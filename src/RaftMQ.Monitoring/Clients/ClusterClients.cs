@@ -17,6 +17,8 @@ internal sealed class ClusterClients(MessageBroker broker, NodeClients own)
     private readonly PeerRpc.Method<uint[], ClientTotals> _totals = broker.Peers.Define<uint[], ClientTotals>(
         "totals", MonitoringJson.Default, hosts => Task.FromResult<ClientTotals?>(own.Count(hosts)));
 
+    private readonly ClusterErrors _errors = new(broker);
+
     /// <summary>Limits the concurrent requests, because their replies share the links between the nodes with the log.</summary>
     private readonly FairSemaphore _turns = new(permits: 32, permitsOfUser: 16);
 
@@ -64,6 +66,9 @@ internal sealed class ClusterClients(MessageBroker broker, NodeClients own)
             return new(found, [Silent(node)]) { Total = found.Count, Unreachable = [node] };
         }
     }
+
+    /// <inheritdoc cref="ClusterErrors.ListAsync"/>
+    public Task<ClientErrorList> ListErrorsAsync(Caller caller, string? search) => _errors.ListAsync(caller, search, _timeout);
 
     /// <summary>Adds up the connections and channels of some virtual hosts on all nodes that respond.</summary>
     public async Task<(ClientTotals Totals, string[] Warnings)> CountAsync(uint[] virtualHosts)

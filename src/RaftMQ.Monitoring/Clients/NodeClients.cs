@@ -8,6 +8,7 @@ internal sealed class NodeClients(IQueueService queues, ClientDirectory clients,
 
     // Clients choose the number of channels and the names, and a page must fit into one peer message.
     private const int MaxFirstChannels = 100;
+    private const int MaxQueues = 10;
     private const int MaxCharacters = 200;
 
     // The sizes of the records without the texts and tables that a client chooses.
@@ -120,6 +121,7 @@ internal sealed class NodeClients(IQueueService queues, ClientDirectory clients,
             {
                 _connections.Add(connection);
                 _bytes += ConnectionBytes + (6 * connection.FirstChannels.Length)
+                    + (2 * connection.Queues.Sum(queue => queue.Length))
                     + (2 * (connection.Properties.Length + $"{connection.ClientName}{connection.Product}".Length));
             }
 
@@ -199,6 +201,10 @@ internal sealed class NodeClients(IQueueService queues, ClientDirectory clients,
             Product = PropertyOf(client, "product"u8),
             FirstChannels = query.Depth == ClientDepth.Summaries ? [.. client.Channels.Take(MaxFirstChannels)] : [],
             WithoutConfirms = client.PublishesWithoutConfirms,
+            PublishRate = client.Rates.Published,
+            DeliveryRate = client.Rates.Delivered,
+            Queues = query.Depth != ClientDepth.Summaries ? [] : [.. client.Channels
+                .SelectMany(channel => client.ConsumersOf(channel, 0)).Select(each => each.Queue).Distinct().Take(MaxQueues)],
         };
     }
 }

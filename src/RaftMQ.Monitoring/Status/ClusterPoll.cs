@@ -37,6 +37,8 @@ internal sealed record FactsRequest;
 [JsonSerializable(typeof(NodeFacts))]
 [JsonSerializable(typeof(ClientPageRequest))]
 [JsonSerializable(typeof(ClientPage))]
+[JsonSerializable(typeof(ErrorRequest))]
+[JsonSerializable(typeof(ErrorPage))]
 [JsonSerializable(typeof(uint[]))]
 [JsonSerializable(typeof(ClientTotals))]
 [JsonSourceGenerationOptions(

@@ -57,7 +57,7 @@ internal sealed partial class NodeHost : IAsyncDisposable
             Threads = Node.Threads,
             MaxOpenFiles = OpenFileLimit.OfProcess(),
         };
-        _connections = new ClientConnections(plan.Http, Broker.Memory) { Logger = _logger };
+        _connections = new ClientConnections(plan.Http, Broker.Memory) { Errors = Broker.ClientErrors };
         Http = new HttpService(Broker, Monitor, _connections);
         Amqp = new AmqpHandler(
             Broker,
@@ -174,7 +174,7 @@ internal sealed partial class NodeHost : IAsyncDisposable
             VerifyOpenId = _plan.OpenId.Issuer is null
                 ? _plan.Access.VerifyOpenId : OpenIdProvider.VerifierOf(_plan.OpenId, _logger),
         };
-        return new MessageBroker(_plan.WrapNode(Node), _plan.Node, access, _logs.CreateLogger(AuditLog.Category))
+        return new MessageBroker(_plan.WrapNode(Node), _plan.Node, access, _logs)
         {
             Setup = _startup.Setup,
             Version = ProgramVersion.Number,

@@ -40,5 +40,8 @@ internal sealed class RawConnection(TestCluster cluster) : IDisposable
     /// <summary>Ends when the server has closed the socket.</summary>
     public Task WhenClosedAsync() => Assert.ThrowsAnyAsync<IOException>(() => ReadAsync().WaitAsync(TestCluster.Patience));
 
+    /// <summary>Ends the connection with a TCP reset.</summary>
+    public void Reset() => _client.Client.Close(timeout: 0);
+
     public void Dispose() => _client.Dispose();
 }

@@ -44,6 +44,8 @@ public sealed class TestCluster : IAsyncDisposable, ILoggerFactory
 
     public RecordedLog Audit { get; } = new();
 
+    public RecordedLog ClientErrors { get; } = new();
+
     /// <summary>Runs around each HTTP request, to disturb it.</summary>
     public Func<HttpContext, RequestDelegate, Task> Intercept { get; set; } = (context, next) => next(context);
 
@@ -162,6 +164,7 @@ public sealed class TestCluster : IAsyncDisposable, ILoggerFactory
     ILogger ILoggerFactory.CreateLogger(string categoryName) => categoryName.Split('.')[^1] switch
     {
         "Audit" => Audit,
+        "Clients" => ClientErrors,
         "Amqp" => Logs,
         _ => new Errors(Logs),
     };

@@ -398,6 +398,104 @@ public sealed class ClosingTests
         (Queue().Counters.Published, Queue().Counters.Accepted).ShouldBe((1, 0));
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_close_does_not_overtake_an_acknowledgement_whose_first_attempt_fails_late(bool isOfChannel)
+    {
+        await using TestCluster cluster = await TestCluster.StartAsync();
+        using RawConnection client = await ReceiveAsync(cluster, messages: 1);
+        var pause = new TaskCompletionSource();
+        cluster.Node.Pause = pause.Task;
+        var frames = new FrameWriter();
+        frames.Add(1, AmqpMethod.BasicAck, 1UL, (byte)0);
+        await client.SendAsync(frames.Written);
+        await TestCluster.EventuallyAsync(() => cluster.Node.Settles == 1);
+
+        cluster.Node.Pause = Task.CompletedTask;
+        frames.Clear();
+        (ushort channel, AmqpMethod close) =
+            isOfChannel ? ((ushort)1, AmqpMethod.ChannelClose) : (default, AmqpMethod.ConnectionClose);
+        frames.Add(channel, close, (ushort)200, "", 0u);
+        await client.SendAsync(frames.Written);
+        await using (IConnection other = await cluster.ConnectAsync())
+        {
+            // Meanwhile the node has had time to execute the close.
+            await (await other.CreateChannelAsync()).QueueDeclareAsync("b", true, false, false);
+            cluster.Node.IsRefusing = true;
+            pause.SetResult();
+            await TestCluster.EventuallyAsync(() => cluster.Node.Refused > 0);
+            cluster.Node.IsRefusing = false;
+        }
+
+        await TestCluster.EventuallyAsync(() => cluster.QueuesOf(1).Status.MessageCount == 0);
+    }
+
+    [Fact]
+    public async Task Repeated_settlements_keep_their_order_and_the_end_of_the_session_comes_last()
+    {
+        await using TestCluster cluster = await TestCluster.StartAsync();
+        using RawConnection client = await ReceiveAsync(cluster, messages: 3);
+        cluster.Node.IsRefusing = true;
+        var frames = new FrameWriter();
+        frames.Add(1, AmqpMethod.BasicAck, 1UL, (byte)0);
+        frames.Add(1, AmqpMethod.BasicReject, 2UL, (byte)0);
+        frames.Add(1, AmqpMethod.BasicAck, 3UL, (byte)0);
+        frames.Add(0, AmqpMethod.ConnectionClose, (ushort)200, "", 0u);
+        await client.SendAsync(frames.Written);
+        await client.ReadAsync(AmqpMethod.ConnectionCloseOk);
+
+        cluster.Node.IsRefusing = false;
+
+        await TestCluster.EventuallyAsync(() => cluster.Node.Submitted.Contains(OperationKind.EndSession));
+        cluster.Node.Submitted.Last().ShouldBe(OperationKind.EndSession);
+        await TestCluster.EventuallyAsync(() => cluster.QueuesOf(1).Status.MessageCount == 0);
+    }
+
+    [Fact]
+    public async Task A_close_waits_only_for_a_limited_time_for_the_reply_to_a_get()
+    {
+        await using TestCluster cluster = await TestCluster.StartAsync();
+        var load = new TaskCompletionSource();
+        cluster.Node.BeforeLoad = () => load.Task;
+        using var client = new RawConnection(cluster);
+        FrameWriter frames = RawClient.WithChannel();
+        frames.Add(1, AmqpMethod.QueueDeclare, (ushort)0, "a", (byte)0, default(FieldTable));
+        frames.Add(1, AmqpMethod.BasicPublish, (ushort)0, "", "a", (byte)0);
+        frames.Content(1, default, "one"u8, 131_072);
+        frames.Add(1, AmqpMethod.BasicGet, (ushort)0, "a", (byte)1);
+        frames.Add(0, AmqpMethod.ConnectionClose, (ushort)200, "", 0u);
+        await client.SendAsync(frames.Written);
+        await TestCluster.EventuallyAsync(() => cluster.Node.Submitted.Contains(OperationKind.Receive));
+
+        await cluster.Clock.AdvanceUntilAsync(client.WhenClosedAsync(), TimeSpan.FromSeconds(1));
+
+        await TestCluster.EventuallyAsync(() => cluster.Node.Submitted.Contains(OperationKind.EndSession));
+        load.SetResult();
+    }
+
+    /// <summary>Returns a client whose consumer has received some messages.</summary>
+    private static async Task<RawConnection> ReceiveAsync(TestCluster cluster, int messages)
+    {
+        var client = new RawConnection(cluster);
+        FrameWriter frames = RawClient.WithChannel();
+        frames.Add(1, AmqpMethod.QueueDeclare, (ushort)0, "a", (byte)2, default(FieldTable));
+        frames.Add(1, AmqpMethod.BasicConsume, (ushort)0, "a", "tag", (byte)0, default(FieldTable));
+        for (int i = 0; i < messages; i++)
+        {
+            frames.Add(1, AmqpMethod.BasicPublish, (ushort)0, "", "a", (byte)0);
+            frames.Content(1, default, "one"u8, 131_072);
+        }
+
+        await client.SendAsync(frames.Written);
+        for (int i = 0; i < messages; i++)
+        {
+            await client.ReadAsync(AmqpMethod.BasicDeliver);
+        }
+
+        return client;
+    }
+
     private static void Publish(FrameWriter frames)
     {
         for (int i = 0; i < Messages; i++)

@@ -149,6 +149,30 @@ public sealed class ConnectionMemoryTests
     }
 
     [Fact]
+    public async Task Heartbeats_do_not_keep_the_lease_of_an_upload()
+    {
+        await using TestCluster cluster = await StartAsync(frameBytes: 8_192);
+        using var idle = new RawConnection(cluster);
+        FrameWriter frames = RawClient.WithChannel();
+        frames.Add(1, AmqpMethod.BasicPublish, (ushort)0, "", "a", (byte)0);
+        frames.ContentHeader(1, [0, 0], 300_000);
+        await idle.SendAsync(frames.Written);
+        await TestCluster.EventuallyAsync(() => cluster.MemoryBytes > 300_000);
+        await using IConnection connection = await cluster.ConnectAsync();
+        IChannel channel = await connection.CreateChannelAsync(new CreateChannelOptions(true, true));
+        byte[] heartbeat = [(byte)FrameType.Heartbeat, 0, 0, 0, 0, 0, 0, Frame.End];
+        byte[] heartbeats = [.. Enumerable.Repeat(heartbeat, 10_000).SelectMany(bytes => bytes)];
+
+        Task published = channel.BasicPublishAsync("", "a", new byte[300_000]).AsTask();
+        await cluster.Clock.AdvanceUntilAsync(
+            () => cluster.ClientErrors.Lines.Count > 0 || !idle.SendAsync(heartbeats).AsTask().Wait(TestCluster.Patience),
+            TimeSpan.FromMilliseconds(500));
+
+        cluster.ClientErrors.Lines[0].ShouldContain("506 RESOURCE_ERROR");
+        await cluster.Clock.AdvanceUntilAsync(published, TimeSpan.FromMilliseconds(100));
+    }
+
+    [Fact]
     public async Task A_reader_that_is_paused_gives_up_the_lease_of_its_upload()
     {
         await using TestCluster cluster = await TestCluster.StartAsync();

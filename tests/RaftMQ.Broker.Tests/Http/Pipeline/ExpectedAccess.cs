@@ -27,6 +27,7 @@ internal static class ExpectedAccess
             GET /status
             GET /v1/whoami
             GET /v1/overview
+            GET /v1/client-errors
             GET /v1/events
             GET /v1/vhosts
             POST /v1/login

@@ -16,7 +16,7 @@ public sealed class BrowserLoginTests
         (await node.With(token).Get("/v1/users")).Status.ShouldBe(403);
         node.Clock.AdvanceTo(TimeSpan.FromHours(12.1));
         (await StatusAsync(node, token)).ShouldBe(401);
-        string.Concat(node.Audit).ShouldNotContain(token[^20..]);
+        string.Concat([.. node.Audit, .. node.Http.Cluster.ClientErrors.Lines]).ShouldNotContain(token[^20..]);
     }
 
     [Fact]

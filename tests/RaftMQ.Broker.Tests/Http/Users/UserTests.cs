@@ -105,7 +105,6 @@ public sealed class UserTests : IAsyncLifetime
         await _node.As("a password\nas the name").Get("/v1/users");
 
         const string Change = "audit: admin from 127.0.0.1 (password):";
-        const string Wrong = "is refused: not-authenticated: the user or the password is wrong (0 earlier refusals not logged)";
         _node.Audit.ShouldBe(
         [
             "audit: raftmq-node from 127.0.0.1 (admin.hash): set-user admin, role admin, new password; vhost \"\"; done",
@@ -114,9 +113,15 @@ public sealed class UserTests : IAsyncLifetime
             $"{Change} create-virtual-host test; vhost \"\"; done",
             $"{Change} declare-queue jobs; vhost \"test\"; done",
             $"{Change} DELETE /v1/cluster/members/2; vhost \"\"; done",
-            "audit: shop from 127.0.0.1 is refused: not-permitted: \"shop\" needs the role admin (0 earlier refusals not logged)",
-            $"audit: shop from 127.0.0.1 {Wrong}",
-            $"audit: (unknown) from 127.0.0.1 {Wrong}",
+        ]);
+        const string Client = "for the http client 127.0.0.1 \"\"";
+        const string End = "(0 similar lines were left out before this one)";
+        const string Wrong = $"401 not-authenticated: the user or the password is wrong {End}";
+        _node.Http.Cluster.ClientErrors.Lines.ShouldBe(
+        [
+            $"Warning: request-refused {Client} (user shop, vhost -): 403 not-permitted: \"shop\" needs the role admin {End}",
+            $"Warning: login-refused {Client} (user shop, vhost -): {Wrong}",
+            $"Warning: login-refused {Client} (user -, vhost -): {Wrong}",
         ]);
     }
 
@@ -164,10 +169,10 @@ public sealed class UserTests : IAsyncLifetime
             await _node.With(null).Get("/v1/users");
         }
 
-        _node.Audit.Count.ShouldBe(20);
-        _node.Clock.AdvanceTo(TimeSpan.FromSeconds(1));
-        await _node.With(null).Get("/v1/users");
-        _node.Audit[^1].ShouldEndWith("(30 earlier refusals not logged)");
+        RecordedLog log = _node.Http.Cluster.ClientErrors;
+        log.Lines.ShouldHaveSingleItem().ShouldStartWith("Information: login-refused");
+        _node.Clock.AdvanceTo(TimeSpan.FromSeconds(10));
+        await log.UntilLine("(48 similar lines were left out");
     }
 
     [CiFact]

@@ -1,9 +1,10 @@
 import { ActionButton } from '../components/action.js';
+import { ClientErrors } from '../components/client-errors.js';
 import { Badge, Card, Count, Empty, Facts, Heading, Loaded } from '../components/parts.js';
 import { Pager, Search, Table, useListParameters } from '../components/table.js';
 import { api } from '../lib/api.js';
 import { raftmq } from '../lib/command.js';
-import { count, number, time } from '../lib/format.js';
+import { count, number, rate, time } from '../lib/format.js';
 import { hasRole } from '../lib/login.js';
 import { html } from '../lib/preact.js';
 import { useResource } from '../lib/resource.js';
@@ -13,12 +14,21 @@ import { defineAction } from '../lib/submission.js';
 // The route does not page further.
 const MAX_LISTED = 1_000;
 const MAX_CHANNELS = 4;
+const MAX_QUEUES = 3;
 
 /** @param {Api.ConnectionReport} connection */
 const nameOf = ({ clientName, product, id }) => clientName || product || id;
 
 /** @param {number[]} channels */
 const listOf = channels => channels.slice(0, MAX_CHANNELS).join(', ') + (channels.length > MAX_CHANNELS ? ', …' : '');
+
+/** @param {Pick<Api.ConnectionReport, 'queues' | 'vhost'>} connection */
+const queuesOf = ({ queues = [], vhost }, max = Infinity) => queues.length > 0 && html`
+    ${queues.slice(0, max).map((queue, index) =>
+        html`${index > 0 && ', '}<a href=${link('queues', queue, { vhost })}>${queue}</a>`)}${queues.length > max && ', …'}`;
+
+/** @param {number} value @param {string} what */
+const rateOf = (value, what) => html`<p class=${value ? '' : 'faint'}>${rate(value)} ${what}</p>`;
 
 /** @type {Column<Api.ConnectionReport>[]} */
 const COLUMNS = [
@@ -27,17 +37,20 @@ const COLUMNS = [
         cell: each => html`
             <a href=${link('connections', each.id)}>${nameOf(each)}</a> ${each.tls && html`<${Badge} tone="good">TLS<//>`}
             ${each.withoutConfirms && html`<${Badge} tone="warning">without confirms<//>`}
-            <p class="hint">${each.name.split(' -> ')[0]}, since ${time(each.connectedMs)}</p>`,
+            <p class="hint">${each.name.split(' -> ')[0]} to node ${each.node}</p>
+            <p class="hint">${count(each.channelCount, 'channel')}, since ${time(each.connectedMs)}</p>`,
     },
     { title: 'User', cell: ({ user, vhost }) => html`${user}<p class="hint">in ${vhost}</p>` },
-    { title: 'Session', cell: ({ session, node }) => html`${session ?? 'none'}<p class="hint">node ${node}</p>` },
     {
-        title: 'Channels',
-        cell: ({ channels, channelCount }) =>
-            html`${number(channelCount)}${channels.length > 0 && html`<p class="hint">no. ${listOf(channels)}</p>`}`,
+        title: 'Consumers',
+        cell: each => html`<${Count} value=${each.consumers} /><p class="hint">${queuesOf(each, MAX_QUEUES)}</p>`,
     },
-    { title: 'Consumers', isNumber: true, cell: ({ consumers }) => html`<${Count} value=${consumers} />` },
-    { title: 'Held', isNumber: true, cell: ({ held }) => html`<${Count} value=${held} />` },
+    { title: 'Unacked', isNumber: true, cell: ({ held }) => html`<${Count} value=${held} />` },
+    {
+        title: 'Per second',
+        isNumber: true,
+        cell: each => html`${rateOf(each.publishRate, 'published')}${rateOf(each.deliveryRate, 'delivered')}`,
+    },
 ];
 
 /** @param {Api.ConnectionReport} connection */
@@ -46,7 +59,7 @@ const close = connection => defineAction({
     verb: 'Close connection',
     loss: `Its session ends, with ${count(connection.channelCount, 'channel')} and `
         + `${count(connection.consumers, 'consumer')}. Its exclusive queues will be lost. `
-        + 'Messages that it holds return to their queues. Most clients connect again.',
+        + 'Its unacked messages return to their queues. Most clients connect again.',
     request: () => api('DELETE /v1/connections/{connection}', { connection: connection.id }),
     command: () => raftmq('connection close', [connection.id]),
     done: () => 'Closed the connection.',
@@ -56,7 +69,7 @@ const close = connection => defineAction({
 const closeChannel = connection => defineAction({
     title: `Close a channel of ${nameOf(connection)}`,
     verb: 'Close channel',
-    loss: 'The consumers of the channel end, and messages that it holds return to their queues. The connection stays. '
+    loss: 'The consumers of the channel end, and its unacked messages return to their queues. The connection stays. '
         + 'Most clients do not open the channel again.',
     fields: [{
         id: 'channel', label: 'Channel', kind: 'number', value: connection.channels[0], isRequired: true,
@@ -79,9 +92,10 @@ export function ConnectionsPage() {
     const resource = useResource(api('GET /v1/connections', { search, offset, limit }));
     const total = resource.data?.total;
     const hint = total > MAX_LISTED ? `The first ${number(MAX_LISTED)} of ${number(total)}. Search to find the others.`
-        : 'Of all nodes. A connection has one session, in which the cluster keeps its consumers.';
+        : 'Of all nodes.';
     return html`
         <${Heading} title="Connections"><${Search} label="Search clients and users" /><//>
+        <${ClientErrors} search=${search} showsAll=${route.value.parameters.errors === 'all'} />
         <${Card} title="AMQP clients" hint=${hint}>
             <${Loaded} resource=${resource}>
                 ${({ connections, unreachable }) => html`
@@ -100,8 +114,8 @@ const CHANNEL_COLUMNS = [
     { title: 'Channel', cell: channel => channel.number },
     { title: 'Mode', cell: ({ confirm, transactional }) => (confirm ? 'confirms' : transactional ? 'transactions' : 'plain') },
     { title: 'Consumers', isNumber: true, cell: channel => html`<${Count} value=${channel.consumer_count} />` },
-    { title: 'Held (unacked)', isNumber: true, cell: channel => html`<${Count} value=${channel.messages_unacknowledged} />` },
-    { title: 'Prefetch', isNumber: true, cell: channel => number(channel.prefetch_count || null) },
+    { title: 'Unacked', isNumber: true, cell: channel => html`<${Count} value=${channel.messages_unacknowledged} />` },
+    { title: 'Prefetch', isNumber: true, cell: channel => (channel.prefetch_count ? number(channel.prefetch_count) : 'unlimited') },
 ];
 
 /** The address names the connection by its id or by its session. */
@@ -118,11 +132,13 @@ export function ConnectionPage() {
 }
 
 /** @param {Api.ConnectionReport} connection */
-const Details = ({ name, product, user, vhost, node, session, tls, connectedMs }) => html`
+const Details = ({ name, product, user, vhost, node, session, tls, connectedMs, queues, publishRate, deliveryRate }) => html`
     <${Card} title="Client">
         <${Facts} facts=${[
             ['Address', name.split(' -> ')[0]], ['Library', product], ['User', user], ['Virtual host', vhost], ['Node', node],
             ['Session', session], ['TLS', tls ? 'yes' : 'no'], ['Connected', time(connectedMs)],
+            ['Consumes from', queuesOf({ queues, vhost }) || null], ['Published/s', rate(publishRate)],
+            ['Delivered/s', rate(deliveryRate)],
         ]} />
     <//>
     <${Card} title="Channels">

@@ -1,3 +1,4 @@
+import { RecentClientErrors } from '../components/client-errors.js';
 import { StateBadge } from '../components/diagnosis.js';
 import { nodeColumns, summaryOf } from '../components/nodes.js';
 import { Card, Heading, Loaded, QueueLink } from '../components/parts.js';
@@ -29,6 +30,7 @@ export function OverviewPage() {
             ${() => html`
                 <${Health} overview=${overview} isCurrent=${!error && !overview.stale} isStuck=${stuck.length > 0} />
                 ${stuck.length > 0 && html`<${Stuck} queues=${stuck} />`}
+                <${RecentClientErrors} nowMs=${overview.timeMs} />
                 <${Traffic} points=${history} />
                 ${overview.nodes.length > 0 && html`
                     <${Card} title="Nodes">

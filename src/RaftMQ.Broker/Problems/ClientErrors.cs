@@ -1,0 +1,203 @@
+using Microsoft.Extensions.Logging;
+
+namespace RaftMQ.Broker;
+
+/// <summary>
+/// Logs and remembers the channels and connections that this node has closed, and the logins and requests that it has refused.
+/// Equal errors form a group. Each tenant has its own groups and its own share of log lines, so its flood hides no error of
+/// another tenant. Thread-safe.
+/// </summary>
+public sealed partial class ClientErrors
+{
+    public const string Category = "RaftMQ.Clients";
+
+    private const int MaxGroups = 1_000;
+    private const int MaxGroupsOfTenant = 20;
+    private const int MaxTextCharacters = 400;
+    private const int MaxNameCharacters = 100;
+
+    /// <summary>The log lines of a tenant in one <see cref="_window"/>. Each group has at most one of them.</summary>
+    private const int MaxLines = 10;
+
+    private static readonly TimeSpan _window = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan _maxAge = TimeSpan.FromHours(1);
+
+    private readonly Lock _gate = new();
+    private readonly Dictionary<TenantKey, TenantErrors> _tenants = [];
+    private readonly ILogger _logger;
+    private readonly TimeProvider _clock;
+    private readonly uint _node;
+    private int _groupCount;
+    private bool _isInWindow;
+
+    internal ClientErrors(ILogger logger, TimeProvider clock, uint node) => (_logger, _clock, _node) = (logger, clock, node);
+
+    /// <param name="error">One error. Its count, its times and its node are set here. Its texts may come from the client.</param>
+    /// <param name="virtualHost">The client's virtual host. The client must have a permission there, because it is the tenant.
+    /// </param>
+    public void Record(ClientErrorReport error, VirtualHostInfo? virtualHost = null)
+    {
+        long nowMs = _clock.GetUtcNow().ToUnixTimeMilliseconds();
+        error = error with
+        {
+            Text = AuditLog.OneLine(error.Text, MaxTextCharacters),
+            ClientName = error.ClientName is { } name ? AuditLog.OneLine(name, MaxNameCharacters) : null,
+            Vhost = virtualHost?.Name.ToString(),
+            Count = 1,
+            FirstMs = nowMs,
+            LastMs = nowMs,
+            Node = _node,
+        };
+        TenantKey key = TenantKey.Of(error, virtualHost);
+        lock (_gate)
+        {
+            TenantErrors tenant = _tenants[key] = _tenants.GetValueOrDefault(key) ?? new();
+            Group group = Add(tenant, error);
+            TryLog(tenant, group);
+            if (_groupCount > MaxGroups)
+            {
+                Evict(_tenants.MaxBy(each => (each.Value.Groups.Count, -each.Value.Groups[0].Timestamp)).Key);
+            }
+            else if (tenant.Groups.Count > MaxGroupsOfTenant)
+            {
+                Evict(key);
+            }
+
+            if (!_isInWindow)
+            {
+                _isInWindow = true;
+                _ = RunWindowsAsync();
+            }
+        }
+    }
+
+    /// <summary>What makes errors equal, on one node and across nodes.</summary>
+    internal static ClientErrorReport KeyOf(ClientErrorReport error) =>
+        new(error.Kind, error.Protocol, error.Text, error.Code, error.User, error.Vhost, error.Routine);
+
+    /// <summary>The groups of the last hour, by tenant. The latest group of a tenant is first.</summary>
+    internal (uint? VirtualHost, ClientErrorReport[] Errors)[] Recent()
+    {
+        lock (_gate)
+        {
+            return [.. _tenants.Select(each => (each.Key.VirtualHost, each.Value.Groups.Where(IsRecent).Reverse()
+                .Select(group => group.Report).ToArray()))];
+        }
+    }
+
+    [LoggerMessage(
+        EventName = "ClientError",
+        Message = "{Kind} for the {Protocol} client {Address} \"{ClientName}\" (user {User}, vhost {Vhost}): {Code} {Text} "
+            + "({Suppressed} similar lines were left out before this one)")]
+    private static partial void LogError(
+        ILogger logger, LogLevel level, string kind, string protocol, string address, string clientName, string user,
+        string vhost, string code, string text, long suppressed);
+
+    private bool IsRecent(Group group) => _clock.GetElapsedTime(group.Timestamp) < _maxAge;
+
+    private Group Add(TenantErrors tenant, ClientErrorReport error)
+    {
+        ClientErrorReport key = KeyOf(error);
+        Group group = tenant.Groups.Find(each => each.Key == key) ?? new(key);
+        if (!tenant.Groups.Remove(group))
+        {
+            _groupCount++;
+        }
+        else if (IsRecent(group))
+        {
+            error = error with { Count = group.Report.Count + 1, FirstMs = group.Report.FirstMs };
+        }
+
+        (group.Report, group.Timestamp) = (error, _clock.GetTimestamp());
+        group.Unlogged++;
+        tenant.Groups.Add(group);
+        return group;
+    }
+
+    /// <summary>Removes an expired group, or else the oldest one of the user with the most. Routine errors count apart.</summary>
+    private void Evict(TenantKey key)
+    {
+        TenantErrors tenant = _tenants[key];
+        Group evicted = !IsRecent(tenant.Groups[0]) ? tenant.Groups[0]
+            : tenant.Groups.GroupBy(each => (each.Key.User, each.Key.Routine)).MaxBy(same => same.Count())!.First();
+        tenant.Groups.Remove(evicted);
+        tenant.Unlogged += evicted.Unlogged;
+        _groupCount--;
+        if (tenant.Groups.Count == 0)
+        {
+            _tenants.Remove(key);
+        }
+    }
+
+    /// <summary>Logs the suppressed errors at the end of each window. So the log counts a burst even if nothing follows.</summary>
+    private async Task RunWindowsAsync()
+    {
+        for (bool goesOn = true; goesOn;)
+        {
+            await Task.Delay(_window, _clock);
+            lock (_gate)
+            {
+                foreach (TenantErrors tenant in _tenants.Values)
+                {
+                    tenant.Logged.Clear();
+                    tenant.Groups.ForEach(group => TryLog(tenant, group));
+                }
+
+                goesOn = _isInWindow = _tenants.Values.Any(tenant => tenant.Logged.Count > 0);
+            }
+        }
+    }
+
+    private void TryLog(TenantErrors tenant, Group group)
+    {
+        if (group.Unlogged > 0 && tenant.Logged.Count < MaxLines && tenant.Logged.Add(group))
+        {
+            // A missing permission is always a warning, because a client can make its request look like one of the console.
+            ClientErrorReport error = group.Report;
+            bool isHarmless = error.Routine && error.Kind != ClientErrorReport.RequestRefused;
+            (string code, long suppressed) = ($"{error.Code ?? (object)"-"}", group.Unlogged - 1 + tenant.Unlogged);
+            (group.Unlogged, tenant.Unlogged) = (0, 0);
+            LogError(
+                _logger, isHarmless ? LogLevel.Information : LogLevel.Warning, error.Kind, error.Protocol, error.Address,
+                error.ClientName ?? "", error.User ?? "-", error.Vhost ?? "-", code, error.Text, suppressed);
+        }
+    }
+
+    /// <summary>
+    /// A virtual host, or a user outside of one. Anybody can cause a refused login, so those of all users are one tenant. Clients
+    /// without a known user are another, so that a flood of invented names hides no attack on an existing user.
+    /// </summary>
+    private readonly record struct TenantKey(uint? VirtualHost = null, string? User = null, bool IsLoginOfUser = false)
+    {
+        public static TenantKey Of(ClientErrorReport error, VirtualHostInfo? virtualHost) => error switch
+        {
+            { Kind: ClientErrorReport.LoginRefused } => new(IsLoginOfUser: error.User is not null),
+            _ => virtualHost is { } host ? new(host.Id) : new(User: error.User),
+        };
+    }
+
+    private sealed class TenantErrors
+    {
+        /// <summary>In the order of their last errors. Never empty.</summary>
+        public List<Group> Groups { get; } = [];
+
+        /// <summary>The groups that have a line in this window.</summary>
+        public HashSet<Group> Logged { get; } = [];
+
+        /// <summary>The errors of evicted groups that no line has counted yet.</summary>
+        public long Unlogged { get; set; }
+    }
+
+    private sealed class Group(ClientErrorReport key)
+    {
+        public ClientErrorReport Key { get; } = key;
+
+        public ClientErrorReport Report { get; set; } = key;
+
+        /// <summary>The time of the last error, on the monotonic clock.</summary>
+        public long Timestamp { get; set; }
+
+        /// <summary>The errors that no line has counted yet.</summary>
+        public long Unlogged { get; set; }
+    }
+}

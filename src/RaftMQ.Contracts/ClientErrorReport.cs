@@ -1,0 +1,38 @@
+namespace RaftMQ.Contracts;
+
+/// <summary>A group of client errors that have the same virtual host, user, code and text.</summary>
+/// <param name="Kind">What the node did: channel-closed, connection-closed, login-refused or request-refused.</param>
+/// <param name="Protocol">The protocol of the client: amqp or http.</param>
+/// <param name="Text">The reason. At most 400 characters.</param>
+/// <param name="Code">The AMQP reply code or the HTTP status. Missing if the node has only closed the socket.</param>
+/// <param name="User">Missing before the login, and if no user has the name that the client has sent.</param>
+/// <param name="Vhost">Missing if the client is in no virtual host that it may use.</param>
+/// <param name="Routine">Whether correct programs cause this error, for example with a passive declaration.</param>
+/// <param name="Count">How often the error has happened.</param>
+/// <param name="FirstMs">When it happened first, in milliseconds since 1970.</param>
+/// <param name="LastMs">When it happened last, in milliseconds since 1970.</param>
+/// <param name="Node">The node of the last client.</param>
+/// <param name="Address">The address of the last client.</param>
+/// <param name="ClientName">The name that the last client has given its connection.</param>
+public sealed record ClientErrorReport(
+    string Kind, string Protocol, string Text, int? Code = null, string? User = null, string? Vhost = null, bool Routine = false,
+    long Count = 0, long FirstMs = 0, long LastMs = 0, uint Node = 0, string Address = "", string? ClientName = null)
+{
+    /// <summary>The node has sent <c>channel.close</c>.</summary>
+    public const string ChannelClosed = "channel-closed";
+
+    /// <summary>The node has sent <c>connection.close</c>, or has closed the socket.</summary>
+    public const string ConnectionClosed = "connection-closed";
+
+    /// <summary>The credentials were wrong or missing.</summary>
+    public const string LoginRefused = "login-refused";
+
+    /// <summary>An HTTP client has logged in, but lacks a permission.</summary>
+    public const string RequestRefused = "request-refused";
+}
+
+/// <summary>The client errors of the last hour, on all nodes.</summary>
+/// <param name="Errors">The groups, the latest first. Routine errors come last.</param>
+/// <param name="Truncated">Whether a node has more than 100 matching groups. Search to find the others.</param>
+/// <param name="Unreachable">The nodes that have not responded.</param>
+public sealed record ClientErrorList(IReadOnlyList<ClientErrorReport> Errors, bool Truncated, IReadOnlyList<uint> Unreachable);

@@ -1,0 +1,70 @@
+// The channels and connections that the nodes have closed, and the logins and requests that they have refused.
+import { api } from '../lib/api.js';
+import { clock, count, number } from '../lib/format.js';
+import { hasRole } from '../lib/login.js';
+import { html } from '../lib/preact.js';
+import { useResource } from '../lib/resource.js';
+import { link } from '../lib/route.js';
+import { Badge, Card } from './parts.js';
+
+const RECENT_MINUTES = 10;
+const FEW = 3;
+
+/**
+ * For the overview: the latest errors that need attention. Shows nothing if there are none.
+ * @param {{nowMs: number}} props The time of the node, because the clock of the browser may differ.
+ */
+export function RecentClientErrors({ nowMs }) {
+    const { data } = useResource(api('GET /v1/client-errors'), { refreshMs: 5_000 });
+    const recent = (data?.errors ?? []).filter(each => !each.routine && nowMs - each.lastMs < RECENT_MINUTES * 60_000);
+
+    // A user without the role monitor has no page of connections.
+    const shown = hasRole('monitor') ? recent.slice(0, FEW) : recent;
+    return recent.length > 0 && html`
+        <${Card} title="Client errors" hint="In the last ${RECENT_MINUTES} minutes."
+            buttons=${hasRole('monitor') && html`
+                <a href=${link('connections', '', { errors: 'all' })}>
+                    Show all${recent.length > FEW && ` ${number(recent.length)}`}
+                </a>`}>
+            <${ErrorList} errors=${shown} />
+        <//>`;
+}
+
+/**
+ * For the page of connections. It shows only a few errors at first, so that the connections stay in view.
+ * @param {{search: string, showsAll: boolean}} props
+ */
+export function ClientErrors({ search, showsAll }) {
+    const { data } = useResource(api('GET /v1/client-errors', { search }));
+    const errors = data?.errors ?? [];
+    return errors.length > 0 && html`
+        <${Card} title="Client errors" hint="Closed channels and connections, and refused logins, in the last hour."
+            buttons=${errors.length > FEW && html`
+                <a href=${link('connections', '', { search, errors: !showsAll && 'all' })}>
+                    ${showsAll ? 'Show fewer' : `Show all ${number(errors.length)}`}
+                </a>`}>
+            ${showsAll && data.truncated && html`<p class="note">There are more errors. Search to find them.</p>`}
+            <${ErrorList} errors=${showsAll ? errors : errors.slice(0, FEW)} />
+        <//>`;
+}
+
+/** @param {{errors: Api.ClientErrorReport[]}} props */
+const ErrorList = ({ errors }) => html`
+    <ul class="problems">
+        ${errors.map(error => html`
+            <li>
+                <${Badge} tone=${error.routine ? '' : 'warning'}>${error.code ?? 'closed'}<//>
+                <div><strong>${error.text}</strong><p>${detailsOf(error)}</p></div>
+            </li>`)}
+    </ul>`;
+
+/** @param {Api.ClientErrorReport} error */
+function detailsOf({ kind, protocol, routine, count: times, firstMs, lastMs, user, vhost, address, clientName, node }) {
+    const [subject, action] = kind.split('-');
+    return [
+        `${count(times, subject)} ${action}${routine ? ' (routine)' : ''}`,
+        times > 1 ? `${clock(firstMs)} to ${clock(lastMs)}` : clock(lastMs),
+        user && `user ${user}${vhost ? ` in ${vhost}` : ''}`,
+        `${clientName || `${protocol.toUpperCase()} client`} at ${address}, node ${node}`,
+    ].filter(Boolean).join(' · ');
+}

@@ -1,0 +1,55 @@
+using RabbitMQ.Client;
+using RabbitMQ.Client.Events;
+using RabbitMQ.Client.Exceptions;
+
+namespace RaftMQ.Browser.Tests.WebConsole;
+
+/// <summary>A program fails again and again, and the console of another node says why.</summary>
+public sealed class ClientErrorTests(Chromium chromium)
+{
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    [BrowserFact]
+    public async Task Channels_that_are_closed_with_406_are_on_the_overview_and_a_probe_is_not()
+    {
+        using var cluster = new ConsoleCluster();
+        await cluster.StartAsync();
+        await cluster.AddUserAsync("anna", "admin");
+        await using IConnection client = await cluster.ConnectAsync("billing", node: 3, user: "anna");
+        IChannel working = await client.CreateChannelAsync(cancellationToken: Token);
+        await working.QueueDeclareAsync("orders", durable: true, exclusive: false, autoDelete: false, cancellationToken: Token);
+        await working.BasicConsumeAsync("orders", autoAck: false, new AsyncEventingBasicConsumer(working), Token);
+        await FailAsync(client, channel => channel.QueueDeclarePassiveAsync("probe", Token));
+        await using Tab tab = await chromium.OpenConsoleAsync(cluster.Url(1), "connections");
+        await Expect(tab.Card("Client errors")).ToContainTextAsync("1 channel closed (routine)");
+        await tab.LoadAsync("overview");
+
+        var other = new Dictionary<string, object?> { ["x-max-length"] = 5 };
+        for (int i = 0; i < 351; i++)
+        {
+            await FailAsync(client, channel => channel.QueueDeclareAsync("orders", true, false, false, other, false, Token));
+        }
+
+        ILocator errors = tab.Card("Client errors").GetByRole(AriaRole.Listitem);
+        await Expect(errors).ToContainTextAsync("351 channels closed");
+        await Expect(errors).ToContainTextAsync("inequivalent arg 'x-max-length' for queue 'orders'");
+        await Expect(errors).ToContainTextAsync("user anna in / · billing at 127.0.0.1:");
+        await tab.ShouldLookRightAsync("errors-overview");
+
+        await working.BasicPublishAsync("", "orders", new byte[1], Token);
+        await tab.Link("Show all").ClickAsync();
+        await Expect(errors).ToContainTextAsync(["406", "404"]);
+        await Expect(tab.Row("billing").GetByRole(AriaRole.Link)).ToHaveTextAsync(["billing", "orders"]);
+        await tab.ShouldLookRightAsync("errors-connections");
+        await tab.Link("billing").ClickAsync();
+        await Expect(tab.Card("Channels")).ToContainTextAsync("unlimited");
+        await tab.ShouldLookRightAsync("errors-connection");
+        cluster.Serve.Outputs().ShouldMatch("warn  channel-closed .*billing.* 406 PRECONDITION_FAILED");
+    }
+
+    private static async Task FailAsync(IConnection client, Func<IChannel, Task> method)
+    {
+        await using IChannel channel = await client.CreateChannelAsync(cancellationToken: Token);
+        await Should.ThrowAsync<OperationInterruptedException>(method(channel));
+    }
+}
