@@ -129,7 +129,7 @@ public sealed partial class ClientErrors
         }
     }
 
-    /// <summary>Logs the suppressed errors at the end of each window. So the log counts a burst even if nothing follows.</summary>
+    /// <summary>Logs the suppressed errors after each window. So the log counts a burst even if nothing follows.</summary>
     private async Task RunWindowsAsync()
     {
         for (bool goesOn = true; goesOn;)

@@ -64,7 +64,8 @@ internal static class DevCommand
         return $"{ThisProgram.InShell} dev {change}{(data == DefaultFolder ? "" : $" --data {data}")}";
     }
 
-    private static async Task<int> RunAsync(int? nodes, int? port, int amqpPort, int managementPort, string data, string? logLevel)
+    private static async Task<int> RunAsync(
+        int? nodes, int? port, int amqpPort, int managementPort, string data, string? logLevel)
     {
         int count = nodes ?? DefaultNodes;
         if (port + count - 1 > DevPlan.LargestPort)

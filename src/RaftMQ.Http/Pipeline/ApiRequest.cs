@@ -61,9 +61,8 @@ internal sealed class ApiRequest : IClientConnection
         if (problem.IsAccessDenied && Session is { Caller: var caller, VirtualHost: var host })
         {
             // The console reads all parts of a page, also those that its user may not see.
-            Service.Access.ClientErrors.Record(
-                Describe(ClientErrorReport.RequestRefused, problem) with { User = caller.Login.User, Routine = IsReadOfConsole() },
-                caller.MayUse(host.Id) ? host : null);
+            ClientErrorReport error = Describe(ClientErrorReport.RequestRefused, problem) with { Routine = IsReadOfConsole() };
+            Service.Access.ClientErrors.Record(error with { User = caller.Login.User }, caller.MayUse(host.Id) ? host : null);
         }
     }
 

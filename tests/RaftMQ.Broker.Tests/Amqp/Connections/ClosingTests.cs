@@ -432,7 +432,7 @@ public sealed class ClosingTests
     }
 
     [Fact]
-    public async Task Repeated_settlements_keep_their_order_and_the_end_of_the_session_comes_last()
+    public async Task The_end_of_a_session_waits_behind_the_settlements_that_are_repeated()
     {
         await using TestCluster cluster = await TestCluster.StartAsync();
         using RawConnection client = await ReceiveAsync(cluster, messages: 3);
@@ -444,6 +444,7 @@ public sealed class ClosingTests
         frames.Add(0, AmqpMethod.ConnectionClose, (ushort)200, "", 0u);
         await client.SendAsync(frames.Written);
         await client.ReadAsync(AmqpMethod.ConnectionCloseOk);
+        cluster.Node.Submitted.ShouldNotContain(OperationKind.EndSession);
 
         cluster.Node.IsRefusing = false;
 

@@ -115,7 +115,7 @@ const CHANNEL_COLUMNS = [
     { title: 'Mode', cell: ({ confirm, transactional }) => (confirm ? 'confirms' : transactional ? 'transactions' : 'plain') },
     { title: 'Consumers', isNumber: true, cell: channel => html`<${Count} value=${channel.consumer_count} />` },
     { title: 'Unacked', isNumber: true, cell: channel => html`<${Count} value=${channel.messages_unacknowledged} />` },
-    { title: 'Prefetch', isNumber: true, cell: channel => (channel.prefetch_count ? number(channel.prefetch_count) : 'unlimited') },
+    { title: 'Prefetch', isNumber: true, cell: ({ prefetch_count: prefetch }) => (prefetch ? number(prefetch) : 'unlimited') },
 ];
 
 /** The address names the connection by its id or by its session. */
