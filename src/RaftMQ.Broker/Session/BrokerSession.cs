@@ -155,7 +155,7 @@ public class BrokerSession
     internal Task SubmitWithRetryAsync(QueueRequest request, IDeliveryTarget? cancelled = null, long untilMs = long.MaxValue)
     {
         Interlocked.CompareExchange(ref _retries, _retries ?? new RetryQueue(this), null);
-        return _retries.SubmitAsync(request, cancelled, untilMs);
+        return _retries.SendAsync(request, cancelled, untilMs);
     }
 
     /// <summary>

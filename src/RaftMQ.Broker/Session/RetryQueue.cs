@@ -19,11 +19,11 @@ internal sealed class RetryQueue(BrokerSession session)
     public int Count => _waiting.Count;
 
     /// <inheritdoc cref="BrokerSession.SubmitWithRetryAsync"/>
-    public Task SubmitAsync(in QueueRequest request, IDeliveryTarget? cancelled, long untilMs)
+    public Task SendAsync(in QueueRequest request, IDeliveryTarget? cancelled, long untilMs)
     {
         if (request.Kind is OperationKind.EndSession or OperationKind.Cancel)
         {
-            return SubmitAfterSettlementsAsync(request, cancelled, untilMs);
+            return SendAfterSettlementsAsync(request, cancelled, untilMs);
         }
 
         Task attempt = AttemptAsync(request, cancelled, untilMs);
@@ -39,7 +39,7 @@ internal sealed class RetryQueue(BrokerSession session)
     }
 
     /// <summary>For a request that returns the unsettled messages. It must not overtake an acknowledgement.</summary>
-    private async Task SubmitAfterSettlementsAsync(QueueRequest request, IDeliveryTarget? cancelled, long untilMs)
+    private async Task SendAfterSettlementsAsync(QueueRequest request, IDeliveryTarget? cancelled, long untilMs)
     {
         await _settling.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await (Count > 0 ? AddAsync(request, cancelled, untilMs) : AttemptAsync(request, cancelled, untilMs));
