@@ -1,3 +1,4 @@
+import { RecentClientErrors, useRecentClientErrors } from '../components/client-errors.js';
 import { RecentDrops } from '../components/drops.js';
 import { nodeColumns, summaryOf } from '../components/nodes.js';
 import { Card, Heading, Loaded } from '../components/parts.js';
@@ -12,11 +13,13 @@ import { useStore } from '../lib/store.js';
 
 export function OverviewPage() {
     const { overview, history, error } = useStore(live);
+    const errors = useRecentClientErrors(overview?.timeMs);
     return html`
         <${Heading} title="Overview" />
         <${Loaded} resource=${{ data: overview }}>
             ${() => html`
-                <${Health} overview=${overview} isCurrent=${!error && !overview.stale} />
+                <${Health} overview=${overview} isCurrent=${!error && !overview.stale} hasClientErrors=${errors.length > 0} />
+                <${RecentClientErrors} recent=${errors} />
                 ${overview.notices.length > 0 && html`
                     <${Card} title="Worth a look" hint="These may be normal, so they are not counted as problems.">
                         <${Problems} problems=${overview.notices} hasLinks />
@@ -31,12 +34,13 @@ export function OverviewPage() {
         <//>`;
 }
 
-/** @param {{overview: Api.Overview, isCurrent: boolean}} props */
-function Health({ overview, isCurrent }) {
+/** @param {{overview: Api.Overview, isCurrent: boolean, hasClientErrors: boolean}} props */
+function Health({ overview, isCurrent, hasClientErrors }) {
     const { problems, totals } = overview;
     const { tone, title } = [
         { applies: problems.length > 0, tone: problems[0]?.severity, title: count(problems.length, 'problem') },
         { applies: !isCurrent, tone: '', title: 'The current state is unknown' },
+        { applies: hasClientErrors, tone: 'warning', title: 'Clients get errors' },
         { applies: overview.notices.length > 0, tone: '', title: 'No warnings' },
         { applies: true, tone: 'good', title: 'All is well' },
     ].find(state => state.applies);
