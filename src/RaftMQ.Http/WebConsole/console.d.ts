@@ -118,6 +118,8 @@ interface SettingSchema {
 interface Setting extends SettingSchema, Field {
     id: SettingName;
     unit?: string;
+    /** The word for a missing value, such as `unlimited`. */
+    unset?: string;
     usual?: unknown;
     format?(value: unknown): string;
 }

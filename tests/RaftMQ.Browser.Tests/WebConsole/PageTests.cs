@@ -62,11 +62,11 @@ public sealed class PageTests(Chromium chromium, SharedCluster shared)
         string before = await StateAsync();
         await using Tab tab = await chromium.OpenConsoleAsync(cluster.Url(1), "queues/orders");
 
-        await Expect(tab.Figure("Held")).ToHaveTextAsync("20");
+        await Expect(tab.Figure("Unacked")).ToHaveTextAsync("20");
         await Expect(tab.Card("Consumers").Locator("tbody td")).ToHaveTextAsync(["3", "20", "20"]);
         await Expect(tab.Card("Bindings")).ToContainTextAsync("order.created");
         await Expect(tab.Page.Locator(".messages pre").First).ToContainTextAsync("\"order\": 4732");
-        await tab.Button("Held 20").ClickAsync();
+        await tab.Button("Unacked 20").ClickAsync();
         await Expect(tab.Page.Locator(".messages pre").First).ToContainTextAsync("\"order\": 4712");
 
         (await StateAsync()).ShouldBe(before);

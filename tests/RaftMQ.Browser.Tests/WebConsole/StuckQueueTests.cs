@@ -213,7 +213,7 @@ public sealed class StuckQueueTests(Chromium chromium, SharedCluster shared)
         ConsoleCluster cluster = await shared.GetAsync();
         long openedMs = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
         await using Tab tab = await chromium.OpenConsoleAsync(cluster.Url(1), "queues/orders");
-        await Expect(tab.Figure("Held")).ToHaveTextAsync("20");
+        await Expect(tab.Figure("Unacked")).ToHaveTextAsync("20");
 
         long firstMs = await tab.Page.EvaluateAsync<long>(
             """

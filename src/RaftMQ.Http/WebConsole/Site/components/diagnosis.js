@@ -24,13 +24,13 @@ const openConnection = ({ diagnosis: { session } }) =>
 const STATES = {
     paused: { tone: 'warning', remedy: ({ queue }) => button('Resume deliveries', () => resumeQueue(queue)) },
     full: { tone: 'critical', remedy: change('Raise the limit', 'maxMessages', 'maxBytes') },
-    failing: { tone: 'warning', remedy: ({ queue }) => button('Pause to catch it', () => pauseQueue(queue)) },
+    failing: { tone: 'warning', remedy: ({ queue }) => button('Pause to see the message', () => pauseQueue(queue)) },
     'at-prefetch': { tone: 'warning', remedy: openConnection },
     'no-consumer': { tone: 'warning', remedy: ({ queue }) => button('Try to receive', () => receiveOne(queue)) },
     'blocked-group': { tone: 'warning', remedy: openConnection },
     holding: { tone: 'warning', remedy: openConnection },
     growing: { tone: 'warning', remedy: change('Change the limit', 'maxMessages', 'maxBytes') },
-    parked: { tone: 'warning', remedy: queue => button('Redrive them', () => redrive(queue)) },
+    parked: { tone: 'warning', remedy: queue => button('Redrive the messages', () => redrive(queue)) },
     unused: { remedy: ({ queue }) => button('Bind to an exchange', () => bind({ queue })) },
     flowing: { tone: 'good' },
 };

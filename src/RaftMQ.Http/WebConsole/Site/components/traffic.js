@@ -4,17 +4,17 @@ import { Chart } from './chart.js';
 import { Card } from './parts.js';
 
 export const STATES = /** @type {const} */ ([
-    { id: 'ready', title: 'Ready', hint: 'A consumer can receive them now.' },
-    { id: 'held', title: 'Held', hint: 'A consumer has received them, and has not settled them yet.' },
-    { id: 'delayed', title: 'Delayed', hint: 'They wait for a delay to end, also after a failure.' },
-    { id: 'parked', title: 'Parked', hint: 'They have failed too often or were rejected. They wait for a redrive.' },
-    { id: 'blocked', title: 'Blocked', hint: 'They wait for other messages of their group.' },
+    { id: 'ready', title: 'Ready', hint: 'Waiting for a consumer.' },
+    { id: 'held', title: 'Unacked', hint: 'Delivered to a consumer, which has not acked or rejected them yet.' },
+    { id: 'delayed', title: 'Delayed', hint: 'Published with a delay, or waiting for the next retry.' },
+    { id: 'parked', title: 'Parked', hint: 'Failed too often, or rejected. Not delivered again until you redrive them.' },
+    { id: 'blocked', title: 'Blocked', hint: 'Waiting until earlier messages of the same group are acked.' },
 ]);
 
 const RATES = /** @type {const} */ ([
     { id: 'published', title: 'Published' },
     { id: 'delivered', title: 'Delivered' },
-    { id: 'accepted', title: 'Accepted' },
+    { id: 'accepted', title: 'Acked' },
 ]);
 
 /**
@@ -23,11 +23,11 @@ const RATES = /** @type {const} */ ([
  */
 export const Traffic = ({ points }) => html`
     <div class="pair">
-        <${Card} title="Messages" hint="Held is what RabbitMQ calls unacked.">
+        <${Card} title="Messages">
             <${Chart} label="Messages of the last hour" points=${points} series=${STATES}
                 valuesOf=${point => point.totals} format=${number} isWhole />
         <//>
-        <${Card} title="Messages per second" hint="Accepted is what RabbitMQ calls acked.">
+        <${Card} title="Messages per second">
             <${Chart} label="Rates of the last hour" points=${points} series=${RATES}
                 valuesOf=${point => point.rates} format=${rate} />
         <//>

@@ -37,16 +37,16 @@ const COLUMNS = [
             html`${number(channelCount)}${channels.length > 0 && html`<p class="hint">no. ${listOf(channels)}</p>`}`,
     },
     { title: 'Consumers', isNumber: true, cell: ({ consumers }) => html`<${Count} value=${consumers} />` },
-    { title: 'Held', isNumber: true, cell: ({ held }) => html`<${Count} value=${held} />` },
+    { title: 'Unacked', isNumber: true, cell: ({ held }) => html`<${Count} value=${held} />` },
 ];
 
 /** @param {Api.ConnectionReport} connection */
 const close = connection => defineAction({
     title: `Close the connection of ${nameOf(connection)}`,
     verb: 'Close connection',
-    loss: `Its session ends, with ${count(connection.channelCount, 'channel')} and `
-        + `${count(connection.consumers, 'consumer')}. Its exclusive queues will be lost. `
-        + 'Messages that it holds return to their queues. Most clients connect again.',
+    loss: `This closes ${count(connection.channelCount, 'channel')} and cancels `
+        + `${count(connection.consumers, 'consumer')}. The connection's exclusive queues will be lost. `
+        + 'Its unacked messages are requeued. Most clients reconnect.',
     request: () => api('DELETE /v1/connections/{connection}', { connection: connection.id }),
     command: () => raftmq('connection close', [connection.id]),
     done: () => 'Closed the connection.',
@@ -56,11 +56,11 @@ const close = connection => defineAction({
 const closeChannel = connection => defineAction({
     title: `Close a channel of ${nameOf(connection)}`,
     verb: 'Close channel',
-    loss: 'The consumers of the channel end, and messages that it holds return to their queues. The connection stays. '
+    loss: 'The consumers of the channel are cancelled, and its unacked messages are requeued. The connection stays open. '
         + 'Most clients do not open the channel again.',
     fields: [{
         id: 'channel', label: 'Channel', kind: 'number', value: connection.channels[0], isRequired: true,
-        hint: `Open: ${listOf(connection.channels)}`,
+        hint: `Open channels: ${listOf(connection.channels)}`,
     }],
     request: ({ channel = 0 }) =>
         api('DELETE /v1/connections/{connection}/channels/{channel}', { connection: connection.id, channel }),
@@ -79,14 +79,14 @@ export function ConnectionsPage() {
     const resource = useResource(api('GET /v1/connections', { search, offset, limit }));
     const total = resource.data?.total;
     const hint = total > MAX_LISTED ? `The first ${number(MAX_LISTED)} of ${number(total)}. Search to find the others.`
-        : 'Of all nodes. A connection has one session, in which the cluster keeps its consumers.';
+        : 'The connections to all nodes. The session is the id by which the cluster knows a connection.';
     return html`
         <${Heading} title="Connections"><${Search} label="Search clients and users" /><//>
         <${Card} title="AMQP clients" hint=${hint}>
             <${Loaded} resource=${resource}>
                 ${({ connections, unreachable }) => html`
                     ${unreachable.map(node => html`
-                        <p class="note warning">Node ${node} does not respond. Its clients are missing.</p>`)}
+                        <p class="note warning">Node ${node} does not respond. Its clients are not listed.</p>`)}
                     <${Table} rows=${connections} rowKey=${each => each.id} columns=${COLUMNS}
                         buttons=${hasRole('operator') && buttonsOf}
                         empty=${search ? `No connection matches "${search}".` : 'No AMQP client is connected.'} />
@@ -100,8 +100,8 @@ const CHANNEL_COLUMNS = [
     { title: 'Channel', cell: channel => channel.number },
     { title: 'Mode', cell: ({ confirm, transactional }) => (confirm ? 'confirms' : transactional ? 'transactions' : 'plain') },
     { title: 'Consumers', isNumber: true, cell: channel => html`<${Count} value=${channel.consumer_count} />` },
-    { title: 'Held (unacked)', isNumber: true, cell: channel => html`<${Count} value=${channel.messages_unacknowledged} />` },
-    { title: 'Prefetch', isNumber: true, cell: channel => number(channel.prefetch_count || null) },
+    { title: 'Unacked', isNumber: true, cell: channel => html`<${Count} value=${channel.messages_unacknowledged} />` },
+    { title: 'Prefetch', isNumber: true, cell: ({ prefetch_count: prefetch }) => (prefetch ? number(prefetch) : 'unlimited') },
 ];
 
 /** The address names the connection by its id or by its session. */
@@ -128,6 +128,7 @@ const Details = ({ name, product, user, vhost, node, session, tls, connectedMs }
     <${Card} title="Channels">
         <${Loaded} resource=${useResource(api('GET /api/connections/{name}/channels', { name }))}>
             ${channels => html`
-                <${Table} rows=${channels} rowKey=${each => each.number} columns=${CHANNEL_COLUMNS} empty="None is open." />`}
+                <${Table} rows=${channels} rowKey=${each => each.number} columns=${CHANNEL_COLUMNS}
+                    empty="No channel is open." />`}
         <//>
     <//>`;

@@ -14,7 +14,7 @@ import { DelayedMessages } from './queue-messages.js';
 
 const ROUTE_FIELDS = /** @type {const} */ ([
     { id: 'routingKey', label: 'Routing key', isWide: true },
-    { ...headersField, hint: `${headersField.hint} 7 is a number, and "7" is a text.` },
+    { ...headersField, hint: `${headersField.hint} Write 7 for a number and "7" for a string.` },
 ]);
 
 const PROPERTY_FIELDS = /** @type {const} */ ([
@@ -43,10 +43,11 @@ export function ExchangePage() {
                             ['Type', type],
                             ['Hashed header', hashHeader],
                             ['Hashed property', hashProperty],
-                            ['Alternate', alternateExchange ? html`<${ExchangeLink} name=${alternateExchange} />` : 'none'],
-                            ['Only for other exchanges', internal ? 'yes' : 'no'],
-                            ['Delete with its last binding', autoDelete ? 'yes' : 'no'],
-                            ['Holds delayed messages', delayed ? 'yes' : 'no'],
+                            ['Alternate exchange',
+                                alternateExchange ? html`<${ExchangeLink} name=${alternateExchange} />` : 'none'],
+                            ['Internal', internal ? 'yes' : 'no'],
+                            ['Auto-delete', autoDelete ? 'yes' : 'no'],
+                            ['Delayed exchange', delayed ? 'yes' : 'no'],
                         ]} />
                     <//>
                 </div>
@@ -65,7 +66,7 @@ function ExchangeBindings({ name }) {
         <${Card} title="Bindings" buttons=${html`<${ActionButton} action=${() => bind({ exchange: name })}>Add binding<//>`}>
             <${Loaded} resource=${resource}>
                 ${({ bindings }) => html`
-                    <${Bindings} bindings=${bindings.slice(offset, offset + limit)} hasTargets empty="Nothing is bound." />
+                    <${Bindings} bindings=${bindings.slice(offset, offset + limit)} hasTargets empty="No bindings yet." />
                     <${Pager} total=${bindings.length} />`}
             <//>
         <//>`;
@@ -86,7 +87,7 @@ function RouteTest({ name, hashProperty }) {
     const { error, data } = result.inputs === inputs ? result : {};
     const { queues, total } = data ?? {};
     return html`
-        <${Card} title="Where would this go?" hint="Nothing is published.">
+        <${Card} title="Where would this go?" hint="Tests a routing key and headers. No message is published.">
             <form class="inline" onSubmit=${find}>
                 <${Fields} fields=${[...ROUTE_FIELDS, ...hashed]} inputs=${inputs} onChange=${setInputs} />
                 <div><button>Find queues</button></div>

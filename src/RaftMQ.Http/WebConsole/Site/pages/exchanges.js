@@ -23,7 +23,7 @@ const COLUMNS = [
             ${delayed && html`<${Badge}>delayed: ${count(messages, 'message')}<//>`}`,
     },
     {
-        title: 'Alternate',
+        title: 'Alternate exchange',
         cell: ({ alternateExchange: name }) =>
             (name ? html`<${ExchangeLink} name=${name} />` : html`<span class="faint">none</span>`),
     },
@@ -44,26 +44,26 @@ export function ExchangesPage() {
     const known = useResource(inHost('GET /v1/exchanges', { limit: MAX_KNOWN }), { refreshMs: 10_000 });
     const settings = new Map([known, exchanges].flatMap(({ data }) => data?.exchanges ?? []).map(each => [each.exchange, each]));
     const noBindings = search ? `No binding has "${search}" in a name or in its key.`
-        : 'There are no bindings yet. A binding leads messages from an exchange to a queue.';
+        : 'There are no bindings yet. A binding routes messages from an exchange to a queue.';
     return html`
         <${Heading} title="Exchanges">
             <${Search} label="Search names and keys" />
             <${ActionButton} action=${() => bind({})}>Add binding<//>
             <${ActionButton} kind="primary" action=${createExchange}>Create exchange<//>
         <//>
-        <${Card} title="Bindings" hint="Messages go to each target whose key matches. Open an exchange to try a key.">
+        <${Card} title="Bindings" hint="A message follows each binding that matches. Open an exchange to test a routing key.">
             <${Loaded} resource=${bindings}>
                 ${data => html`
                     ${data.bindings.length === 0 ? html`<${Empty}>${noBindings}<//>` : html`
                         <${RoutingPicture} bindings=${data.bindings} exchanges=${settings} />
                         <details>
-                            <summary>As a table, to remove bindings</summary>
+                            <summary>Show as a table, with Unbind buttons</summary>
                             <${Bindings} bindings=${data.bindings} hasTargets />
                         </details>`}
                     <${Pager} total=${data.total} />`}
             <//>
         <//>
-        <${Card} title="Exchanges" hint=${exchanges.data?.next && `The first ${PAGE_SIZE}. Search to find the others.`}>
+        <${Card} title="Exchanges" hint=${exchanges.data?.next && `The first ${PAGE_SIZE} are shown. Search for others.`}>
             <${Loaded} resource=${exchanges}>
                 ${data => html`
                     <${Table} rows=${data.exchanges} rowKey=${each => each.exchange} columns=${COLUMNS} buttons=${buttonsOf}

@@ -40,7 +40,7 @@ export function OverviewPage() {
 
 /** @param {{queues: Api.QueueResponse[]}} props */
 const Stuck = ({ queues }) => html`
-    <${Card} title="Not moving now" hint="Among the ${MOST_HELD.limit} queues of this virtual host with the most held messages.">
+    <${Card} title="Not moving now" hint="Checks the ${MOST_HELD.limit} queues of this virtual host with most unacked messages.">
         <ul class="problems">
             ${queues.map(queue => html`
                 <li key=${queue.queue}>

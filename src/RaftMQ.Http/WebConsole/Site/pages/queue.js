@@ -60,7 +60,7 @@ const MAX_READERS = 100;
 /** @param {Api.QueueResponse} queue */
 function Stream({ ready, firstOffset, nextOffset, offsets }) {
     const missed = (/** @type {number} */ lag) =>
-        lag > ready && html` <${Badge} tone="warning">${number(lag - ready)} missed<//>`;
+        lag > ready && html` <${Badge} tone="warning">${number(lag - ready)} removed unread<//>`;
 
     /** @type {Column<Api.OffsetResponse>[]} */
     const columns = [
@@ -85,8 +85,8 @@ const CONSUMER_COLUMNS = [
             ${exclusive && html` <${Badge}>exclusive<//>`}`,
     },
     { title: 'Node', isNumber: true, cell: ({ node }) => node },
-    { title: 'Held', isNumber: true, cell: ({ held }) => html`<${Count} value=${held} />` },
-    { title: 'Prefetch', isNumber: true, cell: ({ prefetch }) => (prefetch ? number(prefetch) : '–') },
+    { title: 'Unacked', isNumber: true, cell: ({ held }) => html`<${Count} value=${held} />` },
+    { title: 'Prefetch', isNumber: true, cell: ({ prefetch }) => (prefetch ? number(prefetch) : 'unlimited') },
 ];
 
 /** @param {{name: string}} props */
@@ -108,12 +108,12 @@ function QueueBindings({ name }) {
     const resource = useResource(inHost('GET /v1/queues/{queue}/bindings', { queue: name }));
     const total = resource.data?.bindings.length;
     return html`
-        <${Card} title="Bindings" hint=${total > 20 && `The first 20 of ${number(total)}. The page Exchanges has all.`}
+        <${Card} title="Bindings" hint=${total > 20 && `The first 20 of ${number(total)}. The Exchanges page lists all.`}
             buttons=${html`<${ActionButton} action=${() => bind({ queue: name })}>Add binding<//>`}>
             <${Loaded} resource=${resource}>
                 ${({ bindings }) => html`
                     <${Bindings} bindings=${bindings.slice(0, 20)}
-                        empty="No exchange leads here. Only a message that names the queue arrives." />`}
+                        empty="No bindings. The queue gets only messages that are published directly to it." />`}
             <//>
         <//>`;
 }
@@ -123,8 +123,8 @@ function Settings({ queue }) {
     const { origins } = queue.diagnosis;
     const shown = settingsOf(queue.type).filter(({ id }, index) => index < 4 || id in origins);
     const isOverridden = (/** @type {SettingName} */ id) => id in (queue.overrides ?? {}) && id in origins;
-    const settingText = (/** @type {Setting} */ { id, format = String }, value = queue.settings[id]) =>
-        (value == null ? 'none' : id === 'deadLetterQueue' ? html`<${QueueLink} name=${String(value)} />` : format(value));
+    const settingText = (/** @type {Setting} */ { id, format = String, unset = 'none' }, value = queue.settings[id]) =>
+        (value == null ? unset : id === 'deadLetterQueue' ? html`<${QueueLink} name=${String(value)} />` : format(value));
     const factOf = (/** @type {Setting} */ setting) => [
         setting.label,
         html`${settingText(setting)} <${Badge} tone=${origins[setting.id] && 'accent'}>${origins[setting.id] ?? 'default'}<//>
@@ -136,7 +136,7 @@ function Settings({ queue }) {
     const policies = [['Policy', policy(queue.policy)], ['Operator policy', policy(queue.operatorPolicy)]]
         .slice(0, queue.operatorPolicy ? 2 : 1);
     return html`
-        <${Card} title="Settings" hint="Each value names its origin. The dialog explains each setting."
+        <${Card} title="Settings" hint="The badge says where a value comes from. Change settings explains each setting."
             buttons=${html`<${ActionButton} action=${() => changeQueue(queue)}>Change settings<//>`}>
             <${Facts} facts=${[['Type', queue.type], ...shown.map(factOf), ...policies]} />
         <//>`;
@@ -147,11 +147,11 @@ const Totals = ({ queue }) => html`
     <${Card} title="Totals" hint="Since the queue was created.">
         <${Facts} facts=${[
             ['Published', number(queue.published)],
-            ['Accepted', number(queue.accepted)],
+            ['Acked', number(queue.accepted)],
             ['Expired', number(queue.expired)],
             ['Dropped', number(queue.dropped)],
             ['Dead-lettered or moved', number(queue.moved)],
-            ['Refused, as this node has seen', number(queue.diagnosis.refused)],
+            ['Refused publishes (this node only)', number(queue.diagnosis.refused)],
             ['Size now', bytes(queue.bytes)],
         ]} />
     <//>`;

@@ -30,7 +30,7 @@ const COLUMNS = [
             <p class="hint">in ${rate(rates?.published)}/s, out ${rate(rates?.accepted)}/s</p>`,
     },
     counted('Ready', 'ready'),
-    counted('Held', 'held'),
+    counted('Unacked', 'held'),
     counted('Delayed', 'delayed'),
     counted('Blocked', 'blocked'),
     counted('Parked', 'parked', 'badge warning'),
