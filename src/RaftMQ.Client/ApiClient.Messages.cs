@@ -52,25 +52,23 @@ internal sealed partial class ApiClient
             cancellation);
 
     /// <summary>
-    /// Reads the first messages that are in the given state, such as ready or parked. The queue does not change.
+    /// Reads a page of the messages that are in the given state, such as ready or parked. The queue does not change.
+    /// <paramref name="after"/> is <see cref="PeekResponse.Next"/> of the previous page, or null for the first page.
     /// </summary>
     public Task<ApiReply<PeekResponse>> PeekAsync(
-        string queue, string state, int limit, int maxBodyBytes, string? search, CancellationToken cancellation) =>
+        string queue, string state, int limit, int maxBodyBytes, string? search, string? after, CancellationToken cancellation) =>
         SendAsync<PeekResponse>(
             new(
                 HttpMethod.Get,
-                $"queues/{Segment(queue)}/messages?state={Uri.EscapeDataString(state)}&limit={limit}"
-                + $"&maxBodyBytes={maxBodyBytes}{(search is null ? "" : $"&search={Uri.EscapeDataString(search)}")}"),
+                $"queues/{Segment(queue)}/messages?state={Uri.EscapeDataString(state)}&"
+                + PeekQuery(limit, maxBodyBytes, search, after)),
             cancellation);
 
-    /// <summary>Reads the messages of a delayed exchange that are due first. The exchange does not change.</summary>
+    /// <summary>Reads a page of the messages of a delayed exchange, the earliest first. The exchange does not change.</summary>
     public Task<ApiReply<PeekResponse>> PeekExchangeAsync(
-        string exchange, int limit, int maxBodyBytes, string? search, CancellationToken cancellation) =>
+        string exchange, int limit, int maxBodyBytes, string? search, string? after, CancellationToken cancellation) =>
         SendAsync<PeekResponse>(
-            new(
-                HttpMethod.Get,
-                $"{Destination.Exchange(exchange).Path}?limit={limit}"
-                + $"&maxBodyBytes={maxBodyBytes}{(search is null ? "" : $"&search={Uri.EscapeDataString(search)}")}"),
+            new(HttpMethod.Get, $"{Destination.Exchange(exchange).Path}?{PeekQuery(limit, maxBodyBytes, search, after)}"),
             cancellation);
 
     /// <summary>Reads one message with its whole payload, and changes nothing.</summary>
@@ -99,6 +97,10 @@ internal sealed partial class ApiClient
             new(HttpMethod.Post, $"{PathOfMessage(queue, handle)}/move", ApiJson.Utf8(move)) { Key = NewKey() }, cancellation);
 
     private static string PathOfMessage(string queue, string handle) => PathOfMessage(Destination.Queue(queue), handle);
+
+    private static string PeekQuery(int limit, int maxBodyBytes, string? search, string? after) =>
+        $"limit={limit}&maxBodyBytes={maxBodyBytes}{(search is null ? "" : $"&search={Uri.EscapeDataString(search)}")}"
+        + (after is null ? "" : $"&after={Uri.EscapeDataString(after)}");
 
     private static string PathOfMessage(Destination place, string handle) => $"{place.Path}/{Segment(handle)}";
 }

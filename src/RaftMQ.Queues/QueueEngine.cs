@@ -313,9 +313,12 @@ public sealed partial class QueueEngine
     /// order. A delay queue lists all its messages by their due time. Apply no entry while you enumerate.
     /// </summary>
     /// <param name="name">If no queue has this name, the result is empty.</param>
-    public IEnumerable<StoredMessage> Messages(QueueName name, MessageState state) =>
-        (name.IsOfExchange ? _state.Queues.Find(name)?.Messages.ByDeadline() : _state.Queues.Find(name)?.Messages.In(state))
-        ?? [];
+    /// <param name="after">Where the list continues. The list of blocking messages has no cursor.</param>
+    public IEnumerable<StoredMessage> Messages(QueueName name, MessageState state, MessageCursor? after = null)
+    {
+        QueueMessages? messages = _state.Queues.Find(name)?.Messages;
+        return (name.IsOfExchange ? messages?.ByDeadline(after) : messages?.In(state, after)) ?? [];
+    }
 
     /// <summary>
     /// Whether a delivery is still current: the same holder has the message, and the message was not delivered again.

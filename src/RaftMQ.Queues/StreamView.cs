@@ -76,6 +76,21 @@ public readonly struct StreamView
         return found;
     }
 
+    /// <summary>Returns the messages before an offset, the newest first.</summary>
+    /// <param name="maxBytes">The maximum total length of the messages. The first message may be larger.</param>
+    public Delivery[] ReadBackward(long offset, int maxMessages, long maxBytes)
+    {
+        (List<Delivery> found, long first) = ([], FirstOffset);
+        while (found.Count < maxMessages && (offset = Gaps.Before(offset)) >= first
+            && TryGetFrom(offset, out StoredMessage stored) && OffsetOf(stored.Position) == offset
+            && ((maxBytes -= stored.Message.Length) >= 0 || found.Count == 0))
+        {
+            found.Add(_queue.DeliveryTo(holder: 0, stored.Position, stored.Message));
+        }
+
+        return [.. found];
+    }
+
     private bool TryGetFrom(long offset, out StoredMessage stored) =>
         _queue.Messages.TryGetReadyFrom(Position.Of(0, (ulong)Math.Min(offset, NextOffset) + 1), out stored);
 }

@@ -50,6 +50,8 @@ public sealed class StreamViewTests
         Stream.Read(7, 10, 1_000).Select(each => each.StreamOffset!.Value).ShouldBe(offsets[2..]);
         offsets.Select(offset => Stream.Gaps.CountBetween(offset, Stream.NextOffset)).ShouldBe([5, 4, 3, 2, 1]);
         offsets.Skip(1).Append(Stream.NextOffset).Select(Stream.Gaps.Before).ShouldBe(offsets);
+        Stream.ReadBackward(Stream.NextOffset, 10, long.MaxValue).Select(each => each.StreamOffset!.Value).Reverse()
+            .ShouldBe(offsets);
     }
 
     [Fact]

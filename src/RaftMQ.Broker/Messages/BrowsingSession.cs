@@ -13,14 +13,23 @@ public sealed class BrowsingSession(BrokerSession session)
     private const int MaxSearchedMessages = 5_000;
     private const int MaxSearchedBytes = 32 * MaxPeekBytes;
 
-    public Task<PeekedMessage[]> PeekAsync(QueueName queue, MessageState state, int maxMessages) => LoadAsync(
-        queue, engine => UpTo(MaxPeekBytes, engine.Messages(queue, state).Take(maxMessages)), state == MessageState.Blocking);
+    /// <summary>Reads one page of the messages in a state.</summary>
+    /// <param name="after">The cursor of the previous page; null for the first page.</param>
+    public async Task<PeekedPage> PeekAsync(QueueName queue, MessageState state, MessageCursor? after, int maxMessages)
+    {
+        (StoredMessage[] Messages, bool HasMore) page = ([], false);
+        (QueueInfo info, PeekedMessage[] messages) = await LoadAsync(
+            queue, engine => (page = FirstOf(engine.Messages(queue, state, after), maxMessages, MaxPeekBytes)).Messages,
+            state == MessageState.Blocking);
+        RequireSameList(info, state, after);
+        return new PeekedPage(messages, page.HasMore ? CursorAfter(info, state, page.Messages[^1]) : null);
+    }
 
     /// <summary>Reads one message, in any state.</summary>
     /// <exception cref="ProblemException">The queue does not have the message.</exception>
     public async Task<PeekedMessage> PeekAsync(QueueName queue, MessageHandle handle)
     {
-        if (await LoadAsync(queue, engine => engine.FindMessage(queue, handle) is { } stored ? [stored] : []) is [var found])
+        if (await LoadAsync(queue, engine => engine.FindMessage(queue, handle) is { } stored ? [stored] : []) is (_, [var found]))
         {
             return found;
         }
@@ -29,23 +38,25 @@ public sealed class BrowsingSession(BrokerSession session)
             : Outcomes.Refused(new RequestResult { Refusal = Refusal.NoSuchMessage }, queue);
     }
 
-    /// <summary>Finds a text in the first 5,000 messages or 32 MiB of a state; see <see cref="PeekedMessage.Has"/>.</summary>
-    /// <returns>The first matches, and the number of examined messages.</returns>
-    public async Task<(List<PeekedMessage> Found, int Searched)> SearchAsync(
-        QueueName queue, MessageState state, string text, int maxMessages)
+    /// <summary>Finds a text in the next 5,000 messages or 32 MiB of a state; see <see cref="PeekedMessage.Has"/>.</summary>
+    /// <returns>The first matches. The cursor continues after the last message that was examined.</returns>
+    public async Task<PeekedPage> SearchAsync(
+        QueueName queue, MessageState state, MessageCursor? after, string text, int maxMessages)
     {
         // Choose the messages first, so that none is skipped when consumers take messages between two pages.
         await session.Caller.RequireReadAsync(queue, session.Aborted);
-        (QueueInfo? info, StoredMessage[] all) = await session.ScanAsync(engine => (
-            engine.FindQueue(queue), UpTo(MaxSearchedBytes, engine.Messages(queue, state).Take(MaxSearchedMessages))));
-        uint queueId = RequireBrowsable(queue, info).Id;
+        (QueueInfo? seen, (StoredMessage[] all, bool hasMore)) = await session.ScanAsync(engine => (
+            engine.FindQueue(queue), FirstOf(engine.Messages(queue, state, after), MaxSearchedMessages, MaxSearchedBytes)));
+        QueueInfo info = RequireBrowsable(queue, seen);
+        RequireSameList(info, state, after);
         (List<PeekedMessage> found, int searched, long bytes) = ([], 0, 0);
         for (int next = 0; UpTo(MaxPeekBytes, all.Skip(next)) is [_, ..] page; next += page.Length)
         {
-            foreach (PeekedMessage message in await LoadAsync(
+            (_, PeekedMessage[] loaded) = await LoadAsync(
                 queue,
-                engine => [.. page.Select(old => engine.FindMessage(queue, new(queueId, old.Position))).OfType<StoredMessage>()],
-                state == MessageState.Blocking))
+                engine => [.. page.Select(old => engine.FindMessage(queue, new(info.Id, old.Position))).OfType<StoredMessage>()],
+                state == MessageState.Blocking);
+            foreach (PeekedMessage message in loaded)
             {
                 searched++;
                 if (message.Has(text))
@@ -53,13 +64,17 @@ public sealed class BrowsingSession(BrokerSession session)
                     found.Add(message);
                     if (found.Count == maxMessages || (bytes += message.Stored.Message.Length) >= MaxPeekBytes)
                     {
-                        return (found, searched);
+                        return EndingAt(Array.FindIndex(all, next, old => old.Position == message.Stored.Position));
                     }
                 }
             }
         }
 
-        return (found, searched);
+        return EndingAt(all.Length - 1);
+
+        // The cursor is made from the message as it was chosen. Since then, a consumer may have received it.
+        PeekedPage EndingAt(int last) =>
+            new(found, hasMore || last < all.Length - 1 ? CursorAfter(info, state, all[last]) : null, searched);
     }
 
     /// <summary>Deletes, redrives or moves one message. A move also needs the permission to publish to its target.</summary>
@@ -102,6 +117,26 @@ public sealed class BrowsingSession(BrokerSession session)
             _ => throw new UnreachableException("Two bits have only four values."),
         };
 
+    private static MessageCursor? CursorAfter(QueueInfo queue, MessageState state, StoredMessage last) =>
+        state == MessageState.Blocking ? null : MessageCursor.After(queue, state, last);
+
+    private static void RequireSameList(QueueInfo queue, MessageState state, MessageCursor? after)
+    {
+        if (after is not null && (after.State != state || after.Last.QueueId != queue.Id))
+        {
+            throw new ProblemException(Problem.Of(
+                Reason.BadValue, "the cursor belongs to another state or queue, or the queue was deleted and created again",
+                "begin with the first page"));
+        }
+    }
+
+    private static (StoredMessage[] Messages, bool HasMore) FirstOf(IEnumerable<StoredMessage> messages, int count, long bytes)
+    {
+        StoredMessage[] ahead = [.. messages.Take(count + 1)];
+        StoredMessage[] first = UpTo(bytes, ahead.Take(count));
+        return (first, first.Length < ahead.Length);
+    }
+
     private static StoredMessage[] UpTo(long bytes, IEnumerable<StoredMessage> messages) =>
         [.. messages.TakeWhile((stored, place) => (bytes -= stored.Message.Length) >= 0 || place == 0)];
 
@@ -116,7 +151,8 @@ public sealed class BrowsingSession(BrokerSession session)
         _ => info,
     };
 
-    private async Task<PeekedMessage[]> LoadAsync(QueueName queue, Func<QueueEngine, StoredMessage[]> find, bool blocks = false)
+    private async Task<(QueueInfo Queue, PeekedMessage[] Messages)> LoadAsync(
+        QueueName queue, Func<QueueEngine, StoredMessage[]> find, bool blocks = false)
     {
         await session.Caller.RequireReadAsync(queue, session.Aborted);
         QueueInfo? seen = null;
@@ -125,10 +161,9 @@ public sealed class BrowsingSession(BrokerSession session)
         BlockingMessage[]? blocking = null;
         IReadOnlyList<ReceivedMessage> messages = await session.ScanAsync(
             Find, isLarge: true, timed => session.Node.ReadMessagesAsync(timed, isLocal: true, session.Aborted));
-        RequireBrowsable(queue, seen);
-        return [.. messages.Select((message, place) => new PeekedMessage(
+        return (RequireBrowsable(queue, seen), [.. messages.Select((message, place) => new PeekedMessage(
             message, found[place], haveGroups[place] ? MessageGroup.NameOf(message.Content) : null,
-            queue.IsOfExchange ? WhyOverdue(found[place]) : blocking?[place].Why ?? WhyParked(found[place])))];
+            queue.IsOfExchange ? WhyOverdue(found[place]) : blocking?[place].Why ?? WhyParked(found[place])))]);
 
         Delivery[] Find(QueueEngine engine)
         {
@@ -144,6 +179,10 @@ public sealed class BrowsingSession(BrokerSession session)
         }
     }
 }
+
+/// <param name="Next">Where the next page begins; null on the last page.</param>
+/// <param name="Searched">How many messages a search has examined.</param>
+public sealed record PeekedPage(IReadOnlyList<PeekedMessage> Messages, MessageCursor? Next, int? Searched = null);
 
 /// <param name="Group">The name of the message's group; null if the queue keeps no group for the message.</param>
 /// <param name="Why">Why the message is parked; for <see cref="MessageState.Blocking"/>, why it blocks its group. In an

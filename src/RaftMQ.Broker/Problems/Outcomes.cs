@@ -172,7 +172,8 @@ public static class Outcomes
         Refusal.TargetFull => new Problem(Reason.QueueFull, "the target has no space, so the message stays where it is"),
         Refusal.NoSuchOffset => new Problem(Reason.NoSuchOffset) { Queue = queue },
         Refusal.OffsetAfterEnd => Problem.Of(
-            Reason.BadValue, $"the offset is after the end of \"{queue}\"", $"use 0 to {reply.Limit}"),
+            Reason.BadValue, $"the offset is after the end of \"{queue}\"",
+            $"use 0 to {reply.Limit}; the next published message gets offset {reply.Limit}"),
         Refusal.IdleOption => Problem.Of(
             Reason.BadValue, "a message in a stream has no delay, priority or time to live of its own",
             "leave them out, or publish to a classic or quorum queue"),

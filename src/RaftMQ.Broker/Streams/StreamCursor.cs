@@ -256,4 +256,17 @@ internal sealed record StreamPage(Delivery[] Deliveries, long From, long Next, l
         long next = found is [.., var last] ? last.StreamOffset!.Value + 1 : from;
         return new StreamPage(found, from, next, stream.NextOffset, stream.Gaps.CountBetween(offset, from));
     }
+
+    /// <summary>Like <see cref="Read"/>, but reads the messages before the offset, the newest first.</summary>
+    public static StreamPage? ReadBackward(QueueEngine state, uint id, long offset, int maxMessages)
+    {
+        if (state.FindStream(id) is not { } stream)
+        {
+            return null;
+        }
+
+        Delivery[] found = stream.ReadBackward(offset, maxMessages, MaxBytes);
+        long next = found is [.., var oldest] ? oldest.StreamOffset!.Value : offset;
+        return new StreamPage(found, offset, next, stream.NextOffset, Skipped: 0);
+    }
 }

@@ -36,14 +36,20 @@ public sealed class StreamSession(BrokerSession session)
         await session.Connection.ReserveResponseAsync();
         StreamPage? page = null;
         IReadOnlyList<ReceivedMessage> messages = session.ValueOf(await session.Node.ReadMessagesAsync(
-            state => (page = StreamPage.Read(state, id, offset, options.MaxMessages))?.Deliveries ?? [],
-            isLocal: true, session.Aborted));
+            state => (page = PageOf(state))?.Deliveries ?? [], isLocal: true, session.Aborted));
         long skipped = (page ?? throw new ProblemException(Outcomes.NoSuchQueue($"{queue}"))).Skipped;
+        if (!options.IsPeek)
+        {
+            // A client without a name that starts at 0 only asks for everything.
+            session.Broker.StreamGaps.Record(id, offset == 0 && options.Reader is null ? 0 : skipped);
+            MessageSpans.RecordDeliveries(queue, messages, session.Connection.Protocol);
+        }
 
-        // A client without a name that starts at 0 only asks for everything.
-        session.Broker.StreamGaps.Record(id, offset == 0 && options.Reader is null ? 0 : skipped);
-        MessageSpans.RecordDeliveries(queue, messages, session.Connection.Protocol);
         return new StreamMessages(messages, new StreamPosition(page.Next, id), skipped);
+
+        StreamPage? PageOf(QueueEngine state) => options.IsBackward
+            ? StreamPage.ReadBackward(state, id, offset, options.MaxMessages)
+            : StreamPage.Read(state, id, offset, options.MaxMessages);
 
         async ValueTask<OperationResult> PollAsync(CancellationToken ended) =>
             new(await session.Node.WaitForAppendAsync(id, end, options.WaitMs, ended), session.Node.Status.Leader);
@@ -171,6 +177,12 @@ public readonly record struct ReadOptions(StreamStart Start, int MaxMessages)
 
     /// <summary>How long to wait for a message at the end of the stream, in milliseconds.</summary>
     public int WaitMs { get; init; }
+
+    /// <summary>Whether to read the messages before the start, the newest first.</summary>
+    public bool IsBackward { get; init; }
+
+    /// <summary>Whether a person only looks. Then the read is no delivery in a trace, and misses no messages.</summary>
+    public bool IsPeek { get; init; }
 
     /// <inheritdoc cref="ReceiveOptions.StopWaiting"/>
     public CancellationToken StopWaiting { get; init; }

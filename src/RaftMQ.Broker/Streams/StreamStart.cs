@@ -20,6 +20,9 @@ public readonly record struct StreamStart
     /// <summary>The oldest message.</summary>
     public static StreamStart First => new(Kind.Age, Message.MaxTimeMs);
 
+    /// <summary>The next message that is published.</summary>
+    public static StreamStart Next => new(Kind.Next, 0);
+
     public static StreamStart AtOffset(long offset) => new(Kind.Offset, offset);
 
     /// <summary>The first message that was published at or after this date, in milliseconds since 1970.</summary>
@@ -30,7 +33,7 @@ public readonly record struct StreamStart
     {
         "first" => First,
         "last" => new StreamStart(Kind.Last, 0),
-        "next" => new StreamStart(Kind.Next, 0),
+        "next" => Next,
         _ => Interval.ParseMs(text) is { } ageMs ? new StreamStart(Kind.Age, ageMs) : null,
     };
 

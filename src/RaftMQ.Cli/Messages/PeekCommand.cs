@@ -25,12 +25,17 @@ internal static class PeekCommand
             Description = "Only messages with this text in the body, or in a header as NAME=VALUE. Examines up to 5,000.",
             HelpName = "TEXT",
         };
+        var after = new Option<string>("--after")
+        {
+            Description = "Show the next page. The previous page has printed the cursor.",
+            HelpName = "CURSOR",
+        };
         Option<bool> isExchange = MessageCommand.ExchangeOption();
         var command = new CommandWithExample(
             "peek", "Show messages of a queue or a delayed exchange. Nothing changes.",
             "raftmq peek jobs --state parked\nraftmq peek later --exchange")
         {
-            queue, state, most, search, isExchange,
+            queue, state, most, search, after, isExchange,
         };
         command.Validators.Add(result =>
         {
@@ -44,12 +49,15 @@ internal static class PeekCommand
             int bodyBytes = CommandConsole.IsOutputRedirected || call.IsJson ? MaxBodyBytes : BodyBytesOnTerminal;
             (string wanted, int limit) = (call.Get(isExchange) ? "delayed" : call.Get(state)!, call.Get(most) ?? 10);
             ApiReply<PeekResponse> reply = await (call.Get(isExchange)
-                ? call.Api.PeekExchangeAsync(call.Get(queue), limit, bodyBytes, call.Get(search), call.Cancellation)
-                : call.Api.PeekAsync(call.Get(queue), wanted, limit, bodyBytes, call.Get(search), call.Cancellation));
+                ? call.Api.PeekExchangeAsync(
+                    call.Get(queue), limit, bodyBytes, call.Get(search), call.Get(after), call.Cancellation)
+                : call.Api.PeekAsync(
+                    call.Get(queue), wanted, limit, bodyBytes, call.Get(search), call.Get(after), call.Cancellation));
             IReadOnlyList<PeekedMessageResponse> messages = reply.Value.Messages;
             if (reply.Value.Searched is { } searched)
             {
-                CommandConsole.Error.WriteLine($"searched the first {Plural.Of(searched, $"{wanted} message")}");
+                string which = call.Get(after) is null ? "first" : "next";
+                CommandConsole.Error.WriteLine($"searched the {which} {Plural.Of(searched, $"{wanted} message")}");
             }
 
             if (call.IsJson)
@@ -64,6 +72,11 @@ internal static class PeekCommand
                 call.Print(
                     reply, TableOf(messages, call.Get(isExchange)),
                     $"no {(call.Get(search) is null ? wanted : "matching")} messages");
+            }
+
+            if (reply.Value.Next is { } next)
+            {
+                CommandConsole.Error.WriteLine($"more messages follow; to continue, add --after {next}");
             }
         });
     }

@@ -58,7 +58,7 @@ internal static class ExplainCommand
     private static async Task<IReadOnlyList<PeekedMessageResponse>> PeekAsync(ApiCall call, string queue, string state, int max)
     {
         ApiReply<PeekResponse> reply =
-            await call.Api.PeekAsync(queue, state, max, maxBodyBytes: 0, search: null, call.Cancellation);
+            await call.Api.PeekAsync(queue, state, max, maxBodyBytes: 0, search: null, after: null, call.Cancellation);
         return reply.Is(Reason.NotPermitted) || reply.ExitCode == ExitCode.AccessRefused ? [] : reply.Value.Messages;
     }
 

@@ -26,6 +26,9 @@ public sealed record PeekResponse(IReadOnlyList<PeekedMessageResponse> Messages)
 {
     /// <summary>With the parameter "search": how many messages were examined.</summary>
     public int? Searched { get; init; }
+
+    /// <summary>The value of the parameter "after" for the next page. Missing on the last page, and for "blocking".</summary>
+    public string? Next { get; init; }
 }
 
 /// <summary>The fields that received and peeked messages have in common.</summary>
@@ -93,6 +96,9 @@ public sealed record PeekedMessageResponse : MessageResponse
 
     /// <summary>Names the message in this queue, for a request that deletes, moves or redrives it.</summary>
     public string? Handle { get; init; }
+
+    /// <summary>How often this queue has delivered the message. Always 0 in a stream.</summary>
+    public int Deliveries { get; init; }
 
     /// <summary>
     /// The other properties that an AMQP publisher has set: contentEncoding, deliveryMode, priority, expiration, timestamp,

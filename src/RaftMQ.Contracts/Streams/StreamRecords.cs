@@ -10,13 +10,17 @@ namespace RaftMQ.Contracts;
 /// <param name="Reader">Begin at the offset that is stored under this name. If there is none, from or fromMs applies.</param>
 /// <param name="MaxMessages">The maximum number of messages. Together they have at most 1 MiB, unless one is larger.</param>
 /// <param name="WaitMs">How long to wait for a message at the end of the stream.</param>
+/// <param name="Backward">Read the messages before the start, the newest first. The default start is then "next".</param>
+/// <param name="Peek">Only look: each message has a handle, and skipped messages cause no warning about a slow reader.</param>
 [Example("""{"from": "first", "maxMessages": 100, "waitMs": 20000}""")]
 public sealed record ReadStreamRequest(
     JsonValue? From = null,
     [property: Range(0d, StreamPosition.MaxOffset)] long? FromMs = null,
     [property: MaxLength(FieldBounds.MaxTextBytes)] string? Reader = null,
     [property: Range(1, 1_000)] int MaxMessages = 100,
-    [property: Range(0, 60_000)] int WaitMs = 0);
+    [property: Range(0, 60_000)] int WaitMs = 0,
+    bool Backward = false,
+    bool Peek = false);
 
 /// <summary>Consecutive messages of a stream. They stay in the stream.</summary>
 /// <param name="Next">The value of "from" for the next read, and the offset to store when the messages are processed. It is
@@ -29,6 +33,9 @@ public sealed record StreamMessageResponse : MessageResponse
 {
     /// <summary>The place of the message in its stream, from 0.</summary>
     public required long Offset { get; init; }
+
+    /// <summary>With "peek": names the message for a request that gets it with all its properties.</summary>
+    public string? Handle { get; init; }
 }
 
 /// <summary>Where a named reader continues.</summary>

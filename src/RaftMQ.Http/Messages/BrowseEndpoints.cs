@@ -24,13 +24,14 @@ internal static class BrowseEndpoints
     /// <param name="limit">The maximum number of messages in the response.</param>
     /// <param name="maxBodyBytes">The maximum number of bytes that are shown of each payload. Longer payloads are cut.</param>
     /// <param name="search">Show only messages with this text in the payload, or in a header as name=value.</param>
+    /// <param name="after">Continue a list or a search: the value of "next" in the previous response.</param>
     internal static Task PeekMessagesAsync(
         HttpContext context, BrokerSession session, string queue,
         [AllowedValues("ready", "held", "delayed", "blocked", "blocking", "parked")] string state = "ready",
         [Range(1, 100)] int limit = 10, [Range(0, BrowsingSession.MaxPeekBytes)] int maxBodyBytes = 1024,
-        [MaxLength(FieldBounds.MaxTextBytes)] string? search = null) => PeekAsync(
+        [MaxLength(FieldBounds.MaxTextBytes)] string? search = null, string? after = null) => PeekAsync(
         context, session, session.QueueNamed(queue), Enum.Parse<MessageState>(state, ignoreCase: true), limit, maxBodyBytes,
-        search);
+        search, after);
 
     /// <summary>Look at one message, with its whole payload.</summary>
     internal static async Task GetMessageAsync(HttpContext context, BrokerSession session, string queue, string handle)
@@ -58,11 +59,12 @@ internal static class BrowseEndpoints
     /// <param name="limit">The maximum number of messages in the response.</param>
     /// <param name="maxBodyBytes">The maximum number of bytes that are shown of each payload. Longer payloads are cut.</param>
     /// <param name="search">Show only messages with this text in the payload, or in a header as name=value.</param>
+    /// <param name="after">Continue a list or a search: the value of "next" in the previous response.</param>
     internal static Task PeekDelayedMessagesAsync(
         HttpContext context, BrokerSession session, string exchange, [Range(1, 100)] int limit = 10,
         [Range(0, BrowsingSession.MaxPeekBytes)] int maxBodyBytes = 1024,
-        [MaxLength(FieldBounds.MaxTextBytes)] string? search = null) =>
-        PeekAsync(context, session, DelayQueueOf(session, exchange), MessageState.Delayed, limit, maxBodyBytes, search);
+        [MaxLength(FieldBounds.MaxTextBytes)] string? search = null, string? after = null) =>
+        PeekAsync(context, session, DelayQueueOf(session, exchange), MessageState.Delayed, limit, maxBodyBytes, search, after);
 
     /// <summary>Look at one message of a delayed exchange, with its whole payload.</summary>
     internal static async Task GetDelayedMessageAsync(HttpContext context, BrokerSession session, string exchange, string handle)
@@ -86,14 +88,17 @@ internal static class BrowseEndpoints
 
     private static async Task PeekAsync(
         HttpContext context, BrokerSession session, QueueName name, MessageState wanted, int limit, int maxBodyBytes,
-        string? search)
+        string? search, string? after)
     {
-        (List<PeekedMessage> found, int searched) = search is null
-            ? ([.. await session.Browsing.PeekAsync(name, wanted, limit)], 0)
-            : await session.Browsing.SearchAsync(name, wanted, search, limit);
+        MessageCursor? cursor = after is null ? null : MessageCursor.Parse(after) ?? throw FieldRule.Refused(
+            "after", Reason.BadValue, "this is no cursor", "use \"next\" of the previous page, such as ready-0-3.0.17");
+        PeekedPage page = await (search is null
+            ? session.Browsing.PeekAsync(name, wanted, cursor, limit)
+            : session.Browsing.SearchAsync(name, wanted, cursor, search, limit));
         await MessageWriter.SendAsync(
-            context, [.. found.Select(each => Show(each, maxBodyBytes, session.Calendar))],
-            search is null ? "" : $",\"searched\":{searched}");
+            context, [.. page.Messages.Select(each => Show(each, maxBodyBytes, session.Calendar))],
+            (page.Searched is null ? "" : $",\"searched\":{page.Searched}")
+                + (page.Next is null ? "" : $",\"next\":\"{page.Next}\""));
     }
 
     private static async Task<Ok<EmptyResponse>> ChangeAsync(
@@ -115,6 +120,7 @@ internal static class BrowseEndpoints
         {
             writer.WriteString("state", stored.State.ToString().ToLowerInvariant());
             writer.WriteString("handle", $"{peeked.Handle}");
+            writer.WriteNumber("deliveries", stored.Message.DeliveryCount);
             WriteOtherProperties(writer, message);
             if (group is not null)
             {

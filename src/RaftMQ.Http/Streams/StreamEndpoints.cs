@@ -22,17 +22,26 @@ internal static class StreamEndpoints
         HttpContext context, HttpService service, BrokerSession session, string queue, JsonBody<ReadStreamRequest> body)
     {
         ReadStreamRequest request = body.Value;
+        if (request is { Backward: true, WaitMs: > 0 })
+        {
+            throw FieldRule.Refused("waitMs", Reason.BadValue, "a backward read cannot wait", "leave out waitMs or backward");
+        }
+
         var options = new ReadOptions(StartOf(request), request.MaxMessages)
         {
             StreamId = StreamPosition.Parse($"{request.From}")?.StreamId,
             Reader = request.Reader is { } reader ? NameOf(reader) : null,
             WaitMs = request.WaitMs,
+            IsBackward = request.Backward,
+            IsPeek = request.Peek,
             StopWaiting = service.Connections.Draining,
         };
         StreamMessages read = await session.Streams.ReadAsync(session.QueueNamed(queue), options);
         await MessageWriter.SendAsync(
-            context, [.. read.Messages.Select(message => new MessageJson(message, message.Content.Body, session.Calendar))],
-            $",\"next\":\"{read.Next}\",\"skipped\":{read.Skipped}");
+            context, [.. read.Messages.Select(JsonOf)], $",\"next\":\"{read.Next}\",\"skipped\":{read.Skipped}");
+
+        MessageJson JsonOf(ReceivedMessage message) => new(message, message.Content.Body, session.Calendar, !request.Peek ? null
+            : writer => writer.WriteString("handle", $"{new MessageHandle(message.Delivery.Queue, message.Delivery.Position)}"));
     }
 
     /// <summary>List the named readers of a stream, with their offsets and lags.</summary>
@@ -86,7 +95,7 @@ internal static class StreamEndpoints
 
     private static StreamStart StartOf(ReadStreamRequest request) => (request.From?.ToString(), request.FromMs) switch
     {
-        (null, null) => StreamStart.First,
+        (null, null) => request.Backward ? StreamStart.Next : StreamStart.First,
         (null, long timeMs) => StreamStart.AtTime(timeMs),
         (string text, null) when StreamPosition.Parse(text) is { } position => StreamStart.AtOffset(position.Offset),
         (string text, null) => StreamStart.Parse(text) ?? throw FieldRule.Refused(

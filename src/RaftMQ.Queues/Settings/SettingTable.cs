@@ -71,7 +71,7 @@ public static class SettingTable
     [
         new(QueueSetting.MaxFailures, new(0, Message.MaxFailures), s => s.MaxFailures, (s, v) => s with { MaxFailures = (int)v! })
         {
-            Help = "A message that has failed this often is parked, or becomes a dead letter. 0 means never.",
+            Help = "A message that has failed this often is parked, or becomes a dead letter. 0 means unlimited.",
             Merge = SettingMerge.LowerAboveZero,
             Keys =
             [
@@ -90,7 +90,7 @@ public static class SettingTable
         new(QueueSetting.RetryFactor, new(1, 10, MayBeNull: true), s => s.RetryFactor,
             (s, v) => s with { RetryFactor = (int?)v })
         {
-            Help = "Each further failure multiplies the delay by this. Without a factor, each one adds the first delay.",
+            Help = "Multiplies the retry delay after each failure. Without a factor, it grows linearly: 1 s, 2 s, 3 s.",
             Keys = [new("retry-factor", Own, Number(1, 10))],
         },
         new(QueueSetting.MaxRetryDelayMs, Time, s => s.MaxRetryDelayMs, (s, v) => s with { MaxRetryDelayMs = (long)v! })
@@ -171,13 +171,13 @@ public static class SettingTable
         new(QueueSetting.CountedFailures, Bit, s => (long)s.CountedFailures,
             (s, v) => s with { CountedFailures = (FailureCounting)v! })
         {
-            Help = "Which returns of a delivered message count as failures. The outcome release never counts.",
+            Help = "Whether a basic.nack counts as a failure, as a closed channel does. A release over HTTP never counts.",
             Words = ["all-returns", "all-but-nacks"],
             Keys = [new("counted-failures", Own, Words("all-returns", "all-but-nacks"))],
         },
         new(QueueSetting.IsolatePoison, Bit, s => s.IsolatePoison ? 1 : 0, (s, v) => s with { IsolatePoison = v == 1 })
         {
-            Help = "A message is delivered alone once it has half of the allowed failures.",
+            Help = "From half of the failure limit on, a message is delivered alone, so it cannot make others fail.",
             Needs = ("maxFailures", s => s is { IsolatePoison: true, MaxFailures: 0 }),
             Keys = [new("isolate-poison", Own, Flag)],
         },

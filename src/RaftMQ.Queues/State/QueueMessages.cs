@@ -260,25 +260,28 @@ internal sealed class QueueMessages(EngineMemory memory, VirtualHostState host, 
     }
 
     /// <summary>The messages in one state. Do not change the queue during the enumeration.</summary>
-    public IEnumerable<StoredMessage> In(MessageState state) => state switch
+    /// <param name="after">Where the list continues. It costs one lookup, however many messages come before it.</param>
+    public IEnumerable<StoredMessage> In(MessageState state, MessageCursor? after = null) => state switch
     {
-        MessageState.Delayed => HeldBy(Holder.Retried).Concat(HeldBy(Holder.DeadLetter)).Concat(HeldBy(Holder.Delayed)),
-        MessageState.Parked => HeldBy(Holder.Parked),
-        MessageState.Blocked => HeldBy(Holder.Blocked),
+        MessageState.Delayed => InSections([Holder.Retried, Holder.DeadLetter, Holder.Delayed], after),
+        MessageState.Parked => InSections([Holder.Parked], after),
+        MessageState.Blocked => InSections([Holder.Blocked], after),
         MessageState.Blocking => Blocking(),
-        MessageState.Held => HeldByOthers(),
-        _ => HeldBy(Holder.Isolated).Concat(InReadyOrder()),
+        MessageState.Held => HeldByOthers(after),
+        _ => InSections([Holder.Isolated, 0], after),
     };
 
     /// <summary>The messages of a delay queue: first those that are overdue and have no deadline, then by deadline.</summary>
-    public IEnumerable<StoredMessage> ByDeadline()
+    public IEnumerable<StoredMessage> ByDeadline(MessageCursor? after)
     {
-        foreach (StoredMessage overdue in HeldBy(Holder.Parked).Concat(HeldBy(Holder.DeadLetter)))
+        foreach (StoredMessage overdue in InSections([Holder.Parked, Holder.DeadLetter], after))
         {
             yield return overdue;
         }
 
-        for (Pair at = default; _deadlines.TryGetFrom(at.First, at.Second + 1, out at) && TryGet(at.Second, out var held);)
+        Pair at = after is { Section: >= MessageCursor.FirstDeadline }
+            ? new Pair(after.Section - MessageCursor.FirstDeadline, after.Last.Position) : default;
+        while (_deadlines.TryGetFrom(at.First, at.Second + 1, out at) && TryGet(at.Second, out StoredMessage held))
         {
             yield return held;
         }
@@ -288,17 +291,24 @@ internal sealed class QueueMessages(EngineMemory memory, VirtualHostState host, 
         + (Groups?.ComputeHash() ?? 0);
 
     /// <summary>The messages of one holder by position. Do not change the queue during the enumeration.</summary>
-    public IEnumerable<StoredMessage> HeldBy(ulong holder)
+    public IEnumerable<StoredMessage> HeldBy(ulong holder, ulong from = 0)
     {
-        for (ulong from = 0; TryGetFirstOf(holder, from, out StoredMessage next); from = next.Position + 1)
+        for (; TryGetFirstOf(holder, from, out StoredMessage next); from = next.Position + 1)
         {
             yield return next;
         }
     }
 
-    private IEnumerable<StoredMessage> InReadyOrder()
+    private static ulong StartOf(ulong holder, MessageCursor? after) => holder == after?.Section ? after.Last.Position + 1 : 0;
+
+    /// <summary>The messages of some holders, one holder after the other. The holder 0 stands for the ready messages.</summary>
+    private IEnumerable<StoredMessage> InSections(ulong[] holders, MessageCursor? after) => holders
+        .SkipWhile(holder => after is not null && holder != after.Section)
+        .SelectMany(holder => holder == 0 ? InReadyOrder(StartOf(holder, after)) : HeldBy(holder, StartOf(holder, after)));
+
+    private IEnumerable<StoredMessage> InReadyOrder(ulong from)
     {
-        for (ulong from = 0; TryGetReadyFrom(from, out StoredMessage next); from = next.Position + 1)
+        for (; TryGetReadyFrom(from, out StoredMessage next); from = next.Position + 1)
         {
             yield return next;
         }
@@ -326,11 +336,12 @@ internal sealed class QueueMessages(EngineMemory memory, VirtualHostState host, 
     }
 
     /// <summary>The messages that a consumer or a receive request holds.</summary>
-    private IEnumerable<StoredMessage> HeldByOthers()
+    private IEnumerable<StoredMessage> HeldByOthers(MessageCursor? after)
     {
-        for (ulong holder = Holder.Retried + 1; _byHolder.TryGetFrom(holder, 0, out Pair pair); holder = pair.First + 1)
+        ulong first = Math.Max(Holder.Retried + 1, after?.Section ?? 0);
+        for (ulong holder = first; _byHolder.TryGetFrom(holder, 0, out Pair pair); holder = pair.First + 1)
         {
-            foreach (StoredMessage stored in HeldBy(pair.First))
+            foreach (StoredMessage stored in HeldBy(pair.First, StartOf(pair.First, after)))
             {
                 yield return stored;
             }

@@ -57,7 +57,7 @@ public sealed class ConsumerTests : IAsyncDisposable
         (Task loop, CancellationToken handler) = await HoldAsync(TimeSpan.FromSeconds(30));
         using var api = new ApiClient(_cluster.Urls, ClientCredentials.None, _ => { });
         async Task<long?> EndOfLeaseAsync() =>
-            (await api.PeekAsync("jobs", "held", 1, 1, null, Cancelled)).Value.Messages[0].UntilMs;
+            (await api.PeekAsync("jobs", "held", 1, 1, null, null, Cancelled)).Value.Messages[0].UntilMs;
 
         for (int i = 0; i < 5; i++)
         {

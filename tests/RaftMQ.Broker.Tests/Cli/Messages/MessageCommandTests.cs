@@ -24,4 +24,18 @@ public sealed class MessageCommandTests : ServiceCommandTestBase
         (await Api.Post("/v1/queues/jobs/receive")).Body.ShouldContain("three");
         (await OutputAsync("message get later 2.0.1 --json")).ShouldContain("\"body\":\"one\"");
     }
+
+    [Fact]
+    public async Task A_peek_names_the_option_that_shows_its_next_page()
+    {
+        await OutputAsync("queue create jobs");
+        await OutputAsync("publish jobs one");
+        await OutputAsync("publish jobs two");
+
+        (await RunAsync("peek jobs --max 1")).Error.ShouldContain("add --after ready-0-1.0.1");
+
+        string second = await OutputAsync("peek jobs --max 1 --after ready-0-1.0.1");
+        second.ShouldContain("two");
+        second.ShouldNotContain("\t1.0.1\t");
+    }
 }

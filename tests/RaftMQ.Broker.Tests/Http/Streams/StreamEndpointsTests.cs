@@ -1,4 +1,5 @@
 using RaftMQ.Contracts;
+using RaftMQ.Queues;
 using RaftMQ.Testing.Http;
 
 namespace RaftMQ.Http.Tests.Streams;
@@ -18,6 +19,10 @@ public sealed class StreamEndpointsTests
     [InlineData("""{"fromMs":9007199254740992}""", " next 5@1 skipped 0")]
     [InlineData("""{"reader":"audit","from":"last"}""", "3:m3 4:m4 next 5@1 skipped 0")]
     [InlineData("""{"reader":"new","from":"last"}""", "4:m4 next 5@1 skipped 0")]
+    [InlineData("""{"backward":true}""", "4:m4 3:m3 2:m2 next 2@1 skipped 0")]
+    [InlineData("""{"backward":true,"maxMessages":2}""", "4:m4 3:m3 next 3@1 skipped 0")]
+    [InlineData("""{"backward":true,"from":"3@1"}""", "2:m2 next 2@1 skipped 0")]
+    [InlineData("""{"backward":true,"from":1}""", " next 1@1 skipped 0")]
     public async Task A_read_begins_where_the_client_asks_and_needs_no_log_entry(string request, string expected)
     {
         await using Service service = await StartAsync();
@@ -30,6 +35,34 @@ public sealed class StreamEndpointsTests
         $"{string.Join(' ', messages)} next {read.Json.GetProperty("next")} skipped {read.Json.GetProperty("skipped")}"
             .ShouldBe(expected);
         service.Node.State.ShouldBe(before);
+    }
+
+    [Fact]
+    public async Task A_backward_read_of_large_messages_begins_with_the_newest()
+    {
+        await using Service service = await Service.StartAsync(new EngineLimits());
+        await service.Put(Events, """{"stream":true}""");
+        await service.Post(Events + "/messages", $$"""{"body":"{{new string('x', 600_000)}}"}""");
+        await service.Post(Events + "/messages", $$"""{"body":"{{new string('y', 600_000)}}"}""");
+
+        Reply read = await service.Post(Events + "/read", """{"backward":true}""");
+
+        read.Json.GetProperty("messages").EnumerateArray().ShouldHaveSingleItem().GetProperty("offset").GetInt32().ShouldBe(1);
+    }
+
+    [Fact]
+    public async Task A_peek_names_handles_and_does_not_count_as_a_reader_that_has_missed_messages()
+    {
+        await using Service service = await StartAsync();
+
+        Reply read = await service.Post(Events + "/read", """{"from":1,"peek":true}""");
+
+        read.Json.GetProperty("skipped").GetInt32().ShouldBe(1);
+        (await service.Get($"{Events}/messages/{read.Json.GetProperty("messages")[0].GetProperty("handle")}")).Body
+            .ShouldContain("m2");
+        service.Broker.StreamGaps.Recent().ShouldBeEmpty();
+        await service.Post(Events + "/read", """{"from":1}""");
+        service.Broker.StreamGaps.Recent().ShouldHaveSingleItem();
     }
 
     [Fact]
@@ -72,6 +105,7 @@ public sealed class StreamEndpointsTests
     [InlineData("PUT queues/events/offsets/audit", """{"offset":6}""", 400, "0 to 5")]
     [InlineData("PUT queues/events/offsets/audit", """{"offset":"1@"}""", 400, "of the last read")]
     [InlineData("PUT queues/events/offsets/audit", """{"offset":-1}""", 400, "of the last read")]
+    [InlineData("POST queues/events/read", """{"backward":true,"waitMs":1}""", 400, "leave out waitMs")]
     [InlineData("POST queues/events/receive", null, 409, "/read")]
     [InlineData("POST queues/events/redrive", null, 409, "/read")]
     [InlineData("PATCH queues/events", """{"stream":false}""", 400, "fixed")]
