@@ -21,10 +21,12 @@ interface Action<Fields extends readonly Field[], Answer, Now, Result> {
     request?: (values: ValuesOf<Fields>, now: Now) => ApiRequest<Answer>;
     /** The line for raftmq, if there is one. */
     command?: (values: ValuesOf<Fields>) => string;
+    /** Replaces the curl line of an action that sends several requests. */
+    curl?: (values: ValuesOf<Fields>) => string;
     /** Whether the route accepts an Idempotency-Key. */
     takesKey?: boolean;
     /** Replaces the sending of the request. */
-    send?: (request: ApiRequest) => Promise<Result>;
+    send?: (request: ApiRequest, values: ValuesOf<Fields>) => Promise<Result>;
     /** Returns a text for the user, or the next action. */
     done?: (result: Result, values: ValuesOf<Fields>) => string | AnyAction;
     /** Is called if the user closes the dialog or leaves the page. */
@@ -75,6 +77,9 @@ interface Column<Row> {
     isNumber?: boolean;
     sort?: QueueListParameters['sort'];
 }
+
+/** A message in a list: from a peek, or from a read of a stream. */
+type ListedMessage = Partial<Api.PeekedMessageResponse>;
 
 /** The state of a GET that is repeated (lib/resource.js). */
 interface Resource<Data> {

@@ -23,7 +23,7 @@ public sealed class ActionTests(Chromium chromium, SharedCluster shared)
         await tab.BeginAsync("Receive one");
         await tab.SubmitAsync();
         await Expect(tab.Dialog().Locator(".message")).ToContainTextAsync("firstHeadersuser42");
-        await tab.Field("What becomes of it").SelectOptionAsync("accept");
+        await tab.Field("What to do with the message").SelectOptionAsync("accept");
         await tab.FinishAsync("removed");
         await Expect(tab.Button("Ready 1")).ToBeVisibleAsync();
 
@@ -90,6 +90,7 @@ public sealed class ActionTests(Chromium chromium, SharedCluster shared)
         await cluster.SettleNextAsync("dead", "fail");
         await using Tab tab = await chromium.OpenConsoleAsync(cluster.Url(1), "queues/dead?state=parked");
 
+        await tab.OpenMessageAsync();
         await Expect(tab.Page.Locator(".reason")).ToContainTextAsync(["failed too often", "was rejected in source"]);
         await tab.ActAsync("Redrive parked", "1 message ready again");
         await tab.Button("Ready 1").ClickAsync();
@@ -107,7 +108,7 @@ public sealed class ActionTests(Chromium chromium, SharedCluster shared)
         await tab.ActAsync("Create exchange", "Created news", ("Name", "news"));
         await tab.ActAsync("Bind news", "Bound", ("Queue", "statistics"), ("Routing key", "sport.*"));
         await tab.ActAsync("Publish to news", "Published to 1 queue", ("Routing key", "sport.golf"));
-        await tab.Page.GetByText("As a table").ClickAsync();
+        await tab.Page.GetByText("Show as a table").ClickAsync();
         await tab.ActAsync("Unbind statistics from news", "Unbound");
         await tab.ActAsync("Delete news", "Deleted news, with 0 bindings", ("Type news to confirm", "news"));
     }

@@ -22,7 +22,7 @@ public sealed class AdministrationTests(Chromium chromium, SharedCluster shared)
         await Expect(tab.Row("maxQueues").Locator("[data-title=Allowed]")).ToHaveTextAsync("1");
         await tab.ShouldLookRightAsync("vhost");
         await tab.ActAsync("Change maxQueues", "Changed", ("Allowed", ""));
-        await Expect(tab.Row("maxQueues")).ToContainTextAsync("no limit");
+        await Expect(tab.Row("maxQueues")).ToContainTextAsync("unlimited");
 
         await tab.GoAsync("vhosts");
         await tab.BeginAsync("Delete a/tenant", ("Type a/tenant to confirm", "a/tenant"));

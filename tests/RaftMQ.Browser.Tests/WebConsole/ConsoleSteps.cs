@@ -39,6 +39,17 @@ internal static class ConsoleSteps
 
     public static ILocator Banner(this Tab tab) => tab.Page.Locator(".banner");
 
+    /// <summary>The start of the body in each line of the list of messages.</summary>
+    public static ILocator Bodies(this Tab tab) => tab.Page.Locator(".messages td.start");
+
+    /// <summary>Opens a line of the list of messages.</summary>
+    /// <returns>How the buttons of the message name it, such as <c>message 18-27</c>.</returns>
+    public static async Task<string> OpenMessageAsync(this Tab tab, int line = 0)
+    {
+        await tab.Page.Locator(".messages .line button").Nth(line).ClickAsync();
+        return $"message {await tab.Page.Locator(".messages .message > p:first-child > strong").Last.InnerTextAsync()}";
+    }
+
     /// <summary>The value of a line in a chart.</summary>
     public static ILocator Figure(this Tab tab, string title) =>
         tab.Page.Locator(".legend > div", new() { HasText = title }).Locator("dd");

@@ -110,7 +110,7 @@ public sealed class DestructiveDialogTests(Chromium chromium, SharedCluster shar
             await tab.BeginAsync("Receive one");
             await Expect(tab.Dialog()).ToContainTextAsync("In the virtual host away");
             await tab.SubmitAsync();
-            await Expect(tab.Dialog()).ToContainTextAsync("Then a failure is counted");
+            await Expect(tab.Dialog()).ToContainTextAsync("After that, a failure is counted");
             await leave();
             await Eventually.TrueAsync(
                 async () => (await cluster.SendAsync($"GET {Messages}")).GetRawText().Contains("\"failures\":0"),

@@ -17,7 +17,7 @@ public sealed class GroupAndStreamTests(Chromium chromium, SharedCluster shared)
         await tab.Button("Blocked 1").ClickAsync();
 
         await Expect(tab.Card("Blocking messages")).ToContainTextAsync("anna waits: this message is held by an HTTP client");
-        await Expect(tab.Card("Oldest messages").Locator(".message pre")).ToHaveTextAsync("pay");
+        await Expect(tab.Bodies()).ToHaveTextAsync("pay");
         await tab.ShouldLookRightAsync("groups");
         await tab.BeginAsync("Delete", ("Type grouped to confirm", "grouped"));
         await Expect(tab.Dialog()).ToContainTextAsync("its 2 messages");
@@ -41,7 +41,7 @@ public sealed class GroupAndStreamTests(Chromium chromium, SharedCluster shared)
         await tab.ActAsync("Change settings", "Changed", ("Message limit", "2"), ("Type replay to confirm", "replay"));
 
         await Expect(tab.Card("Stream")).ToContainTextAsync("First offset 3, next offset 5.");
-        await Expect(tab.Row("audit").Locator("th, td")).ToHaveTextAsync(["audit 2 missed", "1", "4"]);
+        await Expect(tab.Row("audit").Locator("th, td")).ToHaveTextAsync(["audit 2 removed unread", "1", "4"]);
         await Expect(tab.Button("Receive one")).ToHaveCountAsync(0);
         await tab.ShouldLookRightAsync("stream");
         await tab.ActAsync("Delete", "Deleted", ("Type replay to confirm", "replay"));

@@ -57,7 +57,7 @@ public sealed class LoginTests(Chromium chromium, SharedCluster shared)
         await Expect(tab.Page.Locator("nav a"))
             .ToContainTextAsync(["Overview", "Queues", "Exchanges", "Policies", "Limits", "Virtual hosts"]);
         await Expect(tab.Page.Locator("nav a")).ToHaveCountAsync(6);
-        await Expect(tab.Card("Oldest messages")).ToContainTextAsync("no read permission");
+        await Expect(tab.Card("Browse messages")).ToContainTextAsync("no read permission");
         await tab.ActAsync("Delete", "no configure permission", ("Type mails to confirm", "mails"));
         await tab.GoAsync("users");
         await Expect(tab.Page.Locator("main .note.critical")).ToContainTextAsync("admin");
@@ -85,7 +85,10 @@ public sealed class LoginTests(Chromium chromium, SharedCluster shared)
             await Expect(tab.Page.Locator(".injected")).ToHaveCountAsync(0);
         }
 
+        await Expect(tab.Bodies()).ToHaveTextAsync(Markup);
+        await tab.OpenMessageAsync();
         await Expect(tab.Page.Locator(".message pre")).ToHaveTextAsync(Markup);
+        await Expect(tab.Page.Locator(".injected")).ToHaveCountAsync(0);
         await tab.ActAsync("Delete", $"Deleted {Markup}", ($"Type {Markup} to confirm", Markup));
         await cluster.SendAsync($"DELETE /v1/exchanges/{name}");
     }

@@ -102,5 +102,5 @@ public sealed class NodeFailureTests(Chromium chromium) : IDisposable
     public void Dispose() => _cluster.Dispose();
 
     private (string, string)[] NewNode(int node) =>
-        [("Number of the new node", $"{node}"), ("Client address", _cluster.Client(node)), ("Peer address", _cluster.Peer(node))];
+        [("Id of the new node", $"{node}"), ("Client address", _cluster.Client(node)), ("Peer address", _cluster.Peer(node))];
 }

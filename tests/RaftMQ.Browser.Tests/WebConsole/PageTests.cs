@@ -21,7 +21,8 @@ public sealed class PageTests(Chromium chromium, SharedCluster shared)
         await (Tab.SavesScreenshots ? Task.WhenAll(pages, ShopTraffic.RunAsync(cluster, until: pages)) : pages);
 
         await tab.LoadAsync("queues/orders.failed");
-        await tab.ShouldLookRightAsync("full-dead-letters", withAxe: false);
+        await tab.OpenMessageAsync();
+        await tab.ShouldLookRightAsync("full-dead-letters");
         await tab.BeginAsync("Change settings", ("Retry factor", "3"));
         await tab.ShouldLookRightAsync("dialog-settings");
         await tab.Button("Cancel").ClickAsync();
@@ -65,9 +66,9 @@ public sealed class PageTests(Chromium chromium, SharedCluster shared)
         await Expect(tab.Figure("Unacked")).ToHaveTextAsync("20");
         await Expect(tab.Card("Consumers").Locator("tbody td")).ToHaveTextAsync(["3", "20", "20"]);
         await Expect(tab.Card("Bindings")).ToContainTextAsync("order.created");
-        await Expect(tab.Page.Locator(".messages pre").First).ToContainTextAsync("\"order\": 4732");
+        await Expect(tab.Bodies().First).ToContainTextAsync("\"order\": 4732");
         await tab.Button("Unacked 20").ClickAsync();
-        await Expect(tab.Page.Locator(".messages pre").First).ToContainTextAsync("\"order\": 4712");
+        await Expect(tab.Bodies().First).ToContainTextAsync("\"order\": 4712");
 
         (await StateAsync()).ShouldBe(before);
 

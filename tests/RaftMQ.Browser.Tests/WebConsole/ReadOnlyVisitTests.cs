@@ -19,6 +19,8 @@ public sealed class ReadOnlyVisitTests(Chromium chromium)
         foreach (string state in (string[])["ready", "held", "delayed", "parked"])
         {
             await tab.GoAsync($"queues/jobs?state={state}");
+            await Expect(tab.Bodies()).ToHaveTextAsync(state);
+            await tab.OpenMessageAsync();
             await Expect(tab.Page.Locator(".messages pre")).ToHaveTextAsync(state);
         }
 

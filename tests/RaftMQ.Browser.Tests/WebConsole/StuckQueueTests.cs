@@ -48,6 +48,7 @@ public sealed class StuckQueueTests(Chromium chromium, SharedCluster shared)
         await tab.ActAsync("Raise the limit", "Changed", ("Message limit", "10"));
 
         await Expect(tab.Card("Diagnosis")).ToContainTextAsync("nobody is receiving");
+        await tab.OpenMessageAsync();
         (await tab.Page.Locator(".messages pre").InnerTextAsync()).ShouldBe("""
             {
               "id": 12345678901234567891,
@@ -90,24 +91,26 @@ public sealed class StuckQueueTests(Chromium chromium, SharedCluster shared)
         await cluster.PublishAsync("poisoned", poison, "good");
         await cluster.SettleNextAsync("poisoned", "reject");
         await using Tab tab = await chromium.OpenConsoleAsync(cluster.Url(1), "queues/poisoned?state=parked");
-        string message = $"message {await tab.Page.Locator(".message strong").First.InnerTextAsync()}";
+        string message = await tab.OpenMessageAsync();
 
         await tab.ActAsync("Pause deliveries", "Paused");
         await tab.ActAsync($"Redrive {message}", "ready again");
         await tab.Button("Ready 2").ClickAsync();
         await tab.Field("Text or header=value").FillAsync("poison");
         await tab.Button("Search").ClickAsync();
-        await Expect(tab.Card("Oldest messages")).ToContainTextAsync("Searched the first 2 messages");
-        await Expect(tab.Page.Locator(".message")).ToHaveCountAsync(1);
+        await Expect(tab.Card("Browse messages")).ToContainTextAsync("Searched the first 2 messages");
+        await Expect(tab.Bodies()).ToHaveCountAsync(1);
+        (await tab.OpenMessageAsync()).ShouldBe(message);
         await tab.ShouldLookRightAsync("paused");
         IDownload file = await tab.Page.RunAndWaitForDownloadAsync(() => tab.ActAsync($"Download {message}", "Downloaded"));
-        await tab.ActAsync($"Move {message}", "Moved", ("To the queue", "quarantine"));
+        await tab.ActAsync($"Move {message}", "Moved", ("Target queue", "quarantine"));
         await tab.ActAsync("Resume deliveries", "Resumed");
         await tab.GoAsync("queues/quarantine");
+        await tab.OpenMessageAsync();
         await tab.ActAsync($"Delete {message}", "Deleted");
 
         (await File.ReadAllTextAsync(await file.PathAsync(), Token)).ShouldBe(poison);
-        await Expect(tab.Card("Oldest messages")).ToContainTextAsync("No message is ready");
+        await Expect(tab.Card("Browse messages")).ToContainTextAsync("No message is ready");
         (await cluster.NumberAsync("/v1/queues/poisoned", "ready")).ShouldBe(1);
     }
 
@@ -125,19 +128,19 @@ public sealed class StuckQueueTests(Chromium chromium, SharedCluster shared)
         }
 
         await using Tab tab = await chromium.OpenConsoleAsync(cluster.Url(1), "exchanges/tomorrow");
-        await Expect(tab.Page.Locator(".messages pre")).ToHaveTextAsync(["1 h", "2 h", "3 h"]);
-        IReadOnlyList<string> ids = await tab.Page.Locator(".message > p:first-child > strong").AllInnerTextsAsync();
+        await Expect(tab.Bodies()).ToHaveTextAsync(["1 h", "2 h", "3 h"]);
+        string[] messages = [await tab.OpenMessageAsync(0), await tab.OpenMessageAsync(1)];
         await tab.ShouldLookRightAsync("delayed-exchange");
 
-        await tab.ActAsync($"Send now message {ids[1]}", "is due now");
-        await tab.ActAsync($"Delete message {ids[0]}", "Deleted");
+        await tab.ActAsync($"Send now {messages[1]}", "is due now");
+        await tab.ActAsync($"Delete {messages[0]}", "Deleted");
 
-        await Expect(tab.Page.Locator(".messages pre")).ToHaveTextAsync(["3 h"]);
+        await Expect(tab.Bodies()).ToHaveTextAsync(["3 h"]);
         (await cluster.NumberAsync("/v1/queues/calls", "ready")).ShouldBe(1);
         await tab.Link("All exchanges").ClickAsync();
         await Expect(tab.Page.Locator("main")).ToContainTextAsync("delayed: 1 message");
         await tab.BeginAsync("Delete tomorrow");
-        await Expect(tab.Page.Locator("dialog")).ToContainTextAsync("It holds 1 delayed message");
+        await Expect(tab.Page.Locator("dialog")).ToContainTextAsync("Its 1 delayed message will be lost");
         await tab.Button("Cancel").ClickAsync();
         await cluster.SendAsync("DELETE /v1/exchanges/tomorrow");
         await cluster.SendAsync("DELETE /v1/queues/calls");
@@ -149,13 +152,13 @@ public sealed class StuckQueueTests(Chromium chromium, SharedCluster shared)
         ConsoleCluster cluster = await shared.GetAsync();
         await using Tab tab = await chromium.OpenConsoleAsync(cluster.Url(2), "queues/orders?state=held");
         await tab.LogInAsync("shop");
-        string message = $"message {await tab.Page.Locator(".message strong").First.InnerTextAsync()}";
+        string message = await tab.OpenMessageAsync();
 
         await Expect(tab.Card("Diagnosis")).ToContainTextAsync("warehouse at");
         await Expect(tab.Link("Open the connection")).ToHaveCountAsync(0);
         await tab.ActAsync("Pause deliveries", "no configure permission");
         await tab.Button("Cancel").ClickAsync();
-        await tab.ActAsync($"Move {message}", "no write permission", ("To the queue", "mails"));
+        await tab.ActAsync($"Move {message}", "no write permission", ("Target queue", "mails"));
         await tab.Button("Cancel").ClickAsync();
         await tab.ActAsync($"Delete {message}", "A consumer holds the message");
     }
@@ -168,12 +171,13 @@ public sealed class StuckQueueTests(Chromium chromium, SharedCluster shared)
         await cluster.SendAsync("PUT /v1/users/leaver/permissions/%2F", new { read = "^mails" });
         await using Tab tab = await chromium.OpenConsoleAsync(cluster.Url(2), "queues/mails?state=parked&search=nobody");
         await tab.LogInAsync("leaver");
-        string message = $"message {await tab.Page.Locator(".message strong").First.InnerTextAsync()}";
+        string message = await tab.OpenMessageAsync();
 
         foreach (string action in (string[])["Redrive", "Download"])
         {
             await cluster.SendAsync("PUT /v1/users/leaver/permissions/%2F", new { read = "^mails" });
             await tab.Page.ReloadAsync();
+            await tab.OpenMessageAsync();
             await tab.BeginAsync($"{action} {message}");
             await cluster.SendAsync("PUT /v1/users/leaver/permissions/%2F", new { read = "^nothing" });
             await tab.FinishAsync("permission");
@@ -181,7 +185,7 @@ public sealed class StuckQueueTests(Chromium chromium, SharedCluster shared)
         }
 
         await tab.Button("Search").ClickAsync();
-        await Expect(tab.Card("Oldest messages")).ToContainTextAsync("no read permission");
+        await Expect(tab.Card("Browse messages")).ToContainTextAsync("no read permission");
         await tab.ShouldLookRightAsync("refused");
 
         await cluster.SendAsync("DELETE /v1/users/leaver/permissions/%2F");

@@ -4,7 +4,7 @@ import { bytes, time } from '../lib/format.js';
 import { defineAction } from '../lib/submission.js';
 
 const NEW_NODE = /** @type {const} */ ([
-    { id: 'node', label: 'Number of the new node', kind: 'number', isRequired: true, isWide: true },
+    { id: 'node', label: 'Id of the new node', kind: 'number', isRequired: true, isWide: true },
     { id: 'client', label: 'Client address', placeholder: '10.0.0.4:8080', isRequired: true },
     { id: 'peer', label: 'Peer address', placeholder: '10.0.0.4:7001', isRequired: true },
 ]);

@@ -8,7 +8,7 @@ import { headersField, readHeaders } from './messages.js';
 
 const TYPES = {
     topic: 'topic: the routing key matches a pattern',
-    direct: 'direct: the routing key is equal',
+    direct: 'direct: the routing key equals the binding key',
     fanout: 'fanout: every bound queue',
     headers: 'headers: the headers match',
     'consistent-hash': 'consistent-hash: one queue for each key, by weight',
@@ -20,12 +20,15 @@ const HASH_PROPERTIES = { '': 'None', message_id: 'Message id', correlation_id: 
 const NEW_EXCHANGE = /** @type {const} */ ([
     { id: 'name', label: 'Name', isRequired: true, isWide: true },
     { id: 'type', label: 'Type', options: TYPES, isWide: true },
-    { id: 'alternateExchange', label: 'Alternate exchange', hint: 'If no binding matches.', isWide: true, isAdvanced: true },
-    { id: 'hashHeader', label: 'Hashed header', hint: 'For consistent-hash.', isAdvanced: true },
+    {
+        id: 'alternateExchange', label: 'Alternate exchange', hint: 'Gets the messages that match no binding.',
+        isWide: true, isAdvanced: true,
+    },
+    { id: 'hashHeader', label: 'Hashed header', hint: 'Only for consistent-hash.', isAdvanced: true },
     { id: 'hashProperty', label: 'Hashed property', options: HASH_PROPERTIES, isAdvanced: true },
-    { id: 'autoDelete', label: 'Delete with its last binding', kind: 'flag', isAdvanced: true },
-    { id: 'internal', label: 'Only for other exchanges', kind: 'flag', isAdvanced: true },
-    { id: 'delayed', label: 'Hold delayed messages until they are due', kind: 'flag', isAdvanced: true },
+    { id: 'autoDelete', label: 'Auto-delete: when its last binding is removed', kind: 'flag', isAdvanced: true },
+    { id: 'internal', label: 'Internal: clients cannot publish to it', kind: 'flag', isAdvanced: true },
+    { id: 'delayed', label: 'Delayed: keeps messages until their delay ends', kind: 'flag', isAdvanced: true },
 ]);
 
 /** @param {ValuesOf<typeof NEW_EXCHANGE>} values */
@@ -50,7 +53,7 @@ export const deleteExchange = exchange => defineAction({
     verb: 'Delete',
     reads: inHost('GET /v1/exchanges/{exchange}', { exchange }),
     loss: (_, now) => 'The exchange and its bindings will be lost, and publishes to it will be refused. '
-        + (now?.messages > 0 ? `It holds ${count(now.messages, 'delayed message')}, which will be lost, too. ` : '')
+        + (now?.messages > 0 ? `Its ${count(now.messages, 'delayed message')} will be lost, too. ` : '')
         + 'Queues keep their messages.',
     name: exchange,
     takesKey: true,
@@ -75,7 +78,7 @@ export const bind = known => defineAction({
         {
             id: 'routingKey',
             label: 'Routing key',
-            hint: 'For a topic, * is one word and # is any number. For consistent-hash, a weight such as 1.',
+            hint: 'In a topic exchange, * matches one word, and # zero or more words. For consistent-hash, enter a weight.',
             isWide: true,
         },
         { id: 'toExchange', label: 'The target is an exchange', kind: 'flag', isAdvanced: true },

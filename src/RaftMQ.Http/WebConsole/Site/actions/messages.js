@@ -9,10 +9,10 @@ import { defineAction } from '../lib/submission.js';
 const HOLD_MS = 60_000;
 
 const OUTCOMES = {
-    release: ['Put it back', 'The message is ready again.'],
-    accept: ['Accept it: it is removed for good', 'The message is removed.'],
-    fail: ['Fail it: count a failure, and retry later', 'The message has failed.'],
-    reject: ['Reject it: it is parked, or becomes a dead letter', 'The message is rejected.'],
+    release: ['Requeue: put it back, without a failure', 'The message is ready again.'],
+    accept: ['Ack: remove it from the queue', 'The message is removed.'],
+    fail: ['Fail: count a failure, and retry later', 'The message has failed.'],
+    reject: ['Reject: dead-letter it, or park it', 'The message is rejected.'],
 };
 
 export const headersField = /** @type {const} */ ({
@@ -81,8 +81,8 @@ export function receiveOne(queue) {
     return defineAction({
         title: `Receive from ${queue}`,
         verb: 'Receive',
-        text: 'You hold the next ready message for a minute, and no consumer gets it. Then you decide what becomes of it. '
-            + 'If you need longer, a failure is counted.',
+        text: 'You receive the next ready message, as a consumer would. The message is unacked until you ack, requeue or '
+            + 'reject it. If you take longer than a minute, the delivery counts as a failure.',
         takesKey: true,
         request: () => api('POST /v1/queues/{queue}/receive', source, { visibilityTimeoutMs: HOLD_MS }),
         done: ({ messages: [message] }) => (message ? settle(source, message) : 'No message is ready.'),
@@ -95,13 +95,13 @@ function settle(source, message) {
     const request = ({ outcome }) => api('POST /v1/queues/{queue}/settle', source, { outcome, receipts: [message.receipt] });
     const options = /** @type {Record<keyof typeof OUTCOMES, string>} */ (
         Object.fromEntries(Object.entries(OUTCOMES).map(([outcome, [title]]) => [outcome, title])));
-    const hint = `Cancel, or leaving the page, puts it back. Decide before ${clock(Date.now() + HOLD_MS)}. Then a failure `
-        + 'is counted, and the message returns, is parked or becomes a dead letter.';
+    const hint = `If you cancel or leave the page, the message is requeued. Decide before ${clock(Date.now() + HOLD_MS)}. `
+        + 'After that, a failure is counted: the message is retried, parked or dead-lettered.';
     return defineAction({
-        title: 'You hold this message',
-        verb: 'Settle',
+        title: 'Received message',
+        verb: 'Confirm',
         text: html`<${Message} message=${message} />`,
-        fields: [{ id: 'outcome', label: 'What becomes of it', options, isWide: true, hint }],
+        fields: [{ id: 'outcome', label: 'What to do with the message', options, isWide: true, hint }],
         request,
         done: (_, { outcome }) => OUTCOMES[outcome][1],
 

@@ -4,9 +4,9 @@ import { hostOption, raftmq } from '../lib/command.js';
 import { route } from '../lib/route.js';
 import { defineAction } from '../lib/submission.js';
 
-const LOSS = 'It applies at once, and a time to live, an expiry or a limit can remove messages.';
+const LOSS = 'The policy applies at once. A time to live, an expiry or a limit in it can remove messages.';
 const NAME = /** @type {const} */ ({
-    id: 'name', label: 'Name', hint: 'Replaces a policy of this name.', isRequired: true, isWide: true,
+    id: 'name', label: 'Name', hint: 'An existing policy with this name is replaced.', isRequired: true, isWide: true,
 });
 const TARGETS = Object.fromEntries(
     ['all', 'queues', 'classic_queues', 'quorum_queues', 'streams', 'exchanges'].map(id => [id, id.replace('_', ' ')]));
@@ -21,8 +21,11 @@ export const setPolicy = (kind, current = { definition: {}, 'apply-to': 'queues'
     loss: LOSS,
     fields: [
         ...(current.name ? [] : [NAME]),
-        { id: 'pattern', label: 'Pattern', value: current.pattern, hint: 'A regular expression. Empty matches all names.' },
-        { id: 'priority', label: 'Priority', kind: 'number', min: null, value: current.priority ?? 0, hint: 'The highest wins.' },
+        { id: 'pattern', label: 'Pattern', value: current.pattern, hint: 'A regular expression. If empty, all names match.' },
+        {
+            id: 'priority', label: 'Priority', kind: 'number', min: null, value: current.priority ?? 0,
+            hint: 'If several policies match, the highest priority wins.',
+        },
         { id: 'apply-to', label: 'Applies to', value: current['apply-to'], options: TARGETS },
         {
             id: 'lines', label: 'Definition', kind: 'lines', hint: 'One key=value on each line, such as max-length=1000.',
@@ -42,10 +45,11 @@ export const setPolicy = (kind, current = { definition: {}, 'apply-to': 'queues'
 export const deletePolicy = (kind, name) => defineAction({
     title: `Delete ${name}`,
     verb: 'Delete',
-    loss: 'Its queues get their own settings back, or those of the next policy that matches. These can remove waiting messages.',
+    loss: 'The queues of this policy go back to their declared settings, or get the next policy that matches. '
+        + 'If that lowers a limit, waiting messages can be removed.',
     request: () => api(`DELETE /api/${kind}/{vhost}/{name}`, { vhost: route.value.vhost, name }),
     command: () => kind === 'policies' && raftmq('policy delete', [name], hostOption()),
-    send: open,
+    send: request => open(request),
     done: () => `Deleted ${name}.`,
 });
 

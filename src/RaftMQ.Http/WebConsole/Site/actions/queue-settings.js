@@ -17,12 +17,41 @@ const LABELS = {
     maxRetryDelayMs: 'Longest retry delay',
     maxPriority: 'Highest priority',
     expiresUnusedMs: 'Delete if unused for',
-    autoDelete: 'Delete with its last consumer',
+    autoDelete: 'Auto-delete',
     deadLetterStrategy: 'Dead-letter strategy',
     maxPerGroup: 'Limit per group',
+    maxParked: 'Limit of parked messages',
+    isolatePoison: 'Retry poison messages alone',
+    allOrNone: 'If full, refuse for all queues',
+    delayedReturns: 'Retry delay applies to',
     reject: 'Refuse new messages',
     'drop-oldest': 'Drop or dead-letter the oldest',
     'reject-and-dead-letter': 'Refuse and dead-letter new messages',
+};
+
+/**
+ * What 0 means, if it is no amount. For the other settings, 0 is an amount: a queue with the message limit 0 keeps nothing.
+ * @type {{[Id in SettingName]?: string}}
+ */
+const ZERO = {
+    maxFailures: 'unlimited',
+    retryDelayMs: 'none',
+    maxPriority: 'no priorities',
+    expiresUnusedMs: 'never',
+    deduplicationWindowMs: 'off',
+    maxPerGroup: 'no groups',
+};
+
+/**
+ * What a missing value means, if not "none".
+ * @type {{[Id in SettingName]?: string}}
+ */
+const UNSET = {
+    maxMessages: 'unlimited',
+    maxBytes: 'unlimited',
+    maxParked: 'unlimited',
+    timeToLiveMs: 'unlimited',
+    consumerTimeoutMs: 'off',
 };
 
 /** @param {string} id */
@@ -39,8 +68,10 @@ function inputOf(id, { type, enum: words }) {
         return { kind: 'flag', format: value => (value ? 'yes' : 'no') };
     }
 
-    return id.endsWith('Ms') ? { kind: 'number', format: duration, unit: 'ms' }
-        : { kind: 'number', format: id.endsWith('Bytes') ? bytes : number };
+    const unit = id.endsWith('Ms') ? 'ms' : undefined;
+    const amount = id.endsWith('Bytes') ? bytes : number;
+    const format = (/** @type {number} */ value) => (value === 0 && ZERO[id]) || (unit ? duration : amount)(value);
+    return { kind: 'number', unit, format, unset: UNSET[id] };
 }
 
 /** @param {SettingName} id @returns {Setting} */
@@ -60,8 +91,8 @@ const COMMON = [
 const SETTINGS = [
     ...COMMON,
     ...(/** @type {SettingName[]} */ (Object.keys(SCHEMA))).filter(id => !COMMON.some(setting => setting.id === id)).map(row),
-    name('deadLetterExchange', 'Dead-letter exchange', 'Instead of a dead-letter queue.'),
-    name('deadLetterRoutingKey', 'Dead-letter routing key', 'For that exchange.'),
+    name('deadLetterExchange', 'Dead-letter exchange', 'Gets the dead letters. Set this or a dead-letter queue, not both.'),
+    name('deadLetterRoutingKey', 'Dead-letter routing key', 'If empty, a dead letter keeps its own routing key.'),
 ];
 
 /** @type {SettingName[]} */
@@ -80,15 +111,38 @@ export const settingsOf = type => [...new Set([...(type === 'stream' ? RETENTION
     .map(setting => ({ ...setting, usual: setting.defaults[type] }));
 
 export const typeField = /** @type {const} */ ({
-    id: 'type', label: 'Type', isWide: true, hint: 'It never changes. In a stream, messages stay after they are read.',
+    id: 'type', label: 'Type', isWide: true,
+    hint: 'The type cannot be changed later. A stream keeps its messages after they are read.',
     options: { '': 'Default of the virtual host', classic: 'Classic', quorum: 'Quorum', stream: 'Stream' },
 });
 
 /**
- * What an empty input means. `settings` is missing for a new queue.
+ * What an empty input means: the default in a new queue, which has no `settings`, and else "unlimited" or "off" if possible.
  * @param {Setting} setting @param {Api.QueueSettingValues} settings
  */
-const emptyValue = ({ nullable, usual }, settings) => (settings && nullable ? null : usual);
+function emptyValue({ id, nullable, usual }, settings) {
+    if (!settings) {
+        return usual;
+    }
+
+    if (nullable) {
+        return null;
+    }
+
+    return id in ZERO ? 0 : usual;
+}
+
+/**
+ * An input shows "unlimited" instead of a 0 that means so. That needs an empty input, which must then stand for 0.
+ * @param {Setting} setting @param {Api.QueueSettingValues} settings
+ */
+function textsOf(setting, settings) {
+    const { id, kind, options, usual, unset = 'none' } = setting;
+    const empty = emptyValue(setting, settings);
+    const value = settings?.[id] ?? (kind === 'flag' || options ? usual : undefined);
+    const zero = empty === 0 && ZERO[id];
+    return { value: zero && value === 0 ? undefined : value, placeholder: zero || String(empty ?? unset) };
+}
 
 /**
  * The inputs, filled with the current settings.
@@ -97,8 +151,7 @@ const emptyValue = ({ nullable, usual }, settings) => (settings && nullable ? nu
 export const settingFields = ({ type, settings }) => settingsOf(type || 'classic').map((setting, index) => ({
     ...setting,
     label: setting.unit ? `${setting.label} (${setting.unit})` : setting.label,
-    value: settings?.[setting.id] ?? (setting.kind === 'flag' || setting.options ? setting.usual : undefined),
-    placeholder: String(emptyValue(setting, settings) ?? 'none'),
+    ...textsOf(setting, settings),
     isAdvanced: index >= 4,
 }));
 

@@ -34,7 +34,8 @@ export const createQueue = () => defineAction({
 export const changeQueue = ({ queue, ...current }) => defineAction({
     title: `Change ${queue}`,
     verb: 'Save',
-    text: 'Each change is an override, so applications can declare the queue as before. Empty fields use the grey value.',
+    text: 'Applications can keep declaring the queue with their old arguments: your changes override them. '
+        + 'Leave a field empty to use the value that it shows in grey.',
     reads: inHost('GET /v1/queues/{queue}', { queue }),
     loss: (values, now) => lossOfChange(now ?? current, changedSettings(values, current)),
     name: queue,
@@ -50,7 +51,8 @@ export const changeQueue = ({ queue, ...current }) => defineAction({
 export const removeOverride = (queue, { id, label }) => defineAction({
     title: `Remove the override of "${label}"`,
     verb: 'Remove',
-    loss: 'The declaration or the policy decides this setting again. A lower limit can remove waiting messages.',
+    loss: 'The setting goes back to the value from the queue\'s declaration or policy. If that value is a lower limit, '
+        + 'waiting messages can be removed.',
     takesKey: true,
     request: () => inHost('DELETE /v1/queues/{queue}/overrides', { queue, settings: id }),
     command: () => raftmq('queue unset', [queue, id.replace(/[A-Z]/g, '-$&').toLowerCase()], hostOption()),
@@ -63,7 +65,7 @@ export const purgeQueue = queue => defineAction({
     verb: 'Purge',
     reads: inHost('GET /v1/queues/{queue}', { queue }),
     loss: (_, now) => (!now ? COUNTING : 'All ready, blocked and delayed messages will be lost: '
-        + `${count(now.ready + now.blocked + now.delayed, 'message')} now. Held and parked ones stay.`),
+        + `${count(now.ready + now.blocked + now.delayed, 'message')} now. Unacked and parked messages stay.`),
     name: queue,
     takesKey: true,
     request: () => inHost('POST /v1/queues/{queue}/purge', { queue }),
@@ -95,8 +97,8 @@ export const redrive = ({ queue, parked }, toSource) => defineAction({
     title: toSource ? 'Send dead letters back' : `Redrive ${count(parked, 'parked message')}`,
     verb: toSource ? 'Send back' : 'Redrive',
     text: toSource
-        ? `Each ready dead letter in ${queue} goes to the end of the queue that gave it up. Other messages stay.`
-        : 'They become ready again, with 0 failures. Correct the cause first, or they will fail again.',
+        ? `Each ready dead letter in ${queue} goes back to the end of its source queue. Other messages stay.`
+        : 'The messages become ready again, with 0 failures. Fix the cause first, or they will fail again.',
     takesKey: true,
     request: () => inHost('POST /v1/queues/{queue}/redrive', { queue, toSource }),
     command: () => queueCommand('redrive', queue, { toSource }),
@@ -114,6 +116,6 @@ const changeDeliveries = (verb, text) => queue => defineAction({
     done: () => `${verb}d ${queue}.`,
 });
 
-export const pauseQueue = changeDeliveries('Pause', 'Consumers stay connected, and get no more messages. A message that they '
-    + 'return can then be moved or deleted. Publishes go on, and a limit or a time to live can still remove messages.');
+export const pauseQueue = changeDeliveries('Pause', 'Consumers stay connected, but get no more messages. A requeued message '
+    + 'stays in the queue, so you can move or delete it. Publishing still works. Limits and the time to live still apply.');
 export const resumeQueue = changeDeliveries('Resume', 'Consumers get messages again.');

@@ -9,11 +9,11 @@ import { defineAction } from '../lib/submission.js';
 /** @param {string} body */
 const startOf = body => body && html`<p class="note"><code>${body.slice(0, 200)}${body.length > 200 && '…'}</code></p>`;
 
-/** @param {string} queue @param {Api.PeekedMessageResponse} message */
+/** @param {string} queue @param {ListedMessage} message */
 export const downloadMessage = (queue, { id, handle }) => defineAction({
     title: `Download message ${id}`,
     verb: 'Download',
-    text: 'The file has the whole body. The message stays where it is.',
+    text: 'Saves the whole body as a file. The message stays where it is.',
     request: () => inHost('GET /v1/queues/{queue}/messages/{handle}', { queue, handle }),
     command: () => raftmq('message get', [queue, handle], hostOption()),
     done({ messages: [{ body, bodyBase64 }] }) {
@@ -23,7 +23,7 @@ export const downloadMessage = (queue, { id, handle }) => defineAction({
     },
 });
 
-/** @param {string} queue @param {Api.PeekedMessageResponse} message */
+/** @param {string} queue @param {ListedMessage} message */
 export const deleteMessage = (queue, { id, handle, body }) => defineAction({
     title: `Delete message ${id}`,
     verb: 'Delete',
@@ -35,14 +35,14 @@ export const deleteMessage = (queue, { id, handle, body }) => defineAction({
     done: () => `Deleted message ${id}.`,
 });
 
-/** @param {string} exchange @param {Api.PeekedMessageResponse} message */
+/** @param {string} exchange @param {ListedMessage} message */
 export const downloadDelayedMessage = (exchange, message) => defineAction({
     ...downloadMessage(exchange, message),
     request: () => inHost('GET /v1/exchanges/{exchange}/messages/{handle}', { exchange, handle: message.handle }),
     command: () => raftmq('message get', [exchange, message.handle], { exchange: true, ...hostOption() }),
 });
 
-/** @param {string} exchange @param {Api.PeekedMessageResponse} message */
+/** @param {string} exchange @param {ListedMessage} message */
 export const deleteDelayedMessage = (exchange, message) => defineAction({
     ...deleteMessage(exchange, message),
     loss: 'The message will be lost. No queue gets it from this exchange.',
@@ -50,23 +50,26 @@ export const deleteDelayedMessage = (exchange, message) => defineAction({
     command: () => raftmq('message delete', [exchange, message.handle], { exchange: true, ...hostOption() }),
 });
 
-/** @param {string} exchange @param {Api.PeekedMessageResponse} message */
+/** @param {string} exchange @param {ListedMessage} message */
 export const sendDelayedMessage = (exchange, { id, handle, body }) => defineAction({
     title: `Send message ${id} now`,
     verb: 'Send now',
-    text: html`${startOf(body)}<p>Its delay ends, and the bindings of this moment route it.</p>`,
+    text: html`${startOf(body)}<p>The delay ends now, and the exchange routes the message with its current bindings.</p>`,
     takesKey: true,
     request: () => inHost('POST /v1/exchanges/{exchange}/messages/{handle}/send', { exchange, handle }),
     command: () => raftmq('message send', [exchange, handle], hostOption()),
     done: () => `Message ${id} is due now.`,
 });
 
-/** @param {string} queue @param {Api.PeekedMessageResponse} message */
+/** @param {string} queue @param {ListedMessage} message */
 export const moveMessage = (queue, { id, handle, body, deaths }) => defineAction({
     title: `Move message ${id}`,
     verb: 'Move',
-    text: html`${startOf(body)}<p>It goes to the end, without its failures, delay, time to live and dead-letter history.</p>`,
-    fields: [{ id: 'target', label: 'To the queue', value: deaths?.[0].queue, isRequired: true, isWide: true }],
+    text: html`
+        ${startOf(body)}
+        <p>The message goes to the end of the target queue. It loses its failures, delay, time to live and dead-letter history.
+        </p>`,
+    fields: [{ id: 'target', label: 'Target queue', value: deaths?.[0].queue, isRequired: true, isWide: true }],
     takesKey: true,
     request: ({ target = 'QUEUE' }) =>
         inHost('POST /v1/queues/{queue}/messages/{handle}/move', { queue, handle }, { queue: target }),
@@ -74,11 +77,11 @@ export const moveMessage = (queue, { id, handle, body, deaths }) => defineAction
     done: (_, { target }) => `Moved message ${id} to ${target}.`,
 });
 
-/** @param {string} queue @param {Api.PeekedMessageResponse} message */
+/** @param {string} queue @param {ListedMessage} message */
 export const redriveMessage = (queue, { id, handle }) => defineAction({
     title: `Redrive message ${id}`,
     verb: 'Redrive',
-    text: 'It becomes ready again now. A parked message begins with 0 failures.',
+    text: 'The message becomes ready now. A parked message starts again with 0 failures.',
     takesKey: true,
     request: () => inHost('POST /v1/queues/{queue}/messages/{handle}/redrive', { queue, handle }),
     command: () => raftmq('message redrive', [queue, handle], hostOption()),

@@ -24,10 +24,10 @@ const passwordField = (label, hint) => /** @type {const} */ ({ id: 'password', l
 export const addUser = () => defineAction({
     title: 'Add a user',
     verb: 'Add',
-    text: 'Only an administrator can use queues at once. Give any other user a permission afterwards, with Permit.',
+    text: 'A user needs a permission to use queues: press Permit after you have added it. Administrators need none.',
     fields: [
         { id: 'name', label: 'Name', isRequired: true, isWide: true },
-        passwordField('Password', 'At least 8 characters. Without one, the user needs a token or a certificate.'),
+        passwordField('Password', 'At least 8 characters. Without a password, the user needs a token or a certificate.'),
         roleField(),
     ],
     request: ({ name = 'NAME', ...body }) => api('PUT /v1/users/{user}', { user: name }, body),
@@ -40,7 +40,10 @@ export const addUser = () => defineAction({
 export const changeUser = ({ user: name, role: current }) => defineAction({
     title: `Change ${name}`,
     verb: 'Save',
-    fields: [roleField(current), passwordField('New password', 'Empty keeps the password. A new one ends its logins.')],
+    fields: [
+        roleField(current),
+        passwordField('New password', 'Leave it empty to keep the password. A new password logs the user out.'),
+    ],
     request: body => api('PATCH /v1/users/{user}', { user: name }, body),
     command: ({ role, password }) => raftmq('user set', [name], { role, passwordStdin: password && true }),
     done: () => `Changed ${name}.`,
@@ -72,7 +75,8 @@ export function setPermission(name, current) {
     return defineAction({
         title: `Permissions of ${name}${current ? ` in ${current.vhost}` : ''}`,
         verb: 'Save',
-        text: 'Regular expressions for the names of queues and exchanges. .* fits all names, ^mail those that begin with mail.',
+        text: 'Each field is a regular expression for the names of queues and exchanges. ".*" matches all names, '
+            + 'and "^mail" matches names that begin with mail. An empty field allows nothing.',
         fields: [
             ...(current ? [] : [hostField]),
             pattern('configure', 'Configure', 'Create, change and delete.'),
@@ -90,7 +94,7 @@ export function setPermission(name, current) {
 export const revokePermission = (name, vhost) => defineAction({
     title: `Revoke the permissions of ${name}`,
     verb: 'Revoke',
-    loss: `${name} will lose the virtual host ${vhost}, and its connections there will be closed.`,
+    loss: `${name} will lose access to the virtual host ${vhost}, and its connections there will be closed.`,
     request: () => api('DELETE /v1/users/{user}/permissions/{vhost}', { user: name, vhost }),
     command: () => raftmq('user set', [name], { vhost, revoke: true }),
     done: () => `Revoked the permissions of ${name}.`,

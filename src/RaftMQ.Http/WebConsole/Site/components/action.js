@@ -92,7 +92,7 @@ function Dialog({ action, vhost }) {
                 <${Fields} fields=${fields} inputs=${inputs} onChange=${setInputs} />
                 <div id="action-loss" aria-live="polite">${loss && html`<p class="note critical">${loss}</p>`}</div>
                 <${Fields} fields=${confirmation} inputs=${inputs} onChange=${setInputs} />
-                <${CommandLine} lines=${{ raftmq: action.command?.(values), curl: curl(request) }} />
+                <${CommandLine} lines=${{ raftmq: action.command?.(values), curl: action.curl?.(values) ?? curl(request) }} />
                 <div class="dialog-end">
                     <div role="alert">
                         ${failure && html`<${Failure} error=${failure}>${mayBeDone && 'The change may have been made.'}<//>`}

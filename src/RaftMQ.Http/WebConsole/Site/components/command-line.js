@@ -27,7 +27,7 @@ export function CommandLine({ lines }) {
                     </button>`)}
                 <button type="button" class="quiet" onClick=${copy}>${copied === lines[shown] ? 'Copied' : 'Copy'}</button>
             </div>
-            <code ref=${code}>${withWholeOptions(lines[shown])}</code>
+            <code ref=${code} tabindex=${lines[shown].includes('\n') ? 0 : null}>${withWholeOptions(lines[shown])}</code>
         </div>`;
 }
 

@@ -2,12 +2,6 @@ import { bytes, count, indentJson, time } from '../lib/format.js';
 import { html } from '../lib/preact.js';
 import { Badge, Facts, QueueLink } from './parts.js';
 
-/**
- * The fields that a peek and a receive both send, and those that only a peek sends.
- * @typedef {(keyof Api.PeekedMessageResponse & keyof Api.ReceivedMessageResponse)
- *     | 'state' | 'why' | 'group' | 'offset' | 'untilMs' | 'properties' | 'bodyBytes'} MessageField
- */
-
 /** @type {Record<Api.DeathResponse['reason'], string>} */
 const REASONS = {
     expired: 'expired',
@@ -16,13 +10,19 @@ const REASONS = {
     'queue-full': 'was pushed out by newer messages',
 };
 
-/** @type {MessageField[]} */
+/** @type {(keyof ListedMessage)[]} */
 const PROPERTIES = ['offset', 'group', 'exchange', 'routingKey', 'contentType', 'messageId', 'correlationId', 'replyTo', 'type'];
 
 /**
+ * The size of the whole body, in bytes.
+ * @param {ListedMessage} message
+ */
+export const sizeOf = ({ bodyBytes, body, bodyBase64 }) =>
+    bodyBytes ?? (body == null ? atob(bodyBase64).length : new TextEncoder().encode(body).length);
+
+/**
  * A message as the API sends it. Its children are buttons.
- * @param {{message: Partial<Pick<Api.PeekedMessageResponse, MessageField>>, isInExchange?: boolean,
- *     children?: unknown}} props
+ * @param {{message: ListedMessage, isInExchange?: boolean, children?: unknown}} props
  */
 export function Message({ message, isInExchange, children }) {
     const { id, state, publishedMs, untilMs, failures, redelivered, deaths = [], headers = {}, body, bodyBase64 } = message;
@@ -38,11 +38,12 @@ export function Message({ message, isInExchange, children }) {
         <div class="message">
             <p>
                 <strong>${id}</strong>
-                <span class="faint">${when}</span>
+                <span class="faint">${when} · ${bytes(sizeOf(message))}</span>
+                ${message.deliveries > 1 && html`<${Badge}>delivered ${count(message.deliveries, 'time')}<//>`}
                 ${failures > 0 && html`<${Badge} tone="warning">${count(failures, 'failure')}<//>`}
-                ${redelivered && html`<${Badge}>redelivered<//>`}
+                ${redelivered && !(message.deliveries > 1) && html`<${Badge}>redelivered<//>`}
                 ${bodyBase64 != null && html`<${Badge}>Base64<//>`}
-                ${message.bodyBytes != null && html`<${Badge}>start of ${bytes(message.bodyBytes)}<//>`}
+                ${message.bodyBytes != null && html`<${Badge}>only the start is shown<//>`}
                 ${children && html`<span class="message-buttons">${children}</span>`}
             </p>
             ${state === 'parked' && html`<p class="reason">Parked: it ${message.why}.</p>`}

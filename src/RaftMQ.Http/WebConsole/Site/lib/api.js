@@ -8,10 +8,11 @@ export const credentials = new Store({ header: /** @type {string} */ (null), was
 /** A refusal, or a request without a response. The latter has the status 0. */
 export class ApiError extends Error {
     /** @param {number} status @param {string} title */
-    constructor(status, title, detail = '') {
+    constructor(status, title, detail = '', code = '') {
         super(title);
         this.status = status;
         this.detail = detail;
+        this.code = code;
     }
 
     /** Whether the node or the cluster has failed, and not the request. */
@@ -88,7 +89,7 @@ export async function open({ method = 'GET', path: target, body, upload, key, ke
     /** @type {Partial<Api.ProblemResponse> & Management.Problem} */
     const problem = await response.json().catch(() => ({}));
     const title = problem.title ?? (problem.reason ? 'The request was refused' : `The response was ${response.status}`);
-    throw new ApiError(response.status, title, problem.detail ?? problem.reason);
+    throw new ApiError(response.status, title, problem.detail ?? problem.reason, problem.code);
 }
 
 /**

@@ -1,6 +1,6 @@
 import { attempt } from './api.js';
 import { updates } from './live.js';
-import { useEffect, useState } from './preact.js';
+import { useEffect, useRef, useState } from './preact.js';
 import { Store, useStore } from './store.js';
 
 const REFRESH_MS = 2_000;
@@ -11,28 +11,36 @@ const actions = new Store({ count: 0 });
 export const refresh = () => actions.update({ count: actions.value.count + 1 });
 
 /**
- * The answer of a GET, read again every two seconds: `{data, error, readAt}`. While the node or the
+ * The response to a request that only reads, read again every two seconds: `{data, error, readAt}`. While the node or the
  * cluster fails, the last data stays beside the error. Without a request nothing is read. Until a new
- * path has its answer, `isPrevious` is true, and `data` is that of the previous path.
+ * request has its response, `isPrevious` is true, and `data` is that of the previous request.
+ * While `isStill` is true, only `refresh` and a new request replace the data.
  * @template Data
  * @param {ApiRequest<Data>} request
  * @returns {Resource<Data>}
  */
-export function useResource(request, { refreshMs = REFRESH_MS, ignoresPause = false } = {}) {
-    const path = request?.path;
-    const [resource, setResource] = useState(/** @type {Resource<Data>} */ ({}));
+export function useResource(request, { refreshMs = REFRESH_MS, ignoresPause = false, isStill = false } = {}) {
+    const path = request?.body ? `${request.path} ${JSON.stringify(request.body)}` : request?.path;
+    const [resource, setResource] = useState(/** @type {Resource<Data> & {count?: number}} */ ({}));
     const { count } = useStore(actions);
     const { isPaused, isHidden } = useStore(updates);
+    const isKept = useRef(false);
+    isKept.current = isStill && resource.path === path && resource.count === count && !resource.error;
     useEffect(() => {
         const stop = new AbortController();
         /** @type {number} */
         let timer;
         async function read() {
-            const result = await attempt(request, stop.signal);
-            if (!stop.signal.aborted) {
-                setResource(old => ({ ...(result.error?.isOutage && old.path === path && old), ...result, path }));
-                timer = isPaused && !ignoresPause ? null : setTimeout(read, refreshMs);
+            const result = !isKept.current && await attempt(request, stop.signal);
+            if (stop.signal.aborted) {
+                return;
             }
+
+            if (result && !isKept.current) {
+                setResource(old => ({ ...(result.error?.isOutage && old.path === path && old), ...result, path, count }));
+            }
+
+            timer = isPaused && !ignoresPause ? null : setTimeout(read, refreshMs);
         }
 
         if (path && !isHidden) {
@@ -43,6 +51,6 @@ export function useResource(request, { refreshMs = REFRESH_MS, ignoresPause = fa
             stop.abort();
             clearTimeout(timer);
         };
-    }, [path, count, isPaused, isHidden]);
+    }, [path, count, isPaused, isHidden, refreshMs]);
     return resource.path === path ? resource : { data: resource.data, isPrevious: true };
 }

@@ -49,7 +49,7 @@ export function useSubmission(action, request, values) {
         setState({ isBusy: true });
         running.add(action);
         try {
-            const answer = await (action.send ?? send)(sent);
+            const answer = await (action.send ? action.send(sent, values) : send(sent));
             finish(action, action.done(answer, values));
         } catch (failure) {
             const error = /** @type {ApiError} */ (failure);

@@ -56,14 +56,14 @@ export function ClusterPage() {
                         buttons=${hasRole('operator') && (node => buttonsOf(node, nodes))} empty="No members are known." />`}
             <//>
         <//>
-        <${Card} title="Raft" hint="As this node knows it.">
+        <${Card} title="Raft" hint="As seen by this node.">
             <${Loaded} resource=${cluster}>
                 ${data => html`
                     <${Facts} facts=${[
                         ['Term', number(data.term)],
                         ['Commit index', number(data.commitIndex)],
                         ['Election timeout', duration(data.electionTimeoutMs)],
-                        ['Members', data.joint || data.committed === false ? 'being changed' : 'settled'],
+                        ['Membership change', data.joint || data.committed === false ? 'in progress' : 'none'],
                         ['Cluster version', data.clusterVersion],
                         ['Cluster id', data.cluster],
                     ]} />`}

@@ -14,7 +14,7 @@ const SCOPE = /** @type {const} */ ({
 const exportFile = () => defineAction({
     title: 'Export definitions',
     verb: 'Download',
-    text: 'The file of the whole cluster has the hashes of all passwords.',
+    text: 'An export of the whole cluster contains the password hashes of all users. Keep the file safe.',
     fields: [SCOPE],
     request: ({ vhost }) =>
         ({ ...(vhost ? api('GET /api/definitions/{vhost}', { vhost }) : api('GET /api/definitions')), file: FILE }),
@@ -48,7 +48,7 @@ const commandOf = ({ upload, vhost, skip }, dryRun) =>
 const checkFile = () => defineAction({
     title: 'Import definitions',
     verb: 'Check',
-    text: 'The check changes nothing. You see its report before you decide.',
+    text: 'The file is only checked now. You see a report, and then decide whether to import it.',
     fields: IMPORT_FIELDS,
     request: values => requestOf(values, true),
     command: values => commandOf(values, true),
@@ -81,5 +81,6 @@ export const DefinitionsPage = () => html`
     <${Heading} title="Definitions" />
     <${Card} title="Export" hint="Virtual hosts, queues, exchanges, bindings, policies and users as one file, without messages."
         buttons=${html`<${ActionButton} action=${exportFile}>Export<//>`} />
-    <${Card} title="Import" hint="A file of RabbitMQ or RaftMQ. An import deletes no queue, and is safe to repeat."
+    <${Card} title="Import"
+        hint="Reads a file that RabbitMQ or RaftMQ has exported. An import deletes no queue, and is safe to repeat."
         buttons=${html`<${ActionButton} action=${checkFile}>Import<//>`} />`;

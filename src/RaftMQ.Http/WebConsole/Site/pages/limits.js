@@ -21,7 +21,7 @@ const MEANINGS = /** @satisfies {{[Name in LimitName | `${string}.${string}`]?: 
     maxMessages: 'Messages in all queues',
     maxBytes: 'Size of all messages',
     maxKeys: 'Idempotency keys',
-    idempotencyKeyWindowMs: 'How long a key is remembered',
+    idempotencyKeyWindowMs: 'How long an idempotency key is remembered',
     maxExchanges: 'Exchanges',
     maxBindings: 'Bindings',
     maxConsumers: 'AMQP consumers',
@@ -32,13 +32,13 @@ const MEANINGS = /** @satisfies {{[Name in LimitName | `${string}.${string}`]?: 
     maxOffsets: 'Stored offsets',
     maxConnections: 'AMQP connections',
     maxChannels: 'AMQP channels',
-    maxWorkPerRequest: 'Steps of work of one request',
+    maxWorkPerRequest: 'Work of one request, in steps',
     'budgets.memoryBytes': 'Memory for queues',
     'budgets.diskBytes': 'Data folder',
     'budgets.maxRequests': 'Requests in progress',
-    'budgets.maxRequestBytes': 'Size of these requests',
+    'budgets.maxRequestBytes': 'Size of the requests in progress',
     'budgets.maxUncommittedEntries': 'Uncommitted log entries',
-    'budgets.maxUncommittedBytes': 'Size of these entries',
+    'budgets.maxUncommittedBytes': 'Size of the uncommitted log entries',
     'http.maxConnections': 'HTTP connections',
     'budgets.clientBytes': 'Memory for clients',
 });
@@ -50,10 +50,10 @@ const formatOf = name => (name.endsWith('Bytes') ? bytes : name.endsWith('Ms') ?
 const COLUMNS = [
     { title: 'Limit', cell: ({ name }) => html`${MEANINGS[name]} <code class="faint">${name}</code>` },
     { title: 'Used', cell: ({ name, used, limit }) => html`${formatOf(name)(used)}<${Meter} used=${used} limit=${limit} />` },
-    { title: 'Allowed', isNumber: true, cell: ({ name, limit }) => (limit == null ? 'no limit' : formatOf(name)(limit)) },
+    { title: 'Allowed', isNumber: true, cell: ({ name, limit }) => (limit == null ? 'unlimited' : formatOf(name)(limit)) },
 ];
 
-const EFFECT = 'It applies on all nodes at once. A lower limit deletes nothing, but requests beyond it are refused.';
+const EFFECT = 'The limit applies on all nodes at once. A lower limit deletes nothing; requests that exceed it are refused.';
 
 /** @param {Limit} limit */
 const change = ({ name, limit }) => defineAction({
@@ -78,7 +78,7 @@ export function LimitsPage() {
     const usedOf = (/** @type {string} */ name) => node.data?.limits.find(limit => limit.name === `limits.${name}`)?.used;
     return html`
         <${Heading} title="Limits" />
-        <${Card} title="Of the cluster" hint="A request beyond a limit is refused and has no effect.">
+        <${Card} title="Cluster limits" hint="A request beyond a limit is refused and has no effect.">
             <${Loaded} resource=${limits}>
                 ${data => html`
                     <${Table} rows=${Object.entries(data).map(([name, limit]) => ({ name, limit, used: usedOf(name) }))}
@@ -86,7 +86,7 @@ export function LimitsPage() {
             <//>
         <//>
         ${hasRole('monitor') && html`
-            <${Card} title="Of this node" hint="Change them in its configuration, and restart it.">
+            <${Card} title="Limits of this node" hint="To change them, edit the configuration of the node and restart it.">
                 <${Loaded} resource=${node}>
                     ${data => html`
                         <${Table} rows=${data.limits.filter(limit => !limit.name.startsWith('limits.'))}
@@ -110,7 +110,7 @@ export function UserLimitsPage() {
 }
 
 /** @type {Column<Api.LimitUsageResponse>} */
-const SHARE = { title: 'Share of the cluster', isNumber: true, cell: ({ name, share }) => formatOf(name)(share) };
+const SHARE = { title: 'Fair share of the cluster', isNumber: true, cell: ({ name, share }) => formatOf(name)(share) };
 
 /**
  * `kind` is the word for the tenant in addresses and commands.
@@ -123,7 +123,7 @@ function TenantLimits({ kind, back, get, patch }) {
         title: `Change ${name} of ${tenant}`,
         verb: 'Save',
         text: EFFECT,
-        fields: [{ id: 'value', label: 'Allowed', kind: 'number', value: limit, placeholder: 'no limit', isWide: true }],
+        fields: [{ id: 'value', label: 'Allowed', kind: 'number', value: limit, placeholder: 'unlimited', isWide: true }],
         request: ({ value = null }) => patch({ [name]: value }),
         command: ({ value = 'none' }) => raftmq(`${kind} limits`, [tenant], { set: `${name}=${value}` }),
         done: () => `Changed ${name}.`,

@@ -39,6 +39,6 @@ export function LoginPage() {
                 </div>
                 <button class="primary" aria-disabled=${Boolean(isBusy)}>${isBusy ? 'Logging in…' : 'Log in'}</button>
             </form>
-            <p class="hint">${location.host} · use a user of the cluster</p>
+            <p class="hint">${location.host} · log in as a user of this cluster</p>
         </main>`;
 }

@@ -21,9 +21,9 @@ const COLUMNS = [
 export const PoliciesPage = () => html`
     <${Heading} title="Policies"><${Search} label="Search names" /><//>
     <${Policies} title="For queues and exchanges" add="Add policy" kind="policies"
-        hint="A policy changes the settings of all queues whose names match. At most one applies to a queue." />
+        hint="A policy changes the settings of all queues whose names match. If several match, only one applies." />
     <${Policies} title="Operator policies" add="Add operator policy" kind="operator-policies"
-        hint="Limits that neither a client, nor another policy, nor an override can raise." />`;
+        hint="Upper limits for queues. Declarations, other policies and overrides cannot exceed them." />`;
 
 /** @param {{title: string, hint: string, add: string, kind: Management.PolicyKind}} props */
 function Policies({ title, hint, add, kind }) {
@@ -40,7 +40,7 @@ function Policies({ title, hint, add, kind }) {
             <${Loaded} resource=${resource}>
                 ${({ items }) => html`
                     <${Table} rows=${items} rowKey=${nameOf} columns=${COLUMNS} buttons=${buttons}
-                        empty=${search ? `No name has "${search}".` : 'None yet.'} />`}
+                        empty=${search ? `No policy has "${search}" in its name.` : 'There are no policies yet.'} />`}
             <//>
         <//>`;
 }

@@ -1,11 +1,9 @@
 import { redrive } from '../actions/queues.js';
-import {
-    deleteDelayedMessage, deleteMessage, downloadDelayedMessage, downloadMessage, moveMessage, redriveMessage, sendDelayedMessage,
-} from '../actions/single-message.js';
 import { ActionButton } from '../components/action.js';
 import { CommandLine } from '../components/command-line.js';
-import { Message } from '../components/message.js';
-import { Card, Empty, Loaded } from '../components/parts.js';
+import { MessageList, useMessageList, WholeMessage } from '../components/message-list.js';
+import { Card, Loaded } from '../components/parts.js';
+import { PAGE_SIZE } from '../components/table.js';
 import { STATES } from '../components/traffic.js';
 import { inHost } from '../lib/api.js';
 import { curl, hostOption, raftmq } from '../lib/command.js';
@@ -14,46 +12,13 @@ import { html, useState } from '../lib/preact.js';
 import { refresh, useResource } from '../lib/resource.js';
 import { route, setParameters } from '../lib/route.js';
 import { useStore } from '../lib/store.js';
+import { StreamMessages } from './stream-messages.js';
 
-const FEW = 5;
-const MANY = 50;
-const MAX_BODY_BYTES = 16_384;
+const MAX_GROUPS = 5;
+const UNCHANGED = 'Browsing does not consume or change messages.';
 
 // A search reads up to 32 MiB.
 const SEARCH_REFRESH_MS = 60_000;
-
-const STORED = /** @type {const} */ ({ id: 'ready', title: 'Stored', hint: 'They stay after they are read.' });
-
-/** @param {Api.PeekedMessageResponse} message */
-const mayBeRedriven = ({ state, failures }) => state === 'parked' || (state === 'delayed' && failures > 0);
-
-/** @param {{name: string, messages: Api.PeekedMessageResponse[], isStream?: boolean, isInExchange?: boolean}} props */
-function MessageList({ name, messages, isStream, isInExchange }) {
-    /**
-     * @param {string} label
-     * @param {(name: string, message: Api.PeekedMessageResponse) => AnyAction} action
-     * @param {Api.PeekedMessageResponse} message
-     */
-    const button = (label, action, message, kind = '') => html`
-        <${ActionButton} kind="quiet ${kind}" of="message ${message.id}" action=${() => action(name, message)}>${label}<//>`;
-    const buttonsOf = (/** @type {Api.PeekedMessageResponse} */ message) => (isInExchange ? [
-        button('Download', downloadDelayedMessage, message),
-        button('Send now', sendDelayedMessage, message),
-        button('Delete', deleteDelayedMessage, message, 'risky'),
-    ] : [
-        button('Download', downloadMessage, message),
-        mayBeRedriven(message) && button('Redrive', redriveMessage, message),
-        !isStream && button('Move', moveMessage, message),
-        !isStream && button('Delete', deleteMessage, message, 'risky'),
-    ]);
-    return html`
-        <ol class="messages">
-            ${messages.map(message => html`
-                <li key=${message.handle}>
-                    <${Message} message=${message} isInExchange=${isInExchange}>${buttonsOf(message)}<//>
-                </li>`)}
-        </ol>`;
-}
 
 /** @param {{search: string}} props */
 function MessageSearch({ search = '' }) {
@@ -73,15 +38,67 @@ function MessageSearch({ search = '' }) {
 }
 
 /**
+ * The pages of a peek. The node's cursors only lead forward, so those of the earlier pages are kept.
+ * @param {'queue' | 'stream' | 'exchange'} place @param {string} name @param {(typeof STATES)[number]['id']} [state]
+ */
+function usePeek(place, name, state) {
+    const search = useStore(route).parameters.search || undefined;
+    const filter = `${state} ${search}`;
+    const [paging, setPaging] = useState({ filter, cursors: /** @type {string[]} */ ([]) });
+    const cursors = paging.filter === filter ? paging.cursors : [];
+    if (paging.filter !== filter) {
+        setPaging({ filter, cursors });
+    }
+
+    const query = { limit: PAGE_SIZE, search, after: cursors.at(-1) };
+    const request = place === 'exchange' ? inHost('GET /v1/exchanges/{exchange}/messages', { exchange: name, ...query })
+        : inHost('GET /v1/queues/{queue}/messages', { queue: name, state, ...query });
+    const list = useMessageList(request, search ? { refreshMs: SEARCH_REFRESH_MS } : {});
+    const options = { exchange: place === 'exchange' || undefined, state, search, after: query.after, ...hostOption() };
+    const turnTo = (/** @type {string[]} */ others) => () => setPaging({ filter, cursors: others });
+    const next = !list.resource.isPrevious && list.resource.data?.next;
+    const pages = {
+        First: cursors.length > 0 && turnTo([]),
+        Previous: cursors.length > 0 && turnTo(cursors.slice(0, -1)),
+        Next: next && turnTo([...cursors, next]),
+    };
+    const lines = { raftmq: raftmq('peek', [name], { ...options, max: PAGE_SIZE }), curl: curl(request) };
+    return { place, name, search, list, pages, page: cursors.length + 1, lines };
+}
+
+/**
+ * `empty` says that the list has no message.
+ * @param {{peek: ReturnType<typeof usePeek>, empty: string}} props
+ */
+function PeekedMessages({ peek: { place, name, search, list, pages, page, lines }, empty }) {
+    const { messages = [], searched } = list.resource.data ?? {};
+    const status = searched == null ? `Page ${page}`
+        : `Searched the ${page === 1 ? 'first' : 'next'} ${count(searched, 'message')}`;
+    const notFound = pages.Next ? `None of these messages has "${search}". Next searches further.`
+        : `No ${page === 1 ? '' : 'further '}message has "${search}".`;
+    const nothing = page === 1 ? empty : 'The messages of this page have left.';
+    return html`
+        <${MessageList} place=${place} name=${name} list=${list} messages=${messages} pages=${pages} status=${status}
+            empty=${search ? notFound : nothing} />
+        <div class="card-end"><${CommandLine} lines=${lines} /></div>`;
+}
+
+/**
  * The messages that blocked messages wait for, and why they are still there.
  * @param {{name: string}} props
  */
 export function BlockingMessages({ name }) {
-    const resource = useResource(inHost('GET /v1/queues/{queue}/messages', { queue: name, state: 'blocking', limit: FEW }));
+    const resource =
+        useResource(inHost('GET /v1/queues/{queue}/messages', { queue: name, state: 'blocking', limit: MAX_GROUPS }));
     return html`
-        <${Card} title="Blocking messages" hint="Blocked messages wait for them. At most ${FEW} groups are shown.">
+        <${Card} title="Blocking messages"
+            hint="Later messages of the same group wait until these are acked. At most ${MAX_GROUPS} groups are shown.">
             <${Loaded} resource=${resource}>
-                ${({ messages }) => html`<${MessageList} name=${name} messages=${messages} />`}
+                ${({ messages }) => html`
+                    <ol class="blocking">
+                        ${messages.map(message => html`
+                            <li key=${message.handle}><${WholeMessage} place="queue" name=${name} message=${message} /></li>`)}
+                    </ol>`}
             <//>
         <//>`;
 }
@@ -91,69 +108,49 @@ export function BlockingMessages({ name }) {
  * @param {{name: string, total: number}} props
  */
 export function DelayedMessages({ name, total }) {
-    const { search, more } = useStore(route).parameters;
-    const query = { limit: more ? MANY : FEW, search, maxBodyBytes: MAX_BODY_BYTES };
-    const request = inHost('GET /v1/exchanges/{exchange}/messages', { exchange: name, ...query });
-    const resource = useResource(request, search ? { refreshMs: SEARCH_REFRESH_MS } : {});
-    const command = raftmq('peek', [name], { exchange: true, search, ...hostOption() });
+    const peek = usePeek('exchange', name);
     return html`
-        <${Card} title="Delayed messages" hint="${count(total, 'message')}, the earliest first. Looking changes nothing."
-            buttons=${html`<${MessageSearch} search=${search} />`}>
-            <${Loaded} resource=${resource}>
-                ${({ messages }) => (messages.length === 0
-                    ? html`<${Empty}>No message ${search ? `has "${search}"` : 'waits'}.<//>`
-                    : html`<${MessageList} name=${name} messages=${messages} isInExchange />`)}
-            <//>
-            <div class="card-end">
-                ${total > FEW && html`
-                    <button onClick=${() => setParameters({ more: !more })}>Show ${more ? 'fewer' : 'more'}</button>`}
-                <${CommandLine} lines=${{ raftmq: command, curl: curl(request) }} />
-            </div>
+        <${Card} title="Delayed messages" hint="${count(total, 'message')}, the earliest first. ${UNCHANGED}"
+            buttons=${html`<${MessageSearch} search=${peek.search} />`}>
+            <${PeekedMessages} peek=${peek} empty="No message is waiting." />
         <//>`;
 }
 
 /**
- * The oldest messages of a queue in one state. The route only reads.
+ * The messages of a queue or a stream.
  * @param {{queue: Api.QueueResponse}} props
  */
 export function QueueMessages({ queue }) {
+    const { search } = useStore(route).parameters;
+    return queue.type !== 'stream' ? html`<${MessagesByState} queue=${queue} />` : html`
+        <${Card} title="Browse messages" hint=${UNCHANGED} buttons=${html`<${MessageSearch} search=${search} />`}>
+            ${search ? html`<${FoundInStream} name=${queue.queue} />` : html`<${StreamMessages} queue=${queue} />`}
+        <//>`;
+}
+
+/** @param {{name: string}} props */
+const FoundInStream = ({ name }) => html`<${PeekedMessages} peek=${usePeek('stream', name)} empty="The stream is empty." />`;
+
+/** @param {{queue: Api.QueueResponse}} props */
+function MessagesByState({ queue }) {
     const { parameters } = useStore(route);
-    const states = queue.type === 'stream' ? [STORED] : STATES;
-    const state = states.find(({ id }) => id === parameters.state) ?? states[0];
-    const limit = parameters.more ? MANY : FEW;
-    const { search } = parameters;
-    const query = { state: state.id, limit, search, maxBodyBytes: MAX_BODY_BYTES };
-    const request = inHost('GET /v1/queues/{queue}/messages', { queue: queue.queue, ...query });
-    const resource = useResource(request, search ? { refreshMs: SEARCH_REFRESH_MS } : {});
-    const searched = resource.data?.searched;
-    const hint = searched == null ? 'Looking changes nothing.' : `Searched the first ${count(searched, 'message')}.`;
-    const hasDeadLetters = state.id === 'ready' && queue.type !== 'stream' && !resource.isPrevious
-        && resource.data?.messages.some(message => message.deaths);
+    const state = STATES.find(({ id }) => id === parameters.state) ?? STATES[0];
+    const peek = usePeek('queue', queue.queue, state.id);
+    const { data, isPrevious } = peek.list.resource;
+    const hasDeadLetters = state.id === 'ready' && !isPrevious && data?.messages.some(message => message.deaths);
     const buttons = html`
-        <${MessageSearch} search=${search} />
+        <${MessageSearch} search=${peek.search} />
         ${queue.parked > 0 && html`<${ActionButton} action=${() => redrive(queue)}>Redrive parked<//>`}
         ${hasDeadLetters && html`<${ActionButton} action=${() => redrive(queue, true)}>Send dead letters back<//>`}`;
-    const command = raftmq('peek', [queue.queue], { state: state.id, search, ...hostOption() });
     return html`
-        <${Card} title="Oldest messages" hint=${hint} buttons=${buttons}>
+        <${Card} title="Browse messages" hint=${UNCHANGED} buttons=${buttons}>
             <div class="tabs" role="group" aria-label="State of the messages">
-                ${states.map(({ id, title }) => html`
+                ${STATES.map(({ id, title }) => html`
                     <button class="tab" aria-pressed=${id === state.id} onClick=${() => setParameters({ state: id })}>
                         ${title} <span class="faint">${number(queue[id])}</span>
                     </button>`)}
                 <span class="hint">${state.hint}</span>
             </div>
-            <${Loaded} resource=${resource}>
-                ${({ messages }) => (messages.length === 0
-                    ? html`<${Empty}>No message ${search ? `has "${search}"` : `is ${state.title.toLowerCase()}`}.<//>`
-                    : html`<${MessageList} name=${queue.queue} messages=${messages} isStream=${queue.type === 'stream'} />`)}
-            <//>
-            <div class="card-end">
-                ${queue[state.id] > FEW && html`
-                    <button onClick=${() => setParameters({ more: limit === FEW })}>
-                        Show ${limit === FEW ? 'more' : 'fewer'}
-                    </button>`}
-                <${CommandLine} lines=${{ raftmq: command, curl: curl(request) }} />
-            </div>
+            <${PeekedMessages} peek=${peek} empty="No message is ${state.title.toLowerCase()}." />
         <//>`;
 }

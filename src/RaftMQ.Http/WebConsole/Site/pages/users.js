@@ -79,14 +79,14 @@ export function UsersPage() {
             ${() => html`
                 <div class="card">
                     <${Table} rows=${shown} rowKey=${each => each.user} columns=${USERS} buttons=${userButtons}
-                        empty=${search ? `No user has "${search}" in its name.` : 'No users are stored. The guest needs none.'} />
+                        empty=${search ? `No user has "${search}" in its name.` : 'There are no users yet, only the guest.'} />
                     <${Pager} total=${found.length} />
                 </div>
-                <${Card} title="Permissions" hint="An administrator needs none.">
+                <${Card} title="Permissions" hint="What each user may do in a virtual host. Administrators may do everything.">
                     <${Table} rows=${permissions} rowKey=${each => `${each.user}:${each.vhost}`} columns=${PERMISSIONS}
                         buttons=${permissionButtons} empty="These users have no permissions." />
                 <//>
-                <${Card} title="Tokens" hint="For programs, and for the logins of this console.">
+                <${Card} title="Tokens" hint="A program can log in with a token. Each login to this console also creates one.">
                     <${Loaded} resource=${tokens}>
                         ${data => html`
                             <${Table} rows=${data.tokens.filter(token => shown.some(each => each.user === token.user))}

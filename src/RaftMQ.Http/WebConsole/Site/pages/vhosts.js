@@ -23,12 +23,12 @@ const COLUMNS = [
 const create = () => defineAction({
     title: 'Create a virtual host',
     verb: 'Create',
-    text: 'Only administrators can use it at once. Permit other users on the page Users.',
+    text: 'At first, only administrators can use the virtual host. Give other users a permission on the Users page.',
     fields: [
         { id: 'name', label: 'Name', isRequired: true, isWide: true },
         {
             id: 'defaultQueueType', label: 'Default queue type',
-            options: { '': 'As configured', classic: 'Classic', quorum: 'Quorum', stream: 'Stream' },
+            options: { '': 'The node\'s default', classic: 'Classic', quorum: 'Quorum', stream: 'Stream' },
         },
     ],
     takesKey: true,
@@ -76,7 +76,7 @@ export function VirtualHostsPage() {
             <${Search} label="Search names" />
             ${hasRole('admin') && html`<${ActionButton} kind="primary" action=${create}>Create virtual host<//>`}
         <//>
-        <${Card} title="Tenants" hint="Each has its own queues, exchanges and policies. Open a name to see its limits.">
+        <${Card} title="All virtual hosts" hint="Each has its own queues, exchanges and policies. Click a name for its limits.">
             <${Loaded} resource=${resource}>
                 ${() => html`
                     <${Table} rows=${found.slice(offset, offset + limit)} rowKey=${each => each.vhost} columns=${COLUMNS}
