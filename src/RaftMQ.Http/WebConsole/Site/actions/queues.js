@@ -35,7 +35,7 @@ export const changeQueue = ({ queue, ...current }) => defineAction({
     title: `Change ${queue}`,
     verb: 'Save',
     text: 'Applications can keep declaring the queue with their old arguments: your changes override them. '
-        + 'Leave a field empty to use the value that it shows in grey.',
+        + 'To remove a limit, leave its field empty.',
     reads: inHost('GET /v1/queues/{queue}', { queue }),
     loss: (values, now) => lossOfChange(now ?? current, changedSettings(values, current)),
     name: queue,
