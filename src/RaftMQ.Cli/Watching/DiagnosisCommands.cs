@@ -84,8 +84,8 @@ internal static class DiagnosisCommands
         List<string> lines = [];
         if (info.Blocked > 0)
         {
-            ApiReply<PeekResponse> reply =
-                await call.Api.PeekAsync(info.Queue, "blocking", MaxListed, maxBodyBytes: 0, search: null, call.Cancellation);
+            ApiReply<PeekResponse> reply = await call.Api.PeekAsync(
+                info.Queue, "blocking", MaxListed, maxBodyBytes: 0, search: null, after: null, call.Cancellation);
             bool isRefused = reply.Is(Reason.NotPermitted) || reply.ExitCode == ExitCode.AccessRefused;
             lines.AddRange((isRefused ? [] : reply.Value.Messages).Select(
                 message => $"the group \"{message.Group}\" waits for message {message.Id}, which {message.Why}"));

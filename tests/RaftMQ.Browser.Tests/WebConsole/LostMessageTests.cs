@@ -60,7 +60,7 @@ public sealed class LostMessageTests(Chromium chromium, SharedCluster shared) : 
         await Expect(tab.Card("Recent drops")).ToContainTextAsync(Hint);
         await tab.ShouldLookRightAsync("overview-drops");
         await Problem(tab, "exchange planted").GetByRole(AriaRole.Link).ClickAsync();
-        await Expect(tab.Card("Recent drops")).ToContainTextAsync("id m84, 4 B");
+        await Expect(tab.Card("Recent drops").Locator("td .hint")).ToHaveTextAsync(["id m84", "4 B"]);
         await Expect(Fact(tab, "No route: dropped")).ToContainTextAsync("85 (");
         await tab.ShouldLookRightAsync("unroutable");
         await tab.ActAsync("Mute unroutable", "Muted");

@@ -12,14 +12,15 @@ const DAY_MS = 86_400_000;
 /** @type {Column<Api.DropResponse>} */
 const WHERE = {
     title: 'Dropped by',
-    cell: ({ queue, exchange }) => (queue == null ? html`<span class="faint">exchange</span> <${ExchangeLink} name=${exchange} />`
-        : html`<span class="faint">queue</span> <${QueueLink} name=${queue} />`),
+    cell: ({ queue, exchange }) => html`
+        ${queue == null ? html`<${ExchangeLink} name=${exchange} />` : html`<${QueueLink} name=${queue} />`}
+        <p class="hint">${queue == null ? 'exchange' : 'queue'}</p>`,
 };
 
 /** @type {Column<Api.DropResponse>[]} */
 const COLUMNS = [
-    { title: 'Why', cell: ({ text }) => text },
     { title: 'Routing key', cell: ({ routingKey }) => (routingKey ? html`<code>${routingKey}</code>` : '–') },
+    { title: 'Why', cell: ({ text }) => text },
     {
         title: 'Messages',
         isNumber: true,
@@ -29,7 +30,7 @@ const COLUMNS = [
         title: 'Latest',
         cell: ({ timeMs, id, messageId = id, bytes: size }) => html`
             ${Date.now() - timeMs < DAY_MS ? clock(timeMs) : time(timeMs)}
-            ${id && html`<p class="hint">id ${messageId}, ${bytes(size)}</p>`}`,
+            ${id && html`<p class="hint">id ${messageId}</p><p class="hint">${bytes(size)}</p>`}`,
     },
 ];
 

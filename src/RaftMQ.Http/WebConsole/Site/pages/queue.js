@@ -42,8 +42,8 @@ export function QueuePage() {
                 ${queue.blocked > 0 && html`<${BlockingMessages} name=${name} />`}
                 ${queue.type === 'stream' && html`<${Stream} ...${queue} />`}
                 <div class="pair"><${Consumers} name=${name} /><${QueueBindings} name=${name} /></div>
-                <${QueueMessages} queue=${queue} />
-                <div class="pair"><${Settings} queue=${queue} /><${Totals} queue=${queue} /></div>`}
+                <div class="pair"><${Settings} queue=${queue} /><${Totals} queue=${queue} /></div>
+                <${QueueMessages} queue=${queue} />`}
         <//>`;
 }
 
