@@ -34,6 +34,9 @@ public enum DropReason
 
     /// <summary>The queue was deleted with its messages, or a dead letter waited for a queue that was deleted.</summary>
     QueueDeleted,
+
+    /// <summary>The queue was deleted with its messages, because nobody had used it for its expiry time.</summary>
+    QueueExpired,
 }
 
 /// <summary>
@@ -65,8 +68,8 @@ public sealed record Drop(QueueName Source, DropReason Reason, Utf8Text RoutingK
     /// <summary>Null unless the reason is <see cref="DropReason.DeadLetterLost"/>.</summary>
     public LostDeadLetter? DeadLetter { get; internal set; }
 
-    /// <summary>For a message without a route: see <see cref="ExchangeView.Unheard"/>.</summary>
-    public bool IsTransient { get; internal set; }
+    /// <summary>Whether the source is a temporary queue, or the message is <see cref="ExchangeView.Unheard"/>.</summary>
+    public bool IsRoutine { get; internal set; }
 
     /// <summary>The length of the message in its log entry.</summary>
     internal uint Length { get; set; }
@@ -80,7 +83,7 @@ public readonly record struct LostDeadLetter(DeathReason Cause, DeadLetterTarget
 /// <param name="LastMs">The log time of the latest event, in milliseconds.</param>
 public readonly record struct Streak(long Count, long LastMs)
 {
-    private const int MaxPauseMs = 10 * 60_000;
+    public const int MaxPauseMs = 10 * 60_000;
 
     /// <summary>The count, or 0 if the streak has ended at this log time.</summary>
     public long CountAt(long nowMs) => nowMs - LastMs < MaxPauseMs ? Count : 0;

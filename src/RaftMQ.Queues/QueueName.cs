@@ -46,6 +46,21 @@ public readonly record struct QueueName(ReadOnlyMemory<byte> Utf8, uint VirtualH
     public static QueueName OfExchange(uint virtualHost, Utf8Text exchange) =>
         new(exchange.Bytes, virtualHost) { IsOfExchange = true };
 
+    /// <summary>
+    /// Whether a broker or a library has probably made up a name, as for a reply queue: <c>amq.gen-…</c>, <c>spring.gen-…</c>, or
+    /// a name with a UUID, whose last part has twelve hexadecimal digits.
+    /// </summary>
+    internal static bool LooksGenerated(ReadOnlySpan<byte> name)
+    {
+        int digits = 0;
+        for (int i = 0; i < name.Length && digits < 12; i++)
+        {
+            digits = char.IsAsciiHexDigit((char)name[i]) ? digits + 1 : 0;
+        }
+
+        return digits == 12 || name.StartsWith("amq."u8) || name.IndexOf(".gen-"u8) >= 0;
+    }
+
     public bool Equals(QueueName other) =>
         VirtualHost == other.VirtualHost && IsOfExchange == other.IsOfExchange && Utf8.Span.SequenceEqual(other.Utf8.Span);
 

@@ -6,6 +6,8 @@ namespace RaftMQ.Queues;
 /// </summary>
 public readonly struct QueueView
 {
+    private const int MaxSkipped = 32;
+
     private readonly Queue _queue;
     private readonly EngineState _state;
 
@@ -32,8 +34,11 @@ public readonly struct QueueView
     /// <inheritdoc cref="Queue.IsTemporary"/>
     public bool IsTemporary => _queue.IsTemporary;
 
-    /// <summary>Whether a consumer has ever subscribed, or a client has ever acknowledged a message.</summary>
-    public bool WasConsumed => _queue.HadConsumer || _queue.Counters.Accepted > 0;
+    /// <inheritdoc cref="Queue.HadConsumer"/>
+    public bool HadConsumer => _queue.HadConsumer;
+
+    /// <summary>How many dead letters have found no target with space, and are tried again and again.</summary>
+    public long RetriedDeadLetters => _queue.Messages.Retried;
 
     /// <inheritdoc cref="Queue.UsedAtMs"/>
     public long UsedAtMs => _queue.UsedAtMs;
@@ -45,20 +50,36 @@ public readonly struct QueueView
     public StoredMessage? RepeatedMessage => _queue.Activity.Repeated is { } repeated
         && _queue.Messages.TryGet(repeated.Position, out StoredMessage stored) && stored.Holder != Holder.Parked ? stored : null;
 
-    /// <summary>The first message of a state; null if there is none.</summary>
-    public StoredMessage? First(MessageState state) =>
-        _queue.Messages.In(state).Select(stored => (StoredMessage?)stored).FirstOrDefault();
+    /// <summary>
+    /// The oldest message of a state, or of the delayed messages the next one that is due; null if there is none. The search is
+    /// bounded, so behind many messages of other states it may return another one.
+    /// </summary>
+    public StoredMessage? First(MessageState state)
+    {
+        IEnumerable<StoredMessage> inOrder = state switch
+        {
+            MessageState.Held => _queue.Messages.InOrder(),
+            MessageState.Delayed => _queue.Messages.ByDeadline(after: null),
+            _ => [],
+        };
+        return inOrder.Take(MaxSkipped).Where(stored => stored.State == state).Concat(_queue.Messages.In(state))
+            .Select(stored => (StoredMessage?)stored).FirstOrDefault();
+    }
 
     /// <summary>How many messages the consumers hold that have held messages since this time, and have settled none.</summary>
-    public long HeldByStalled(long sinceMs)
+    /// <returns>Also whether each of these consumers would get a further message.</returns>
+    public (long Held, bool HaveRoom) StalledSince(long timeMs)
     {
-        long held = 0;
-        foreach (ulong id in _queue.Consumers.Count == 0 ? [] : _queue.Consumers.Ids())
+        (long held, bool haveRoom) = (0, true);
+        foreach (ulong id in _queue.Consumers.Count == 0 || _queue.Messages.Held == 0 ? [] : _queue.Consumers.Ids())
         {
-            held += _state.Consumers.Find(id) is { } consumer && consumer.ProgressAtMs <= sinceMs ? consumer.Held : 0;
+            if (_state.Consumers.Find(id) is { Held: > 0 } consumer && consumer.ProgressAtMs <= timeMs)
+            {
+                (held, haveRoom) = (held + consumer.Held, haveRoom && consumer.IsFree);
+            }
         }
 
-        return held;
+        return (held, haveRoom);
     }
 }
 
@@ -92,8 +113,8 @@ public readonly struct ExchangeView
     public Streak Unroutable => Counters.RecentlyUnroutable;
 
     /// <summary>
-    /// The dropped messages without a route that their publisher has marked as transient, or has sent to a reply queue with a
-    /// generated name. Events and replies are sent like this, and are only for whoever listens now.
+    /// The dropped messages without a route that look like events or replies, which are only for whoever listens now. In the
+    /// default exchange, these are messages for a queue with a generated name. In other exchanges, they are transient messages.
     /// </summary>
     public Streak Unheard => Counters.RecentlyUnheard;
 

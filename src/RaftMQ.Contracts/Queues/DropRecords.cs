@@ -8,7 +8,7 @@ namespace RaftMQ.Contracts;
 public sealed record DropResponse(
     [property: AllowedValues(
         "expired", "over-limit", "rejected", "too-many-parked", "dead-letter-lost", "unroutable", "returned", "refused",
-        "duplicate", "purged", "deleted", "queue-deleted")]
+        "duplicate", "purged", "deleted", "queue-deleted", "queue-expired")]
     string Reason,
     string Text, long Count, long FirstMs, long TimeMs)
 {

@@ -9,18 +9,17 @@ internal readonly struct Facts
     /// <summary>"Now" means within this time, which is also the shortest window of a rate.</summary>
     private const int LatelyMs = 5_000;
 
-    /// <summary>How long a message that goes round through a retry queue counts as failing after its last delivery.</summary>
-    private const int RoundMs = 60_000;
-
     /// <summary>A queue that drops its oldest messages at this limit or below is meant to keep only the newest ones.</summary>
     private const int FewNewest = 10;
 
     /// <summary>The same for a queue that nobody has ever consumed from.</summary>
     private const int FewNewestUnread = 100;
 
-    public Facts(Observation moment, QueueView queue) =>
-        (Moment, Queue, Name, Counts, Muted, Kind) =
-            (moment, queue, queue.Name, queue.Counts, queue.Muted, RabbitKey.TargetOf(queue.Settings.Type));
+    public Facts(Observation moment, QueueView queue)
+    {
+        (Moment, Queue, Name, Counts, Muted) = (moment, queue, queue.Name, queue.Counts, queue.Muted);
+        (Kind, Stalled) = (RabbitKey.TargetOf(queue.Settings.Type), queue.StalledSince(moment.NowMs - RuleTable.StalledMs));
+    }
 
     public Facts(Observation moment, ExchangeView exchange) =>
         (Moment, Exchange, Name, Counts, Muted, Kind) =
@@ -58,14 +57,18 @@ internal readonly struct Facts
     public bool IsSettling => IsLately(Queue.Activity.SettledAtMs);
 
     /// <summary>The unacked messages of the consumers that have settled nothing for five minutes.</summary>
-    public long Stalled => Counts.Held == 0 ? 0 : Queue.HeldByStalled(NowMs - RuleTable.StalledMs);
+    public (long Held, bool HaveRoom) Stalled { get; }
 
-    /// <summary>Whether messages are only meant to wait here until their time to live ends, and then to move on.</summary>
-    public bool IsDelayQueue => Settings.DeadLetters is not null && !Queue.WasConsumed
+    /// <summary>
+    /// Whether messages are only meant to wait here until their time to live ends, and then to move on. An operator may have
+    /// taken a few out.
+    /// </summary>
+    public bool IsForWaiting => Settings.DeadLetters is not null && !Queue.HadConsumer
+        && Counts.Counters.Accepted <= Counts.Counters[Departure.DeadLettered]
         && (Settings.TimeToLiveMs is not null || Queue.First(MessageState.Ready)?.Message.ExpiresMs > 0);
 
     public bool KeepsNewest => Settings.Overflow == QueueOverflow.DropOldest
-        && Settings.MaxMessages <= (Queue.WasConsumed ? FewNewest : FewNewestUnread);
+        && Settings.MaxMessages <= (Queue.HadConsumer || Counts.Counters.Accepted > 0 ? FewNewest : FewNewestUnread);
 
     public bool IsFullOfNewest => KeepsNewest && Waiting > 0 && Queue.IsAtLimit;
 
@@ -74,9 +77,10 @@ internal readonly struct Facts
 
     public long LostOnPurpose => Sum(isIntended: true);
 
-    /// <summary>The message with the most attempts, while it still fails.</summary>
+    /// <summary>The message with the most attempts, for ten minutes after the last one. It may wait in a retry queue.</summary>
     public RepeatedMessage? Repeated => Queue.Activity.Repeated is { } repeated
-        && (Queue.RepeatedMessage is not null || (repeated.Rounds > 0 && NowMs - repeated.AtMs < RoundMs)) ? repeated : null;
+        && (NowMs - repeated.AtMs < Streak.MaxPauseMs || Queue.IsPaused)
+        && (Queue.RepeatedMessage is not null || repeated.Rounds > 0) ? repeated : null;
 
     /// <summary>See <see cref="QueueActivity.GivenUp"/>. Parked and lost messages have rules of their own.</summary>
     public long GivenUp =>
@@ -89,6 +93,12 @@ internal readonly struct Facts
         { Exchange.IsEmpty: true, RoutingKey: { } queue } => Moment.Engine.ViewOf(new(queue.Bytes, Name.VirtualHost)) is null,
         var target => !Moment.Engine.ViewOf(Name.VirtualHost, target.Exchange).LeadsAnywhere,
     };
+
+    /// <summary>Whether dead letters are tried again and again, because their route is missing or their target is full.</summary>
+    public bool HasStuckDeadLetters => Settings.DeadLetters is not null && Queue.RetriedDeadLetters > 0;
+
+    /// <summary>Whether the queue will be deleted with its messages unless somebody uses it, and is not meant to be.</summary>
+    public bool WillExpire => Settings.ExpiresUnusedMs > 0 && !Queue.IsTemporary;
 
     /// <summary>
     /// The most messages that a stream has removed before a reader had read them. The reader is null if a client of this node has
@@ -156,13 +166,12 @@ internal readonly struct Facts
 
     /// <summary>
     /// Whether drops are the purpose of the queue. A temporary queue holds replies and events for one client, and a time to live
-    /// of 0 means "now or never". A lost dead letter is never intended, because the queue has a target for it.
+    /// of 0 means "now or never". No setting asks for a rejection, or for a lost dead letter.
     /// </summary>
     public bool IsIntended(DropReason reason) => reason switch
     {
         DropReason.Expired => Queue.IsTemporary || KeepsNewest || Settings.TimeToLiveMs == 0,
         DropReason.OverLimit => Queue.IsTemporary || KeepsNewest,
-        DropReason.Rejected => Queue.IsTemporary,
         _ => false,
     };
 
@@ -193,7 +202,10 @@ internal sealed class Observation(QueueEngine engine, long? logTimeMs, HistoryVi
     /// <summary>Bounds the search for a similar name: about 3,000 ordinary routing keys.</summary>
     private const int MaxChoiceBytes = 64 * 1024;
 
-    private const int BytesPerChoice = 4;
+    /// <summary>A pattern is compared after its wildcards were filled with the words of a key, so it counts as long.</summary>
+    private const int BytesPerPattern = 255;
+
+    private const int BytesPerName = 4;
 
     private readonly Dictionary<QueueName, Utf8Text[]> _choices = [];
     private Dictionary<uint, long>? _skipped;
@@ -226,10 +238,13 @@ internal sealed class Observation(QueueEngine engine, long? logTimeMs, HistoryVi
         if (!_choices.TryGetValue(key, out Utf8Text[]? choices))
         {
             long bytes = 0;
-            choices = [.. exchange.Choices.TakeWhile(each => (bytes += BytesPerChoice + each.Bytes.Length) <= MaxChoiceBytes)];
+            choices = [.. exchange.Choices.TakeWhile(each => (bytes += CostOf(each.Bytes.Span)) <= MaxChoiceBytes)];
             _choices.Add(key, choices);
         }
 
         return new RouteHint($"{route.Exchange}", exchange.Exists ? exchange.Type : null, $"{route.RoutingKey}", choices);
     }
+
+    private static int CostOf(ReadOnlySpan<byte> choice) =>
+        choice.ContainsAny("*#"u8) ? BytesPerPattern : BytesPerName + choice.Length;
 }

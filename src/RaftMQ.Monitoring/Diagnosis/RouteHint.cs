@@ -11,24 +11,27 @@ internal sealed class RouteHint(string exchange, ExchangeType? type, string rout
 {
     private const int MaxListed = 3;
 
-    private readonly Lazy<string?> _closest = new(() => type switch
+    private readonly Lazy<(string? Closest, bool Matches)> _search = new(() => type switch
     {
-        null => Spelling.Closest(exchange, choices.Select(name => $"{name}")),
-        ExchangeType.Direct or ExchangeType.Topic => ClosestKey(routingKey, choices, type == ExchangeType.Topic),
-        _ => null,
+        null => (Spelling.Closest(exchange, choices.Select(name => $"{name}")), false),
+        ExchangeType.Direct or ExchangeType.Topic => Search(routingKey, choices, type == ExchangeType.Topic),
+        _ => (null, false),
     });
 
     /// <summary>The binding key, queue or exchange that was probably meant; null if none is close.</summary>
-    public string? Closest => _closest.Value;
+    public string? Closest => _search.Value.Closest;
 
+    /// <summary>The bindings are those of now. Somebody may have added the missing one, or it leads to no queue.</summary>
     public string Text => type switch
     {
         null => $"the exchange \"{exchange}\" does not exist{Question}",
+        _ when exchange.Length == 0 && _search.Value.Matches => $"the queue \"{routingKey}\" exists now",
         _ when exchange.Length == 0 => $"no queue has the name \"{routingKey}\"{Question}",
         _ when choices.Length == 0 => $"the exchange \"{exchange}\" has no binding",
-        ExchangeType.Headers => $"the headers match no binding of \"{exchange}\"",
+        _ when _search.Value.Matches => $"\"{routingKey}\" matches a binding of \"{exchange}\" now; check where it leads",
+        ExchangeType.Headers => $"the headers have matched no binding of \"{exchange}\"",
         ExchangeType.Direct or ExchangeType.Topic => $"\"{routingKey}\" matches nothing{(Closest is null ? Keys : Question)}",
-        _ => $"no binding of \"{exchange}\" led to a queue",
+        _ => $"no binding of \"{exchange}\" has led to a queue",
     };
 
     private string Question => Closest is null ? "" : $"; did you mean \"{Closest}\"?";
@@ -38,13 +41,12 @@ internal sealed class RouteHint(string exchange, ExchangeType? type, string rout
         get
         {
             string[] keys = [.. choices.Select(key => $"\"{key}\"").Distinct().Order(StringComparer.Ordinal)];
-            return $"; the bindings of \"{exchange}\" are now {string.Join(", ", keys.Take(MaxListed))}"
+            return $"; the bindings of \"{exchange}\" are {string.Join(", ", keys.Take(MaxListed))}"
                 + (keys.Length > MaxListed ? " and more" : "");
         }
     }
 
-    /// <summary>Null if a binding matches the key now, because somebody has added it since.</summary>
-    private static string? ClosestKey(string key, Utf8Text[] bindings, bool arePatterns)
+    private static (string? Closest, bool Matches) Search(string key, Utf8Text[] bindings, bool arePatterns)
     {
         string[] words = key.Split('.');
         Dictionary<string, string> byExample = [];
@@ -55,13 +57,13 @@ internal sealed class RouteHint(string exchange, ExchangeType? type, string rout
 
         if (byExample.ContainsKey(key) || Spelling.Closest(key, byExample.Keys) is not { } closest)
         {
-            return null;
+            return (null, byExample.ContainsKey(key));
         }
 
         // The words that differ must be similar by themselves. A long common part does not make "user" a typo of "order".
         string[] others = closest.Split('.');
-        return Spelling.Closest(string.Join('.', words.Except(others)), [string.Join('.', others.Except(words))]) is null ? null
-            : byExample[closest];
+        (string sent, string meant) = (string.Join('.', words.Except(others)), string.Join('.', others.Except(words)));
+        return (Spelling.Closest(sent, [meant]) is null ? null : byExample[closest], false);
     }
 
     /// <summary>

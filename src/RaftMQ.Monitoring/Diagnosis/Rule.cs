@@ -40,7 +40,7 @@ internal sealed class Rule(string state, Targets subjects, Test test, Func<Facts
     public Func<Facts, Drop?>? Drop { get; init; }
 
     /// <summary>A missing route that the finding explains to every client.</summary>
-    public Func<Facts, RouteHint>? Hint { get; init; }
+    public Func<Facts, RouteHint?>? Hint { get; init; }
 
     /// <summary>Whether the finding names the consumers that have unacked messages.</summary>
     public bool NamesConsumers { get; init; }
@@ -100,7 +100,8 @@ internal sealed class Report
             : string.Join(", ", named.Take(MaxNamedConsumers)
                 .Select(each => $"{each.Client ?? each.Session} has {each.Consumer.Held:N0} unacked")
                 .Concat(named.Length > MaxNamedConsumers ? ["…"] : []));
-        return new FindingResponse(Verdict.Rule.State, Verdict.SeverityName, details.Length == 0 ? _text : $"{_text}: {details}", _advice)
+        string text = details.Length == 0 ? _text : $"{_text}: {details}";
+        return new FindingResponse(Verdict.Rule.State, Verdict.SeverityName, text, _advice)
         {
             Muted = Verdict.IsMuted ? true : null,
             Session = named is [var first, ..] ? first.Session : null,

@@ -56,13 +56,13 @@ internal static class RuleTable
                 + $"raftmq queue mute {q.Argument} losing",
         },
 
-        // Celery declares delay queues that it may never use, and binds their last exchange only if it does.
-        new("no-dead-letter-route", Targets.Queues,
-            (in q) => If(q.LacksDeadLetterRoute, q.Counts is { Counters.Published: 0, Consumers: 0 } ? Notice : Warning),
-            Sentences.NoDeadLetterRoute)
+        new("no-dead-letter-route", Targets.Queues, NoDeadLetterRoute, Sentences.NoDeadLetterRoute)
         {
             Bit = 2,
-            Hint = q => q.Moment.HintFor(q.Name.VirtualHost, q.Settings.DeadLetters!),
+
+            // Without a routing key in the settings, the hint would have the key of a message.
+            Hint = q => q.LacksDeadLetterRoute || q.Settings.DeadLetters!.RoutingKey is not null
+                ? q.Moment.HintFor(q.Name.VirtualHost, q.Settings.DeadLetters!) : null,
             Advice = q => $"create and bind the target, or correct its name: raftmq queue set {q.Argument} "
                 + $"--dead-letter-{(q.Settings.DeadLetters!.Exchange.IsEmpty ? "queue" : "exchange")} NAME",
         },
@@ -78,14 +78,15 @@ internal static class RuleTable
             Advice = q => q.Repeated is null ? "look for the error in the log of the consumers"
                 : $"to take it out, stop the deliveries: raftmq queue pause {q.Argument}; then find it: raftmq peek {q.Argument}",
         },
-        new("stalled-consumer", Targets.Queues, (in q) => If(q.Stalled > 0, Warning), Sentences.Stalled)
+        new("stalled-consumer", Targets.Queues, Stalled, Sentences.Stalled)
         {
             Bit = 5,
             NamesConsumers = true,
             Advice = CheckConsumers,
         },
         new("at-prefetch", Targets.Queues,
-            (in q) => If(q is { Counts: { Ready: > 0, Consumers: > 0 }, Queue.IsPaused: false, IsSettling: false, Stalled: 0 },
+            (in q) => If(
+                q is { Counts: { Ready: > 0, Consumers: > 0 }, Queue.IsPaused: false, IsSettling: false, Stalled.Held: 0 },
                 Notice),
             Sentences.AtPrefetch)
         {
@@ -136,7 +137,7 @@ internal static class RuleTable
         {
             Advice = q => $"an AMQP consumer without x-stream-offset gets only new ones; to read all: raftmq read {q.Argument}",
         },
-        new("delaying", Targets.Queues, (in q) => If(q is { IsDelayQueue: true, Counts.Counters.Published: > 0 }, Normal),
+        new("delaying", Targets.Queues, (in q) => If(q is { IsForWaiting: true, Counts.Counters.Published: > 0 }, Normal),
             Sentences.Delaying),
         new("dropping", Targets.Queues, (in q) => If(q.LostOnPurpose > 0 || q.IsFullOfNewest, Normal), Sentences.Dropping)
         {
@@ -153,13 +154,15 @@ internal static class RuleTable
         {
             Bit = 14,
             Weight = x => x.Unroutable,
-            Drop = x => x.LatestDrop(drop => drop is { Reason: DropReason.Unroutable, IsTransient: false })
+            Drop = x => x.LatestDrop(drop => drop is { Reason: DropReason.Unroutable, IsRoutine: false })
                 ?? x.LatestDrop(drop => drop.Reason == DropReason.Unroutable),
             Advice = x => $"correct the publisher, or add a binding; to see them: raftmq drops --exchange {x.Argument}; "
                 + $"if this is intended: raftmq exchange mute {x.Argument} unroutable",
         },
-        new("no-subscriber", Targets.Exchanges, (in x) => If(x.Unheard > 0, Normal), Sentences.NoSubscriber)
+        new("no-subscriber", Targets.Exchanges, NoSubscriber, Sentences.NoSubscriber)
         {
+            Bit = 17,
+            Weight = x => x.Unheard,
             Advice = x => $"to see them: raftmq drops --exchange {x.Argument}",
         },
         new("exchange-overdue", Targets.Exchanges, (in x) => If(x.Exchange is { Exists: true, Overdue: > 0 }, Warning),
@@ -207,6 +210,13 @@ internal static class RuleTable
         "check that the consumers ack and do not hang; raftmq connection close SESSION returns their messages; "
         + $"to see the sessions: raftmq queue consumers {q.Argument}";
 
+    /// <summary>Celery declares delay queues that it may never use, and binds their last exchange only if it does.</summary>
+    private static Severity? NoDeadLetterRoute(in Facts q) => If(
+        q.LacksDeadLetterRoute || q.HasStuckDeadLetters, q.Counts is { Counters.Published: 0, Consumers: 0 } ? Notice : Warning);
+
+    /// <summary>A consumer with room for more blocks nothing. Celery keeps tasks with a countdown like that, for hours.</summary>
+    private static Severity? Stalled(in Facts q) => If(q.Stalled.Held > 0, q.Stalled.HaveRoom ? Notice : Warning);
+
     /// <summary>A queue that has pushed out messages is <c>losing</c> or <c>dropping</c> instead.</summary>
     private static Severity? Full(in Facts q) => q.Counts.FullQueues > 0 ? Warning
         : If(q is { Waiting: > 0, Queue.IsAtLimit: true, KeepsNewest: false } && q.LostBy(DropReason.OverLimit) == 0, Notice);
@@ -221,13 +231,13 @@ internal static class RuleTable
     private static Severity? NoConsumer(in Facts q)
     {
         if (q is not { Counts: { Ready: > 0, Consumers: 0 }, Queue.IsPaused: false, IsDelivering: false }
-            || q.IsDelayQueue || q.IsFullOfNewest)
+            || q.IsForWaiting || q.IsFullOfNewest)
         {
             return null;
         }
 
-        return q.Counts is { Depth.Ready: >= UnreadMessages, Held: 0 } && q.NowMs - q.Queue.UsedAtMs >= UnreadMs
-            ? Warning : Notice;
+        bool isAtRisk = q.Counts.Depth.Ready >= UnreadMessages || q.WillExpire;
+        return isAtRisk && q.Counts.Held == 0 && q.NowMs - q.Queue.UsedAtMs >= UnreadMs ? Warning : Notice;
     }
 
     /// <summary>
@@ -249,7 +259,7 @@ internal static class RuleTable
 
     /// <summary>The rates cost more than the other facts, so they are read last.</summary>
     private static Severity? Growing(in Facts q) => If(
-        q is { Counts.Ready: > 0, IsSettling: true, Queue.IsPaused: false }
+        q is { Counts.Ready: > 0, IsSettling: true, Queue.IsPaused: false } && q.Rate(Figure.Accepted) > 0
             && q.Rate(Figure.Enqueued) is > 0 and var arriving && q.Rate(Figure.Ready) > GrowingShare * arriving,
         q.Counts.Ready >= NoticeableBacklog ? Notice : Normal);
 
@@ -259,7 +269,11 @@ internal static class RuleTable
             && q.Stream.OffsetAt(q.NowMs - GrowingMs) < q.Stream.NextOffset,
         Warning);
 
+    /// <summary>Some libraries send all messages as transient ones, so a forgotten binding looks like an event.</summary>
+    private static Severity? NoSubscriber(in Facts x) => If(
+        x.Unheard > 0, x.Exchange is { IsDefault: false, LeadsAnywhere: false, Type: not ExchangeType.Fanout } ? Notice : Normal);
+
     /// <summary>The age counts from the publish. Without a backlog, that is about the time of the delivery.</summary>
-    private static Severity? Unacked(in Facts q) => q is not { Counts.Held: > 0, Stalled: 0 } ? null
+    private static Severity? Unacked(in Facts q) => q is not { Counts.Held: > 0, Stalled.Held: 0 } ? null
         : If(q.Counts.Ready + q.Counts.Blocked == 0 && q.AgeOfFirstMs(MessageState.Held) >= LongUnackedMs, Notice) ?? Normal;
 }

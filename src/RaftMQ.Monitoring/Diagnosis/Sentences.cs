@@ -11,9 +11,14 @@ internal static class Sentences
         ? $"the queue keeps only the newest {Messages(q.Waiting)}, so each new message pushes one out"
         : $"{string.Join("; ", Losses(q, isIntended: true))}; that is normal for a queue with these settings";
 
-    public static string NoDeadLetterRoute(Facts q) => q.Settings.DeadLetterStrategy == DeadLetterStrategy.AtMostOnce
-        ? "dead letters have nowhere to go, so rejected and expired messages are dropped"
-        : "dead letters have nowhere to go, so they stay in this queue";
+    public static string NoDeadLetterRoute(Facts q) => q switch
+    {
+        { LacksDeadLetterRoute: false } =>
+            $"{Plural.Of(q.Counts.DeadLetters, "dead letter")} cannot leave, because no binding matches or the target is full",
+        { Settings.DeadLetterStrategy: DeadLetterStrategy.AtMostOnce } =>
+            "dead letters have nowhere to go, so rejected and expired messages are dropped",
+        _ => "dead letters have nowhere to go, so they stay in this queue",
+    };
 
     public static string Full(Facts q)
     {
@@ -36,8 +41,8 @@ internal static class Sentences
         };
     }
 
-    public static string Stalled(Facts q) =>
-        $"{Plural.Of(q.Stalled, "message is", "messages are")} unacked, and their consumers have settled none for five minutes";
+    public static string Stalled(Facts q) => $"{Plural.Of(q.Stalled.Held, "message is", "messages are")} unacked, and their "
+        + "consumers have settled none for five minutes";
 
     public static string AtPrefetch(Facts q)
     {
@@ -46,7 +51,9 @@ internal static class Sentences
         return $"{who} has used up its prefetch, and has not acked a message lately, with {Messages(q.Counts.Ready)} ready";
     }
 
-    public static string NoConsumer(Facts q) => $"nobody is receiving, with {Messages(q.Counts.Depth.Ready)} ready{WhenFull(q)}";
+    public static string NoConsumer(Facts q) => $"nobody is receiving, with {Messages(q.Counts.Depth.Ready)} ready{WhenFull(q)}"
+        + (!q.WillExpire ? "" : "; unless it is used, the queue is deleted with its messages in "
+            + Duration(Math.Max(0, q.Queue.UsedAtMs + q.Settings.ExpiresUnusedMs - q.NowMs)));
 
     public static string BlockedGroup(Facts q)
     {
@@ -96,8 +103,8 @@ internal static class Sentences
     }
 
     public static string NoSubscriber(Facts x) =>
-        $"{Plural.Of(x.Unheard, "message was", "messages were")} dropped, because nobody listens; that is normal for events and "
-        + "late replies";
+        $"{Plural.Of(x.Unheard, "message was", "messages were")} dropped, because no queue is bound for them; "
+        + "that is normal only for events and late replies";
 
     /// <summary>Why the latest message of a drop has reached no consumer.</summary>
     public static string Of(Drop drop, RouteHint? hint) => drop switch
@@ -122,7 +129,8 @@ internal static class Sentences
         DropReason.Duplicate => "the queue knew their deduplication id",
         DropReason.Purged => "the queue was purged",
         DropReason.Deleted => "a user deleted them",
-        DropReason.QueueDeleted => "their queue was deleted, or has expired",
+        DropReason.QueueDeleted => "their queue was deleted, by a user or with its client",
+        DropReason.QueueExpired => "their queue was deleted, because nobody had used it for its expiry time (x-expires)",
     };
 
     private static string CauseOf(DeathReason cause) => cause switch

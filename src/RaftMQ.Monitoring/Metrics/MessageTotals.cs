@@ -84,7 +84,7 @@ internal sealed class MessageTotals(IQueueService queues, Func<QueueEngine, Obse
 
         public static Reading Of(Observation moment)
         {
-            (QueueEngine state, var survey) = (moment.Engine, QueueSurvey.Of(moment));
+            (QueueEngine state, var survey) = (moment.Engine, QueueSurvey.Of(moment, withTexts: false));
             bool lacksMemory = survey.Limits.Any(use => use is { Resource: Resource.MemoryBytes, IsAlarm: true });
             return new(survey.Sum(maySee: null).Counts, state.Unroutable, state.Returned, lacksMemory)
             {

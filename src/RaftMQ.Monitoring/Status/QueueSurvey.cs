@@ -13,8 +13,9 @@ internal sealed record QueueSurvey(
     /// <summary>Keeps the overview small, because it is sent each second and a cluster may have 1,000 virtual hosts.</summary>
     private const int MaxBusiest = 5;
 
-    /// <summary>Applies the rules to all queues and exchanges. Builds texts only for those that the overview may name.</summary>
-    public static QueueSurvey Of(Observation moment)
+    /// <summary>Applies the rules to all queues and exchanges.</summary>
+    /// <param name="withTexts">Whether to build the texts of the findings that the overview may name.</param>
+    public static QueueSurvey Of(Observation moment, bool withTexts)
     {
         QueueEngine queues = moment.Engine;
         var hosts = queues.VirtualHosts().ToDictionary(
@@ -35,7 +36,7 @@ internal sealed record QueueSurvey(
 
         foreach (WorstFindings worst in hosts.Values.SelectMany(host => host.Findings.Values))
         {
-            worst.Complete();
+            worst.Complete(withTexts);
         }
 
         return new QueueSurvey(hosts, queues.CountsOfDeleted, LimitUse.OfCluster(queues), moment.History);
@@ -176,7 +177,8 @@ internal sealed class WorstFindings(Verdict verdict)
     }
 
     /// <summary>Builds the texts and drops the facts, which are valid only during the read.</summary>
-    public void Complete() => (Reports, _kept) = ([.. _kept.Select(each => new Report(verdict, each.Facts))], []);
+    public void Complete(bool withTexts) =>
+        (Reports, _kept) = (withTexts ? [.. _kept.Select(each => new Report(verdict, each.Facts))] : [], []);
 }
 
 /// <summary>Message counts, and their trend.</summary>

@@ -27,6 +27,9 @@ internal sealed class DeadLetters(
     /// </summary>
     private readonly List<Queue> _fullTargets = [];
 
+    /// <summary>The target queues that are full, and that never get the dead letter.</summary>
+    private readonly List<Queue> _refusing = [];
+
     /// <inheritdoc cref="Routing.Route.DelayMs"/>
     private long _delayMs;
 
@@ -109,6 +112,7 @@ internal sealed class DeadLetters(
     {
         _targets.Clear();
         _fullTargets.Clear();
+        _refusing.Clear();
     }
 
     private static ulong? GroupOf(Queue queue, ulong position) => queue.Messages.Groups?.Find(position)?.Group;
@@ -163,6 +167,7 @@ internal sealed class DeadLetters(
     private DeadLetterOutcome Move(Queue queue, in Message message, Origin origin, ulong? group)
     {
         long idBytes = 0;
+        _refusing.Clear();
         DeadLetterOutcome? obstacle = queue.IsDelayQueue ? ChooseTargetsOfDue(message, origin, out idBytes)
             : TryChooseTargets(queue.Settings.DeadLetterStrategy, message, origin) ? null
             : DeadLetterOutcome.Refused;
@@ -193,6 +198,12 @@ internal sealed class DeadLetters(
             scope.SpendOnDeadLetter(steps);
             arrivals.Add(
                 queue, letter.DeadOf(message.Reason), origin.WithRetryTarget(full.Id), group, Holder.Retried, NextRetryMs(queue));
+        }
+
+        foreach (Queue full in _refusing)
+        {
+            full.Refused++;
+            state.Drops.Add(full, DropReason.Refused, origin, message, state.NowMs);
         }
 
         return DeadLetterOutcome.Sent;
@@ -282,9 +293,9 @@ internal sealed class DeadLetters(
             {
                 _targets[kept++] = to;
             }
-            else if (strategy == DeadLetterStrategy.AtLeastOnce)
+            else
             {
-                _fullTargets.Add(to);
+                (strategy == DeadLetterStrategy.AtLeastOnce ? _fullTargets : _refusing).Add(to);
             }
         }
 

@@ -253,8 +253,10 @@ internal sealed class MessageMoves(EngineState state, RequestScope scope, DeadLe
 
         var repeated = new RepeatedMessage(
             new(message.Entry, message.Offset), delivery.Position, message.DeliveryCount, rounds, state.NowMs);
-        if (activity.Repeated is not { } worst || repeated.Attempts >= worst.Attempts
-            || new QueueView(queue, state).RepeatedMessage is null)
+
+        // If a consumer crashes, all its messages return with equal counts. The first one has probably caused the crash.
+        if (activity.Repeated is not { } worst || repeated.Attempts > worst.Attempts
+            || state.NowMs - worst.AtMs >= Streak.MaxPauseMs || new QueueView(queue, state).RepeatedMessage is null)
         {
             activity.Repeated = repeated;
         }

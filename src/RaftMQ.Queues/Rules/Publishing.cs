@@ -178,9 +178,9 @@ internal sealed class Publishing(
             Drop drop = AddDrop(publish, _first is null ? DropReason.Unroutable : DropReason.Duplicate);
             if (_first is null)
             {
-                drop.IsTransient = MessageProperties.IsTransient(publish.Content.Properties)
-                    || (_exchange is null && publish.Content.RoutingKey.Span.StartsWith("amq."u8));
-                state.CountUnroutable(host, ref EngineState.CountersOf(host, _exchange), drop.IsTransient);
+                drop.IsRoutine = _exchange is null ? QueueName.LooksGenerated(publish.Content.RoutingKey.Span)
+                    : MessageProperties.IsTransient(publish.Content.Properties);
+                state.CountUnroutable(host, ref EngineState.CountersOf(host, _exchange), drop.IsRoutine);
             }
 
             MessageId firstId = _first?.ToPublished().Id ?? id;
@@ -274,14 +274,15 @@ internal sealed class Publishing(
         {
             Queue queue = _targets[i];
             RequestResult full = space.CheckQueue(queue, publish.Content.Body.Length, publish.IsStrict);
-            if (full.FullQueue is not null)
+            bool refusesForAll = full.FullQueue is not null && (!publish.MayBePartial || queue.Settings.AllOrNone);
+            queue.Refused += full.FullQueue is null ? 0 : 1;
+            if (refusesForAll || (full.FullQueue is not null && !Space.DeadLettersRefused(queue)))
             {
-                queue.Refused++;
                 state.Drops.Add(queue.Name, DropReason.Refused, publish.Content, state.LastIndex, state.NowMs).OwningUser =
                     queue.OwningUser;
             }
 
-            if (full.FullQueue is not null && (!publish.MayBePartial || queue.Settings.AllOrNone))
+            if (refusesForAll)
             {
                 return full;
             }

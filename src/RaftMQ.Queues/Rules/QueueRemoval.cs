@@ -7,7 +7,7 @@ namespace RaftMQ.Queues.Rules;
 /// </summary>
 internal sealed class QueueRemoval(EngineState state, RequestScope scope)
 {
-    public void Remove(Queue queue)
+    public void Remove(Queue queue, DropReason reason = DropReason.QueueDeleted)
     {
         scope.Work += Work.Definition + (queue.Consumers.Count * Work.Consumer);
         foreach (ulong id in queue.Consumers.Ids())
@@ -23,7 +23,7 @@ internal sealed class QueueRemoval(EngineState state, RequestScope scope)
 
         if (queue.Messages.Count > 0)
         {
-            state.Drops.AddAll(queue, state.NowMs);
+            state.Drops.AddAll(queue, reason, state.NowMs);
         }
 
         QueueCounters counters = queue.Counters;

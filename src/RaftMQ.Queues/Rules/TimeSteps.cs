@@ -101,7 +101,7 @@ internal sealed class TimeSteps(
             }
             else if (queue.UnusedAtMs <= state.NowMs)
             {
-                removal.Remove(queue);
+                removal.Remove(queue, DropReason.QueueExpired);
                 return done + 1;
             }
             else

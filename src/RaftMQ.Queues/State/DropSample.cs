@@ -30,7 +30,7 @@ internal sealed class DropSample
     {
         queue.Activity.Count(reason, nowMs);
         Drop drop = Add(queue.Name, reason, origin?.RoutingKey ?? new(queue.Name.Utf8), nowMs);
-        (drop.BodyBytes, drop.OwningUser) = (message.BodyLength, queue.OwningUser);
+        (drop.BodyBytes, drop.OwningUser, drop.IsRoutine) = (message.BodyLength, queue.OwningUser, queue.IsTemporary);
         return Name(drop, new(message.Entry, message.Offset), message.Length);
     }
 
@@ -43,11 +43,11 @@ internal sealed class DropSample
     }
 
     /// <summary>Counts all messages of a queue that is being deleted.</summary>
-    public void AddAll(Queue queue, long nowMs)
+    public void AddAll(Queue queue, DropReason reason, long nowMs)
     {
-        Drop drop = Add(queue.Name, DropReason.QueueDeleted, default, nowMs);
+        Drop drop = Add(queue.Name, reason, default, nowMs);
         (drop.Count, drop.OwningUser) = (drop.Count + queue.Messages.Count - 1, queue.OwningUser);
-        (drop.Id, drop.BodyBytes, drop.PublishersId) = (null, 0, null);
+        (drop.Id, drop.BodyBytes, drop.PublishersId, drop.IsRoutine) = (null, 0, null, queue.IsTemporary);
     }
 
     public void BeginEntry() => _changed.Clear();
@@ -85,25 +85,41 @@ internal sealed class DropSample
     private Drop Add(QueueName source, DropReason reason, Utf8Text routingKey, long nowMs)
     {
         List<Drop> entries = EntriesOf(source.VirtualHost);
-        (Drop? found, int ofSource, int replaced) = (null, 0, entries.Count < Capacity ? -1 : entries.Count - 1);
-        for (int i = 0; i < entries.Count && found is null; i++)
+        int place = 0;
+        while (place < entries.Count
+            && !(entries[place].Reason == reason && entries[place].Source == source && entries[place].RoutingKey == routingKey))
         {
-            if (entries[i].Source.Equals(source))
-            {
-                found = entries[i].Reason == reason && entries[i].RoutingKey == routingKey ? entries[i] : null;
-                replaced = found is not null || ++ofSource == MaxOfSource ? i : replaced;
-            }
+            place++;
         }
 
-        if (replaced >= 0)
+        Drop drop;
+        if (place < entries.Count)
         {
-            entries.RemoveAt(replaced);
+            drop = entries[place];
+            entries.RemoveAt(place);
+        }
+        else
+        {
+            drop = new Drop(source, reason, routingKey.Copy()) { FirstMs = nowMs };
+            MakeRoom(entries, source);
         }
 
-        found ??= new Drop(source, reason, routingKey.Copy()) { FirstMs = nowMs };
-        (found.Count, found.LastMs) = (found.Count + 1, nowMs);
-        entries.Insert(0, found);
-        return found;
+        (drop.Count, drop.LastMs) = (drop.Count + 1, nowMs);
+        entries.Insert(0, drop);
+        return drop;
+    }
+
+    /// <summary>Removes the oldest entry of a source that has its share. In a full list, routine drops give way first.</summary>
+    private void MakeRoom(List<Drop> entries, QueueName source)
+    {
+        if (entries.Count(drop => drop.Source == source) >= MaxOfSource)
+        {
+            entries.RemoveAt(entries.FindLastIndex(drop => drop.Source == source));
+        }
+        else if (entries.Count >= Capacity)
+        {
+            entries.RemoveAt(entries.FindLastIndex(drop => drop.IsRoutine) is >= 0 and var routine ? routine : entries.Count - 1);
+        }
     }
 
     private List<Drop> EntriesOf(uint virtualHost)

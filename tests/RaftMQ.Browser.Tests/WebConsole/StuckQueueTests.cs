@@ -160,7 +160,7 @@ public sealed class StuckQueueTests(Chromium chromium, SharedCluster shared)
         await tab.Button("Cancel").ClickAsync();
         await tab.ActAsync($"Move {message}", "no write permission", ("Target queue", "mails"));
         await tab.Button("Cancel").ClickAsync();
-        await tab.ActAsync($"Delete {message}", "A consumer holds the message");
+        await tab.ActAsync($"Delete {message}", "The message is unacked at a consumer");
     }
 
     [BrowserFact]

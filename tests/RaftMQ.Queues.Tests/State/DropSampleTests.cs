@@ -67,6 +67,34 @@ public sealed class DropSampleTests
     }
 
     [Fact]
+    public void A_full_queue_that_misses_a_dead_letter_records_it_although_another_queue_gets_it()
+    {
+        var fanout = Utf8Text.Of("amq.fanout");
+        _test.Declare("full", Plain with { MaxMessages = 0, Overflow = QueueOverflow.Reject });
+        _test.Declare("free");
+        Array.ForEach(["full", "free"], queue => _test.Do(new Bind(0, fanout, Utf8Text.Of(queue), default)));
+        _test.Declare("a", Plain with { DeadLetters = new(fanout, null) });
+        Publish("a", 2);
+
+        Settle("a", 2, SettleOutcome.Discard);
+
+        Books("a").ShouldBe("2 = 0 + DeadLettered 2");
+        Drops().ShouldBe(["full Refused 2"]);
+    }
+
+    [Fact]
+    public void The_drops_of_temporary_queues_do_not_push_out_those_of_a_lasting_queue()
+    {
+        for (int i = 0; i <= DropSample.MaxOfHost; i++)
+        {
+            _test.Declare($"q{i}", Plain with { MaxMessages = 0, AutoDelete = i > 0 });
+            Publish($"q{i}", 1);
+        }
+
+        Drops()[^2..].ShouldBe(["q2 OverLimit 1", "q0 OverLimit 1"]);
+    }
+
+    [Fact]
     public void An_exchange_counts_what_it_has_routed_dropped_and_returned()
     {
         _test.Declare("a");

@@ -57,7 +57,8 @@ public sealed class DropTests
     [InlineData("shop", "order.creatd", DeliveryModes.Transient, "unroutable")]
     [InlineData("amq.fanout", "", DeliveryModes.Persistent, "no-subscriber")]
     [InlineData("amq.topic", "task.sent", DeliveryModes.Transient, "no-subscriber")]
-    [InlineData("", "4b1f-reply", DeliveryModes.Transient, "no-subscriber")]
+    [InlineData("", "ordrs", DeliveryModes.Transient, "unroutable")]
+    [InlineData("", "4b1f0c2e-7d3a-3f11-9c55-0a1b2c3d4e5f", DeliveryModes.Transient, "no-subscriber")]
     [InlineData("", "amq.gen-gone", DeliveryModes.Persistent, "no-subscriber")]
     public async Task Events_and_late_replies_that_nobody_waits_for_are_no_warning(
         string exchange, string key, DeliveryModes mode, string state)
@@ -75,9 +76,10 @@ public sealed class DropTests
         string path = $"/v1/exchanges/{(exchange == "" ? "amq.default" : exchange)}";
         (await service.Get(path)).Json.GetProperty("findings").EnumerateArray().ShouldHaveSingleItem().Show("state")
             .ShouldBe(state);
+        (await service.Get("/v1/overview")).Json.GetProperty("problems").GetArrayLength().ShouldBe(state == "unroutable" ? 1 : 0);
         await service.Put($"{path}/muted/unroutable");
         (await service.Get(path)).Json.Show("muted").ShouldBe("""["unroutable"]""");
-        (await service.Get("/v1/overview")).Json.GetProperty("problems").GetArrayLength().ShouldBe(0);
+        (await service.Get("/metrics")).Body.ShouldContain("{state=\"unroutable\",severity=\"warning\"} 0");
     }
 
     [Theory]

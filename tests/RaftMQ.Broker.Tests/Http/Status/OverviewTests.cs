@@ -143,7 +143,7 @@ public sealed class OverviewTests
         await service.Put("/v1/queues/late");
         foreach ((int index, string queue) in new[] { "slow", "hung", "idle", "late" }.Index())
         {
-            await SubmitAsync(service, new Subscribe(QueueName.Of(queue), (uint)index + 1, Session: 1, Prefetch: 5));
+            await SubmitAsync(service, new Subscribe(QueueName.Of(queue), (uint)index + 1, Session: 1, Prefetch: 4));
         }
 
         await service.SkipTimeAsync(299_000);
@@ -165,7 +165,7 @@ public sealed class OverviewTests
         await using Service service = await Service.StartAsync(new EngineLimits());
         await FillAsync(service, "unread", 1_000);
         await FillAsync(service, "hung", 1);
-        await SubmitAsync(service, new Subscribe(QueueName.Of("hung"), Consumer: 1, Session: 1, Prefetch: 5));
+        await SubmitAsync(service, new Subscribe(QueueName.Of("hung"), Consumer: 1, Session: 1, Prefetch: 1));
 
         service.Node.Status = service.Node.Status with { LogTimeOffsetMs = service.Node.Status.LogTimeOffsetMs + 300_000 };
 

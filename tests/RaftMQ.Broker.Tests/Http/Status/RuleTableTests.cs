@@ -32,7 +32,7 @@ public sealed class RuleTableTests : IAsyncLifetime
         string.Join(' ', RuleTable.Alarming.Select(rule => $"{rule.Bit}:{rule.State}")).ShouldBe(
             "0:paused 1:losing 2:no-dead-letter-route 3:full 4:failing 5:stalled-consumer 6:at-prefetch 7:no-consumer "
             + "8:blocked-group 9:growing 10:parked 11:no-retention 12:reader-overtaken 13:unacked 14:unroutable "
-            + "15:exchange-overdue 16:exchange-deleted");
+            + "17:no-subscriber 15:exchange-overdue 16:exchange-deleted");
     }
 
     [Theory]
@@ -94,6 +94,66 @@ public sealed class RuleTableTests : IAsyncLifetime
         await _service.SkipTimeAsync(1_001);
         await SettleAsync("accept", 1);
         (await FindingsAsync()).ShouldNotContain(finding => finding.Contains("warning", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public async Task Of_messages_that_return_together_the_first_is_named_until_ten_minutes_after_its_last_delivery()
+    {
+        await FillAsync("{}", 3);
+        JsonElement[] messages = [];
+        for (int round = 0; round < 10; round++)
+        {
+            Reply received = await _service.Post($"{Jobs}/receive", """{"maxMessages":3}""");
+            messages = [.. received.Json.GetProperty("messages").EnumerateArray()];
+            await SettleAsync("release", string.Join("\",\"", messages.Select(message => message.Show("receipt"))));
+        }
+
+        await _service.SkipTimeAsync(599_000);
+        (await FindingsAsync())[0].ShouldStartWith($"failing warning message {messages[0].Show("id")} ");
+        await _service.SkipTimeAsync(1_000);
+        (await FindingsAsync()).ShouldHaveSingleItem().ShouldStartWith("no-consumer");
+    }
+
+    [Fact]
+    public async Task Dead_letters_that_wait_for_a_route_are_a_warning_although_their_exchange_has_a_binding()
+    {
+        await _service.Put("/v1/queues/failed");
+        await _service.Post("/v1/exchanges/amq.direct/bindings", """{"queue":"failed","routingKey":"failed"}""");
+        await FillAsync(
+            """{"deadLetterExchange":"amq.direct","deadLetterRoutingKey":"faild","deadLetterStrategy":"at-least-once"}""", 3);
+        await SettleAsync("accept", 1);
+
+        await SettleAsync("reject", 2);
+
+        (await WarningsAsync()).ShouldHaveSingleItem().ShouldMatch(
+            "^no-dead-letter-route jobs: 2 dead letters cannot leave, .*: \"faild\" matches nothing; did you mean \"failed\"");
+    }
+
+    [Fact]
+    public async Task A_queue_that_will_expire_with_its_messages_warns_before_and_is_a_drop_afterwards()
+    {
+        await FillAsync("""{"expiresUnusedMs":300000}""", 2);
+
+        await _service.SkipTimeAsync(60_000);
+        (await WarningsAsync()).ShouldHaveSingleItem().ShouldEndWith("the queue is deleted with its messages in 4 minutes");
+        await _service.SkipTimeAsync(240_000);
+
+        (await _service.Get("/v1/drops")).Json.GetProperty("drops")[0].Show("reason", "queue", "count")
+            .ShouldBe("queue-expired jobs 2");
+    }
+
+    [Theory]
+    [InlineData(3, "notice")]
+    [InlineData(2, "warning")]
+    public async Task A_stalled_consumer_is_only_a_notice_while_it_has_room_for_more(int prefetch, string severity)
+    {
+        await FillAsync("{}", 2);
+        var subscribe = new Subscribe(QueueName.Of("jobs"), Consumer: 1, Session: 1, prefetch);
+        await _service.Node.SubmitAsync(QueueRequest.Of(subscribe), CancellationToken.None);
+
+        await _service.SkipTimeAsync(300_000);
+
+        (await FindingsAsync()).ShouldHaveSingleItem().ShouldStartWith($"stalled-consumer {severity} 2 messages are unacked");
     }
 
     [Theory]
