@@ -1,5 +1,3 @@
-using System.Runtime.CompilerServices;
-
 namespace RaftMQ.Queues;
 
 /// <summary>Why a message has left its queue. The order is part of the snapshot format.</summary>

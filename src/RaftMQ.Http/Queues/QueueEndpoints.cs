@@ -3,19 +3,6 @@ namespace RaftMQ.Http.Queues;
 /// <summary>Queues, their settings and their consumers (<c>docs/reference/queues.md</c>).</summary>
 internal static class QueueEndpoints
 {
-    private static readonly Dictionary<string, Func<MessageCounts, long>> _counts = new()
-    {
-        ["ready"] = counts => counts.Ready - counts.InStreams,
-        ["held"] = counts => counts.Held,
-        ["delayed"] = counts => counts.Delayed,
-        ["blocked"] = counts => counts.Blocked,
-        ["parked"] = counts => counts.Parked,
-        ["bytes"] = counts => counts.Bytes,
-        ["consumers"] = counts => counts.Consumers,
-        ["published"] = counts => counts.Counters.Published,
-        ["accepted"] = counts => counts.Counters.Accepted,
-    };
-
     public static void Map(IEndpointRouteBuilder routes)
     {
         RouteGroupBuilder api = routes.MapFeature("Queues").InVirtualHost();
@@ -61,10 +48,7 @@ internal static class QueueEndpoints
             Offset = offset,
             IsDescending = order == "desc",
         };
-        Func<QueueEngine, Func<QueueName, long>>? sortKey = _counts.TryGetValue(sort, out Func<MessageCounts, long>? count)
-            ? state => name => count(state.CountsOf(name)!.Value)
-            : monitor.Diagnosis.SortKeyOf(sort);
-        ListPage<QueueInfo> page = await session.Queues.ListAsync(session.VirtualHost.Id, query, sortKey);
+        ListPage<QueueInfo> page = await monitor.Diagnosis.ListQueuesAsync(session.VirtualHost.Id, query, sort);
         IEnumerable<QueueResponse> queues = !diagnose ? page.Items.Select(ResponseOf)
             : (await monitor.Diagnosis.DiagnoseAsync(page.Items.Select(queue => queue.Name)))
                 .Select(each => ResponseOf(each.Queue) with { Diagnosis = each.Diagnosis });

@@ -6,6 +6,22 @@ public sealed class DiagnosisSession
     private const int MaxNamedConsumers = 100;
     private const int OutlinePoints = 30;
 
+    private static readonly Dictionary<string, Func<Facts, long>> _sortKeys = new()
+    {
+        ["state"] = RuleTable.RankOf,
+        ["age"] = q => q.OldestAgeMs ?? -1,
+        ["rate"] = q => (long)(1_000 * (q.Rate(Figure.Enqueued) + q.Rate(Figure.Accepted))),
+        ["ready"] = q => q.Counts.Ready - q.Counts.InStreams,
+        ["held"] = q => q.Counts.Held,
+        ["delayed"] = q => q.Counts.Delayed,
+        ["blocked"] = q => q.Counts.Blocked,
+        ["parked"] = q => q.Counts.Parked,
+        ["bytes"] = q => q.Counts.Bytes,
+        ["consumers"] = q => q.Counts.Consumers,
+        ["published"] = q => q.Counts.Counters.Published,
+        ["accepted"] = q => q.Counts.Counters.Accepted,
+    };
+
     private readonly BrokerSession _session;
     private readonly NodeMonitor _monitor;
 
@@ -65,22 +81,14 @@ public sealed class DiagnosisSession
             found, each => each.Exchange with { Findings = Array.ConvertAll(each.Reports, report => report.For(Caller, [])) });
     }
 
-    /// <summary>The key by which <see cref="QueueSession"/> sorts queues by their state, age or rate; otherwise null.</summary>
-    public Func<QueueEngine, Func<QueueName, long>>? SortKeyOf(string sort)
-    {
-        Func<Facts, long>? key = sort switch
+    /// <summary>One page of the queues of a virtual host.</summary>
+    /// <param name="sort">name, state, age, rate, or the name of a count in <see cref="QueueResponse"/>.</param>
+    public Task<ListPage<QueueInfo>> ListQueuesAsync(uint virtualHost, PageQuery query, string sort) =>
+        _session.Queues.ListAsync(virtualHost, query, sort == "name" ? null : state =>
         {
-            "state" => RuleTable.RankOf,
-            "age" => facts => facts.OldestAgeMs ?? -1,
-            "rate" => facts => (long)(1_000 * (facts.Rate(Figure.Enqueued) + facts.Rate(Figure.Accepted))),
-            _ => null,
-        };
-        return key is null ? null : state =>
-        {
-            Observation moment = _monitor.Observe(state);
+            (Observation moment, Func<Facts, long> key) = (_monitor.Observe(state), _sortKeys[sort]);
             return queue => key(new Facts(moment, state.ViewOf(queue)!.Value));
-        };
-    }
+        });
 
     /// <summary>The recent drops of a virtual host that the client may read, the most recent first.</summary>
     /// <param name="source">Lists only the drops of this queue or exchange; null lists all.</param>
