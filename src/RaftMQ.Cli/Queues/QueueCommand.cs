@@ -48,7 +48,8 @@ internal static class QueueCommand
         return command.Runs(async call =>
         {
             ApiReply<QueueListResponse> reply = await call.Api.ListQueuesAsync(call.Get(search), call.Cancellation);
-            string[] more = reply.Value.Queues.Any(queue => queue.NextOffset >= 0) ? ["blocked", "stored", "firstOffset", "nextOffset"]
+            string[] more = reply.Value.Queues.Any(queue => queue.NextOffset >= 0)
+                ? ["blocked", "stored", "firstOffset", "nextOffset"]
                 : reply.Value.Queues.Any(queue => queue.Blocked > 0) ? ["blocked"] : [];
             Table table = Rows.Of(reply, "queues", ["queue", "type", "ready", "held", "delayed", "parked", "consumers", .. more]);
             call.Print(reply, table, "no queues");

@@ -93,7 +93,8 @@ public sealed record FindingResponse(
 /// <param name="Text">The text of the first finding.</param>
 /// <param name="Findings">All that apply: warnings first, then notices, then normal states, and then muted ones.</param>
 /// <param name="Muted">The muted states, whether they apply or not.</param>
-public sealed record QueueDiagnosis(string State, string Text, IReadOnlyList<FindingResponse> Findings, IReadOnlyList<string> Muted)
+public sealed record QueueDiagnosis(
+    string State, string Text, IReadOnlyList<FindingResponse> Findings, IReadOnlyList<string> Muted)
 {
     /// <summary>The message rates. Missing during the first second after the node has begun to take samples.</summary>
     public OverviewRates? Rates { get; init; }

@@ -20,12 +20,20 @@ public sealed class TimeSlicesTests
     {
         var tenant = new TimeSlices(() => false);
 
-        await RunOnPool(async () =>
+        var resumed = new TaskCompletionSource();
+        async Task WorkAfterAnAwaitAsync()
         {
             tenant.Enter();
-            await Task.Yield();
+            await resumed.Task.ConfigureAwait(false);
             Work();
-            await Task.Yield();
+        }
+
+        // The work runs inside SetResult. So its thread has charged the tenant before the next step begins.
+        await RunOnPool(() =>
+        {
+            Task work = WorkAfterAnAwaitAsync();
+            resumed.SetResult();
+            return work;
         });
 
         await RunOnPool(() =>

@@ -146,7 +146,9 @@ internal sealed class Comparison
     {
         SameItems("queues", engine.Queues(), Model.Queues.Where(queue => !queue.Name.IsOfExchange).Select(ToInfo));
         SameItems(
-            "delay queues", engine.ExchangeViews().Where(each => engine.ViewOf(each.Name) is not null).Select(each => (each.Name, each.Counts.Counters)),
+            "delay queues",
+            engine.ExchangeViews().Where(each => engine.ViewOf(each.Name) is not null)
+                .Select(each => (each.Name, each.Counts.Counters)),
             Model.Queues.Where(queue => queue.Name.IsOfExchange).Select(queue => (queue.Name, queue.Counters)));
         foreach (ModelQueue queue in Model.Queues)
         {

@@ -233,7 +233,7 @@ public sealed class SnapshotTests
         TestNode node = cluster[1];
         long used = node.Disk.UsedBytes;
         string[] before = SnapshotsOf(node);
-        PopLargeMessages(cluster, withKeys: true);
+        PopLargeMessages(cluster, atOnce: 10, withKeys: true);
         cluster.Pass(1_000);
         SnapshotsOf(node).ShouldBe(before);
         cluster.Do(1, Ask.Pop("orders", "key 0")).Text().Length.ShouldBe(10_000);

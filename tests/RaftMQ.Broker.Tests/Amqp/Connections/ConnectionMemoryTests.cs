@@ -169,7 +169,9 @@ public sealed class ConnectionMemoryTests
             TimeSpan.FromMilliseconds(500));
 
         cluster.ClientErrors.Lines[0].ShouldContain("506 RESOURCE_ERROR");
-        await cluster.Clock.AdvanceUntilAsync(published, TimeSpan.FromMilliseconds(100));
+
+        // The clock must not race on, or the publisher would look stalled, too.
+        await published.WaitAsync(TestCluster.Patience);
     }
 
     [Fact]

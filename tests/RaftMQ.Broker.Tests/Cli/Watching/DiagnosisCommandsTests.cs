@@ -32,11 +32,11 @@ public sealed class DiagnosisCommandsTests : ServiceCommandTestBase
         await Api.Put("/v1/queues/jobs");
         await OutputAsync("bind amq.topic jobs --routing-key job.new");
         (await OutputAsync("drops")).ShouldBe("no recent drops\n");
-        await Api.Post("/v1/exchanges/amq.topic/messages", """{"body":"m","routingKey":"job.nw\u001b","mustRoute":false}""");
+        await Api.Post("/v1/exchanges/amq.topic/messages", """{"body":"m","routingKey":"job.ne\u001b","mustRoute":false}""");
 
         string drops = await OutputAsync("drops --exchange amq.topic");
 
-        drops.ShouldMatch(@"UTC  exchange amq.topic: 1 message; the latest has the key job.nw\\u001B, the id \d+-\d+ and 1 B\n");
+        drops.ShouldMatch(@"UTC  exchange amq.topic: 1 message; the latest has the key job.ne\\u001B, the id \d+-\d+ and 1 B\n");
         drops.ShouldMatch(@"\n  unroutable: .* matches nothing; did you mean .*job\.new");
         drops.ShouldNotContain("\u001b");
         (await OutputAsync("drops --queue jobs")).ShouldBe("no recent drops\n");

@@ -86,7 +86,8 @@ public sealed class TopCommandTests
     public async Task A_user_without_a_role_is_told_that_problems_of_nodes_are_hidden()
     {
         using FakeApi api = new FakeApi().On("GET /v1/overview", """
-            {"node":1,"cluster":null,"timeMs":0,"term":3,"leader":1,"stale":false,"problems":[],"notices":[],"nodes":[],"totals":{},"rates":{},
+            {"node":1,"cluster":null,"timeMs":0,"term":3,"leader":1,"stale":false,"problems":[],"notices":[],
+             "nodes":[],"totals":{},"rates":{},
              "vhosts":[]}
             """);
 

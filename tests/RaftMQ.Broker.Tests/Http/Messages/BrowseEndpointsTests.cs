@@ -24,7 +24,7 @@ public sealed class BrowseEndpointsTests : IAsyncLifetime
     public ValueTask DisposeAsync() => _service.DisposeAsync();
 
     [Theory]
-    [InlineData("jobs/messages/1.0.1/move", "jobs", 409, "a consumer holds")]
+    [InlineData("jobs/messages/1.0.1/move", "jobs", 409, "is unacked at")]
     [InlineData("jobs/messages/1.0.9/move", "jobs", 404, "not in the queue")]
     [InlineData("jobs/messages/3.0.2/move", "jobs", 404, "not in the queue")]
     [InlineData("jobs/messages/5-63/move", "jobs", 400, "no handle")]
@@ -96,7 +96,7 @@ public sealed class BrowseEndpointsTests : IAsyncLifetime
 
         BodiesOf(await _service.Post("/v1/queues/jobs/receive")).ShouldBe("");
         (await _service.Put("/v1/queues/jobs")).Status.ShouldBe(200);
-        (await _service.Get("/v1/overview")).Body.ShouldContain("jobs is paused, with 2 ready messages");
+        (await _service.Get("/v1/overview")).Body.ShouldContain("jobs: deliveries are paused, with 2 messages");
         await _service.Post($"{Jobs}/1.0.2/move", """{"queue":"jobs"}""");
         await _service.Post("/v1/queues/jobs/resume");
 

@@ -92,6 +92,7 @@ internal static class ExpectedAccess
             GET /v1/exchanges/{exchange}/bindings
             POST /v1/exchanges/{exchange}/route | {}
             GET /v1/bindings
+            GET /v1/drops
             GET /v1/policies
             GET /v1/policies/{policy}
             GET /api/aliveness-test/{vhost}
@@ -125,6 +126,10 @@ internal static class ExpectedAccess
             PATCH /v1/queues/{queue} | {"maxMessages": 5}
             POST /v1/queues/{queue}/pause
             POST /v1/queues/{queue}/resume
+            PUT /v1/queues/{queue}/muted/{state}
+            DELETE /v1/queues/{queue}/muted/{state}
+            PUT /v1/exchanges/{exchange}/muted/{state}
+            DELETE /v1/exchanges/{exchange}/muted/{state}
             DELETE /v1/queues/{queue}
             DELETE /v1/queues/{queue}/overrides
             PUT /v1/exchanges/{exchange} | {"type": "direct"}

@@ -41,6 +41,7 @@ public sealed partial class RoutePermissionTests
         ["policy"] = "short",
         ["handle"] = "1.0.1",
         ["reader"] = "audit",
+        ["state"] = "losing",
         ["binding"] = "1",
         ["user"] = "somebody",
         ["node"] = "2",
@@ -165,6 +166,7 @@ public sealed partial class RoutePermissionTests
         };
         bool isOfDelayed = route.Contains("{exchange}/messages/") || route == "GET /v1/exchanges/{exchange}/messages";
         string named = isOfDelayed ? route.Replace("{exchange}", "later").Replace("{handle}", "{delayed}") : route;
+        named = named.Replace("{exchange}/muted/{state}", "{exchange}/muted/unroutable");
         string[] parts = Fill(QueueOfStreamRoute().Replace(named, "history")).Split(' ');
         return http.Send(new HttpMethod(parts[0]), parts[1], ExpectedAccess.Routes[route].Body is { } body ? Fill(body) : null);
 
