@@ -105,14 +105,12 @@ internal readonly struct NewMessages(HttpRequest http, BrokerSession session, Ut
     }
 
     /// <summary>
-    /// Returns the encoded properties with the W3C trace context of the request added; null if no context is added. A request
-    /// with an idempotency key gets no context: a retry would carry another span id, and the cluster would refuse the retry as a
-    /// different request.
+    /// Returns the encoded properties with the W3C trace context of the request added; null if no context is added.
     /// </summary>
     private byte[]? WithTrace(MessageProperties properties)
     {
         string? parent = http.Headers.TraceParent;
-        if (!TraceHeaders.IsParent(parent) || http.Headers.ContainsKey(HeaderNames.IdempotencyKey))
+        if (!TraceHeaders.IsParent(parent))
         {
             return null;
         }

@@ -36,9 +36,6 @@ public readonly struct Request
     /// </summary>
     public uint? Epoch { get; private init; }
 
-    /// <summary>The encoded operation. A repeated request has the same bytes.</summary>
-    internal ReadOnlySpan<byte> OperationBytes => _payload.Span[_start..];
-
     internal PayloadReader Reader => new(_payload, _start + 1);
 
     internal OperationType Type => OperationType.Find(Kind)!;
@@ -88,6 +85,26 @@ public readonly struct Request
 
     /// <summary>Reads and boxes the operation.</summary>
     public IOperation ReadOperation() => Type.ReadBoxed(Reader);
+
+    /// <summary>
+    /// Returns the encoded operation, by which a repeated request is recognised. The trace context of a publish is left out,
+    /// because each attempt of a client has its own span.
+    /// </summary>
+    internal ReadOnlySpan<byte> ComparedBytes()
+    {
+        PayloadReader reader = Reader;
+        Publish publish = Kind == OperationKind.Publish ? OperationType.Read<Publish>(ref reader) : default;
+        if (MessageProperties.WithoutTrace(publish.Content.Properties) is not { } properties)
+        {
+            return _payload.Span[_start..];
+        }
+
+        IOperation untraced = publish with { Content = publish.Content with { Properties = properties } };
+        var writer = new PayloadWriter(_payload.Length - _start);
+        writer.Byte((byte)Kind);
+        untraced.Write(writer);
+        return writer.Written.Span;
+    }
 
     /// <summary>Reads a request that ends where <paramref name="payload"/> ends.</summary>
     /// <param name="payload">The payload of the entry, up to the end of the request.</param>

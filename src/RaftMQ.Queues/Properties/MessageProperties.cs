@@ -128,25 +128,42 @@ public sealed record MessageProperties
     /// <param name="encoded">Encoded properties. Damaged properties may have no headers.</param>
     public static Field? FindHeader(ReadOnlyMemory<byte> encoded, ReadOnlySpan<byte> name)
     {
-        var reader = new FieldReader(encoded);
-        int flags = reader.TryTake(sizeof(ushort), out ReadOnlyMemory<byte> start)
-            ? BinaryPrimitives.ReadUInt16BigEndian(start.Span) : 0;
-        if ((!Has(ContentTypeBit) || reader.TryReadShortText(out _))
-            && (!Has(ContentEncodingBit) || reader.TryReadShortText(out _))
-            && Has(HeadersBit) && reader.TryReadLongText(out ReadOnlyMemory<byte> headers))
+        foreach (Field header in FindHeaders(encoded, out _) ?? default)
         {
-            foreach (Field header in new FieldTable(headers))
+            if (header.Name.Span.SequenceEqual(name))
             {
-                if (header.Name.Span.SequenceEqual(name))
-                {
-                    return header;
-                }
+                return header;
             }
         }
 
         return null;
+    }
 
-        bool Has(int bit) => (flags & (1 << bit)) != 0;
+    /// <summary>
+    /// Returns encoded properties without the headers of the W3C trace context; null if the properties have no such context. All
+    /// other bytes are copied, so damaged properties cause no exception.
+    /// </summary>
+    internal static byte[]? WithoutTrace(ReadOnlyMemory<byte> encoded)
+    {
+        if (FindHeaders(encoded, out int end) is not { } headers
+            || (!headers.IsEmpty && FindHeader(encoded, "traceparent"u8) is null))
+        {
+            return null;
+        }
+
+        List<Field> kept = [.. headers];
+        kept.RemoveAll(
+            header => header.Name.Span.SequenceEqual("traceparent"u8) || header.Name.Span.SequenceEqual("tracestate"u8));
+        var table = new FieldWriter();
+        int flags = BinaryPrimitives.ReadUInt16BigEndian(encoded.Span) & ~(1 << HeadersBit);
+        if (kept.Count > 0)
+        {
+            flags |= 1 << HeadersBit;
+            table.LongText(FieldTable.Join(kept).Encoded.Span);
+        }
+
+        ReadOnlySpan<byte> before = encoded.Span[sizeof(ushort)..(end - headers.Encoded.Length - sizeof(uint))];
+        return flags == 0 ? [] : [(byte)(flags >> 8), (byte)flags, .. before, .. table.Written, .. encoded.Span[end..]];
     }
 
     /// <summary>
@@ -200,5 +217,21 @@ public sealed record MessageProperties
                 writer.Byte(small);
             }
         }
+    }
+
+    /// <param name="end">Where the table of the headers ends in the encoded properties.</param>
+    private static FieldTable? FindHeaders(ReadOnlyMemory<byte> encoded, out int end)
+    {
+        var reader = new FieldReader(encoded);
+        int flags = reader.TryTake(sizeof(ushort), out ReadOnlyMemory<byte> start)
+            ? BinaryPrimitives.ReadUInt16BigEndian(start.Span) : 0;
+        ReadOnlyMemory<byte> headers = default;
+        bool isFound = (!Has(ContentTypeBit) || reader.TryReadShortText(out _))
+            && (!Has(ContentEncodingBit) || reader.TryReadShortText(out _))
+            && Has(HeadersBit) && reader.TryReadLongText(out headers);
+        end = encoded.Length - reader.Rest.Length;
+        return isFound ? new FieldTable(headers) : null;
+
+        bool Has(int bit) => (flags & (1 << bit)) != 0;
     }
 }

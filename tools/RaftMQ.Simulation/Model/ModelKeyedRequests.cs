@@ -14,7 +14,7 @@ internal sealed class ModelKeyedRequests(ModelEngine engine, ModelConsuming cons
 
     public RequestResult DoOnce(Request request, IOperation operation)
     {
-        (string name, string bytes) = (Convert.ToHexString(request.Key.Span), Convert.ToHexString(request.OperationBytes));
+        (string name, string bytes) = (Convert.ToHexString(request.Key.Span), Convert.ToHexString(request.ComparedBytes()));
         ModelKey? known = _keys.Find(name, engine.NowMs);
         if (known is not null && known.Operation != bytes)
         {

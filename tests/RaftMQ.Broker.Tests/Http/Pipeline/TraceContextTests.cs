@@ -57,22 +57,41 @@ public sealed class TraceContextTests : IAsyncLifetime
         (await HeadersAsync()).ShouldBe(["", "", $$"""{"traceparent":"{{Parent}}"}"""]);
     }
 
-    [Fact]
-    public async Task A_request_with_a_key_may_be_repeated_in_another_span()
+    [Theory]
+    [InlineData("""{"body":"m"}""", "")]
+    [InlineData("""{"body":"m","headers":{}}""", "")]
+    [InlineData("""{"body":"m","contentType":"text/plain","headers":{"a":1},"type":"t"}""", "\"a\":1,")]
+    public async Task A_request_with_a_key_is_traced_and_may_be_repeated_in_another_span_or_in_none(string body, string own)
     {
-        await PostAsync(Messages, """{"body":"m"}""", ("traceparent", Parent), ("Idempotency-Key", "k"));
-        await PostAsync(Messages, """{"body":"m"}""", ("traceparent", Other), ("Idempotency-Key", "k"));
+        await PostAsync(Messages, body, ("traceparent", Parent), ("Idempotency-Key", "k"));
+        await PostAsync(Messages, body, ("traceparent", Other), ("tracestate", "a=b"), ("Idempotency-Key", "k"));
+        await PostAsync(Messages, body, ("Idempotency-Key", "k"));
 
-        (await HeadersAsync()).Length.ShouldBe(1);
+        (await HeadersAsync()).ShouldBe([$$"""{{{own}}"traceparent":"{{Parent}}"}"""]);
     }
 
-    private async Task PostAsync(string path, string body, params (string Name, string Value)[] headers)
+    [Theory]
+    [InlineData("""{"body":"other","headers":{"a":1},"type":"t"}""")]
+    [InlineData("""{"body":"m","headers":{"a":2},"type":"t"}""")]
+    [InlineData("""{"body":"m","headers":{"a":1},"type":"u"}""")]
+    public async Task The_key_of_a_traced_request_is_refused_for_another_message(string other)
+    {
+        (string, string)[] headers = [("traceparent", Parent), ("Idempotency-Key", "k")];
+        await PostAsync(Messages, """{"body":"m","headers":{"a":1},"type":"t"}""", headers);
+
+        (await StatusOfAsync(Messages, other, headers)).ShouldBe(HttpStatusCode.UnprocessableEntity);
+    }
+
+    private async Task PostAsync(string path, string body, params (string Name, string Value)[] headers) =>
+        (await StatusOfAsync(path, body, headers)).ShouldBe(HttpStatusCode.OK);
+
+    private async Task<HttpStatusCode> StatusOfAsync(string path, string body, (string Name, string Value)[] headers)
     {
         using var request = new HttpRequestMessage(HttpMethod.Post, $"http://{_service.Address}{path}");
         request.Content = new StringContent(body, new MediaTypeHeaderValue("application/json"));
         Array.ForEach(headers, header => request.Headers.TryAddWithoutValidation(header.Name, header.Value));
         using HttpResponseMessage response = await _client.SendAsync(request);
-        response.StatusCode.ShouldBe(HttpStatusCode.OK);
+        return response.StatusCode;
     }
 
     private async Task<string[]> HeadersAsync() =>
