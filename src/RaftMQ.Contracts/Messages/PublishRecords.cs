@@ -5,8 +5,11 @@ namespace RaftMQ.Contracts;
 /// <summary>A message to publish. Set either body or bodyBase64.</summary>
 public record MessageRequest
 {
-    /// <summary>The payload, if it is text.</summary>
-    public Utf8String? Body { get; init; }
+    /// <summary>
+    /// The payload. A string is stored as its text. An object, a list, a number, true or false is stored as JSON text, by default
+    /// with the content type application/json.
+    /// </summary>
+    public MessageBody? Body { get; init; }
 
     /// <summary>The payload in Base64, if it is not text.</summary>
     public Utf8String? BodyBase64 { get; init; }

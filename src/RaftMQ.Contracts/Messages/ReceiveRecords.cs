@@ -70,7 +70,7 @@ public abstract record MessageResponse
     /// <summary>The queues that dead-lettered the message, the latest first.</summary>
     public IReadOnlyList<DeathResponse>? Deaths { get; init; }
 
-    /// <summary>The payload, if it is text.</summary>
+    /// <summary>The payload, if it is text. A payload in JSON is a string, too.</summary>
     public string? Body { get; init; }
 
     /// <summary>The payload in Base64, if it is not text.</summary>

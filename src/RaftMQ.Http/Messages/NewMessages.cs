@@ -38,6 +38,11 @@ internal readonly struct NewMessages(HttpRequest http, BrokerSession session, Ut
         }
 
         byte[] payload = message.Body?.Bytes ?? Decode(message.BodyBase64 ?? throw JsonBody.Missing("body", example));
+        if (message is { Body.IsJson: true, ContentType: null })
+        {
+            message = message with { ContentType = MediaType.Json };
+        }
+
         return Of(message, payload, message.Headers is { } headers ? HeaderTable.Read(headers, example) : null);
     }
 

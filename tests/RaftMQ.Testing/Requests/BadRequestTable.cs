@@ -272,7 +272,9 @@ public static class BadRequestTable
     [
         Queue("POST", "/messages", "", Reason.MissingField, "\"body\""),
         Queue("POST", "/messages", """{"message":"m"}""", Reason.UnknownField, "body, bodyBase64"),
-        Queue("POST", "/messages", """{"body":{}}""", Reason.WrongType, "an object"),
+        Queue("POST", "/messages", """{"body":null}""", Reason.WrongType, "except null"),
+        Queue("POST", "/messages", """{"bodyBase64":{}}""", Reason.WrongType, "an object"),
+        Queue("POST", "/messages", $$"""{"body":["{{new string('m', 1021)}}"]}""", Reason.MessageTooLarge, "1024"),
         Queue("POST", "/messages", """{"body":"\ud800"}""", Reason.BadJson, "Unicode"),
         Queue("POST", "/messages", """{"body":"m","priority":256}""", Reason.BadValue, "from 0 to 255"),
         Queue("POST", "/messages", """{"body":"m","delayMs":-1}""", Reason.BadValue, "from 0 to 315360000000"),

@@ -13,6 +13,9 @@ internal enum FieldKind
     /// <summary>A message payload: a string that may have many megabytes, and is therefore decoded only once.</summary>
     Payload,
 
+    /// <summary>Like <see cref="Payload"/>, or any other JSON value except null.</summary>
+    Body,
+
     /// <summary>An object with any fields. <see cref="Messages.HeaderTable"/> checks them.</summary>
     Headers,
 
@@ -137,6 +140,7 @@ internal sealed record FieldRule(string Name, FieldKind Kind)
         nameof(String) => new(name, FieldKind.Text),
         nameof(JsonValue) => new(name, FieldKind.NumberOrText) { Max = FieldBounds.MaxTextBytes },
         nameof(Utf8String) => new(name, FieldKind.Payload),
+        nameof(MessageBody) => new(name, FieldKind.Body),
         nameof(JsonElement) => new(name, FieldKind.Headers),
         nameof(Int32) => new(name, FieldKind.Number) { Max = int.MaxValue },
         nameof(UInt32) => new(name, FieldKind.Number) { Max = uint.MaxValue },

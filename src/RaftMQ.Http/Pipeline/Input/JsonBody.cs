@@ -137,6 +137,7 @@ internal static class JsonBody
                 case (FieldKind.Flag, JsonValueKind.True or JsonValueKind.False):
                 case (FieldKind.NumberOrText, JsonValueKind.Number):
                 case (FieldKind.Payload, JsonValueKind.String):
+                case (FieldKind.Body, not JsonValueKind.Null):
                 case (FieldKind.Headers, JsonValueKind.Object):
                     break;
                 case (FieldKind.Number, JsonValueKind.Number):
@@ -178,6 +179,7 @@ internal static class JsonBody
             FieldKind.NumberOrText => "a number or a string",
             FieldKind.Flag => "true or false",
             FieldKind.Text or FieldKind.Payload => "a string",
+            FieldKind.Body => "a string, or any other JSON value except null",
             FieldKind.Headers or FieldKind.Object => "an object",
             FieldKind.List => "a list",
             _ => throw new ArgumentOutOfRangeException(nameof(kind)),
