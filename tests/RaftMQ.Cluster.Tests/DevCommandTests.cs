@@ -35,7 +35,8 @@ public sealed class DevCommandTests : IDisposable
             "dev", "--nodes", "1", "--port", DevProcess.Text(_run.Port), "--amqp-port", DevProcess.Text(port),
             "--management-port", DevProcess.Text(port + 1), "--data", _run.Folder);
 
-        await Eventually.TrueAsync(() => dev.Output.Contains("Ctrl-C stops it", StringComparison.Ordinal), () => dev.Output);
+        await Eventually.TrueAsync(() => dev.Output.Contains("--amqp-port PORT", StringComparison.Ordinal), () => dev.Output);
+        dev.Output.Split("Ctrl-C stops it")[1].ShouldContain($"port {port} reaches ANOTHER PROGRAM");
         Match chosen = Regex.Match(dev.Output, $@"port {port} is in use: node 1 listens for AMQP clients on port (\d+)");
         chosen.Success.ShouldBeTrue(dev.Output);
         dev.Output.ShouldContain($"amqp://127.0.0.1:{chosen.Groups[1].Value}");

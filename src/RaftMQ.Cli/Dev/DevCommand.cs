@@ -87,8 +87,8 @@ internal static class DevCommand
         var screen = new DevScreen(OutputQueue.ToStandardOutput(OnSeparateLine), isTerminal: !CommandConsole.IsOutputRedirected);
         foreach (DevNode node in plan.Nodes)
         {
-            screen.Port(node, "AMQP clients", node.AmqpPort, amqpPort + node.Id - 1);
-            screen.Port(node, "the management API", node.ManagementPort, managementPort + node.Id - 1);
+            screen.Port(node, "AMQP clients", node.AmqpPort, amqpPort + node.Id - 1, "--amqp-port");
+            screen.Port(node, "the management API", node.ManagementPort, managementPort + node.Id - 1, "--management-port");
         }
 
         return await new Supervisor(folder, plan, screen).RunAsync(stop);

@@ -6,6 +6,7 @@ namespace RaftMQ.Cli.Dev;
 internal sealed class DevScreen(TextWriter output, bool isTerminal)
 {
     private readonly bool _colours = isTerminal && string.IsNullOrEmpty(Environment.GetEnvironmentVariable("NO_COLOR"));
+    private readonly List<string> _warnings = [];
 
     public void Starting(int nodes, string folder) =>
         Line($"raftmq {ProgramVersion.Number}: starting {Plural.Of(nodes, "node")} in {folder}");
@@ -36,16 +37,22 @@ internal sealed class DevScreen(TextWriter output, bool isTerminal)
         text.AppendLine($"  {DevCommand.InShell("add", folder)}");
         text.AppendLine($"  {DevCommand.InShell("remove", folder)}").AppendLine();
         text.AppendLine($"  Ctrl-C stops it; the data stays in {folder}").AppendLine();
+        _warnings.ForEach(warning => text.AppendLine($"  {Bold(Yellow(warning))}"));
         output.Write(text.ToString());
     }
 
-    /// <summary>Reports that a node does not use its usual port.</summary>
+    /// <summary>
+    /// Adds a warning below the table if a node does not use its usual port. The user's programs would still connect to that
+    /// port, where another broker may accept their messages.
+    /// </summary>
     /// <param name="purpose">The use of the port, as it is named in the output.</param>
-    public void Port(DevNode node, string purpose, int port, int usual)
+    /// <param name="option">The option that chooses the port.</param>
+    public void Port(DevNode node, string purpose, int port, int usual, string option)
     {
         if (port != usual)
         {
-            Line($"port {usual} is in use: node {node.Id} listens for {purpose} on port {port}");
+            _warnings.Add($"WARNING: port {usual} is in use: node {node.Id} listens for {purpose} on port {port}.");
+            _warnings.Add($"A client that connects to port {usual} reaches ANOTHER PROGRAM. Stop it, or use {option} PORT.");
         }
     }
 
