@@ -36,6 +36,9 @@ public readonly struct Request
     /// </summary>
     public uint? Epoch { get; private init; }
 
+    /// <summary>The encoded operation.</summary>
+    internal ReadOnlySpan<byte> OperationBytes => _payload.Span[_start..];
+
     internal PayloadReader Reader => new(_payload, _start + 1);
 
     internal OperationType Type => OperationType.Find(Kind)!;
@@ -96,11 +99,11 @@ public readonly struct Request
         Publish publish = Kind == OperationKind.Publish ? OperationType.Read<Publish>(ref reader) : default;
         if (MessageProperties.WithoutTrace(publish.Content.Properties) is not { } properties)
         {
-            return _payload.Span[_start..];
+            return OperationBytes;
         }
 
         IOperation untraced = publish with { Content = publish.Content with { Properties = properties } };
-        var writer = new PayloadWriter(_payload.Length - _start);
+        var writer = new PayloadWriter(OperationBytes.Length);
         writer.Byte((byte)Kind);
         untraced.Write(writer);
         return writer.Written.Span;
