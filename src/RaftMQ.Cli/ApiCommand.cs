@@ -3,19 +3,22 @@ namespace RaftMQ.Cli;
 /// <summary>The shared parts of commands that send requests to a node.</summary>
 internal static class ApiCommand
 {
+    private const string UsualHost = "Virtual host. [default: that of the context or the container, or /]";
+
     /// <summary>
     /// Adds the shared options, and sets the action of the command. The exit code is 0 unless the action throws.
     /// </summary>
-    public static Command Runs(this Command command, Func<ApiCall, Task> act) =>
-        SetUp(command, WithExitCode(act), inVirtualHost: true);
+    public static Command Runs(this Command command, Func<ApiCall, Task> act) => command.Runs(WithExitCode(act));
 
     /// <summary>Adds the shared options, and sets an action that chooses the exit code.</summary>
     /// <param name="act">Returns the exit code.</param>
-    public static Command Runs(this Command command, Func<ApiCall, Task<int>> act) => SetUp(command, act, inVirtualHost: true);
+    public static Command Runs(this Command command, Func<ApiCall, Task<int>> act) =>
+        SetUp(command, act, SharedOptions.Text("--vhost", "VHOST", UsualHost), hasDefaultHost: true);
 
-    /// <summary>For a command about the whole cluster, which has no option <c>--vhost</c>.</summary>
-    public static Command RunsOnCluster(this Command command, Func<ApiCall, Task> act) =>
-        SetUp(command, WithExitCode(act), inVirtualHost: false);
+    /// <summary>For a command about the whole cluster. The virtual host of a context or a container does not apply.</summary>
+    /// <param name="host">The description of <c>--vhost</c>; null if the command has no such option.</param>
+    public static Command RunsOnCluster(this Command command, Func<ApiCall, Task> act, string? host = null) => SetUp(
+        command, WithExitCode(act), host is null ? null : SharedOptions.Text("--vhost", "VHOST", host), hasDefaultHost: false);
 
     public static Argument<string> Queue() => new("QUEUE") { Description = "Name of the queue." };
 
@@ -27,35 +30,30 @@ internal static class ApiCommand
         return ExitCode.Ok.Value;
     };
 
-    private static Command SetUp(Command command, Func<ApiCall, Task<int>> act, bool inVirtualHost)
+    private static Command SetUp(Command command, Func<ApiCall, Task<int>> act, Option<string>? host, bool hasDefaultHost)
     {
-        Option<Uri[]> url = SharedOptions.Urls();
         Option<bool> json = SharedOptions.Json();
-        var host = new Option<string>("--vhost")
-        {
-            Description = "Virtual host. [default: /, or that of the container]",
-            HelpName = "NAME",
-        };
-        command.Add(url);
         command.Add(json);
-        if (inVirtualHost)
+        if (host is not null)
         {
             command.Add(host);
         }
 
-        var login = new LoginOptions(command);
+        Connection.AddOptionsTo(command);
         command.SetAction(async (arguments, cancellation) =>
         {
-            ClientCredentials credentials = login.Read(arguments);
-
-            // The first user of a container has its queues in the container's virtual host.
-            string? usualHost = credentials.AssumedUser is null ? null : ClientVariables.Read("RABBITMQ_DEFAULT_VHOST");
-            using var api = new ApiClient(arguments.GetRequiredValue(url), credentials, CommandConsole.Error.WriteLine)
+            Connection connection = Connection.Read(arguments);
+            string? namedHost = host is null ? null : arguments.GetValue(host);
+            connection = connection with { VirtualHost = namedHost ?? (hasDefaultHost ? connection.VirtualHost : null) };
+            using ApiClient api = connection.CreateClient(CommandConsole.Error.WriteLine);
+            try
             {
-                VirtualHost = inVirtualHost ? arguments.GetValue(host) ?? usualHost : null,
-                ExplainNoLeader = ClusterText.WithMissing,
-            };
-            return await act(new ApiCall(arguments, api, arguments.GetValue(json), cancellation));
+                return await act(new ApiCall(arguments, api, arguments.GetValue(json), cancellation));
+            }
+            catch (CommandFailedException failure)
+            {
+                throw await KnownNames.WithSuggestionAsync(failure, arguments, connection);
+            }
         });
         return command;
     }

@@ -7,23 +7,30 @@ namespace RaftMQ.Cli;
 /// <summary>The command line with all commands. Every error becomes one line and an exit code.</summary>
 internal static class CommandLine
 {
+    private const string Help = "help";
+
+    /// <summary>Words that people try for the same thing. A command gets the others as aliases, unless they are taken.</summary>
+    private static readonly string[][] Synonyms =
+        [["list", "ls"], ["show", "get"], ["create", "add"], ["delete", "remove", "rm"], ["receive", "consume"]];
+
     public static RootCommand Build()
     {
         var root = new RootCommand("RaftMQ: a replicated, durable message broker for AMQP 0-9-1 and HTTP.");
         root.Options.OfType<VersionOption>().Single().Action = new PrintVersion();
-        HelpOption help = root.Options.OfType<HelpOption>().Single();
-        help.Action = new PrintHelp((HelpAction)help.Action!);
+        root.Options.OfType<HelpOption>().Single().Action = new PrintHelp();
         root.Add(DevCommand.Build());
         root.Add(ServeCommand.Build());
         root.Add(SecureCommand.Build());
         root.Add(InstallCommand.Build());
         root.Add(ClassroomCommand.Build());
         root.Add(ClusterCommand.Build());
+        root.Add(ClusterCommand.Status("status"));
         root.Add(TopCommand.Build());
         root.Add(ConnectionCommand.Build());
         root.Add(QueueCommand.Build());
         root.Add(ExchangeCommand.Build());
-        root.Add(BindCommand.Build());
+        root.Add(BindCommand.Bind());
+        root.Add(BindCommand.Unbind());
         root.Add(PolicyCommand.Build());
         root.Add(VirtualHostCommand.Build());
         root.Add(DefinitionsCommand.Build());
@@ -39,6 +46,11 @@ internal static class CommandLine
         root.Add(BackupCommand.Build());
         root.Add(RestoreCommand.Build());
         root.Add(RecoverCommand.Build());
+        root.Add(ContextCommand.Build());
+        root.Add(CompletionCommand.Build());
+        root.Add(HelpCommand(root));
+        root.Add(VersionCommand());
+        AddSynonyms(root);
         return root;
     }
 
@@ -58,7 +70,14 @@ internal static class CommandLine
                 return ExitCode.Ok.Value;
             }
 
-            ParseResult parsed = Build().Parse(args, new ParserConfiguration { ResponseFileTokenReplacer = null });
+            if (args is [var directive, var line] && directive.StartsWith(Suggestions.Directive, StringComparison.Ordinal))
+            {
+                await Suggestions.PrintAsync(Build(), directive, line);
+                return ExitCode.Ok.Value;
+            }
+
+            RootCommand root = Build();
+            ParseResult parsed = Parse(root, WithHelpFirst(root, args));
             bool isWrong = parsed.Errors.Count > 0 || Empty(parsed) is not null || UnknownOption(parsed) is not null;
             if (isWrong && parsed.Action is not (PrintHelp or PrintVersion))
             {
@@ -75,22 +94,86 @@ internal static class CommandLine
             };
             return await parsed.InvokeAsync(configuration);
         }
-        catch (CommandFailedException failure)
-        {
-            await CommandConsole.Error.WriteLineAsync($"raftmq: {failure.Message}");
-            return failure.ExitCode.Value;
-        }
         catch (Exception exception)
         {
-            return Report(exception).Value;
+            return Report(exception, args).Value;
         }
     }
 
-    public static ExitCode Report(object exception)
+    public static ParseResult Parse(Command root, IReadOnlyList<string> args) =>
+        root.Parse(args, new ParserConfiguration { ResponseFileTokenReplacer = null });
+
+    /// <summary>Writes a failure to standard error, as one line of text or of JSON.</summary>
+    public static ExitCode Report(object exception, string[] args)
     {
-        CommandConsole.Error.WriteLine($"raftmq: internal error, please report it: {exception}");
-        return ExitCode.InternalError;
+        CommandFailedException failure = exception as CommandFailedException
+            ?? new(ExitCode.InternalError, $"internal error, please report it: {exception}");
+        CommandConsole.Error.WriteLine(AsksForJson(args) ? JsonOf(failure) : $"raftmq: {failure.Message}");
+        return failure.ExitCode;
     }
+
+    public static string NameOf(Command command) =>
+        command is RootCommand ? "raftmq" : $"{NameOf(command.Parents.OfType<Command>().First())} {command.Name}";
+
+    /// <summary>Returns <c> (did you mean "X"?)</c>, or an empty text if no name is close to the word.</summary>
+    public static string DidYouMean(string word, IEnumerable<string> names) =>
+        Spelling.Closest(word, names) is { } closest ? $" (did you mean \"{closest}\"?)" : "";
+
+    /// <summary>Does not ask the parser, because the command line may be the cause of the failure.</summary>
+    private static bool AsksForJson(string[] args) =>
+        args.TakeWhile(word => word != "--").SkipWhile(word => word is not ("--json" or "--json=true")).Take(2).ToArray()
+            is [_] or [_, not "false"];
+
+    /// <summary>The problem of the API, with the advice for the command line as its detail.</summary>
+    private static string JsonOf(CommandFailedException failure)
+    {
+        ExitCode exit = failure.ExitCode;
+        ProblemResponse problem = failure.Problem ?? ProblemResponse.Of(new Reason(exit.Name, Status: 0, exit.Meaning, ""), "");
+        JsonObject json = JsonNode.Parse(ApiJson.Utf8(problem with { Detail = failure.Message }).Span)!.AsObject();
+        json["exitCode"] = exit.Value;
+        if (problem.Status == 0)
+        {
+            json.Remove("status");
+        }
+
+        return Encoding.UTF8.GetString(ApiJson.Utf8(json).Span);
+    }
+
+    private static CommandWithExample HelpCommand(RootCommand root)
+    {
+        var words = new Argument<string[]>("COMMAND") { Description = "The command. Without it, all commands are listed." };
+        var help = new CommandWithExample(Help, "Show the options of a command.", "raftmq help queue create") { words };
+        help.SetAction(arguments => PrintHelp.Of(Parse(root, arguments.GetRequiredValue(words))));
+        return help;
+    }
+
+    private static Command VersionCommand() =>
+        new("version", "Show the version of this program.") { Action = new PrintVersion() };
+
+    /// <summary>Turns <c>queue help create</c> into <c>help queue create</c>. A queue may still be called help.</summary>
+    private static string[] WithHelpFirst(RootCommand root, string[] args) =>
+        Array.IndexOf(args, Help) is > 0 and var at && Parse(root, args[..at]) is var before
+            && before.CommandResult.Command.Subcommands.Count > 0 && before.Tokens.All(token => token.Type == TokenType.Command)
+            ? [Help, .. args[..at], .. args[(at + 1)..]]
+            : args;
+
+    private static void AddSynonyms(Command parent)
+    {
+        foreach (Command command in parent.Subcommands)
+        {
+            foreach (string word in Array.Find(Synonyms, words => words.Contains(command.Name)) ?? [])
+            {
+                if (!parent.Subcommands.SelectMany(NamesOf).Contains(word))
+                {
+                    command.Aliases.Add(word);
+                }
+            }
+
+            AddSynonyms(command);
+        }
+    }
+
+    private static IEnumerable<string> NamesOf(Command command) => command.Aliases.Prepend(command.Name);
 
     private static string ErrorOf(ParseResult parsed)
     {
@@ -132,9 +215,17 @@ internal static class CommandLine
             return $"`{name}` takes {taken} and no more, not \"{unknown}\"";
         }
 
-        IEnumerable<Symbol> known = command.Subcommands.Concat<Symbol>(command.Options).Where(symbol => !symbol.Hidden);
-        string? closest = Spelling.Closest(unknown, known.Select(symbol => symbol.Name));
-        return $"`{name}` does not know \"{unknown}\"" + (closest is null ? "" : $" (did you mean \"{closest}\"?)");
+        // A command may lack its group, as in "raftmq purge".
+        string[] deeper =
+        [
+            .. command.Subcommands.SelectMany(group => group.Subcommands).Where(each => NamesOf(each).Contains(unknown))
+                .Select(each => $"`{NameOf(each)}`"),
+        ];
+        IEnumerable<string> known = command.Subcommands.Where(each => !each.Hidden).SelectMany(NamesOf)
+            .Concat(command.Options.Where(each => !each.Hidden).SelectMany(each => each.Aliases.Prepend(each.Name)))
+            .Append("--help");
+        return $"`{name}` does not know \"{unknown}\""
+            + (deeper is [] ? DidYouMean(unknown.Split('=')[0], known) : $" (did you mean {Plural.List(deeper, "or")}?)");
     }
 
     /// <summary>Returns the names of all missing options and arguments. The parser library would name only one of them.</summary>
@@ -159,21 +250,25 @@ internal static class CommandLine
             _ => null,
         };
 
-    private static string NameOf(Command command) =>
-        command is RootCommand ? "raftmq" : $"{NameOf(command.Parents.OfType<Command>().First())} {command.Name}";
-
-    private sealed class PrintHelp(HelpAction library) : SynchronousCommandLineAction
+    private sealed class PrintHelp : SynchronousCommandLineAction
     {
         public override bool ClearsParseErrors => true;
 
-        public override int Invoke(ParseResult parseResult)
+        /// <exception cref="CommandFailedException">The command line names an unknown command.</exception>
+        public static void Of(ParseResult parsed)
         {
-            library.Invoke(parseResult);
-            if (parseResult.CommandResult.Command is CommandWithExample command)
+            Command command = parsed.CommandResult.Command;
+            if (command.Subcommands.Count > 0 && parsed.UnmatchedTokens is [[not '-', ..], ..])
             {
-                CommandConsole.Out.WriteLine($"Example:\n  {command.Example.ReplaceLineEndings("\n  ")}\n");
+                throw new CommandFailedException(ExitCode.Configuration, ErrorOf(parsed));
             }
 
+            CommandConsole.Out.Write(HelpText.Of(command, CommandConsole.IsOutputRedirected ? 0 : Console.WindowWidth));
+        }
+
+        public override int Invoke(ParseResult parseResult)
+        {
+            Of(parseResult);
             return ExitCode.Ok.Value;
         }
     }

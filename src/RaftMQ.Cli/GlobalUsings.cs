@@ -15,6 +15,8 @@ global using RaftMQ.Broker.Security;
 global using RaftMQ.Cli;
 global using RaftMQ.Cli.Backups;
 global using RaftMQ.Cli.Cluster;
+global using RaftMQ.Cli.Completion;
+global using RaftMQ.Cli.Contexts;
 global using RaftMQ.Cli.Definitions;
 global using RaftMQ.Cli.Dev;
 global using RaftMQ.Cli.Image;

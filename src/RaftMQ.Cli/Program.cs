@@ -2,7 +2,8 @@ OwnerOnly.Apply();
 SupervisedProcess.IgnoreTerminalIfSupervised(args);
 
 // Report the exception and exit. The runtime's own handler would block forever if nobody reads standard error.
-AppDomain.CurrentDomain.UnhandledException += (_, crash) => Environment.Exit(CommandLine.Report(crash.ExceptionObject).Value);
+AppDomain.CurrentDomain.UnhandledException +=
+    (_, crash) => Environment.Exit(CommandLine.Report(crash.ExceptionObject, args).Value);
 
 int exitCode = await CommandLine.RunAsync(args);
 

@@ -5,9 +5,6 @@ namespace RaftMQ.Cli;
 /// <summary>Options and arguments of several commands.</summary>
 internal static class SharedOptions
 {
-    private const int LongestWaitSeconds = 86_400;
-    private const string DefaultUrl = "http://127.0.0.1:8080";
-
     public static Option<LogFormat> LogFormat() => new("--log-format")
     {
         Description = "Format of the log lines. [default: text]",
@@ -31,14 +28,41 @@ internal static class SharedOptions
 
     public static Option<bool> Json() => new("--json") { Description = "Print JSON instead of text." };
 
-    public static Option<int> Wait() => new("--wait")
+    public static Option<string> Text(string name, string help, string description) =>
+        new(name) { Description = description, HelpName = help };
+
+    /// <summary><c>--wait</c>, in seconds.</summary>
+    public static Option<int> Wait() => Duration(
+        "--wait", "How long to wait until the change is complete. The cluster completes it in any case.", Quantity.SecondMs,
+        (0, 86_400), usual: 600);
+
+    /// <summary>Creates an option whose value is a duration, counted in a unit.</summary>
+    /// <param name="unitMs">The unit of the value, of the range and of the default.</param>
+    /// <param name="needsUnit">Whether a plain number is refused. Otherwise it has the unit of the value.</param>
+    public static Option<int> Duration(
+        string name, string description, long unitMs, (int Min, int Max) range, int usual, bool needsUnit = false)
     {
-        Description =
-            $"How long to wait until the change is complete, 0 to {LongestWaitSeconds}. The cluster completes it in any case.",
-        HelpName = "SECONDS",
-        DefaultValueFactory = _ => 600,
-        CustomParser = result => WholeNumber(result, 0, LongestWaitSeconds, $"--wait is 0 to {LongestWaitSeconds} seconds"),
-    };
+        string TextOf(int count) => Quantity.Duration.TextOf(count * unitMs);
+        return new(name)
+        {
+            Description = $"{description} [default: {TextOf(usual)}]",
+            HelpName = Quantity.Duration.Placeholder,
+            DefaultValueFactory = _ => usual,
+            CustomParser = result =>
+            {
+                string text = result.Tokens[0].Value;
+                long? ms = Quantity.Duration.Parse(text, needsUnit ? null : unitMs);
+                if (ms % unitMs == 0 && ms / unitMs >= range.Min && ms / unitMs <= range.Max)
+                {
+                    return (int)(ms.Value / unitMs);
+                }
+
+                result.AddError($"{name} is a duration from {TextOf(range.Min)} to {TextOf(range.Max)} in steps of {TextOf(1)}, "
+                    + $"such as {TextOf(usual)}, not \"{text}\"");
+                return 0;
+            },
+        };
+    }
 
     /// <summary>
     /// Creates an option whose value is a whole number in a range. The value is null if the option is not given.
@@ -53,11 +77,10 @@ internal static class SharedOptions
     };
 
     /// <summary><c>--url URL</c>, which may be repeated.</summary>
-    public static Option<Uri[]> Urls() => new("--url")
+    public static Option<Uri[]> Urls(string description) => new("--url")
     {
-        Description = $"Client address of any node (or {ClientVariables.Url}). Repeat it to name nodes for a fail-over.",
+        Description = description,
         HelpName = "URL",
-        DefaultValueFactory = _ => UrlsWithoutOption(),
         CustomParser = result => [.. result.Tokens.Select(token => UrlOf(token.Value, result)).OfType<Uri>()],
     };
 
@@ -99,18 +122,6 @@ internal static class SharedOptions
         }
 
         return number;
-    }
-
-    private static Uri[] UrlsWithoutOption()
-    {
-        try
-        {
-            return [.. (ClientVariables.Read(ClientVariables.Url) ?? DefaultUrl).Split(',').Select(Settings.Url)];
-        }
-        catch (FormatException wrong)
-        {
-            throw new CommandFailedException(ExitCode.Configuration, $"{ClientVariables.Url}: {wrong.Message}");
-        }
     }
 
     private static Uri? UrlOf(string text, ArgumentResult result)

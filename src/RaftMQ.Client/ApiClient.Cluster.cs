@@ -101,7 +101,10 @@ internal sealed partial class ApiClient
         {
             string why = last?.Problem ?? $"{AwaitedNode ?? "the cluster has not responded"}; repeat the command to try again";
             throw new CommandFailedException(
-                ExitCode.ClusterRefused, $"timed out after {deadline.Seconds} s; the change may not have started: {why}");
+                ExitCode.ClusterRefused, $"timed out after {deadline.Seconds} s; the change may not have started: {why}")
+            {
+                Problem = last?.Error,
+            };
         }
     }
 

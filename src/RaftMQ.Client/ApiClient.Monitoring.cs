@@ -12,7 +12,7 @@ internal sealed partial class ApiClient
     /// <exception cref="CommandFailedException">No node responds, or a node refuses the login.</exception>
     public async Task<Overview> GetOverviewAsync(CancellationToken cancellation)
     {
-        string problem = "";
+        CommandFailedException? failure = null;
         for (int tried = 0; tried < nodes.Count; tried++, _overviewNode = (_overviewNode + 1) % nodes.Count)
         {
             Uri node = nodes[_overviewNode];
@@ -24,12 +24,12 @@ internal sealed partial class ApiClient
                     ExitCode.ClusterRefused, $"{node.Authority} has sent no overview; is it the client address of a node?");
             }
 
-            problem = reply.HasTimedOut
+            failure = reply.Failure(reply.HasTimedOut
                 ? $"{node.Authority} does not respond within {timeout.TotalSeconds} s; name more nodes with --url"
-                : WithAdvice(reply, node).Problem;
+                : WithAdvice(reply, node).Problem);
         }
 
-        throw new CommandFailedException(ExitCode.ClusterRefused, problem);
+        throw failure!;
     }
 
     /// <summary>Lists the AMQP connections whose id, address, name, user or virtual host contains the search text.</summary>

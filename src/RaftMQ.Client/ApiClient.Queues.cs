@@ -16,6 +16,10 @@ internal sealed partial class ApiClient
     public Task<ApiReply<QueueListResponse>> ListQueuesAsync(string? search, CancellationToken cancellation) =>
         ListAsync<QueueListResponse>("queues", search, page => page.Next, cancellation);
 
+    /// <summary>Like <see cref="ListQueuesAsync"/>, with <see cref="QueueResponse.Diagnosis"/>.</summary>
+    public Task<ApiReply<QueueListResponse>> DiagnoseQueuesAsync(string? search, CancellationToken cancellation) =>
+        ListAsync<QueueListResponse>("queues", search, page => page.Next, cancellation, query: "&diagnose=true");
+
     /// <summary>Reads the counts and the effective settings of a queue.</summary>
     public Task<ApiReply<QueueResponse>> GetQueueAsync(string queue, CancellationToken cancellation) =>
         SendAsync<QueueResponse>(new(HttpMethod.Get, $"queues/{Segment(queue)}"), cancellation);
@@ -113,7 +117,8 @@ internal sealed partial class ApiClient
     /// <param name="route">The path of the list. Its last segment is the name of the list in a response.</param>
     /// <exception cref="CommandFailedException">A page cannot be read.</exception>
     private async Task<ApiReply<T>> ListAsync<T>(
-        string route, string? search, Func<T, string?> nextOf, CancellationToken cancellation, int pageSize = PageSize)
+        string route, string? search, Func<T, string?> nextOf, CancellationToken cancellation, int pageSize = PageSize,
+        string query = "")
         where T : class
     {
         string list = route.Split('/')[^1];
@@ -121,7 +126,7 @@ internal sealed partial class ApiClient
         string? after = null;
         do
         {
-            string path = $"{route}?limit={pageSize}{Parameter("search", search)}{Parameter("after", after)}";
+            string path = $"{route}?limit={pageSize}{query}{Parameter("search", search)}{Parameter("after", after)}";
             ApiReply<T> page = await SendAsync<T>(new(HttpMethod.Get, path), cancellation);
             after = nextOf(page.Value);
             foreach (JsonElement item in page.Items(list))

@@ -133,7 +133,11 @@ internal sealed partial class ApiClient(IReadOnlyList<Uri> nodes, ClientCredenti
         }
         catch (CommandFailedException refused)
         {
-            return new ApiReply(ReplyKind.Refused, default, refused.Message) { ExitCode = refused.ExitCode };
+            return new ApiReply(ReplyKind.Refused, default, refused.Message)
+            {
+                ExitCode = refused.ExitCode,
+                Error = refused.Problem,
+            };
         }
         catch (HttpRequestException failure)
         {

@@ -21,8 +21,11 @@ internal enum ReplyKind
 /// <param name="Problem">What happened and what to do, in one line; empty after a success.</param>
 internal record ApiReply(ReplyKind Kind, JsonElement Json, string Problem = "")
 {
+    /// <summary>The error of a command that cannot connect. No node sends this error, so it has no HTTP status.</summary>
+    private static readonly Reason Unreachable = new("unreachable", Status: 0, "no node can be reached", Advice: "");
+
     /// <summary>The error in the body; null if the body has no error.</summary>
-    public ProblemResponse? Error { get; private init; }
+    public ProblemResponse? Error { get; internal init; }
 
     /// <summary>Whether an earlier attempt of this request had an unknown outcome, and so may have been executed.</summary>
     public bool FollowsUnknown { get; init; }
@@ -54,8 +57,19 @@ internal record ApiReply(ReplyKind Kind, JsonElement Json, string Problem = "")
     /// <param name="adviceIfUncertain">Added to the error if <see cref="IsUncertain"/>.</param>
     /// <exception cref="CommandFailedException">The request was not executed, or its outcome is unknown.</exception>
     public JsonElement Required(string? adviceIfUncertain = null) => Kind == ReplyKind.Done ? Json
-        : throw new CommandFailedException(
-            ExitCode, IsUncertain && adviceIfUncertain is not null ? $"{Problem}; {adviceIfUncertain}" : Problem);
+        : throw Failure(IsUncertain && adviceIfUncertain is not null ? $"{Problem}; {adviceIfUncertain}" : Problem);
+
+    /// <summary>Returns the exception that ends a command because of this reply.</summary>
+    public CommandFailedException Failure(string message) => new(ExitCode, message)
+    {
+        Problem = this switch
+        {
+            { Error.Code: not null } => Error,
+            { IsUncertain: true } => ProblemResponse.Of(Reason.OutcomeUnknown, message),
+            { Kind: ReplyKind.Unavailable } => ProblemResponse.Of(Unreachable, message),
+            _ => null,
+        },
+    };
 
     /// <summary>
     /// Returns the outcome and the problem. The ToString that the compiler generates would read <see cref="ApiReply{T}.Value"/>,

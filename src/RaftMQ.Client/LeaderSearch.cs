@@ -60,7 +60,7 @@ internal sealed class LeaderSearch(ApiClient api, IReadOnlyList<Uri> nodes, Acti
     public async Task<FoundNode> FindAsync(CancellationToken cancellation)
     {
         FoundNode? follower = null;
-        var failures = new Dictionary<Uri, string>();
+        var failures = new Dictionary<Uri, CommandFailedException>();
         var tried = new HashSet<Uri>();
         var next = new Queue<Uri>([_lastLeader ?? _first, _first, .. _known]);
         while (next.TryDequeue(out Uri? url))
@@ -97,7 +97,10 @@ internal sealed class LeaderSearch(ApiClient api, IReadOnlyList<Uri> nodes, Acti
 
         return follower is not null ? WithUnreachedLeader(follower, failures)
             : throw _refusals.Values.FirstOrDefault()
-                ?? new CommandFailedException(ExitCode.ClusterRefused, $"{failures[_first]}; {api.Advice}");
+                ?? new CommandFailedException(ExitCode.ClusterRefused, $"{failures[_first].Message}; {api.Advice}")
+                {
+                    Problem = failures[_first].Problem,
+                };
     }
 
     private static Uri RootOf(Uri node) => new(node, "/");
@@ -107,7 +110,7 @@ internal sealed class LeaderSearch(ApiClient api, IReadOnlyList<Uri> nodes, Acti
     /// returns null.
     /// </summary>
     private async Task<FoundNode?> TryAsync(
-        Uri url, TimeSpan timeout, Dictionary<Uri, string> failures, CancellationToken cancellation)
+        Uri url, TimeSpan timeout, Dictionary<Uri, CommandFailedException> failures, CancellationToken cancellation)
     {
         ApiReply reply = await api.SendOnceAsync(url, ReportRequest with { Timeout = timeout }, cancellation);
         _isSilent[url] = reply.HasTimedOut;
@@ -122,7 +125,7 @@ internal sealed class LeaderSearch(ApiClient api, IReadOnlyList<Uri> nodes, Acti
         }
         catch (CommandFailedException failure) when (!failure.ExitCode.NeedsPerson)
         {
-            failures[url] = failure.Message;
+            failures[url] = failure;
         }
         catch (CommandFailedException refused) when (_isLoggedIn)
         {
@@ -136,8 +139,7 @@ internal sealed class LeaderSearch(ApiClient api, IReadOnlyList<Uri> nodes, Acti
     {
         if (reply.Status != HttpStatusCode.OK)
         {
-            throw new CommandFailedException(
-                reply.ExitCode,
+            throw reply.Failure(
                 reply.Status is { } status ? ErrorText.Of(reply.Error) ?? $"{url}v1/cluster responded {(int)status}"
                     : reply.Problem);
         }
@@ -173,12 +175,13 @@ internal sealed class LeaderSearch(ApiClient api, IReadOnlyList<Uri> nodes, Acti
         throw new CommandFailedException(ExitCode.ClusterRefused, problem);
     }
 
-    private FoundNode WithUnreachedLeader(FoundNode found, Dictionary<Uri, string> failures) => found.Leader switch
+    private FoundNode WithUnreachedLeader(
+        FoundNode found, Dictionary<Uri, CommandFailedException> failures) => found.Leader switch
     {
         { } leader when _refusals.TryGetValue(leader, out CommandFailedException? refused) =>
             found with { Unreached = refused.Message, ExitCode = refused.ExitCode },
-        { } leader when failures.TryGetValue(leader, out string? why) =>
-            found with { Unreached = $"{why}; {AdviceFor(found.Report)}" },
+        { } leader when failures.TryGetValue(leader, out CommandFailedException? why) =>
+            found with { Unreached = $"{why.Message}; {AdviceFor(found.Report)}" },
         _ => found,
     };
 

@@ -6,4 +6,7 @@ public class CommandFailedException(ExitCode exitCode, string message) : Excepti
 {
     /// <summary>The exit code of the process.</summary>
     public ExitCode ExitCode { get; } = exitCode;
+
+    /// <summary>The error of the API that has caused the failure; null if the command itself has found the fault.</summary>
+    public ProblemResponse? Problem { get; init; }
 }

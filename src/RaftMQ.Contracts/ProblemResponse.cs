@@ -15,7 +15,13 @@ namespace RaftMQ.Contracts;
 public sealed record ProblemResponse(
     string Type, string Title, int Status, string Code, string Detail,
     string? Queue = null, long? Limit = null, string? Setting = null, string? Field = null,
-    IReadOnlyList<PublishedMessageResponse>? Messages = null, IReadOnlyList<string>? Results = null);
+    IReadOnlyList<PublishedMessageResponse>? Messages = null, IReadOnlyList<string>? Results = null)
+{
+    /// <summary>Creates a problem that names no queue, limit or field.</summary>
+    public static ProblemResponse Of(Reason reason, string detail) => new(
+        $"urn:raftmq:error:{reason.Token}", $"{char.ToUpperInvariant(reason.Title[0])}{reason.Title.AsSpan(1)}", reason.Status,
+        reason.Token, detail);
+}
 
 /// <summary>The request was executed. The response has no fields.</summary>
 public sealed record EmptyResponse;

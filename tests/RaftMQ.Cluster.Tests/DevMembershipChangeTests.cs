@@ -130,7 +130,8 @@ public sealed class DevMembershipChangeTests : IDisposable
         await RefusedAsync(
             2, $"raftmq: `raftmq dev` runs no node 5 in {_run.Folder}, but the nodes 1, 2, 3; `raftmq cluster remove 5`",
             "remove", "5");
-        await RefusedAsync(2, "raftmq: --wait is 0 to 86400 seconds, not \"-1\"", "add", "--wait", "-1");
+        await RefusedAsync(
+            2, "raftmq: --wait is a duration from 0 to 1d in steps of 1s, such as 10m, not \"-1\"", "add", "--wait", "-1");
         Signals.Term(dev.Process);
         await dev.ExitAsync();
         await RefusedAsync(6, $"raftmq: no `raftmq dev` runs on the folder {_run.Folder}; start it first", "remove", "1");

@@ -119,7 +119,7 @@ public sealed class MembershipChangeTests
             (["add", "2", "--client", "a:1", "--peer", "a:1"], 2,
             "raftmq: a:1 cannot be both addresses"),
             (["add", "2", "--client", "a:1", "--peer", "b:2", "--wait", "x"], 2,
-            "raftmq: --wait is 0 to 86400 seconds, not \"x\"; see `raftmq cluster add --help`"),
+            "raftmq: --wait is a duration from 0 to 1d in steps of 1s, such as 10m, not \"x\"; see `raftmq cluster add --help`"),
             (["transfer", "two"], 2,
             "raftmq: NODE is the number of a node, 1 or more, not \"two\"; see `raftmq cluster transfer --help`"),
             (["replace", "7", "2", "--client", "a:1", "--peer", "a:2"], 6, Refused + "node 7 is not a voter of this cluster"),

@@ -3,7 +3,8 @@ namespace RaftMQ.Cluster.Tests;
 /// <summary>The commands for queues and messages, from the terminal to a real node.</summary>
 public sealed class QueueCommandTests
 {
-    private const string Titles = "queue\ttype\tready\theld\tdelayed\tparked\tconsumers\n";
+    private const string Titles =
+        "queue\ttype\tready\tunacked\tdelayed\tparked\tconsumers\tpublished/s\tacked/s\toldest\tstate\n";
 
     [CiFact]
     public async Task Messages_can_be_handled_with_commands_only()
@@ -26,7 +27,8 @@ public sealed class QueueCommandTests
         (await RunAsync(node, "receive", "jobs", "--keep")).ShouldBe((0, "m3\n"));
         (await RunAsync(node, "peek", "jobs", "--max", "1")).Output.ShouldEndWith("\t0\tm3\n");
         (await RunAsync(node, "peek", "jobs", "--state", "delayed")).Output.ShouldEndWith("\tlater\n");
-        (await RunAsync(node, "queue", "list")).ShouldBe((0, Titles + "jobs\tclassic\t2498\t0\t1\t0\t0\n"));
+        (await RunAsync(node, "queue", "list")).Output
+            .ShouldMatch($"^{Titles}jobs\tclassic\t2498\t0\t1\t0\t0\t[0-9.]+\t[0-9.]+\t[0-9ms]+\t[a-z-]+\n$");
         (await RunAsync(node, "queue", "delete", "jobs")).ShouldBe(
             (2, "raftmq: the queue jobs and its 2,499 messages will be deleted; add --yes to confirm it\n"));
         (await RunAsync(node, "queue", "delete", "jobs", "--yes")).ShouldBe((0, "deleted, with 2,499 messages\n"));
@@ -47,7 +49,7 @@ public sealed class QueueCommandTests
         (await receiver.ExitAsync()).ShouldBe(0);
         await RunAsync(node, "publish", "jobs", "two");
 
-        (await RunAsync(node, "queue", "list")).Output.ShouldBe(Titles + "jobs\tclassic\t1\t0\t0\t0\t0\n");
+        (await RunAsync(node, "queue", "list")).Output.ShouldStartWith(Titles + "jobs\tclassic\t1\t0\t0\t0\t0\t");
         (await RunAsync(node, "receive", "jobs")).Output.ShouldBe("two\n");
     }
 

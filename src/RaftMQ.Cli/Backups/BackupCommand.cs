@@ -8,7 +8,6 @@ internal static class BackupCommand
 {
     public static Command Build()
     {
-        Option<Uri[]> url = SharedOptions.Urls();
         var file = new Argument<string>("FILE")
         {
             Description = "The backup file to create. An existing file is not overwritten.",
@@ -17,11 +16,11 @@ internal static class BackupCommand
         Option<string> passphraseFile = PassphraseSource.Option();
         var command = new CommandWithExample("backup", "Back up a running cluster to a file.", "raftmq backup orders.backup")
         {
-            url, file, encrypt, passphraseFile,
+            file, encrypt, passphraseFile,
         };
-        var login = new LoginOptions(command);
+        Connection.AddOptionsTo(command);
         command.SetAction((arguments, cancellation) => RunAsync(
-            arguments.GetRequiredValue(url), login.Read(arguments), arguments.GetRequiredValue(file),
+            Connection.Read(arguments) with { VirtualHost = null }, arguments.GetRequiredValue(file),
             PassphraseFor(arguments.GetValue(encrypt), new PassphraseSource(arguments.GetValue(passphraseFile))), cancellation));
         return command;
     }
@@ -42,7 +41,7 @@ internal static class BackupCommand
     }
 
     private static async Task<int> RunAsync(
-        Uri[] nodes, ClientCredentials credentials, string path, PassphraseSource? source, CancellationToken cancellation)
+        Connection connection, string path, PassphraseSource? source, CancellationToken cancellation)
     {
         if (File.Exists(path) || Directory.Exists(path))
         {
@@ -52,8 +51,8 @@ internal static class BackupCommand
 
         string? passphrase = source?.ReadNew();
         using UnfinishedFile file = Begin(path);
-        using var api = new ApiClient(nodes, credentials, CommandConsole.Error.WriteLine);
-        using var download = new BackupDownload(await api.ChooseNodeAsync(cancellation), credentials);
+        using ApiClient api = connection.CreateClient(CommandConsole.Error.WriteLine);
+        using var download = new BackupDownload(await api.ChooseNodeAsync(cancellation), connection.Credentials);
         try
         {
             long bytes = passphrase is null ? await download.ToAsync(file.Content, cancellation)

@@ -12,13 +12,14 @@ internal static class ClusterCommand
         "cluster", "Show or change the members of a running cluster.",
         "raftmq cluster status\nraftmq cluster add 4 --client 127.0.0.1:8084 --peer 127.0.0.1:7004")
     {
-        Status(), Add(), Remove(), Replace(), Move(), Transfer(), Limits(),
+        Status("cluster status"), Add(), Remove(), Replace(), Move(), Transfer(), Limits(),
     };
 
-    private static Command Status()
+    /// <param name="words">The words that call the command, for its example.</param>
+    public static Command Status(string words)
     {
         var command = new CommandWithExample(
-            "status", "Show the members and the leader.", "raftmq cluster status --url http://127.0.0.1:8081");
+            "status", "Show the members and the leader.", $"raftmq {words} --url http://127.0.0.1:8081");
         return command.RunsOnCluster(async call =>
         {
             FoundNode found = await call.Api.FindLeaderAsync(call.Cancellation);
@@ -135,7 +136,7 @@ internal static class ClusterCommand
         Option<Dictionary<string, long>> set = LimitOption.Build();
         var command = new CommandWithExample(
             "limits", "Show or change the limits of the cluster.",
-            "raftmq cluster limits\nraftmq cluster limits --set maxMessageBytes=2097152") { set };
+            "raftmq cluster limits\nraftmq cluster limits --set maxMessageBytes=2MiB") { set };
         return command.RunsOnCluster(async call =>
         {
             var changes = new ClusterLimitValues();

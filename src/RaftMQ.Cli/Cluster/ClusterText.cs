@@ -54,7 +54,7 @@ internal static class ClusterText
         int width = limits.Keys.Max(name => name.Length);
         return string.Join(
             Environment.NewLine,
-            limits.Select(limit => string.Create(CultureInfo.InvariantCulture, $"{limit.Key.PadRight(width)}  {limit.Value}")));
+            limits.Select(limit => $"{limit.Key.PadRight(width)}  {Quantity.Of(limit.Key).TextOf(limit.Value)}"));
     }
 
     /// <summary>

@@ -10,7 +10,7 @@ internal static class LimitOption
         Description = "Set a limit. Can be given several times. Without it, the limits are only shown.",
         HelpName = "NAME=VALUE",
         Arity = ArgumentArity.OneOrMore,
-        CustomParser = result => Parse(result, "maxMessageBytes=2097152", allowsNone: false)
+        CustomParser = result => Parse(result, "maxMessageBytes=2MiB", allowsNone: false)
             ?.ToDictionary(each => each.Key, each => each.Value!.Value),
     };
 
@@ -32,7 +32,17 @@ internal static class LimitOption
             }
 
             ApiReply reply = await send(call, call.Get(name), changes);
-            call.Print(reply, Rows.Of(reply, "limits", "name", "used", "limit", "share"), "");
+            var table = new Table("name", "used", "limit", "share");
+            foreach (LimitUsageResponse limit in reply.Items("limits").Select(item => ApiJson.TryRead<LimitUsageResponse>(item)!))
+            {
+                Quantity quantity = Quantity.Of(limit.Name);
+                table.Add(
+                    limit.Name, quantity.TextOf(limit.Used),
+                    limit.Limit is { } max ? quantity.TextOf(max) : SettingText.Unlimited,
+                    limit.Share is { } share ? quantity.TextOf(share) : Field.None);
+            }
+
+            call.Print(reply, table, "");
         });
     }
 
@@ -41,10 +51,11 @@ internal static class LimitOption
     /// </summary>
     private static Option<Dictionary<string, long?>> BuildWithNone() => new(Name)
     {
-        Description = "Set a limit, or remove it with NAME=none. Can be given several times. Without it, limits are only shown.",
+        Description = "Set a limit, or remove it with NAME=unlimited. Can be given several times. "
+            + "Without it, the limits are only shown.",
         HelpName = "NAME=VALUE",
         Arity = ArgumentArity.OneOrMore,
-        CustomParser = result => Parse(result, "maxConnections=100 or maxConnections=none", allowsNone: true),
+        CustomParser = result => Parse(result, "maxBytes=2GiB or maxBytes=unlimited", allowsNone: true),
     };
 
     private static Dictionary<string, long?>? Parse(ArgumentResult result, string example, bool allowsNone)
@@ -55,17 +66,19 @@ internal static class LimitOption
             string text = token.Value;
             int equals = text.IndexOf('=');
             string written = text[(equals + 1)..];
-            long? value =
-                long.TryParse(written, NumberStyles.None, CultureInfo.InvariantCulture, out long number) ? number : null;
-            if (equals <= 0 || (value is null && !(allowsNone && written == "none")))
+
+            // Accept the prefix "limits.", because error messages name a limit by its key in the configuration file.
+            string name = text[..Math.Max(equals, 0)];
+            name = name.StartsWith(Settings.LimitPrefix, StringComparison.Ordinal) ? name[Settings.LimitPrefix.Length..] : name;
+            Quantity quantity = Quantity.Of(name);
+            long? value = quantity.Parse(written);
+            if (equals <= 0 || (value is null && !(allowsNone && (written is Field.None or SettingText.Unlimited))))
             {
-                result.AddError($"{Name}: \"{text}\" is not a limit and its new value; write it as {example}");
+                result.AddError(equals <= 0 ? $"{Name}: \"{text}\" is not a limit and its new value; write it as {example}"
+                    : $"{Name}: {name} is {quantity.Rule}{(allowsNone ? ", or unlimited" : "")}, not \"{written}\"");
                 return null;
             }
 
-            // Accept the prefix "limits.", because error messages name a limit by its key in the configuration file.
-            string name = text.StartsWith(Settings.LimitPrefix, StringComparison.Ordinal)
-                ? text[Settings.LimitPrefix.Length..equals] : text[..equals];
             if (!changes.TryAdd(name, value))
             {
                 result.AddError($"{Name} names {name} twice");

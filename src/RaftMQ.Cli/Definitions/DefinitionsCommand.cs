@@ -4,6 +4,7 @@ namespace RaftMQ.Cli.Definitions;
 
 internal static class DefinitionsCommand
 {
+    private const string OneHost = "Only this virtual host, without users. [default: the whole cluster]";
     private const string Standard = "-";
 
     public static Command Build() => new CommandWithExample(
@@ -22,7 +23,7 @@ internal static class DefinitionsCommand
         };
         var command = new CommandWithExample(
             "export", "Write the definitions as JSON.", "raftmq definitions export definitions.json") { file };
-        return ForWholeCluster(command.Runs(async call =>
+        return command.RunsOnCluster(async call =>
         {
             if (call.Api.VirtualHost is null)
             {
@@ -42,7 +43,7 @@ internal static class DefinitionsCommand
                     "warning: RabbitMQ cannot read the hashes of these users, so they would have no password there: "
                     + string.Join(", ", users));
             }
-        }));
+        }, OneHost);
     }
 
     private static Command Import()
@@ -56,7 +57,7 @@ internal static class DefinitionsCommand
         var command = new CommandWithExample(
             "import", "Check a whole file, then add its definitions. Safe to repeat.",
             "raftmq definitions import definitions.json --dry-run") { file, dryRun, skip };
-        return ForWholeCluster(command.Runs(async call =>
+        return command.RunsOnCluster(async call =>
         {
             ReadOnlyMemory<byte> document = await ReadAsync(call.Get(file));
             call.Api.RequirePrivate();
@@ -71,14 +72,7 @@ internal static class DefinitionsCommand
                 throw new CommandFailedException(
                     ExitCode.ClusterRefused, $"the file is refused, and nothing was changed; {advice}");
             }
-        }));
-    }
-
-    private static Command ForWholeCluster(Command command)
-    {
-        command.Options.Single(option => option.Name == "--vhost").Description =
-            "Only this virtual host, without users. [default: the whole cluster]";
-        return command;
+        }, OneHost);
     }
 
     public static string TextOf(ImportReport report)

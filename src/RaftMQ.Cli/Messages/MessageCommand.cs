@@ -5,7 +5,11 @@ internal static class MessageCommand
 {
     public static Command Build()
     {
-        var target = new Argument<string>("TARGET") { Description = "Name of the queue that gets the message." };
+        var target = new Argument<string>("TARGET")
+        {
+            Description = "Name of the queue that gets the message.",
+            HelpName = "QUEUE",
+        };
         Command move = Of("move", "Move a message to the end of a queue.", " later", async (call, queue, handle) => call.Print(
             await call.Api.MoveMessageAsync(queue, handle, new() { Queue = call.Get(target) }, call.Cancellation), "moved"));
         move.Add(target);
@@ -27,7 +31,7 @@ internal static class MessageCommand
     public static Option<bool> ExchangeOption() => new("--exchange") { Description = "QUEUE is the name of a delayed exchange." };
 
     private static Argument<string> Handle() =>
-        new("HANDLE") { Description = "The handle of the message, as raftmq peek shows it." };
+        new("HANDLE") { Description = "The handle of the message: the first column of raftmq peek." };
 
     private static Command Send()
     {

@@ -10,15 +10,27 @@ internal static class PeekCommand
     /// <summary>The maximum number of bytes of each body that the API returns when peeking.</summary>
     private const int MaxBodyBytes = 1_048_576;
 
+    /// <summary>The name of the state "unacked" in the API. The option accepts both.</summary>
+    private const string Held = "held";
+
+    private static readonly string[] States = ["ready", "unacked", "delayed", "blocked", "blocking", "parked"];
+
     public static Command Build()
     {
         Argument<string> queue = ApiCommand.Queue();
         var state = new Option<string>("--state")
         {
             Description = "Which messages. Blocked messages wait for the blocking messages of their groups.",
-            HelpName = "ready|held|delayed|blocked|blocking|parked",
+            HelpName = string.Join('|', States),
             DefaultValueFactory = _ => "ready",
         };
+        state.Validators.Add(result =>
+        {
+            if (result.Tokens is [{ Value: not Held and var text }] && !States.Contains(text))
+            {
+                result.AddError($"--state is {Plural.List(States, "or")}, not \"{text}\"");
+            }
+        });
         Option<int?> most = SharedOptions.Number("--max", "The maximum number of messages. [default: 10]", "N", 100);
         var search = new Option<string>("--search")
         {
@@ -42,10 +54,12 @@ internal static class PeekCommand
         return command.Runs(async call =>
         {
             int bodyBytes = CommandConsole.IsOutputRedirected || call.IsJson ? MaxBodyBytes : BodyBytesOnTerminal;
-            (string wanted, int limit) = (call.Get(isExchange) ? "delayed" : call.Get(state)!, call.Get(most) ?? 10);
+            (string wanted, int limit) =
+                (call.Get(isExchange) ? "delayed" : Field.TitleOf(call.Get(state)!), call.Get(most) ?? 10);
             ApiReply<PeekResponse> reply = await (call.Get(isExchange)
                 ? call.Api.PeekExchangeAsync(call.Get(queue), limit, bodyBytes, call.Get(search), call.Cancellation)
-                : call.Api.PeekAsync(call.Get(queue), wanted, limit, bodyBytes, call.Get(search), call.Cancellation));
+                : call.Api.PeekAsync(
+                    call.Get(queue), wanted == "unacked" ? Held : wanted, limit, bodyBytes, call.Get(search), call.Cancellation));
             IReadOnlyList<PeekedMessageResponse> messages = reply.Value.Messages;
             if (reply.Value.Searched is { } searched)
             {
@@ -73,15 +87,16 @@ internal static class PeekCommand
     {
         (string Title, Func<PeekedMessageResponse, string?> Cell)[] columns =
         [
-            ("id", message => message.Id),
             ("handle", message => message.Handle),
+            ("id", message => message.Id),
             (isOfExchange ? "due" : "published", message => TimeText.Of(message.PublishedMs)),
             ("routing-key", message => isOfExchange ? message.RoutingKey : null),
             ("until", message => isOfExchange ? null : message.UntilMs is { } until ? TimeText.Of(until) : Field.None),
             ("failures", message => isOfExchange ? null : $"{message.Failures}"),
             ("offset", message => message.Offset is { } offset ? $"{offset}" : null),
             ("group", message => message.Group),
-            ("state", message => message.Why is null || message.State == "parked" || isOfExchange ? null : message.State),
+            ("state", message => message.Why is null || message.State == "parked" || isOfExchange ? null
+                : Field.TitleOf(message.State)),
             ("why", message => message.State == "parked" || isOfExchange ? message.Why : null),
             ("body", message => message.Body ?? message.BodyBase64),
         ];

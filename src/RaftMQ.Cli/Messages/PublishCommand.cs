@@ -74,18 +74,19 @@ internal static class PublishCommand
                     await call.Api.PublishAllAsync(destination, properties, bodies, CancellationToken.None);
                 if (new PublishedLines(reply, stored + 1, bodies.Count).Problem is { } problem)
                 {
-                    throw new CommandFailedException(reply.ExitCode, problem);
+                    throw reply.Failure(problem);
                 }
 
                 stored += bodies.Count;
-                progress?.Report(new RecoveryProgress(lines.BytesRead, length));
+                progress?.ReportMessages(stored, new RecoveryProgress(lines.BytesRead, length));
                 stop.Token.ThrowIfCancellationRequested();
             }
         }
         catch (OperationCanceledException)
         {
-            await CommandConsole.Error.WriteLineAsync($"raftmq: stopped; {PublishedLines.Progress(stored + 1, null)}");
-            return stop.ExitCode;
+            throw new CommandFailedException(
+                new ExitCode(stop.ExitCode, "stopped", "a signal has stopped the command", NeedsPerson: false),
+                $"stopped; {PublishedLines.Progress(stored + 1, null)}");
         }
 
         call.Print(new JsonObject { ["messages"] = stored }, $"published {Plural.Of(stored, "message")}");

@@ -13,7 +13,7 @@ internal static class ReadCommand
         {
             Description = "Where to begin: first, last, next, an offset, an interval such as 1h, or a time such as "
                 + "2026-12-24T18:00Z.",
-            HelpName = "PLACE",
+            HelpName = "PLACE|first|last|next",
             DefaultValueFactory = _ => "first",
         };
         var reader = new Option<string>("--reader")
@@ -39,12 +39,18 @@ internal static class ReadCommand
             return new ReadStreamRequest(JsonValue.Create(text));
         }
 
+        if (Quantity.Duration.Parse(text, plainUnit: null) is > 0 and { } ageMs)
+        {
+            // The node measures the interval with its own clock, in whole seconds.
+            return new ReadStreamRequest(JsonValue.Create($"{((ageMs - 1) / Quantity.SecondMs) + 1}s"));
+        }
+
         bool isTime = DateTimeOffset.TryParseExact(
             text, TimeFormats, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out DateTimeOffset time);
         return isTime ? new ReadStreamRequest(FromMs: Math.Max(0, time.ToUnixTimeMilliseconds()))
             : throw new CommandFailedException(
                 ExitCode.Configuration,
-                $"--from: \"{text}\" is no place in a stream; use first, last, next, an offset, an interval (90s, 15m, 1h, 7D) "
+                $"--from: \"{text}\" is no place in a stream; use first, last, next, an offset, an interval (90s, 15m, 1h, 7d) "
                 + "or a time (2026-12-24T18:00Z)");
     }
 

@@ -61,7 +61,7 @@ internal sealed class MigrateCommand
 
     private async Task<int> RunAsync(ParseResult arguments)
     {
-        bool allowsInsecure = arguments.GetValue(_allowInsecure) || LoginOptions.IsTrue(ClientVariables.AllowInsecure);
+        bool allowsInsecure = arguments.GetValue(_allowInsecure) || Connection.IsTrue(ClientVariables.AllowInsecure);
         await using var source = new RemoteBroker(_from.Read(arguments, allowsInsecure));
         await using var target = new RemoteBroker(_to.Read(arguments, allowsInsecure));
         MigrationOptions options = OptionsOf(arguments, source.Address.VirtualHost, target.Address.VirtualHost);

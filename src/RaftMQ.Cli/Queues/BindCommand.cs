@@ -1,9 +1,13 @@
 namespace RaftMQ.Cli.Queues;
 
-/// <summary><c>raftmq bind</c>: adds or removes a binding, which routes messages from an exchange to a queue.</summary>
+/// <summary><c>raftmq bind</c> and <c>unbind</c>. A binding routes messages from an exchange to a queue.</summary>
 internal static class BindCommand
 {
-    public static Command Build()
+    public static Command Bind() => Build("bind", "Send messages of an exchange to a queue.", AddAsync);
+
+    public static Command Unbind() => Build("unbind", "Remove a binding. Give the same arguments as for bind.", RemoveAsync);
+
+    private static Command Build(string verb, string description, Func<ApiCall, string, CreateBindingRequest, Task> change)
     {
         Argument<string> exchange = ApiCommand.Exchange();
         var target = new Argument<string>("QUEUE") { Description = "The queue, or the exchange with --to-exchange." };
@@ -15,19 +19,16 @@ internal static class BindCommand
             HelpName = "all|any",
         };
         var toExchange = new Option<bool>("--to-exchange") { Description = "The target is an exchange." };
-        var remove = new Option<bool>("--remove") { Description = "Remove the binding." };
-        var command = new CommandWithExample(
-            "bind", "Send messages of an exchange to a queue.",
-            "raftmq bind orders jobs --routing-key 'order.*'\nraftmq bind orders jobs --routing-key 'order.*' --remove")
+        var command = new CommandWithExample(verb, description, $"raftmq {verb} orders jobs --routing-key 'order.*'")
         {
-            exchange, target, key, headers, match, toExchange, remove,
+            exchange, target, key, headers, match, toExchange,
         };
         return command.Runs(async call =>
         {
             JsonObject? wanted = call.Get(headers);
             if (wanted is null && call.Get(match) is not null)
             {
-                throw new CommandFailedException(ExitCode.Configuration, "--match needs --header; see `raftmq bind --help`");
+                throw new CommandFailedException(ExitCode.Configuration, $"--match needs --header; see `raftmq {verb} --help`");
             }
 
             var binding = new CreateBindingRequest(
@@ -36,8 +37,7 @@ internal static class BindCommand
                 RoutingKey: call.Get(key) ?? "",
                 Match: wanted is null ? null : call.Get(match) ?? "all",
                 Headers: wanted is null ? null : ApiJson.ElementOf(wanted));
-            string source = call.Get(exchange);
-            await (call.Get(remove) ? RemoveAsync(call, source, binding) : AddAsync(call, source, binding));
+            await change(call, call.Get(exchange), binding);
         });
     }
 
@@ -51,7 +51,10 @@ internal static class BindCommand
     {
         BindingListResponse all = (await call.Api.ListExchangeBindingsAsync(exchange, call.Cancellation)).Value;
         BindingResponse found = all.Bindings.FirstOrDefault(each => Matches(each, binding)) ?? throw new CommandFailedException(
-            ExitCode.ClusterRefused, "there is no such binding; `raftmq exchange show` lists them");
+            ExitCode.ClusterRefused, "there is no such binding; `raftmq exchange show` lists them")
+        {
+            Problem = ProblemResponse.Of(Reason.NoSuchBinding, ""),
+        };
         call.Print(await call.Api.DeleteBindingAsync(found.Id, call.Cancellation), "removed");
     }
 

@@ -2,7 +2,7 @@ namespace RaftMQ.Cli.Queues;
 
 /// <summary>
 /// A field of a request that has an option of the same name: <c>maxFailures</c> is set with <c>--max-failures</c>. The cluster
-/// checks the values.
+/// checks the values. A duration has two options: <c>--delay</c> needs a unit, and <c>--delay-ms</c> also takes a plain number.
 /// </summary>
 internal sealed class Field
 {
@@ -17,19 +17,45 @@ internal sealed class Field
 
     public Option Option { get; }
 
-    /// <summary>A field with a whole number.</summary>
+    /// <summary>A field with a count, a duration or a size. The end of the name says which.</summary>
     /// <param name="mayBeNone">Whether the value can be <c>null</c>.</param>
-    public static Field Number(string name, string description, bool mayBeNone = false)
+    /// <param name="isLimit">Whether the value can be "unlimited", which is <c>null</c> if that is allowed, and else 0.</param>
+    public static Field Number(string name, string description, bool mayBeNone = false, bool isLimit = false)
     {
-        var field = new Field(name, OptionOf(name, description, "N", mayBeNone), given => NumberOf(TextOf(given)));
-        field.Option.Validators.Add(result =>
+        Quantity quantity = Quantity.Of(name);
+        bool isDuration = quantity == Quantity.Duration;
+        string? word = isLimit ? SettingText.Unlimited : mayBeNone ? None : null;
+        Option<string> option = SharedOptions.Text(
+            OptionNameOf(isDuration ? name[..^2] : name), word is null ? quantity.Placeholder : $"{quantity.Placeholder}|{word}",
+            description);
+        if (isDuration)
         {
-            if (result.Tokens is [{ Value: var text }] && NumberOf(text) is null && !(mayBeNone && text == None))
+            option.Aliases.Add(OptionNameOf(name));
+        }
+
+        option.Validators.Add(given =>
+        {
+            if (given.Tokens is not [{ Value: var text }] || text == word || (mayBeNone && text == None))
             {
-                result.AddError($"{field.Option.Name} is a whole number{(mayBeNone ? $", or {None}" : "")}, not \"{text}\"");
+                return;
+            }
+
+            string? rule = NumberOf(given) switch
+            {
+                null => $"{quantity.Rule}{(word is null ? "" : $", or {word}")}",
+                > FieldBounds.MaxDelayMs when isDuration => $"at most {quantity.TextOf(FieldBounds.MaxDelayMs)}",
+                _ => null,
+            };
+            if (rule is not null)
+            {
+                given.AddError($"{given.IdentifierToken?.Value} is {rule}, not \"{text}\"");
             }
         });
-        return field;
+        return new Field(name, option, given => NumberOf(given) ?? (mayBeNone ? null : 0));
+
+        // "--time-to-live 60" is refused: the user probably means seconds, and 60 ms would remove the messages.
+        long? NumberOf(OptionResult given) =>
+            quantity.Parse(given.Tokens[0].Value, isDuration && given.IdentifierToken?.Value == option.Name ? null : 1);
     }
 
     /// <summary>A field with a text.</summary>
@@ -43,10 +69,19 @@ internal sealed class Field
         new(name, new Option<bool>(OptionNameOf(name)) { Description = description }, given => given.GetValueOrDefault<bool>());
 
     /// <summary>The option for a field, for example <c>--max-failures</c>.</summary>
-    public static string OptionNameOf(string field) => $"--{TitleOf(field)}";
+    public static string OptionNameOf(string field) => $"--{JsonNamingPolicy.KebabCaseLower.ConvertName(field)}";
 
-    /// <summary>The name of a field in tables, for example <c>max-failures</c>.</summary>
-    public static string TitleOf(string field) => JsonNamingPolicy.KebabCaseLower.ConvertName(field);
+    /// <summary>
+    /// The name of a field in tables, for example <c>max-failures</c>. The value of a setting has its own unit, and people know
+    /// RabbitMQ's words for held and accepted.
+    /// </summary>
+    public static string TitleOf(string field) => field switch
+    {
+        "held" => "unacked",
+        "accepted" => "acked",
+        [.. var start, 'M', 's'] when SettingText.RowOf(field) is not null => JsonNamingPolicy.KebabCaseLower.ConvertName(start),
+        _ => JsonNamingPolicy.KebabCaseLower.ConvertName(field),
+    };
 
     /// <summary>Adds the value to a request, if the command line has the option.</summary>
     public void AddTo(JsonObject request, ParseResult arguments)
@@ -61,7 +96,4 @@ internal sealed class Field
         new(OptionNameOf(name)) { Description = description, HelpName = mayBeNone ? $"{value}|{None}" : value };
 
     private static string TextOf(OptionResult given) => given.GetValueOrDefault<string>()!;
-
-    private static long? NumberOf(string text) =>
-        long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out long number) ? number : null;
 }

@@ -23,10 +23,11 @@ internal static class QueueCommand
     private static Command Create()
     {
         Argument<string> queue = ApiCommand.Queue();
-        Field[] settings = [.. RequestFields.QueueType(), .. RequestFields.QueueSettings()];
+        Field[] settings = [.. RequestFields.QueueType(), .. RequestFields.QueueSettings(showsDefaults: true)];
         var command = new CommandWithExample(
             "create", "Create a queue. If it exists with the same settings, nothing changes.",
-            "raftmq queue create jobs --max-failures 5 --dead-letter-queue failed") { queue };
+            "raftmq queue create jobs --max-failures 5 --dead-letter-queue failed\n"
+            + "raftmq queue create events --stream --time-to-live 7d --max-bytes 2GiB") { queue };
         settings.AddTo(command);
         return command.Runs(async call =>
         {
@@ -39,18 +40,36 @@ internal static class QueueCommand
     private static Command List()
     {
         var search = new Option<string>("--search") { Description = "Show only names with this text.", HelpName = "TEXT" };
-        var command = new CommandWithExample("list", "List the queues with their messages.", "raftmq queue list --search order")
-        {
-            search,
-        };
+        var command = new CommandWithExample(
+            "list", "List the queues with their states, messages and rates.", "raftmq queue list --search order") { search };
         return command.Runs(async call =>
         {
-            ApiReply<QueueListResponse> reply = await call.Api.ListQueuesAsync(call.Get(search), call.Cancellation);
+            ApiReply<QueueListResponse> reply = await call.Api.DiagnoseQueuesAsync(call.Get(search), call.Cancellation);
             string[] more = reply.Value.Queues.Any(queue => queue.NextOffset >= 0) ? ["blocked", "firstOffset", "nextOffset"]
                 : reply.Value.Queues.Any(queue => queue.Blocked > 0) ? ["blocked"] : [];
-            Table table = Rows.Of(reply, "queues", ["queue", "type", "ready", "held", "delayed", "parked", "consumers", .. more]);
+            string[] fields = ["type", "ready", "held", "delayed", "parked", "consumers", .. more];
+            var table = new Table(["queue", .. fields.Select(Field.TitleOf), "published/s", "acked/s", "oldest", "state"]);
+            foreach ((QueueResponse queue, JsonElement json) in reply.Value.Queues.Zip(reply.Items("queues")))
+            {
+                QueueDiagnosis? now = queue.Diagnosis;
+                table.Add([
+                    queue.Queue, .. fields.Select(field => Rows.CellOf(json, field)),
+                    RateOf(now?.Rates?.Published), RateOf(now?.Rates?.Accepted), AgeOf(now?.OldestAgeMs),
+                    now?.State ?? Field.None,
+                ]);
+            }
+
             call.Print(reply, table, "no queues");
         });
+
+        static string RateOf(double? rate) => rate?.ToString(rate < 10 ? "0.#" : "0", CultureInfo.InvariantCulture) ?? Field.None;
+
+        static string AgeOf(long? ageMs) => ageMs switch
+        {
+            null => Field.None,
+            < 3_600_000 => Quantity.Duration.TextOf(ageMs.Value / 1_000 * 1_000),
+            _ => Quantity.Duration.TextOf(ageMs.Value / 60_000 * 60_000),
+        };
     }
 
     private static Command Show()
@@ -114,16 +133,20 @@ internal static class QueueCommand
 
             ApiReply<ChangeQueueResponse> reply = await call.Api.ChangeQueueAsync(call.Get(queue), changes, call.Cancellation);
             call.Print(reply, reply.Value.Capped is not { } capped ? "changed" : "stored, but an operator policy keeps "
-                + string.Join(", ", capped.Select(each => $"{Field.TitleOf(each.Key)} at {each.Value}")));
+                + string.Join(", ", capped.Keys.Select(
+                    name => $"{Field.TitleOf(name)} at {Rows.CellOf(reply.Json.GetProperty("capped"), name)}")));
         });
     }
 
     private static Command Unset()
     {
         Argument<string> queue = ApiCommand.Queue();
-        Dictionary<string, string> names =
-            RequestFields.QueueSettings().ToDictionary(field => Field.TitleOf(field.Name), field => field.Name);
-        var settings = new Argument<string[]>("SETTING") { Description = "The settings. The default is all overrides." };
+        string[] names = [.. RequestFields.QueueSettings().Select(field => field.Name)];
+        var settings = new Argument<string[]>("SETTING")
+        {
+            Description = "The settings. [default: all overrides]",
+            HelpName = string.Join('|', names.Select(Field.TitleOf)),
+        };
         var command = new CommandWithExample(
             "unset", "Remove overrides, so that the declaration and the policy apply again.",
             "raftmq queue unset jobs max-messages")
@@ -132,7 +155,13 @@ internal static class QueueCommand
         };
         return command.Runs(async call =>
         {
-            string[] named = Array.ConvertAll(call.Get(settings), title => names.GetValueOrDefault(title, title));
+            string[] named = Array.ConvertAll(call.Get(settings), title =>
+                Array.Find(
+                    names, name => title == name || title == Field.TitleOf(name) || $"--{title}" == Field.OptionNameOf(name))
+                ?? throw new CommandFailedException(
+                    ExitCode.Configuration,
+                    $"there is no setting \"{title}\"{CommandLine.DidYouMean(title, names.Select(Field.TitleOf))}; "
+                    + "see `raftmq queue set --help`"));
             call.Print(await call.Api.RemoveOverridesAsync(call.Get(queue), named, call.Cancellation), "unset");
         });
     }

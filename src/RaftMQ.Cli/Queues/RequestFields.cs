@@ -10,21 +10,19 @@ internal static class RequestFields
 
     public static Field[] QueueType() =>
     [
-        Field.Text("type", "The type, which never changes. The default is that of the virtual host.", QueueTypes),
+        Field.Text("type", "The type, which never changes. [default: that of the virtual host]", QueueTypes),
         Field.Flag("stream", "Short for --type stream: messages stay after they are read."),
     ];
 
-    public static Field[] QueueSettings() =>
+    /// <param name="showsDefaults">Whether the help shows the values of a new queue. A change has no defaults.</param>
+    public static Field[] QueueSettings(bool showsDefaults = false) =>
     [
-        .. SettingTable.Rows.Where(row => row.Setting != QueueSetting.DeadLetters).Select(row => row switch
-        {
-            { IsFlag: true } => Field.Flag(row.Name, row.Help),
-            { Words.IsEmpty: true } => Field.Number(row.Name, row.Help, row.Range.MayBeNull),
-            _ => Field.Text(row.Name, row.Help, string.Join('|', row.Words)),
-        }),
+        .. SettingTable.Rows.Where(row => row.Setting != QueueSetting.DeadLetters)
+            .Select(row => FieldOf(row, showsDefaults ? $"{row.Help} [default: {SettingText.DefaultOf(row)}]" : row.Help)),
         Field.Text(
             "deadLetterQueue", "The queue for messages that have failed too often, were rejected or have expired. "
-            + "The three dead-letter options are one setting: those that you omit are cleared.", "QUEUE", mayBeNone: true),
+            + "The three dead-letter options are one setting: those that you omit are cleared."
+            + (showsDefaults ? " [default: none]" : ""), "QUEUE", mayBeNone: true),
         Field.Text("deadLetterExchange", "The exchange for these messages, instead of a queue.", "EXCHANGE", mayBeNone: true),
         Field.Text(
             "deadLetterRoutingKey", "Their routing key; name the exchange, too. Without it, they keep their own.", "KEY",
@@ -45,9 +43,9 @@ internal static class RequestFields
     /// <summary>The properties of a message, apart from its body and its headers.</summary>
     public static Field[] MessageProperties() =>
     [
-        Field.Number("priority", "Messages with a higher priority are received first."),
-        Field.Number("delayMs", "How long nobody can receive it."),
-        Field.Number("timeToLiveMs", "Remove it after this time."),
+        Field.Number("priority", "Messages with a higher priority are received first. [default: 0]"),
+        Field.Number("delayMs", "How long nobody can receive it. [default: 0]"),
+        Field.Number("timeToLiveMs", "Remove it after this time. [default: that of the queue]"),
         Field.Text("group", "Its group, in a queue with --max-per-group.", "NAME"),
         Field.Text("deduplicationId", "Store only one message with this id.", "ID"),
         Field.Text("contentType", "Its media type.", "TYPE"),
@@ -72,4 +70,13 @@ internal static class RequestFields
         Array.ForEach(fields, field => field.AddTo(request, arguments));
         return request;
     }
+
+    private static Field FieldOf(SettingRow row, string help) => row switch
+    {
+        { IsFlag: true } when SettingTable.Presets.Names(row.Setting) =>
+            Field.Flag(row.Name, $"{help} To turn it off: {Field.OptionNameOf(row.Name)} false"),
+        { IsFlag: true } => Field.Flag(row.Name, help),
+        { Words.IsEmpty: true } => Field.Number(row.Name, help, row.Range.MayBeNull, SettingText.IsLimit(row)),
+        _ => Field.Text(row.Name, help, string.Join('|', row.Words)),
+    };
 }

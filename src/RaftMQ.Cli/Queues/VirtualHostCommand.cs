@@ -12,7 +12,7 @@ internal static class VirtualHostCommand
             async (call, host, changes) => await call.Api.VirtualHostLimitsAsync(host, changes, call.Cancellation)),
     };
 
-    private static Argument<string> Host() => new("NAME") { Description = "Name of the virtual host." };
+    private static Argument<string> Host() => new("VHOST") { Description = "Name of the virtual host." };
 
     private static Command Create()
     {

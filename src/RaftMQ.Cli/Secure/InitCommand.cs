@@ -23,7 +23,7 @@ internal static class InitCommand
             Arity = new ArgumentArity(1, MaxNodes),
         };
         Option<string> secrets = SecureCommand.Secrets();
-        Option<int?> days = SecureCommand.Days();
+        Option<int> days = SecureCommand.Days();
         Option<bool> json = SharedOptions.Json();
         var passwordFile = new Option<string>("--password-file")
         {
@@ -44,7 +44,7 @@ internal static class InitCommand
             Validate(path, hosts, file);
             return SecureCommand.RunAsync(path, () =>
             {
-                string password = Create(path, hosts, arguments.GetValue(days) ?? SecureCommand.DefaultDays);
+                string password = Create(path, hosts, arguments.GetValue(days));
                 if (file is not null)
                 {
                     WritePassword(file, password, path);

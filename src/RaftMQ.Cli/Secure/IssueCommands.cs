@@ -22,14 +22,14 @@ internal static class IssueCommands
     private static Command Build(Command command, Argument<string> name, Action<SecretsFolder, string, int> issue)
     {
         Option<string> secrets = SecureCommand.Secrets();
-        Option<int?> days = SecureCommand.Days();
+        Option<int> days = SecureCommand.Days();
         command.Add(name);
         command.Add(secrets);
         command.Add(days);
         command.SetAction(arguments => SecureCommand.RunAsync(arguments.GetRequiredValue(secrets), () => issue(
             new SecretsFolder(arguments.GetRequiredValue(secrets)),
             arguments.GetRequiredValue(name),
-            arguments.GetValue(days) ?? SecureCommand.DefaultDays)));
+            arguments.GetValue(days))));
         return command;
     }
 

@@ -27,8 +27,9 @@ internal static class SecureCommand
         DefaultValueFactory = _ => "secrets",
     };
 
-    public static Option<int?> Days() => SharedOptions.Number(
-        "--days", $"How many days a certificate is valid. [default: {DefaultDays}]", "N", CertificateAuthority.ValidDays);
+    public static Option<int> Days() => SharedOptions.Duration(
+        "--days", "How long a certificate is valid. A plain number means days.", Quantity.DayMs,
+        (1, CertificateAuthority.ValidDays), DefaultDays);
 
     /// <summary>Reads an argument that names a node.</summary>
     /// <exception cref="CommandFailedException">The argument is invalid.</exception>

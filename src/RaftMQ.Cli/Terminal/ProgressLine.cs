@@ -18,28 +18,25 @@ internal sealed class ProgressLine(TextWriter terminal, TimeProvider time) : IDi
     public static ProgressLine? OfTerminal() =>
         CommandConsole.IsErrorRedirected ? null : new ProgressLine(CommandConsole.Error, TimeProvider.System);
 
-    public void Report(RecoveryProgress progress)
+    public void Report(RecoveryProgress progress) => Show(seconds =>
     {
-        TimeSpan elapsed = time.GetElapsedTime(_begin);
-        if (elapsed < InitialDelay || elapsed - _shown < ProgressInterval)
-        {
-            return;
-        }
-
-        _shown = elapsed;
         double read = progress.BytesRead / BytesPerMebibyte;
 
         // The total size may be unknown.
-        string share = progress.BytesTotal == 0
-            ? string.Create(CultureInfo.InvariantCulture, $"{read:N0} MiB")
-            : string.Create(
-                CultureInfo.InvariantCulture,
-                $"{progress.BytesRead * 100.0 / progress.BytesTotal:0} % of "
-                + $"{progress.BytesTotal / BytesPerMebibyte:N0} MiB read");
-        terminal.Write(
-            string.Create(CultureInfo.InvariantCulture, $"{EraseLine}{share}, {read / elapsed.TotalSeconds:N0} MiB/s"));
-        terminal.Flush();
-    }
+        if (progress.BytesTotal == 0)
+        {
+            return $"{read:N0} MiB, {read / seconds:N0} MiB/s";
+        }
+
+        return $"{PercentOf(progress):0} % of {progress.BytesTotal / BytesPerMebibyte:N0} MiB read, {read / seconds:N0} MiB/s";
+    });
+
+    /// <param name="input">How much of the input has been read.</param>
+    public void ReportMessages(long published, RecoveryProgress input) => Show(seconds =>
+    {
+        string share = input.BytesTotal == 0 ? "" : $" ({(int)PercentOf(input)} %)";
+        return $"{Plural.Of(published, "message")} published{share}, {published / seconds:N0} per second";
+    });
 
     /// <summary>Removes the line.</summary>
     public void Dispose()
@@ -47,6 +44,20 @@ internal sealed class ProgressLine(TextWriter terminal, TimeProvider time) : IDi
         if (_shown > TimeSpan.Zero)
         {
             terminal.Write(EraseLine);
+            terminal.Flush();
+        }
+    }
+
+    private static double PercentOf(RecoveryProgress progress) => progress.BytesRead * 100.0 / progress.BytesTotal;
+
+    /// <param name="text">Gets the seconds since the start.</param>
+    private void Show(Func<double, FormattableString> text)
+    {
+        TimeSpan elapsed = time.GetElapsedTime(_begin);
+        if (elapsed >= InitialDelay && elapsed - _shown >= ProgressInterval)
+        {
+            _shown = elapsed;
+            terminal.Write(EraseLine + FormattableString.Invariant(text(elapsed.TotalSeconds)));
             terminal.Flush();
         }
     }

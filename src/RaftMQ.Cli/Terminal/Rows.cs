@@ -1,6 +1,6 @@
 namespace RaftMQ.Cli.Terminal;
 
-/// <summary>Makes tables from the JSON of responses, so that tables and <c>--json</c> have the same names.</summary>
+/// <summary>Makes tables from the JSON of responses, so that tables and <c>--json</c> have the same fields.</summary>
 internal static class Rows
 {
     /// <summary>Returns a table with a row for each item of a list in a response.</summary>
@@ -10,11 +10,15 @@ internal static class Rows
         var table = new Table([.. fields.Select(Field.TitleOf)]);
         foreach (JsonElement item in reply.Items(list))
         {
-            table.Add(fields.Select(field => item.TryGetProperty(field, out JsonElement value) ? TextOf(value) : Field.None));
+            table.Add(fields.Select(field => CellOf(item, field)));
         }
 
         return table;
     }
+
+    /// <summary>Returns the text of a field of an object, which may be missing.</summary>
+    public static string CellOf(JsonElement item, string field) =>
+        item.TryGetProperty(field, out JsonElement value) ? TextOf(field, value) : Field.None;
 
     /// <summary>Returns a table with a row for each field of a response, including the fields of nested objects.</summary>
     public static Table Of(ApiReply reply) => Without(reply, []);
@@ -37,13 +41,15 @@ internal static class Rows
             }
             else
             {
-                table.Add(Field.TitleOf(property.Name), TextOf(property.Value));
+                table.Add(Field.TitleOf(property.Name), TextOf(property.Name, property.Value));
             }
         }
     }
 
-    private static string TextOf(JsonElement value) => value.ValueKind switch
+    private static string TextOf(string field, JsonElement value) => value.ValueKind switch
     {
+        JsonValueKind.Null when SettingText.RowOf(field) is { } row => SettingText.Of(row, null),
+        JsonValueKind.Number when SettingText.RowOf(field) is { } row => SettingText.Of(row, value.GetInt64()),
         JsonValueKind.Null => Field.None,
         JsonValueKind.String => value.GetString()!,
         _ => value.GetRawText(),

@@ -28,7 +28,8 @@ internal sealed class Screen : IDisposable
 
     public void Dispose() => _terminal.Write(Leave);
 
-    private static IEnumerable<string> Wrap(string line, int columns)
+    /// <summary>Breaks a line at spaces into lines that are not longer than the given columns.</summary>
+    public static IEnumerable<string> Wrap(string line, int columns)
     {
         while (line.Length > columns)
         {

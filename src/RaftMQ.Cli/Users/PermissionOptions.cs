@@ -10,7 +10,7 @@ internal sealed class PermissionOptions
     private readonly Option<string> _host = new("--vhost")
     {
         Description = "Virtual host of the permissions. [default: /]",
-        HelpName = "NAME",
+        HelpName = "VHOST",
     };
 
     private readonly Option<bool> _all = new("--all") { Description = "Permit everything in the virtual host." };
@@ -78,13 +78,17 @@ internal sealed class PermissionOptions
     public async Task RequireHostAsync(ApiCall call)
     {
         string host = HostOf(call);
-        bool exists = host == DefaultHost
-            || (await call.Api.ListVirtualHostsAsync(call.Cancellation)).Value.Vhosts.Any(each => each.Vhost == host);
-        if (!exists)
+        string[] hosts = host == DefaultHost ? [host]
+            : [.. (await call.Api.ListVirtualHostsAsync(call.Cancellation)).Value.Vhosts.Select(each => each.Vhost)];
+        if (!hosts.Contains(host))
         {
+            string advice = Spelling.Closest(host, hosts) is { } closest ? $"did you mean \"{closest}\"?"
+                : $"create it first: raftmq vhost create {host}";
             throw new CommandFailedException(
-                ExitCode.ClusterRefused,
-                $"there is no virtual host \"{host}\", so nothing was changed; create it first: raftmq vhost create {host}");
+                ExitCode.ClusterRefused, $"there is no virtual host \"{host}\", so nothing was changed; {advice}")
+            {
+                Problem = ProblemResponse.Of(Reason.NoSuchVirtualHost, ""),
+            };
         }
     }
 

@@ -2,7 +2,7 @@ namespace RaftMQ.Cli.Users;
 
 internal static class TokenCommand
 {
-    private const int MaxDays = 3_650;
+    private const int DaySeconds = 86_400;
 
     public static Command Build() => new CommandWithExample(
         "token", "Create, list and revoke tokens, with which programs log in.", "raftmq token create shop --expires 30d")
@@ -13,12 +13,9 @@ internal static class TokenCommand
     private static Command Create()
     {
         var user = new Argument<string>("USER") { Description = "The user whose role and permissions the token has." };
-        var expires = new Option<long?>("--expires")
-        {
-            Description = $"How long it is valid: a number with s, m, h or d, at most {MaxDays}d. [default: 90d]",
-            HelpName = "TIME",
-            CustomParser = MillisecondsOf,
-        };
+        Option<int> expires = SharedOptions.Duration(
+            "--expires", "How long it is valid.", Quantity.SecondMs, (1, 3_650 * DaySeconds), usual: 90 * DaySeconds,
+            needsUnit: true);
         var description = new Option<string>("--description") { Description = "What the token is for.", HelpName = "TEXT" };
         var command = new CommandWithExample(
             "create", "Create a token and print it once. Standard output has only the token.",
@@ -30,7 +27,7 @@ internal static class TokenCommand
         {
             var request = new CreateTokenRequest(call.Get(user), call.Get(description) ?? "");
             ApiReply<TokenResponse> reply = await call.Api.CreateTokenAsync(
-                request with { ExpiresInMs = call.Get(expires) ?? request.ExpiresInMs }, call.Cancellation);
+                request with { ExpiresInMs = call.Get(expires) * Quantity.SecondMs }, call.Cancellation);
             reply.Required(
                 "a token may have been created that nobody has seen; look for it with raftmq token list, revoke it, and "
                 + "repeat the command");
@@ -71,26 +68,5 @@ internal static class TokenCommand
         var command = new CommandWithExample("revoke", "Revoke a token.", "raftmq token revoke 3fa91c02b7d4e6f1") { id };
         return command.RunsOnCluster(async call =>
             UserText.PrintDeleted(call, await call.Api.RevokeTokenAsync(call.Get(id), call.Cancellation), "revoked"));
-    }
-
-    private static long? MillisecondsOf(ArgumentResult result)
-    {
-        string text = result.Tokens[0].Value;
-        long unit = text.LastOrDefault() switch
-        {
-            's' => TimeSpan.MillisecondsPerSecond,
-            'm' => TimeSpan.MillisecondsPerMinute,
-            'h' => TimeSpan.MillisecondsPerHour,
-            'd' => TimeSpan.MillisecondsPerDay,
-            _ => 0,
-        };
-        if (unit > 0 && int.TryParse(text[..^1], NumberStyles.None, CultureInfo.InvariantCulture, out int count)
-            && count * unit is > 0 and <= MaxDays * TimeSpan.MillisecondsPerDay)
-        {
-            return count * unit;
-        }
-
-        result.AddError($"--expires is a number with s, m, h or d, from 1s to {MaxDays}d, not \"{text}\"");
-        return null;
     }
 }

@@ -52,7 +52,7 @@ internal static class ConnectionCommand
             HelpName = "NUMBER",
         };
         var command = new CommandWithExample(
-            "close", "Close a connection. The messages that it holds return, and its exclusive queues are deleted.",
+            "close", "Close a connection. Its unacked messages return, and its exclusive queues are deleted.",
             "raftmq connection close 2-17-1798001703800") { id, channel, reason };
         return command.RunsOnCluster(async call => call.Print(
             await call.Api.CloseConnectionAsync(call.Get(id), call.Get(channel), call.Get(reason), call.Cancellation),

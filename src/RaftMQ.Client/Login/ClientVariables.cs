@@ -1,5 +1,3 @@
-using System.Globalization;
-
 namespace RaftMQ.Client.Login;
 
 /// <summary>The environment variables of the commands that talk to a node.</summary>
@@ -8,7 +6,10 @@ internal static class ClientVariables
     /// <summary>The client addresses of nodes, separated by commas.</summary>
     public const string Url = "RAFTMQ_URL";
 
-    /// <summary>The <see cref="ClientCredentials.ConnectTimeout"/> in seconds.</summary>
+    /// <summary>The name of a stored context, instead of <see cref="Url"/>.</summary>
+    public const string Context = "RAFTMQ_CONTEXT";
+
+    /// <summary>The <see cref="ClientCredentials.ConnectTimeout"/>. A plain number means seconds.</summary>
     public const string ConnectTimeout = "RAFTMQ_CONNECT_TIMEOUT";
 
     public const string User = "RAFTMQ_USER";
@@ -41,7 +42,8 @@ internal static class ClientVariables
     /// </summary>
     public static IReadOnlyList<string> All { get; } =
     [
-        Url, ConnectTimeout, User, Password, Token, Authorities, Certificate, Passphrase, FromPassword, ToPassword, AllowInsecure,
+        Url, Context, ConnectTimeout, User, Password, Token, Authorities, Certificate, Passphrase, FromPassword, ToPassword,
+        AllowInsecure,
     ];
 
     /// <summary>The value of a variable; null if the variable is not set or empty.</summary>
@@ -52,8 +54,8 @@ internal static class ClientVariables
     public static TimeSpan ReadConnectTimeout() => Read(ConnectTimeout) switch
     {
         null => ClientCredentials.None.ConnectTimeout,
-        var text when int.TryParse(text, CultureInfo.InvariantCulture, out int seconds) && seconds is >= 1 and <= 50 =>
-            TimeSpan.FromSeconds(seconds),
+        var text when Quantity.Duration.Parse(text, Quantity.SecondMs) is >= 1_000 and <= 50_000 and { } ms =>
+            TimeSpan.FromMilliseconds(ms),
         var text => throw Invalid($"{ConnectTimeout} is 1 to 50 seconds, not \"{text}\""),
     };
 
@@ -63,11 +65,16 @@ internal static class ClientVariables
     {
         (not null, not null) => throw Invalid($"{User} and {Token} are both set; unset one"),
         ({ } user, null) => PasswordLoginOf(user),
-        (null, { } token) => token.Length > 0 && token.All(character => character is > ' ' and <= '~')
-            ? new AuthenticationHeaderValue("Bearer", token)
-            : throw Invalid($"{Token} has characters that no token has; set it to the token alone"),
+        (null, { } token) => TokenLoginOf(token, Token),
         _ => Read(Password) is null ? null : throw Invalid($"{Password} is set, but no user; give --user NAME or set {User}"),
     };
+
+    /// <param name="source">Where the token comes from, for the error message.</param>
+    /// <exception cref="CommandFailedException">The text is no token.</exception>
+    public static AuthenticationHeaderValue TokenLoginOf(string token, string source) =>
+        token.Length > 0 && token.All(character => character is > ' ' and <= '~')
+            ? new AuthenticationHeaderValue("Bearer", token)
+            : throw Invalid($"{source} has characters that no token has; set it to the token alone");
 
     /// <summary>Returns the Authorization header for a user who logs in with a password.</summary>
     /// <param name="readPassword">By default the password comes from the environment, or else from the terminal.</param>

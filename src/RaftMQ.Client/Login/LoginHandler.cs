@@ -51,7 +51,7 @@ internal sealed class LoginHandler(ClientCredentials credentials, string scheme,
         if (credentials.IsOfCommand && await RefusalOfAsync(response, node, cancellationToken) is { } refusal)
         {
             response.Dispose();
-            throw new CommandFailedException(ExitCode.AccessRefused, refusal);
+            throw new CommandFailedException(ExitCode.AccessRefused, refusal.Detail) { Problem = refusal };
         }
 
         return response;
@@ -70,11 +70,11 @@ internal sealed class LoginHandler(ClientCredentials credentials, string scheme,
         return (await response.Content.ReadAsByteArrayAsync(cancellation)).AsSpan().IndexOf("https://"u8) >= 0;
     }
 
-    private async Task<string?> RefusalOfAsync(HttpResponseMessage response, string node, CancellationToken cancellation)
+    private async Task<ProblemResponse?> RefusalOfAsync(HttpResponseMessage response, string node, CancellationToken cancellation)
     {
         if (response.StatusCode == HttpStatusCode.Unauthorized)
         {
-            return $"{node} {NotAuthenticated()}";
+            return ProblemResponse.Of(Reason.NotAuthenticated, $"{node} {NotAuthenticated()}");
         }
 
         if (response.StatusCode is not (HttpStatusCode.Forbidden or HttpStatusCode.TooManyRequests))
@@ -90,10 +90,14 @@ internal sealed class LoginHandler(ClientCredentials credentials, string scheme,
         string? code = problem?.Code;
         if (code == Reason.TooManyFailedLogins.Token)
         {
-            return $"{node} blocks this login, because too many have failed; check the password or the token, and wait {wait}";
+            return ProblemResponse.Of(
+                Reason.TooManyFailedLogins,
+                $"{node} blocks this login, because too many have failed; check the password or the token, and wait {wait}");
         }
 
-        return code == Reason.NotPermitted.Token ? ErrorText.Of(problem) ?? Reason.NotPermitted.Title : null;
+        return code == Reason.NotPermitted.Token
+            ? ProblemResponse.Of(Reason.NotPermitted, ErrorText.Of(problem) ?? Reason.NotPermitted.Title)
+            : null;
     }
 
     private string NotAuthenticated() => credentials switch
@@ -103,7 +107,8 @@ internal sealed class LoginHandler(ClientCredentials credentials, string scheme,
         { Authorization.Scheme: "Basic" } =>
             "refuses the user or the password; check both, or ask an administrator for a new password",
         { Authorization: not null } =>
-            "refuses the token in RAFTMQ_TOKEN: it is wrong, expired or revoked; get a new one with raftmq token create",
+            "refuses the token in RAFTMQ_TOKEN or in the context: it is wrong, expired or revoked; "
+            + "get a new one with raftmq token create",
         { Certificate.TargetCertificate: { } own } when scheme == Uri.UriSchemeHttps =>
             $"refuses the client certificate of \"{own.GetNameInfo(X509NameType.SimpleName, forIssuer: false)}\", which is valid "
             + $"until {TimeText.Of(own.NotAfter)}; use one from the authority of this cluster, for a user that exists",

@@ -6,8 +6,6 @@ internal static class ProblemWriter
     /// <summary>The media type of RFC 9457.</summary>
     public const string ProblemJson = "application/problem+json";
 
-    private const string TypePrefix = "urn:raftmq:error:";
-
     /// <summary>The assignment defines these errors, and allows only <c>{"success":false}</c> for them.</summary>
     private static readonly Reason[] _ofTheAssignment = [Reason.Empty, Reason.QueueExists, Reason.NoSuchQueue, Reason.NotLeader];
 
@@ -54,9 +52,13 @@ internal static class ProblemWriter
 
     private static byte[] Encode<T>(T body) => JsonSerializer.SerializeToUtf8Bytes(body, HttpJson.TypeOf<T>());
 
-    private static ProblemResponse BodyOf(Problem problem) => new(
-        TypePrefix + problem.Reason.Token, problem.Title, problem.Reason.Status, problem.Reason.Token, problem.Detail,
-        problem.Queue, problem.Limit, problem.Setting, problem.Field);
+    private static ProblemResponse BodyOf(Problem problem) => ProblemResponse.Of(problem.Reason, problem.Detail) with
+    {
+        Queue = problem.Queue,
+        Limit = problem.Limit,
+        Setting = problem.Setting,
+        Field = problem.Field,
+    };
 
     /// <summary>Adds the virtual host of the request, because the paths in the advice need its name.</summary>
     private static Problem InVirtualHost(HttpContext context, Problem problem) =>

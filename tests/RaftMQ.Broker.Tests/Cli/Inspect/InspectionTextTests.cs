@@ -110,6 +110,21 @@ public sealed class InspectionTextTests
         terminal.ToString().ShouldBe("\r\u001b[K50 % of 1,024 MiB read, 256 MiB/s\r\u001b[K");
     }
 
+    [Theory]
+    [InlineData(0, "20,000 messages published, 10,000 per second")]
+    [InlineData(400, "20,000 messages published (25 %), 10,000 per second")]
+    public void The_progress_of_a_publish_counts_messages(long totalBytes, string text)
+    {
+        var time = new FakeTimeProvider();
+        var terminal = new StringWriter();
+        using var line = new ProgressLine(terminal, time);
+
+        time.AdvanceTo(TimeSpan.FromSeconds(2));
+        line.ReportMessages(20_000, new RecoveryProgress(100, totalBytes));
+
+        terminal.ToString().ShouldBe($"\r\u001b[K{text}");
+    }
+
     private static LogEntry Entry(EntryKind kind, byte[] payload) =>
         new(new LogIndex(1), new Term(1), kind, new LogTime(0), payload);
 }

@@ -10,19 +10,19 @@ public sealed class DelayedMessageCommandTests : ServiceCommandTestBase
     {
         await FillAsync();
         string[][] rows = [.. (await OutputAsync("peek later --exchange")).TrimEnd().Split('\n').Select(row => row.Split('\t'))];
-        rows[0].ShouldBe(["id", "handle", "due", "routing-key", "body"]);
+        rows[0].ShouldBe(["handle", "id", "due", "routing-key", "body"]);
         rows[1..].Select(row => row[^1]).ShouldBe(["first", "second", "third"]);
         (await Api.Get("/api/exchanges/%2F/later")).Json.GetProperty("messages_delayed").GetInt32().ShouldBe(3);
         (await RunAsync("peek later --state delayed")).Output.ShouldNotContain("first");
 
-        (await OutputAsync($"message get later {rows[1][1]} --exchange")).ShouldBe("first");
-        (await OutputAsync($"message delete later {rows[1][1]} --exchange")).ShouldBe("deleted\n");
-        (await OutputAsync($"message send later {rows[3][1]}")).ShouldBe("due now\n");
+        (await OutputAsync($"message get later {rows[1][0]} --exchange")).ShouldBe("first");
+        (await OutputAsync($"message delete later {rows[1][0]} --exchange")).ShouldBe("deleted\n");
+        (await OutputAsync($"message send later {rows[3][0]}")).ShouldBe("due now\n");
 
         JsonElement received = (await Api.Post("/v1/queues/later/receive", """{"maxMessages":9,"waitMs":30000}""")).Json;
         received.GetProperty("messages").EnumerateArray().Select(each => $"{each.GetProperty("body")}").ShouldBe(["third"]);
         (await OutputAsync("exchange show later")).ShouldContain("delayed\ttrue\nmessages\t1\n");
-        (await RunAsync($"message send later {rows[3][1]}")).Error.ShouldContain("look at the exchange again");
+        (await RunAsync($"message send later {rows[3][0]}")).Error.ShouldContain("look at the exchange again");
     }
 
     [Fact]

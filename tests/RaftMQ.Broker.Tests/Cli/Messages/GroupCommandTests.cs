@@ -10,7 +10,7 @@ public sealed class GroupCommandTests : ServiceCommandTestBase
         string id = (await OutputAsync("publish jobs one --group anna")).Split()[1];
         await OutputAsync("publish jobs two --group anna");
 
-        (await OutputAsync("queue list")).ShouldEndWith("\tblocked\njobs\tclassic\t1\t0\t0\t0\t0\t1\n");
+        (await OutputAsync("queue list")).ShouldMatch("\tblocked\t.*\njobs\tclassic\t1\t0\t0\t0\t0\t1\t.*\tfull\n$");
         (await OutputAsync("peek jobs --state blocked")).ShouldEndWith("\tanna\ttwo\n");
         (await OutputAsync("peek jobs --state blocking")).ShouldEndWith("\tanna\tready\tone\n");
         string findings = await OutputAsync("queue explain jobs");

@@ -15,7 +15,7 @@ public sealed class MessageCommandTests : ServiceCommandTestBase
 
         await OutputAsync("queue pause jobs");
         (await OutputAsync("queue explain jobs")).ShouldStartWith("deliveries are paused, with 3 messages waiting\nto deliver");
-        (await OutputAsync("peek jobs")).ShouldContain("\t1.0.1\t");
+        (await OutputAsync("peek jobs")).ShouldContain("\n1.0.1\t");
         await OutputAsync("message move jobs 1.0.1 later");
         (await RunAsync("message redrive jobs 1.0.2")).Error.ShouldContain("not parked");
         await OutputAsync("message delete jobs 1.0.2");
@@ -23,5 +23,30 @@ public sealed class MessageCommandTests : ServiceCommandTestBase
 
         (await Api.Post("/v1/queues/jobs/receive")).Body.ShouldContain("three");
         (await OutputAsync("message get later 2.0.1 --json")).ShouldContain("\"body\":\"one\"");
+    }
+
+    [Theory]
+    [InlineData("classic")]
+    [InlineData("stream")]
+    public async Task The_first_column_of_a_peek_names_the_message(string type)
+    {
+        await OutputAsync($"queue create jobs --type {type}");
+        await OutputAsync("publish jobs one");
+
+        string first = (await OutputAsync("peek jobs")).Split('\n')[1].Split('\t')[0];
+
+        (await OutputAsync($"message get jobs {first}")).ShouldBe("one");
+    }
+
+    [Theory]
+    [InlineData("unacked")]
+    [InlineData("held")]
+    public async Task Unacked_messages_are_shown_by_both_names_of_their_state(string state)
+    {
+        await OutputAsync("queue create jobs");
+        await OutputAsync("publish jobs one");
+        await Api.Post("/v1/queues/jobs/receive");
+
+        (await OutputAsync($"peek jobs --state {state}")).ShouldEndWith("\tone\n");
     }
 }

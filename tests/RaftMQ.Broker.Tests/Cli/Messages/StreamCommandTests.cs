@@ -14,6 +14,7 @@ public sealed class StreamCommandTests : ServiceCommandTestBase
     [InlineData("", 0, 1_002)]
     [InlineData(" --from last", 1_001, 1)]
     [InlineData(" --from next", 0, 0)]
+    [InlineData(" --from 1d12h --max 2", 0, 2)]
     [InlineData(" --from 7 --max 2", 7, 2)]
     [InlineData(" --from 2999-01-01", 0, 0)]
     public async Task A_stream_is_read_from_a_place(string options, int first, int count)
@@ -64,7 +65,8 @@ public sealed class StreamCommandTests : ServiceCommandTestBase
         await Api.Put("/v1/queues/log/offsets/audit", """{"offset":1}""");
         await OutputAsync("queue set log --max-messages 2");
 
-        (await OutputAsync("queue list")).ShouldEndWith("first-offset\tnext-offset\nlog\tstream\t2\t0\t0\t0\t0\t0\t3\t5\n");
+        (await OutputAsync("queue list"))
+            .ShouldMatch("first-offset\tnext-offset\t.*\nlog\tstream\t2\t0\t0\t0\t0\t0\t3\t5\t.*\tstream\n$");
         (await OutputAsync("queue show log"))
             .ShouldEndWith("first-offset\t3\nnext-offset\t5\noverrides\tmax-messages\nreader audit\toffset 1, lag 4\n");
         (await OutputAsync("queue explain log")).ShouldEndWith(

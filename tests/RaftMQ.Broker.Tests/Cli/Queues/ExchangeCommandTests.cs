@@ -46,7 +46,7 @@ public sealed class ExchangeCommandTests
     {
         using FakeApi api = new FakeApi().On($"GET {Bindings}", All).On($"DELETE {removed}", "{}");
 
-        (int code, _, string error) = await api.RunAsync(["bind", "orders", "jobs", "--remove", .. options]);
+        (int code, _, string error) = await api.RunAsync(["unbind", "orders", "jobs", .. options]);
 
         api.Requests.Skip(1).ShouldBe(removed is null ? [] : [$"DELETE {removed}"]);
         (code, error).ShouldBe(removed is null

@@ -25,6 +25,19 @@ public sealed class QueueCommandTests
             + """{"maxFailures":5,"singleActiveConsumer":true,"maxMessages":null,"deadLetterQueue":"failed"}""");
     }
 
+    [Theory]
+    [InlineData("--time-to-live 7d --max-bytes 2GiB", """{"timeToLiveMs":604800000,"maxBytes":2147483648}""")]
+    [InlineData("--retry-delay-ms 250 --time-to-live-ms 1h30m", """{"retryDelayMs":250,"timeToLiveMs":5400000}""")]
+    [InlineData("--max-failures unlimited --max-messages unlimited", """{"maxFailures":0,"maxMessages":null}""")]
+    public async Task Settings_take_units_and_the_word_unlimited(string options, string request)
+    {
+        using FakeApi api = new FakeApi().On("PATCH /v1/queues/jobs", """{"queue":"jobs"}""");
+
+        (await api.RunAsync(["queue", "set", "jobs", .. options.Split(' ')])).ShouldBe((0, "changed\n", ""));
+
+        api.Requests.ShouldBe([$"PATCH /v1/queues/jobs {request}"]);
+    }
+
     [Fact]
     public void Every_setting_of_a_queue_has_an_option() =>
         SettingValues.Names.Except(RequestFields.QueueSettings().Select(field => field.Name)).ShouldBeEmpty();
@@ -42,19 +55,23 @@ public sealed class QueueCommandTests
     }
 
     [Fact]
-    public async Task The_list_has_all_pages()
+    public async Task The_list_has_all_pages_with_states_and_rates()
     {
+        const string Just = """{"queue":"just","ready":0,"diagnosis":{"state":"growing","oldestAgeMs":90400,"""
+            + "\"rates\":"
+            + """{"published":120.4,"delivered":1,"accepted":0.52}}}""";
         using FakeApi api = new FakeApi()
-            .On("GET /v1/queues?limit=1000&search=j", $$"""{"queues":[{{Jobs}}],"next":"jobs"}""")
-            .On("GET /v1/queues?limit=1000&search=j&after=jobs", """{"queues":[{"queue":"just","ready":0}],"next":null}""");
+            .On("GET /v1/queues?limit=1000&diagnose=true&search=j", $$"""{"queues":[{{Jobs}}],"next":"jobs"}""")
+            .On("GET /v1/queues?limit=1000&diagnose=true&search=j&after=jobs", $$"""{"queues":[{{Just}}],"next":null}""");
 
         (int code, string output, string error) = await api.RunAsync("queue", "list", "--search", "j");
 
         (code, error).ShouldBe((0, ""));
-        output.ShouldBe("queue\ttype\tready\theld\tdelayed\tparked\tconsumers\n"
-            + "jobs\tquorum\t3\t1\t0\t2\t0\njust\tnone\t0\tnone\tnone\tnone\tnone\n");
-        (await api.RunAsync("queue", "list", "--search", "j", "--json")).Output
-            .ShouldBe($$"""{"queues":[{{Jobs}},{"queue":"just","ready":0}]}""" + "\n");
+        output.ShouldBe("queue\ttype\tready\tunacked\tdelayed\tparked\tconsumers\tpublished/s\tacked/s\toldest\tstate\n"
+            + "jobs\tquorum\t3\t1\t0\t2\t0\tnone\tnone\tnone\tnone\n"
+            + "just\tnone\t0\tnone\tnone\tnone\tnone\t120\t0.5\t1m30s\tgrowing\n");
+        (await api.RunAsync("queue", "ls", "--search", "j", "--json")).Output
+            .ShouldBe($$"""{"queues":[{{Jobs}},{{Just}}]}""" + "\n");
     }
 
     [Fact]
@@ -63,7 +80,7 @@ public sealed class QueueCommandTests
         using FakeApi api = new FakeApi().On("GET /v1/queues/jobs", Jobs);
 
         (await api.RunAsync("queue", "show", "jobs")).Output
-            .ShouldEndWith("policy\tnone\nmax-failures\t5\nmax-messages\tnone\noverrides\tnone\n");
+            .ShouldEndWith("policy\tnone\nmax-failures\t5\nmax-messages\tunlimited\noverrides\tnone\n");
         (await api.RunAsync("queue", "show", "jobs", "--json")).Output.ShouldBe(Jobs + "\n");
     }
 

@@ -12,6 +12,24 @@ public sealed class TopologyCommandTests : ServiceCommandTestBase
     }
 
     [Fact]
+    public async Task Settings_are_shown_with_units_and_each_shown_value_can_be_set()
+    {
+        await OutputAsync("queue create jobs --time-to-live 36h --max-bytes 1536KiB --max-failures 0");
+        await OutputAsync("queue create copy");
+
+        string shown = await OutputAsync("queue show jobs");
+        string settings = shown[shown.IndexOf("max-failures", StringComparison.Ordinal)..];
+        settings = settings[..settings.IndexOf("dead-letter-queue", StringComparison.Ordinal)];
+
+        shown.ShouldContain("\nunacked\t0\n");
+        settings.ShouldStartWith("max-failures\tunlimited\nretry-delay\t1s\n");
+        settings.ShouldContain("\ntime-to-live\t1d12h\n");
+        settings.ShouldContain("\nmax-bytes\t1536KiB\n");
+        await OutputAsync($"queue set copy --{settings.TrimEnd().Replace('\t', ' ').Replace("\n", " --")}");
+        (await OutputAsync("queue show copy")).ShouldContain(settings);
+    }
+
+    [Fact]
     public async Task An_override_is_set_shown_capped_and_removed()
     {
         await OutputAsync("queue create jobs --type quorum --max-failures 3");

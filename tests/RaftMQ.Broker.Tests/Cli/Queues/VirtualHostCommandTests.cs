@@ -41,7 +41,7 @@ public sealed class VirtualHostCommandTests
 
         (await RunAsync("--set", "maxConnections=7")).Item2.ShouldContain("maxConnections\t0\t7\t");
         (await RunAsync()).Item2.ShouldContain("maxConnections\t0\t7\t");
-        (await RunAsync("--set", "maxConnections=none")).Item2.ShouldContain("maxConnections\t0\tnone\t");
+        (await RunAsync("--set", "maxConnections=none")).Item2.ShouldContain("maxConnections\t0\tunlimited\t");
         (await RunAsync("--set", "maxConections=1")).Item3.ShouldContain("maxConnections");
     }
 
@@ -49,7 +49,7 @@ public sealed class VirtualHostCommandTests
     public async Task Every_request_of_a_command_uses_the_given_virtual_host()
     {
         using FakeApi api = new FakeApi()
-            .On("GET /v1/queues?limit=1000&vhost=a%2Fb", """{"queues":[],"next":null}""")
+            .On("GET /v1/queues?limit=1000&diagnose=true&vhost=a%2Fb", """{"queues":[],"next":null}""")
             .On(
                 "PUT /v1/queues/jobs?vhost=a%2Fb",
                 """{"title":"The queue exists with other settings","status":409"""

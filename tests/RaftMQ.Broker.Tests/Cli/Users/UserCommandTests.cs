@@ -60,7 +60,7 @@ public sealed class UserCommandTests
     [InlineData("user set shop --all --password-stdin", 2, "one line of 8 to 256 characters")]
     [InlineData("user set shop --new-password --no-password", 2, "exclude each other")]
     [InlineData("user set shop --revoke --all", 2, "--revoke removes all patterns")]
-    [InlineData("token create shop --expires 90", 2, "--expires is a number with s, m, h or d")]
+    [InlineData("token create shop --expires 90", 2, "--expires is a duration from")]
     [InlineData("token create shop --expires 3651d", 2, "from 1s to 3650d")]
     [InlineData("token revoke rmq_secret", 2, "not the token itself")]
     public async Task A_wrong_command_changes_nothing(string command, int expected, string words)

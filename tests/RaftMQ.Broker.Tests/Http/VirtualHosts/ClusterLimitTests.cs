@@ -73,6 +73,6 @@ public sealed class ClusterLimitTests
         ClusterText
             .Limits(limits)
             .ShouldStartWith(
-                $"maxQueues               2{Environment.NewLine}maxMessageBytes         1048576{Environment.NewLine}");
+                $"maxQueues               2{Environment.NewLine}maxMessageBytes         1MiB{Environment.NewLine}");
     }
 }

@@ -1,0 +1,99 @@
+namespace RaftMQ.Cli.Terminal;
+
+/// <summary>
+/// The text of <c>--help</c>. The parser library would start all descriptions behind the longest option, and has no public way to
+/// change that. Here a long option has its description in the next line.
+/// </summary>
+internal sealed class HelpText
+{
+    private const int MinColumns = 60;
+    private const int MaxColumns = 110;
+    private const int MaxLabelColumns = 28;
+    private const string Gap = "  ";
+
+    private readonly StringBuilder _text = new();
+    private readonly int _columns;
+
+    private HelpText(int columns) => _columns = columns;
+
+    /// <param name="width">The columns of the terminal; 0 if unknown.</param>
+    public static string Of(Command command, int width)
+    {
+        var help = new HelpText(width == 0 ? MaxColumns : Math.Clamp(width - 1, MinColumns, MaxColumns));
+        Option[] options = [.. command.Options.Where(option => !option.Hidden && option.Name != "--help")];
+        help.Paragraphs("Description", [command.Description!]);
+        help.Paragraphs("Usage", [UsageOf(command)]);
+        help.List("Arguments", command.Arguments.Select(each => ($"<{each.Name}>", DescriptionOf(each))));
+        help.List(
+            "Options", options.Select(each => (LabelOf(each), DescriptionOf(each))).Append(("-h, --help", "Show this help.")));
+        help.List("Commands", command.Subcommands.Where(each => !each.Hidden)
+            .Select(each => (string.Join(", ", each.Aliases.Prepend(each.Name)), each.Description!)));
+        help.Paragraphs("Values", [.. new[] { Quantity.Duration, Quantity.Size }
+            .Where(quantity => options.Any(option => option.HelpName?.Split('|')[0] == quantity.Placeholder))
+            .Select(quantity => $"{quantity.Placeholder} is {quantity.Rule}.")]);
+        if (command is CommandWithExample { Example: var example })
+        {
+            help._text.AppendLine("Example:").Append(Gap).AppendLine(example.ReplaceLineEndings(Environment.NewLine + Gap));
+        }
+
+        return help._text.ToString().TrimEnd() + Environment.NewLine;
+    }
+
+    /// <summary>What stands for the value of an option: a placeholder in capitals, or the choices; null for a flag.</summary>
+    public static string? ValueOf(Option option) =>
+        option.Arity.MinimumNumberOfValues == 0 ? null : option.HelpName ?? option.Name.TrimStart('-').ToUpperInvariant();
+
+    private static string UsageOf(Command command) => string.Join(' ', [
+        CommandLine.NameOf(command),
+        .. command.Arguments.Select(argument =>
+        {
+            string name = $"<{argument.Name}>{(argument.Arity.MaximumNumberOfValues > 1 ? "..." : "")}";
+            return argument.Arity.MinimumNumberOfValues == 0 || argument.HasDefaultValue ? $"[{name}]" : name;
+        }),
+        command.Subcommands.Count > 0 ? "[command] [options]" : "[options]",
+    ]);
+
+    private static string LabelOf(Option option) => ValueOf(option) is { } value ? $"{option.Name} <{value}>" : option.Name;
+
+    private static string DescriptionOf(Argument argument) =>
+        WithDefault(argument, argument.HasDefaultValue ? argument.GetDefaultValue() : null);
+
+    private static string DescriptionOf(Option option) => option.Required ? $"{option.Description} [required]"
+        : WithDefault(option, option.HasDefaultValue ? option.GetDefaultValue() : null);
+
+    /// <summary>A default that is not a text has a unit or a rule, so the description names that default itself.</summary>
+    private static string WithDefault(Symbol symbol, object? usual) =>
+        usual is string text ? $"{symbol.Description} [default: {text}]" : $"{symbol.Description}";
+
+    private void Paragraphs(string title, string[] paragraphs) => List(title, paragraphs.Select(paragraph => ("", paragraph)));
+
+    private void List(string title, IEnumerable<(string Label, string Description)> items)
+    {
+        (string Label, string Description)[] rows = [.. items];
+        if (rows is [])
+        {
+            return;
+        }
+
+        int labels = rows.Select(row => row.Label.Length).Where(length => length <= MaxLabelColumns).DefaultIfEmpty().Max();
+        int indent = Gap.Length + (labels == 0 ? 0 : labels + Gap.Length);
+        _text.Append(title).AppendLine(":");
+        foreach ((string label, string description) in rows)
+        {
+            string start = Gap + label;
+            if (label.Length > labels)
+            {
+                _text.AppendLine(start);
+                start = "";
+            }
+
+            foreach (string line in Screen.Wrap(description, _columns - indent))
+            {
+                _text.Append(start.PadRight(indent)).AppendLine(line);
+                start = "";
+            }
+        }
+
+        _text.AppendLine();
+    }
+}
