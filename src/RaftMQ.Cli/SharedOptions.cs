@@ -51,10 +51,10 @@ internal static class SharedOptions
             CustomParser = result =>
             {
                 string text = result.Tokens[0].Value;
-                long? ms = Quantity.Duration.Parse(text, needsUnit ? null : unitMs);
-                if (ms % unitMs == 0 && ms / unitMs >= range.Min && ms / unitMs <= range.Max)
+                if (Quantity.Duration.Parse(text, needsUnit ? null : unitMs) is { } ms
+                    && ms % unitMs == 0 && ms / unitMs >= range.Min && ms / unitMs <= range.Max)
                 {
-                    return (int)(ms.Value / unitMs);
+                    return (int)(ms / unitMs);
                 }
 
                 result.AddError($"{name} is a duration from {TextOf(range.Min)} to {TextOf(range.Max)} in steps of {TextOf(1)}, "

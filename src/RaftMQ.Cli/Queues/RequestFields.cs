@@ -18,7 +18,7 @@ internal static class RequestFields
     public static Field[] QueueSettings(bool showsDefaults = false) =>
     [
         .. SettingTable.Rows.Where(row => row.Setting != QueueSetting.DeadLetters)
-            .Select(row => FieldOf(row, showsDefaults ? $"{row.Help} [default: {SettingText.DefaultOf(row)}]" : row.Help)),
+            .Select(row => FieldOf(row, showsDefaults ? $"{row.Help} [default: {ShownSetting.DefaultOf(row)}]" : row.Help)),
         Field.Text(
             "deadLetterQueue", "The queue for messages that have failed too often, were rejected or have expired. "
             + "The three dead-letter options are one setting: those that you omit are cleared."
@@ -76,7 +76,7 @@ internal static class RequestFields
         { IsFlag: true } when SettingTable.Presets.Names(row.Setting) =>
             Field.Flag(row.Name, $"{help} To turn it off: {Field.OptionNameOf(row.Name)} false"),
         { IsFlag: true } => Field.Flag(row.Name, help),
-        { Words.IsEmpty: true } => Field.Number(row.Name, help, row.Range.MayBeNull, SettingText.IsLimit(row)),
+        { Words.IsEmpty: true } => Field.Number(row.Name, help, row.Range.MayBeNull, ShownSetting.IsLimit(row)),
         _ => Field.Text(row.Name, help, string.Join('|', row.Words)),
     };
 }
