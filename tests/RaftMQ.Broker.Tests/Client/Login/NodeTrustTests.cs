@@ -6,7 +6,7 @@ using System.Security.Authentication;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
-using RaftMQ.Cli;
+using RaftMQ.Cli.Contexts;
 using RaftMQ.Client.Login;
 using RaftMQ.Contracts;
 
@@ -109,7 +109,8 @@ public sealed class NodeTrustTests : IDisposable
     private ClientCredentials LoginWithFolder()
     {
         var command = new Command("any");
-        return new LoginOptions(command).Read(command.Parse(["--certificate", _folder]));
+        Connection.AddOptionsTo(command);
+        return Connection.Read(command.Parse(["--url", "https://127.0.0.1", "--certificate", _folder])).Credentials;
     }
 
     private static CertificateRequest RequestOf(string name, ECDsa key) => new($"CN={name}", key, HashAlgorithmName.SHA256);
