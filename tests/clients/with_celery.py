@@ -1,4 +1,5 @@
 """Runs tasks with Celery while the leader is killed: retries, a later start, a chord, and groups."""
+import json
 import os
 import subprocess
 import sys
@@ -72,6 +73,15 @@ def check_countdowns_above_the_prefetch():
     assert double.delay(21).get(timeout=20) == 42
 
 
+def check_no_warning():
+    """The worker sends events that nobody reads, and late replies to its control commands. That must not look like a loss."""
+    urls = [url + "/v1/overview" for url in os.environ["RAFTMQ_URLS"].split()]
+    replies = (subprocess.run(["curl", "--silent", "--fail", url], capture_output=True) for url in urls)
+    overview = json.loads(next(reply.stdout for reply in replies if reply.returncode == 0))
+    warnings = [problem["text"] for problem in overview["problems"] if "celery" in problem["text"]]
+    assert not warnings, warnings
+
+
 def main():
     check_groups()
     before = [double.delay(number) for number in range(50)]
@@ -85,12 +95,13 @@ def main():
     assert time.monotonic() - begun >= 1, "the task began too early"
     assert chord(double.s(number) for number in range(10))(total.s()).get(timeout=20) == 90
     check_countdowns_above_the_prefetch()
+    check_no_warning()
     print("celery: all tasks are done")
 
 
 if __name__ == "__main__":
     folder = os.path.dirname(os.path.abspath(__file__))
-    command = [sys.executable, "-m", "celery", "-A", "with_celery", "worker", "-P", "threads", "-c", "4", "-l", "ERROR"]
+    command = [sys.executable, "-m", "celery", "-A", "with_celery", "worker", "-P", "threads", "-c", "4", "-E", "-l", "ERROR"]
     log = tempfile.TemporaryFile("w+")
     worker = subprocess.Popen(command, cwd=folder, stdout=log, stderr=log)
     try:

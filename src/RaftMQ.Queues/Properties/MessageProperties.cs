@@ -128,7 +128,8 @@ public sealed record MessageProperties
     /// <param name="encoded">Encoded properties. Damaged properties may have no headers.</param>
     public static Field? FindHeader(ReadOnlyMemory<byte> encoded, ReadOnlySpan<byte> name)
     {
-        foreach (Field header in FindHeaders(encoded, out _) ?? default)
+        var reader = new FieldReader(encoded);
+        foreach (Field header in new FieldTable(ReadUpToHeaders(ref reader, out _)))
         {
             if (header.Name.Span.SequenceEqual(name))
             {
@@ -139,13 +140,26 @@ public sealed record MessageProperties
         return null;
     }
 
+    /// <summary>Whether the <see cref="DeliveryMode"/> of encoded properties is 1. Allocates nothing.</summary>
+    internal static bool IsTransient(ReadOnlyMemory<byte> encoded)
+    {
+        var reader = new FieldReader(encoded);
+        ReadUpToHeaders(ref reader, out int flags);
+        return (flags & (1 << DeliveryModeBit)) != 0 && reader.TryTake(1, out ReadOnlyMemory<byte> mode) && mode.Span[0] == 1;
+    }
+
     /// <summary>
     /// Returns encoded properties without the headers of the W3C trace context; null if the properties have no such context. All
     /// other bytes are copied, so damaged properties cause no exception.
     /// </summary>
     internal static byte[]? WithoutTrace(ReadOnlyMemory<byte> encoded)
     {
-        if (FindHeaders(encoded, out int end) is not { } headers
+        var reader = new FieldReader(encoded);
+        var headers = new FieldTable(ReadUpToHeaders(ref reader, out int flags));
+        int start = encoded.Length - reader.Rest.Length - headers.Encoded.Length - sizeof(uint);
+
+        // An empty table is removed, too: it is what remains of a table that has only the context.
+        if ((flags & (1 << HeadersBit)) == 0 || start < sizeof(ushort)
             || (!headers.IsEmpty && FindHeader(encoded, "traceparent"u8) is null))
         {
             return null;
@@ -155,15 +169,15 @@ public sealed record MessageProperties
         kept.RemoveAll(
             header => header.Name.Span.SequenceEqual("traceparent"u8) || header.Name.Span.SequenceEqual("tracestate"u8));
         var table = new FieldWriter();
-        int flags = BinaryPrimitives.ReadUInt16BigEndian(encoded.Span) & ~(1 << HeadersBit);
+        flags &= ~(1 << HeadersBit);
         if (kept.Count > 0)
         {
             flags |= 1 << HeadersBit;
             table.LongText(FieldTable.Join(kept).Encoded.Span);
         }
 
-        ReadOnlySpan<byte> before = encoded.Span[sizeof(ushort)..(end - headers.Encoded.Length - sizeof(uint))];
-        return flags == 0 ? [] : [(byte)(flags >> 8), (byte)flags, .. before, .. table.Written, .. encoded.Span[end..]];
+        ReadOnlySpan<byte> before = encoded.Span[sizeof(ushort)..start];
+        return flags == 0 ? [] : [(byte)(flags >> 8), (byte)flags, .. before, .. table.Written, .. reader.Rest.Span];
     }
 
     /// <summary>
@@ -219,19 +233,13 @@ public sealed record MessageProperties
         }
     }
 
-    /// <param name="end">Where the table of the headers ends in the encoded properties.</param>
-    private static FieldTable? FindHeaders(ReadOnlyMemory<byte> encoded, out int end)
+    /// <summary>Reads the presence bits and the first three properties, and returns the headers, if any.</summary>
+    private static ReadOnlyMemory<byte> ReadUpToHeaders(ref FieldReader reader, out int flags)
     {
-        var reader = new FieldReader(encoded);
-        int flags = reader.TryTake(sizeof(ushort), out ReadOnlyMemory<byte> start)
+        flags = reader.TryTake(sizeof(ushort), out ReadOnlyMemory<byte> start)
             ? BinaryPrimitives.ReadUInt16BigEndian(start.Span) : 0;
-        ReadOnlyMemory<byte> headers = default;
-        bool isFound = (!Has(ContentTypeBit) || reader.TryReadShortText(out _))
-            && (!Has(ContentEncodingBit) || reader.TryReadShortText(out _))
-            && Has(HeadersBit) && reader.TryReadLongText(out headers);
-        end = encoded.Length - reader.Rest.Length;
-        return isFound ? new FieldTable(headers) : null;
-
-        bool Has(int bit) => (flags & (1 << bit)) != 0;
+        return ((flags & (1 << ContentTypeBit)) == 0 || reader.TryReadShortText(out _))
+            && ((flags & (1 << ContentEncodingBit)) == 0 || reader.TryReadShortText(out _))
+            && (flags & (1 << HeadersBit)) != 0 && reader.TryReadLongText(out ReadOnlyMemory<byte> headers) ? headers : default;
     }
 }

@@ -1,12 +1,14 @@
-import { bind, deleteExchange } from '../actions/exchanges.js';
+import { DEFAULT_EXCHANGE, bind, deleteExchange } from '../actions/exchanges.js';
 import { headersField, publishToExchange } from '../actions/messages.js';
 import { ActionButton } from '../components/action.js';
 import { Bindings } from '../components/bindings.js';
+import { Findings } from '../components/diagnosis.js';
+import { RecentDrops } from '../components/drops.js';
 import { Fields, initialInputs, valuesIn, valuesOf } from '../components/fields.js';
 import { Card, ExchangeLink, Facts, Failure, Heading, Loaded, QueueLink } from '../components/parts.js';
 import { Pager, useListParameters } from '../components/table.js';
 import { attempt, inHost } from '../lib/api.js';
-import { count } from '../lib/format.js';
+import { count, number, rate } from '../lib/format.js';
 import { html, useState } from '../lib/preact.js';
 import { useResource } from '../lib/resource.js';
 import { link, route } from '../lib/route.js';
@@ -14,7 +16,7 @@ import { DelayedMessages } from './queue-messages.js';
 
 const ROUTE_FIELDS = /** @type {const} */ ([
     { id: 'routingKey', label: 'Routing key', isWide: true },
-    { ...headersField, hint: `${headersField.hint} 7 is a number, and "7" is a text.` },
+    { ...headersField, hint: `${headersField.hint} Write 7 for a number and "7" for a string.` },
 ]);
 
 const PROPERTY_FIELDS = /** @type {const} */ ([
@@ -29,13 +31,18 @@ export function ExchangePage() {
     return html`
         <a class="back" href=${link('exchanges')}>All exchanges</a>
         <${Heading} title=${name}>
-            ${resource.data?.internal === false && html`
+            ${resource.data?.internal === false && name !== DEFAULT_EXCHANGE && html`
                 <${ActionButton} kind="primary" action=${() => publishToExchange(name)}>Publish<//>`}
             ${resource.data && !name.startsWith('amq.') && html`
                 <${ActionButton} kind="risky" action=${() => deleteExchange(name)}>Delete<//>`}
         <//>
+        ${resource.data && html`
+            <${Findings} kind="exchange" name=${name} findings=${resource.data.findings} muted=${resource.data.muted} />`}
+        <${RecentDrops} exchange=${name} />
+        ${resource.data && html`<${Routing} ...${resource.data} />`}
         <${Loaded} resource=${resource}>
-            ${({ type, hashHeader, hashProperty, alternateExchange, internal, autoDelete, delayed, messages }) => html`
+            ${({ type, hashHeader, hashProperty, alternateExchange, internal, autoDelete, delayed, messages }) =>
+                name !== DEFAULT_EXCHANGE && html`
                 <div class="pair">
                     <${RouteTest} name=${name} hashProperty=${hashProperty} />
                     <${Card} title="Settings">
@@ -43,15 +50,31 @@ export function ExchangePage() {
                             ['Type', type],
                             ['Hashed header', hashHeader],
                             ['Hashed property', hashProperty],
-                            ['Alternate', alternateExchange ? html`<${ExchangeLink} name=${alternateExchange} />` : 'none'],
-                            ['Only for other exchanges', internal ? 'yes' : 'no'],
-                            ['Delete with its last binding', autoDelete ? 'yes' : 'no'],
-                            ['Holds delayed messages', delayed ? 'yes' : 'no'],
+                            ['Alternate exchange',
+                                alternateExchange ? html`<${ExchangeLink} name=${alternateExchange} />` : 'none'],
+                            ['Internal', internal ? 'yes' : 'no'],
+                            ['Auto-delete', autoDelete ? 'yes' : 'no'],
+                            ['Delayed exchange', delayed ? 'yes' : 'no'],
                         ]} />
                     <//>
                 </div>
                 ${(delayed || messages > 0) && html`<${DelayedMessages} name=${name} total=${messages} />`}
                 <${ExchangeBindings} name=${name} />`}
+        <//>`;
+}
+
+/** @param {Api.ExchangeResponse} exchange */
+function Routing({ exchange, counts, rates }) {
+    const figure = (/** @type {keyof Api.ExchangeTraffic} */ id) => `${number(counts[id])} (${rate(rates?.[id])}/s)`;
+    const purpose = exchange === DEFAULT_EXCHANGE ? 'The routing key of a message is the name of its queue. ' : '';
+    return html`
+        <${Card} title="Where the messages went" hint="${purpose}The counts may begin again when this node restarts.">
+            <${Facts} facts=${[
+                ['Published', html`<strong>${figure('published')}</strong>`],
+                ['Routed to a queue', figure('routed')],
+                ['No route: dropped', figure('unroutable')],
+                ['No route: returned to the publisher', figure('returned')],
+            ]} />
         <//>`;
 }
 
@@ -65,7 +88,7 @@ function ExchangeBindings({ name }) {
         <${Card} title="Bindings" buttons=${html`<${ActionButton} action=${() => bind({ exchange: name })}>Add binding<//>`}>
             <${Loaded} resource=${resource}>
                 ${({ bindings }) => html`
-                    <${Bindings} bindings=${bindings.slice(offset, offset + limit)} hasTargets empty="Nothing is bound." />
+                    <${Bindings} bindings=${bindings.slice(offset, offset + limit)} hasTargets empty="No bindings yet." />
                     <${Pager} total=${bindings.length} />`}
             <//>
         <//>`;
@@ -86,7 +109,7 @@ function RouteTest({ name, hashProperty }) {
     const { error, data } = result.inputs === inputs ? result : {};
     const { queues, total } = data ?? {};
     return html`
-        <${Card} title="Where would this go?" hint="Nothing is published.">
+        <${Card} title="Where would this go?" hint="Tests a routing key and headers. No message is published.">
             <form class="inline" onSubmit=${find}>
                 <${Fields} fields=${[...ROUTE_FIELDS, ...hashed]} inputs=${inputs} onChange=${setInputs} />
                 <div><button>Find queues</button></div>
