@@ -82,6 +82,12 @@ internal sealed partial class Quantity
         return text.Length > 0 ? text.ToString() : value.ToString(CultureInfo.InvariantCulture);
     }
 
+    /// <summary>Writes a measured count or size. A size gets the largest binary unit that leaves at least two digits, rounded down.</summary>
+    public string RoundedTextOf(long value) =>
+        Array.Find(_units, unit => value / unit.Size >= 10 && unit.Size % 1_000 != 0) is { Size: > 0 } largest
+            ? string.Create(CultureInfo.InvariantCulture, $"{value / largest.Size}{largest.Name}")
+            : TextOf(value);
+
     /// <summary>Up to five numbers with their units. With 15 digits each, their sum fits into a decimal.</summary>
     [GeneratedRegex(@"^(?:([0-9]{1,15}(?:\.[0-9]{1,9})?) ?([A-Za-z]+)){1,5}\z")]
     private static partial Regex Parts();

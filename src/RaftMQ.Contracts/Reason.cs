@@ -70,7 +70,7 @@ public sealed record Reason(string Token, int Status, string Title, string Advic
 
     /// <summary>A client has received the message, and has not settled it.</summary>
     public static readonly Reason MessageHeld = Add(
-        "message-held", 409, "a consumer holds the message",
+        "message-held", 409, "the message is unacked at a consumer",
         "pause the queue, then wait until the message returns or close the consumer's connection");
 
     /// <summary>The queue has no ready message.</summary>

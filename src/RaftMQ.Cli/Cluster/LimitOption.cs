@@ -37,9 +37,9 @@ internal static class LimitOption
             {
                 Quantity quantity = Quantity.Of(limit.Name);
                 table.Add(
-                    limit.Name, quantity.TextOf(limit.Used),
+                    limit.Name, quantity.RoundedTextOf(limit.Used),
                     limit.Limit is { } max ? quantity.TextOf(max) : ShownSetting.Unlimited,
-                    limit.Share is { } share ? quantity.TextOf(share) : Field.None);
+                    limit.Share is { } share ? quantity.RoundedTextOf(share) : Field.None);
             }
 
             call.Print(reply, table, "");

@@ -66,7 +66,6 @@ internal static class PublishCommand
         try
         {
             using ProgressLine? progress = ProgressLine.OfTerminal();
-            long length = input.CanSeek ? input.Length : 0;
             var lines = new LineReader(input);
             while (await lines.NextAsync(stop.Token) is { Count: > 0 } bodies)
             {
@@ -78,7 +77,7 @@ internal static class PublishCommand
                 }
 
                 stored += bodies.Count;
-                progress?.ReportMessages(stored, new RecoveryProgress(lines.BytesRead, length));
+                progress?.ReportMessages(stored);
                 stop.Token.ThrowIfCancellationRequested();
             }
         }

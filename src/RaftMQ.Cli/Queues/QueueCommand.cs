@@ -136,8 +136,8 @@ internal static class QueueCommand
 
             ApiReply<ChangeQueueResponse> reply = await call.Api.ChangeQueueAsync(call.Get(queue), changes, call.Cancellation);
             call.Print(reply, reply.Value.Capped is not { } capped ? "changed" : "stored, but an operator policy keeps "
-                + string.Join(", ", capped.Keys.Select(
-                    name => $"{Field.TitleOf(name)} at {Rows.CellOf(reply.Json.GetProperty("capped"), name)}")));
+                + string.Join(
+                    ", ", capped.Select(each => $"{Field.TitleOf(each.Key)} at {ShownSetting.Of(each.Key, each.Value)}")));
         });
     }
 

@@ -11,6 +11,12 @@ internal static class ShownSetting
     /// <summary>Whether a setting is a limit. Then null means no limit, or 0 if the setting cannot be null.</summary>
     public static bool IsLimit(SettingRow row) => row.Merge is SettingMerge.Lower or SettingMerge.LowerAboveZero;
 
+    /// <summary>Writes a value of a response.</summary>
+    public static string Of(string field, JsonNode? value) =>
+        RowOf(field) is { } row && value?.GetValueKind() is null or JsonValueKind.Number
+            ? Of(row, (long?)value)
+            : value?.ToString() ?? Field.None;
+
     public static string Of(SettingRow row, long? value) => value switch
     {
         null => IsLimit(row) ? Unlimited : Field.None,
@@ -20,7 +26,7 @@ internal static class ShownSetting
         long number => Quantity.Of(row.Name).TextOf(number),
     };
 
-    /// <summary>The value in a queue that <c>queue create</c> makes, for example <c>unlimited; quorum: 30m</c>.</summary>
+    /// <summary>The value in a queue that <c>queue create</c> makes, for example <c>unlimited; quorum, stream: 30m</c>.</summary>
     public static string DefaultOf(SettingRow row) => string.Join(
         "; ",
         Enum.GetValues<QueueType>().Where(row.IsOf)

@@ -28,15 +28,12 @@ internal sealed class ProgressLine(TextWriter terminal, TimeProvider time) : IDi
             return $"{read:N0} MiB, {read / seconds:N0} MiB/s";
         }
 
-        return $"{PercentOf(progress):0} % of {progress.BytesTotal / BytesPerMebibyte:N0} MiB read, {read / seconds:N0} MiB/s";
+        double percent = progress.BytesRead * 100.0 / progress.BytesTotal;
+        return $"{percent:0} % of {progress.BytesTotal / BytesPerMebibyte:N0} MiB read, {read / seconds:N0} MiB/s";
     });
 
-    /// <param name="input">How much of the input has been read.</param>
-    public void ReportMessages(long published, RecoveryProgress input) => Show(seconds =>
-    {
-        string share = input.BytesTotal == 0 ? "" : $" ({(int)PercentOf(input)} %)";
-        return $"{Plural.Of(published, "message")} published{share}, {published / seconds:N0} per second";
-    });
+    public void ReportMessages(long published) =>
+        Show(seconds => $"{Plural.Of(published, "message")} published, {published / seconds:N0} per second");
 
     /// <summary>Removes the line.</summary>
     public void Dispose()
@@ -47,8 +44,6 @@ internal sealed class ProgressLine(TextWriter terminal, TimeProvider time) : IDi
             terminal.Flush();
         }
     }
-
-    private static double PercentOf(RecoveryProgress progress) => progress.BytesRead * 100.0 / progress.BytesTotal;
 
     /// <param name="text">Gets the seconds since the start.</param>
     private void Show(Func<double, FormattableString> text)

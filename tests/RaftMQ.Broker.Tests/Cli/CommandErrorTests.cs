@@ -48,12 +48,13 @@ public sealed class CommandErrorTests : ServiceCommandTestBase
     [InlineData("bind amq.direct evnts --to-exchange", "events")]
     [InlineData("queue list --vhost shpo", "shop")]
     [InlineData("vhost limits shpo", "shop")]
-    [InlineData("user limits gest", "guest")]
+    [InlineData("user limits ana", "anna")]
     public async Task A_mistyped_name_gets_a_suggestion_instead_of_the_advice_to_create_it(string line, string meant)
     {
         await Api.Put("/v1/queues/orders", "{}");
         await Api.Put("/v1/exchanges/events", """{"type":"topic"}""");
         await Api.Put("/v1/vhosts/shop");
+        await Api.Put("/v1/users/anna", "{}");
 
         (int code, _, string error) = await RunAsync(line);
 

@@ -39,6 +39,12 @@ public sealed class QuantityTests
     [InlineData("maxMessages", "5s")]
     public void A_wrong_or_too_large_value_is_refused(string field, string text) => Quantity.Of(field).Parse(text).ShouldBeNull();
 
+    [Theory]
+    [InlineData(0, "0")]
+    [InlineData(10_100, "10100B")]
+    [InlineData(989_560_464_963, "921GiB")]
+    public void A_measured_size_is_rounded_down(long bytes, string text) => Quantity.Size.RoundedTextOf(bytes).ShouldBe(text);
+
     [Fact]
     public void A_plain_number_does_not_overflow_with_its_unit() =>
         Quantity.Duration.Parse($"{long.MaxValue}", Quantity.DayMs).ShouldBeNull();

@@ -121,9 +121,12 @@ public sealed class InspectCommandTests : IDisposable
     {
         using IDisposable taken = new PhysicalFileSystem(_folder.Path).TryLock().ShouldNotBeNull();
 
-        (await NodeFolder.Inspect(_folder.Path, "--json")).ShouldBe(
+        (await NodeFolder.Inspect(_folder.Path)).ShouldBe(
             (3, "", $"raftmq: the data folder {_folder.Path} is in use by another process; stop that one, or inspect a copy of "
             + "the folder\n"));
+        (int code, string output, string error) = await NodeFolder.Inspect(_folder.Path, "--json");
+        (code, output).ShouldBe((3, ""));
+        error.ShouldContain("\"code\":\"data-refused\"");
     }
 
     [Fact]
@@ -230,7 +233,8 @@ public sealed class InspectCommandTests : IDisposable
             (int code, string output, string error) = await NodeFolder.Inspect([_folder.Path, .. options]);
 
             (code, output).ShouldBe((3, ""));
-            error.ShouldEndWith("has format 2, and this program supports format 1: use the newer program\n");
+            string end = options.Contains("--json") ? "\",\"exitCode\":3}\n" : "\n";
+            error.ShouldEndWith($"has format 2, and this program supports format 1: use the newer program{end}");
         }
     }
 

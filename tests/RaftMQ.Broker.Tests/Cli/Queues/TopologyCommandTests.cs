@@ -14,7 +14,7 @@ public sealed class TopologyCommandTests : ServiceCommandTestBase
     [Fact]
     public async Task Settings_are_shown_with_units_and_each_shown_value_can_be_set()
     {
-        await OutputAsync("queue create jobs --time-to-live 36h --max-bytes 1536KiB --max-failures 0");
+        await OutputAsync("queue create jobs --time-to-live 36h --max-bytes 1536KiB --max-failures 0 --isolate-poison false");
         await OutputAsync("queue create copy");
 
         string shown = await OutputAsync("queue show jobs");

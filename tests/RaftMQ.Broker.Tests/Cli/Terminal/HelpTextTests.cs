@@ -22,7 +22,7 @@ public sealed class HelpTextTests
     [InlineData("queue create", "--max-retry-delay", "10m")]
     [InlineData("queue create", "--overflow", "reject")]
     [InlineData("queue create", "--isolate-poison", "true")]
-    [InlineData("queue create", "--consumer-timeout", "unlimited; quorum: 30m")]
+    [InlineData("queue create", "--consumer-timeout", "unlimited; quorum, stream: 30m")]
     [InlineData("queue set", "--max-failures", "")]
     [InlineData("token create", "--expires", "90d")]
     [InlineData("peek", "--state", "ready")]

@@ -16,7 +16,7 @@ public sealed class DiagnosisCommandsTests : ServiceCommandTestBase
             losing (warning): {Sentence}
               to see them: raftmq drops --queue jobs; if this is intended: raftmq queue mute jobs losing
             3 published = 1 acked + 2 expired
-            these overrides apply (raftmq queue unset removes them): time-to-live-ms 5
+            these overrides apply (raftmq queue unset removes them): time-to-live 5ms
 
             """);
         (await OutputAsync("top")).ShouldContain($"WARNING: jobs: {Sentence}\n");
