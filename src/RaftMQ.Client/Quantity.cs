@@ -82,7 +82,7 @@ internal sealed partial class Quantity
         return text.Length > 0 ? text.ToString() : value.ToString(CultureInfo.InvariantCulture);
     }
 
-    /// <summary>Writes a measured count or size. A size gets the largest binary unit that leaves at least two digits, rounded down.</summary>
+    /// <summary>Writes a count, or a size in the largest binary unit that leaves two digits or more, rounded down.</summary>
     public string RoundedTextOf(long value) =>
         Array.Find(_units, unit => value / unit.Size >= 10 && unit.Size % 1_000 != 0) is { Size: > 0 } largest
             ? string.Create(CultureInfo.InvariantCulture, $"{value / largest.Size}{largest.Name}")
