@@ -125,7 +125,7 @@ internal static class RuleTable
         {
             Bit = 11,
             Advice = q =>
-                $"limit it before it fills the cluster: raftmq queue set {q.Argument} --max-bytes N, or --time-to-live-ms N",
+                $"limit it before it fills the cluster: raftmq queue set {q.Argument} --max-bytes 2GiB, or --time-to-live 7d",
         },
         new("reader-overtaken", Targets.Stream, (in q) => If(q.Missed.Messages > 0, Warning), Sentences.Overtaken)
         {

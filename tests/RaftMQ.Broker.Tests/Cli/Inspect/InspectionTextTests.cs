@@ -110,6 +110,19 @@ public sealed class InspectionTextTests
         terminal.ToString().ShouldBe("\r\u001b[K50 % of 1,024 MiB read, 256 MiB/s\r\u001b[K");
     }
 
+    [Fact]
+    public void The_progress_of_a_publish_counts_messages()
+    {
+        var time = new FakeTimeProvider();
+        var terminal = new StringWriter();
+        using var line = new ProgressLine(terminal, time);
+
+        time.AdvanceTo(TimeSpan.FromSeconds(2));
+        line.ReportMessages(20_000);
+
+        terminal.ToString().ShouldBe("\r\u001b[K20,000 messages published, 10,000 per second");
+    }
+
     private static LogEntry Entry(EntryKind kind, byte[] payload) =>
         new(new LogIndex(1), new Term(1), kind, new LogTime(0), payload);
 }
