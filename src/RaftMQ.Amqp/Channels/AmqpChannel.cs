@@ -221,7 +221,7 @@ internal sealed class AmqpChannel
         ReturnAll();
         Settlements.Send();
         await Settlements.Returned;
-        await Settlements.Lingered;
+        await Settlements.StopLingeringAsync();
     }
 
     /// <summary>

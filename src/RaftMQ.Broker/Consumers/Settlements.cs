@@ -45,8 +45,9 @@ public sealed class Settlements
     /// </summary>
     public Task Returned { get; private set; } = Task.CompletedTask;
 
-    /// <summary>Completes when the acknowledgements that may still linger are stored.</summary>
-    public Task Lingered => _lingering is { Count: > 0, Done: var done } ? done : Task.CompletedTask;
+    /// <summary>Sends the acknowledgements that may still linger. The task completes when they are stored.</summary>
+    public Task StopLingeringAsync() =>
+        _lingering is { Count: > 0, Done: var done } ? _session.FlushAsync(done) : Task.CompletedTask;
 
     /// <summary>
     /// Backpressure: waits while the node has no space for the client's earlier requests. Otherwise their retries would fill the

@@ -158,6 +158,17 @@ public class BrokerSession
         return _retries.SendAsync(request, cancelled, untilMs);
     }
 
+    /// <summary>Waits for submitted settlements, which then do not linger: any read sends them (docs/decisions/0050).</summary>
+    internal async Task FlushAsync(Task settling)
+    {
+        if (!settling.IsCompleted)
+        {
+            await Node.ReadLocalAsync(static _ => true, CancellationToken.None);
+        }
+
+        await settling;
+    }
+
     /// <summary>
     /// Executes an operation. <paramref name="name"/> appears in the text of a refusal. It is usually the queue's name, and may
     /// be empty.

@@ -72,6 +72,29 @@ public sealed class LingeringAckTests : IAsyncLifetime
         await A_consumer_gets_a_whole_backlog_without_any_other_request(prefetch: 100);
     }
 
+    [Theory]
+    [InlineData(true, true)]
+    [InlineData(true, false)]
+    [InlineData(false, true)]
+    [InlineData(false, false)]
+    public async Task A_close_does_not_wait_for_a_lingering_acknowledgement(bool consumes, bool isOfChannel)
+    {
+        await _channel.BasicPublishAsync("", "a", "m"u8.ToArray());
+        if (consumes)
+        {
+            await ConsumeAsync(prefetch: 100);
+            await TestCluster.EventuallyAsync(() => _acknowledged == 1);
+        }
+        else
+        {
+            await _channel.BasicAckAsync((await _channel.BasicGetAsync("a", autoAck: false))!.DeliveryTag, multiple: false);
+        }
+
+        await (isOfChannel ? _channel.CloseAsync() : _connection.CloseAsync()).WaitAsync(TimeSpan.FromSeconds(5));
+
+        await TestCluster.EventuallyAsync(() => _cluster.QueuesOf(1).Status.MessageCount == 0);
+    }
+
     private async Task ConsumeAsync(ushort prefetch)
     {
         var consumer = new AsyncEventingBasicConsumer(_channel);
