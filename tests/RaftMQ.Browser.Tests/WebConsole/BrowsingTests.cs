@@ -89,7 +89,7 @@ public sealed class BrowsingTests(Chromium chromium, SharedCluster shared)
 
         await Expect(tab.Dialog()).ToContainTextAsync("Deleted 45 of 49 messages");
         await Expect(tab.Dialog().Locator(".note"))
-            .ToContainTextAsync(["3 messages: Already gone", "1 message: A consumer"]);
+            .ToContainTextAsync(["3 messages: Already gone", "1 message: The message is unacked at a consumer"]);
         await tab.ShouldLookRightAsync("result-several");
         await Expect(tab.Bodies()).ToHaveTextAsync(Bodies(49, 11));
         await cluster.SendAsync("DELETE /v1/queues/selected");
@@ -121,6 +121,50 @@ public sealed class BrowsingTests(Chromium chromium, SharedCluster shared)
         await Expect(tab.Bodies()).ToHaveTextAsync(Bodies(0, 4));
         await cluster.SendAsync("DELETE /v1/queues/several");
         await cluster.SendAsync("DELETE /v1/queues/several.target");
+    }
+
+    [BrowserFact]
+    public async Task The_target_of_a_move_is_prefilled_only_if_all_dead_letters_have_one_origin()
+    {
+        ConsoleCluster cluster = await shared.GetAsync();
+        await cluster.SendAsync("PUT /v1/queues/mixed");
+        foreach (string origin in (string[])["mixed.a", "mixed.a", "mixed.b"])
+        {
+            await cluster.SendAsync($"PUT /v1/queues/{origin}", new { deadLetterQueue = "mixed" });
+            await cluster.PublishAsync(origin, "dead");
+            await cluster.SettleNextAsync(origin, "reject");
+            await cluster.SendAsync($"DELETE /v1/queues/{origin}");
+        }
+
+        await using Tab tab = await chromium.OpenConsoleAsync(cluster.Url(1), "queues/mixed");
+        await Expect(tab.Bodies()).ToHaveCountAsync(3);
+        await tab.Field("Select all on this page").CheckAsync();
+        await tab.BeginAsync("Move selected");
+        await Expect(tab.Field("Target queue")).ToHaveValueAsync("");
+
+        await tab.Button("Cancel").ClickAsync();
+        await tab.Page.Locator(".line input").Last.UncheckAsync();
+        await tab.BeginAsync("Move selected");
+        await Expect(tab.Field("Target queue")).ToHaveValueAsync("mixed.a");
+        await cluster.SendAsync("DELETE /v1/queues/mixed");
+    }
+
+    [BrowserFact]
+    public async Task Selected_messages_are_deleted_in_their_virtual_host_although_another_one_is_shown_meanwhile()
+    {
+        (ConsoleCluster cluster, Tab tab) = await OpenAsync("switched", settings: null, messages: 3);
+        await using Tab closed = tab;
+        await tab.Page.RouteAsync("**/switched/messages/*.0.1", async route =>
+        {
+            await tab.GoAsync("queues?vhost=another");
+            await route.ContinueAsync();
+        });
+
+        await tab.Field("Select all on this page").CheckAsync();
+        await tab.ActAsync("Delete selected", "Deleted 3 messages");
+
+        tab.Page.Url.ShouldContain("vhost=another");
+        await cluster.SendAsync("DELETE /v1/queues/switched");
     }
 
     [BrowserFact]

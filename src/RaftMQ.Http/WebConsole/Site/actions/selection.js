@@ -20,7 +20,10 @@ const forSeveral = (single, { past, text, loss }) => (name, messages) => {
         verb,
         text,
         loss,
-        fields,
+
+        // A field is prefilled only if the value is right for all messages. Dead letters may come from several queues.
+        fields: fields?.map((field, index) =>
+            actions.every(action => action.fields[index].value === field.value) ? field : { ...field, value: undefined }),
         takesKey: true,
         request,
         command: values => actions.map(action => action.command(values)).join('\n'),
@@ -28,10 +31,12 @@ const forSeveral = (single, { past, text, loss }) => (name, messages) => {
 
         // One after the other, so that moved messages keep their order. After an outage, each further request would wait, too.
         async send({ key }, values) {
+            // A request names the virtual host that is shown, and the operator may choose another one meanwhile.
+            const requests = actions.map(action => action.request(values, null));
             /** @type {Outcome[]} */
             const outcomes = [];
-            for (const [index, action] of actions.entries()) {
-                const { error } = await attempt({ ...action.request(values, null), key: `${key}-${index}` });
+            for (const [index, each] of requests.entries()) {
+                const { error } = await attempt({ ...each, key: `${key}-${index}` });
                 outcomes.push({ id: messages[index].id, error });
                 if (error?.isOutage) {
                     break;
