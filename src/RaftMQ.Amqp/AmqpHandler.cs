@@ -58,9 +58,12 @@ public sealed class AmqpHandler(MessageBroker broker, AmqpOptions options, ILogg
     /// <summary>Middleware that applies <see cref="AmqpOptions.MaxHandshakes"/>. Put it before TLS.</summary>
     public ConnectionDelegate LimitHandshakes(ConnectionDelegate next) => async connection =>
     {
-        using ConnectionGate.Handshake counted = Gate.BeginHandshake(
-            connection.RemoteEndPoint,
-            () => connection.Abort(new ConnectionAbortedException("too many clients have not logged in")));
+        using ConnectionGate.Handshake counted = Gate.BeginHandshake(connection.RemoteEndPoint, () =>
+        {
+            const string Reason = "too many clients have not logged in yet";
+            broker.ClientErrors.RecordClosed("amqp", connection.RemoteEndPoint, Reason);
+            connection.Abort(new ConnectionAbortedException(Reason));
+        });
         connection.Features.Set(counted);
         await next(connection);
     };
@@ -74,6 +77,10 @@ public sealed class AmqpHandler(MessageBroker broker, AmqpOptions options, ILogg
         {
             using var client = new AmqpConnection(connection, this, logger);
             await client.RunAsync(_stopping.Token);
+        }
+        else
+        {
+            broker.ClientErrors.RecordClosed("amqp", connection.RemoteEndPoint, "the node is full (http.maxConnections)");
         }
     }
 }

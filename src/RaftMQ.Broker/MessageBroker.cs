@@ -24,7 +24,9 @@ public sealed partial class MessageBroker
         Memory = new ByteBudget(Configuration.ClientBytes, Clock);
         StreamGaps = new StreamGaps(Clock);
         Audit = new AuditLog(logs.CreateLogger(AuditLog.Category), node);
-        ClientErrors = new ClientErrors(logs.CreateLogger(ClientErrors.Category), Clock, configuration.Node.Value);
+        ClientErrors = new ClientErrors(
+            logs.CreateLogger(ClientErrors.Category), logs.CreateLogger(ClientErrors.AuditCategory), Clock,
+            configuration.Node.Value);
         Passwords = new Passwords(options.PasswordIterations);
         _firstAccounts = new FirstAccounts(this, options);
         Accounts = new KnownAccounts(node, _firstAccounts);

@@ -1,6 +1,6 @@
 namespace RaftMQ.Contracts;
 
-/// <summary>A group of client errors that have the same virtual host, user, code and text.</summary>
+/// <summary>Client errors with the same virtual host, user, code and text. Refused logins also have one IP address.</summary>
 /// <param name="Kind">What the node did: channel-closed, connection-closed, login-refused or request-refused.</param>
 /// <param name="Protocol">The protocol of the client: amqp or http.</param>
 /// <param name="Text">The reason. At most 400 characters.</param>

@@ -5,11 +5,14 @@ namespace RaftMQ.Broker;
 /// <summary>
 /// Logs and remembers the channels and connections that this node has closed, and the logins and requests that it has refused.
 /// Equal errors form a group. Each tenant has its own groups and its own share of log lines, so its flood hides no error of
-/// another tenant. Thread-safe.
+/// another tenant. Routine errors have all limits for themselves, so they hide no other error. Thread-safe.
 /// </summary>
 public sealed partial class ClientErrors
 {
     public const string Category = "RaftMQ.Clients";
+
+    /// <summary>The category of refused logins and requests. They are part of the audit log.</summary>
+    public const string AuditCategory = AuditLog.Category + ".Clients";
 
     private const int MaxGroups = 1_000;
     private const int MaxGroupsOfTenant = 20;
@@ -25,12 +28,17 @@ public sealed partial class ClientErrors
     private readonly Lock _gate = new();
     private readonly Dictionary<TenantKey, TenantErrors> _tenants = [];
     private readonly ILogger _logger;
+    private readonly ILogger _audit;
     private readonly TimeProvider _clock;
     private readonly uint _node;
-    private int _groupCount;
     private bool _isInWindow;
 
-    internal ClientErrors(ILogger logger, TimeProvider clock, uint node) => (_logger, _clock, _node) = (logger, clock, node);
+    internal ClientErrors(ILogger logger, ILogger audit, TimeProvider clock, uint node) =>
+        (_logger, _audit, _clock, _node) = (logger, audit, clock, node);
+
+    /// <summary>Records that the node closes the socket of a client that it does not know.</summary>
+    public void RecordClosed(string protocol, EndPoint? remote, string reason) =>
+        Record(new(ClientErrorReport.ConnectionClosed, protocol, reason, Address: $"{remote}"));
 
     /// <param name="error">One error. Its count, its times and its node are set here. Its texts may come from the client.</param>
     /// <param name="virtualHost">The client's virtual host. The client must have a permission there, because it is the tenant.
@@ -48,15 +56,17 @@ public sealed partial class ClientErrors
             LastMs = nowMs,
             Node = _node,
         };
-        TenantKey key = TenantKey.Of(error, virtualHost);
+        TenantKey key = TenantKey.Of(error, virtualHost) with { IsRoutine = error.Routine };
         lock (_gate)
         {
             TenantErrors tenant = _tenants[key] = _tenants.GetValueOrDefault(key) ?? new();
             Group group = Add(tenant, error);
             TryLog(tenant, group);
-            if (_groupCount > MaxGroups)
+            IEnumerable<KeyValuePair<TenantKey, TenantErrors>> rivals =
+                _tenants.Where(each => each.Key.IsRoutine == key.IsRoutine);
+            if (rivals.Sum(each => each.Value.Groups.Count) > MaxGroups)
             {
-                Evict(_tenants.MaxBy(each => (each.Value.Groups.Count, -each.Value.Groups[0].Timestamp)).Key);
+                Evict(rivals.MaxBy(each => (each.Value.Groups.Count, -each.Value.Groups[0].Timestamp)).Key);
             }
             else if (tenant.Groups.Count > MaxGroupsOfTenant)
             {
@@ -71,9 +81,11 @@ public sealed partial class ClientErrors
         }
     }
 
-    /// <summary>What makes errors equal, on one node and across nodes.</summary>
-    internal static ClientErrorReport KeyOf(ClientErrorReport error) =>
-        new(error.Kind, error.Protocol, error.Text, error.Code, error.User, error.Vhost, error.Routine);
+    /// <summary>What makes errors equal, on one node and across nodes. Each host that guesses a password has a group.</summary>
+    internal static ClientErrorReport KeyOf(ClientErrorReport error) => new(
+        error.Kind, error.Protocol, error.Text, error.Code, error.User, error.Vhost, error.Routine,
+        Address: error.Kind == ClientErrorReport.LoginRefused && IPEndPoint.TryParse(error.Address, out IPEndPoint? client)
+            ? $"{new Credentials(client.Address).Address}" : "");
 
     /// <summary>The groups of the last hour, by tenant. The latest group of a tenant is first.</summary>
     internal (uint? VirtualHost, ClientErrorReport[] Errors)[] Recent()
@@ -99,11 +111,7 @@ public sealed partial class ClientErrors
     {
         ClientErrorReport key = KeyOf(error);
         Group group = tenant.Groups.Find(each => each.Key == key) ?? new(key);
-        if (!tenant.Groups.Remove(group))
-        {
-            _groupCount++;
-        }
-        else if (IsRecent(group))
+        if (tenant.Groups.Remove(group) && IsRecent(group))
         {
             error = error with { Count = group.Report.Count + 1, FirstMs = group.Report.FirstMs };
         }
@@ -114,15 +122,14 @@ public sealed partial class ClientErrors
         return group;
     }
 
-    /// <summary>Removes an expired group, or else the oldest one of the user with the most. Routine errors count apart.</summary>
+    /// <summary>Removes an expired group, or else the oldest one of the user and the kind with the most.</summary>
     private void Evict(TenantKey key)
     {
         TenantErrors tenant = _tenants[key];
         Group evicted = !IsRecent(tenant.Groups[0]) ? tenant.Groups[0]
-            : tenant.Groups.GroupBy(each => (each.Key.User, each.Key.Routine)).MaxBy(same => same.Count())!.First();
+            : tenant.Groups.GroupBy(each => (each.Key.User, each.Key.Kind)).MaxBy(same => same.Count())!.First();
         tenant.Groups.Remove(evicted);
         tenant.Unlogged += evicted.Unlogged;
-        _groupCount--;
         if (tenant.Groups.Count == 0)
         {
             _tenants.Remove(key);
@@ -158,7 +165,8 @@ public sealed partial class ClientErrors
             (string code, long suppressed) = ($"{error.Code ?? (object)"-"}", group.Unlogged - 1 + tenant.Unlogged);
             (group.Unlogged, tenant.Unlogged) = (0, 0);
             LogError(
-                _logger, isHarmless ? LogLevel.Information : LogLevel.Warning, error.Kind, error.Protocol, error.Address,
+                error.Kind is ClientErrorReport.LoginRefused or ClientErrorReport.RequestRefused ? _audit : _logger,
+                isHarmless ? LogLevel.Information : LogLevel.Warning, error.Kind, error.Protocol, error.Address,
                 error.ClientName ?? "", error.User ?? "-", error.Vhost ?? "-", code, error.Text, suppressed);
         }
     }
@@ -167,7 +175,8 @@ public sealed partial class ClientErrors
     /// A virtual host, or a user outside of one. Anybody can cause a refused login, so those of all users are one tenant. Clients
     /// without a known user are another, so that a flood of invented names hides no attack on an existing user.
     /// </summary>
-    private readonly record struct TenantKey(uint? VirtualHost = null, string? User = null, bool IsLoginOfUser = false)
+    private readonly record struct TenantKey(
+        uint? VirtualHost = null, string? User = null, bool IsLoginOfUser = false, bool IsRoutine = false)
     {
         public static TenantKey Of(ClientErrorReport error, VirtualHostInfo? virtualHost) => error switch
         {

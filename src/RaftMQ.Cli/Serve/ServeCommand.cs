@@ -54,7 +54,8 @@ internal static partial class ServeCommand
         var stop = StopSignal.OfProcess(supervised, logger);
         LoadedConfiguration loaded = ServeConfigurationLoader.Load(config, EnvironmentOverrides.OfProcess(), join, tlsFolder);
         Logs.Level = logLevel ?? loaded.Configuration.LogLevel ?? Logs.Level;
-        foreach (string warning in loaded.Warnings)
+        string[] auditWarnings = Logs.Level == LogLevel.None ? ["SECURITY: the log level is none, so there is no audit log"] : [];
+        foreach (string warning in loaded.Warnings.Concat(auditWarnings))
         {
             LogWarning(logger, warning);
         }

@@ -124,7 +124,7 @@ public sealed class ClientConnections(HttpOptions options, ByteBudget memory)
     /// <summary>HTTP cannot give a reason in the middle of a request or a response, so the client does not learn it.</summary>
     private void Evict(ConnectionContext connection, string reason)
     {
-        Errors?.Record(new(ClientErrorReport.ConnectionClosed, "http", reason, Address: $"{connection.RemoteEndPoint}"));
+        Errors?.RecordClosed("http", connection.RemoteEndPoint, reason);
         connection.Abort(new ConnectionAbortedException(reason));
     }
 

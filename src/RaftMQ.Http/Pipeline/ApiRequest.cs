@@ -52,7 +52,7 @@ internal sealed class ApiRequest : IClientConnection
         Describe(ClientErrorReport.LoginRefused, problem) with
         {
             Routine = shown is { User: null, Certificate: null }
-                && (_context.Request.Headers.Authorization.Count == 0 || IsReadOfConsole()),
+                && (_context.Request.Headers.Authorization.Count == 0 || IsOfConsole()),
         };
 
     /// <summary>Records that a client has logged in, but lacks a permission.</summary>
@@ -60,14 +60,14 @@ internal sealed class ApiRequest : IClientConnection
     {
         if (problem.IsAccessDenied && Session is { Caller: var caller, VirtualHost: var host })
         {
-            // The console reads all parts of a page, also those that its user may not see.
-            ClientErrorReport error = Describe(ClientErrorReport.RequestRefused, problem) with { Routine = IsReadOfConsole() };
+            // The console reads all parts of a page, also those that its user may not see. It shows each refusal itself.
+            ClientErrorReport error = Describe(ClientErrorReport.RequestRefused, problem) with { Routine = IsOfConsole() };
             Service.Access.ClientErrors.Record(error with { User = caller.Login.User }, caller.MayUse(host.Id) ? host : null);
         }
     }
 
-    private bool IsReadOfConsole() => HttpMethods.IsGet(_context.Request.Method)
-        && _context.Request.Headers.Referer.ToString().TrimEnd('/').EndsWith(ConsolePages.Path, StringComparison.Ordinal);
+    private bool IsOfConsole() => _context.Request.Headers.Referer.ToString().Split('?')[0].TrimEnd('/')
+        .EndsWith(ConsolePages.Path, StringComparison.Ordinal);
 
     private ClientErrorReport Describe(string kind, Problem problem) => new(
         kind, Protocol, $"{problem.Reason.Token}: {problem.What}", problem.Reason.Status,

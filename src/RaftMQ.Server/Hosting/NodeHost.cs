@@ -87,7 +87,7 @@ internal sealed partial class NodeHost : IAsyncDisposable
         _export = _plan.Otlp is { } otlp ? OtlpExport.Start(otlp, _plan.Node.Node, _logger) : null;
         _metrics = _plan.MetricsEnabled ? Monitor.StartMetrics(_plan.RabbitMqMetrics) : null;
         _history = _plan.SamplesRates ? Monitor.StartHistory(error => LogSampleFailed(_logger, error)) : null;
-        var ports = new PortSecurity(_plan, _logger) { Killed = killed };
+        var ports = new PortSecurity(_plan, Broker.ClientErrors) { Killed = killed };
         _listener = await ClientListener.StartAsync(
             _plan.ListenersOf(Protocol.Http), _connections, UseApi, _logs,
             SharesPort ? new SharedPort(_connections, _network.AcceptAsync, _logger).Route : null, ports);

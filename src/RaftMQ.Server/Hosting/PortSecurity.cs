@@ -1,13 +1,12 @@
 namespace RaftMQ.Server.Hosting;
 
 /// <summary>What all client ports share: TLS, the PROXY protocol, and the connection limit for each remote address.</summary>
-internal sealed partial class PortSecurity(NodePlan plan, ILogger logger)
+internal sealed class PortSecurity(NodePlan plan, ClientErrors errors)
 {
     private readonly ConnectionGate _gate = new() { MaxPerAddress = plan.MaxConnectionsPerAddress };
-    private readonly RateLimit _limiter = new();
 
     /// <summary>The TLS setup of the client ports; null if all ports use clear text.</summary>
-    public ClientTls? Tls { get; } = plan.Certificates is null ? null : new ClientTls(plan.Certificates, logger);
+    public ClientTls? Tls { get; } = plan.Certificates is null ? null : new ClientTls(plan.Certificates, errors);
 
     /// <summary>Aborts all connections of an embedded node. A node that owns its process has the default.</summary>
     public CancellationToken Killed { get; init; }
@@ -25,27 +24,24 @@ internal sealed partial class PortSecurity(NodePlan plan, ILogger logger)
         }
 
         IReadOnlyList<IPNetwork> balancers = plan.Balancers.GetValueOrDefault(protocol) ?? [];
-        port.Use(new ProxyProtocol(balancers, Settings.BalancersKey(protocol), logger).Use);
-        port.Use(LimitPerAddress);
+        port.Use(new ProxyProtocol(balancers, protocol, errors).Use);
+        port.Use(next => LimitPerAddress(next, protocol));
     }
 
     /// <summary>Closes a connection at once if its remote address has too many connections.</summary>
-    public ConnectionDelegate LimitPerAddress(ConnectionDelegate next) => async connection =>
+    public ConnectionDelegate LimitPerAddress(ConnectionDelegate next, Protocol protocol) => async connection =>
     {
         using ConnectionGate.Ticket? ticket = _gate.TryEnter(connection.RemoteEndPoint);
         if (ticket is not null)
         {
             await next(connection);
         }
-        else if (_limiter.TryTake(out int suppressed))
+        else
         {
-            LogTooMany(logger, connection.RemoteEndPoint, _gate.MaxPerAddress, suppressed);
+            errors.RecordClosed(
+                protocol.ToString().ToLowerInvariant(), connection.RemoteEndPoint,
+                $"its address has {_gate.MaxPerAddress} other connections; if it is a proxy, use the PROXY protocol or raise "
+                + "security.maxConnectionsPerAddress");
         }
     };
-
-    [LoggerMessage(
-        Level = LogLevel.Warning, EventName = "TooManyConnectionsFromAddress",
-        Message = "closed a connection from {Remote}: that address has {Max} others; if it is a proxy, use the PROXY "
-            + "protocol or raise security.maxConnectionsPerAddress ({Suppressed} similar lines were left out before this one)")]
-    private static partial void LogTooMany(ILogger logger, EndPoint? remote, int max, int suppressed);
 }

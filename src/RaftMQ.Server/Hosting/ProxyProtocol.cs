@@ -8,8 +8,7 @@ namespace RaftMQ.Server.Hosting;
 /// header were optional, a client behind a balancer that sends none could send its own (section 2).
 /// </summary>
 /// <param name="balancers">The addresses that must send the header. No other address may send it.</param>
-/// <param name="setting">The key of <paramref name="balancers"/> in the configuration, for the log.</param>
-internal sealed partial class ProxyProtocol(IReadOnlyList<IPNetwork> balancers, string setting, ILogger logger)
+internal sealed class ProxyProtocol(IReadOnlyList<IPNetwork> balancers, Protocol protocol, ClientErrors errors)
 {
     /// <summary>The longest header of version 1, with its line end (section 2.1).</summary>
     private const int MaxLineBytes = 107;
@@ -22,8 +21,6 @@ internal sealed partial class ProxyProtocol(IReadOnlyList<IPNetwork> balancers, 
 
     /// <summary>A balancer sends the header at once. Section 2 asks for at least three seconds, for a retransmission.</summary>
     private static readonly TimeSpan HeaderTimeout = TimeSpan.FromSeconds(5);
-
-    private readonly RateLimit _limiter = new();
 
     private static ReadOnlySpan<byte> LineSignature => "PROXY "u8;
 
@@ -56,11 +53,10 @@ internal sealed partial class ProxyProtocol(IReadOnlyList<IPNetwork> balancers, 
         }
         catch (Exception wrong) when (wrong is FormatException or TimeoutException)
         {
-            if (_limiter.TryTake(out int suppressed))
-            {
-                LogRefused(logger, connection.RemoteEndPoint, wrong.Message, setting, suppressed);
-            }
-
+            errors.RecordClosed(
+                protocol.ToString().ToLowerInvariant(), connection.RemoteEndPoint,
+                $"{wrong.Message}; turn on the PROXY protocol in the balancer, or remove its address from "
+                + Settings.BalancersKey(protocol));
             return false;
         }
         catch (Exception gone) when (gone is IOException or ConnectionAbortedException)
@@ -175,10 +171,4 @@ internal sealed partial class ProxyProtocol(IReadOnlyList<IPNetwork> balancers, 
     }
 
     private static IPAddress Unmapped(IPAddress address) => address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address;
-
-    [LoggerMessage(
-        Level = LogLevel.Warning, EventName = "ProxyHeaderRefused",
-        Message = "closed a connection from {Remote}: {Problem}; turn on the PROXY protocol in the balancer, or remove its "
-            + "address from {Setting} ({Suppressed} similar lines were left out before this one)")]
-    private static partial void LogRefused(ILogger logger, EndPoint? remote, string problem, string setting, int suppressed);
 }

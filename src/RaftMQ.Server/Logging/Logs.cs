@@ -35,6 +35,10 @@ internal static class Logs
     private static void Configure(ILoggingBuilder logging, string formatter)
     {
         logging.AddFilter(level => level >= Level);
+
+        // A quiet log must not end the audit log, or hide that the node is set up in an unsafe way.
+        logging.AddFilter(AuditLog.Category, _ => Level != LogLevel.None);
+        logging.AddFilter("RaftMQ.Server", level => level >= Level || level >= LogLevel.Warning);
         logging.AddFilter("Microsoft", level => level >= Level && level >= LogLevel.Warning);
 
         // Disable this category, or the framework would create an activity for every request.

@@ -8,12 +8,9 @@ namespace RaftMQ.Server.Security;
 /// TLS on the ports for clients. A client needs no certificate. If a client shows a certificate, the certificate must be valid,
 /// and the connection gets the feature <see cref="CertificateLogin"/>.
 /// </summary>
-internal sealed partial class ClientTls(NodeCertificates certificates, ILogger logger)
+internal sealed class ClientTls(NodeCertificates certificates, ClientErrors errors)
 {
     public static readonly TimeSpan HandshakeTimeout = TimeSpan.FromSeconds(10);
-
-    private readonly RateLimit _limiter = new();
-    private readonly RateLimit _clearTextLimiter = new();
 
     /// <summary>Adds TLS to a port.</summary>
     /// <param name="protocol">The ALPN name of the protocol (RFC 7301). It matters only for clients that use ALPN.</param>
@@ -22,7 +19,7 @@ internal sealed partial class ClientTls(NodeCertificates certificates, ILogger l
     {
         listen.Use(next => async connection =>
         {
-            if (await BeginsWithTlsAsync(connection, toClearText))
+            if (await BeginsWithTlsAsync(connection, NameOf(protocol), toClearText))
             {
                 await next(connection);
             }
@@ -68,8 +65,10 @@ internal sealed partial class ClientTls(NodeCertificates certificates, ILogger l
             Uri.CheckHostName(serverName) == UriHostNameType.Dns && set.Own.TargetCertificate.MatchesHostname(serverName);
     }
 
+    private static string NameOf(SslApplicationProtocol protocol) => protocol == SslApplicationProtocol.Http11 ? "http" : "amqp";
+
     /// <summary>Refuses a client without TLS. HTTP and AMQP begin with a letter, and a TLS record does not.</summary>
-    private async Task<bool> BeginsWithTlsAsync(ConnectionContext connection, ReadOnlyMemory<byte> toClearText)
+    private async Task<bool> BeginsWithTlsAsync(ConnectionContext connection, string protocol, ReadOnlyMemory<byte> toClearText)
     {
         try
         {
@@ -82,11 +81,9 @@ internal sealed partial class ClientTls(NodeCertificates certificates, ILogger l
                 return hasByte;
             }
 
-            if (_clearTextLimiter.TryTake(out int suppressed))
-            {
-                LogClearText(logger, connection.RemoteEndPoint, connection.LocalEndPoint, suppressed);
-            }
-
+            errors.RecordClosed(
+                protocol, connection.RemoteEndPoint,
+                $"it sent clear text to the TLS port {connection.LocalEndPoint}; use {protocol}s://");
             connection.Transport.Input.AdvanceTo(read.Buffer.End);
             await connection.Transport.Output.WriteAsync(toClearText, timeout.Token);
             return false;
@@ -116,56 +113,48 @@ internal sealed partial class ClientTls(NodeCertificates certificates, ILogger l
             // Despite its name, this option only requests a certificate. The callback below also accepts a client without one.
             ClientCertificateRequired = true,
             CertificateChainPolicy = policy,
-            RemoteCertificateValidationCallback = (_, shown, chain, errors) =>
-                shown is null || LogIn(connection, (X509Certificate2)shown, chain, errors, node.Authorities),
+            RemoteCertificateValidationCallback = (_, shown, chain, faults) =>
+                shown is null || Accept(LogIn(connection, (X509Certificate2)shown, chain, faults, node.Authorities)),
         };
+
+        bool Accept(string? problem)
+        {
+            if (problem is not null)
+            {
+                errors.Record(new(
+                    ClientErrorReport.LoginRefused, NameOf(protocol),
+                    $"its certificate {problem}; `raftmq secure client` creates a valid one",
+                    Address: $"{connection.RemoteEndPoint}"));
+            }
+
+            return problem is null;
+        }
     }
 
-    private bool LogIn(
-        ConnectionContext connection, X509Certificate2 shown, X509Chain? chain, SslPolicyErrors errors, TrustedAuthorities own)
+    /// <returns>What is wrong with the certificate; null if it is valid.</returns>
+    private static string? LogIn(
+        ConnectionContext connection, X509Certificate2 shown, X509Chain? chain, SslPolicyErrors faults, TrustedAuthorities own)
     {
-        if (errors != SslPolicyErrors.None || chain is null)
+        if (faults != SslPolicyErrors.None || chain is null)
         {
-            return Refuse(connection, TrustedAuthorities.ProblemOf(chain));
+            return TrustedAuthorities.ProblemOf(chain);
         }
 
         if (TrustedAuthorities.NameOf(shown) is not { } name)
         {
-            return Refuse(connection, "does not have exactly one common name");
+            return "does not have exactly one common name";
         }
 
         bool isNode = name == CertificateLogin.NodeName;
         if (isNode && !own.IsRootOf(chain))
         {
-            return Refuse(connection, "has the name of a node, but is signed by an authority of tls.publicFolder");
+            return "has the name of a node, but is signed by an authority of tls.publicFolder";
         }
 
         DateTime end = chain.ChainElements.Min(element => element.Certificate.NotAfter.ToUniversalTime());
         connection.Features.Set(new CertificateLogin(name, isNode, end));
-        return true;
+        return null;
     }
-
-    private bool Refuse(ConnectionContext connection, string problem)
-    {
-        if (_limiter.TryTake(out int suppressed))
-        {
-            LogRefused(logger, connection.RemoteEndPoint, problem, suppressed);
-        }
-
-        return false;
-    }
-
-    [LoggerMessage(
-        Level = LogLevel.Warning, EventName = "ClientCertificateRefused",
-        Message = "refused a client at {Remote}: its certificate {Problem}; `raftmq secure client` creates a valid one "
-            + "({Suppressed} similar lines were left out before this one)")]
-    private static partial void LogRefused(ILogger logger, EndPoint? remote, string problem, int suppressed);
-
-    [LoggerMessage(
-        Level = LogLevel.Warning, EventName = "ClearTextRefused",
-        Message = "refused a client at {Remote}: it sent clear text to the TLS port {Local}; use amqps:// or https:// "
-            + "({Suppressed} similar lines were left out before this one)")]
-    private static partial void LogClearText(ILogger logger, EndPoint? remote, EndPoint? local, int suppressed);
 
     private sealed class HandshakeDone;
 }

@@ -47,6 +47,32 @@ public sealed class ClientErrorTests(Chromium chromium)
         cluster.Serve.Outputs().ShouldMatch("warn  channel-closed .*billing.* 406 PRECONDITION_FAILED");
     }
 
+    [BrowserFact]
+    public async Task Only_a_repeated_error_of_a_known_user_changes_the_headline()
+    {
+        using var cluster = new ConsoleCluster();
+        await cluster.StartAsync();
+        await cluster.SendAsync("PUT /v1/queues/events", new { stream = true });
+        await cluster.AddUserAsync("mona", "monitor");
+        await cluster.SendAsync("PUT /v1/users/stale", new { password = "another password" });
+        await using Tab tab = await chromium.OpenConsoleAsync(cluster.Url(2), "queues/events");
+        await tab.Page.RunAndWaitForResponseAsync(() => tab.LogInAsync("mona"), "**/events/read");
+        foreach (string user in (string[])["root", "pi", "test", "stale", "stale"])
+        {
+            await Should.ThrowAsync<BrokerUnreachableException>(cluster.ConnectAsync("scanner", user: user));
+        }
+
+        await tab.LoadAsync("overview");
+        await Expect(tab.Card("Client errors").GetByRole(AriaRole.Listitem))
+            .ToContainTextAsync(["2 logins refused", "3 logins refused"]);
+        await Expect(tab.Card("Client errors")).Not.ToContainTextAsync("mona");
+        await Expect(tab.Page.Locator("#health")).Not.ToHaveTextAsync("Clients get errors");
+
+        await Should.ThrowAsync<BrokerUnreachableException>(cluster.ConnectAsync("billing", user: "stale"));
+        await Expect(tab.Page.Locator("#health")).ToHaveTextAsync("Clients get errors");
+        (await cluster.SendAsync("GET /v1/client-errors?search=mona")).GetRawText().ShouldContain("request-refused");
+    }
+
     private static async Task FailAsync(IConnection client, Func<IChannel, Task> method)
     {
         await using IChannel channel = await client.CreateChannelAsync(cancellationToken: Token);

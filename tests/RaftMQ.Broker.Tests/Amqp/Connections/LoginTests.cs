@@ -149,6 +149,7 @@ public sealed class LoginTests
         Task ended = Record.ExceptionAsync(() => stranger.GetStream().CopyToAsync(Stream.Null)).AsTask();
         await ended.WaitAsync(TimeSpan.FromSeconds(5));
         await before.CreateChannelAsync();
+        cluster.ClientErrors.Lines.ShouldContain(line => line.Contains("too many clients have not logged in"));
     }
 
     private static async Task<(string Id, string Text)> AddTokenAsync(TestCluster cluster, TimeSpan life, string user = "shop")

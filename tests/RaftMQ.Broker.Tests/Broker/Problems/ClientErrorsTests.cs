@@ -12,7 +12,7 @@ public sealed partial class ClientErrorsTests
     private readonly RecordedLog _log = new();
     private readonly ClientErrors _errors;
 
-    public ClientErrorsTests() => _errors = new(_log, _clock, node: 1);
+    public ClientErrorsTests() => _errors = new(_log, _log, _clock, node: 1);
 
     private ClientErrorReport[] Recent => [.. _errors.Recent().SelectMany(tenant => tenant.Errors)];
 
@@ -84,6 +84,59 @@ public sealed partial class ClientErrorsTests
         _log.Lines.ShouldContain(line => line.Contains("rare"));
 
         static int Counted(string line) => 1 + int.Parse(LeftOut().Match(line).Groups[1].Value, CultureInfo.InvariantCulture);
+    }
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(1_500)]
+    public void Routine_errors_neither_push_out_nor_silence_other_errors(uint hosts)
+    {
+        for (int i = 0; i < 15; i++)
+        {
+            _errors.Record(Closed($"real {i % 9}") with { Code = 400 + (i % 9) }, Host(1));
+        }
+
+        for (uint i = 0; i < 3_000; i++)
+        {
+            _errors.Record(Closed($"probe {i}") with { Routine = true, User = $"user {i}" }, Host(1 + (i % hosts)));
+        }
+
+        _errors.Record(Closed("after"), Host(1));
+
+        Recent.Count(each => !each.Routine).ShouldBe(10);
+        Recent.Length.ShouldBeLessThanOrEqualTo(1_010);
+        _log.Lines[^1].ShouldContain("after");
+    }
+
+    [Fact]
+    public void Refused_logins_are_grouped_by_host_within_the_limits()
+    {
+        ClientErrorReport wrong = Closed("wrong") with { Kind = ClientErrorReport.LoginRefused };
+        foreach (string address in (string[])["10.0.0.1:1", "[::ffff:10.0.0.1]:2", "10.0.0.1", "[fd00::1]:1", "fd00::1"])
+        {
+            _errors.Record(wrong with { Address = address });
+        }
+
+        Recent.Select(each => each.Count).ShouldBe([2, 3]);
+        for (int i = 0; i < 50; i++)
+        {
+            _errors.Record(wrong with { Address = $"10.0.1.{i}:5" });
+        }
+
+        (Recent.Length, _log.Lines.Count).ShouldBe((20, 10));
+    }
+
+    [Theory]
+    [InlineData(ClientErrorReport.LoginRefused, 1)]
+    [InlineData(ClientErrorReport.RequestRefused, 1)]
+    [InlineData(ClientErrorReport.ChannelClosed, 0)]
+    public void Refusals_are_part_of_the_audit_log(string kind, int lines)
+    {
+        var audit = new RecordedLog();
+
+        new ClientErrors(_log, audit, _clock, node: 1).Record(Closed("text") with { Kind = kind });
+
+        (audit.Lines.Count, _log.Lines.Count).ShouldBe((lines, 1 - lines));
     }
 
     [Fact]

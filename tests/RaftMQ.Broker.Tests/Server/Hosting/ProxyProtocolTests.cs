@@ -2,6 +2,7 @@ using System.IO.Pipelines;
 using System.Net;
 using System.Text;
 using Microsoft.AspNetCore.Connections;
+using RaftMQ.Broker;
 using RaftMQ.Server.Configuration;
 using RaftMQ.Server.Hosting;
 
@@ -57,7 +58,7 @@ public sealed class ProxyProtocolTests
     {
         (await ConnectAsync(Balancer, header)).ShouldBeNull();
 
-        _log.Lines.ShouldHaveSingleItem().ShouldContain("remove its address from the.setting");
+        _log.Lines.ShouldHaveSingleItem().ShouldContain("remove its address from proxyProtocol.amqpFrom");
     }
 
     [Fact]
@@ -113,7 +114,8 @@ public sealed class ProxyProtocolTests
             Transport = new Pipes(input.Reader, new Pipe().Writer),
         };
         (string, string)? seen = null;
-        Task served = new ProxyProtocol(IPAddresses.ParseNetworks("10.0.0.0/24, 127.0.0.2"), "the.setting", _log).Use(async _ =>
+        var errors = new ClientErrors(_log, _log, TimeProvider.System, node: 1);
+        Task served = new ProxyProtocol(IPAddresses.ParseNetworks("10.0.0.0/24, 127.0.0.2"), Protocol.Amqp, errors).Use(async _ =>
         {
             using var reader = new StreamReader(input.Reader.AsStream(), Encoding.Latin1);
             seen = ($"{connection.RemoteEndPoint}", await reader.ReadToEndAsync());

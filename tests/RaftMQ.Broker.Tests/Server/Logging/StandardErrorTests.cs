@@ -39,6 +39,21 @@ public sealed class StandardErrorTests : IDisposable
         loggers.Select(logger => Enum.GetValues<LogLevel>().First(logger.IsEnabled)).ShouldBe([own, ofFramework]);
     }
 
+    [Theory]
+    [InlineData("warning", true)]
+    [InlineData("critical", true)]
+    [InlineData("none", false)]
+    public void Only_none_ends_the_audit_log_and_no_level_hides_the_warnings_of_the_start(string name, bool isAudited)
+    {
+        using ILoggerFactory logs = Logs.Create(LogFormat.Text);
+
+        Logs.Level = Logs.LevelNamed(name);
+
+        logs.CreateLogger("RaftMQ.Audit").IsEnabled(LogLevel.Information).ShouldBe(isAudited);
+        logs.CreateLogger("RaftMQ.Audit.Clients").IsEnabled(LogLevel.Information).ShouldBe(isAudited);
+        Enum.GetValues<LogLevel>().First(logs.CreateLogger("RaftMQ.Server").IsEnabled).ShouldBe(LogLevel.Warning);
+    }
+
     public void Dispose()
     {
         Logs.Level = LogLevel.Information;

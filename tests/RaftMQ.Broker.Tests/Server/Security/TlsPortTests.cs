@@ -7,6 +7,7 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging.Abstractions;
+using RaftMQ.Broker;
 using RaftMQ.Broker.Security;
 using RaftMQ.Consensus;
 using RaftMQ.Http.Connections;
@@ -38,6 +39,8 @@ public sealed class TlsPortTests : IAsyncDisposable
     private NodeCertificates? _certificates;
     private ClientListener? _listener;
 
+    private ClientErrors Errors => field ??= new(_log, _log, TimeProvider.System, node: 1);
+
     public async ValueTask DisposeAsync()
     {
         await (_listener?.DisposeAsync() ?? default);
@@ -60,6 +63,8 @@ public sealed class TlsPortTests : IAsyncDisposable
         (await AskAsync(_public.Node())).ShouldBeNull();
         (await AskAsync(_authority.Issue("shop", 1, [TestAuthority.ServerUsage]))).ShouldBeNull();
         (await AskAsync(_authority.Client("shop, CN=raftmq-node"))).ShouldBeNull();
+        Errors.Recent().ShouldHaveSingleItem().Errors
+            .ShouldContain(error => error.Kind == "login-refused" && error.Text.Contains("exactly one common name"));
 
         Task<string?> AskAsync(X509Certificate2? own)
         {
@@ -133,12 +138,14 @@ public sealed class TlsPortTests : IAsyncDisposable
     {
         var ended = new TaskCompletionSource();
         int served = 0;
-        ConnectionDelegate serve = new PortSecurity(Plan with { MaxConnectionsPerAddress = 2 }, NullLogger.Instance)
-            .LimitPerAddress(_ =>
-            {
-                served++;
-                return ended.Task;
-            });
+        ConnectionDelegate serve = new PortSecurity(Plan with { MaxConnectionsPerAddress = 2 }, Errors)
+            .LimitPerAddress(
+                _ =>
+                {
+                    served++;
+                    return ended.Task;
+                },
+                Protocol.Http);
 
         Task all = Task.WhenAll(ConnectAsync(), ConnectAsync(), ConnectAsync());
         served.ShouldBe(2);
@@ -146,6 +153,7 @@ public sealed class TlsPortTests : IAsyncDisposable
         await all;
         await ConnectAsync();
         served.ShouldBe(3);
+        _log.Lines.ShouldHaveSingleItem().ShouldMatch("connection-closed for the http client 10.0.0.1:5000 .* has 2 other");
 
         Task ConnectAsync() => serve(new DefaultConnectionContext { RemoteEndPoint = IPEndPoint.Parse("10.0.0.1:5000") });
     }
@@ -159,7 +167,7 @@ public sealed class TlsPortTests : IAsyncDisposable
         _listener = await ClientListener.StartAsync(
             [new Listener(ListenerKind.Client, AnyPort, UsesTls: true)],
             connections, app => app.Run(RespondAsync), NullLoggerFactory.Instance,
-            security: new PortSecurity(Plan.SecuredBy(_certificates), _log));
+            security: new PortSecurity(Plan.SecuredBy(_certificates), Errors));
         return connections;
 
         static Task RespondAsync(HttpContext context) => context.Response.WriteAsync(

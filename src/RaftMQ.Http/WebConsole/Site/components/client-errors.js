@@ -9,14 +9,21 @@ import { Badge, Card } from './parts.js';
 
 const RECENT_MINUTES = 10;
 const FEW = 3;
+const REPEATED = 3;
 
 /**
- * The latest errors that need attention.
+ * The latest errors that are not routine. Those that a known user gets again and again come first, and set `isRepeated`.
+ * A mistyped password and a port scanner do not set it.
  * @param {number} nowMs The time of the node, because the clock of the browser may differ.
  */
 export function useRecentClientErrors(nowMs) {
     const { data } = useResource(api('GET /v1/client-errors'), { refreshMs: 5_000 });
-    return (data?.errors ?? []).filter(each => !each.routine && nowMs - each.lastMs < RECENT_MINUTES * 60_000);
+    const recent = (data?.errors ?? []).filter(each => !each.routine && nowMs - each.lastMs < RECENT_MINUTES * 60_000);
+
+    // One fault can make many groups: a service has several hosts, and a text may have a new queue name each time.
+    const repeated = [...Map.groupBy(recent.filter(each => each.user), each => `${each.code} ${each.user}`).values()]
+        .filter(same => same.reduce((sum, each) => sum + each.count, 0) >= REPEATED).flat();
+    return { recent: [...new Set([...repeated, ...recent])], isRepeated: repeated.length > 0 };
 }
 
 /**

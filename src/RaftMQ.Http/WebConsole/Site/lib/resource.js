@@ -25,7 +25,8 @@ export function useResource(request, { refreshMs = REFRESH_MS, ignoresPause = fa
     const { count } = useStore(actions);
     const { isPaused, isHidden } = useStore(updates);
     const isKept = useRef(false);
-    isKept.current = isStill && resource.path === path && resource.count === count && !resource.error;
+    isKept.current = isStill && resource.path === path && resource.count === count
+        && (!resource.error || resource.error.status === 403);
     useEffect(() => {
         const stop = new AbortController();
         /** @type {number} */

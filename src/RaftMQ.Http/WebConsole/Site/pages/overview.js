@@ -13,13 +13,13 @@ import { useStore } from '../lib/store.js';
 
 export function OverviewPage() {
     const { overview, history, error } = useStore(live);
-    const errors = useRecentClientErrors(overview?.timeMs);
+    const { recent, isRepeated } = useRecentClientErrors(overview?.timeMs);
     return html`
         <${Heading} title="Overview" />
         <${Loaded} resource=${{ data: overview }}>
             ${() => html`
-                <${Health} overview=${overview} isCurrent=${!error && !overview.stale} hasClientErrors=${errors.length > 0} />
-                <${RecentClientErrors} recent=${errors} />
+                <${Health} overview=${overview} isCurrent=${!error && !overview.stale} hasClientErrors=${isRepeated} />
+                <${RecentClientErrors} recent=${recent} />
                 ${overview.notices.length > 0 && html`
                     <${Card} title="Worth a look" hint="These may be normal, so they are not counted as problems.">
                         <${Problems} problems=${overview.notices} hasLinks />
