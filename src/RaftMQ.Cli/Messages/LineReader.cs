@@ -19,8 +19,6 @@ internal sealed class LineReader(Stream input)
     private long _lines;
     private bool _isAtEnd;
 
-    public long BytesRead { get; private set; }
-
     /// <summary>Returns the next lines; empty at the end. The memory of the lines is valid until the next call.</summary>
     /// <exception cref="CommandFailedException">A line is too long for a message.</exception>
     public async Task<IReadOnlyList<ReadOnlyMemory<byte>>> NextAsync(CancellationToken cancellation)
@@ -32,7 +30,7 @@ internal sealed class LineReader(Stream input)
 
             // WaitAsync makes the wait cancellable. The read itself cannot be cancelled if the input is a terminal.
             int count = await input.ReadAsync(_buffer.AsMemory(_end), cancellation).AsTask().WaitAsync(cancellation);
-            (_end, BytesRead, _isAtEnd) = (_end + count, BytesRead + count, count == 0);
+            (_end, _isAtEnd) = (_end + count, count == 0);
             lines = Split();
         }
 

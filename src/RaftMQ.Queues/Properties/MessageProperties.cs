@@ -149,6 +149,38 @@ public sealed record MessageProperties
     }
 
     /// <summary>
+    /// Returns encoded properties without the headers of the W3C trace context; null if the properties have no such context. All
+    /// other bytes are copied, so damaged properties cause no exception.
+    /// </summary>
+    internal static byte[]? WithoutTrace(ReadOnlyMemory<byte> encoded)
+    {
+        var reader = new FieldReader(encoded);
+        var headers = new FieldTable(ReadUpToHeaders(ref reader, out int flags));
+        int start = encoded.Length - reader.Rest.Length - headers.Encoded.Length - sizeof(uint);
+
+        // An empty table is removed, too: it is what remains of a table that has only the context.
+        if ((flags & (1 << HeadersBit)) == 0 || start < sizeof(ushort)
+            || (!headers.IsEmpty && FindHeader(encoded, "traceparent"u8) is null))
+        {
+            return null;
+        }
+
+        List<Field> kept = [.. headers];
+        kept.RemoveAll(
+            header => header.Name.Span.SequenceEqual("traceparent"u8) || header.Name.Span.SequenceEqual("tracestate"u8));
+        var table = new FieldWriter();
+        flags &= ~(1 << HeadersBit);
+        if (kept.Count > 0)
+        {
+            flags |= 1 << HeadersBit;
+            table.LongText(FieldTable.Join(kept).Encoded.Span);
+        }
+
+        ReadOnlySpan<byte> before = encoded.Span[sizeof(ushort)..start];
+        return flags == 0 ? [] : [(byte)(flags >> 8), (byte)flags, .. before, .. table.Written, .. reader.Rest.Span];
+    }
+
+    /// <summary>
     /// Encodes the properties for <see cref="Entries.MessageContent.Properties"/>. Empty if no property is set.
     /// </summary>
     /// <exception cref="ArgumentException">A text has more than 255 bytes.</exception>
