@@ -54,7 +54,10 @@ function usePeek(place, name, state) {
     const request = place === 'exchange' ? inHost('GET /v1/exchanges/{exchange}/messages', { exchange: name, ...query })
         : inHost('GET /v1/queues/{queue}/messages', { queue: name, state, ...query });
     const list = useMessageList(request, search ? { refreshMs: SEARCH_REFRESH_MS } : {});
-    const options = { exchange: place === 'exchange' || undefined, state, search, after: query.after, ...hostOption() };
+    const options = {
+        exchange: place === 'exchange' || undefined, state: state === 'held' ? 'unacked' : state, search, after: query.after,
+        ...hostOption(),
+    };
     const turnTo = (/** @type {string[]} */ others) => () => setPaging({ filter, cursors: others });
     const next = !list.resource.isPrevious && list.resource.data?.next;
     const pages = {
