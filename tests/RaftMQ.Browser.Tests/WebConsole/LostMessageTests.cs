@@ -66,7 +66,7 @@ public sealed class LostMessageTests(Chromium chromium, SharedCluster shared) : 
         await tab.ActAsync("Mute unroutable", "Muted");
 
         await Expect(tab.Card("Diagnosis").Locator(".badge")).ToHaveTextAsync("unroutable, muted");
-        await tab.Link("Overview").ClickAsync();
+        await tab.LoadAsync("overview");
         await Expect(tab.Card("Recent drops")).ToContainTextAsync(Hint);
         await Expect(Problem(tab, "exchange planted")).ToHaveCountAsync(0);
     }

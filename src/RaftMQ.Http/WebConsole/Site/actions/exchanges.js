@@ -113,7 +113,7 @@ export const unbind = ({ id, exchange, queue, toExchange, routingKey, headers, m
         + (now?.autoDelete ? ` If it is the last binding of ${exchange}, this exchange will be deleted, too.` : ''),
     takesKey: true,
     request: () => inHost('DELETE /v1/bindings/{binding}', { binding: id }),
-    command: () => !headers && raftmq('bind', [exchange, queue ?? toExchange],
-        { routingKey: routingKey || undefined, toExchange: toExchange && true, remove: true, ...hostOption() }),
+    command: () => !headers && raftmq('unbind', [exchange, queue ?? toExchange],
+        { routingKey: routingKey || undefined, toExchange: toExchange && true, ...hostOption() }),
     done: () => 'Unbound.',
 });

@@ -13,7 +13,7 @@ const WITH_BUTTON = /raftmq (cluster (replace|limits)|vhost limits)/;
 export const Problems = ({ problems, hasLinks }) => html`
     <ul class="problems">
         ${problems.map(({ severity, code, text, advice, vhost, queue, exchange, node }) => html`
-            <li class=${severity}>
+            <li class=${severity === 'notice' ? '' : severity}>
                 <${Badge} tone=${severity === 'notice' ? 'accent' : severity}>${severity}<//>
                 <div>
                     <strong>${text}</strong>
