@@ -1,7 +1,8 @@
 namespace RaftMQ.Cli;
 
 /// <summary>One invocation of a command that sends requests to a node.</summary>
-internal sealed class ApiCall(ParseResult arguments, ApiClient api, bool isJson, CancellationToken cancellation)
+/// <param name="target">The cluster and the virtual host, as a confirmation names them.</param>
+internal sealed class ApiCall(ParseResult arguments, ApiClient api, string target, bool isJson, CancellationToken cancellation)
 {
     public ParseResult Arguments { get; } = arguments;
 
@@ -15,6 +16,9 @@ internal sealed class ApiCall(ParseResult arguments, ApiClient api, bool isJson,
 
     /// <inheritdoc cref="Get{T}(Argument{T})"/>
     public T? Get<T>(Option<T> option) => Arguments.GetValue(option);
+
+    /// <inheritdoc cref="Confirmation.Require"/>
+    public void Confirm(string loss) => Confirmation.OfProcess().Require($"{loss} ({target})");
 
     /// <summary>Prints the response as JSON if <c>--json</c> is given. Otherwise prints the text.</summary>
     /// <exception cref="CommandFailedException">The request has failed.</exception>

@@ -3,7 +3,7 @@ namespace RaftMQ.Cli;
 /// <summary>The shared parts of commands that send requests to a node.</summary>
 internal static class ApiCommand
 {
-    private const string UsualHost = "Virtual host. [default: that of the context or the container, or /]";
+    private const string UsualHost = "Virtual host. [default: the virtual host of the context or the container, or /]";
 
     /// <summary>
     /// Adds the shared options, and sets the action of the command. The exit code is 0 unless the action throws.
@@ -42,13 +42,15 @@ internal static class ApiCommand
         Connection.AddOptionsTo(command);
         command.SetAction(async (arguments, cancellation) =>
         {
-            Connection connection = Connection.Read(arguments);
+            Connection connection = Connection.Read(arguments, CommandConsole.Error.WriteLine);
             string? namedHost = host is null ? null : arguments.GetValue(host);
             connection = connection with { VirtualHost = namedHost ?? (hasDefaultHost ? connection.VirtualHost : null) };
             using ApiClient api = connection.CreateClient(CommandConsole.Error.WriteLine);
+            string target = (connection.Context is { } name ? $"context {name}" : ApiClient.AuthorityOf(connection.Nodes[0]))
+                + (hasDefaultHost ? $", virtual host {connection.VirtualHost ?? "/"}" : "");
             try
             {
-                return await act(new ApiCall(arguments, api, arguments.GetValue(json), cancellation));
+                return await act(new ApiCall(arguments, api, target, arguments.GetValue(json), cancellation));
             }
             catch (CommandFailedException failure)
             {

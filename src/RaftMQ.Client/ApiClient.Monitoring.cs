@@ -25,7 +25,7 @@ internal sealed partial class ApiClient
             }
 
             failure = reply.Failure(reply.HasTimedOut
-                ? $"{node.Authority} does not respond within {timeout.TotalSeconds} s; name more nodes with --url"
+                ? $"{node.Authority} does not respond within {timeout.TotalSeconds} s; name more nodes with --url or --context"
                 : WithAdvice(reply, node).Problem);
         }
 

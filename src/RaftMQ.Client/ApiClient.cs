@@ -45,7 +45,7 @@ internal sealed partial class ApiClient(IReadOnlyList<Uri> nodes, ClientCredenti
     public string? VirtualHost { get; init; }
 
     /// <summary>The advice that is added to the error message if no node responds.</summary>
-    public string Advice { get; init; } = "name another node with --url";
+    public string Advice { get; init; } = "name another node with --url or --context";
 
     /// <summary>How long to wait for a silent node if the command can continue without that node.</summary>
     internal TimeSpan SkipTimeout { get; set; } = credentials.ConnectTimeout / 4;

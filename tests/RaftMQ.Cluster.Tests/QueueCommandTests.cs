@@ -30,7 +30,8 @@ public sealed class QueueCommandTests
         (await RunAsync(node, "queue", "list")).Output
             .ShouldMatch($"^{Titles}jobs\tclassic\t2498\t0\t1\t0\t0\t[0-9.]+\t[0-9.]+\t[0-9ms]+\t[a-z-]+\n$");
         (await RunAsync(node, "queue", "delete", "jobs")).ShouldBe(
-            (2, "raftmq: the queue jobs and its 2,499 messages will be deleted; add --yes to confirm it\n"));
+            (2, "raftmq: the queue jobs and its 2,499 messages will be deleted "
+                + $"(http://{node.Url.Authority}, virtual host /); add --yes to confirm it\n"));
         (await RunAsync(node, "queue", "delete", "jobs", "--yes")).ShouldBe((0, "deleted, with 2,499 messages\n"));
         (await RunAsync(node, "queue", "list")).ShouldBe((0, ""));
     }

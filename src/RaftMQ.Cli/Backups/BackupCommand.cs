@@ -20,7 +20,8 @@ internal static class BackupCommand
         };
         Connection.AddOptionsTo(command);
         command.SetAction((arguments, cancellation) => RunAsync(
-            Connection.Read(arguments) with { VirtualHost = null }, arguments.GetRequiredValue(file),
+            Connection.Read(arguments, CommandConsole.Error.WriteLine) with { VirtualHost = null },
+            arguments.GetRequiredValue(file),
             PassphraseFor(arguments.GetValue(encrypt), new PassphraseSource(arguments.GetValue(passphraseFile))), cancellation));
         return command;
     }

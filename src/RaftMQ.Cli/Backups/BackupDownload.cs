@@ -95,8 +95,8 @@ internal sealed class BackupDownload(Uri node, ClientCredentials credentials) : 
         catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
         {
             throw limit.IsCancellationRequested
-                ? Refused($"has sent nothing for {timeout.TotalSeconds} s; name another node with --url")
-                : Unreachable($"{ConnectionText.TimeoutOf(credentials)}; name another node with --url");
+                ? Refused($"has sent nothing for {timeout.TotalSeconds} s; name another node with --url or --context")
+                : Unreachable($"{ConnectionText.TimeoutOf(credentials)}; name another node with --url or --context");
         }
         catch (HttpRequestException failure)
         {

@@ -2,7 +2,7 @@ namespace RaftMQ.Cli.Completion;
 
 /// <summary>
 /// <c>raftmq completion</c>: prints a script that asks <see cref="Suggestions"/> at each Tab. So a script knows no command, and
-/// stays valid after an upgrade. Clients choose the names of queues, so each script quotes what it inserts.
+/// stays valid after an upgrade.
 /// </summary>
 internal static class CompletionCommand
 {

@@ -31,7 +31,7 @@ internal static partial class Suggestions
         IEnumerable<string> candidates = await CandidatesAsync(root, before is ["help", .. var rest] ? rest : before, typed);
         foreach (string word in candidates.Distinct().Order(StringComparer.Ordinal))
         {
-            if (word.StartsWith(typed, StringComparison.Ordinal) && word.Length > 0 && !word.Any(char.IsControl))
+            if (word.StartsWith(typed, StringComparison.Ordinal) && word.Length > 0)
             {
                 await CommandConsole.Out.WriteLineAsync(start + word);
             }
@@ -78,7 +78,8 @@ internal static partial class Suggestions
             Connection connection = Connection.Read(parsed);
             string? host = Connection.ValueOf<string>(parsed, "--vhost") ?? connection.VirtualHost;
             TimeSpan timeout = connection.Credentials.ConnectTimeout / 10;
-            return choices.Concat(await kind.ListAsync(connection with { VirtualHost = host }, timeout));
+            string[] names = await kind.ListAsync(connection with { VirtualHost = host }, timeout);
+            return choices.Concat(names.Where(name => SafeName().IsMatch(name)));
         }
         catch (Exception wrong) when (wrong is CommandFailedException or InvalidOperationException)
         {
@@ -86,6 +87,12 @@ internal static partial class Suggestions
             return choices;
         }
     }
+
+    /// <summary>
+    /// Clients choose the names. So a name is offered only if it is plain text for each shell, in any quotes, and is no option.
+    /// </summary>
+    [GeneratedRegex(@"\A(?![-@])[\p{L}\p{Nd}._:/@+-]+\z")]
+    private static partial Regex SafeName();
 
     /// <summary>A word of a shell. The quotes of the last word may be open.</summary>
     [GeneratedRegex("""(?:\\.|"[^"]*"?|'[^']*'?|\S)+""")]

@@ -3,11 +3,13 @@ using System.Net.Http.Headers;
 namespace RaftMQ.Cli.Contexts;
 
 /// <summary>
-/// The nodes that a command asks, and its login. They come from options, from variables, or from a stored context, in this order.
-/// No option takes a secret, because other users of a machine can see arguments.
+/// The nodes that a command asks, and its login. They come either from a stored context or from variables, never from both, so
+/// that the secret of one cluster is not sent to another. Options override that source. No option takes a secret, because other
+/// users of a machine can see arguments.
 /// </summary>
 /// <param name="VirtualHost">The default of <c>--vhost</c>; null for the default virtual host.</param>
-internal sealed record Connection(Uri[] Nodes, ClientCredentials Credentials, string? VirtualHost)
+/// <param name="Context">The name of the context; null if no context is used.</param>
+internal sealed record Connection(Uri[] Nodes, ClientCredentials Credentials, string? VirtualHost, string? Context = null)
 {
     private const string DefaultUrl = "http://127.0.0.1:8080";
     private const string PasswordFile = "--password-file";
@@ -19,10 +21,10 @@ internal sealed record Connection(Uri[] Nodes, ClientCredentials Credentials, st
     {
         command.Add(SharedOptions.Urls(
             $"Client address of any node (or {ClientVariables.Url}). Repeat it to name nodes for a fail-over. "
-            + $"[default: that of the context, or {DefaultUrl}]"));
+            + $"[default: the context's addresses, or {DefaultUrl}]"));
         command.Add(SharedOptions.Text(
             "--context", "CONTEXT",
-            $"Use the address and the login that are stored under this name (or {ClientVariables.Context})."));
+            $"Use the address and the login of this context (or {ClientVariables.Context})."));
         command.Add(SharedOptions.Text(
             "--user", "NAME",
             $"Log in as this user (or {ClientVariables.User}). For a token, set {ClientVariables.Token} instead."));
@@ -43,37 +45,46 @@ internal sealed record Connection(Uri[] Nodes, ClientCredentials Credentials, st
     }
 
     /// <summary>Reads the files, and asks for the password if that is necessary.</summary>
+    /// <param name="report">Receives a line for the user if a chosen context or a variable is ignored.</param>
     /// <exception cref="CommandFailedException">A file, the context or the password is missing or cannot be used.</exception>
-    public static Connection Read(ParseResult arguments)
+    public static Connection Read(ParseResult arguments, Action<string>? report = null)
     {
-        var sources = new Sources(arguments);
-        string? url = sources.Variable(ClientVariables.Url) ?? sources.Context?.Url;
-        string? folder = sources.Option("--certificate") ?? sources.Variable(ClientVariables.Certificate)
-            ?? sources.StoredLogin?.Certificate;
-        string? authorities = sources.Option("--ca") ?? sources.Variable(ClientVariables.Authorities) ?? sources.Context?.Ca;
-        AuthenticationHeaderValue? login = AuthorizationOf(sources);
+        Uri[] urls = ValueOf<Uri[]>(arguments, "--url") ?? [];
+        string? name = ValueOf<string>(arguments, "--context") ?? ChosenContext(hasUrlOption: urls is not [], report);
+        StoredContext? context = name is null ? null : ContextFile.Read().Named(name);
+        string? url = context is null ? ClientVariables.Read(ClientVariables.Url) : context.Url;
+        if (context is not null && urls.Except(NodesOf(context.Url, "the context")).FirstOrDefault() is { } foreign)
+        {
+            throw Wrong($"the context {name} has no address {ApiClient.AuthorityOf(foreign)}, so its login is not sent there; "
+                + "omit --context, or store the address with `raftmq context add`");
+        }
+
+        string? folder = ValueOf<string>(arguments, "--certificate")
+            ?? (context is null ? ClientVariables.Read(ClientVariables.Certificate) : context.Certificate);
+        string? authorities = ValueOf<string>(arguments, "--ca")
+            ?? (context is null ? ClientVariables.Read(ClientVariables.Authorities) : context.Ca);
+        AuthenticationHeaderValue? login = AuthorizationOf(arguments, context);
 
         // The password of the container's first user must not go to another node.
         bool isFirstUser = ClientVariables.Read("RAFTMQ_CONTAINER") == "true"
-            && sources.Urls is [] && url is null && login is null && folder is null;
+            && urls is [] && url is null && login is null && folder is null;
         string? firstUser = isFirstUser ? ClientVariables.Read("RABBITMQ_DEFAULT_USER") ?? Guest : null;
         var credentials = new ClientCredentials
         {
             Certificate = folder is null ? null : ClientFiles.ReadCertificate(folder),
             Authorities = authorities is not null ? ClientFiles.ReadAuthorities(authorities)
-                : new[] { folder, sources.Context?.Certificate }.OfType<string>().Select(ClientFiles.FindAuthorities)
+                : new[] { folder, context?.Certificate }.OfType<string>().Select(ClientFiles.FindAuthorities)
                     .FirstOrDefault(found => found is not null),
-            AllowsInsecure = ValueOf<bool>(arguments, "--allow-insecure") || IsTrue(ClientVariables.AllowInsecure)
-                || (sources.Urls is [] && sources.Context is { AllowInsecure: true }),
+            AllowsInsecure = ValueOf<bool>(arguments, "--allow-insecure")
+                || (context?.AllowInsecure ?? IsTrue(ClientVariables.AllowInsecure)),
             Authorization = firstUser is null ? login
                 : ClientCredentials.Basic(firstUser, ClientVariables.Read("RABBITMQ_DEFAULT_PASS") ?? Guest),
             AssumedUser = firstUser,
             ConnectTimeout = ClientVariables.ReadConnectTimeout(),
         };
         return new Connection(
-            sources.Urls is [] ? NodesOf(url ?? DefaultUrl, sources.Context is null ? ClientVariables.Url : "the context")
-                : sources.Urls,
-            credentials, isFirstUser ? ClientVariables.Read("RABBITMQ_DEFAULT_VHOST") : sources.Context?.Vhost);
+            urls is [] ? NodesOf(url ?? DefaultUrl, context is null ? ClientVariables.Url : "the context") : urls,
+            credentials, isFirstUser ? ClientVariables.Read("RABBITMQ_DEFAULT_VHOST") : context?.Vhost, name);
     }
 
     /// <summary>The value of an option by its name; the default value if the command has no such option.</summary>
@@ -105,62 +116,72 @@ internal sealed record Connection(Uri[] Nodes, ClientCredentials Credentials, st
         }
     }
 
-    private static AuthenticationHeaderValue? AuthorizationOf(Sources sources) =>
-        (sources.Option("--user"), sources.Option(PasswordFile), sources.StoredLogin) switch
-        {
-            ({ } user, var file, _) => PasswordOf(user, file),
-            (null, { } file, var stored) => (sources.Variable(ClientVariables.User) ?? stored?.User) is { } user
-                ? PasswordOf(user, file)
-                : throw Wrong($"{PasswordFile} is for the login, and no user is named; give --user NAME"),
-            (_, _, { User: { } user }) when sources.Variable(ClientVariables.Password) is not null => PasswordOf(user, null),
-            (_, _, { User: { } user, Password: { } password }) => ClientVariables.PasswordLoginOf(user, () => password),
-            (_, _, { User: { } user, PasswordFile: var file }) => PasswordOf(user, file),
-            (_, _, { Token: { } token }) => ClientVariables.TokenLoginOf(token, "the token of the context"),
-
-            // Options override variables, but a node would prefer the Authorization header to the certificate.
-            _ when sources.Option("--certificate") is not null || sources.Option("--context") is not null => null,
-            _ => ClientVariables.ReadAuthorization(),
-        };
-
-    private static AuthenticationHeaderValue PasswordOf(string user, string? file) =>
-        ClientVariables.PasswordLoginOf(user, file is null ? null : () => SecretFile.FirstLineOf(file, PasswordFile));
-
-    private static CommandFailedException Wrong(string why) => new(ExitCode.Configuration, why);
-
-    /// <summary>Decides which sources count, so that the secret of one cluster is not sent to another by accident.</summary>
-    private sealed class Sources
+    /// <summary>The context of a command without <c>--context</c>; null if none is chosen, or if an address is given.</summary>
+    private static string? ChosenContext(bool hasUrlOption, Action<string>? report)
     {
-        private readonly ParseResult _arguments;
-
-        public Sources(ParseResult arguments)
+        string? name = ClientVariables.Read(ClientVariables.Context);
+        bool hasUrl = hasUrlOption || ClientVariables.Read(ClientVariables.Url) is not null;
+        if (name is not null && hasUrl && !hasUrlOption)
         {
-            _arguments = arguments;
-            Urls = ValueOf<Uri[]>(arguments, "--url") ?? [];
-            Context = (Option("--context"), Variable(ClientVariables.Context), Variable(ClientVariables.Url)) switch
-            {
-                ({ } name, _, _) => ContextFile.Read().Named(name),
-                _ when Urls is not [] => null,
-                (_, not null, not null) =>
-                    throw Wrong($"{ClientVariables.Context} and {ClientVariables.Url} are both set; unset one"),
-                (_, { } name, _) => ContextFile.Read().Named(name),
-                (_, _, not null) => null,
-                _ => ContextFile.Read() is { Current: { } name } file ? file.Named(name) : null,
-            };
+            throw Wrong($"{ClientVariables.Context} and {ClientVariables.Url} are both set; unset one");
         }
 
-        /// <summary>The values of <c>--url</c>.</summary>
-        public Uri[] Urls { get; }
+        try
+        {
+            name ??= ContextFile.Read().Current;
+        }
+        catch (CommandFailedException) when (hasUrl)
+        {
+            // A command with an address does not need the file.
+        }
 
-        public StoredContext? Context { get; }
+        if (name is not null && hasUrl)
+        {
+            report?.Invoke($"{(hasUrlOption ? "--url" : ClientVariables.Url)} overrides the context {name}: "
+                + "its login and its virtual host are not used");
+            return null;
+        }
 
-        /// <summary>The context, unless an option or a variable gives another login.</summary>
-        public StoredContext? StoredLogin =>
-            (Option("--user") ?? Option("--certificate") ?? Variable(ClientVariables.User) ?? Variable(ClientVariables.Token)
-                ?? Variable(ClientVariables.Certificate)) is null ? Context : null;
+        if (name is not null && ClientVariables.Login.FirstOrDefault(each => ClientVariables.Read(each) is not null) is { } set)
+        {
+            report?.Invoke($"{set} is ignored, because the context {name} is used");
+        }
 
-        public string? Option(string name) => ValueOf<string>(_arguments, name);
-
-        /// <summary>The option <c>--context</c> overrides the variables, which are probably meant for another cluster.</summary>
-        public string? Variable(string name) => Option("--context") is null ? ClientVariables.Read(name) : null;
+        return name;
     }
+
+    private static AuthenticationHeaderValue? AuthorizationOf(ParseResult arguments, StoredContext? context)
+    {
+        (string? user, string? file) = (ValueOf<string>(arguments, "--user"), ValueOf<string>(arguments, PasswordFile));
+        if ((user ?? file) is null)
+        {
+            // A node would prefer the Authorization header to the certificate.
+            if (ValueOf<string>(arguments, "--certificate") is not null)
+            {
+                return null;
+            }
+
+            if (context is null)
+            {
+                return ClientVariables.ReadAuthorization();
+            }
+
+            if (context.User is null)
+            {
+                return context.Token is { } token ? ClientVariables.TokenLoginOf(token, "the token of the context") : null;
+            }
+        }
+
+        user ??= (context is null ? ClientVariables.Read(ClientVariables.User) : context.User)
+            ?? throw Wrong($"{PasswordFile} is for the login, and no user is named; give --user NAME");
+        StoredContext? stored = context?.User == user ? context : null;
+        return (file ?? stored?.PasswordFile) is { } path
+            ? ClientVariables.PasswordLoginOf(user, () => SecretFile.FirstLineOf(path, PasswordFile))
+            : ClientVariables.PasswordLoginOf(user, context is null ? null : StoredOrTyped);
+
+        string StoredOrTyped() => stored?.Password ?? PasswordPrompt.Ask($"password of {user}: ")
+            ?? throw Wrong($"the context has no password of {user}, and standard input is not a terminal; give {PasswordFile}");
+    }
+
+    private static CommandFailedException Wrong(string why) => new(ExitCode.Configuration, why);
 }

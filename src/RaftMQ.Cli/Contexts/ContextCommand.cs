@@ -9,7 +9,7 @@ internal static class ContextCommand
     private const int MaxSecretCharacters = 16 * 1024;
 
     public static Command Build() => new CommandWithExample(
-        "context", "Store the addresses and logins of clusters under names, and choose one.",
+        "context", "Store the address and the login of a cluster under a name.",
         "raftmq context add test --url http://127.0.0.1:9000\nraftmq context use test\nraftmq queue list --context prod")
     {
         Add(), Use(), List(), Show(), Remove(),
@@ -21,16 +21,16 @@ internal static class ContextCommand
         Option<Uri[]> urls = SharedOptions.Urls("Client address of any node. Repeat it to name nodes for a fail-over.");
         urls.Required = true;
         var command = new CommandWithExample(
-            "add", "Store a context, or replace the context of this name.",
+            "add", "Add or replace a context.",
             "raftmq context add prod --url https://mq1:8080 --url https://mq2:8080 --certificate secrets/clients/admin\n"
             + "raftmq token create shop | raftmq context add shop --url https://mq1:8080 --token-stdin --vhost shop")
         {
             name, urls,
-            SharedOptions.Text("--vhost", "VHOST", "The default of --vhost. [default: /]"),
+            SharedOptions.Text("--vhost", "VHOST", "The virtual host for commands without --vhost. [default: /]"),
             SharedOptions.Text("--user", "NAME", "Log in as this user. Without a stored password, each command asks for it."),
             SharedOptions.Text("--password-file", "FILE", "A file with the password in its first line. Only its path is stored."),
-            new Option<bool>("--password-stdin") { Description = "Store the password that standard input has." },
-            new Option<bool>("--token-stdin") { Description = "Store the token that standard input has, and log in with it." },
+            new Option<bool>("--password-stdin") { Description = "Read the password from standard input and store it." },
+            new Option<bool>("--token-stdin") { Description = "Read a token from standard input and store it." },
             SharedOptions.Text("--ca", "FILE", "Trust only the certificate authorities in this file."),
             SharedOptions.Text("--certificate", "DIR", "Log in with tls.crt and tls.key in this folder, and trust its ca.crt."),
             new Option<bool>("--allow-insecure") { Description = "Send passwords and tokens to other machines in clear text." },
@@ -60,7 +60,7 @@ internal static class ContextCommand
     {
         var name = new Argument<string>("CONTEXT") { Description = $"Name of the context, or {Field.None}." };
         var command = new CommandWithExample(
-            "use", "Choose the context for the commands that name no context and no address.",
+            "use", "Set the default context.",
             "raftmq context use prod\nraftmq context use none") { name };
         return command.Prints(arguments =>
         {

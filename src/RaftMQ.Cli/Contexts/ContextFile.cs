@@ -29,7 +29,7 @@ internal sealed class ContextFile
 {
     private const string Name = "contexts.json";
 
-    /// <summary>The context of the commands that name none; null for no context.</summary>
+    /// <summary>The default context; null if there is none.</summary>
     public string? Current { get; set; }
 
     public required SortedDictionary<string, StoredContext> Contexts { get; init; }

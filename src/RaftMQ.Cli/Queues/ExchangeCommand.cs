@@ -85,7 +85,7 @@ internal static class ExchangeCommand
                 int bindings =
                     (await call.Api.ListExchangeBindingsAsync(call.Get(exchange), call.Cancellation)).Value.Bindings.Count();
                 long messages = (await call.Api.GetExchangeAsync(call.Get(exchange), call.Cancellation)).Value.Messages;
-                Confirmation.OfProcess().Require(
+                call.Confirm(
                     $"the exchange {call.Get(exchange)} and its {Plural.Of(bindings, "binding")} will be deleted"
                     + (messages > 0 ? $", with {Plural.Of(messages, "delayed message")}" : ""));
             }

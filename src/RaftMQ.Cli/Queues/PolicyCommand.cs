@@ -18,7 +18,8 @@ internal static class PolicyCommand
         [
             Field.Text("pattern", "A regular expression for the names. Without ^ and $, it matches a part of a name.", "PATTERN"),
             Field.Text(
-                "applyTo", "The queue types that it is for. [default: queues]", "queues|classic_queues|quorum_queues|streams"),
+                "applyTo", "The queue types that the policy applies to. [default: queues]",
+                "queues|classic_queues|quorum_queues|streams"),
             Field.Number("priority", "If several policies match a queue, the highest priority wins. [default: 0]"),
         ];
         Field[] settings = RequestFields.QueueSettings();

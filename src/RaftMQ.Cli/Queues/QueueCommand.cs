@@ -208,8 +208,7 @@ internal static class QueueCommand
             {
                 QueueResponse counts = (await call.Api.GetQueueAsync(call.Get(queue), call.Cancellation)).Value;
                 long messages = counts.Stored ?? (counts.Ready + counts.Held + counts.Delayed + counts.Blocked + counts.Parked);
-                Confirmation.OfProcess().Require(
-                    $"the queue {call.Get(queue)} and its {Plural.Of(messages, "message")} will be deleted");
+                call.Confirm($"the queue {call.Get(queue)} and its {Plural.Of(messages, "message")} will be deleted");
             }
 
             ApiReply<MessageCountResponse> reply = await call.Api.DeleteQueueAsync(call.Get(queue), call.Cancellation);
@@ -231,8 +230,7 @@ internal static class QueueCommand
                 QueueResponse counts = (await call.Api.GetQueueAsync(call.Get(queue), call.Cancellation)).Value;
                 long messages =
                     counts.Stored ?? (counts.Ready + counts.Delayed + counts.Blocked + (call.Get(parked) ? counts.Parked : 0));
-                Confirmation.OfProcess().Require(
-                    $"{Plural.Of(messages, "message")} of the queue {call.Get(queue)} will be removed");
+                call.Confirm($"{Plural.Of(messages, "message")} of the queue {call.Get(queue)} will be removed");
             }
 
             ApiReply<MessageCountResponse> reply =

@@ -10,7 +10,7 @@ internal static class RequestFields
 
     public static Field[] QueueType() =>
     [
-        Field.Text("type", "The type, which never changes. [default: that of the virtual host]", QueueTypes),
+        Field.Text("type", "The type, which never changes. [default: the virtual host's default type]", QueueTypes),
         Field.Flag("stream", "Short for --type stream: messages stay after they are read."),
     ];
 
@@ -44,8 +44,8 @@ internal static class RequestFields
     public static Field[] MessageProperties() =>
     [
         Field.Number("priority", "Messages with a higher priority are received first. [default: 0]"),
-        Field.Number("delayMs", "How long nobody can receive it. [default: 0]"),
-        Field.Number("timeToLiveMs", "Remove it after this time. [default: that of the queue]"),
+        Field.Number("delayMs", "Delay before delivery. [default: 0]"),
+        Field.Number("timeToLiveMs", "Remove it after this time. [default: the queue's time to live]"),
         Field.Text("group", "Its group, in a queue with --max-per-group.", "NAME"),
         Field.Text("deduplicationId", "Store only one message with this id.", "ID"),
         Field.Text("contentType", "Its media type.", "TYPE"),
@@ -76,7 +76,7 @@ internal static class RequestFields
         { IsFlag: true } when SettingTable.Presets.Names(row.Setting) =>
             Field.Flag(row.Name, $"{help} To turn it off: {Field.OptionNameOf(row.Name)} false"),
         { IsFlag: true } => Field.Flag(row.Name, help),
-        { Words.IsEmpty: true } => Field.Number(row.Name, help, row.Range.MayBeNull, ShownSetting.IsLimit(row)),
+        { Words.IsEmpty: true } => Field.Number(row.Name, help, row.Range.MayBeNull, row.IsLimit),
         _ => Field.Text(row.Name, help, string.Join('|', row.Words)),
     };
 }

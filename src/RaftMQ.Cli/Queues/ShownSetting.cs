@@ -8,9 +8,6 @@ internal static class ShownSetting
     /// <summary>The row of a field of the API; null if the field is no setting.</summary>
     public static SettingRow? RowOf(string field) => SettingTable.Rows.FirstOrDefault(row => row.Name == field);
 
-    /// <summary>Whether a setting is a limit. Then null means no limit, or 0 if the setting cannot be null.</summary>
-    public static bool IsLimit(SettingRow row) => row.Merge is SettingMerge.Lower or SettingMerge.LowerAboveZero;
-
     /// <summary>Writes a value of a response.</summary>
     public static string Of(string field, JsonNode? value) =>
         RowOf(field) is { } row && value?.GetValueKind() is null or JsonValueKind.Number
@@ -19,8 +16,8 @@ internal static class ShownSetting
 
     public static string Of(SettingRow row, long? value) => value switch
     {
-        null => IsLimit(row) ? Unlimited : Field.None,
-        0 when row.Merge == SettingMerge.LowerAboveZero => Unlimited,
+        _ when row.IsLimit && row.IsNoLimit(value) => Unlimited,
+        null => Field.None,
         _ when row.IsFlag => value == 1 ? "true" : "false",
         long word when !row.Words.IsEmpty => row.Words[(int)word],
         long number => Quantity.Of(row.Name).TextOf(number),

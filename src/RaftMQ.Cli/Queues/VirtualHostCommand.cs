@@ -56,8 +56,7 @@ internal static class VirtualHostCommand
                 await call.Api.DeleteVirtualHostAsync(call.Get(host), onlyIfEmpty: !call.Get(yes), call.Cancellation);
             if (reply.Is(Reason.VirtualHostNotEmpty))
             {
-                Confirmation.OfProcess().Require(
-                    $"the virtual host {call.Get(host)} will be deleted with all its queues and messages");
+                call.Confirm($"the virtual host {call.Get(host)} will be deleted with all its queues and messages");
                 reply = await call.Api.DeleteVirtualHostAsync(call.Get(host), onlyIfEmpty: false, call.Cancellation);
             }
 

@@ -14,7 +14,7 @@ internal static class TokenCommand
     {
         var user = new Argument<string>("USER") { Description = "The user whose role and permissions the token has." };
         Option<int> expires = SharedOptions.Duration(
-            "--expires", "How long it is valid.", Quantity.SecondMs, (1, 3_650 * DaySeconds), usual: 90 * DaySeconds,
+            "--expires", "How long the token is valid.", Quantity.SecondMs, (1, 3_650 * DaySeconds), usual: 90 * DaySeconds,
             needsUnit: true);
         var description = new Option<string>("--description") { Description = "What the token is for.", HelpName = "TEXT" };
         var command = new CommandWithExample(

@@ -11,7 +11,7 @@ internal static class UserCommand
         Add(), List(), Set(), Remove(),
         LimitOption.CommandFor<UserLimitChanges>(
             "user", "raftmq user limits shop\nraftmq user limits shop --set maxConnections=20",
-            new Argument<string>("NAME") { Description = "Name of the user." },
+            new Argument<string>("USER") { Description = "Name of the user." },
             async (call, user, changes) => await call.Api.UserLimitsAsync(user, changes, call.Cancellation)),
     };
 
@@ -21,7 +21,7 @@ internal static class UserCommand
             "add", "Add a user. Without other options, a password is generated and printed once.",
             "raftmq user add shop --all\nraftmq user add mailer --vhost test --read '^mails$' --no-password\n"
             + "raftmq user add anna --role admin --password-stdin < password.txt");
-        Argument<string> name = AddName(command);
+        Argument<string> name = AddName(command, "NAME");
         Option<string> role = AddRole(command, "Role of the user. [default: none]");
         var permissions = new PermissionOptions(command);
         var passwords = new PasswordOptions(command, generatesByDefault: true);
@@ -106,7 +106,7 @@ internal static class UserCommand
         {
             if (!call.Get(yes))
             {
-                Confirmation.OfProcess().Require($"the user {call.Get(name)} will be removed with all permissions and tokens");
+                call.Confirm($"the user {call.Get(name)} will be removed with all permissions and tokens");
             }
 
             UserText.PrintDeleted(call, await call.Api.DeleteUserAsync(call.Get(name), call.Cancellation), "removed");
@@ -140,9 +140,9 @@ internal static class UserCommand
         return reply;
     }
 
-    private static Argument<string> AddName(Command command)
+    private static Argument<string> AddName(Command command, string placeholder = "USER")
     {
-        var name = new Argument<string>("NAME") { Description = "Name of the user." };
+        var name = new Argument<string>(placeholder) { Description = "Name of the user." };
         command.Add(name);
         return name;
     }

@@ -46,6 +46,9 @@ internal static class ClientVariables
         AllowInsecure,
     ];
 
+    /// <summary>The variables of the login. A stored context replaces all of them.</summary>
+    public static IReadOnlyList<string> Login { get; } = [User, Token, Password, Certificate, Authorities, AllowInsecure];
+
     /// <summary>The value of a variable; null if the variable is not set or empty.</summary>
     public static string? Read(string name) => CommandConsole.Variable(name) is { Length: > 0 } value ? value : null;
 

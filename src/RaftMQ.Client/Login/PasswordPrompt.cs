@@ -3,7 +3,6 @@ namespace RaftMQ.Client.Login;
 /// <summary>Asks for a password on the terminal, without echo.</summary>
 internal static class PasswordPrompt
 {
-    private const int MaxCharacters = 1_024;
     private const char EndOfInput = '\u0004';
     private const char EraseLine = '\u0015';
 
@@ -25,7 +24,7 @@ internal static class PasswordPrompt
             {
                 typed.Length = key.KeyChar == EraseLine ? 0 : Math.Max(0, typed.Length - 1);
             }
-            else if (!char.IsControl(key.KeyChar) && typed.Length < MaxCharacters)
+            else if (!char.IsControl(key.KeyChar))
             {
                 typed.Append(key.KeyChar);
             }

@@ -7,6 +7,9 @@ internal readonly struct NewMessages(HttpRequest http, BrokerSession session, Ut
 {
     private static readonly string[] _notInQuery = ["body", "bodyBase64", "contentType", "headers"];
 
+    /// <summary>Whether the messages do not get the trace context of the request.</summary>
+    public bool OmitsTrace { get; init; }
+
     /// <summary>Whether the body of a request is the payload itself, and the query has the other fields.</summary>
     public static bool IsRaw(HttpRequest request) =>
         (request.QueryString.HasValue && request.Query["raw"] == "true") || !MediaType.MayBeJson(request);
@@ -115,7 +118,7 @@ internal readonly struct NewMessages(HttpRequest http, BrokerSession session, Ut
     private byte[]? WithTrace(MessageProperties properties)
     {
         string? parent = http.Headers.TraceParent;
-        if (!TraceHeaders.IsParent(parent))
+        if (OmitsTrace || !TraceHeaders.IsParent(parent))
         {
             return null;
         }

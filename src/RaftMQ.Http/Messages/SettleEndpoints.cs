@@ -50,7 +50,7 @@ internal static class SettleEndpoints
         (uint host, ReceiptSigner signer) = (session.VirtualHost.Id, await session.Messages.GetReceiptSignerAsync());
         PublishResult[] results = await session.Messages.CommitAsync(
             [.. (body.Value.Settle ?? []).Select(settle => SettlementOf(QueueName.Of(settle.Queue, host), settle, signer))],
-            [.. (body.Value.Publish ?? []).Select(publish => MessageOf(context.Request, session, publish))],
+            [.. (body.Value.Publish ?? []).Select(publish => MessageOf(context.Request, session, publish, key))],
             key.Text);
         var response = new PublishResponse(
             Array.ConvertAll(results, result => new PublishedMessageResponse(PublishEndpoints.IdOf(result), result.IsDuplicate)));
@@ -77,7 +77,8 @@ internal static class SettleEndpoints
         };
     }
 
-    private static NewMessage MessageOf(HttpRequest http, BrokerSession session, TransactionPublishRequest message)
+    private static NewMessage MessageOf(
+        HttpRequest http, BrokerSession session, TransactionPublishRequest message, IdempotencyKey key)
     {
         string example = JsonBody.ExampleOf<TransactionRequest>();
         string name = message.Exchange ?? message.Queue ?? throw JsonBody.Missing("queue", example);
@@ -96,7 +97,11 @@ internal static class SettleEndpoints
                 "name a queue, or an exchange with a routingKey");
         }
 
+        // A repeated transaction must have the same bytes, but each attempt has another trace context.
         return QueueNames.CheckExisting(name) is { } problem ? throw new ProblemException(problem with { Field = field })
-            : new NewMessages(http, session, Utf8Text.Of(name), message.Exchange is not null, example).FromJson(message);
+            : new NewMessages(http, session, Utf8Text.Of(name), message.Exchange is not null, example)
+            {
+                OmitsTrace = key.Text is not null,
+            }.FromJson(message);
     }
 }

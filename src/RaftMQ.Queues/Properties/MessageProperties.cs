@@ -149,8 +149,8 @@ public sealed record MessageProperties
     }
 
     /// <summary>
-    /// Returns encoded properties without the headers of the W3C trace context; null if the properties have no such context. All
-    /// other bytes are copied, so damaged properties cause no exception.
+    /// Returns encoded properties without the headers of the W3C trace context; null if the properties have no such context, or
+    /// damaged headers. All other bytes are copied, so damaged properties cause no exception.
     /// </summary>
     internal static byte[]? WithoutTrace(ReadOnlyMemory<byte> encoded)
     {
@@ -159,7 +159,7 @@ public sealed record MessageProperties
         int start = encoded.Length - reader.Rest.Length - headers.Encoded.Length - sizeof(uint);
 
         // An empty table is removed, too: it is what remains of a table that has only the context.
-        if ((flags & (1 << HeadersBit)) == 0 || start < sizeof(ushort)
+        if ((flags & (1 << HeadersBit)) == 0 || start < sizeof(ushort) || !headers.InvalidTail.IsEmpty
             || (!headers.IsEmpty && FindHeader(encoded, "traceparent"u8) is null))
         {
             return null;

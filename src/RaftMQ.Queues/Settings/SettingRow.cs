@@ -47,11 +47,12 @@ public sealed record SettingRow(
     public bool IsFlag => Words.IsEmpty && Range is { Min: 0, Max: 1 };
 
     /// <summary>Whether the setting is a limit, so that the lowest value wins.</summary>
-    internal bool IsLimit => Merge is SettingMerge.Lower or SettingMerge.LowerAboveZero;
+    public bool IsLimit => Merge is SettingMerge.Lower or SettingMerge.LowerAboveZero;
 
     public bool IsOf(QueueType type) => Types.HasFlag(RabbitKey.TargetOf(type));
 
-    internal bool IsLower(long? one, long? other) => !IsNoLimit(one) && (IsNoLimit(other) || one < other);
+    /// <summary>Whether this value of a limit means "unlimited".</summary>
+    public bool IsNoLimit(long? value) => value is null || (value == 0 && Merge == SettingMerge.LowerAboveZero);
 
-    private bool IsNoLimit(long? value) => value is null || (value == 0 && Merge == SettingMerge.LowerAboveZero);
+    internal bool IsLower(long? one, long? other) => !IsNoLimit(one) && (IsNoLimit(other) || one < other);
 }

@@ -51,6 +51,9 @@ public sealed class RaftMqProcess : IDisposable
             RedirectStandardError = true,
             RedirectStandardInput = true,
         };
+
+        // The stored contexts of the developer must not affect a test.
+        start.Environment["XDG_CONFIG_HOME"] = AppContext.BaseDirectory + "no-settings";
         foreach ((string name, string value) in environment)
         {
             start.Environment[name] = value;

@@ -76,7 +76,8 @@ public sealed class BackupCommandTests : IDisposable
 
         code.ShouldBe(6);
         error.ShouldBe(
-            $"raftmq: the backup failed: {Url} has sent nothing for 4 s; name another node with --url; nothing was written to "
+            $"raftmq: the backup failed: {Url} has sent nothing for 4 s; name another node with --url or --context; "
+            + "nothing was written to "
             + $"{BackupPath}\n");
         Directory.GetFiles(_folder).ShouldBeEmpty();
     }

@@ -42,6 +42,38 @@ public sealed class SuggestionsTests : ServiceCommandTestBase
         (await SuggestAsync(line, $"RAFTMQ_URL=http://{Api.Address}", "RAFTMQ_CONNECT_TIMEOUT=50s")).ShouldBe(words);
     }
 
+    [Theory]
+    [InlineData("a$(id)")]
+    [InlineData("a\u2028$(id)")]
+    [InlineData("a`id`")]
+    [InlineData("a b")]
+    [InlineData("a'")]
+    [InlineData("a!1")]
+    [InlineData("--url=https://other")]
+    [InlineData("-a")]
+    [InlineData("@file")]
+    public async Task A_name_that_is_not_plain_text_for_a_shell_is_not_offered(string name)
+    {
+        (await Api.Put($"/v1/queues/{Uri.EscapeDataString(name)}", "{}")).Status.ShouldBe(201);
+        await Api.Put("/v1/queues/aufträge.eu-1:a_b", "{}");
+
+        (await SuggestAsync("queue show ", $"RAFTMQ_URL=http://{Api.Address}", "RAFTMQ_CONNECT_TIMEOUT=50s"))
+            .ShouldBe("aufträge.eu-1:a_b");
+    }
+
+    [Theory]
+    [InlineData("set", "anna")]
+    [InlineData("remove", "anna")]
+    [InlineData("limits", "anna")]
+    [InlineData("add", "")]
+    public async Task The_name_of_an_existing_user_is_completed(string command, string words)
+    {
+        await Api.Put("/v1/users/anna", "{}");
+
+        (await SuggestAsync($"user {command} a", $"RAFTMQ_URL=http://{Api.Address}", "RAFTMQ_CONNECT_TIMEOUT=50s"))
+            .ShouldBe(words);
+    }
+
     [Fact]
     public async Task A_silent_node_does_not_block_the_shell()
     {

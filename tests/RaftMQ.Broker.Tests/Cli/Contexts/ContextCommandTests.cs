@@ -18,14 +18,15 @@ public sealed class ContextCommandTests : IDisposable
     [InlineData("", "--context two", 2, Anna, "")]
     [InlineData("RAFTMQ_CONTEXT=two", "", 2, Anna, "")]
     [InlineData("RAFTMQ_CONTEXT=two", "--context one", 1, "Bearer rmq_one", "?vhost=shop")]
-    [InlineData("RAFTMQ_TOKEN=rmq_own", "", 1, "Bearer rmq_own", "?vhost=shop")]
-    [InlineData("RAFTMQ_PASSWORD=sécret", "--user anna", 1, Anna, "?vhost=shop")]
+    [InlineData("RAFTMQ_TOKEN=rmq_own", "", 1, "Bearer rmq_one", "?vhost=shop")]
+    [InlineData("RAFTMQ_TOKEN=rmq_own", "--url {2}", 2, "Bearer rmq_own", "")]
+    [InlineData("RAFTMQ_CONTEXT=two RAFTMQ_PASSWORD=other", "--user anna", 2, Anna, "")]
     [InlineData("RAFTMQ_URL={1} RAFTMQ_TOKEN=rmq_own", "--context two", 2, Anna, "")]
     [InlineData("", "--url {2}", 2, null, "")]
     [InlineData("RAFTMQ_URL={2}", "", 2, null, "")]
     [InlineData("RAFTMQ_CONTEXT=one", "--url {2}", 2, null, "")]
-    [InlineData("", "--context one --url {2}", 2, "Bearer rmq_one", "?vhost=shop")]
-    public async Task Options_override_variables_and_variables_override_the_current_context(
+    [InlineData("", "--context one --url {1}", 1, "Bearer rmq_one", "?vhost=shop")]
+    public async Task A_command_uses_either_a_context_or_the_variables(
         string variables, string options, int node, string? login, string query)
     {
         await StoreBothAsync();
@@ -36,6 +37,50 @@ public sealed class ContextCommandTests : IDisposable
         asked.Requests.ShouldBe([$"GET /v1/queues/jobs{query}"]);
         asked.Logins.ShouldBe([login]);
         other.Requests.ShouldBeEmpty();
+    }
+
+    [Theory]
+    [InlineData("", "--context one --url {2}", "the context one has no address")]
+    [InlineData("RAFTMQ_PASSWORD=other", "--context one --user anna", "the context has no password of anna")]
+    [InlineData("RAFTMQ_PASSWORD=other", "--context asks", "the context has no password of bob")]
+    [InlineData("", "--context two --user bob", "the context has no password of bob")]
+    [InlineData("RAFTMQ_ALLOW_INSECURE=true", "--context far", "--allow-insecure")]
+    public async Task A_secret_is_not_sent_where_it_does_not_belong(string variables, string options, string text)
+    {
+        await StoreBothAsync();
+        await RunAsync("context add asks --url {2} --user bob");
+        await RunAsync("context add far --url http://192.0.2.1:8080 --token-stdin", input: "rmq_far\n");
+
+        (int code, _, string error) = await RunAsync($"queue show jobs {options}", variables);
+
+        code.ShouldBe(2);
+        error.ShouldContain(text);
+        _one.Requests.Concat(_two.Requests).ShouldBeEmpty();
+    }
+
+    [Theory]
+    [InlineData("", "--url {2}", "--url overrides the context one: its login and its virtual host are not used\n")]
+    [InlineData("RAFTMQ_URL={2}", "", "RAFTMQ_URL overrides the context one")]
+    [InlineData("RAFTMQ_TOKEN=rmq_own", "", "RAFTMQ_TOKEN is ignored, because the context one is used\n")]
+    [InlineData("RAFTMQ_TOKEN=rmq_own", "--context two", "raftmq: ")]
+    [InlineData("", "", "raftmq: ")]
+    public async Task A_command_says_what_it_ignores_but_completion_is_silent(string variables, string options, string start)
+    {
+        await StoreBothAsync();
+
+        (await RunAsync($"queue show jobs {options}", variables)).Error.ShouldStartWith(start);
+        (await Commands.RunWithAsync(
+            [$"HOME={_home.FullName}", .. Words(variables)], "[suggest]", $"queue show {string.Join(' ', Words(options))} "))
+            .Error.ShouldBe("");
+    }
+
+    [Fact]
+    public async Task A_confirmation_names_the_context_and_the_virtual_host()
+    {
+        await StoreBothAsync();
+        _one.On("GET /v1/queues/jobs?vhost=shop", """{"queue":"jobs"}""");
+
+        (await RunAsync("queue purge jobs")).Error.ShouldContain("will be removed (context one, virtual host shop); add --yes");
     }
 
     [Fact]
@@ -113,6 +158,8 @@ public sealed class ContextCommandTests : IDisposable
 
         (await RunAsync("queue list"))
             .ShouldBe((2, "", $"raftmq: {FilePath} is damaged in line 1; correct or delete the file\n"));
+        await RunAsync("queue show jobs --url {2}");
+        _two.Requests.ShouldBe(["GET /v1/queues/jobs"]);
     }
 
     public void Dispose()
@@ -129,11 +176,9 @@ public sealed class ContextCommandTests : IDisposable
         (await RunAsync("context use one")).Error.ShouldBe("");
     }
 
-    private Task<(int Code, string Output, string Error)> RunAsync(string line, string variables = "", string input = "")
-    {
-        return Commands.RunAsync(input, [$"HOME={_home.FullName}", .. Words(variables)], Words(line));
+    private Task<(int Code, string Output, string Error)> RunAsync(string line, string variables = "", string input = "") =>
+        Commands.RunAsync(input, [$"HOME={_home.FullName}", .. Words(variables)], Words(line));
 
-        string[] Words(string text) =>
-            text.Replace("{1}", _one.Url).Replace("{2}", _two.Url).Split(' ', StringSplitOptions.RemoveEmptyEntries);
-    }
+    private string[] Words(string text) =>
+        text.Replace("{1}", _one.Url).Replace("{2}", _two.Url).Split(' ', StringSplitOptions.RemoveEmptyEntries);
 }

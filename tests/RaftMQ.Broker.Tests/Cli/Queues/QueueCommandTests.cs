@@ -85,8 +85,8 @@ public sealed class QueueCommandTests
     }
 
     [Theory]
-    [InlineData("delete", "the queue jobs and its 6 messages will be deleted; add --yes to confirm it")]
-    [InlineData("purge", "3 messages of the queue jobs will be removed; add --yes to confirm it")]
+    [InlineData("delete", "the queue jobs and its 6 messages will be deleted")]
+    [InlineData("purge", "3 messages of the queue jobs will be removed")]
     public async Task A_script_has_to_confirm_that_messages_are_lost(string command, string loss)
     {
         using FakeApi api = new FakeApi()
@@ -94,7 +94,8 @@ public sealed class QueueCommandTests
             .On("DELETE /v1/queues/jobs", """{"messages":6}""")
             .On("POST /v1/queues/jobs/purge", """{"messages":3}""");
 
-        (await api.RunAsync("queue", command, "jobs")).ShouldBe((2, "", $"raftmq: {loss}\n"));
+        (await api.RunAsync("queue", command, "jobs"))
+            .ShouldBe((2, "", $"raftmq: {loss} ({api.Url.TrimEnd('/')}, virtual host /); add --yes to confirm it\n"));
         api.Requests.ShouldBe(["GET /v1/queues/jobs"]);
 
         (await api.RunAsync("queue", command, "jobs", "--yes")).Code.ShouldBe(0);
@@ -161,6 +162,6 @@ public sealed class QueueCommandTests
 
         (code, output).ShouldBe((6, ""));
         error.ShouldStartWith("raftmq: cannot connect to http://127.0.0.1:1: Connection refused");
-        error.ShouldEndWith("; start a cluster with `raftmq dev`, or name another node with --url\n");
+        error.ShouldEndWith("; start a cluster with `raftmq dev`, or name another node with --url or --context\n");
     }
 }

@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Http.Headers;
 using System.Text.Json;
 using RaftMQ.Queues;
+using RaftMQ.Queues.Properties;
 using RaftMQ.Testing.Http;
 
 namespace RaftMQ.Http.Tests.Pipeline;
@@ -79,19 +80,50 @@ public sealed class TraceContextTests : IAsyncLifetime
         (string, string)[] headers = [("traceparent", Parent), ("Idempotency-Key", "k")];
         await PostAsync(Messages, """{"body":"m","headers":{"a":1},"type":"t"}""", headers);
 
-        (await StatusOfAsync(Messages, other, headers)).ShouldBe(HttpStatusCode.UnprocessableEntity);
+        (await SendAsync(Messages, other, headers)).Status.ShouldBe(HttpStatusCode.UnprocessableEntity);
+    }
+
+    [Theory]
+    [InlineData(Messages, """{"body":"m"}""", 1)]
+    [InlineData(Messages, """{"messages":[{"body":"a"},{"body":"b"}]}""", 2)]
+    [InlineData("/v1/transactions", """{"publish":[{"queue":"jobs","body":"a"},{"queue":"jobs","body":"b"}]}""", 2)]
+    public async Task A_repetition_in_another_span_gets_the_ids_of_the_first_attempt(string path, string body, int count)
+    {
+        string[] first = await IdsAsync(Parent, "a=b");
+
+        (await IdsAsync(Other, "a=longer")).ShouldBe(first);
+        (first.Length, (await HeadersAsync()).Length).ShouldBe((count, count));
+
+        async Task<string[]> IdsAsync(string parent, string state)
+        {
+            (HttpStatusCode status, string text) =
+                await SendAsync(path, body, [("traceparent", parent), ("tracestate", state), ("Idempotency-Key", "k")]);
+            status.ShouldBe(HttpStatusCode.OK, text);
+            return [.. JsonElement.Parse(text).GetProperty("messages").EnumerateArray().Select(m => $"{m.GetProperty("id")}")];
+        }
+    }
+
+    [Fact]
+    public void Damaged_headers_are_compared_with_all_their_bytes()
+    {
+        FieldTable trace = FieldTable.Of([new("traceparent", Parent)]);
+        var damaged = new FieldTable((byte[])[.. trace.Encoded.Span, 1, (byte)'a', (byte)'?']);
+
+        MessageProperties.WithoutTrace(new MessageProperties { Headers = trace }.Encode()).ShouldNotBeNull();
+        MessageProperties.WithoutTrace(new MessageProperties { Headers = damaged }.Encode()).ShouldBeNull();
     }
 
     private async Task PostAsync(string path, string body, params (string Name, string Value)[] headers) =>
-        (await StatusOfAsync(path, body, headers)).ShouldBe(HttpStatusCode.OK);
+        (await SendAsync(path, body, headers)).Status.ShouldBe(HttpStatusCode.OK);
 
-    private async Task<HttpStatusCode> StatusOfAsync(string path, string body, (string Name, string Value)[] headers)
+    private async Task<(HttpStatusCode Status, string Body)> SendAsync(
+        string path, string body, (string Name, string Value)[] headers)
     {
         using var request = new HttpRequestMessage(HttpMethod.Post, $"http://{_service.Address}{path}");
         request.Content = new StringContent(body, new MediaTypeHeaderValue("application/json"));
         Array.ForEach(headers, header => request.Headers.TryAddWithoutValidation(header.Name, header.Value));
         using HttpResponseMessage response = await _client.SendAsync(request);
-        return response.StatusCode;
+        return (response.StatusCode, await response.Content.ReadAsStringAsync());
     }
 
     private async Task<string[]> HeadersAsync() =>

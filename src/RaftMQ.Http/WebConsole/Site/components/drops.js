@@ -38,7 +38,7 @@ const COLUMNS = [
  * Shows nothing while nothing was dropped. Without a queue or an exchange, it shows the whole virtual host.
  * @param {{queue?: string, exchange?: string}} props
  */
-export function RecentDrops({ queue, exchange }) {
+export function RecentDrops({ queue, exchange } = {}) {
     const { data, isPrevious } = useResource(inHost('GET /v1/drops', { queue, exchange }));
     const [showsAll, setShowsAll] = useState(false);
     const { drops = [], hidden = 0 } = (!isPrevious && data) || {};
