@@ -49,7 +49,7 @@ public sealed class SuggestionsTests : ServiceCommandTestBase
     [InlineData("a b")]
     [InlineData("a'")]
     [InlineData("a!1")]
-    [InlineData("--url=https://other")]
+    [InlineData("--url=other:80")]
     [InlineData("-a")]
     [InlineData("@file")]
     public async Task A_name_that_is_not_plain_text_for_a_shell_is_not_offered(string name)
