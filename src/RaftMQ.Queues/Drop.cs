@@ -62,6 +62,9 @@ public sealed record Drop(QueueName Source, DropReason Reason, Utf8Text RoutingK
     /// <summary>The property <c>message_id</c>; null if there is none, or if the message was only on the disk.</summary>
     public string? PublishersId { get; internal set; }
 
+    /// <summary>The headers of a message that a headers exchange could not route; null if they are large.</summary>
+    public FieldTable? Headers { get; internal set; }
+
     /// <summary>The user of an exclusive queue; otherwise 0. See <see cref="Operations.DeclareQueue.OwningUser"/>.</summary>
     public ulong OwningUser { get; internal set; }
 
@@ -70,6 +73,8 @@ public sealed record Drop(QueueName Source, DropReason Reason, Utf8Text RoutingK
 
     /// <summary>Whether the source is a temporary queue, or the message is <see cref="ExchangeView.Unheard"/>.</summary>
     public bool IsRoutine { get; internal set; }
+
+    internal bool WantsHeaders { get; set; }
 
     /// <summary>The length of the message in its log entry.</summary>
     internal uint Length { get; set; }

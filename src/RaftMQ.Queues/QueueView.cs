@@ -66,6 +66,13 @@ public readonly struct QueueView
             .Select(stored => (StoredMessage?)stored).FirstOrDefault();
     }
 
+    /// <summary>
+    /// The earliest end of a time to live among the messages just behind the head; null for none. Only the head can expire, so
+    /// this time may have passed long ago.
+    /// </summary>
+    public long? NextExpiryBehindHeadMs() => _queue.Messages.In(MessageState.Ready).Skip(1).Take(MaxSkipped)
+        .Min(stored => stored.Message.ExpiresMs is > 0 and var expiresMs ? expiresMs : (long?)null);
+
     /// <summary>How many messages the consumers hold that have held messages since this time, and have settled none.</summary>
     /// <returns>Also whether each of these consumers would get a further message.</returns>
     public (long Held, bool HaveRoom) StalledSince(long timeMs)
@@ -128,12 +135,13 @@ public readonly struct ExchangeView
     public long Overdue => _state.Queues.Find(Name)?.Messages is { } waiting ? waiting.Retried + waiting.Parked : 0;
 
     /// <summary>
-    /// What a publisher may have meant: the routing keys of the bindings. For the default exchange, these are the names of the
-    /// queues. For an exchange that does not exist, they are the names of those that do.
+    /// What a publisher may have meant: the routing keys of the bindings, or for a headers exchange their encoded arguments. For
+    /// the default exchange, these are the names of the queues. For a missing exchange, they are the names of the others.
     /// </summary>
     public IEnumerable<Utf8Text> Choices => _exchange switch
     {
-        not null => _exchange.Outgoing.Where(binding => !binding.IsDead).Select(binding => binding.RoutingKey),
+        not null => _exchange.Outgoing.Where(binding => !binding.IsDead).Select(binding =>
+            binding.Source.Settings.Type == ExchangeType.Headers ? new(binding.Arguments.Encoded) : binding.RoutingKey),
         _ when IsDefault => _state.Queues.Of(Name.VirtualHost).Where(queue => !queue.IsDelayQueue)
             .Select(queue => new Utf8Text(queue.Name.Utf8)),
         _ => _state.Topology.ExchangesOf(Name.VirtualHost).Where(other => !other.IsDeleted).Select(other => other.Name),

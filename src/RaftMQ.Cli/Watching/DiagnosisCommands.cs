@@ -41,7 +41,7 @@ internal static class DiagnosisCommands
             ApiReply<DropListResponse> reply =
                 await call.Api.ListDropsAsync(call.Get(queue), call.Get(exchange), call.Cancellation);
             (IReadOnlyList<DropResponse> drops, int hidden) = reply.Value;
-            IEnumerable<string> lines = drops.SelectMany(drop => (string[])[HeadOf(drop), $"  {drop.Reason}: {drop.Text}"])
+            IEnumerable<string> lines = drops.SelectMany(drop => (string[])[HeadOf(drop), WhyOf(drop)])
                 .Concat(hidden == 0 ? [] : [$"you need the read permission to see {Plural.Of(hidden, "entry", "entries")} more"]);
             call.Print(reply, string.Join('\n', lines.DefaultIfEmpty("no recent drops").Select(Table.Printable)));
         });
@@ -72,7 +72,10 @@ internal static class DiagnosisCommands
         $"{TimeText.Of(DateTimeOffset.FromUnixTimeMilliseconds(drop.TimeMs))}  "
         + $"{(drop.Queue is null ? $"exchange {drop.Exchange}" : $"queue {drop.Queue}")}: {Plural.Of(drop.Count, "message")}"
         + (drop.Id is null ? ""
-            : $"; the latest has the key {drop.RoutingKey}, the id {drop.MessageId ?? drop.Id} and {drop.Bytes:N0} B");
+            : $"; the latest has the key \"{drop.RoutingKey}\", the id {drop.MessageId ?? drop.Id} and {drop.Bytes:N0} B");
+
+    private static string WhyOf(DropResponse drop) =>
+        $"  {drop.Reason}{(drop.Intended ? " (probably intended)" : "")}: {drop.Text}";
 
     private static IEnumerable<string> Findings(QueueDiagnosis diagnosis) => diagnosis.Findings
         .SelectMany(finding => finding.Advice is null ? [LineOf(finding)] : (string[])[LineOf(finding), $"  {finding.Advice}"])

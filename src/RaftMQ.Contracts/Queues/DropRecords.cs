@@ -2,6 +2,7 @@ namespace RaftMQ.Contracts;
 
 /// <summary>The messages that a queue or an exchange has dropped for one reason and with one routing key.</summary>
 /// <param name="Text">Why, in one sentence for people. Its words may change.</param>
+/// <param name="Intended">Whether the queue or the exchange seems to be meant to drop these messages.</param>
 /// <param name="Count">How many messages were dropped since firstMs.</param>
 /// <param name="FirstMs">When the first message was dropped, in milliseconds since 1970.</param>
 /// <param name="TimeMs">When the latest message was dropped, in milliseconds since 1970.</param>
@@ -10,7 +11,7 @@ public sealed record DropResponse(
         "expired", "over-limit", "rejected", "too-many-parked", "dead-letter-lost", "unroutable", "returned", "refused",
         "duplicate", "purged", "deleted", "queue-deleted", "queue-expired")]
     string Reason,
-    string Text, long Count, long FirstMs, long TimeMs)
+    string Text, bool Intended, long Count, long FirstMs, long TimeMs)
 {
     /// <summary>The queue that has dropped the messages; missing if it was an exchange.</summary>
     public string? Queue { get; init; }
@@ -34,6 +35,6 @@ public sealed record DropResponse(
     public string? Closest { get; init; }
 }
 
-/// <summary>A sample of the recent drops that the user may read, the most recent first.</summary>
+/// <summary>A sample of the recent drops that the user may read: the most recent first, and intended ones last.</summary>
 /// <param name="Hidden">How many further entries the sample has, for which the user has no read permission.</param>
 public sealed record DropListResponse(IReadOnlyList<DropResponse> Drops, int Hidden);

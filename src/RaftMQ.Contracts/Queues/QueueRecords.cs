@@ -75,9 +75,10 @@ public sealed record QueueResponse(
 /// <param name="Advice">What to do; missing if nothing is to do.</param>
 public sealed record FindingResponse(
     [property: AllowedValues(
-        "paused", "losing", "no-dead-letter-route", "full", "failing", "stalled-consumer", "at-prefetch", "no-consumer",
-        "blocked-group", "growing", "parked", "no-retention", "reader-overtaken", "stream", "delaying", "dropping", "flowing",
-        "unacked", "delayed", "unused", "unroutable", "no-subscriber", "exchange-overdue", "exchange-deleted", "idle")]
+        "paused", "losing", "no-dead-letter-route", "full", "failing", "expiry-blocked", "stalled-consumer", "at-prefetch",
+        "no-consumer", "blocked-group", "growing", "parked", "no-retention", "reader-overtaken", "stream", "delaying", "dropping",
+        "flowing", "unacked", "delayed", "unused", "unroutable", "no-subscriber", "exchange-overdue", "exchange-deleted",
+        "idle")]
     string State,
     [property: AllowedValues("warning", "notice", "normal")] string Severity, string Text, string? Advice)
 {

@@ -90,35 +90,30 @@ public sealed class DiagnosisSession
             return queue => key(new Facts(moment, state.ViewOf(queue)!.Value));
         });
 
-    /// <summary>The recent drops of a virtual host that the client may read, the most recent first.</summary>
+    /// <summary>The recent drops of a virtual host that the client may read. Intended drops come last.</summary>
     /// <param name="source">Lists only the drops of this queue or exchange; null lists all.</param>
     public async Task<DropListResponse> ListDropsAsync(uint virtualHost, QueueName? source)
     {
         await _session.RequireVisibleAsync(virtualHost);
-        (Drop Drop, RouteHint? Hint, LogCalendar Calendar)[] all = await _session.ScanAsync(
+        SampledDrop[] all = await _session.ScanAsync(
             state =>
             {
                 Observation moment = _monitor.Observe(state);
                 return state.DropsOf(virtualHost).Where(drop => source is null || drop.Source == source)
-                    .Select(drop => (drop, moment.HintFor(drop), state.Calendar)).ToArray();
+                    .Select(drop => new SampledDrop(drop, moment.HintFor(drop), IsIntended(moment, drop), state.Calendar))
+                    .ToArray();
             },
             isLarge: false);
         DropResponse[] visible =
-            [.. all.Where(each => Caller.MayRead(each.Drop)).Select(each => ResponseOf(each.Drop, each.Hint, each.Calendar))];
+            [.. all.Where(each => Caller.MayRead(each.Drop)).OrderBy(each => each.IsIntended).Select(each => each.ToResponse())];
         return new DropListResponse(visible, all.Length - visible.Length);
     }
 
-    private static DropResponse ResponseOf(Drop drop, RouteHint? hint, LogCalendar calendar) => new(
-        JsonNamingPolicy.KebabCaseLower.ConvertName($"{drop.Reason}"), Sentences.Of(drop, hint), drop.Count,
-        calendar.DateOf(drop.FirstMs), calendar.DateOf(drop.LastMs))
+    private static bool IsIntended(Observation moment, Drop drop) => drop.Source switch
     {
-        Queue = drop.Source.IsOfExchange ? null : Facts.NameOf(drop.Source),
-        Exchange = drop.Source.IsOfExchange ? Facts.NameOf(drop.Source) : null,
-        RoutingKey = drop.Id is null ? null : $"{drop.RoutingKey}",
-        Id = drop.Id is { } id ? $"{id.Entry}-{id.Offset}" : null,
-        MessageId = drop.PublishersId,
-        Bytes = drop.Id is null ? null : drop.BodyBytes,
-        Closest = hint?.Closest,
+        { IsOfExchange: true } name => new Facts(moment, moment.Engine.ViewOf(name.VirtualHost, new(name.Utf8))).IsIntended(drop),
+        var name when moment.Engine.ViewOf(name) is { } queue => new Facts(moment, queue).IsIntended(drop),
+        _ => drop.IsRoutine,
     };
 
     private static Report[] ReportsOf(Facts facts) => [.. RuleTable.Judge(facts).Select(verdict => new Report(verdict, facts))];
@@ -154,6 +149,22 @@ public sealed class DiagnosisSession
             ? new(published, Math.Round(Math.Max(0, published - unroutable - returned), 3), unroutable, returned) : null;
         var counts = new ExchangeTraffic(counters.Published, counters.Routed, counters.Unroutable, counters.Returned);
         return (exchange with { Counts = counts, Rates = rates, Muted = MutedOf(facts) }, ReportsOf(facts));
+    }
+
+    private sealed record SampledDrop(Drop Drop, RouteHint? Hint, bool IsIntended, LogCalendar Calendar)
+    {
+        public DropResponse ToResponse() => new(
+            JsonNamingPolicy.KebabCaseLower.ConvertName($"{Drop.Reason}"), Sentences.Of(Drop, Hint), IsIntended, Drop.Count,
+            Calendar.DateOf(Drop.FirstMs), Calendar.DateOf(Drop.LastMs))
+        {
+            Queue = Drop.Source.IsOfExchange ? null : Facts.NameOf(Drop.Source),
+            Exchange = Drop.Source.IsOfExchange ? Facts.NameOf(Drop.Source) : null,
+            RoutingKey = Drop.Id is null ? null : $"{Drop.RoutingKey}",
+            Id = Drop.Id is { } id ? $"{id.Entry}-{id.Offset}" : null,
+            MessageId = Drop.PublishersId,
+            Bytes = Drop.Id is null ? null : Drop.BodyBytes,
+            Closest = Hint?.Closest,
+        };
     }
 
     /// <summary>What was read about a queue on the replica's thread.</summary>

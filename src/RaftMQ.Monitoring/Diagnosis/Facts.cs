@@ -175,6 +175,11 @@ internal readonly struct Facts
         _ => false,
     };
 
+    /// <summary>Whether a drop of this queue or exchange is one that gives no warning, because it is meant to happen.</summary>
+    public bool IsIntended(Drop drop) => Kind != Targets.Exchanges ? IsIntended(drop.Reason)
+        : drop.Reason == DropReason.Unroutable
+            && (Exchange.Type == ExchangeType.Fanout || (drop.IsRoutine && !Exchange.HasLastingBinding));
+
     public Drop? LatestDrop(Func<Drop, bool> filter)
     {
         QueueName name = Name;
@@ -225,11 +230,11 @@ internal sealed class Observation(QueueEngine engine, long? logTimeMs, HistoryVi
         { DeadLetter: { HadRoute: false, Target: var target } } =>
             HintFor(drop.Source.VirtualHost, target with { RoutingKey = target.RoutingKey ?? drop.RoutingKey }),
         { Reason: DropReason.Unroutable or DropReason.Returned } =>
-            HintFor(drop.Source.VirtualHost, new(new(drop.Source.Utf8), drop.RoutingKey)),
+            HintFor(drop.Source.VirtualHost, new(new(drop.Source.Utf8), drop.RoutingKey), drop.Headers),
         _ => null,
     };
 
-    public RouteHint HintFor(uint virtualHost, DeadLetterTarget route)
+    public RouteHint HintFor(uint virtualHost, DeadLetterTarget route, FieldTable? headers = null)
     {
         ExchangeView exchange = engine.ViewOf(virtualHost, route.Exchange);
 
@@ -242,7 +247,10 @@ internal sealed class Observation(QueueEngine engine, long? logTimeMs, HistoryVi
             _choices.Add(key, choices);
         }
 
-        return new RouteHint($"{route.Exchange}", exchange.Exists ? exchange.Type : null, $"{route.RoutingKey}", choices);
+        return new RouteHint($"{route.Exchange}", exchange.Exists ? exchange.Type : null, $"{route.RoutingKey}", choices)
+        {
+            Headers = headers,
+        };
     }
 
     private static int CostOf(ReadOnlySpan<byte> choice) =>

@@ -18,6 +18,9 @@ internal sealed class RouteHint(string exchange, ExchangeType? type, string rout
         _ => (null, false),
     });
 
+    /// <summary>For a headers exchange: the headers of the message, if they are known.</summary>
+    public FieldTable? Headers { get; init; }
+
     /// <summary>The binding key, queue or exchange that was probably meant; null if none is close.</summary>
     public string? Closest => _search.Value.Closest;
 
@@ -25,11 +28,12 @@ internal sealed class RouteHint(string exchange, ExchangeType? type, string rout
     public string Text => type switch
     {
         null => $"the exchange \"{exchange}\" does not exist{Question}",
-        _ when exchange.Length == 0 && _search.Value.Matches => $"the queue \"{routingKey}\" exists now",
+        _ when exchange.Length == 0 && _search.Value.Matches => $"the queue \"{routingKey}\" did not exist at that time",
         _ when exchange.Length == 0 => $"no queue has the name \"{routingKey}\"{Question}",
         _ when choices.Length == 0 => $"the exchange \"{exchange}\" has no binding",
-        _ when _search.Value.Matches => $"\"{routingKey}\" matches a binding of \"{exchange}\" now; check where it leads",
-        ExchangeType.Headers => $"the headers have matched no binding of \"{exchange}\"",
+        _ when _search.Value.Matches => $"the binding for \"{routingKey}\" was missing at that time, or leads to no queue; "
+            + "an auto-delete or exclusive queue loses its bindings when its client leaves",
+        ExchangeType.Headers => $"the headers have matched no binding of \"{exchange}\"{ClosestHeaders}",
         ExchangeType.Direct or ExchangeType.Topic => $"\"{routingKey}\" matches nothing{(Closest is null ? Keys : Question)}",
         _ => $"no binding of \"{exchange}\" has led to a queue",
     };
@@ -44,6 +48,42 @@ internal sealed class RouteHint(string exchange, ExchangeType? type, string rout
             return $"; the bindings of \"{exchange}\" are {string.Join(", ", keys.Take(MaxListed))}"
                 + (keys.Length > MaxListed ? " and more" : "");
         }
+    }
+
+    /// <summary>Names one header of the binding that differs least. A header of the wrong type is the usual cause.</summary>
+    private string ClosestHeaders
+    {
+        get
+        {
+            Dictionary<string, string> sent = ValuesOf(Headers ?? default);
+            KeyValuePair<string, string>[]? closest = Headers is null ? null : choices
+                .Select(arguments => ValuesOf(new(arguments.Bytes))
+                    .Where(wanted => wanted.Key != "x-match" && sent.GetValueOrDefault(wanted.Key) != wanted.Value).ToArray())
+                .MinBy(unmet => (unmet.Length, unmet.Count(DiffersInText)));
+            return closest is not [var (name, value), ..] ? ""
+                : $"; the closest one wants {name} = {value}, and the message has "
+                    + (sent.TryGetValue(name, out string? other) ? $"{name} = {other}" : "no such header");
+
+            bool DiffersInText(KeyValuePair<string, string> wanted) =>
+                sent.GetValueOrDefault(wanted.Key)?.Trim('"') != wanted.Value.Trim('"');
+        }
+    }
+
+    /// <summary>Texts are in quotes, so that 12 and "12" differ.</summary>
+    private static Dictionary<string, string> ValuesOf(FieldTable table)
+    {
+        Dictionary<string, string> values = [];
+        foreach (Field field in table)
+        {
+            values.TryAdd($"{new Utf8Text(field.Name)}", field.Type switch
+            {
+                'S' => $"\"{new Utf8Text(field.Value)}\"",
+                'x' or 'A' or 'F' or 'V' => $"a value of the type {field.Type}",
+                _ => Convert.ToString(field.ToObject(), CultureInfo.InvariantCulture)!.ToLowerInvariant(),
+            });
+        }
+
+        return values;
     }
 
     private static (string? Closest, bool Matches) Search(string key, Utf8Text[] bindings, bool arePatterns)

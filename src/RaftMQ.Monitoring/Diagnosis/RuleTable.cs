@@ -17,6 +17,9 @@ internal static class RuleTable
 
     private const int LongUnackedMs = 30_000;
 
+    /// <summary>A delay that ends this much too late is a warning.</summary>
+    private const int OverdueMs = 30_000;
+
     /// <summary>A queue without a consumer is a warning from this many messages on.</summary>
     private const int UnreadMessages = 1_000;
 
@@ -77,6 +80,11 @@ internal static class RuleTable
             Bit = 4,
             Advice = q => q.Repeated is null ? "look for the error in the log of the consumers"
                 : $"to take it out, stop the deliveries: raftmq queue pause {q.Argument}; then find it: raftmq peek {q.Argument}",
+        },
+        new("expiry-blocked", Targets.Queues, ExpiryBlocked, Sentences.ExpiryBlocked)
+        {
+            Bit = 18,
+            Advice = _ => "give each delay its own queue, or use a delayed exchange; move or delete the first message",
         },
         new("stalled-consumer", Targets.Queues, Stalled, Sentences.Stalled)
         {
@@ -207,12 +215,18 @@ internal static class RuleTable
     private static Severity? If(bool applies, Severity severity) => applies ? severity : null;
 
     private static string CheckConsumers(Facts q) =>
-        "check that the consumers ack and do not hang; raftmq connection close SESSION returns their messages; "
+        "check that the consumers ack and do not hang; to requeue their messages: raftmq connection close SESSION; "
         + $"to see the sessions: raftmq queue consumers {q.Argument}";
 
     /// <summary>Celery declares delay queues that it may never use, and binds their last exchange only if it does.</summary>
     private static Severity? NoDeadLetterRoute(in Facts q) => If(
         q.LacksDeadLetterRoute || q.HasStuckDeadLetters, q.Counts is { Counters.Published: 0, Consumers: 0 } ? Notice : Warning);
+
+    /// <summary>As in RabbitMQ, only the head of a queue expires. In a delay queue, it holds up all others.</summary>
+    private static Severity? ExpiryBlocked(in Facts q) => If(
+        q is { Settings.DeadLetters: not null, Counts: { Ready: > 1, Consumers: 0 }, Queue.HadConsumer: false }
+            && q.NowMs - q.Queue.NextExpiryBehindHeadMs() >= OverdueMs,
+        Warning);
 
     /// <summary>A consumer with room for more blocks nothing. Celery keeps tasks with a countdown like that, for hours.</summary>
     private static Severity? Stalled(in Facts q) => If(q.Stalled.Held > 0, q.Stalled.HaveRoom ? Notice : Warning);

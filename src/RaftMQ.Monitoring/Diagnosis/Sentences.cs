@@ -41,6 +41,14 @@ internal static class Sentences
         };
     }
 
+    public static string ExpiryBlocked(Facts q)
+    {
+        Message head = q.Queue.First(MessageState.Ready)!.Value.Message;
+        return $"a message should have expired {Duration(q.NowMs - q.Queue.NextExpiryBehindHeadMs()!.Value)} ago, but only the "
+            + $"first message of a queue can expire, and message {head.Entry}-{head.Offset} "
+            + (head.ExpiresMs == 0 ? "has no time to live" : $"expires only at {TimeOf(q, head.ExpiresMs)}");
+    }
+
     public static string Stalled(Facts q) => $"{Plural.Of(q.Stalled.Held, "message is", "messages are")} unacked, and their "
         + "consumers have settled none for five minutes";
 
@@ -48,7 +56,8 @@ internal static class Sentences
     {
         string who = q.Counts.Consumers == 1 ? "the only consumer"
             : q.Settings.SingleActiveConsumer ? "the single active consumer" : $"each of the {q.Counts.Consumers} consumers";
-        return $"{who} has used up its prefetch, and has not acked a message lately, with {Messages(q.Counts.Ready)} ready";
+        string since = q.Queue.Activity.SettledAtMs is > 0 and var lastMs ? $"for {Duration(q.NowMs - lastMs)}" : "lately";
+        return $"{who} has used up its prefetch, and has not acked a message {since}, with {Messages(q.Counts.Ready)} ready";
     }
 
     public static string NoConsumer(Facts q) => $"nobody is receiving, with {Messages(q.Counts.Depth.Ready)} ready{WhenFull(q)}"
@@ -76,8 +85,8 @@ internal static class Sentences
     public static string Stream(Facts q) => $"the stream stores {Messages(q.Counts.InStreams)}, which stay when they are read; "
         + $"{PerSecond(q.Rate(Figure.Enqueued))} arrive";
 
-    public static string Delaying(Facts q) => $"a delay queue: {Plural.Of(q.Waiting, "message waits", "messages wait")} for the "
-        + "end of the time to live, and then go to the dead-letter target";
+    public static string Delaying(Facts q) =>
+        $"a delay queue with {Messages(q.Waiting)}: each one goes to the dead-letter target when it expires";
 
     public static string Flowing(Facts q) => $"messages flow: {Rates(q)}";
 
@@ -99,11 +108,11 @@ internal static class Sentences
     public static string Unroutable(Facts x)
     {
         long lastMs = x.Exchange.Unroutable.CountAt(x.NowMs) > 0 ? x.Exchange.Unroutable.LastMs : x.Exchange.Unheard.LastMs;
-        return $"{Dropped(x.Unroutable, x.NowMs - lastMs)} because no queue is bound for them";
+        return $"{Dropped(x.Unroutable, x.NowMs - lastMs)} because no binding matched";
     }
 
     public static string NoSubscriber(Facts x) =>
-        $"{Plural.Of(x.Unheard, "message was", "messages were")} dropped, because no queue is bound for them; "
+        $"{Plural.Of(x.Unheard, "message was", "messages were")} dropped, because no binding matched; "
         + "that is normal only for events and late replies";
 
     /// <summary>Why the latest message of a drop has reached no consumer.</summary>

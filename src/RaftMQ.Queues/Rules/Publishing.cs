@@ -255,9 +255,13 @@ internal sealed class Publishing(
     }
 
     /// <summary>Records the planned message in the recent drops of its exchange.</summary>
-    private Drop AddDrop(in Publish publish, DropReason reason) => state.Drops.Add(
-        QueueName.OfExchange(publish.VirtualHost, _exchange?.Name ?? default), reason, publish.Content, state.LastIndex,
-        state.NowMs);
+    private Drop AddDrop(in Publish publish, DropReason reason)
+    {
+        var source = QueueName.OfExchange(publish.VirtualHost, _exchange?.Name ?? default);
+        Drop drop = state.Drops.Add(source, reason, publish.Content, state.LastIndex, state.NowMs);
+        drop.WantsHeaders = _exchange?.Settings.Type == ExchangeType.Headers;
+        return drop;
+    }
 
     /// <summary>Removes the full queues from the plan, except queues that dead-letter a refused message.</summary>
     /// <returns>The refusal of a full queue if no queue may get the message.</returns>

@@ -14,6 +14,8 @@ internal sealed class DropSample
     /// <summary>So ever-changing routing keys do not push out the entries of other queues and exchanges.</summary>
     public const int MaxOfSource = 8;
 
+    private const int MaxHeaderBytes = 512;
+
     /// <summary>The entries of each virtual host that has any, the most recent first.</summary>
     private readonly Dictionary<uint, List<Drop>> _byHost = [];
 
@@ -62,6 +64,8 @@ internal sealed class DropSample
                 MessageContent content = MessageContent.Of(payload.Slice((int)id.Offset, (int)drop.Length));
                 MessageProperties.TryRead(content.Properties, out MessageProperties properties);
                 drop.PublishersId = properties.MessageId;
+                ReadOnlyMemory<byte> headers = properties.Headers?.Encoded ?? default;
+                drop.Headers = drop.WantsHeaders && headers.Length <= MaxHeaderBytes ? new FieldTable(headers.ToArray()) : null;
             }
         }
     }

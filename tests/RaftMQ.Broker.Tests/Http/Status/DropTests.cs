@@ -46,7 +46,7 @@ public sealed class DropTests
         JsonElement overview = await cluster.GetAsync(3, "/v1/overview");
         overview.Show("rates.unroutable").ShouldBe("2");
         overview.GetProperty("problems").EnumerateArray().ShouldHaveSingleItem().Show("code", "exchange", "text").ShouldBe(
-            "unroutable shop exchange shop: 10 messages were dropped, because no queue is bound for them: "
+            "unroutable shop exchange shop: 10 messages were dropped, because no binding matched: "
             + "\"order.creatd\" matches nothing; did you mean \"order.created\"?");
     }
 
@@ -103,6 +103,27 @@ public sealed class DropTests
         queue.Show("published", "ready", "accepted", "rejected", "overLimit", "diagnosis.state").ShouldBe("3 1 1 1 0 losing");
         drop.Show("messageId", "text").ShouldStartWith($"m1 {why}");
         (await cluster.GetAsync(3, "/v1/drops?exchange=work")).GetProperty("drops").GetArrayLength().ShouldBe(0);
+    }
+
+    [Theory]
+    [InlineData("""{"depot":12,"kind":"box"}""", "wants depot = \"12\", and the message has depot = 12")]
+    [InlineData("""{"depot":14}""", "wants kind = \"box\", and the message has no such header")]
+    public async Task A_headers_exchange_names_the_header_that_differs_and_intended_drops_come_last(string headers, string hint)
+    {
+        await using Service service = await Service.StartAsync(new EngineLimits());
+        await service.Put("/v1/queues/jobs");
+        foreach (string depot in (string[])["13", "\"12\"", "14"])
+        {
+            await service.Post(
+                "/v1/exchanges/amq.match/bindings", $$$"""{"queue":"jobs","headers":{"depot":{{{depot}}},"kind":"box"}}""");
+        }
+
+        await service.Post("/v1/exchanges/amq.match/messages", $$"""{"body":"m","mustRoute":false,"headers":{{headers}}}""");
+        await service.Post("/v1/exchanges/amq.fanout/messages", """{"body":"m","mustRoute":false}""");
+
+        JsonElement[] drops = [.. (await service.Get("/v1/drops")).Json.GetProperty("drops").EnumerateArray()];
+        drops.Select(drop => drop.Show("exchange", "intended")).ShouldBe(["amq.match False", "amq.fanout True"]);
+        drops[0].Show("text").ShouldEndWith(hint);
     }
 
     [Theory]

@@ -30,9 +30,9 @@ public sealed class RuleTableTests : IAsyncLifetime
 
         // The bits are in the log and in snapshots.
         string.Join(' ', RuleTable.Alarming.Select(rule => $"{rule.Bit}:{rule.State}")).ShouldBe(
-            "0:paused 1:losing 2:no-dead-letter-route 3:full 4:failing 5:stalled-consumer 6:at-prefetch 7:no-consumer "
-            + "8:blocked-group 9:growing 10:parked 11:no-retention 12:reader-overtaken 13:unacked 14:unroutable "
-            + "17:no-subscriber 15:exchange-overdue 16:exchange-deleted");
+            "0:paused 1:losing 2:no-dead-letter-route 3:full 4:failing 18:expiry-blocked 5:stalled-consumer 6:at-prefetch "
+            + "7:no-consumer 8:blocked-group 9:growing 10:parked 11:no-retention 12:reader-overtaken 13:unacked "
+            + "14:unroutable 17:no-subscriber 15:exchange-overdue 16:exchange-deleted");
     }
 
     [Theory]
@@ -129,6 +129,22 @@ public sealed class RuleTableTests : IAsyncLifetime
             "^no-dead-letter-route jobs: 2 dead letters cannot leave, .*: \"faild\" matches nothing; did you mean \"failed\"");
     }
 
+    [Theory]
+    [InlineData(86_400_000, 30_999, "delaying normal")]
+    [InlineData(86_400_000, 31_000, "expiry-blocked warning a message should have expired 30 seconds ago, .* expires only at ")]
+    [InlineData(500, 31_000, "delaying normal")]
+    public async Task A_long_delay_that_holds_up_shorter_ones_is_a_warning(int firstMs, int waitedMs, string finding)
+    {
+        await _service.Put("/v1/queues/work");
+        await _service.Put(Jobs, """{"deadLetterQueue":"work"}""");
+        var messages = ((int[])[firstMs, 1_000, 90_000, 90_000]).Select(timeToLiveMs => new { body = "m", timeToLiveMs });
+        await _service.Post($"{Jobs}/messages", JsonSerializer.Serialize(new { messages }));
+
+        await _service.SkipTimeAsync(waitedMs);
+
+        (await FindingsAsync())[0].ShouldMatch($"^{finding}");
+    }
+
     [Fact]
     public async Task A_queue_that_will_expire_with_its_messages_warns_before_and_is_a_drop_afterwards()
     {
@@ -180,7 +196,7 @@ public sealed class RuleTableTests : IAsyncLifetime
     [InlineData("""{"maxMessages":100,"overflow":"drop-oldest"}""", 103, "dropping normal the queue keeps only the newest 100")]
     [InlineData("""{"timeToLiveMs":50,"autoDelete":true}""", 7, "dropping normal 7 messages were dropped, because the time")]
     [InlineData("""{"timeToLiveMs":0}""", 7, "dropping normal 7 messages")]
-    [InlineData("""{"timeToLiveMs":9000,"deadLetterQueue":"work"}""", 1_000, "delaying normal a delay queue: 1,000 messages")]
+    [InlineData("""{"timeToLiveMs":9000,"deadLetterQueue":"work"}""", 1_000, "delaying normal a delay queue with 1,000")]
     [InlineData("""{"maxMessages":101,"overflow":"drop-oldest"}""", 101, "full notice the queue is full with 101 messages, so")]
     [InlineData("""{"maxMessages":2}""", 2, "full warning the queue is full with 2 messages, and refuses new ones")]
     [InlineData("{}", 3, "no-consumer notice nobody is receiving, with 3 messages ready")]

@@ -9,7 +9,7 @@ import { Table } from './table.js';
 const exchange = { title: 'Exchange', cell: binding => html`<${ExchangeLink} name=${binding.exchange} />` };
 /** @type {Column<Api.BindingResponse>} */
 const key = {
-    title: 'Routing key',
+    title: 'Routing key or headers',
     cell: binding => (conditionOf(binding) ? html`<code>${conditionOf(binding)}</code>` : html`<span class="faint">none</span>`),
 };
 /** @type {Column<Api.BindingResponse>} */

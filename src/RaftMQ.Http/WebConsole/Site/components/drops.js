@@ -20,7 +20,10 @@ const WHERE = {
 /** @type {Column<Api.DropResponse>[]} */
 const COLUMNS = [
     { title: 'Routing key', cell: ({ routingKey }) => (routingKey ? html`<code>${routingKey}</code>` : '–') },
-    { title: 'Why', cell: ({ text }) => text },
+    {
+        title: 'Why',
+        cell: ({ text, intended }) => html`${text}${intended && html`<p class="hint">Probably intended.</p>`}`,
+    },
     {
         title: 'Messages',
         isNumber: true,
@@ -42,7 +45,7 @@ export function RecentDrops({ queue, exchange } = {}) {
     const { data, isPrevious } = useResource(inHost('GET /v1/drops', { queue, exchange }));
     const [showsAll, setShowsAll] = useState(false);
     const { drops = [], hidden = 0 } = (!isPrevious && data) || {};
-    const hint = 'A sample of the messages that no consumer has processed, without their bodies.'
+    const hint = 'Messages that are gone, and why. This is a sample, without bodies.'
         + (hidden > 0 ? ` You need the read permission to see ${count(hidden, 'further row')}.` : '');
     return drops.length + hidden > 0 && html`
         <${Card} title="Recent drops" hint=${hint} buttons=${drops.length > SHOWN_AT_FIRST && html`

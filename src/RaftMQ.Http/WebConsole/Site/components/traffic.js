@@ -4,7 +4,7 @@ import { Chart } from './chart.js';
 import { Card } from './parts.js';
 
 export const STATES = /** @type {const} */ ([
-    { id: 'ready', title: 'Ready', hint: 'Waiting for a consumer.' },
+    { id: 'ready', title: 'Ready', hint: 'Waiting for their delivery.' },
     { id: 'held', title: 'Unacked', hint: 'Delivered to a consumer, which has not acked or rejected them yet.' },
     { id: 'delayed', title: 'Delayed', hint: 'Published with a delay, or waiting for the next retry.' },
     { id: 'parked', title: 'Parked', hint: 'Failed too often, or rejected. Not delivered again until you redrive them.' },

@@ -68,7 +68,8 @@ function Routing({ exchange, counts, rates }) {
     const figure = (/** @type {keyof Api.ExchangeTraffic} */ id) => `${number(counts[id])} (${rate(rates?.[id])}/s)`;
     const purpose = exchange === DEFAULT_EXCHANGE ? 'The routing key of a message is the name of its queue. ' : '';
     return html`
-        <${Card} title="Where the messages went" hint="${purpose}The counts may begin again when this node restarts.">
+        <${Card} title="Where the messages went"
+            hint="${purpose}Only messages that were published to this exchange count. A restart may reset the counts.">
             <${Facts} facts=${[
                 ['Published', html`<strong>${figure('published')}</strong>`],
                 ['Routed to a queue', figure('routed')],
@@ -88,7 +89,7 @@ function ExchangeBindings({ name }) {
         <${Card} title="Bindings" buttons=${html`<${ActionButton} action=${() => bind({ exchange: name })}>Add binding<//>`}>
             <${Loaded} resource=${resource}>
                 ${({ bindings }) => html`
-                    <${Bindings} bindings=${bindings.slice(offset, offset + limit)} hasTargets empty="No bindings yet." />
+                    <${Bindings} bindings=${bindings.slice(offset, offset + limit)} hasTargets empty="No bindings." />
                     <${Pager} total=${bindings.length} />`}
             <//>
         <//>`;

@@ -26,7 +26,8 @@ const COLUMNS = [
     {
         title: 'State',
         cell: ({ findings: [first], rates }) => html`
-            ${first && html`<span title=${first.text}><${StateBadge} finding=${first} /></span>`}
+            ${first && first.severity !== 'normal' && html`
+                <span title=${first.text}><${StateBadge} finding=${first} /></span>`}
             <p class="hint">in ${rate(rates?.published)}/s, routed ${rate(rates?.routed)}/s</p>`,
     },
     { title: 'Routed', isNumber: true, cell: ({ counts }) => html`<${Count} value=${counts.routed} />` },

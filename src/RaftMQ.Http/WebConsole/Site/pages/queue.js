@@ -85,8 +85,9 @@ const CONSUMER_COLUMNS = [
 function Consumers({ name }) {
     const resource = useResource(inHost('GET /v1/queues/{queue}/consumers', { queue: name, limit: 20, clients: true }));
     const { consumers = [], total } = resource.data ?? {};
+    const shown = total > consumers.length ? ` The first ${consumers.length} of ${number(total)} are shown.` : '';
     return html`
-        <${Card} title="Consumers" hint=${total > consumers.length && `The first ${consumers.length} of ${number(total)}.`}>
+        <${Card} title="Consumers" hint=${total > 1 && `Each message goes to only one of them.${shown}`}>
             <${Loaded} resource=${resource}>
                 ${() => html`
                     <${Table} rows=${consumers} rowKey=${consumer => consumer.id} columns=${CONSUMER_COLUMNS}
@@ -128,7 +129,7 @@ function Settings({ queue }) {
     const policies = [['Policy', policy(queue.policy)], ['Operator policy', policy(queue.operatorPolicy)]]
         .slice(0, queue.operatorPolicy ? 2 : 1);
     return html`
-        <${Card} title="Settings" hint="The badge says where a value comes from. Change settings explains each setting."
+        <${Card} title="Settings" hint="The badge says where a value comes from."
             buttons=${html`<${ActionButton} action=${() => changeQueue(queue)}>Change settings<//>`}>
             <${Facts} facts=${[['Type', queue.type], ...shown.map(factOf), ...policies]} />
         <//>`;
@@ -142,7 +143,7 @@ function Totals({ queue }) {
     const { ready, held, delayed, blocked, parked, stored = 0, diagnosis: { refused } } = queue;
     const ifAny = (/** @type {number} */ value) => (value ? number(value) : null);
     return html`
-        <${Card} title="Where the messages went" hint="Since the queue was created. The rows below Published add up to it.">
+        <${Card} title="Where the messages went" hint="Since the queue was created. Published is the sum of the others.">
             <${Facts} facts=${[
                 ['Published', html`<strong>${number(queue.published)}</strong>`],
                 ['Still in the queue', `${number(ready + held + delayed + blocked + parked + stored)} (${bytes(queue.bytes)})`],

@@ -31,14 +31,15 @@ const COLUMNS = [
     {
         title: 'Rate',
         sort: 'rate',
-        cell: ({ stored, diagnosis: { lengths, rates } }) => html`
-            <${Sparkline} label="Messages of the last hour" values=${lengths} />
-            <p class="hint">in ${rate(rates?.published)}/s${stored == null && `, acked ${rate(rates?.accepted)}/s`}</p>`,
+        cell: ({ stored, diagnosis: { rates } }) => html`
+            <p class="hint">${rate(rates?.published)}/s in</p>
+            ${stored == null && html`<p class="hint">${rate(rates?.accepted)}/s acked</p>`}`,
     },
     {
         ...counted('Ready', 'ready'),
-        cell: ({ ready, stored }) =>
-            (stored == null ? html`<${Count} value=${ready} />` : html`<span class="faint">${number(stored)} stored</span>`),
+        cell: ({ ready, stored, diagnosis: { lengths } }) => html`
+            ${stored == null ? html`<${Count} value=${ready} />` : html`<span class="faint">${number(stored)} stored</span>`}
+            <${Sparkline} label="Messages of the last hour" values=${lengths} />`,
     },
     counted('Unacked', 'held'),
     counted('Delayed', 'delayed'),
