@@ -33,7 +33,7 @@ internal sealed class RouteHint(string exchange, ExchangeType? type, string rout
         _ when choices.Length == 0 => $"the exchange \"{exchange}\" has no binding",
         _ when _search.Value.Matches => $"the binding for \"{routingKey}\" was missing at that time, or leads to no queue; "
             + "an auto-delete or exclusive queue loses its bindings when its client leaves",
-        ExchangeType.Headers => $"the headers have matched no binding of \"{exchange}\"{ClosestHeaders}",
+        ExchangeType.Headers => $"the headers match nothing in \"{exchange}\"{ClosestHeaders}",
         ExchangeType.Direct or ExchangeType.Topic => $"\"{routingKey}\" matches nothing{(Closest is null ? Keys : Question)}",
         _ => $"no binding of \"{exchange}\" has led to a queue",
     };

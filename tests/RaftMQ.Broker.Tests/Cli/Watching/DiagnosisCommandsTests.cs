@@ -36,7 +36,8 @@ public sealed class DiagnosisCommandsTests : ServiceCommandTestBase
 
         string drops = await OutputAsync("drops --exchange amq.topic");
 
-        drops.ShouldMatch(@"UTC  exchange amq.topic: 1 message; the latest has the key .*job.ne\\u001B.*, the id \d+-\d+ and 1 B\n");
+        drops.ShouldMatch(
+            @"UTC  exchange amq.topic: 1 message; the latest has the key .*job.ne\\u001B.*, the id \d+-\d+ and 1 B\n");
         drops.ShouldMatch(@"\n  unroutable: .* matches nothing; did you mean .*job\.new");
         drops.ShouldNotContain("\u001b");
         (await OutputAsync("drops --queue jobs")).ShouldBe("no recent drops\n");

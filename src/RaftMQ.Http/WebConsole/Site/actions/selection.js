@@ -22,7 +22,7 @@ const forSeveral = (single, { past, text, loss }) => (name, messages) => {
         loss,
 
         // A field is prefilled only if the value is right for all messages. Dead letters may come from several queues.
-        fields: fields?.map((field, index) =>
+        fields: fields?.map((/** @type {Field} */ field, /** @type {number} */ index) =>
             actions.every(action => action.fields[index].value === field.value) ? field : { ...field, value: undefined }),
         takesKey: true,
         request,
