@@ -73,9 +73,9 @@ internal static class Sentences
 
     public static string Growing(Facts q) => $"the queue grows: {Rates(q)}{WhenFull(q)}";
 
-    public static string Parked(Facts q) => $"{Plural.Of(q.Counts.Parked, "message is", "messages are")} parked, because "
-        + (q.Settings.DeadLetters is null ? "they have failed too often or were rejected"
-            : "they could not reach the dead-letter target");
+    public static string Parked(Facts q) =>
+        (q.Counts.Parked == 1 ? "1 message is parked, because it " : $"{Messages(q.Counts.Parked)} are parked, because they ")
+        + (q.Settings.DeadLetters is null ? "failed too often or got rejected" : "could not reach the dead-letter target");
 
     public static string NoRetention(Facts q) => $"the stream grows, has {Messages(q.Counts.InStreams)}, and has no retention";
 

@@ -167,7 +167,7 @@ public sealed class ReleasedFormatTests : IDisposable
     private async Task RequirePoliciesAsync()
     {
         await PostAsync("queues/clicks/messages", new { body = "c4" });
-        Values(await GetAsync("queues/clicks"), "policy removedByRetention").ShouldBe("short 2");
+        Values(await GetAsync("queues/clicks"), "policy overLimit removedByRetention").ShouldBe("short 2 0");
         (await ReceiveAsync("clicks")).ShouldBe("c3, c4");
 
         // These come from the type of the queue, an argument, a policy and an operator policy.

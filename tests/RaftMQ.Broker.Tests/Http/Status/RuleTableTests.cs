@@ -260,7 +260,7 @@ public sealed class RuleTableTests : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData("{}", "they have failed too often or were rejected")]
+    [InlineData("{}", "they failed too often or got rejected")]
     [InlineData("""{"deadLetterQueue":"missing"}""", "they could not reach the dead-letter target")]
     public async Task The_reason_for_parked_messages_depends_on_the_settings(string settings, string reason)
     {

@@ -19,7 +19,7 @@ const WHERE = {
 
 /** @type {Column<Api.DropResponse>[]} */
 const COLUMNS = [
-    { title: 'Routing key', cell: ({ routingKey }) => (routingKey ? html`<code>${routingKey}</code>` : '–') },
+    { title: 'Routing key', cell: ({ routingKey }) => (routingKey ? html`<code class="routing-key">${routingKey}</code>` : '–') },
     {
         title: 'Why',
         cell: ({ text, intended }) => html`${text}${intended && html`<p class="hint">Probably intended.</p>`}`,
