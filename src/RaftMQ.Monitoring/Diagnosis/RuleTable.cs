@@ -205,11 +205,19 @@ internal static class RuleTable
         return all.OrderBy(verdict => verdict.IsMuted).ThenByDescending(verdict => verdict.Severity);
     }
 
-    /// <summary>A number that is higher for a worse state.</summary>
+    /// <summary>A number that is higher for a worse state: that of the first verdict of <see cref="Judge"/>.</summary>
     public static long RankOf(Facts facts)
     {
-        Verdict first = Judge(facts).First();
-        return ((int)first.Severity * (All.Length + 1)) + (first.Rule == Idle ? 0 : All.Length - All.IndexOf(first.Rule));
+        long highest = 0;
+        for (int i = 0; i < All.Length; i++)
+        {
+            if (All[i].Judge(facts) is { IsMuted: false } verdict)
+            {
+                highest = Math.Max(highest, ((int)verdict.Severity * (All.Length + 1)) + All.Length - i);
+            }
+        }
+
+        return highest;
     }
 
     private static Severity? If(bool applies, Severity severity) => applies ? severity : null;

@@ -53,8 +53,13 @@ internal sealed class MessageTotals(IQueueService queues, Func<QueueEngine, Obse
     }
 
     /// <summary>Reads the totals, so that the next collection need not wait for them.</summary>
-    public async Task RefreshAsync() =>
-        _last = (await ReadAsync(state => Reading.Of(observe(state))) ?? new Reading(null)) with { AtMs = queues.Clock.NowMs() };
+    public async Task RefreshAsync()
+    {
+        QueueSurvey? survey =
+            queues.Status.BehindMs is null ? null : (await QueueSurvey.ReadAsync(_reads, observe, withTexts: false))?.Value;
+        Reading? reading = survey is null ? null : await ReadAsync(state => Reading.Of(survey, state));
+        _last = (reading ?? new Reading(null)) with { AtMs = queues.Clock.NowMs() };
+    }
 
     /// <summary>
     /// The cached totals, which are read again if they are too old. May block the thread: an exporter cannot await, and it
@@ -82,9 +87,8 @@ internal sealed class MessageTotals(IQueueService queues, Func<QueueEngine, Obse
 
         public IEnumerable<Measurement<long>> Diagnoses { get; init; } = [];
 
-        public static Reading Of(Observation moment)
+        public static Reading Of(QueueSurvey survey, QueueEngine state)
         {
-            (QueueEngine state, var survey) = (moment.Engine, QueueSurvey.Of(moment, withTexts: false));
             bool lacksMemory = survey.Limits.Any(use => use is { Resource: Resource.MemoryBytes, IsAlarm: true });
             return new(survey.Sum(maySee: null).Counts, state.Unroutable, state.Returned, lacksMemory)
             {

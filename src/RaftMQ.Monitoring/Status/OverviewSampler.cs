@@ -45,7 +45,7 @@ internal sealed class OverviewSampler(IQueueService queues, ClusterPoll poll, Fu
     private async Task<OverviewSample> SampleAsync()
     {
         long timeMs = queues.Clock.GetUtcNow().ToUnixTimeMilliseconds();
-        Task<ReadResult<QueueSurvey>?> reading = _reads.ReadAsync(engine => QueueSurvey.Of(observe(engine), withTexts: true));
+        Task<ReadResult<QueueSurvey>?> reading = QueueSurvey.ReadAsync(_reads, observe, withTexts: true);
         ClusterSurvey cluster = await poll.GetAsync(TimeSpan.Zero, CancellationToken.None);
         ReadResult<QueueSurvey>? read = await reading;
         return new OverviewSample(timeMs, cluster, queues.Status, read?.Value, isHanging: read is null);

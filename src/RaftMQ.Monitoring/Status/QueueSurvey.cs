@@ -2,7 +2,7 @@ using System.Runtime.InteropServices;
 
 namespace RaftMQ.Monitoring.Status;
 
-/// <summary>The sums and the problems of all queues at one moment, by virtual host.</summary>
+/// <summary>The sums and the problems of all queues, by virtual host.</summary>
 /// <param name="Hosts">The virtual hosts, by id.</param>
 /// <param name="Deleted">The counters of deleted queues, whose virtual hosts are unknown.</param>
 /// <param name="Limits">The limits that a virtual host has nearly reached.</param>
@@ -13,33 +13,31 @@ internal sealed record QueueSurvey(
     /// <summary>Keeps the overview small, because it is sent each second and a cluster may have 1,000 virtual hosts.</summary>
     private const int MaxBusiest = 5;
 
-    /// <summary>Applies the rules to all queues and exchanges.</summary>
+    /// <summary>The rules take about 3 µs for each queue, and the replica sends no heartbeat during a read.</summary>
+    private const int JudgedInOneRead = 500;
+
+    private readonly Queue<QueueName> _unjudged = [];
+
+    /// <summary>
+    /// Applies the rules to all queues and exchanges, in several short reads. The sums are those of the first read, so they
+    /// count no message twice.
+    /// </summary>
     /// <param name="withTexts">Whether to build the texts of the findings that the overview may name.</param>
-    public static QueueSurvey Of(Observation moment, bool withTexts)
+    /// <inheritdoc cref="LocalReads.ReadAsync" path="/returns"/>
+    public static async Task<ReadResult<QueueSurvey>?> ReadAsync(
+        LocalReads reads, Func<QueueEngine, Observation> observe, bool withTexts)
     {
-        QueueEngine queues = moment.Engine;
-        var hosts = queues.VirtualHosts().ToDictionary(
-            host => host.Id,
-            host => new HostSurvey(host, DiskShare.UsedBy(queues, host.Id), HostStatistics.Of(queues, host.Id, default))
-            {
-                SnapshotBytes = queues.MaxSnapshotBytesOf(host.Id),
-            });
-        foreach (QueueView queue in queues.QueueViews())
+        ReadResult<QueueSurvey>? read = await reads.ReadAsync(engine =>
         {
-            hosts[queue.Name.VirtualHost].Add(new Facts(moment, queue));
+            Observation moment = observe(engine);
+            return SumsOf(moment).JudgeNext(moment, withTexts);
+        });
+        while (read?.Value is { _unjudged.Count: > 0 } survey)
+        {
+            read = await reads.ReadAsync(engine => survey.JudgeNext(observe(engine), withTexts));
         }
 
-        foreach (ExchangeView exchange in queues.ExchangeViews())
-        {
-            hosts[exchange.Name.VirtualHost].Add(new Facts(moment, exchange));
-        }
-
-        foreach (WorstFindings worst in hosts.Values.SelectMany(host => host.Findings.Values))
-        {
-            worst.Complete(withTexts);
-        }
-
-        return new QueueSurvey(hosts, queues.CountsOfDeleted, LimitUse.OfCluster(queues), moment.History);
+        return read;
     }
 
     /// <summary>
@@ -103,6 +101,53 @@ internal sealed record QueueSurvey(
             row.Totals.Ready + row.Totals.Held + row.Totals.Delayed + row.Totals.Blocked + row.Totals.Parked + row.Totals.Stored;
     }
 
+    private static QueueSurvey SumsOf(Observation moment)
+    {
+        QueueEngine queues = moment.Engine;
+        var hosts = queues.VirtualHosts().ToDictionary(
+            host => host.Id,
+            host => new HostSurvey(host, DiskShare.UsedBy(queues, host.Id), HostStatistics.Of(queues, host.Id, default))
+            {
+                SnapshotBytes = queues.MaxSnapshotBytesOf(host.Id),
+            });
+        var survey = new QueueSurvey(hosts, queues.CountsOfDeleted, LimitUse.OfCluster(queues), moment.History);
+        foreach (QueueView queue in queues.QueueViews())
+        {
+            Add(queue.Name, queue.Counts);
+        }
+
+        foreach (ExchangeView exchange in queues.ExchangeViews())
+        {
+            Add(exchange.Name, exchange.Counts);
+        }
+
+        return survey;
+
+        void Add(QueueName name, in MessageCounts counts)
+        {
+            hosts[name.VirtualHost].Count(counts);
+            survey._unjudged.Enqueue(name);
+        }
+    }
+
+    /// <summary>Leaves out the queues that were deleted since the first read.</summary>
+    private QueueSurvey JudgeNext(Observation moment, bool withTexts)
+    {
+        for (int i = 0; i < JudgedInOneRead && _unjudged.TryDequeue(out QueueName name); i++)
+        {
+            if (name.IsOfExchange)
+            {
+                Hosts[name.VirtualHost].Judge(new(moment, moment.Engine.ViewOf(name.VirtualHost, new(name.Utf8))), withTexts);
+            }
+            else if (moment.Engine.ViewOf(name) is { } queue)
+            {
+                Hosts[name.VirtualHost].Judge(new(moment, queue), withTexts);
+            }
+        }
+
+        return this;
+    }
+
     private OverviewProblem ProblemOf(Report report, Caller caller)
     {
         (FindingResponse finding, string name) = (report.For(caller, []), Facts.NameOf(report.Name));
@@ -134,14 +179,15 @@ internal sealed class HostSurvey(VirtualHostInfo host, long diskBytes, HostStati
     /// <summary>The notices and warnings that are not muted.</summary>
     public Dictionary<Verdict, WorstFindings> Findings { get; } = [];
 
-    public void Add(in Facts facts)
+    public void Count(in MessageCounts counts) => Counts = Counts.Plus(counts);
+
+    public void Judge(in Facts facts, bool withTexts)
     {
-        Counts = Counts.Plus(facts.Counts);
         foreach (Rule rule in RuleTable.Alarming)
         {
             if (rule.Judge(facts) is { Severity: > Severity.Normal, IsMuted: false } verdict)
             {
-                (CollectionsMarshal.GetValueRefOrAddDefault(Findings, verdict, out _) ??= new(verdict)).Add(facts);
+                (CollectionsMarshal.GetValueRefOrAddDefault(Findings, verdict, out _) ??= new(verdict)).Add(facts, withTexts);
             }
         }
     }
@@ -152,33 +198,30 @@ internal sealed class WorstFindings(Verdict verdict)
 {
     public const int MaxKept = 5;
 
-    /// <summary>In descending order.</summary>
-    private List<(Facts Facts, long Weight)> _kept = [];
-
     public int Count { get; private set; }
 
-    /// <summary>Empty until <see cref="Complete"/> is called.</summary>
-    public Report[] Reports { get; private set; } = [];
+    /// <summary>The highest weight first.</summary>
+    public List<Report> Reports { get; } = [];
 
-    public void Add(in Facts facts)
+    public void Add(in Facts facts, bool withTexts)
     {
         Count++;
-        (long weight, int place) = (verdict.Rule.Weight(facts), _kept.Count);
-        while (place > 0 && _kept[place - 1].Weight < weight)
+        long weight = verdict.Rule.Weight(facts);
+        int place = Reports.Count;
+        while (place > 0 && Reports[place - 1].Weight < weight)
         {
             place--;
         }
 
-        if (place < MaxKept)
+        if (withTexts && place < MaxKept)
         {
-            _kept.Insert(place, (facts, weight));
-            _kept.RemoveRange(Math.Min(_kept.Count, MaxKept), Math.Max(0, _kept.Count - MaxKept));
+            Reports.Insert(place, new Report(verdict, facts));
+            if (Reports.Count > MaxKept)
+            {
+                Reports.RemoveAt(MaxKept);
+            }
         }
     }
-
-    /// <summary>Builds the texts and drops the facts, which are valid only during the read.</summary>
-    public void Complete(bool withTexts) =>
-        (Reports, _kept) = (withTexts ? [.. _kept.Select(each => new Report(verdict, each.Facts))] : [], []);
 }
 
 /// <summary>Message counts, and their trend.</summary>

@@ -134,6 +134,26 @@ public sealed class OverviewTests
     }
 
     [Fact]
+    public async Task Many_queues_are_judged_in_several_reads_and_the_worst_of_all_are_named()
+    {
+        await using Service service = await Service.StartAsync(new EngineLimits());
+        for (int i = 1; i <= 7; i++)
+        {
+            await ParkAsync(service, $"p{i}", i % 2 == 0 ? i : 8 - i);
+            await Task.WhenAll(Enumerable.Range(0, 300).Select(
+                other => SubmitAsync(service, new DeclareQueue(QueueName.Of($"p{i}-{other}"), QueueSettings.Default))));
+        }
+
+        int reads = service.Node.LocalReads;
+        Overview overview = await GetAsync(service);
+
+        (service.Node.LocalReads - reads).ShouldBeGreaterThanOrEqualTo(5);
+        (overview.Totals!.Queues, overview.Totals.Parked).ShouldBe((2_107, 28));
+        overview.Problems.Where(problem => problem.Node is null).Select(problem => problem.Queue ?? problem.Text)
+            .ShouldBe(["p1", "p6", "p3", "p4", "p5", "in all, 7 queues have the state parked"]);
+    }
+
+    [Fact]
     public async Task Only_a_consumer_that_has_settled_nothing_for_five_minutes_is_stalled()
     {
         await using Service service = await Service.StartAsync(new EngineLimits());
