@@ -2,16 +2,15 @@ namespace RaftMQ.Amqp.Connections;
 
 /// <summary>
 /// Applies the quotas of connections and channels after the login: those of the user and of the virtual host in the whole
-/// cluster, that of a user on this node, and the virtual host's share of this node.
+/// cluster, and their shares of this node.
 /// </summary>
 internal sealed class ConnectionQuotas
 {
     private readonly ClientCounts _counts;
-    private readonly AccessOptions _access;
 
     public ConnectionQuotas(MessageBroker broker, AmqpOptions options)
     {
-        (_counts, _access) = (broker.Clients.Counts, broker.Options);
+        _counts = broker.Clients.Counts;
         _counts.Limits[Resource.Connections] = options.MaxConnections;
         _counts.Limits[Resource.Channels] = options.MaxNodeChannels;
     }
@@ -64,14 +63,14 @@ internal sealed class ConnectionQuotas
     private string? RefusalOnNode(ConnectedSession session, Resource resource, ClientUse here)
     {
         Login login = session.Caller.Login;
-        string unit = ResourceRow.Of(resource).Unit;
-        int ofUser = resource == Resource.Channels ? _access.MaxChannelsPerUser : _access.MaxConnectionsPerUser;
+        long limit = _counts.Limits[resource];
+        string? tenant = !here.IsWithinShareOf(limit) ? $"vhost '{session.VirtualHost.Name}'"
 
-        // The limit per user does not apply to the guest, because many different clients share that login.
-        return here.OfUser > ofUser && login.Method != LoginMethod.Guest
-                ? $"user '{login.User}' has {ofUser} {unit} on this node, the limit (security.max{resource}PerUser)"
-            : here.IsWithinShareOf(_counts.Limits[resource]) ? null
-            : $"vhost '{session.VirtualHost.Name}' has its share of the {_counts.Limits[resource]} {unit} of this node; "
-                + "the last tenth is kept for other virtual hosts";
+            // Many different clients share the login of the guest.
+            : !here.IsUserWithinShareOf(limit) && login.Method != LoginMethod.Guest ? $"user '{login.User}'"
+            : null;
+        return tenant is null ? null
+            : $"{tenant} has its share of the {limit} {ResourceRow.Of(resource).Unit} of this node; "
+                + "the rest is kept for others";
     }
 }

@@ -81,4 +81,9 @@ public readonly record struct ClientUse(long OfUser, long OfVirtualHost, long Of
 
     /// <summary>Whether the virtual host uses no more than its share of a limit that applies to all clients together.</summary>
     public bool IsWithinShareOf(long limit) => OfVirtualHost <= SharedLimit.ShareOf(limit, OfAll - OfVirtualHost);
+
+    /// <summary>
+    /// The same for the user. It gets a share of a share, so that it leaves room for the other users of its virtual host.
+    /// </summary>
+    public bool IsUserWithinShareOf(long limit) => OfUser <= SharedLimit.ShareOf(SharedLimit.ShareOf(limit, OfAll - OfUser), 0);
 }

@@ -46,12 +46,6 @@ public sealed record AccessOptions
     /// <summary>The maximum number of failed logins of one user in a minute.</summary>
     public int MaxFailedLoginsPerUser { get => LimitOfFailures(field, 30); init; }
 
-    /// <summary>The maximum number of AMQP connections of one user on this node.</summary>
-    public int MaxConnectionsPerUser { get; init; } = 2_048;
-
-    /// <summary>The maximum number of AMQP channels of one user on this node.</summary>
-    public int MaxChannelsPerUser { get; init; } = 32_768;
-
     /// <summary>The PBKDF2 iterations of a password hash. Only tests lower the value.</summary>
     public int PasswordIterations { get; init; } = PasswordHash.Iterations;
 

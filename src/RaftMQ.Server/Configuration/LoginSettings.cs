@@ -15,8 +15,6 @@ internal static class LoginSettings
         Limit("maxFailedLogins", a => a.MaxFailedLogins, (a, v) => a with { MaxFailedLogins = v }),
         Limit("maxFailedLoginsPerAddress", a => a.MaxFailedLoginsPerAddress, (a, v) => a with { MaxFailedLoginsPerAddress = v }),
         Limit("maxFailedLoginsPerUser", a => a.MaxFailedLoginsPerUser, (a, v) => a with { MaxFailedLoginsPerUser = v }),
-        Limit("maxConnectionsPerUser", a => a.MaxConnectionsPerUser, (a, v) => a with { MaxConnectionsPerUser = v }),
-        Limit("maxChannelsPerUser", a => a.MaxChannelsPerUser, (a, v) => a with { MaxChannelsPerUser = v }),
         new TextSetting("oidc.issuer", (c, v) => c with { OpenId = c.OpenId with { Issuer = IssuerOf(v) } }),
         new TextSetting("oidc.audience", (c, v) => c with { OpenId = c.OpenId with { Audience = NotEmpty(v) } }),
         new TextSetting("oidc.userClaim", (c, v) => c with { OpenId = c.OpenId with { UserClaim = NotEmpty(v) } }),

@@ -114,23 +114,30 @@ public sealed class LoginTests
     }
 
     [Fact]
-    public async Task A_user_has_a_limited_number_of_connections_and_channels()
+    public async Task A_user_leaves_connections_and_channels_of_a_node_to_the_other_users_of_its_virtual_host()
     {
-        await using TestCluster cluster =
-            await SecuredCluster.StartAsync(access: new AccessOptions { MaxConnectionsPerUser = 2, MaxChannelsPerUser = 2 });
+        await using TestCluster cluster = await TestCluster.StartAsync(
+            limits: options => options with { MaxConnections = 20, MaxNodeChannels = 30 },
+            access: new AccessOptions { PasswordIterations = 1 });
+        await cluster.AddUserAsync("leaking", "", "", "");
         await cluster.AddUserAsync("shop", "", "", "");
-        await using IConnection first = await cluster.LogInAsync("shop");
-        await using IConnection second = await cluster.LogInAsync("shop");
-        await (await first.CreateChannelAsync()).CloseAsync();
-        await first.CreateChannelAsync();
-        await second.CreateChannelAsync();
+        var leaked = new List<IConnection>();
+        while (leaked.Count < 17)
+        {
+            leaked.Add(await cluster.LogInAsync("leaking"));
+        }
 
-        (await RefusalAsync(cluster.LogInAsync("shop"))).ShouldContain("security.maxConnectionsPerUser");
-        (await RefusalAsync(second.CreateChannelAsync())).ShouldContain("security.maxChannelsPerUser");
+        await Task.WhenAll(Enumerable.Range(0, 25).Select(_ => leaked[0].CreateChannelAsync()));
 
-        // The second connection has ended, and no longer counts against the limits.
+        (await RefusalAsync(cluster.LogInAsync("leaking"))).ShouldContain("user 'leaking' has its share of the 20 connections");
+        (await RefusalAsync(leaked[0].CreateChannelAsync())).ShouldContain("user 'leaking' has its share of the 30 channels");
+
+        // The first connection has ended, and no longer counts against the limits.
         await TestCluster.EventuallyAsync(() => Record.ExceptionAsync(async () =>
-            await (await cluster.LogInAsync("shop")).CreateChannelAsync()).AsTask().Result is null);
+            await (await cluster.LogInAsync("leaking")).CreateChannelAsync()).AsTask().Result is null);
+        await using IConnection other = await cluster.LogInAsync("shop");
+        await other.CreateChannelAsync();
+        leaked.ForEach(connection => connection.Dispose());
     }
 
     [Fact]
