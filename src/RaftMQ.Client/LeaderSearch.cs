@@ -95,7 +95,7 @@ internal sealed class LeaderSearch(ApiClient api, IReadOnlyList<Uri> nodes, Acti
             Array.ForEach([.. _known.OrderByDescending(member => member == found.Leader)], next.Enqueue);
         }
 
-        return follower is not null ? WithUnreachedLeader(follower, failures)
+        return follower is not null ? WithUnreached(follower, failures)
             : throw _refusals.Values.FirstOrDefault()
                 ?? new CommandFailedException(ExitCode.ClusterRefused, $"{failures[_first].Message}; {api.Advice}")
                 {
@@ -175,8 +175,7 @@ internal sealed class LeaderSearch(ApiClient api, IReadOnlyList<Uri> nodes, Acti
         throw new CommandFailedException(ExitCode.ClusterRefused, problem);
     }
 
-    private FoundNode WithUnreachedLeader(
-        FoundNode found, Dictionary<Uri, CommandFailedException> failures) => found.Leader switch
+    private FoundNode WithUnreached(FoundNode found, Dictionary<Uri, CommandFailedException> failures) => found.Leader switch
     {
         { } leader when _refusals.TryGetValue(leader, out CommandFailedException? refused) =>
             found with { Unreached = refused.Message, ExitCode = refused.ExitCode },

@@ -103,7 +103,7 @@ def check_cluster(three):
     for node in pods:
         wait_for_probe(three, node, "readinessProbe")
         wait_for_probe(three, node, "livenessProbe")
-    assert "5000000000000" in inside("cluster limits")
+    assert "5000000000000" in inside("cluster limits --json")
     for port in three["Service", "orders"]["spec"]["ports"]:
         shell(f"openssl s_client -verify_return_error -connect orders.mq.example.com:{port['port']}")
 

@@ -14,7 +14,8 @@ import { deleteDelayedMessage, deleteMessage, moveMessage, redriveMessage, sendD
  */
 const forSeveral = (single, { past, text, loss }) => (name, messages) => {
     const actions = messages.map(message => single(name, message));
-    const { verb, fields, request } = actions[0];
+    const { verb, request } = actions[0];
+    const fields = actions.map(action => /** @type {Field[]} */ (action.fields ?? []));
     return {
         title: `${verb}: ${count(messages.length, 'selected message')}`,
         verb,
@@ -22,8 +23,8 @@ const forSeveral = (single, { past, text, loss }) => (name, messages) => {
         loss,
 
         // A field is prefilled only if the value is right for all messages. Dead letters may come from several queues.
-        fields: fields?.map((/** @type {Field} */ field, /** @type {number} */ index) =>
-            actions.every(action => action.fields[index].value === field.value) ? field : { ...field, value: undefined }),
+        fields: fields[0].map((field, index) =>
+            fields.every(ofOne => ofOne[index].value === field.value) ? field : { ...field, value: undefined }),
         takesKey: true,
         request,
         command: values => actions.map(action => action.command(values)).join('\n'),
