@@ -59,13 +59,13 @@ internal readonly struct Facts
     /// <summary>The unacked messages of the consumers that have settled nothing for five minutes.</summary>
     public (long Held, bool HaveRoom) Stalled { get; }
 
-    /// <summary>
-    /// Whether messages are only meant to wait here until their time to live ends, and then to move on. An operator may have
-    /// taken a few out.
-    /// </summary>
-    public bool IsForWaiting => Settings.DeadLetters is not null && !Queue.HadConsumer
-        && Counts.Counters.Accepted <= Counts.Counters[Departure.DeadLettered]
-        && (Settings.TimeToLiveMs is not null || Queue.First(MessageState.Ready)?.Message.ExpiresMs > 0);
+    /// <summary>Whether messages leave only as dead letters. An operator may have taken a few out.</summary>
+    public bool OnlyDeadLetters => Settings.DeadLetters is not null && !Queue.HadConsumer
+        && Counts.Counters.Accepted <= Counts.Counters[Departure.DeadLettered];
+
+    /// <summary>Whether messages are only meant to wait here until their time to live ends, and then to move on.</summary>
+    public bool IsForWaiting =>
+        OnlyDeadLetters && (Settings.TimeToLiveMs is not null || Queue.First(MessageState.Ready)?.Message.ExpiresMs > 0);
 
     public bool KeepsNewest => Settings.Overflow == QueueOverflow.DropOldest
         && Settings.MaxMessages <= (Queue.HadConsumer || Counts.Counters.Accepted > 0 ? FewNewest : FewNewestUnread);
@@ -254,5 +254,5 @@ internal sealed class Observation(QueueEngine engine, long? logTimeMs, HistoryVi
     }
 
     private static int CostOf(ReadOnlySpan<byte> choice) =>
-        choice.ContainsAny("*#"u8) ? BytesPerPattern : BytesPerName + choice.Length;
+        Math.Max(choice.ContainsAny("*#"u8) ? BytesPerPattern : 0, BytesPerName + choice.Length);
 }

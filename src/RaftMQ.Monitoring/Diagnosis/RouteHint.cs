@@ -1,3 +1,5 @@
+using RaftMQ.Queues.Routing;
+
 namespace RaftMQ.Monitoring.Diagnosis;
 
 /// <summary>
@@ -10,6 +12,9 @@ namespace RaftMQ.Monitoring.Diagnosis;
 internal sealed class RouteHint(string exchange, ExchangeType? type, string routingKey, Utf8Text[] choices)
 {
     private const int MaxListed = 3;
+
+    /// <summary>In a binding, this value only asks that the header is there.</summary>
+    private const string Void = "null";
 
     private readonly Lazy<(string? Closest, bool Matches)> _search = new(() => type switch
     {
@@ -25,7 +30,7 @@ internal sealed class RouteHint(string exchange, ExchangeType? type, string rout
     public string? Closest => _search.Value.Closest;
 
     /// <summary>The bindings are those of now. Somebody may have added the missing one, or it leads to no queue.</summary>
-    public string Text => type switch
+    public string Text => field ??= type switch
     {
         null => $"the exchange \"{exchange}\" does not exist{Question}",
         _ when exchange.Length == 0 && _search.Value.Matches => $"the queue \"{routingKey}\" did not exist at that time",
@@ -55,14 +60,16 @@ internal sealed class RouteHint(string exchange, ExchangeType? type, string rout
     {
         get
         {
-            Dictionary<string, string> sent = ValuesOf(Headers ?? default);
+            Dictionary<string, string> sent = ValuesOf([.. Headers ?? default]);
             KeyValuePair<string, string>[]? closest = Headers is null ? null : choices
-                .Select(arguments => ValuesOf(new(arguments.Bytes))
-                    .Where(wanted => wanted.Key != "x-match" && sent.GetValueOrDefault(wanted.Key) != wanted.Value).ToArray())
+                .Select(arguments => ValuesOf(HeadersPattern.ConditionsOf(new(arguments.Bytes))).Where(IsUnmet).ToArray())
                 .MinBy(unmet => (unmet.Length, unmet.Count(DiffersInText)));
             return closest is not [var (name, value), ..] ? ""
                 : $"; the closest one wants {name} = {value}, and the message has "
                     + (sent.TryGetValue(name, out string? other) ? $"{name} = {other}" : "no such header");
+
+            bool IsUnmet(KeyValuePair<string, string> wanted) =>
+                !sent.TryGetValue(wanted.Key, out string? actual) || (wanted.Value != Void && actual != wanted.Value);
 
             bool DiffersInText(KeyValuePair<string, string> wanted) =>
                 sent.GetValueOrDefault(wanted.Key)?.Trim('"') != wanted.Value.Trim('"');
@@ -70,15 +77,16 @@ internal sealed class RouteHint(string exchange, ExchangeType? type, string rout
     }
 
     /// <summary>Texts are in quotes, so that 12 and "12" differ.</summary>
-    private static Dictionary<string, string> ValuesOf(FieldTable table)
+    private static Dictionary<string, string> ValuesOf(List<Field> fields)
     {
         Dictionary<string, string> values = [];
-        foreach (Field field in table)
+        foreach (Field field in fields)
         {
             values.TryAdd($"{new Utf8Text(field.Name)}", field.Type switch
             {
                 'S' => $"\"{new Utf8Text(field.Value)}\"",
-                'x' or 'A' or 'F' or 'V' => $"a value of the type {field.Type}",
+                'V' => Void,
+                'x' or 'A' or 'F' => $"a value of the type {field.Type}",
                 _ => Convert.ToString(field.ToObject(), CultureInfo.InvariantCulture)!.ToLowerInvariant(),
             });
         }

@@ -232,8 +232,9 @@ internal static class RuleTable
 
     /// <summary>As in RabbitMQ, only the head of a queue expires. In a delay queue, it holds up all others.</summary>
     private static Severity? ExpiryBlocked(in Facts q) => If(
-        q is { Settings.DeadLetters: not null, Counts: { Ready: > 1, Consumers: 0 }, Queue.HadConsumer: false }
-            && q.NowMs - q.Queue.NextExpiryBehindHeadMs() >= OverdueMs,
+        q is { OnlyDeadLetters: true, Counts: { Ready: > 1, Consumers: 0 }, IsDelivering: false }
+            && q.NowMs - q.Queue.NextExpiryBehindHeadMs() >= OverdueMs
+            && q.Queue.First(MessageState.Ready)!.Value.Message.ExpiresMs is var headMs && (headMs == 0 || headMs > q.NowMs),
         Warning);
 
     /// <summary>A consumer with room for more blocks nothing. Celery keeps tasks with a countdown like that, for hours.</summary>

@@ -7,6 +7,8 @@ namespace RaftMQ.Monitoring.Status;
 /// <param name="timeout">How long a read may take, including the wait for its turn.</param>
 internal sealed class LocalReads(IQueueService queues, TimeSpan timeout)
 {
+    private const int TimeoutsOfAllSteps = 4;
+
     private readonly FairSemaphore _turns = new(permits: 1, permitsOfUser: 1);
 
     /// <returns>Null after the timeout. The result has no value while the node starts.</returns>
@@ -22,6 +24,23 @@ internal sealed class LocalReads(IQueueService queues, TimeSpan timeout)
         {
             return null;
         }
+    }
+
+    /// <summary>Repeats a short read until its result is complete. Each step gets the result of the one before.</summary>
+    /// <returns>Null if a step has timed out, or all steps together have taken four times the timeout.</returns>
+    public async Task<ReadResult<TValue>?> ReadInStepsAsync<TValue>(
+        Func<QueueEngine, TValue?, TValue> step, Predicate<TValue> isComplete)
+        where TValue : class
+    {
+        long began = queues.Clock.GetTimestamp();
+        ReadResult<TValue>? read = await ReadAsync(engine => step(engine, null));
+        while (read?.Value is { } partial && !isComplete(partial))
+        {
+            bool isLate = queues.Clock.GetElapsedTime(began) > TimeoutsOfAllSteps * timeout;
+            read = isLate ? null : await ReadAsync(engine => step(engine, partial));
+        }
+
+        return read;
     }
 
     /// <summary>

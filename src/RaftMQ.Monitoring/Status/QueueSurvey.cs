@@ -23,22 +23,15 @@ internal sealed record QueueSurvey(
     /// count no message twice.
     /// </summary>
     /// <param name="withTexts">Whether to build the texts of the findings that the overview may name.</param>
-    /// <inheritdoc cref="LocalReads.ReadAsync" path="/returns"/>
-    public static async Task<ReadResult<QueueSurvey>?> ReadAsync(
-        LocalReads reads, Func<QueueEngine, Observation> observe, bool withTexts)
-    {
-        ReadResult<QueueSurvey>? read = await reads.ReadAsync(engine =>
+    /// <inheritdoc cref="LocalReads.ReadInStepsAsync" path="/returns"/>
+    public static Task<ReadResult<QueueSurvey>?> ReadAsync(
+        LocalReads reads, Func<QueueEngine, Observation> observe, bool withTexts) => reads.ReadInStepsAsync<QueueSurvey>(
+        (engine, survey) =>
         {
             Observation moment = observe(engine);
-            return SumsOf(moment).JudgeNext(moment, withTexts);
-        });
-        while (read?.Value is { _unjudged.Count: > 0 } survey)
-        {
-            read = await reads.ReadAsync(engine => survey.JudgeNext(observe(engine), withTexts));
-        }
-
-        return read;
-    }
+            return (survey ?? SumsOf(moment)).JudgeNext(moment, withTexts);
+        },
+        survey => survey._unjudged.Count == 0);
 
     /// <summary>
     /// For each rule, returns the findings with the highest weights. If more queues or exchanges have the finding than are

@@ -1,12 +1,12 @@
 namespace RaftMQ.Queues.Routing;
 
 /// <summary>The conditions that the arguments of a binding put on the headers of a message.</summary>
-internal sealed class HeadersPattern
+public sealed class HeadersPattern
 {
     private readonly bool _all = true;
     private readonly List<Field> _fields = [];
 
-    public HeadersPattern(FieldTable arguments)
+    internal HeadersPattern(FieldTable arguments)
     {
         bool withX = false;
         foreach (Field field in arguments)
@@ -25,7 +25,10 @@ internal sealed class HeadersPattern
         _fields.RemoveAll(field => !withX && field.Name.Span.StartsWith("x-"u8));
     }
 
-    public bool Matches(RouteSearch search)
+    /// <summary>The arguments that the headers are compared with. Those with <c>x-</c> count only on request.</summary>
+    public static List<Field> ConditionsOf(FieldTable arguments) => new HeadersPattern(arguments)._fields;
+
+    internal bool Matches(RouteSearch search)
     {
         foreach (Field field in _fields)
         {

@@ -106,16 +106,17 @@ public sealed class DropTests
     }
 
     [Theory]
-    [InlineData("""{"depot":12,"kind":"box"}""", "wants depot = \"12\", and the message has depot = 12")]
-    [InlineData("""{"depot":14}""", "wants kind = \"box\", and the message has no such header")]
+    [InlineData("""{"any":1,"depot":12,"kind":"box"}""", "wants depot = \"12\", and the message has depot = 12")]
+    [InlineData("""{"any":1,"depot":14}""", "wants kind = \"box\", and the message has no such header")]
     public async Task A_headers_exchange_names_the_header_that_differs_and_intended_drops_come_last(string headers, string hint)
     {
         await using Service service = await Service.StartAsync(new EngineLimits());
+        service.Login = "guest:guest";
         await service.Put("/v1/queues/jobs");
         foreach (string depot in (string[])["13", "\"12\"", "14"])
         {
-            await service.Post(
-                "/v1/exchanges/amq.match/bindings", $$$"""{"queue":"jobs","headers":{"depot":{{{depot}}},"kind":"box"}}""");
+            string binding = $$$"""{"arguments":{"x-ignored":1,"any":null,"depot":{{{depot}}},"kind":"box"}}""";
+            (await service.Post("/api/bindings/%2F/e/amq.match/q/jobs", binding)).Status.ShouldBe(201);
         }
 
         await service.Post("/v1/exchanges/amq.match/messages", $$"""{"body":"m","mustRoute":false,"headers":{{headers}}}""");

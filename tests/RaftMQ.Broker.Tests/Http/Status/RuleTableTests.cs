@@ -146,6 +146,20 @@ public sealed class RuleTableTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_backlog_of_HTTP_workers_with_mixed_times_to_live_is_no_blocked_delay()
+    {
+        await _service.Put("/v1/queues/failed");
+        await _service.Put(Jobs, """{"deadLetterQueue":"failed"}""");
+        var messages = ((int[])[90_000, 90_000, 1_000, 90_000]).Select(timeToLiveMs => new { body = "m", timeToLiveMs });
+        await _service.Post($"{Jobs}/messages", JsonSerializer.Serialize(new { messages }));
+        await SettleAsync("accept", 1);
+
+        await _service.SkipTimeAsync(31_000);
+
+        (await FindingsAsync()).ShouldHaveSingleItem().ShouldStartWith("no-consumer notice");
+    }
+
+    [Fact]
     public async Task A_queue_that_will_expire_with_its_messages_warns_before_and_is_a_drop_afterwards()
     {
         await FillAsync("""{"expiresUnusedMs":300000}""", 2);
