@@ -15,7 +15,7 @@ internal sealed class Upload(ByteBudget.Holder memory, long bytes)
     private long _bodyBytes;
     private long _bytesAtProgress;
 
-    /// <summary>How long the node has waited for the client since the last progress.</summary>
+    /// <summary>How long the node has waited for the client, or handled its other frames, since the last progress.</summary>
     private TimeSpan _stalled;
 
     public bool IsLease => _use == MemoryUse.Uploading && bytes > 0;
@@ -40,6 +40,9 @@ internal sealed class Upload(ByteBudget.Holder memory, long bytes)
     }
 
     public void OnBodyFrame(int frameBytes) => _bodyBytes += frameBytes;
+
+    /// <summary>A client that floods the node with other frames never lets it wait, and is stalled all the same.</summary>
+    public void OnOtherFrame(long beganTimestamp) => _stalled += memory.Budget.Clock.GetElapsedTime(beganTimestamp);
 
     /// <summary>Waits for more input.</summary>
     /// <param name="partialBytes">The incomplete frame that the last read has left. It counts only until it is complete.</param>

@@ -148,8 +148,11 @@ public sealed class ConnectionMemoryTests
         await silent.ReadAsync(AmqpMethod.ConnectionClose);
     }
 
-    [Fact]
-    public async Task Heartbeats_do_not_keep_the_lease_of_an_upload()
+    /// <param name="count">The heartbeats in half a second. With the larger number, the node never waits for the client.</param>
+    [Theory]
+    [InlineData(10_000)]
+    [InlineData(300_000)]
+    public async Task Heartbeats_do_not_keep_the_lease_of_an_upload(int count)
     {
         await using TestCluster cluster = await StartAsync(frameBytes: 8_192);
         using var idle = new RawConnection(cluster);
@@ -161,7 +164,7 @@ public sealed class ConnectionMemoryTests
         await using IConnection connection = await cluster.ConnectAsync();
         IChannel channel = await connection.CreateChannelAsync(new CreateChannelOptions(true, true));
         byte[] heartbeat = [(byte)FrameType.Heartbeat, 0, 0, 0, 0, 0, 0, Frame.End];
-        byte[] heartbeats = [.. Enumerable.Repeat(heartbeat, 10_000).SelectMany(bytes => bytes)];
+        byte[] heartbeats = [.. Enumerable.Repeat(heartbeat, count).SelectMany(bytes => bytes)];
 
         Task published = channel.BasicPublishAsync("", "a", new byte[300_000]).AsTask();
         await cluster.Clock.AdvanceUntilAsync(
