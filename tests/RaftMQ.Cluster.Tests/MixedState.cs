@@ -1,5 +1,6 @@
 using System.Net.Http.Json;
 using System.Text.Json;
+using System.Text.RegularExpressions;
 
 namespace RaftMQ.Cluster.Tests;
 
@@ -64,8 +65,10 @@ internal static class MixedState
         await PublishAsync(node);
         string[] hashed = await Task.WhenAll(Enumerable.Range(0, 12).Select(key =>
             SendAsync(node, HttpMethod.Post, "exchanges/hash/route?", new { headers = new { h = key } })));
-        return string.Join('\n', await Task.WhenAll(Views.Select(view => SendAsync(node, HttpMethod.Get, view))))
-            + string.Concat(hashed)
+        string views = string.Join('\n', await Task.WhenAll(Views.Select(view => SendAsync(node, HttpMethod.Get, view))));
+
+        // The traffic of an exchange is counted by each node, and is not part of the state.
+        return Regex.Replace(views, "\"(counts|rates)\":{[^}]*},", "") + string.Concat(hashed)
             + await SendAsync(node, HttpMethod.Post, "queues/log/read?", new { reader = "audit" });
     }
 

@@ -35,7 +35,7 @@ public sealed class QueueSettingsTests
         {
             string queue = (await node.SendAsync(HttpMethod.Get, "/v1/queues/clicks", null, null)).Body;
             queue.ShouldStartWith("""{"queue":"clicks","ready":2,""");
-            queue.ShouldContain("\"dropped\":3,");
+            queue.ShouldContain("\"overLimit\":3,");
             queue.ShouldContain("\"maxMessages\":2,");
             queue.ShouldContain("\"overflow\":\"drop-oldest\"");
         }

@@ -147,6 +147,9 @@ internal sealed class TestCluster
     /// <summary>Advances time until a leader no longer keeps its log for an unreachable follower.</summary>
     public void PassSnapshotTimeout() => Pass(new RaftOptions { Self = default, Seed = 0 }.SnapshotTimeoutTicks + 1);
 
+    /// <summary>Whether a node that finds damage while it runs sets its folder aside and goes on, as a real node does.</summary>
+    public bool RepairsDamage { get; set; }
+
     /// <summary>Lets ticks pass until a condition is true.</summary>
     public void Until(Func<bool> condition, int atMostTicks = 3_000)
     {
@@ -179,7 +182,17 @@ internal sealed class TestCluster
         bool moved = false;
         foreach (TestNode node in Running.ToArray())
         {
-            moved |= node.EndTurn();
+            try
+            {
+                moved |= node.EndTurn();
+            }
+            catch (Storage.StorageDamagedException) when (RepairsDamage)
+            {
+                node.Kill();
+                node.SetAside().ShouldBeNull();
+                node.Start();
+                moved = true;
+            }
         }
 
         int arriving = _onTheWay.Count;

@@ -146,6 +146,9 @@ internal sealed class Comparison
     {
         SameItems("queues", engine.Queues(), Model.Queues.Where(queue => !queue.Name.IsOfExchange).Select(ToInfo));
         SameItems(
+            "muted warnings", engine.QueueViews().Select(queue => queue.Muted),
+            Model.Queues.Where(queue => !queue.Name.IsOfExchange).Select(queue => queue.Muted));
+        SameItems(
             "delay queues",
             engine.ExchangeViews().Where(each => engine.ViewOf(each.Name) is not null)
                 .Select(each => (each.Name, each.Counts.Counters)),

@@ -40,7 +40,7 @@ internal sealed class RandomRequests(RandomChoices random, RandomTopology topolo
         }
 
         IOperation operation = NextOperation();
-        bool isRare = operation is DeleteVirtualHost or PauseQueue;
+        bool isRare = operation is DeleteVirtualHost or PauseQueue or MuteWarnings;
         bool hasKey = OperationTraits.Of(operation.Kind).MayHaveKey && (isRare || random.OneIn(5));
         uint? epoch = operation is Publish && !hasKey && random.OneIn(10) ? (uint)random.Next(3) : null;
         byte[] request = Request.Encode(operation, hasKey ? Encoding.UTF8.GetBytes($"k{random.Next(5)}") : default, epoch);
@@ -282,6 +282,11 @@ internal sealed class RandomRequests(RandomChoices random, RandomTopology topolo
         if (random.OneIn(found?.IsPaused == true ? 2 : 10))
         {
             return new PauseQueue(queue, found?.IsPaused != true);
+        }
+
+        if (!queue.IsOfExchange && random.OneIn(8))
+        {
+            return new MuteWarnings(queue, (uint)random.Next(8), IsMuted: random.OneIn(2));
         }
 
         ulong position = found?.Messages.Count > 0 ? random.Pick(found.Messages).Position : 0;

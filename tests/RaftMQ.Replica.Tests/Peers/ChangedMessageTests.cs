@@ -67,6 +67,8 @@ public sealed class ChangedMessageTests
 
     private static void Run(TestCluster cluster, LyingNetwork network, bool liesFromTheStart)
     {
+        // A changed snapshot can name a body that the node's files do not have. The node notices that only when it reads them.
+        cluster.RepairsDamage = true;
         cluster.Changes = liesFromTheStart ? network.Change : null;
         cluster.StartAll();
         cluster.Pass(10);

@@ -154,6 +154,7 @@ internal sealed class ModelEngine
         DeleteQueue delete => QueueChanges.Do(delete),
         StoreOffset store => QueueChanges.Do(store),
         PauseQueue pause => QueueChanges.Do(pause),
+        MuteWarnings mute => QueueChanges.Do(mute),
         ChangeMessage change => QueueChanges.Do(change),
         PurgeQueue purge => QueueChanges.Do(purge),
         RedriveQueue redrive => QueueChanges.Do(redrive),

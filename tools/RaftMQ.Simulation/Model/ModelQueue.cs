@@ -16,6 +16,8 @@ internal sealed partial class ModelQueue(ModelEngine engine, uint id, DeclareQue
 
     public bool IsPaused { get; set; }
 
+    public uint Muted { get; set; }
+
     public QueueName Name { get; } = declaration.Queue;
 
     public ulong Owner { get; } = owner;

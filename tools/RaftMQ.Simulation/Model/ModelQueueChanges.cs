@@ -135,6 +135,19 @@ internal sealed class ModelQueueChanges(ModelEngine engine)
         return new RequestResult { Purged = new(queue.Id, count, next == 0 ? 0 : below, next) };
     }
 
+    /// <summary>Only for queues.</summary>
+    public RequestResult Do(MuteWarnings mute)
+    {
+        if (engine.Find(mute.Subject) is not { } queue)
+        {
+            return new RequestResult { Refusal = Refusal.NoSuchQueue };
+        }
+
+        queue.Muted = mute.IsMuted ? queue.Muted | mute.Warnings : queue.Muted & ~mute.Warnings;
+        engine.MarkChanged(queue);
+        return new RequestResult { Declared = new(queue.Id, false) };
+    }
+
     public RequestResult Do(PauseQueue pause)
     {
         (ModelQueue? queue, Refusal refusal) = engine.Find(pause.Queue, 0);
