@@ -26,7 +26,8 @@ public sealed class QueueCommandTests
         (await RunAsync(node, "receive", "jobs", "--max", "2")).ShouldBe((0, "m1\nm2\n"));
         (await RunAsync(node, "receive", "jobs", "--keep")).ShouldBe((0, "m3\n"));
         (await RunAsync(node, "peek", "jobs", "--max", "1")).Output.Split('\n').ShouldSatisfyAllConditions(
-            lines => lines.Where(line => line.Contains("\tm", StringComparison.Ordinal)).ShouldHaveSingleItem().ShouldEndWith("\t0\tm3"),
+            lines => lines.Where(line => line.Contains("\tm", StringComparison.Ordinal))
+                .ShouldHaveSingleItem().ShouldEndWith("\t0\tm3"),
             lines => lines.ShouldContain(line => line.StartsWith("more messages follow", StringComparison.Ordinal)));
         (await RunAsync(node, "peek", "jobs", "--state", "delayed")).Output.ShouldEndWith("\tlater\n");
         (await RunAsync(node, "queue", "list")).Output
