@@ -62,7 +62,7 @@ internal sealed partial class ApiClient
             new(HttpMethod.Post, $"queues/{Segment(queue)}/{(isPaused ? "pause" : "resume")}") { Key = NewKey() }, cancellation);
 
     /// <summary>Mutes one warning about a queue or an exchange, or unmutes it.</summary>
-    /// <param name="kind">queue or exchange.</param>
+    /// <param name="kind">The word <c>queue</c> or <c>exchange</c>, which becomes part of the route.</param>
     public Task<ApiReply<EmptyResponse>> MuteAsync(
         string kind, string name, string state, bool isMuted, CancellationToken cancellation) => SendAsync<EmptyResponse>(
         new(isMuted ? HttpMethod.Put : HttpMethod.Delete, $"{kind}s/{Segment(name)}/muted/{Segment(state)}"), cancellation);

@@ -179,15 +179,15 @@ internal sealed class FrameReader(PipeReader input, AmqpConnection connection)
             while (goesOn && !_memory.IsEvicted && Frame.TryRead(ref buffer, connection.MaxFrameBytes, out Frame frame))
             {
                 _memory.PartialFrameSince = 0;
-                Upload? overtaken = frame.Type != FrameType.Body && _latest is { IsLease: true } ? _latest : null;
-                long began = overtaken is null ? 0 : _memory.Budget.Clock.GetTimestamp();
+                Upload? upload = _latest is { IsLease: true } ? _latest : null;
+                long began = upload is null ? 0 : _memory.Budget.Clock.GetTimestamp();
                 await TimeSlices.YieldAsync();
                 Task<bool> handled = handle(frame).AsTask();
 
                 // Count the payload twice more: it may have been copied out of the buffer, and again into a request.
                 await CountWhileAsync(handled, readBytes + (2 * frame.Payload.Length));
                 goesOn = await handled;
-                overtaken?.OnOtherFrame(began);
+                upload?.OnFrameHandled(began);
                 EndFrameUpload();
             }
 

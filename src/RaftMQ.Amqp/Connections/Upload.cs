@@ -14,6 +14,7 @@ internal sealed class Upload(ByteBudget.Holder memory, long bytes)
     /// <summary>The bytes of the body in complete frames. Heartbeats and frames of other channels do not count.</summary>
     private long _bodyBytes;
     private long _bytesAtProgress;
+    private long _bytesAtLastFrame;
 
     /// <summary>How long the node has waited for the client, or handled its other frames, since the last progress.</summary>
     private TimeSpan _stalled;
@@ -41,8 +42,15 @@ internal sealed class Upload(ByteBudget.Holder memory, long bytes)
 
     public void OnBodyFrame(int frameBytes) => _bodyBytes += frameBytes;
 
-    /// <summary>A client that floods the node with other frames never lets it wait, and is stalled all the same.</summary>
-    public void OnOtherFrame(long beganTimestamp) => _stalled += memory.Budget.Clock.GetElapsedTime(beganTimestamp);
+    /// <summary>
+    /// Counts the time for a frame that has added nothing to the body. A client that floods the node with such frames never lets
+    /// it wait, and is stalled all the same.
+    /// </summary>
+    public void OnFrameHandled(long beganTimestamp)
+    {
+        _stalled += _bodyBytes == _bytesAtLastFrame ? memory.Budget.Clock.GetElapsedTime(beganTimestamp) : TimeSpan.Zero;
+        _bytesAtLastFrame = _bodyBytes;
+    }
 
     /// <summary>Waits for more input.</summary>
     /// <param name="partialBytes">The incomplete frame that the last read has left. It counts only until it is complete.</param>

@@ -48,7 +48,7 @@ internal static class DiagnosisCommands
     }
 
     /// <summary>The commands <c>mute</c> and <c>unmute</c>.</summary>
-    /// <param name="kind">queue or exchange.</param>
+    /// <param name="kind">The word <c>queue</c> or <c>exchange</c>, which becomes part of the route.</param>
     public static Command Mute(string kind, bool isMuted)
     {
         Argument<string> name = kind == "queue" ? ApiCommand.Queue() : ApiCommand.Exchange();

@@ -22,7 +22,7 @@ internal sealed class DropSample
     /// <summary>The entries whose latest message was dropped by the current log entry.</summary>
     private readonly HashSet<Drop> _changed = new(ReferenceEqualityComparer.Instance);
 
-    private int Capacity => Math.Min(MaxOfHost, MaxEntries / _byHost.Count);
+    private int Capacity => Math.Clamp(MaxEntries / _byHost.Count, 1, MaxOfHost);
 
     /// <summary>Copies of the entries of a virtual host, the most recent first.</summary>
     public IEnumerable<Drop> Of(uint virtualHost) => _byHost.GetValueOrDefault(virtualHost, []).Select(drop => drop with { });

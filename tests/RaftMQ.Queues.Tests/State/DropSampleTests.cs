@@ -136,6 +136,13 @@ public sealed class DropSampleTests
         sample.Of(1).Count().ShouldBe(3);
         Enumerable.Range(1, 500).Sum(host => sample.Of((uint)host).Count()).ShouldBeLessThanOrEqualTo(DropSample.MaxEntries);
 
+        for (uint host = 501; host <= DropSample.MaxEntries + 1; host++)
+        {
+            Add(host, sources: 2);
+        }
+
+        sample.Of(1).ShouldHaveSingleItem();
+
         void Add(uint host, int sources)
         {
             for (int i = 0; i < sources; i++)

@@ -148,11 +148,12 @@ public sealed class ConnectionMemoryTests
         await silent.ReadAsync(AmqpMethod.ConnectionClose);
     }
 
-    /// <param name="count">The heartbeats in half a second. With the larger number, the node never waits for the client.</param>
+    /// <param name="count">The frames in half a second. With the larger number, the node never waits for the client.</param>
     [Theory]
-    [InlineData(10_000)]
-    [InlineData(300_000)]
-    public async Task Heartbeats_do_not_keep_the_lease_of_an_upload(int count)
+    [InlineData((byte)FrameType.Heartbeat, 0, 10_000)]
+    [InlineData((byte)FrameType.Heartbeat, 0, 300_000)]
+    [InlineData((byte)FrameType.Body, 1, 300_000)]
+    public async Task Empty_frames_do_not_keep_the_lease_of_an_upload(byte type, byte channelNumber, int count)
     {
         await using TestCluster cluster = await StartAsync(frameBytes: 8_192);
         using var idle = new RawConnection(cluster);
@@ -163,12 +164,12 @@ public sealed class ConnectionMemoryTests
         await TestCluster.EventuallyAsync(() => cluster.MemoryBytes > 300_000);
         await using IConnection connection = await cluster.ConnectAsync();
         IChannel channel = await connection.CreateChannelAsync(new CreateChannelOptions(true, true));
-        byte[] heartbeat = [(byte)FrameType.Heartbeat, 0, 0, 0, 0, 0, 0, Frame.End];
-        byte[] heartbeats = [.. Enumerable.Repeat(heartbeat, count).SelectMany(bytes => bytes)];
+        byte[] empty = [type, 0, channelNumber, 0, 0, 0, 0, Frame.End];
+        byte[] flood = [.. Enumerable.Repeat(empty, count).SelectMany(bytes => bytes)];
 
         Task published = channel.BasicPublishAsync("", "a", new byte[300_000]).AsTask();
         await cluster.Clock.AdvanceUntilAsync(
-            () => cluster.ClientErrors.Lines.Count > 0 || !idle.SendAsync(heartbeats).AsTask().Wait(TestCluster.Patience),
+            () => cluster.ClientErrors.Lines.Count > 0 || !idle.SendAsync(flood).AsTask().Wait(TestCluster.Patience),
             TimeSpan.FromMilliseconds(500));
 
         cluster.ClientErrors.Lines[0].ShouldContain("506 RESOURCE_ERROR");
