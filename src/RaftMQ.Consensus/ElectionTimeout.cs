@@ -7,6 +7,8 @@ namespace RaftMQ.Consensus;
 /// </summary>
 internal sealed class ElectionTimeout(RaftOptions options)
 {
+    private bool _isColdStart = true;
+
     /// <summary>The minimum election timeout. Each server picks a random timeout from 1 to 2 times this value (§5.2).</summary>
     public int Ticks { get; private set; } = options.ElectionTimeoutTicks;
 
@@ -17,7 +19,17 @@ internal sealed class ElectionTimeout(RaftOptions options)
     public void Follow(int milliseconds)
     {
         int ticks = (milliseconds + options.TickMilliseconds - 1) / options.TickMilliseconds;
-        Ticks = Math.Max(options.ElectionTimeoutTicks, ticks);
+        (Ticks, _isColdStart) = (Math.Max(options.ElectionTimeoutTicks, ticks), false);
+    }
+
+    /// <summary>
+    /// Called for each vote of this server. If it has followed no leader yet, the whole cluster may be starting. The timeout
+    /// rises only now, so that the first election does not begin later.
+    /// </summary>
+    public void OnVoted()
+    {
+        Ticks = Math.Max(Ticks, _isColdStart ? Math.Min(options.ColdStartTimeoutTicks, options.MaxElectionTimeoutTicks) : 0);
+        _isColdStart = false;
     }
 
     /// <summary>The response time for which the current timeout was calculated.</summary>

@@ -139,6 +139,7 @@ public sealed partial class RaftCore
         {
             CurrentTerm = firstEntry.Term;
             VotedFor = creator;
+            _timeout.OnVoted();
             _hardStateChanged = true;
         }
 

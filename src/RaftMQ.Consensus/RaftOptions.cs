@@ -32,6 +32,12 @@ public sealed record RaftOptions
     public int MaxElectionTimeoutTicks { get; init; } = 500;
 
     /// <summary>
+    /// The election timeout under the first leader that a server votes for after its start, until that leader has measured
+    /// short response times. A new process is slow while it loads and compiles its code. 0 for no longer timeout.
+    /// </summary>
+    public int ColdStartTimeoutTicks { get; init; }
+
+    /// <summary>
     /// The length of the time window in which the leader tracks the longest response time of each peer. A measured response time
     /// is forgotten after one to two windows. At least 1.
     /// </summary>

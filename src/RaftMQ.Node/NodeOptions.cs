@@ -5,6 +5,7 @@ public sealed record NodeOptions
 {
     private const int WaitWindowMs = 30_000;
     private const int RecoveryMs = 4_000;
+    private const int ColdStartTimeoutMs = 1_500;
     private const int SnapshotTimeoutMs = 20_000;
 
     public required NodeId Node { get; init; }
@@ -63,6 +64,7 @@ public sealed record NodeOptions
         {
             WaitWindowTicks = Replica.Raft.TicksOf(WaitWindowMs),
             RecoveryTicks = Math.Max(Replica.Raft.TicksOf(RecoveryMs), 4 * Replica.Raft.HeartbeatTicks),
+            ColdStartTimeoutTicks = Replica.Raft.TicksOf(ColdStartTimeoutMs),
             SnapshotTimeoutTicks = Replica.Raft.TicksOf(SnapshotTimeoutMs),
             TailBytes = Wal.TailBytes,
         },

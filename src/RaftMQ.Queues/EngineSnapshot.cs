@@ -26,8 +26,25 @@ public sealed class EngineSnapshot : IDisposable
     public ulong StateHash { get; }
 
     /// <summary>All messages of all queues. Their contents must stay in the log.</summary>
-    public IEnumerable<Message> Messages() => _captured.Queues.SelectMany(queue =>
-        queue.Ready.Items().Select(item => item.Value).Concat(queue.Held.Items().Select(item => item.Value.Message)));
+    public IEnumerable<Message> Messages()
+    {
+        // Not LINQ: with millions of messages, its iterators took a fifth of the time to load a snapshot.
+        foreach (CapturedQueue queue in _captured.Queues)
+        {
+            foreach (Page<ulong, Message> leaf in queue.Ready.Leaves())
+            {
+                for (int i = 0; i < leaf.Count; i++)
+                {
+                    yield return leaf.Values[i];
+                }
+            }
+
+            foreach ((_, Hold hold) in queue.Held.Items())
+            {
+                yield return hold.Message;
+            }
+        }
+    }
 
     /// <summary>
     /// Encodes the state lazily, in chunks. A chunk is valid until the next chunk is requested. The same state gives the same

@@ -7,7 +7,11 @@ internal static class Invariant
     {
         if (!condition)
         {
-            throw new InvalidOperationException("Invariant violated: " + message);
+            Fail(message);
         }
     }
+
+    /// <summary>The compiler inlines <see cref="Require"/> only if the exception is created elsewhere.</summary>
+    [DoesNotReturn]
+    private static void Fail(string message) => throw new InvalidOperationException("Invariant violated: " + message);
 }

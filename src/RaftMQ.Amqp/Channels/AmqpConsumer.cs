@@ -112,7 +112,8 @@ internal sealed class AmqpConsumer : IConsumer, IRecipient
     {
         if (NeedsNoAck || !isWritten)
         {
-            Channel.Settlements.Send();
+            // An automatic acknowledgement lingers like one of the client. Otherwise its sync would delay the next message.
+            Channel.Settlements.Send(maxLingering: isWritten ? Prefetch.Messages / 2 : 0);
         }
     }
 

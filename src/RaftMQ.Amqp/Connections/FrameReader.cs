@@ -187,6 +187,7 @@ internal sealed class FrameReader(PipeReader input, AmqpConnection connection)
                 // Count the payload twice more: it may have been copied out of the buffer, and again into a request.
                 await CountWhileAsync(handled, readBytes + (2 * frame.Payload.Length));
                 goesOn = await handled;
+                frame.Release();
                 upload?.OnFrameHandled(began);
                 EndFrameUpload();
             }

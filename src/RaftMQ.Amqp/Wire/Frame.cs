@@ -2,7 +2,7 @@ namespace RaftMQ.Amqp.Wire;
 
 /// <summary>A frame: type (1 byte), channel (2), length (4), payload, end (1).</summary>
 /// <param name="Channel">The channel; 0 for the connection itself.</param>
-/// <param name="Payload">Valid until the receive buffer is released.</param>
+/// <param name="Payload">Valid until <see cref="Release"/>, or until the receive buffer is released.</param>
 internal readonly record struct Frame(FrameType Type, ushort Channel, ReadOnlyMemory<byte> Payload)
 {
     /// <summary>The bytes of a frame besides its payload.</summary>
@@ -13,6 +13,9 @@ internal readonly record struct Frame(FrameType Type, ushort Channel, ReadOnlyMe
 
     private const int ChannelAt = 1;
     private const int LengthAt = 3;
+
+    /// <summary>The rented array of a frame that has arrived in several buffers of the socket.</summary>
+    private byte[]? Copy { get; init; }
 
     /// <summary>Reads the next frame, if it is complete.</summary>
     /// <param name="buffer">The received bytes. The frame is removed from them.</param>
@@ -26,8 +29,8 @@ internal readonly record struct Frame(FrameType Type, ushort Channel, ReadOnlyMe
             return false;
         }
 
-        Span<byte> header = stackalloc byte[HeaderBytes];
-        buffer.Slice(0, HeaderBytes).CopyTo(header);
+        ReadOnlyMemory<byte> first = buffer.First;
+        ReadOnlySpan<byte> header = first.Length >= HeaderBytes ? first.Span : buffer.Slice(0, HeaderBytes).ToArray();
         uint length = BinaryPrimitives.ReadUInt32BigEndian(header[LengthAt..]);
 
         // Only the payload is compared with the limit. Some clients, such as AMQPStorm, forget to count the frame's overhead, and
@@ -48,18 +51,32 @@ internal readonly record struct Frame(FrameType Type, ushort Channel, ReadOnlyMe
             return false;
         }
 
-        ReadOnlySequence<byte> payload = buffer.Slice(HeaderBytes, length);
-        if (buffer.Slice(HeaderBytes + length, 1).FirstSpan[0] != End)
+        int frameBytes = (int)length + OverheadBytes;
+        byte[]? copy = first.Length < frameBytes ? ArrayPool<byte>.Shared.Rent(frameBytes) : null;
+        if (copy is not null)
+        {
+            buffer.Slice(0, frameBytes).CopyTo(copy);
+            first = copy;
+        }
+
+        if (first.Span[frameBytes - 1] != End)
         {
             throw new AmqpException(ReplyCode.FrameError, "a frame does not end where it says");
         }
 
-        frame = new Frame(
-            (FrameType)header[0],
-            BinaryPrimitives.ReadUInt16BigEndian(header[ChannelAt..]),
-            payload.IsSingleSegment ? payload.First : payload.ToArray());
-        buffer = buffer.Slice(length + OverheadBytes);
+        ushort channel = BinaryPrimitives.ReadUInt16BigEndian(header[ChannelAt..]);
+        frame = new Frame((FrameType)header[0], channel, first.Slice(HeaderBytes, (int)length)) { Copy = copy };
+        buffer = buffer.Slice(frameBytes);
         return true;
+    }
+
+    /// <summary>Ends the life of <see cref="Payload"/>, so that its array can be reused. Call this at most once.</summary>
+    public void Release()
+    {
+        if (Copy is not null)
+        {
+            ArrayPool<byte>.Shared.Return(Copy);
+        }
     }
 
     /// <summary>The size of the payload of an incomplete frame; 0 if its header is incomplete, too.</summary>

@@ -22,6 +22,12 @@ internal sealed partial class SortedPages<TKey, TValue>
 
     public void Add(TKey key, in TValue value)
     {
+        Account(key, value, 1);
+        if (TryAppend(key, value))
+        {
+            return;
+        }
+
         _root = _root is null ? store.Leaf(1) : Writable(_root);
         if (Insert(ref _root, key, value) is { } next)
         {
@@ -31,8 +37,6 @@ internal sealed partial class SortedPages<TKey, TValue>
             root.Count = 2;
             _root = root;
         }
-
-        Account(key, value, 1);
     }
 
     public void Replace(TKey key, in TValue value)
@@ -75,6 +79,25 @@ internal sealed partial class SortedPages<TKey, TValue>
 
         Account(key, value, -1);
         return value;
+    }
+
+    /// <summary>The usual insert of a queue: the key is the highest, and the last leaf is writable and has room.</summary>
+    private bool TryAppend(TKey key, in TValue value)
+    {
+        Page<TKey, TValue>? last = _root;
+        while (last?.Children is { } children)
+        {
+            last = children[last.Count - 1];
+        }
+
+        if (last is null || last.IsFull || store.IsShared(last) || last.Keys[last.Count - 1].CompareTo(key) >= 0)
+        {
+            return false;
+        }
+
+        (last.Keys[last.Count], last.Values[last.Count]) = (key, value);
+        last.Count++;
+        return true;
     }
 
     /// <summary>Inserts into a writable page.</summary>

@@ -108,7 +108,18 @@ internal sealed partial class SortedPages<TKey, TValue>(PageStore<TKey, TValue> 
     /// <summary>The index of the last child whose key is at most <paramref name="key"/>; 0 if there is no such child.</summary>
     private static int ChildFor(Page<TKey, TValue> branch, TKey key)
     {
-        (int low, int high) = (1, branch.Count);
+        // Fast path: queues mostly access their first and their last child.
+        if (branch.Count == 1 || branch.Keys[1].CompareTo(key) > 0)
+        {
+            return 0;
+        }
+
+        if (branch.Keys[branch.Count - 1].CompareTo(key) <= 0)
+        {
+            return branch.Count - 1;
+        }
+
+        (int low, int high) = (2, branch.Count - 1);
         while (low < high)
         {
             int middle = (low + high) >>> 1;

@@ -93,12 +93,14 @@ internal sealed class SnapshotDecoder(IEnumerator<ReadOnlyMemory<byte>> chunks, 
         ReadGroupsAndOffsets(queue);
         (long ready, long held, long origins) = (NextCount(), NextCount(), NextCount());
         var difference = default(MessageDelta);
+        ulong before = 0;
         for (long i = 0; i < ready; i++)
         {
             PayloadReader reader = Begin();
             Message message = difference.Read(ref reader, out ulong position);
             End(reader);
-            Require(!queue.Messages.TryGet(position, out _), "a message is there twice");
+            Require(i == 0 || position > before, "a message is there twice, or out of order");
+            before = position;
             queue.Messages.AddReady(position, message);
             queue.Messages.CountNew(message);
         }

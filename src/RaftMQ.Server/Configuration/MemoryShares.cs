@@ -15,15 +15,16 @@ internal static class MemoryShares
 
     private const long Gigabyte = 1024 * Megabyte;
 
-    /// <summary>From this number of connections on, more memory first enlarges the buffers of each connection.</summary>
+    /// <summary>So many connections can all have full buffers within their share of the memory.</summary>
     private const int UsualConnections = 4_096;
 
     private const int HighestMaxConnections = 65_536;
 
     /// <summary>
-    /// The minimum memory of a connection in bytes. It holds the header of a request, or buffered data in both directions.
+    /// The measured memory of a connection in bytes: 17 KiB of heap for AMQP with a channel, a private queue and a consumer. An
+    /// idle connection holds no buffer.
     /// </summary>
-    private const int MinConnectionBytes = 20 * 1024;
+    private const int ConnectionBytes = 20 * 1024;
 
     /// <summary>
     /// The memory that the process may use. In a container this is the limit of the .NET heap, three quarters of the container's
@@ -81,14 +82,15 @@ internal static class MemoryShares
     public static long QueuedBytes { get; } = RequestBytesOf(AvailableBytes);
 
     /// <summary>
-    /// Returns the maximum number of connections: as many as fit into 1/8 of the memory with their two buffers, from 64 to
-    /// 65,536. Above 4,096 the number also fits the limit of open files, so that more memory never causes a warning at the start.
+    /// Returns the maximum number of connections: as many as fit into 1/8 of the memory, from 64 to 65,536. The buffers of busy
+    /// connections come on top; <see cref="HeapWatch"/> closes connections if they fill the heap. Above 4,096 the number also
+    /// fits the limit of open files, so that more memory never causes a warning at the start.
     /// </summary>
     /// <param name="openFiles">The limit of open files; null for none.</param>
     public static int ConnectionsOf(long available, int? openFiles = null)
     {
         int ofFiles = Math.Clamp(OpenFileLimit.RoomOf(openFiles, ports: 2), UsualConnections, HighestMaxConnections);
-        return (int)Math.Clamp(available / 8 / (2 * BufferBytesOf(available)), 64, ofFiles);
+        return (int)Math.Clamp(available / 8 / ConnectionBytes, 64, ofFiles);
     }
 
     /// <summary>
@@ -108,7 +110,7 @@ internal static class MemoryShares
     /// Returns the buffer size at which 4,096 connections, with a buffer in each direction, fill 1/8 of the memory.
     /// </summary>
     public static int BufferBytesOf(long available) =>
-        (int)Math.Clamp(available / 8 / UsualConnections / 2, MinConnectionBytes / 2, HttpLimits.MaxBufferBytes);
+        (int)Math.Clamp(available / 8 / UsualConnections / 2, ConnectionBytes / 2, HttpLimits.MaxBufferBytes);
 
     /// <summary>Returns the memory for pending requests: 1/32 of the available memory, from 8 to 64 MiB.</summary>
     public static long RequestBytesOf(long available) => Math.Clamp(available / 32, MinShareBytes, 64 * Megabyte);
