@@ -16,7 +16,7 @@ public readonly record struct Message : IPageValue
     public const long MaxTimeMs = (1L << (64 - DeliveryCountBits)) - 1;
 
     /// <summary>The highest log index that can be stored. At 100,000 entries a second it is reached after 89 years.</summary>
-    internal const ulong MaxEntry = (1UL << (64 - PriorityBits - FlagBits)) - 1;
+    public const ulong MaxEntry = (1UL << (64 - PriorityBits - FlagBits)) - 1;
 
     /// <summary>
     /// The maximum value of <see cref="Offset"/> and of <see cref="BodyLength"/>, in bytes. The largest log entry has only half

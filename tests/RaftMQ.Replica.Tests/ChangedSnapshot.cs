@@ -20,7 +20,18 @@ internal static class ChangedSnapshot
 
     /// <summary>Returns the message with one changed frame. The message announces the new header.</summary>
     /// <param name="whole">A real message with the whole snapshot.</param>
-    public static InstallSnapshot Of(InstallSnapshot whole, Random random)
+    public static InstallSnapshot Of(InstallSnapshot whole, Random random) => With(whole, frames =>
+    {
+        // The first two frames are the header and the state.
+        (byte type, byte[] payload) = frames[random.Next(random.Next(4) == 0 ? frames.Count : 2)];
+        Change(type, payload, random);
+    });
+
+    /// <summary>Returns the same snapshot with another index of its last entry.</summary>
+    public static InstallSnapshot EndingAt(InstallSnapshot whole, ulong index) =>
+        With(whole, frames => BitConverter.GetBytes(index).CopyTo(frames[0].Payload, IndexAt));
+
+    private static InstallSnapshot With(InstallSnapshot whole, Action<List<(byte Type, byte[] Payload)>> change)
     {
         List<(byte Type, byte[] Payload)> frames = [];
         for (ReadOnlySpan<byte> rest = whole.Data.Span; !rest.IsEmpty;)
@@ -30,9 +41,7 @@ internal static class ChangedSnapshot
             rest = rest[end..];
         }
 
-        // The first two frames are the header and the state.
-        (byte type, byte[] payload) = frames[random.Next(random.Next(4) == 0 ? frames.Count : 2)];
-        Change(type, payload, random);
+        change(frames);
         byte[] header = frames[0].Payload;
         BinaryPrimitives.WriteUInt32LittleEndian(header.AsSpan(^4), Checksum(0, header.AsSpan(..^4)));
         var last = new LogPosition(

@@ -83,6 +83,8 @@ public sealed record RestoredState(QueueEngine Machine, SnapshotMetadata Metadat
     private static void RequireRules(SnapshotMetadata metadata, ClusterVersions understands)
     {
         string? rule = EntryRules.IsValid(metadata.Time) ? null : $"{metadata.Time} is not a valid time";
+        rule ??= metadata.Last.Index.Value <= EntryRules.MaxSnapshotIndex ? null
+            : $"it ends with entry {metadata.Last}; the highest valid index is {EntryRules.MaxSnapshotIndex}";
         foreach (LogEntry entry in metadata.Configurations)
         {
             rule ??= Consensus.Messages.MessageRules.Broken(entry, understands) ?? EntryRules.Broken([entry], understands);

@@ -6,6 +6,12 @@ namespace RaftMQ.Replica.Peers;
 /// </summary>
 internal static class EntryRules
 {
+    /// <summary>
+    /// The highest index at which a received snapshot may end. Only a snapshot lets a log skip indexes. The last quarter of the
+    /// indexes is left for the entries after the snapshot: at 100,000 entries a second, that lasts for 22 years.
+    /// </summary>
+    public const ulong MaxSnapshotIndex = Queues.Message.MaxEntry / 4 * 3;
+
     /// <summary>Returns the rule that one of the entries breaks, or null.</summary>
     /// <param name="entries">Entries that satisfy the <see cref="MessageRules"/>.</param>
     /// <param name="understands">The cluster versions that this program supports.</param>

@@ -67,7 +67,8 @@ public sealed class ChangedMessageTests
 
     private static void Run(TestCluster cluster, LyingNetwork network, bool liesFromTheStart)
     {
-        // A changed snapshot can name a body that the node's files do not have. The node notices that only when it reads them.
+        // A changed entry can have the index and the term of the real one. A node that installs a snapshot keeps its own files,
+        // so it then lacks a body of the real entry. The node notices that only when it reads the files.
         cluster.RepairsDamage = true;
         cluster.Changes = liesFromTheStart ? network.Change : null;
         cluster.StartAll();

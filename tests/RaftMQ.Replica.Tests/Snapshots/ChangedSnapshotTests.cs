@@ -45,6 +45,23 @@ public sealed class ChangedSnapshotTests
         accepted.ShouldBePositive();
     }
 
+    /// <summary>The next entries must have indexes that a message can name, or their apply would end the process.</summary>
+    [Theory]
+    [InlineData(EntryRules.MaxSnapshotIndex, true)]
+    [InlineData(EntryRules.MaxSnapshotIndex + 1, false)]
+    [InlineData(Queues.Message.MaxEntry, false)]
+    [InlineData(ulong.MaxValue >> 8, false)]
+    public void A_snapshot_must_leave_indexes_for_the_entries_after_it(ulong index, bool isAccepted)
+    {
+        using var sink = new SnapshotSink(new SimulatedDisk(1), TestNode.WalOptions, () => 1);
+        sink.Take(ChangedSnapshot.EndingAt(RealSnapshot(), index).Data.Span);
+
+        Exception? refusal = Record.Exception(() => RestoredState.From(sink, ClusterVersions.OfThisProgram));
+
+        (refusal is null).ShouldBe(isAccepted);
+        refusal?.ShouldBeOfType<FormatException>().Message.ShouldContain("the highest valid index is");
+    }
+
     private static void Receive(int snapshots)
     {
         InstallSnapshot whole = RealSnapshot();
