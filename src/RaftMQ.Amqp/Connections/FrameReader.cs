@@ -179,15 +179,12 @@ internal sealed class FrameReader(PipeReader input, AmqpConnection connection)
             while (goesOn && !_memory.IsEvicted && Frame.TryRead(ref buffer, connection.MaxFrameBytes, out Frame frame))
             {
                 _memory.PartialFrameSince = 0;
-                Upload? upload = _latest is { IsLease: true } ? _latest : null;
-                long began = upload is null ? 0 : _memory.Budget.Clock.GetTimestamp();
                 await TimeSlices.YieldAsync();
                 Task<bool> handled = handle(frame).AsTask();
 
                 // Count the payload twice more: it may have been copied out of the buffer, and again into a request.
                 await CountWhileAsync(handled, readBytes + (2 * frame.Payload.Length));
                 goesOn = await handled;
-                upload?.OnFrameHandled(began);
                 EndFrameUpload();
             }
 
@@ -345,7 +342,7 @@ internal sealed class FrameReader(PipeReader input, AmqpConnection connection)
     /// </summary>
     private async Task OnReadAsync()
     {
-        await SendCollectedAsync();
+        await (_latest is { IsLease: true } ? _latest.WaitForClusterAsync(SendCollectedAsync()) : SendCollectedAsync());
         _used.Clear();
         _used.Capacity = Math.Min(_used.Capacity, KeptCapacity);
         if (Interlocked.Exchange(ref _toClose, null) is { } reasons)

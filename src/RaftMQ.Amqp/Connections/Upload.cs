@@ -14,12 +14,16 @@ internal sealed class Upload(ByteBudget.Holder memory, long bytes)
     /// <summary>The bytes of the body in complete frames. Heartbeats and frames of other channels do not count.</summary>
     private long _bodyBytes;
     private long _bytesAtProgress;
-    private long _bytesAtLastFrame;
 
-    /// <summary>How long the node has waited for the client, or handled its other frames, since the last progress.</summary>
-    private TimeSpan _stalled;
+    /// <summary>
+    /// All time since this timestamp is a stall, also while the node handles the frames of a flood. The timestamp is that of the
+    /// last progress, plus the waits for the cluster since then.
+    /// </summary>
+    private long _stalledSince = memory.Budget.Clock.GetTimestamp();
 
     public bool IsLease => _use == MemoryUse.Uploading && bytes > 0;
+
+    private TimeProvider Clock => memory.Budget.Clock;
 
     /// <summary>Backpressure: waits for the memory. The frame or body stays in the socket meanwhile.</summary>
     /// <exception cref="AmqpException">The connection is evicted, or has waited <see cref="AmqpOptions.PublishMs"/>.</exception>
@@ -42,14 +46,12 @@ internal sealed class Upload(ByteBudget.Holder memory, long bytes)
 
     public void OnBodyFrame(int frameBytes) => _bodyBytes += frameBytes;
 
-    /// <summary>
-    /// Counts the time for a frame that has added nothing to the body. A client that floods the node with such frames never lets
-    /// it wait, and is stalled all the same.
-    /// </summary>
-    public void OnFrameHandled(long beganTimestamp)
+    /// <summary>Waits until the node has taken the requests of the connection. That time is not the client's fault.</summary>
+    public async ValueTask WaitForClusterAsync(ValueTask submitted)
     {
-        _stalled += _bodyBytes == _bytesAtLastFrame ? memory.Budget.Clock.GetElapsedTime(beganTimestamp) : TimeSpan.Zero;
-        _bytesAtLastFrame = _bodyBytes;
+        long began = Clock.GetTimestamp();
+        await submitted;
+        _stalledSince += Clock.GetTimestamp() - began;
     }
 
     /// <summary>Waits for more input.</summary>
@@ -58,7 +60,7 @@ internal sealed class Upload(ByteBudget.Holder memory, long bytes)
     {
         if (_bodyBytes + partialBytes >= _bytesAtProgress + ProgressBytes)
         {
-            (_bytesAtProgress, _stalled) = (_bodyBytes + partialBytes, TimeSpan.Zero);
+            (_bytesAtProgress, _stalledSince) = (_bodyBytes + partialBytes, Clock.GetTimestamp());
         }
 
         Task<ReadResult> reading = input.ReadAsync().AsTask();
@@ -69,9 +71,9 @@ internal sealed class Upload(ByteBudget.Holder memory, long bytes)
     /// <summary>Waits until the client sends or reads. The budget evicts a stalled client if others need its memory.</summary>
     public async Task WaitForClientAsync(Task client)
     {
-        TimeProvider clock = memory.Budget.Clock;
-        memory.PartialFrameSince = clock.GetTimestamp() - (long)(_stalled.TotalSeconds * clock.TimestampFrequency);
-        _stalled += await memory.WaitForClientAsync(client, MemoryUse.Uploading, waited: _stalled, _stalled);
+        TimeSpan stalled = Clock.GetElapsedTime(_stalledSince);
+        memory.PartialFrameSince = _stalledSince;
+        await memory.WaitForClientAsync(client, MemoryUse.Uploading, waited: stalled, stalled);
         memory.PartialFrameSince = 0;
     }
 

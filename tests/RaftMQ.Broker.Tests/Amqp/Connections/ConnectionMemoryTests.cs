@@ -178,6 +178,31 @@ public sealed class ConnectionMemoryTests
         await published.WaitAsync(TestCluster.Patience);
     }
 
+    /// <summary>40,000 bytes in 5 s are too few. A flood fills the socket, so the time passes while frames are handled.</summary>
+    [Fact]
+    public async Task Body_frames_of_one_byte_do_not_keep_the_lease_of_an_upload()
+    {
+        await using TestCluster cluster = await StartAsync(frameBytes: 8_192);
+        using var slow = new RawConnection(cluster);
+        FrameWriter frames = RawClient.WithChannel();
+        frames.Add(1, AmqpMethod.BasicPublish, (ushort)0, "", "a", (byte)0);
+        frames.ContentHeader(1, [0, 0], 300_000);
+        await slow.SendAsync(frames.Written);
+        await TestCluster.EventuallyAsync(() => cluster.MemoryBytes > 300_000);
+        await using IConnection connection = await cluster.ConnectAsync();
+        IChannel channel = await connection.CreateChannelAsync(new CreateChannelOptions(true, true));
+        byte[] oneByte = [(byte)FrameType.Body, 0, 1, 0, 0, 0, 1, 0, Frame.End];
+        byte[] flood = [.. Enumerable.Repeat(oneByte, 20_000).SelectMany(bytes => bytes)];
+
+        Task published = channel.BasicPublishAsync("", "a", new byte[300_000]).AsTask();
+        await cluster.Clock.AdvanceUntilAsync(
+            () => cluster.ClientErrors.Lines.Count > 0 || !slow.SendAsync(flood).AsTask().Wait(TestCluster.Patience),
+            TimeSpan.FromMilliseconds(2_500));
+
+        cluster.ClientErrors.Lines[0].ShouldContain("506 RESOURCE_ERROR");
+        await published.WaitAsync(TestCluster.Patience);
+    }
+
     [Fact]
     public async Task A_reader_that_is_paused_gives_up_the_lease_of_its_upload()
     {
