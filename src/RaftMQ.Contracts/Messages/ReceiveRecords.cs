@@ -121,6 +121,9 @@ public sealed record PeekedMessageResponse : MessageResponse
     /// <summary>When the delay or the visibility timeout ends, in milliseconds since 1970.</summary>
     public long? UntilMs { get; init; }
 
+    /// <summary>When the time to live ends, in milliseconds since 1970. Missing without one, and for a parked message.</summary>
+    public long? ExpiresMs { get; init; }
+
     /// <summary>The length of the whole payload, if the payload in the response is truncated.</summary>
     public int? BodyBytes { get; init; }
 }

@@ -137,6 +137,11 @@ internal static class BrowseEndpoints
                 writer.WriteNumber("untilMs", calendar.DateOf(stored.UntilMs));
             }
 
+            if (stored is { Message.ExpiresMs: > 0, State: not MessageState.Parked })
+            {
+                writer.WriteNumber("expiresMs", calendar.DateOf(stored.Message.ExpiresMs));
+            }
+
             if (shown.Length < payload.Length)
             {
                 writer.WriteNumber("bodyBytes", payload.Length);

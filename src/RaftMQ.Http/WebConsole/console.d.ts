@@ -75,7 +75,7 @@ interface Column<Row> {
     title: string;
     cell: (row: Row) => unknown;
     isNumber?: boolean;
-    sort?: QueueListParameters['sort'];
+    sort?: QueueListParameters['sort'] | 'user';
 }
 
 /** A message in a list: from a peek, or from a read of a stream. */

@@ -40,6 +40,34 @@ public sealed class PageDataTests(Chromium chromium, SharedCluster shared)
     }
 
     [BrowserFact]
+    public async Task The_connections_of_all_nodes_are_sorted_by_name()
+    {
+        ConsoleCluster cluster = await shared.GetAsync();
+        await using IConnection last = await cluster.ConnectAsync("sorted-10", node: 1);
+        await using IConnection first = await cluster.ConnectAsync("sorted-9", node: 2);
+        await using Tab tab = await chromium.OpenConsoleAsync(cluster.Url(1), "connections?search=sorted-");
+
+        await Expect(tab.Row("sorted-")).ToContainTextAsync(["sorted-9", "sorted-10"]);
+        await tab.Button("Client").ClickAsync();
+
+        await Expect(tab.Row("sorted-")).ToContainTextAsync(["sorted-10", "sorted-9"]);
+    }
+
+    [BrowserFact]
+    public async Task A_message_with_a_time_to_live_says_when_it_expires()
+    {
+        ConsoleCluster cluster = await shared.GetAsync();
+        await cluster.SendAsync("PUT /v1/queues/expiring");
+        await cluster.SendAsync("POST /v1/queues/expiring/messages", new { body = "soon", timeToLiveMs = 48 * 3_600_000 });
+        await using Tab tab = await chromium.OpenConsoleAsync(cluster.Url(1), "queues/expiring");
+
+        await Expect(tab.Row("soon")).ToContainTextAsync("in 2 d");
+        (await tab.OpenMessageAsync()).ShouldContain("expires at");
+        await tab.SaveScreenshotAsync("expiring");
+        await cluster.SendAsync("DELETE /v1/queues/expiring");
+    }
+
+    [BrowserFact]
     public async Task The_overview_is_live_also_if_the_node_has_no_free_event_stream()
     {
         ConsoleCluster cluster = await shared.GetAsync();

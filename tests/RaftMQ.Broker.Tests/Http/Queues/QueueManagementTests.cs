@@ -27,6 +27,19 @@ public sealed class QueueManagementTests
             .ShouldBe((await service.Get("/v1/queues/b")).Body);
     }
 
+    [Fact]
+    public async Task A_browsed_message_says_when_it_expires()
+    {
+        await using Service service = await Service.StartAsync();
+        await service.Put(Jobs);
+        await service.Post(Jobs + "/messages", """{"messages":[{"body":"a","timeToLiveMs":60000},{"body":"b"}]}""");
+
+        JsonElement messages = (await service.Get($"{Jobs}/messages")).Json.GetProperty("messages");
+
+        messages[0].GetProperty("expiresMs").GetInt64().ShouldBe(messages[0].GetProperty("publishedMs").GetInt64() + 60_000);
+        messages[1].TryGetProperty("expiresMs", out _).ShouldBeFalse();
+    }
+
     [Theory]
     [InlineData("ready", 2)]
     [InlineData("held", 1)]

@@ -4,6 +4,7 @@ import { html, useEffect, useRef, useState } from '../lib/preact.js';
 
 const HEIGHT = 150;
 const SHORTEST_SECONDS = 30;
+const PIXELS_PER_TIME = 120;
 
 // Rates are often equal. Dashes keep all lines visible, and do not depend on seeing colours.
 const DASHES = [[], [6, 4], [2, 3], [10, 3, 2, 3], [2, 6], [14, 4]];
@@ -75,7 +76,10 @@ function optionsOf(element, series, isWhole, onPoint) {
             y: { range: (_plot, _least, most) => [0, Math.max(4, 1.15 * most)] },
         },
         axes: [
-            { ...axis, size: 26, space: 90, grid: { show: false }, values: (_, times) => times.map(time => clock(1000 * time)) },
+            {
+                ...axis, size: 26, grid: { show: false }, values: (_, times) => times.map(time => clock(1000 * time)),
+                splits: (plot, _axis, first, last) => timesBetween(first, last, plot.bbox.width / devicePixelRatio),
+            },
             {
                 ...axis, size: 46, grid: { stroke: grid, width: 1 }, values: (_, values) => values.map(short),
                 ...(isWhole && { incrs: wholeSteps }),
@@ -88,6 +92,15 @@ function optionsOf(element, series, isWhole, onPoint) {
             points: { show: false },
         }))],
     };
+}
+
+/**
+ * The times that get a label, including both ends. A narrow chart may contain only one of uPlot's round times.
+ * @param {number} first @param {number} last @param {number} pixels
+ */
+function timesBetween(first, last, pixels) {
+    const gaps = Math.max(1, Math.floor(pixels / PIXELS_PER_TIME));
+    return Array.from({ length: gaps + 1 }, (_, index) => first + (last - first) * index / gaps);
 }
 
 /** @param {uPlot.AlignedData[0]} times @returns {[number, number]} */

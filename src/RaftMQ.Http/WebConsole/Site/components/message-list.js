@@ -23,8 +23,11 @@ const MAX_START_LENGTH = 200;
  *     MessageAction
  */
 
+/** @param {number} ms */
+const fromNow = ms => (ms > Date.now() ? `in ${duration(ms - Date.now())}` : 'now');
+
 /** @param {ListedMessage} message */
-const dueIn = ({ publishedMs, untilMs = publishedMs }) => (untilMs > Date.now() ? `in ${duration(untilMs - Date.now())}` : 'now');
+const dueIn = ({ publishedMs, untilMs = publishedMs }) => fromNow(untilMs);
 
 /** @param {ListedMessage} message */
 const ageOf = message =>
@@ -48,6 +51,7 @@ const COLUMNS = {
     state: { title: 'State', kind: 'minor', cell: stateOf },
     age: { title: 'Age', kind: 'number', cell: ageOf },
     due: { title: 'Due', kind: 'number', cell: dueIn },
+    expires: { title: 'Expires', kind: 'minor number', cell: ({ expiresMs }) => expiresMs && fromNow(expiresMs) },
     published: { title: 'Published', kind: 'minor', cell: ({ publishedMs }) => time(publishedMs) },
     key: { title: 'Routing key', kind: 'minor key', cell: ({ routingKey }) => routingKey },
     group: { title: 'Group', kind: 'minor key', cell: ({ group }) => group },
@@ -65,7 +69,7 @@ const mayBeRedriven = ({ state, failures }) => state === 'parked' || (state === 
  */
 const PLACES = {
     queue: {
-        columns: ['id', 'state', 'age', 'key', 'group', 'deliveries', 'size', 'body'],
+        columns: ['id', 'state', 'age', 'expires', 'key', 'group', 'deliveries', 'size', 'body'],
         actions: [
             { label: 'Download', one: downloadMessage },
             { label: 'Redrive', one: redriveMessage, several: redriveSeveral, applies: mayBeRedriven },

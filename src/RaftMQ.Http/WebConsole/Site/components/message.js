@@ -28,6 +28,7 @@ export function Message({ message, isInExchange, children }) {
     const { id, state, publishedMs, untilMs, failures, redelivered, deaths = [], headers = {}, body, bodyBase64 } = message;
     const when = isInExchange ? `due at ${time(untilMs ?? publishedMs)}`
         : `${time(publishedMs)}${untilMs ? `, ready at ${time(untilMs)}` : ''}`;
+    const expiry = message.expiresMs ? `, expires at ${time(message.expiresMs)}` : '';
     const lists = Object.entries({
         Properties: [...PROPERTIES.map(name => [name, message[name]]), ...Object.entries(message.properties ?? {})]
             .filter(([, value]) => value != null),
@@ -38,7 +39,7 @@ export function Message({ message, isInExchange, children }) {
         <div class="message">
             <p>
                 <strong>${id}</strong>
-                <span class="faint">${when} · ${bytes(sizeOf(message))}</span>
+                <span class="faint">${when}${expiry} · ${bytes(sizeOf(message))}</span>
                 ${message.deliveries > 1 && html`<${Badge}>delivered ${count(message.deliveries, 'time')}<//>`}
                 ${failures > 0 && html`<${Badge} tone="warning">${count(failures, 'failure')}<//>`}
                 ${redelivered && !(message.deliveries > 1) && html`<${Badge}>redelivered<//>`}

@@ -34,24 +34,50 @@ const rateOf = (value, what) => html`<p class=${value ? '' : 'faint'}>${rate(val
 const COLUMNS = [
     {
         title: 'Client',
+        sort: 'name',
         cell: each => html`
             <a href=${link('connections', each.id)}>${nameOf(each)}</a> ${each.tls && html`<${Badge} tone="good">TLS<//>`}
             ${each.withoutConfirms && html`<${Badge} tone="warning">without confirms<//>`}
             <p class="hint">${each.name.split(' -> ')[0]} to node ${each.node}</p>
             <p class="hint">${count(each.channelCount, 'channel')}, since ${time(each.connectedMs)}</p>`,
     },
-    { title: 'User', cell: ({ user, vhost }) => html`${user}<p class="hint">in ${vhost}</p>` },
+    { title: 'User', sort: 'user', cell: ({ user, vhost }) => html`${user}<p class="hint">in ${vhost}</p>` },
     {
         title: 'Consumers',
+        sort: 'consumers',
         cell: each => html`<${Count} value=${each.consumers} /><p class="hint">${queuesOf(each, MAX_QUEUES)}</p>`,
     },
-    { title: 'Unacked', isNumber: true, cell: ({ held }) => html`<${Count} value=${held} />` },
+    { title: 'Unacked', sort: 'held', isNumber: true, cell: ({ held }) => html`<${Count} value=${held} />` },
     {
         title: 'Per second',
+        sort: 'rate',
         isNumber: true,
         cell: each => html`${rateOf(each.publishRate, 'published')}${rateOf(each.deliveryRate, 'delivered')}`,
     },
 ];
+
+const byText = new Intl.Collator('en-US', { numeric: true }).compare;
+
+/** @type {Record<string, (one: Api.ConnectionReport, other: Api.ConnectionReport) => number>} */
+const ORDERS = {
+    name: (one, other) => byText(nameOf(one), nameOf(other)),
+    user: (one, other) => byText(one.user, other.user),
+    consumers: (one, other) => one.consumers - other.consumers,
+    held: (one, other) => one.held - other.held,
+    rate: (one, other) => trafficOf(one) - trafficOf(other),
+};
+
+/** @param {Api.ConnectionReport} connection */
+const trafficOf = ({ publishRate, deliveryRate }) => (publishRate ?? 0) + (deliveryRate ?? 0);
+
+/**
+ * The route lists by node and address, so the browser sorts.
+ * @param {Api.ConnectionReport[]} connections @param {string} sort @param {string} order
+ */
+function sorted(connections, sort, order) {
+    const compare = Object.hasOwn(ORDERS, sort) ? ORDERS[sort] : ORDERS.name;
+    return [...connections].sort((one, other) => (order === 'desc' ? -1 : 1) * compare(one, other) || ORDERS.name(one, other));
+}
 
 /** @param {Api.ConnectionReport} connection */
 const close = connection => defineAction({
@@ -88,8 +114,8 @@ const buttonsOf = each => html`
     <${ActionButton} kind="quiet risky" of=${nameOf(each)} action=${() => close(each)}>Close<//>`;
 
 export function ConnectionsPage() {
-    const { search, offset, limit } = useListParameters();
-    const resource = useResource(api('GET /v1/connections', { search, offset, limit }));
+    const { search, sort, order, offset, limit } = useListParameters();
+    const resource = useResource(api('GET /v1/connections', { search, limit: MAX_LISTED }));
     const total = resource.data?.total;
     const hint = total > MAX_LISTED ? `The first ${number(MAX_LISTED)} of ${number(total)}. Search to find the others.`
         : 'The connections to all nodes.';
@@ -101,8 +127,8 @@ export function ConnectionsPage() {
                 ${({ connections, unreachable }) => html`
                     ${unreachable.map(node => html`
                         <p class="note warning">Node ${node} does not respond. Its clients are not listed.</p>`)}
-                    <${Table} rows=${connections} rowKey=${each => each.id} columns=${COLUMNS}
-                        buttons=${hasRole('operator') && buttonsOf}
+                    <${Table} rows=${sorted(connections, sort, order).slice(offset, offset + limit)} rowKey=${each => each.id}
+                        columns=${COLUMNS} buttons=${hasRole('operator') && buttonsOf}
                         empty=${search ? `No connection matches "${search}".` : 'No AMQP client is connected.'} />
                     <${Pager} total=${Math.min(total, MAX_LISTED)} />`}
             <//>
