@@ -108,7 +108,7 @@ public sealed class EffectiveSettings
     [
         .. _layers.Declaration.ArgumentsWithoutEffect(),
         .. _ignored,
-        .. SettingTable.Rows.Where(IsIdle).Select(row => $"{row.Name} (it needs {row.Needs!.Value.What})"),
+        .. SettingTable.Rows.Where(IsIdle).Select(TextOfIdle),
     ];
 
     /// <summary>The settings of a queue that has nothing but its type.</summary>
@@ -134,6 +134,12 @@ public sealed class EffectiveSettings
 
     /// <summary>Whether the setting has an explicit value that has no effect.</summary>
     private bool IsIdle(SettingRow row) => OriginOf(row.Setting) > SettingOrigin.Preset && row.Needs?.IsMissing(Values) == true;
+
+    /// <summary>A retry delay above its maximum still delays, so only its excess has no effect.</summary>
+    private string TextOfIdle(SettingRow row) => row.Setting == QueueSetting.RetryDelayMs
+        && Values is { MaxRetryDelayMs: > 0, DelayedReturns: not DelayedReturns.Disabled }
+            ? $"the part of {row.Name} above {Values.MaxRetryDelayMs} ms (maxRetryDelayMs caps each delay)"
+            : $"{row.Name} (it needs {row.Needs!.Value.What})";
 
     private static long? Lowest(IEnumerable<KeySettings?> layers, Func<KeySettings, long?> get) =>
         layers.OfType<KeySettings>().Min(get);

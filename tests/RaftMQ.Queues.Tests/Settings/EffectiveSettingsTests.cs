@@ -164,6 +164,12 @@ public sealed class EffectiveSettingsTests
         });
 
     [Theory]
+    [InlineData("retry-delay=9 max-retry-delay=5", "the part of retryDelayMs above 5 ms")]
+    [InlineData("retry-delay=9 max-retry-delay=0", "retryDelayMs (it needs")]
+    public void Only_the_excess_of_a_capped_retry_delay_has_no_effect(string arguments, string named) =>
+        new EffectiveSettings(LayersOf(Classic, arguments)).Idle.ShouldHaveSingleItem().ShouldStartWith(named);
+
+    [Theory]
     [InlineData(Quorum, "delayed-retry-type=all", "delayedReturns")]
     [InlineData(Quorum, "delayed-retry-min=5", "delayed-retry-min")]
     [InlineData(Classic, "delayed-retry-type=all", "x-delayed-retry-type")]
