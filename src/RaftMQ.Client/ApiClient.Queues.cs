@@ -61,11 +61,15 @@ internal sealed partial class ApiClient
         SendAsync<ChangeQueueResponse>(
             new(HttpMethod.Post, $"queues/{Segment(queue)}/{(isPaused ? "pause" : "resume")}") { Key = NewKey() }, cancellation);
 
-    /// <summary>Mutes one warning about a queue or an exchange, or unmutes it.</summary>
-    /// <param name="kind">The word <c>queue</c> or <c>exchange</c>, which becomes part of the route.</param>
-    public Task<ApiReply<EmptyResponse>> MuteAsync(
-        string kind, string name, string state, bool isMuted, CancellationToken cancellation) => SendAsync<EmptyResponse>(
-        new(isMuted ? HttpMethod.Put : HttpMethod.Delete, $"{kind}s/{Segment(name)}/muted/{Segment(state)}"), cancellation);
+    /// <summary>Mutes one warning about a queue, or unmutes it.</summary>
+    public Task<ApiReply<EmptyResponse>> MuteQueueAsync(
+        string queue, string state, bool isMuted, CancellationToken cancellation) => SendAsync<EmptyResponse>(
+        new(isMuted ? HttpMethod.Put : HttpMethod.Delete, $"queues/{Segment(queue)}/muted/{Segment(state)}"), cancellation);
+
+    /// <summary>Mutes one warning about an exchange, or unmutes it.</summary>
+    public Task<ApiReply<EmptyResponse>> MuteExchangeAsync(
+        string exchange, string state, bool isMuted, CancellationToken cancellation) => SendAsync<EmptyResponse>(
+        new(isMuted ? HttpMethod.Put : HttpMethod.Delete, $"exchanges/{Segment(exchange)}/muted/{Segment(state)}"), cancellation);
 
     /// <summary>Lists the recent drops of the virtual host, or only those of a queue or an exchange.</summary>
     public Task<ApiReply<DropListResponse>> ListDropsAsync(string? queue, string? exchange, CancellationToken cancellation)

@@ -48,17 +48,19 @@ internal static class DiagnosisCommands
     }
 
     /// <summary>The commands <c>mute</c> and <c>unmute</c>.</summary>
-    /// <param name="kind">The word <c>queue</c> or <c>exchange</c>, which becomes part of the route.</param>
-    public static Command Mute(string kind, bool isMuted)
+    public static Command Mute(bool isOfQueue, bool isMuted)
     {
-        Argument<string> name = kind == "queue" ? ApiCommand.Queue() : ApiCommand.Exchange();
-        (string verb, string example) = (isMuted ? "mute" : "unmute", kind == "queue" ? "losing" : "unroutable");
+        Argument<string> name = isOfQueue ? ApiCommand.Queue() : ApiCommand.Exchange();
+        (string kind, string example) = isOfQueue ? ("queue", "losing") : ("exchange", "unroutable");
+        string verb = isMuted ? "mute" : "unmute";
         var state = new Argument<string>("STATE") { Description = $"The state that the warning names, for example {example}." };
         string description = isMuted ? $"Stop one warning about this {kind}, in the console, in top and in alerts."
             : "Show a muted warning again.";
         return new CommandWithExample(verb, description, $"raftmq {kind} {verb} orders {example}") { name, state }.Runs(
             async call => call.Print(
-                await call.Api.MuteAsync(kind, call.Get(name), call.Get(state), isMuted, call.Cancellation), $"{verb}d"));
+                await (isOfQueue ? call.Api.MuteQueueAsync(call.Get(name), call.Get(state), isMuted, call.Cancellation)
+                    : call.Api.MuteExchangeAsync(call.Get(name), call.Get(state), isMuted, call.Cancellation)),
+                $"{verb}d"));
     }
 
     public static string LineOf(FindingResponse finding) => (finding.Muted, finding.Severity) switch
