@@ -31,6 +31,7 @@ public sealed partial class ClientErrors
     private readonly ILogger _audit;
     private readonly TimeProvider _clock;
     private readonly uint _node;
+    private (int Routine, int Other) _groups;
     private bool _isInWindow;
 
     internal ClientErrors(ILogger logger, ILogger audit, TimeProvider clock, uint node) =>
@@ -62,11 +63,10 @@ public sealed partial class ClientErrors
             TenantErrors tenant = _tenants[key] = _tenants.GetValueOrDefault(key) ?? new();
             Group group = Add(tenant, error);
             TryLog(tenant, group);
-            IEnumerable<KeyValuePair<TenantKey, TenantErrors>> rivals =
-                _tenants.Where(each => each.Key.IsRoutine == key.IsRoutine);
-            if (rivals.Sum(each => each.Value.Groups.Count) > MaxGroups)
+            if (GroupsLike(error) > MaxGroups)
             {
-                Evict(rivals.MaxBy(each => (each.Value.Groups.Count, -each.Value.Groups[0].Timestamp)).Key);
+                Evict(_tenants.Where(each => each.Key.IsRoutine == key.IsRoutine)
+                    .MaxBy(each => (each.Value.Groups.Count, -each.Value.Groups[0].Timestamp)).Key);
             }
             else if (tenant.Groups.Count > MaxGroupsOfTenant)
             {
@@ -107,11 +107,18 @@ public sealed partial class ClientErrors
 
     private bool IsRecent(Group group) => _clock.GetElapsedTime(group.Timestamp) < _maxAge;
 
+    /// <summary>The number of groups of all tenants that share <see cref="MaxGroups"/> with an error.</summary>
+    private ref int GroupsLike(ClientErrorReport error) => ref error.Routine ? ref _groups.Routine : ref _groups.Other;
+
     private Group Add(TenantErrors tenant, ClientErrorReport error)
     {
         ClientErrorReport key = KeyOf(error);
         Group group = tenant.Groups.Find(each => each.Key == key) ?? new(key);
-        if (tenant.Groups.Remove(group) && IsRecent(group))
+        if (!tenant.Groups.Remove(group))
+        {
+            GroupsLike(error)++;
+        }
+        else if (IsRecent(group))
         {
             error = error with { Count = group.Report.Count + 1, FirstMs = group.Report.FirstMs };
         }
@@ -129,6 +136,7 @@ public sealed partial class ClientErrors
         Group evicted = !IsRecent(tenant.Groups[0]) ? tenant.Groups[0]
             : tenant.Groups.GroupBy(each => (each.Key.User, each.Key.Kind)).MaxBy(same => same.Count())!.First();
         tenant.Groups.Remove(evicted);
+        GroupsLike(evicted.Key)--;
         tenant.Unlogged += evicted.Unlogged;
         if (tenant.Groups.Count == 0)
         {
