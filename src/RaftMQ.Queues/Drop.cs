@@ -46,6 +46,9 @@ public enum DropReason
 /// <param name="Source">The queue, or with <see cref="QueueName.IsOfExchange"/> the exchange.</param>
 public sealed record Drop(QueueName Source, DropReason Reason, Utf8Text RoutingKey)
 {
+    /// <summary>Larger <see cref="Headers"/> are not kept.</summary>
+    public const int MaxHeaderBytes = 512;
+
     public long Count { get; internal set; }
 
     /// <summary>The log time of the first drop, in milliseconds.</summary>
@@ -64,6 +67,9 @@ public sealed record Drop(QueueName Source, DropReason Reason, Utf8Text RoutingK
 
     /// <summary>The headers of a message that a headers exchange could not route; null if they are large.</summary>
     public FieldTable? Headers { get; internal set; }
+
+    /// <summary>Whether the headers are unknown because they have more than <see cref="MaxHeaderBytes"/>.</summary>
+    public bool HasLargeHeaders { get; internal set; }
 
     /// <summary>The user of an exclusive queue; otherwise 0. See <see cref="Operations.DeclareQueue.OwningUser"/>.</summary>
     public ulong OwningUser { get; internal set; }

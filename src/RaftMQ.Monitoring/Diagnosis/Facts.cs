@@ -200,7 +200,7 @@ internal readonly struct Facts
     }
 }
 
-/// <summary>The state of a node during one read on the replica's thread.</summary>
+/// <summary>The state of a node during one read on the replica's thread, which may have several <see cref="Steps"/>.</summary>
 /// <param name="logTimeMs">The current log time, if known. The engine's clock stands still while the cluster is idle.</param>
 internal sealed class Observation(QueueEngine engine, long? logTimeMs, HistoryView history, StreamGaps gaps)
 {
@@ -219,7 +219,7 @@ internal sealed class Observation(QueueEngine engine, long? logTimeMs, HistoryVi
 
     public HistoryView History => history;
 
-    public long NowMs { get; } = Math.Max(logTimeMs ?? 0, engine.LastTimeMs);
+    public long NowMs => Math.Max(logTimeMs ?? 0, engine.LastTimeMs);
 
     /// <summary>See <see cref="StreamGaps"/>.</summary>
     public long SkippedIn(uint stream) => (_skipped ??= gaps.Recent().ToDictionary()).GetValueOrDefault(stream);
@@ -230,11 +230,11 @@ internal sealed class Observation(QueueEngine engine, long? logTimeMs, HistoryVi
         { DeadLetter: { HadRoute: false, Target: var target } } =>
             HintFor(drop.Source.VirtualHost, target with { RoutingKey = target.RoutingKey ?? drop.RoutingKey }),
         { Reason: DropReason.Unroutable or DropReason.Returned } =>
-            HintFor(drop.Source.VirtualHost, new(new(drop.Source.Utf8), drop.RoutingKey), drop.Headers),
+            HintFor(drop.Source.VirtualHost, new(new(drop.Source.Utf8), drop.RoutingKey), drop),
         _ => null,
     };
 
-    public RouteHint HintFor(uint virtualHost, DeadLetterTarget route, FieldTable? headers = null)
+    public RouteHint HintFor(uint virtualHost, DeadLetterTarget route, Drop? drop = null)
     {
         ExchangeView exchange = engine.ViewOf(virtualHost, route.Exchange);
 
@@ -249,7 +249,8 @@ internal sealed class Observation(QueueEngine engine, long? logTimeMs, HistoryVi
 
         return new RouteHint($"{route.Exchange}", exchange.Exists ? exchange.Type : null, $"{route.RoutingKey}", choices)
         {
-            Headers = headers,
+            Headers = drop?.Headers,
+            HasLargeHeaders = drop?.HasLargeHeaders ?? false,
         };
     }
 

@@ -13,9 +13,6 @@ internal sealed class RouteHint(string exchange, ExchangeType? type, string rout
 {
     private const int MaxListed = 3;
 
-    /// <summary>In a binding, this value only asks that the header is there.</summary>
-    private const string Void = "null";
-
     private readonly Lazy<(string? Closest, bool Matches)> _search = new(() => type switch
     {
         null => (Spelling.Closest(exchange, choices.Select(name => $"{name}")), false),
@@ -25,6 +22,9 @@ internal sealed class RouteHint(string exchange, ExchangeType? type, string rout
 
     /// <summary>For a headers exchange: the headers of the message, if they are known.</summary>
     public FieldTable? Headers { get; init; }
+
+    /// <inheritdoc cref="Drop.HasLargeHeaders"/>
+    public bool HasLargeHeaders { get; init; }
 
     /// <summary>The binding key, queue or exchange that was probably meant; null if none is close.</summary>
     public string? Closest => _search.Value.Closest;
@@ -38,6 +38,8 @@ internal sealed class RouteHint(string exchange, ExchangeType? type, string rout
         _ when choices.Length == 0 => $"the exchange \"{exchange}\" has no binding",
         _ when _search.Value.Matches => $"the binding for \"{routingKey}\" was missing at that time, or leads to no queue; "
             + "an auto-delete or exclusive queue loses its bindings when its client leaves",
+        ExchangeType.Headers when HasLargeHeaders => $"the headers match nothing in \"{exchange}\"; the closest binding is "
+            + $"unknown, because a node remembers only headers of up to {Drop.MaxHeaderBytes} bytes",
         ExchangeType.Headers => $"the headers match nothing in \"{exchange}\"{ClosestHeaders}",
         ExchangeType.Direct or ExchangeType.Topic => $"\"{routingKey}\" matches nothing{(Closest is null ? Keys : Question)}",
         _ => $"no binding of \"{exchange}\" has led to a queue",
@@ -60,39 +62,45 @@ internal sealed class RouteHint(string exchange, ExchangeType? type, string rout
     {
         get
         {
-            Dictionary<string, string> sent = ValuesOf([.. Headers ?? default]);
-            KeyValuePair<string, string>[]? closest = Headers is null ? null : choices
-                .Select(arguments => ValuesOf(HeadersPattern.ConditionsOf(new(arguments.Bytes))).Where(IsUnmet).ToArray())
+            Field[] sent = [.. Headers ?? default];
+            Field[]? closest = Headers is null ? null : choices
+                .Select(arguments => HeadersPattern.ConditionsOf(new(arguments.Bytes)).Where(IsUnmet).ToArray())
                 .MinBy(unmet => (unmet.Length, unmet.Count(DiffersInText)));
-            return closest is not [var (name, value), ..] ? ""
-                : $"; the closest one wants {name} = {value}, and the message has "
-                    + (sent.TryGetValue(name, out string? other) ? $"{name} = {other}" : "no such header");
+            if (closest is not [var wanted, ..])
+            {
+                return "";
+            }
 
-            bool IsUnmet(KeyValuePair<string, string> wanted) =>
-                !sent.TryGetValue(wanted.Key, out string? actual) || (wanted.Value != Void && actual != wanted.Value);
+            var name = new Utf8Text(wanted.Name);
+            return $"; the closest one wants {name} = {TextOf(wanted)}, and the message has " + HeaderFor(wanted) switch
+            {
+                null => "no such header",
+                { } other when TextOf(other) != TextOf(wanted) => $"{name} = {TextOf(other)}",
+                { } other when other.Type != wanted.Type => $"it with AMQP's type {other.Type} instead of {wanted.Type}",
+                _ => "one with other contents",
+            };
 
-            bool DiffersInText(KeyValuePair<string, string> wanted) =>
-                sent.GetValueOrDefault(wanted.Key)?.Trim('"') != wanted.Value.Trim('"');
+            Field? HeaderFor(Field condition) =>
+                Array.FindIndex(sent, each => each.Name.Span.SequenceEqual(condition.Name.Span)) is >= 0 and var at
+                    ? sent[at] : null;
+
+            bool IsUnmet(Field condition) => HeaderFor(condition) is not { } header || !HeadersPattern.IsMet(condition, header);
+
+            bool DiffersInText(Field condition) =>
+                HeaderFor(condition) is not { } header || TextOf(header).Trim('"') != TextOf(condition).Trim('"');
         }
     }
 
     /// <summary>Texts are in quotes, so that 12 and "12" differ.</summary>
-    private static Dictionary<string, string> ValuesOf(List<Field> fields)
+    private static string TextOf(Field field) => field.Type switch
     {
-        Dictionary<string, string> values = [];
-        foreach (Field field in fields)
-        {
-            values.TryAdd($"{new Utf8Text(field.Name)}", field.Type switch
-            {
-                'S' => $"\"{new Utf8Text(field.Value)}\"",
-                'V' => Void,
-                'x' or 'A' or 'F' => $"a value of the type {field.Type}",
-                _ => Convert.ToString(field.ToObject(), CultureInfo.InvariantCulture)!.ToLowerInvariant(),
-            });
-        }
-
-        return values;
-    }
+        'S' => $"\"{new Utf8Text(field.Value)}\"",
+        'V' => "null",
+        'x' => "a byte array",
+        'A' => "an array",
+        'F' => "a table",
+        _ => Convert.ToString(field.ToObject(), CultureInfo.InvariantCulture)!.ToLowerInvariant(),
+    };
 
     private static (string? Closest, bool Matches) Search(string key, Utf8Text[] bindings, bool arePatterns)
     {

@@ -28,6 +28,15 @@ public sealed class HeadersPattern
     /// <summary>The arguments that the headers are compared with. Those with <c>x-</c> count only on request.</summary>
     public static List<Field> ConditionsOf(FieldTable arguments) => new HeadersPattern(arguments)._fields;
 
+    /// <summary>Whether the value of a header meets a condition. A condition of the type V matches any value.</summary>
+    public static bool IsMet(Field condition, Field header) =>
+        condition.Type == 'V' || (NumberOf(condition), NumberOf(header)) switch
+        {
+            (long a, long b) => condition.Type == 'T' == (header.Type == 'T') && a == b,
+            (double a, double b) when condition.Type != 'D' && header.Type != 'D' => a.Equals(b),
+            _ => condition.Type == header.Type && condition.Value.Span.SequenceEqual(header.Value.Span),
+        };
+
     internal bool Matches(RouteSearch search)
     {
         foreach (Field field in _fields)
@@ -40,4 +49,10 @@ public sealed class HeadersPattern
 
         return _all;
     }
+
+    /// <summary>
+    /// Decodes a value of fixed size, such as a number. Returns null for a value of variable length, because decoding such a
+    /// value again for each binding would be slow.
+    /// </summary>
+    private static object? NumberOf(Field field) => field.Type is 'S' or 'x' or 'A' or 'F' ? null : field.ToObject();
 }

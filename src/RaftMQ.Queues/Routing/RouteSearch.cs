@@ -85,13 +85,12 @@ internal sealed class RouteSearch
         return true;
     }
 
-    /// <summary>Whether the message has a header with the field's name and value. A field of type V matches any value.</summary>
+    /// <summary>Whether the message has a header with the field's name and a matching value.</summary>
     public bool HasHeader(Field field)
     {
         _headers ??= Read();
         TrySpend(Work.Comparison + ((field.Name.Length + field.Value.Length) / Work.BytesPerStep));
-        return _headers.TryGetValue(new Utf8Text(field.Name), out Field header)
-            && (field.Type == 'V' || AreEqual(field, header));
+        return _headers.TryGetValue(new Utf8Text(field.Name), out Field header) && HeadersPattern.IsMet(field, header);
     }
 
     /// <summary>The bytes that a hash exchange hashes; empty if the message lacks the header or the property.</summary>
@@ -105,19 +104,6 @@ internal sealed class RouteSearch
 
         return key.Property is null ? RoutingKey.Bytes : key.BytesOf(Properties);
     }
-
-    private static bool AreEqual(Field one, Field other) => (NumberOf(one), NumberOf(other)) switch
-    {
-        (long a, long b) => one.Type == 'T' == (other.Type == 'T') && a == b,
-        (double a, double b) when one.Type != 'D' && other.Type != 'D' => a.Equals(b),
-        _ => one.Type == other.Type && one.Value.Span.SequenceEqual(other.Value.Span),
-    };
-
-    /// <summary>
-    /// Decodes a value of fixed size, such as a number. Returns null for a value of variable length, because decoding such a
-    /// value again for each binding would be slow.
-    /// </summary>
-    private static object? NumberOf(Field field) => field.Type is 'S' or 'x' or 'A' or 'F' ? null : field.ToObject();
 
     private Dictionary<Utf8Text, Field> Read()
     {

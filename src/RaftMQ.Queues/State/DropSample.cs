@@ -14,8 +14,6 @@ internal sealed class DropSample
     /// <summary>So ever-changing routing keys do not push out the entries of other queues and exchanges.</summary>
     public const int MaxOfSource = 8;
 
-    private const int MaxHeaderBytes = 512;
-
     /// <summary>The entries of each virtual host that has any, the most recent first.</summary>
     private readonly Dictionary<uint, List<Drop>> _byHost = [];
 
@@ -65,7 +63,8 @@ internal sealed class DropSample
                 MessageProperties.TryRead(content.Properties, out MessageProperties properties);
                 drop.PublishersId = properties.MessageId;
                 ReadOnlyMemory<byte> headers = properties.Headers?.Encoded ?? default;
-                drop.Headers = drop.WantsHeaders && headers.Length <= MaxHeaderBytes ? new FieldTable(headers.ToArray()) : null;
+                drop.HasLargeHeaders = headers.Length > Drop.MaxHeaderBytes;
+                drop.Headers = drop.WantsHeaders && !drop.HasLargeHeaders ? new FieldTable(headers.ToArray()) : null;
             }
         }
     }

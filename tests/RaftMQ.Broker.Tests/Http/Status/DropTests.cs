@@ -128,6 +128,26 @@ public sealed class DropTests
     }
 
     [Theory]
+    [InlineData("[1,2]", "[1,3]", 0, "wants a = an array, and the message has one with other contents")]
+    [InlineData("""{"b":1}""", """{"b":2}""", 0, "wants a = a table, and the message has one with other contents")]
+    [InlineData("1", "1.0", 0, "wants a = 1, and the message has it with AMQP's type d instead of l")]
+    [InlineData("1", "2", Drop.MaxHeaderBytes, "a node remembers only headers of up to 512 bytes")]
+    public async Task The_hint_compares_headers_as_the_router_does(string wanted, string sent, int padding, string hint)
+    {
+        await using Service service = await Service.StartAsync(new EngineLimits());
+        service.Login = "guest:guest";
+        await service.Put("/v1/queues/jobs");
+        await service.Post("/api/bindings/%2F/e/amq.match/q/jobs", $$"""{"arguments":{"a":{{wanted}} } }""");
+        string headers = $$"""{"a":{{sent}},"padding":"{{new string('x', padding)}}"}""";
+
+        await service.Post(
+            "/api/exchanges/%2F/amq.match/publish",
+            $$"""{"routing_key":"","payload":"m","payload_encoding":"string","properties":{"headers":{{headers}} } }""");
+
+        (await service.Get("/v1/drops")).Json.GetProperty("drops")[0].Show("text").ShouldEndWith(hint);
+    }
+
+    [Theory]
     [InlineData("admin", "amq.topic jobs", 0)]
     [InlineData("reader", "jobs", 1)]
     [InlineData("monitor", "", 2)]
