@@ -9,6 +9,9 @@ public sealed partial class QueueEngine
     /// </summary>
     public ulong CountedSince { get; private set; }
 
+    /// <summary>Another object after the whole state was replaced. An enumeration of the earlier state must then end.</summary>
+    public object StateIdentity => _state;
+
     /// <summary>How many publishes reached no queue and went back to their publishers. Not replicated.</summary>
     public long Returned => _state.Returned;
 
@@ -22,15 +25,8 @@ public sealed partial class QueueEngine
         return _state.Queues.Find(name)?.Layers ?? _state.Policies.Apply(name, new SettingLayers(declaration), ref steps);
     }
 
-    /// <summary>
-    /// The statistics of the queues that exist now. Entries may be applied between the steps of the enumeration, so a caller can
-    /// spread its work. A queue that is deleted before its step is left out.
-    /// </summary>
-    public IEnumerable<QueueStatistics> StatisticsOfQueues()
-    {
-        (Queue[] queues, ulong since) = (_state.Queues.Visible.ToArray(), CountedSince);
-        return queues.Where(queue => !queue.IsDeleted).Select(queue => queue.ToStatistics(since));
-    }
+    /// <summary>The statistics of each of the <see cref="Queues"/>.</summary>
+    public IEnumerable<QueueStatistics> StatisticsOfQueues() => VisibleQueues().Select(queue => queue.ToStatistics(CountedSince));
 
     /// <summary>The statistics of an exchange, or null if the exchange does not exist.</summary>
     /// <param name="exchange">Empty for the default exchange.</param>
@@ -44,10 +40,10 @@ public sealed partial class QueueEngine
         return _state.Topology.Find(virtualHost, exchange) is { } found ? StatisticsOf(found) : null;
     }
 
-    /// <summary>The statistics of all exchanges that clients have published to. Apply no entry while you enumerate.</summary>
+    /// <summary>The statistics of the exchanges that clients have published to. Enumerates like <see cref="Queues"/>.</summary>
     public IEnumerable<ExchangeStatistics> StatisticsOfExchanges() =>
-        _state.VirtualHosts.States.Where(host => host.DefaultExchange.Published > 0).Select(StatisticsOfDefault).Concat(
-            _state.Topology.Exchanges.Where(exchange => exchange is { IsDeleted: false, Counters.Published: > 0 })
+        _state.VirtualHosts.States.ToArray().Where(host => host.DefaultExchange.Published > 0).Select(StatisticsOfDefault).Concat(
+            _state.Topology.Exchanges.ToArray().Where(exchange => exchange is { IsDeleted: false, Counters.Published: > 0 })
                 .Select(StatisticsOf));
 
     /// <summary>The counters of a virtual host; all 0 if there is no such virtual host.</summary>
@@ -66,19 +62,23 @@ public sealed partial class QueueEngine
     /// <summary>The view of an exchange, even if the exchange does not exist.</summary>
     public ExchangeView ViewOf(uint virtualHost, Utf8Text exchange) => new(QueueName.OfExchange(virtualHost, exchange), _state);
 
-    /// <summary>All queues. Apply no entry while you enumerate.</summary>
-    public IEnumerable<QueueView> QueueViews() => _state.Queues.Visible.Select(queue => new QueueView(queue, _state));
+    /// <summary>
+    /// The queues that exist now, also those of delayed exchanges. Entries may be applied while you enumerate, and no queue is
+    /// left out. So check <see cref="QueueView.IsVisible"/>.
+    /// </summary>
+    public IEnumerable<QueueView> QueueViews() => _state.Queues.InOrder.ToArray().Select(queue => new QueueView(queue, _state));
 
     /// <summary>
     /// The exchanges that have delayed messages, or have dropped a message without a route. These may be deleted exchanges, and
-    /// default exchanges. Apply no entry while you enumerate.
+    /// default exchanges. Entries may be applied while you enumerate.
     /// </summary>
-    public IEnumerable<ExchangeView> ExchangeViews() => _state.Queues.InOrder
+    public IEnumerable<ExchangeView> ExchangeViews() => _state.Queues.InOrder.ToArray()
         .Where(queue => queue.IsDelayQueue).Select(queue => queue.Name)
-        .Union(_state.Topology.Exchanges.Where(each => each is { IsDeleted: false, Counters.Unroutable: > 0 })
+        .Union(_state.Topology.Exchanges.ToArray().Where(each => each is { IsDeleted: false, Counters.Unroutable: > 0 })
             .Select(each => each.DelayQueue))
-        .Concat(_state.VirtualHosts.States.Where(host => host.DefaultExchange.Unroutable > 0)
+        .Concat(_state.VirtualHosts.States.ToArray().Where(host => host.DefaultExchange.Unroutable > 0)
             .Select(host => QueueName.OfExchange(host.Id, default)))
+        .Where(name => _state.VirtualHosts.All.Find(name.VirtualHost) is not null)
         .Select(name => new ExchangeView(name, _state));
 
     /// <summary>The recent drops of a virtual host, the most recent first. Apply no entry while you enumerate.</summary>

@@ -239,12 +239,15 @@ public sealed partial class QueueEngine
     /// <summary>Whether the queue with this id has messages for a receive request. These messages may have expired.</summary>
     public bool CanReceiveFrom(uint id) => HasMessagesToReceive(_state.Queues.Find(id));
 
-    /// <summary>All queues in the order of their ids. Apply no entry while you enumerate.</summary>
-    public IEnumerable<QueueInfo> Queues() => _state.Queues.Visible.Select(queue => queue.ToInfo());
+    /// <summary>
+    /// The queues that exist now, in the order of their ids. Entries may be applied while you enumerate, so a caller can spread
+    /// its work. A queue that is deleted before its turn is left out.
+    /// </summary>
+    public IEnumerable<QueueInfo> Queues() => VisibleQueues().Select(queue => queue.ToInfo());
 
-    /// <summary>The counts of each queue. Apply no entry while you enumerate.</summary>
+    /// <summary>The counts of each of the <see cref="Queues"/>.</summary>
     public IEnumerable<(QueueName Name, MessageCounts Counts)> Counts() =>
-        _state.Queues.Visible.Select(queue => (queue.Name, queue.Counts));
+        VisibleQueues().Select(queue => (queue.Name, queue.Counts));
 
     public MessageCounts? CountsOf(QueueName name) => _state.Queues.Find(name)?.Counts;
 
@@ -283,8 +286,9 @@ public sealed partial class QueueEngine
     public IEnumerable<ConsumerInfo> ConsumersOfSession(ulong session) =>
         _state.Consumers.OfSessions(session, session).Select(consumer => consumer.ToInfo());
 
-    /// <summary>The names of all queues in the order of their creation. Apply no entry while you enumerate.</summary>
-    public IEnumerable<QueueName> QueueNames() => _state.Queues.Visible.Select(queue => queue.Name);
+    /// <summary>The names of the queues that exist now, the oldest first. Entries may be applied while you enumerate.</summary>
+    public IEnumerable<QueueName> QueueNames() =>
+        _state.Queues.InOrder.ToArray().Where(queue => !queue.IsDelayQueue).Select(queue => queue.Name);
 
     /// <summary>
     /// The messages of a queue in all states, lazily and in the order of their positions. Apply no entry while you enumerate.
@@ -350,10 +354,10 @@ public sealed partial class QueueEngine
         : _state.Check(_state.VirtualHosts.FindOrDeleted(virtualHost), resource, amount);
 
     /// <summary>
-    /// All exchanges except the default exchanges, in the order of their creation. Apply no entry while you enumerate.
+    /// All exchanges except the default exchanges, in the order of their creation. Enumerates like <see cref="Queues"/>.
     /// </summary>
     public IEnumerable<ExchangeInfo> Exchanges() =>
-        _state.Topology.Exchanges.Where(exchange => !exchange.IsDeleted).Select(InfoOf);
+        _state.Topology.Exchanges.ToArray().Where(exchange => !exchange.IsDeleted).Select(InfoOf);
 
     public ExchangeInfo? FindExchange(uint virtualHost, Utf8Text name) =>
         _state.Topology.Find(virtualHost, name) is { } exchange ? InfoOf(exchange) : null;
@@ -370,9 +374,9 @@ public sealed partial class QueueEngine
             : route.Steps > _state.Limits.MaxWorkPerRequest ? Refusal.TooMuchWork : Refusal.None);
     }
 
-    /// <summary>All bindings, in the order of their creation. Apply no entry while you enumerate.</summary>
+    /// <summary>All bindings, in the order of their creation. Enumerates like <see cref="Queues"/>.</summary>
     public IEnumerable<BindingInfo> Bindings() =>
-        _state.Topology.Bindings.Where(binding => !binding.IsDead).Select(binding => binding.ToInfo());
+        _state.Topology.Bindings.ToArray().Where(binding => !binding.IsDead).Select(binding => binding.ToInfo());
 
     public Policy? FindPolicy(uint virtualHost, Utf8Text name, bool isOperator = false) =>
         _state.Policies.Find(virtualHost, name, isOperator);
@@ -386,6 +390,10 @@ public sealed partial class QueueEngine
         (_scope, CountedSince) = (new RequestScope(), state.LastIndex);
         (_state, _rules, _hash) = (state, new RequestRules(state, _scope), new StateHash(state));
     }
+
+    /// <summary>Copies only the references, which takes far less time than to read the queues.</summary>
+    private IEnumerable<Queue> VisibleQueues() =>
+        _state.Queues.InOrder.ToArray().Where(queue => !queue.IsDelayQueue && !queue.IsDeleted);
 
     private ExchangeInfo InfoOf(Exchange exchange) => exchange.ToInfo(_state.Queues.Find(exchange.DelayQueue));
 

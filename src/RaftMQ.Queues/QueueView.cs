@@ -17,6 +17,12 @@ public readonly struct QueueView
 
     public QueueName Name => _queue.Name;
 
+    /// <summary>Of a deleted queue, only the name and the counters are valid.</summary>
+    public bool IsDeleted => _queue.IsDeleted;
+
+    /// <summary>False if the queue is deleted, or holds the messages of a delayed exchange.</summary>
+    public bool IsVisible => !_queue.IsDeleted && !_queue.IsDelayQueue;
+
     public QueueSettings Settings => _queue.Settings;
 
     public SettingLayers Layers => _queue.Layers;

@@ -45,12 +45,8 @@ public sealed class ExchangeSession(BrokerSession session)
         session.ListAsync(virtualHost, state => state.Exchanges(), exchange => exchange.VirtualHost);
 
     /// <summary>One page of the exchanges of a virtual host. The default exchange is left out.</summary>
-    public async Task<ListPage<ExchangeInfo>> ListAsync(uint virtualHost, PageQuery query)
-    {
-        await session.RequireVisibleAsync(virtualHost);
-        return await session.ScanAsync(state => query.Select(
-            state.Exchanges().Where(exchange => exchange.VirtualHost == virtualHost), each => each.Name.Bytes, each => each));
-    }
+    public async Task<ListPage<ExchangeInfo>> ListAsync(uint virtualHost, PageQuery query) =>
+        query.Select(await ListAsync(virtualHost), each => each.Name.Bytes, each => each);
 
     /// <summary>Adds a binding. Idempotent: adding an equal binding again changes nothing.</summary>
     public async Task<BindResult> BindAsync(Binding binding, string? key = null)
@@ -77,19 +73,15 @@ public sealed class ExchangeSession(BrokerSession session)
     /// </summary>
     public async Task UnbindAsync(uint virtualHost, uint id, string? key = null)
     {
-        await session.RequireVisibleAsync(virtualHost);
+        BindingInfo? found = await FindBindingAsync(virtualHost, binding => binding.Id == id, includeImplicit: false);
 
         // The stored idempotency key includes the binding's id. This is the only way to recognize a retry: the first request has
         // deleted the binding, so the operation cannot be built again and compared with the first request.
         byte[] clientKey = session.StoredKeyOf(key);
         byte[] combined = [.. clientKey, .. Encoding.ASCII.GetBytes($" binding {virtualHost} {id}")];
         byte[] storedKey = key is null ? [] : SHA256.HashData(combined);
-        (BindingInfo? found, bool isRetry, bool isReused) = await session.ScanAsync(
-            state => (
-                state.Bindings().FirstOrDefault(binding => binding.Id == id && binding.VirtualHost == virtualHost),
-                state.HasRequestKey(storedKey),
-                state.HasRequestKey(clientKey)),
-            isLarge: false);
+        (bool isRetry, bool isReused) =
+            await session.ReadAsync(state => (state.HasRequestKey(storedKey), state.HasRequestKey(clientKey)));
         if (!isRetry && (isReused || found is null))
         {
             throw new ProblemException(new Problem(isReused ? Reason.IdempotencyKeyReused : Reason.NoSuchBinding));
@@ -104,21 +96,22 @@ public sealed class ExchangeSession(BrokerSession session)
     }
 
     /// <summary>The bindings of a virtual host; null means all visible virtual hosts.</summary>
-    /// <param name="filter">Runs on the replica's thread, so it must be fast.</param>
     /// <param name="includeImplicit">Adds each queue's binding to the default exchange, with the id 0.</param>
     public Task<BindingInfo[]> ListBindingsAsync(
         uint? virtualHost, Func<BindingInfo, bool> filter, bool includeImplicit = false) =>
-        session.ListAsync(virtualHost, state => BindingsOf(state, includeImplicit).Where(filter), binding => binding.VirtualHost);
+        session.ListAsync(virtualHost, state => BindingsOf(state, includeImplicit), each => each.VirtualHost, filter: filter);
 
-    /// <summary>The first binding that matches a filter, or null. Bindings to the default exchange are included.</summary>
-    /// <param name="filter">Runs on the replica's thread, so it must be fast.</param>
-    public async Task<BindingInfo?> FindBindingAsync(uint virtualHost, Func<BindingInfo, bool> filter)
+    /// <summary>The first binding that matches a filter, or null.</summary>
+    /// <inheritdoc cref="ListBindingsAsync" path="/param"/>
+    public async Task<BindingInfo?> FindBindingAsync(
+        uint virtualHost, Func<BindingInfo, bool> filter, bool includeImplicit = true)
     {
         await session.RequireVisibleAsync(virtualHost);
-        return await session.ScanAsync(
-            state => BindingsOf(state, includeImplicit: true)
-                .FirstOrDefault(each => each.VirtualHost == virtualHost && filter(each)),
-            isLarge: false);
+        BindingInfo? found = null;
+        await session.ScanInStepsAsync(
+            state => BindingsOf(state, includeImplicit),
+            each => found ??= each.VirtualHost == virtualHost && filter(each) ? each : null, isLarge: false);
+        return found;
     }
 
     private static IEnumerable<BindingInfo> BindingsOf(QueueEngine state, bool includeImplicit) => !includeImplicit

@@ -19,5 +19,5 @@ public sealed class PolicySession(BrokerSession session)
 
     /// <summary>The policies and operator policies of a virtual host; null means all visible virtual hosts.</summary>
     public Task<Policy[]> ListAsync(uint? virtualHost) =>
-        session.ListAsync(virtualHost, state => state.Policies(), policy => policy.VirtualHost);
+        session.ListAsync(virtualHost, state => state.Policies().ToArray(), policy => policy.VirtualHost);
 }

@@ -136,14 +136,24 @@ public sealed class QueueSession(BrokerSession session)
     /// <summary>One page of the queues of a virtual host.</summary>
     /// <param name="sortKey">Runs on the replica's thread. Null sorts by name, and so do equal keys.</param>
     public async Task<ListPage<QueueInfo>> ListAsync(
-        uint virtualHost, PageQuery query, Func<QueueEngine, Func<QueueName, long>>? sortKey = null)
+        uint virtualHost, PageQuery query, Func<QueueEngine, Func<QueueView, long>>? sortKey = null)
     {
-        await session.RequireVisibleAsync(virtualHost);
-        return await session.ScanAsync(state => query.Select(
-            state.QueueNames().Where(name => name.VirtualHost == virtualHost),
-            name => name.Utf8,
-            name => state.FindQueue(name)!,
-            sortKey?.Invoke(state)));
+        (QueueName Name, long? Key)[] all =
+            await session.ListAsync(virtualHost, KeysOf, each => each.Name.VirtualHost, filter: each => each.Key is not null);
+        ListPage<QueueName> page =
+            query.Select(all, each => each.Name.Utf8, each => each.Name, sortKey is null ? null : each => each.Key!.Value);
+        QueueInfo[] queues =
+            await session.ScanAsync(state => page.Items.Select(state.FindQueue).OfType<QueueInfo>().ToArray(), isLarge: false);
+        return new(queues, page.Total) { Next = page.Next };
+
+        IEnumerable<(QueueName Name, long? Key)> KeysOf(QueueEngine state)
+        {
+            Func<QueueView, long> keyOf = sortKey?.Invoke(state) ?? (_ => 0);
+            return state.QueueViews().Select(queue => (queue.Name, IsListed(queue) ? keyOf(queue) : (long?)null));
+        }
+
+        bool IsListed(QueueView queue) =>
+            queue.IsVisible && queue.Name.VirtualHost == virtualHost && query.Finds(queue.Name.Utf8);
     }
 
     /// <summary>Lists the consumers of a queue on all nodes, up to <paramref name="limit"/>.</summary>

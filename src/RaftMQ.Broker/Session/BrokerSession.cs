@@ -219,8 +219,14 @@ public class BrokerSession
     internal Task<TValue> ScanAsync<TValue>(Func<QueueEngine, TValue> scan, bool isLarge = true) =>
         ScanAsync(scan, isLarge, timed => Node.ReadLocalAsync(timed, Aborted));
 
+    /// <summary>Runs a scan of many items in <see cref="Steps"/>. No item is older than the start of the scan.</summary>
+    /// <param name="use">Gets each item, but not on the replica's thread.</param>
+    internal Task ScanInStepsAsync<T>(Func<QueueEngine, IEnumerable<T>> items, Action<T> use, bool isLarge = true) => ScanAsync(
+        Steps.Over(items), isLarge, step => Steps.RunAsync(() => Node.ReadLocalAsync(step, Aborted), use), Steps.IsLast);
+
     internal async Task<TValue> ScanAsync<TFound, TValue>(
-        Func<QueueEngine, TFound> scan, bool isLarge, Func<Func<QueueEngine, TFound>, ValueTask<ReadResult<TValue>>> readLocal)
+        Func<QueueEngine, TFound> scan, bool isLarge, Func<Func<QueueEngine, TFound>, ValueTask<ReadResult<TValue>>> readLocal,
+        Predicate<TFound>? isLast = null)
     {
         // After this linearizable read, the local state is new enough, and the scan can read locally. So a scan never waits for a
         // leader while it blocks other scans.
@@ -231,7 +237,7 @@ public class BrokerSession
             await Connection.ReserveResponseAsync();
         }
 
-        ReadResult<TValue> result = await Broker.Scans.RunAsync(Caller.Login.User, scan, readLocal, Aborted);
+        ReadResult<TValue> result = await Broker.Scans.RunAsync(Caller.Login.User, scan, readLocal, isLast, Aborted);
 
         // The local state can go back in time: a node that repairs itself restarts with an older state.
         bool isStale = result.Outcome == RequestOutcome.Replied && result.Index < current.Index;
@@ -276,18 +282,28 @@ public class BrokerSession
         Caller.Role >= UserRole.Monitor ? ValueTask.CompletedTask : Caller.RequireVirtualHostAsync(virtualHost, Aborted);
 
     /// <summary>Lists the items of one virtual host with a scan. Null means all virtual hosts that the client may see.</summary>
+    /// <param name="all">Is enumerated in <see cref="Steps"/>.</param>
     internal async Task<T[]> ListAsync<T>(
-        uint? virtualHost, Func<QueueEngine, IEnumerable<T>> all, Func<T, uint> virtualHostOf, bool isLarge = true)
+        uint? virtualHost, Func<QueueEngine, IEnumerable<T>> all, Func<T, uint> virtualHostOf, bool isLarge = true,
+        Func<T, bool>? filter = null)
     {
         if (virtualHost is { } only)
         {
             await RequireVisibleAsync(only);
-            return await ScanAsync(state => all(state).Where(item => virtualHostOf(item) == only).ToArray(), isLarge);
         }
 
-        T[] found = await ScanAsync(state => all(state).ToArray(), isLarge);
-        HashSet<uint> visible = [.. found.Select(virtualHostOf).Distinct().Where(Caller.MaySee)];
-        return Array.FindAll(found, item => visible.Contains(virtualHostOf(item)));
+        List<T> found = [];
+        await ScanInStepsAsync(all, Add, isLarge);
+        HashSet<uint> visible = [.. found.Select(virtualHostOf).Distinct().Where(id => id == virtualHost || Caller.MaySee(id))];
+        return [.. found.Where(item => visible.Contains(virtualHostOf(item)))];
+
+        void Add(T item)
+        {
+            if ((virtualHost is null || virtualHostOf(item) == virtualHost) && (filter?.Invoke(item) ?? true))
+            {
+                found.Add(item);
+            }
+        }
     }
 
     /// <summary>Waits after an overloaded node has refused a request. False if the client can repeat it itself.</summary>

@@ -14,6 +14,8 @@ public sealed record PageQuery(int Limit)
 
     public bool IsDescending { get; init; }
 
+    internal bool Finds(ReadOnlyMemory<byte> name) => name.Span.IndexOf(Search.Span) >= 0;
+
     /// <summary>Filters and sorts the items, and returns the requested page.</summary>
     /// <param name="describe">Builds an item of the page. May be expensive, because it is called only for the page's
     /// items.</param>
@@ -23,7 +25,7 @@ public sealed record PageQuery(int Limit)
     {
         List<(T Item, ReadOnlyMemory<byte> Name, long Key)> found =
         [
-            .. all.Where(item => nameOf(item).Span.IndexOf(Search.Span) >= 0)
+            .. all.Where(item => Finds(nameOf(item)))
                 .Select(item => (item, nameOf(item), sortKey?.Invoke(item) ?? 0)),
         ];
         int direction = IsDescending ? -1 : 1;

@@ -27,26 +27,33 @@ internal sealed class ScanPacer
     private TimeSpan _owedPause;
 
     /// <summary>Waits for the user's turn, and then lets <paramref name="read"/> run the scan on the replica's thread.</summary>
+    /// <param name="isLast">Whether a step is the last one. All <see cref="Steps"/> of a scan share one turn.</param>
     public async Task<TResult> RunAsync<TFound, TResult>(
         string user, Func<QueueEngine, TFound> scan, Func<Func<QueueEngine, TFound>, ValueTask<TResult>> read,
-        CancellationToken cancellation)
+        Predicate<TFound>? isLast, CancellationToken cancellation)
     {
         IDisposable turn = await _turns.TakeAsync(user, cancellation);
         var work = new TaskCompletionSource<TimeSpan>(TaskCreationOptions.RunContinuationsAsynchronously);
         _ = PauseAndLeaveAsync(turn, work.Task);
+        TimeSpan spent = TimeSpan.Zero;
         try
         {
             return await read(state =>
             {
                 long began = TimeProvider.System.GetTimestamp();
                 TFound found = scan(state);
-                work.TrySetResult(TimeProvider.System.GetElapsedTime(began));
+                spent += TimeProvider.System.GetElapsedTime(began);
+                if (isLast?.Invoke(found) ?? true)
+                {
+                    work.TrySetResult(spent);
+                }
+
                 return found;
             });
         }
         finally
         {
-            work.TrySetResult(TimeSpan.Zero);
+            work.TrySetResult(spent);
         }
     }
 

@@ -23,7 +23,7 @@ public sealed class VirtualHostSession(BrokerSession session)
     /// <param name="isForResponse">False if the list is not sent to the client, and so needs no memory for a response.</param>
     public Task<(VirtualHostInfo Host, long Queues)[]> ListAsync(bool isForResponse = true) => session.ListAsync(
         null,
-        state => state.VirtualHosts().Select(host => (Host: host, Queues: state.Used(host.Id, Resource.Queues))),
+        state => state.VirtualHosts().Select(host => (Host: host, Queues: state.Used(host.Id, Resource.Queues))).ToArray(),
         listed => listed.Host.Id,
         isForResponse);
 
@@ -94,12 +94,12 @@ public sealed class VirtualHostSession(BrokerSession session)
         return [.. ofEngine, new LimitUsage(name, clients.OfVirtualHost, host.Limits[Resource.Connections], null)];
     }
 
-    /// <summary>
-    /// Everything that is declared in a virtual host, read at one log index. Null means all visible virtual hosts.
-    /// </summary>
+    /// <summary>Everything that is declared in a virtual host. Null means all visible virtual hosts.</summary>
     public async Task<Definitions> ExportDefinitionsAsync(uint? virtualHost)
     {
-        Definitions all = await session.ScanAsync(DefinitionsOf);
+        List<object> items = [];
+        await session.ScanInStepsAsync(DeclaredIn, items.Add);
+        Definitions all = DefinitionsOf(items);
         VirtualHostInfo[] hosts = Array.FindAll(
             all.VirtualHosts,
             host => !host.IsDeleted && host.Id == (virtualHost ?? host.Id) && session.Caller.MaySee(host.Id));
@@ -112,17 +112,19 @@ public sealed class VirtualHostSession(BrokerSession session)
             Array.FindAll(all.Bindings, binding => ids.Contains(binding.VirtualHost)));
     }
 
-    /// <summary>Everything that an import validates a file against, read at one log index. Needs the role admin.</summary>
+    /// <summary>Everything that an import validates a file against. Needs the role admin.</summary>
     public async Task<ImportState> ReadForImportAsync()
     {
         await session.Users.GetAccountsAsync();
         Resource[] resources = [.. ResourceRow.OfEngine.Select(row => row.Resource)];
-        return await session.ScanAsync(
-            state => new ImportState(
-                DefinitionsOf(state), state.Accounts, state.Limits, resources.ToDictionary(each => each, state.Used),
-                state.VirtualHosts().SelectMany(host => resources.Select(resource => (host.Id, Resource: resource)))
-                    .ToDictionary(key => key, key => state.Used(key.Id, key.Resource))),
-            isLarge: false);
+        List<object> items = [];
+        await session.ScanInStepsAsync(state => DeclaredIn(state).Prepend(UseIn(state)), items.Add, isLarge: false);
+        return (ImportState)items[0] with { Definitions = DefinitionsOf(items) };
+
+        ImportState UseIn(QueueEngine state) => new(
+            DefinitionsOf([]), state.Accounts, state.Limits, resources.ToDictionary(each => each, state.Used),
+            state.VirtualHosts().SelectMany(host => resources.Select(resource => (host.Id, Resource: resource)))
+                .ToDictionary(key => key, key => state.Used(key.Id, key.Resource)));
     }
 
     /// <summary>The session's virtual host, with the default queue type that this node knows now.</summary>
@@ -134,8 +136,16 @@ public sealed class VirtualHostSession(BrokerSession session)
             : own;
     }
 
-    private static Definitions DefinitionsOf(QueueEngine state) => new(
-        [.. state.VirtualHosts()], [.. state.Policies()], [.. state.Queues()], [.. state.Exchanges()], [.. state.Bindings()]);
+    /// <summary>
+    /// What is declared now, without what is deleted before its step. The bindings come last, so each listed binding has its
+    /// exchange and its queue in the list.
+    /// </summary>
+    private static IEnumerable<object> DeclaredIn(QueueEngine state) => state.VirtualHosts().Cast<object>()
+        .Concat(state.Policies().ToArray()).Concat(state.Queues()).Concat(state.Exchanges()).Concat(state.Bindings());
+
+    private static Definitions DefinitionsOf(List<object> items) => new(
+        [.. items.OfType<VirtualHostInfo>()], [.. items.OfType<Policy>()], [.. items.OfType<QueueInfo>()],
+        [.. items.OfType<ExchangeInfo>()], [.. items.OfType<BindingInfo>()]);
 
     private Explain OfVirtualHost(string name) => (in result) => result.Reply.Refusal switch
     {

@@ -87,7 +87,7 @@ public sealed class DiagnosisSession
         _session.Queues.ListAsync(virtualHost, query, sort == "name" ? null : state =>
         {
             (Observation moment, Func<Facts, long> key) = (_monitor.Observe(state), _sortKeys[sort]);
-            return queue => key(new Facts(moment, state.ViewOf(queue)!.Value));
+            return queue => key(new Facts(moment, queue));
         });
 
     /// <summary>The recent drops of a virtual host that the client may read. Intended drops come last.</summary>

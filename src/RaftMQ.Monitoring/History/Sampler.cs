@@ -7,9 +7,6 @@ namespace RaftMQ.Monitoring.History;
 /// <param name="budgetBytes">The memory for the points that a rate does not need.</param>
 internal sealed class Sampler(IQueueService queues, ClientCounts clients, TimeProvider clock, long budgetBytes) : IDisposable
 {
-    /// <summary>How many queues one read copies on the replica's thread. The copies stay out of the large object heap.</summary>
-    internal const int QueuesPerRead = 400;
-
     /// <summary>How long a client waits at most for the first rates of a node that has just caught up.</summary>
     private const int FirstRatesMs = 1_000;
     private const int PollMs = 50;
@@ -106,22 +103,10 @@ internal sealed class Sampler(IQueueService queues, ClientCounts clients, TimePr
         Samples next = before.Next(clock, Figures.Of(clients));
         var series = new Dictionary<Subject, Point[]>(before.Series.Count);
         var depths = new Dictionary<uint, Depth>(KeyedHash.ComparerOf<uint>());
-
-        // Not disposed: after a timeout, the replica's thread may still use the enumerator.
-        IEnumerator<QueueStatistics[]> chunks = began.Queues.Chunk(QueuesPerRead).GetEnumerator();
-        for (int count = QueuesPerRead; count == QueuesPerRead;)
+        bool isSameState = false;
+        if (await _reads.ReadInStepsAsync(QueuesOf, AddQueue) != true || !isSameState)
         {
-            if ((await _reads.ReadAsync(NextChunk))?.Value is not { } chunk)
-            {
-                return null;
-            }
-
-            count = chunk.Length;
-            foreach (QueueStatistics queue in chunk)
-            {
-                Add(Figures.Of(queue));
-                depths[queue.VirtualHost] = depths.GetValueOrDefault(queue.VirtualHost).Plus(queue.Messages);
-            }
+            return null;
         }
 
         Array.ForEach(began.Exchanges, exchange => Add(Figures.Of(exchange)));
@@ -129,22 +114,25 @@ internal sealed class Sampler(IQueueService queues, ClientCounts clients, TimePr
         _sampledIndex = began.Index;
         return next.With(series, budgetBytes);
 
-        // The result is null if the node has installed a snapshot since the first read.
-        QueueStatistics[]? NextChunk(QueueEngine engine) =>
-            engine.CountedSince != began.CountedSince ? null : chunks.MoveNext() ? chunks.Current : [];
+        // The node may have installed a snapshot since the first read.
+        IEnumerable<QueueStatistics> QueuesOf(QueueEngine engine) =>
+            (isSameState = engine.CountedSince == began.CountedSince) ? engine.StatisticsOfQueues() : [];
+
+        void AddQueue(QueueStatistics queue)
+        {
+            Add(Figures.Of(queue));
+            depths[queue.VirtualHost] = depths.GetValueOrDefault(queue.VirtualHost).Plus(queue.Messages);
+        }
 
         void Add((Subject Subject, Figures Figures) now) => series[now.Subject] = next.Continued(now.Subject, now.Figures);
     }
 
     /// <summary>The result of the first read of a sample.</summary>
-    /// <param name="Queues">Must be enumerated on the replica's thread.</param>
-    private sealed record Beginning(
-        ulong Index, ulong CountedSince, HostStatistics[] Hosts, ExchangeStatistics[] Exchanges,
-        IEnumerable<QueueStatistics> Queues)
+    private sealed record Beginning(ulong Index, ulong CountedSince, HostStatistics[] Hosts, ExchangeStatistics[] Exchanges)
     {
         public static Beginning Of(QueueEngine engine) => new(
             engine.LastIndex, engine.CountedSince,
             [.. engine.VirtualHosts().Select(host => HostStatistics.Of(engine, host.Id, default))],
-            [.. engine.StatisticsOfExchanges()], engine.StatisticsOfQueues());
+            [.. engine.StatisticsOfExchanges()]);
     }
 }

@@ -24,8 +24,38 @@ public sealed class StatisticsSession
     }
 
     /// <summary>The statistics of a virtual host; null means all virtual hosts that the client may see.</summary>
-    public Task<HostTotals[]> ListHostTotalsAsync(uint? virtualHost) =>
-        _session.ListAsync(virtualHost, HostTotals.Of, host => host.Statistics.Id, isLarge: false);
+    public async Task<HostTotals[]> ListHostTotalsAsync(uint? virtualHost)
+    {
+        if (virtualHost is { } only)
+        {
+            await _session.RequireVisibleAsync(only);
+        }
+
+        HostStatistics[] hosts = [];
+        Dictionary<uint, (MessageCounts Queues, int Exchanges)> sums = [];
+        await _session.ScanInStepsAsync(PartsOf, Add, isLarge: false);
+        return
+        [
+            .. from host in hosts
+               where virtualHost is null ? _session.Caller.MaySee(host.Id) : host.Id == virtualHost
+               let sum = sums.GetValueOrDefault(host.Id)
+               select new HostTotals(
+                   host with { Messages = sum.Queues.Depth }, sum.Queues.Queues, sum.Exchanges + 1, sum.Queues.Consumers),
+        ];
+
+        IEnumerable<(uint Host, MessageCounts Queue, int Exchanges)> PartsOf(QueueEngine state)
+        {
+            hosts = [.. state.VirtualHosts().Select(host => HostStatistics.Of(state, host.Id, default))];
+            return state.Counts().Select(queue => (queue.Name.VirtualHost, queue.Counts, 0))
+                .Concat(state.Exchanges().Select(exchange => (exchange.VirtualHost, default(MessageCounts), 1)));
+        }
+
+        void Add((uint Host, MessageCounts Queue, int Exchanges) part)
+        {
+            (MessageCounts queues, int exchanges) = sums.GetValueOrDefault(part.Host);
+            sums[part.Host] = (queues.Plus(part.Queue), exchanges + part.Exchanges);
+        }
+    }
 
     /// <summary>
     /// The statistics of the exchanges that clients have published to. Null means all virtual hosts that the client may see.
@@ -66,22 +96,4 @@ public sealed class StatisticsSession
 /// <summary>The statistics of a virtual host, and the numbers of its objects.</summary>
 /// <param name="Exchanges">The number of exchanges, including the default exchange.</param>
 /// <param name="Consumers">The number of subscribed consumers.</param>
-public sealed record HostTotals(HostStatistics Statistics, int Queues, int Exchanges, int Consumers)
-{
-    internal static IEnumerable<HostTotals> Of(QueueEngine state)
-    {
-        var sums = new Dictionary<uint, MessageCounts>();
-        foreach ((QueueName name, MessageCounts counts) in state.Counts())
-        {
-            sums[name.VirtualHost] = sums.GetValueOrDefault(name.VirtualHost).Plus(counts);
-        }
-
-        var exchanges = state.Exchanges().CountBy(exchange => exchange.VirtualHost).ToDictionary();
-        return
-            from host in state.VirtualHosts()
-            let sum = sums.GetValueOrDefault(host.Id)
-            select new HostTotals(
-                HostStatistics.Of(state, host.Id, sum.Depth), sum.Queues,
-                exchanges.GetValueOrDefault(host.Id) + 1, sum.Consumers);
-    }
-}
+public sealed record HostTotals(HostStatistics Statistics, int Queues, int Exchanges, int Consumers);

@@ -15,12 +15,12 @@ internal sealed class MessageTotals(IQueueService queues, Func<QueueEngine, Obse
     public Reading? Latest => _last;
 
     /// <summary>
-    /// Reads the state of this node. Returns null after a timeout. Also returns null until the node has caught up for the first
+    /// Reads the state of this node. Returns false after a timeout. Also returns false until the node has caught up for the first
     /// time, because old messages would look like new traffic while the node replays its log.
     /// </summary>
-    public async Task<TValue?> ReadAsync<TValue>(Func<QueueEngine, TValue> read)
-        where TValue : class =>
-        queues.Status.BehindMs is null ? null : (await _reads.ReadAsync(read))?.Value;
+    /// <inheritdoc cref="LocalReads.ReadInStepsAsync" path="/param"/>
+    public async Task<bool> ReadInStepsAsync<T>(Func<QueueEngine, IEnumerable<T>> items, Action<T> use) =>
+        queues.Status.BehindMs is not null && await _reads.ReadInStepsAsync(items, use) == true;
 
     public void AddTo(Meter meter)
     {
@@ -56,8 +56,8 @@ internal sealed class MessageTotals(IQueueService queues, Func<QueueEngine, Obse
     public async Task RefreshAsync()
     {
         QueueSurvey? survey =
-            queues.Status.BehindMs is null ? null : (await QueueSurvey.ReadAsync(_reads, observe, withTexts: false))?.Value;
-        Reading? reading = survey is null ? null : await ReadAsync(state => Reading.Of(survey, state));
+            queues.Status.BehindMs is null ? null : (await QueueSurvey.ReadAsync(_reads, observe, withTexts: false)).Survey;
+        Reading? reading = survey is null ? null : (await _reads.ReadAsync(state => Reading.Of(survey, state)))?.Value;
         _last = (reading ?? new Reading(null)) with { AtMs = queues.Clock.NowMs() };
     }
 
@@ -92,7 +92,7 @@ internal sealed class MessageTotals(IQueueService queues, Func<QueueEngine, Obse
             bool lacksMemory = survey.Limits.Any(use => use is { Resource: Resource.MemoryBytes, IsAlarm: true });
             return new(survey.Sum(maySee: null).Counts, state.Unroutable, state.Returned, lacksMemory)
             {
-                StreamLag = QueueMetrics.ReadersOf(state).Select(reader => reader.Lag).DefaultIfEmpty().Max(),
+                StreamLag = survey.StreamLag,
                 Diagnoses =
                     from rule in RuleTable.Alarming
                     from severity in (Severity[])[Severity.Notice, Severity.Warning]

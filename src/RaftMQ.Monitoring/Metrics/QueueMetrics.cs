@@ -18,9 +18,8 @@ internal static class QueueMetrics
 
         // A reader is written like a queue with a further label, whose ready messages are the lag.
         var lag = new MessageMetric("", "", "Messages that a named reader has not read", new MessageMetric.Value(c => c.Ready));
-        IEnumerable<Series> readers =
-            state.Readers.Select(each => new Series(each.Stream, new() { Ready = each.Lag }, each.Name));
-        await WriteAsync(state.Select(readers, selection, QueueLabel), [("raftmq_queue_reader_lag", lag)], output, cancellation);
+        await WriteAsync(
+            state.Select(state.Readers, selection, QueueLabel), [("raftmq_queue_reader_lag", lag)], output, cancellation);
     }
 
     /// <param name="metrics">Each metric with its name in Prometheus.</param>
@@ -32,13 +31,10 @@ internal static class QueueMetrics
         await WriteAsync(state.Select(state.Queues, selection, label), metrics, output, cancellation);
     }
 
-    /// <summary>The stored offsets of all streams. Apply no entry while you enumerate.</summary>
-    public static IEnumerable<(QueueName Stream, Utf8Text Name, long Lag)> ReadersOf(QueueEngine engine) =>
-        from queue in engine.QueueViews()
-        where queue.Settings.IsStream
-        let stream = engine.FindStream(queue.Id)!.Value
-        from reader in stream.StoredOffsets
-        select (queue.Name, reader.Key, stream.LagOf(reader.Value));
+    /// <summary>The readers that have stored an offset in a stream; none for another queue.</summary>
+    public static (Utf8Text Name, long Lag)[] ReadersOf(QueueEngine engine, QueueView queue) =>
+        queue.Settings.IsStream && engine.FindStream(queue.Id) is { } stream
+            ? [.. stream.StoredOffsets.Select(reader => (reader.Key, stream.LagOf(reader.Value)))] : [];
 
     private static async Task WriteAsync(
         (byte[] Labels, MessageCounts Counts)[] selected, IEnumerable<(string, MessageMetric)> metrics, PipeWriter output,
@@ -83,17 +79,30 @@ internal static class QueueMetrics
     }
 
     /// <summary>Only copies the counts on the replica's thread. Filtering and formatting there would delay commits.</summary>
-    private static async Task<State> ReadAsync(MessageTotals source) => await source.ReadAsync(engine =>
+    private static async Task<State> ReadAsync(MessageTotals source)
     {
-        var all = new List<Series>(engine.QueueCount);
-        all.AddRange(engine.Counts().Select(queue => new Series(queue.Name, queue.Counts)));
-        return new State(all, [.. ReadersOf(engine)], [.. engine.VirtualHosts()]);
-    }) ?? throw new ProblemException(new Problem(Reason.NotReady));
+        var state = new State([], [], []);
+        return await source.ReadInStepsAsync(SeriesOf, each => (each.Reader is null ? state.Queues : state.Readers).Add(each))
+            ? state : throw new ProblemException(new Problem(Reason.NotReady));
+
+        IEnumerable<Series> SeriesOf(QueueEngine engine)
+        {
+            state.Hosts.AddRange(engine.VirtualHosts());
+            foreach (QueueView queue in engine.QueueViews().Where(queue => queue.IsVisible))
+            {
+                (Utf8Text Name, long Lag)[] readers = ReadersOf(engine, queue);
+                yield return new(queue.Name, queue.Counts);
+                foreach ((Utf8Text name, long lag) in readers)
+                {
+                    yield return new(queue.Name, new() { Ready = lag }, name);
+                }
+            }
+        }
+    }
 
     private readonly record struct Series(QueueName Queue, MessageCounts Counts, Utf8Text? Reader = null);
 
-    private sealed record State(
-        List<Series> Queues, (QueueName Stream, Utf8Text Name, long Lag)[] Readers, VirtualHostInfo[] Hosts)
+    private sealed record State(List<Series> Queues, List<Series> Readers, List<VirtualHostInfo> Hosts)
     {
         public (byte[] Labels, MessageCounts Counts)[] Select(IEnumerable<Series> all, QueueSelection selection, string label)
         {

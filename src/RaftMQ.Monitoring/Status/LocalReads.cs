@@ -26,21 +26,24 @@ internal sealed class LocalReads(IQueueService queues, TimeSpan timeout)
         }
     }
 
-    /// <summary>Repeats a short read until its result is complete. Each step gets the result of the one before.</summary>
-    /// <returns>Null if a step has timed out, or all steps together have taken four times the timeout.</returns>
-    public async Task<ReadResult<TValue>?> ReadInStepsAsync<TValue>(
-        Func<QueueEngine, TValue?, TValue> step, Predicate<TValue> isComplete)
-        where TValue : class
+    /// <summary>Reads many items in <see cref="Steps"/>.</summary>
+    /// <param name="use">Gets each item, but not on the replica's thread.</param>
+    /// <returns>
+    /// Whether all items were read. Null if a step has timed out, or all steps together have taken four times the timeout.
+    /// </returns>
+    public async Task<bool?> ReadInStepsAsync<T>(Func<QueueEngine, IEnumerable<T>> items, Action<T> use)
     {
-        long began = queues.Clock.GetTimestamp();
-        ReadResult<TValue>? read = await ReadAsync(engine => step(engine, null));
-        while (read?.Value is { } partial && !isComplete(partial))
-        {
-            bool isLate = queues.Clock.GetElapsedTime(began) > TimeoutsOfAllSteps * timeout;
-            read = isLate ? null : await ReadAsync(engine => step(engine, partial));
-        }
+        (long began, Func<QueueEngine, T[]?> step, bool isLate) = (queues.Clock.GetTimestamp(), Steps.Over(items), false);
+        ReadResult<T[]?> last = await Steps.RunAsync(ReadStepAsync, use);
+        return isLate ? null : last.Value is not null;
 
-        return read;
+        async ValueTask<ReadResult<T[]?>> ReadStepAsync()
+        {
+            ReadResult<T[]?>? read =
+                queues.Clock.GetElapsedTime(began) > TimeoutsOfAllSteps * timeout ? null : await ReadAsync(step);
+            isLate = read is null;
+            return read ?? default;
+        }
     }
 
     /// <summary>

@@ -45,10 +45,10 @@ internal sealed class OverviewSampler(IQueueService queues, ClusterPoll poll, Fu
     private async Task<OverviewSample> SampleAsync()
     {
         long timeMs = queues.Clock.GetUtcNow().ToUnixTimeMilliseconds();
-        Task<ReadResult<QueueSurvey>?> reading = QueueSurvey.ReadAsync(_reads, observe, withTexts: true);
+        Task<(QueueSurvey?, bool)> reading = QueueSurvey.ReadAsync(_reads, observe, withTexts: true);
         ClusterSurvey cluster = await poll.GetAsync(TimeSpan.Zero, CancellationToken.None);
-        ReadResult<QueueSurvey>? read = await reading;
-        return new OverviewSample(timeMs, cluster, queues.Status, read?.Value, isHanging: read is null);
+        (QueueSurvey? survey, bool isLate) = await reading;
+        return new OverviewSample(timeMs, cluster, queues.Status, survey, isHanging: isLate);
     }
 }
 

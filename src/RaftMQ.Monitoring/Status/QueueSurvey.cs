@@ -4,34 +4,32 @@ namespace RaftMQ.Monitoring.Status;
 
 /// <summary>The sums and the problems of all queues, by virtual host.</summary>
 /// <param name="Hosts">The virtual hosts, by id.</param>
-/// <param name="Deleted">The counters of deleted queues, whose virtual hosts are unknown.</param>
 /// <param name="Limits">The limits that a virtual host has nearly reached.</param>
 /// <param name="History">The history at the moment when the queues were read.</param>
-internal sealed record QueueSurvey(
-    Dictionary<uint, HostSurvey> Hosts, MessageCounts Deleted, LimitUse[] Limits, HistoryView History)
+internal sealed record QueueSurvey(Dictionary<uint, HostSurvey> Hosts, LimitUse[] Limits, HistoryView History)
 {
     /// <summary>Keeps the overview small, because it is sent each second and a cluster may have 1,000 virtual hosts.</summary>
     private const int MaxBusiest = 5;
 
-    /// <summary>The rules take about 3 µs for each queue, and the replica sends no heartbeat during a read.</summary>
-    private const int JudgedInOneRead = 500;
+    /// <summary>The counters of deleted queues, whose virtual hosts are unknown.</summary>
+    private MessageCounts _deleted;
 
-    private readonly Queue<QueueName> _unjudged = [];
+    /// <summary>The largest lag of a named reader of a stream.</summary>
+    public long StreamLag { get; private set; }
 
     /// <summary>
-    /// Applies the rules to all queues and exchanges, in several short reads. The sums are those of the first read, so they
-    /// count no message twice.
+    /// Adds up all queues, and applies the rules to them and to the exchanges, in <see cref="Steps"/>. A message that moves to
+    /// another queue between two steps may count twice or not at all. The sums of the counters never decrease.
     /// </summary>
     /// <param name="withTexts">Whether to build the texts of the findings that the overview may name.</param>
-    /// <inheritdoc cref="LocalReads.ReadInStepsAsync" path="/returns"/>
-    public static Task<ReadResult<QueueSurvey>?> ReadAsync(
-        LocalReads reads, Func<QueueEngine, Observation> observe, bool withTexts) => reads.ReadInStepsAsync<QueueSurvey>(
-        (engine, survey) =>
-        {
-            Observation moment = observe(engine);
-            return (survey ?? SumsOf(moment)).JudgeNext(moment, withTexts);
-        },
-        survey => survey._unjudged.Count == 0);
+    /// <returns>The survey, or null if the queues could not be read; and whether that is because of a timeout.</returns>
+    public static async Task<(QueueSurvey? Survey, bool IsLate)> ReadAsync(
+        LocalReads reads, Func<QueueEngine, Observation> observe, bool withTexts)
+    {
+        QueueSurvey? survey = null;
+        bool? isComplete = await reads.ReadInStepsAsync(engine => SurveysOf(observe(engine), withTexts), grown => survey = grown);
+        return (isComplete == true ? survey : null, isComplete is null);
+    }
 
     /// <summary>
     /// For each rule, returns the findings with the highest weights. If more queues or exchanges have the finding than are
@@ -73,7 +71,7 @@ internal sealed record QueueSurvey(
     /// <summary>The sums over the virtual hosts that a client may see.</summary>
     /// <inheritdoc cref="Visible"/>
     public Reading Sum(Func<uint, bool>? maySee) => new(
-        Visible(maySee).Aggregate(maySee is null ? Deleted : default, (sum, host) => sum.Plus(host.Counts)),
+        Visible(maySee).Aggregate(maySee is null ? _deleted : default, (sum, host) => sum.Plus(host.Counts)),
         History.Of(Visible(maySee).Select(host => host.Statistics)));
 
     /// <summary>The visible virtual hosts with the most traffic or the most messages, the most traffic first.</summary>
@@ -94,51 +92,53 @@ internal sealed record QueueSurvey(
             row.Totals.Ready + row.Totals.Held + row.Totals.Delayed + row.Totals.Blocked + row.Totals.Parked + row.Totals.Stored;
     }
 
-    private static QueueSurvey SumsOf(Observation moment)
+    /// <summary>Returns the same survey again and again: at first empty, and then after each queue and each exchange.</summary>
+    private static IEnumerable<QueueSurvey> SurveysOf(Observation moment, bool withTexts)
     {
-        QueueEngine queues = moment.Engine;
-        var hosts = queues.VirtualHosts().ToDictionary(
+        QueueEngine engine = moment.Engine;
+        var hosts = engine.VirtualHosts().ToDictionary(
             host => host.Id,
-            host => new HostSurvey(host, DiskShare.UsedBy(queues, host.Id), HostStatistics.Of(queues, host.Id, default))
+            host => new HostSurvey(host, DiskShare.UsedBy(engine, host.Id), HostStatistics.Of(engine, host.Id, default))
             {
-                SnapshotBytes = queues.MaxSnapshotBytesOf(host.Id),
+                SnapshotBytes = engine.MaxSnapshotBytesOf(host.Id),
             });
-        var survey = new QueueSurvey(hosts, queues.CountsOfDeleted, LimitUse.OfCluster(queues), moment.History);
-        foreach (QueueView queue in queues.QueueViews())
+        var survey = new QueueSurvey(hosts, LimitUse.OfCluster(engine), moment.History) { _deleted = engine.CountsOfDeleted };
+        (IEnumerable<QueueView> queues, IEnumerable<ExchangeView> exchanges) = (engine.QueueViews(), engine.ExchangeViews());
+        yield return survey;
+        foreach (QueueView queue in queues)
         {
-            Add(queue.Name, queue.Counts);
+            survey.Add(moment, queue, withTexts);
+            yield return survey;
         }
 
-        foreach (ExchangeView exchange in queues.ExchangeViews())
+        foreach (ExchangeView exchange in exchanges)
         {
-            Add(exchange.Name, exchange.Counts);
-        }
-
-        return survey;
-
-        void Add(QueueName name, in MessageCounts counts)
-        {
-            hosts[name.VirtualHost].Count(counts);
-            survey._unjudged.Enqueue(name);
+            hosts[exchange.Name.VirtualHost].Judge(new(moment, exchange), withTexts);
+            yield return survey;
         }
     }
 
-    /// <summary>Leaves out the queues that were deleted since the first read.</summary>
-    private QueueSurvey JudgeNext(Observation moment, bool withTexts)
+    private void Add(Observation moment, QueueView queue, bool withTexts)
     {
-        for (int i = 0; i < JudgedInOneRead && _unjudged.TryDequeue(out QueueName name); i++)
+        MessageCounts counts = queue.Counts;
+        if (queue.IsDeleted)
         {
-            if (name.IsOfExchange)
-            {
-                Hosts[name.VirtualHost].Judge(new(moment, moment.Engine.ViewOf(name.VirtualHost, new(name.Utf8))), withTexts);
-            }
-            else if (moment.Engine.ViewOf(name) is { } queue)
-            {
-                Hosts[name.VirtualHost].Judge(new(moment, queue), withTexts);
-            }
+            // The queue was deleted after the first step, so its counters are missing in those of the deleted queues.
+            _deleted = _deleted.Plus(
+                new() { Counters = counts.Counters, Delivered = counts.Delivered, Redelivered = counts.Redelivered });
+            return;
         }
 
-        return this;
+        HostSurvey host = Hosts[queue.Name.VirtualHost];
+        host.Count(counts);
+        if (queue.IsVisible)
+        {
+            host.Judge(new(moment, queue), withTexts);
+            foreach ((_, long lag) in QueueMetrics.ReadersOf(moment.Engine, queue))
+            {
+                StreamLag = Math.Max(StreamLag, lag);
+            }
+        }
     }
 
     private OverviewProblem ProblemOf(Report report, Caller caller)

@@ -146,7 +146,7 @@ internal sealed class Comparison
     {
         SameItems("queues", engine.Queues(), Model.Queues.Where(queue => !queue.Name.IsOfExchange).Select(ToInfo));
         SameItems(
-            "muted warnings", engine.QueueViews().Select(queue => queue.Muted),
+            "muted warnings", engine.QueueViews().Where(queue => queue.IsVisible).Select(queue => queue.Muted),
             Model.Queues.Where(queue => !queue.Name.IsOfExchange).Select(queue => queue.Muted));
         SameItems(
             "delay queues",

@@ -69,19 +69,16 @@ public sealed class GreedyClientTests : IAsyncDisposable
             new Connection(_limit.Token));
         (TimeSpan work, TimeSpan rest, long ended) = (TimeSpan.FromMilliseconds(200), TimeSpan.Zero, 0);
 
-        // Each filter runs once in its scan, for the binding of "jobs" to the default exchange.
-        await session.Exchanges.FindBindingAsync(0, _ =>
-        {
-            long began = Stopwatch.GetTimestamp();
-            SpinWait.SpinUntil(() => Stopwatch.GetElapsedTime(began) >= work);
-            ended = Stopwatch.GetTimestamp();
-            return true;
-        });
-        await session.Exchanges.FindBindingAsync(0, _ =>
-        {
-            rest = Stopwatch.GetElapsedTime(ended);
-            return true;
-        });
+        // The work is in the first of two steps.
+        await session.ScanInStepsAsync(
+            _ =>
+            {
+                long began = Stopwatch.GetTimestamp();
+                SpinWait.SpinUntil(() => Stopwatch.GetElapsedTime(began) >= work);
+                return Enumerable.Range(0, Steps.Items + 1);
+            },
+            _ => ended = Stopwatch.GetTimestamp());
+        await session.ScanAsync(_ => rest = Stopwatch.GetElapsedTime(ended));
 
         rest.ShouldBeGreaterThan(work);
     }

@@ -19,7 +19,9 @@ public sealed class EventStreamTests
 
         await service.Post("/v1/queues/jobs/messages", """{"body":"m"}""");
 
-        JsonElement overview = await events.NextAsync("overview", HasOneReady);
+        // An overview that comes right after the start of the history has no rates yet.
+        JsonElement overview = await events.NextAsync(
+            "overview", data => HasOneReady(data) && data.GetProperty("rates").ValueKind != JsonValueKind.Null);
         overview.GetProperty("rates").GetProperty("published").GetDouble().ShouldBeInRange(0.1, 2);
         await events.NextAsync("queue", HasOneReady);
         Reply received = await service.Post("/v1/queues/jobs/receive", "{}");

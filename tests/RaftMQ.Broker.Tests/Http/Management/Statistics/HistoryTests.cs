@@ -161,7 +161,7 @@ public sealed class HistoryTests : IAsyncLifetime
     [Fact]
     public async Task Many_busy_queues_get_a_shorter_history_but_keep_their_rates()
     {
-        const int Count = Sampler.QueuesPerRead + 1;
+        const int Count = Broker.Steps.Items + 1;
         const int BudgetBytes = Count * 8 * Samples.PointBytes;
         using var sampler = new Sampler(Http.Node, new(), _node.Clock, BudgetBytes);
         QueueName[] names = [.. Enumerable.Range(0, Count).Select(i => QueueName.Of($"q{i}"))];

@@ -1,0 +1,95 @@
+using System.Text.Json;
+using RaftMQ.Broker;
+using RaftMQ.Monitoring.Status;
+using RaftMQ.Queues;
+using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Results;
+using RaftMQ.Replica.Requests;
+using RaftMQ.Testing.Http;
+
+namespace RaftMQ.Http.Tests.Status;
+
+/// <summary>No read of all queues holds the replica's thread for a time that grows with their number.</summary>
+public sealed class ManyQueuesTests
+{
+    private const int FullSteps = 6;
+    private const int Count = (FullSteps * Steps.Items) + 1;
+
+    private static readonly string _last = $"q{Count - 1}";
+
+    [Fact]
+    public async Task Each_list_reads_the_queues_in_steps_and_misses_none()
+    {
+        await using Service service = await StartAsync();
+        service.Login = "guest:guest";
+        (string Path, string Part)[] lists =
+        [
+            ("/v1/queues?sort=state&order=desc&limit=1", $"\"{_last}\""),
+            ("/v1/queues?limit=1", $"\"total\":{Count}"),
+            ("/topic", $"\"{_last}\""),
+            ("/api/queues?columns=name", $"\"{_last}\""),
+            ("/api/bindings", $"\"{_last}\""),
+            ("/api/definitions", $"\"{_last}\""),
+            ("/api/overview", $"\"queues\":{Count}"),
+        ];
+        await service.Post($"/v1/queues/{_last}/pause");
+
+        foreach ((string path, string part) in lists)
+        {
+            int reads = service.Node.LocalReads;
+            JsonElement body = (await service.Get(path)).Json;
+
+            (service.Node.LocalReads - reads).ShouldBeGreaterThan(FullSteps, path);
+            body.GetRawText().ShouldContain(part, customMessage: path);
+        }
+    }
+
+    [Fact]
+    public async Task A_queue_that_is_deleted_during_a_survey_is_left_out_but_its_counters_stay()
+    {
+        await using Service service = await StartAsync();
+        var begun = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var goesOn = new TaskCompletionSource<bool>();
+        Task<(QueueSurvey? Survey, bool IsLate)> reading = QueueSurvey.ReadAsync(
+            new LocalReads(service.Node, TestCluster.Patience),
+            engine =>
+            {
+                service.Node.ServesLocalReads = goesOn.Task;
+                begun.SetResult();
+                return service.Monitor.Observe(engine);
+            },
+            withTexts: true);
+
+        await begun.Task;
+        await SubmitAsync(service, new DeleteQueue(QueueName.Of(_last), 0));
+        goesOn.SetResult(true);
+
+        MessageCounts sum = (await reading).Survey!.Sum(maySee: null).Counts;
+        (sum.Queues, sum.Ready, sum.Counters.Published).ShouldBe((Count - 1, 0, 1));
+    }
+
+    [Fact]
+    public void The_steps_end_if_the_state_was_replaced()
+    {
+        Func<QueueEngine, int[]?> step = Steps.Over(_ => Enumerable.Range(0, Count));
+
+        step(new QueueEngine()).ShouldNotBeNull();
+        step(new QueueEngine()).ShouldBeNull();
+    }
+
+    /// <summary>Only the last queue has a message.</summary>
+    private static async Task<Service> StartAsync()
+    {
+        Service service = await Service.StartAsync(new EngineLimits());
+        await Task.WhenAll(Enumerable.Range(0, Count - 1).Select(
+            i => SubmitAsync(service, new DeclareQueue(QueueName.Of($"q{i}"), QueueSettings.Default))));
+        await SubmitAsync(service, new DeclareQueue(QueueName.Of(_last), QueueSettings.Default));
+        await SubmitAsync(service, new Publish(MessageContent.For(QueueName.Of(_last), default)));
+        return service;
+    }
+
+    private static async Task SubmitAsync<T>(Service service, T operation)
+        where T : IOperation =>
+        (await service.Node.SubmitAsync(QueueRequest.Of(operation), CancellationToken.None)).Reply.Refusal.ShouldBe(Refusal.None);
+}
