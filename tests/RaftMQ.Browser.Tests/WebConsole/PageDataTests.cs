@@ -43,8 +43,8 @@ public sealed class PageDataTests(Chromium chromium, SharedCluster shared)
     public async Task The_connections_of_all_nodes_are_sorted_by_name()
     {
         ConsoleCluster cluster = await shared.GetAsync();
-        await using IConnection last = await cluster.ConnectAsync("sorted-10", node: 1);
-        await using IConnection first = await cluster.ConnectAsync("sorted-9", node: 2);
+        await using IConnection last = await cluster.ConnectAsync("sorted-10", node: 1, user: "shop");
+        await using IConnection first = await cluster.ConnectAsync("sorted-9", node: 2, user: "shop");
         await using Tab tab = await chromium.OpenConsoleAsync(cluster.Url(1), "connections?search=sorted-");
 
         await Expect(tab.Row("sorted-")).ToContainTextAsync(["sorted-9", "sorted-10"]);
@@ -62,7 +62,8 @@ public sealed class PageDataTests(Chromium chromium, SharedCluster shared)
         await using Tab tab = await chromium.OpenConsoleAsync(cluster.Url(1), "queues/expiring");
 
         await Expect(tab.Row("soon")).ToContainTextAsync("in 2 d");
-        (await tab.OpenMessageAsync()).ShouldContain("expires at");
+        await tab.OpenMessageAsync();
+        await Expect(tab.Page.Locator(".message")).ToContainTextAsync("expires at");
         await tab.SaveScreenshotAsync("expiring");
         await cluster.SendAsync("DELETE /v1/queues/expiring");
     }
