@@ -67,7 +67,7 @@ function optionsOf(element, series, isWhole, onPoint) {
     return {
         width: element.clientWidth,
         height: HEIGHT,
-        padding: [8, 22, 0, 0],
+        padding: [8, 28, 0, 0],
         legend: { show: false },
         cursor: { y: false, drag: { x: false }, points: { show: false } },
         hooks: { setCursor: [plot => onPoint(plot.cursor.idx)] },
