@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using Microsoft.Win32.SafeHandles;
 
 namespace RaftMQ.Bench;
 
@@ -30,6 +31,18 @@ internal static partial class Native
             _ = Close(file);
         }
     }
+
+    /// <summary>Calls fdatasync(2). <c>RandomAccess.FlushToDisk</c> would also write the time of the last change.</summary>
+    public static void SyncData(SafeFileHandle file)
+    {
+        if (SyncData((int)file.DangerousGetHandle()) != 0)
+        {
+            throw new BenchFailedException($"cannot sync a file: {Marshal.GetLastPInvokeErrorMessage()}");
+        }
+    }
+
+    [LibraryImport("libc", EntryPoint = "fdatasync", SetLastError = true)]
+    private static partial int SyncData(int file);
 
     [LibraryImport("libc", EntryPoint = "ppoll")]
     private static partial int Poll(Span<PollEntry> entries, nuint count, ReadOnlySpan<long> timeout, nint signals);

@@ -4,27 +4,58 @@ using System.Net.Sockets;
 
 namespace RaftMQ.Bench.Clusters;
 
-/// <summary>Three nodes of a broker on loopback, with their data in a temporary folder. Nodes are numbered from 0.</summary>
+/// <summary>The nodes of a broker on loopback, with their data in a temporary folder. Nodes are numbered from 0.</summary>
 internal abstract class Cluster : IDisposable
 {
-    public static readonly IReadOnlyList<int> AllNodes = [0, 1, 2];
-
-    private const int PortCount = 9;
+    private const int PortCount = 12;
     private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(30);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50);
 
-    private readonly ChildProcess?[] _nodes = new ChildProcess?[AllNodes.Count];
+    private readonly ChildProcess?[] _nodes;
+    private readonly Dictionary<int, Relay> _relays = [];
     private readonly BenchmarkFolder _folder;
     private readonly int _firstPort = FreePorts();
 
-    protected Cluster(string parentFolder) => _folder = Interruption.Undo(() => new BenchmarkFolder(parentFolder));
+    protected Cluster(SetUp setUp, string parentFolder)
+    {
+        SetUp = setUp;
+        AllNodes = [.. Enumerable.Range(0, setUp.NodeCount)];
+        _nodes = new ChildProcess?[setUp.NodeCount];
+        _folder = Interruption.Undo(() => new BenchmarkFolder(parentFolder));
+        if (setUp.HasTls)
+        {
+            Certificates.WriteTo(Folder);
+        }
+    }
+
+    protected enum PortKind
+    {
+        Amqp,
+        Peer,
+
+        /// <summary>HTTP of RaftMQ, and the port mapper of RabbitMQ.</summary>
+        Control,
+        Https,
+    }
+
+    public SetUp SetUp { get; }
+
+    public IReadOnlyList<int> AllNodes { get; }
 
     /// <summary>The leader of all queues; null if each queue has its own leader.</summary>
     public virtual int? Leader => null;
 
+    /// <summary>The highest Raft term of the nodes; null if each queue has its own terms.</summary>
+    public virtual long? Term => null;
+
     protected string Folder => _folder.Path;
 
-    public Uri AddressOf(int node) => new($"amqp://127.0.0.1:{Port(0, node)}");
+    /// <summary>Where the nodes listen for each other. They connect to 127.0.0.1, so a relay there can add a delay.</summary>
+    protected IPAddress PeerHost => HasRelays ? IPAddress.Parse("127.0.0.2") : IPAddress.Loopback;
+
+    private bool HasRelays => SetUp.RoundTrip > TimeSpan.Zero;
+
+    public Uri AddressOf(int node) => new($"{(SetUp.HasTls ? "amqps" : "amqp")}://127.0.0.1:{Port(PortKind.Amqp, node)}");
 
     public string FolderOf(int node) => Path.Combine(Folder, $"node{node + 1}");
 
@@ -33,6 +64,25 @@ internal abstract class Cluster : IDisposable
 
     /// <summary>Starts a node with the data in its folder. Does not wait until the node is ready.</summary>
     public void Start(int node) => _nodes[node] = Launch(node);
+
+    /// <summary>Starts the nodes that do not run, and waits until all nodes are ready.</summary>
+    public void StartAll()
+    {
+        foreach (int node in AllNodes.Where(node => _nodes[node] is null))
+        {
+            Start(node);
+        }
+
+        foreach (int node in AllNodes.Where(node => HasRelays && !_relays.ContainsKey(node)))
+        {
+            // RabbitMQ does not start if another program already has its port on any address.
+            var target = new IPEndPoint(PeerHost, Port(PortKind.Peer, node));
+            WaitUntil(() => Succeeds(socket => socket.Connect(target)), "a node listens for the other nodes");
+            _relays[node] = new Relay(new IPEndPoint(IPAddress.Loopback, target.Port), target, SetUp.RoundTrip);
+        }
+
+        WaitUntil(IsReady, "all nodes are ready");
+    }
 
     public void Kill(int node) => Interlocked.Exchange(ref _nodes[node], null)?.Dispose();
 
@@ -74,6 +124,7 @@ internal abstract class Cluster : IDisposable
         foreach (int node in AllNodes)
         {
             Kill(node);
+            _relays.GetValueOrDefault(node)?.Dispose();
         }
 
         _folder.Dispose();
@@ -83,10 +134,10 @@ internal abstract class Cluster : IDisposable
 
     protected abstract int? LeaderIfCaughtUp(string queue);
 
-    /// <param name="kind">0 for AMQP. The broker may use 1 and 2 as it likes.</param>
-    protected int Port(int kind, int node) => _firstPort + (kind * AllNodes.Count) + node;
+    protected virtual bool IsReady() =>
+        AllNodes.All(node => Succeeds(socket => socket.Connect(IPAddress.Loopback, Port(PortKind.Amqp, node))));
 
-    protected bool AllListen() => AllNodes.All(node => Succeeds(Port(0, node), (socket, end) => socket.Connect(end)));
+    protected int Port(PortKind kind, int node) => _firstPort + ((int)kind * AllNodes.Count) + node;
 
     /// <summary>The ports are below the ephemeral range, so that no client gets the port of a node that restarts.</summary>
     private static int FreePorts()
@@ -95,7 +146,8 @@ internal abstract class Cluster : IDisposable
         for (int attempt = 0; attempt < Attempts; attempt++)
         {
             int first = Random.Shared.Next(18_000, 30_000);
-            if (Enumerable.Range(first, PortCount).All(port => Succeeds(port, (socket, end) => socket.Bind(end))))
+            if (Enumerable.Range(first, PortCount)
+                .All(port => Succeeds(socket => socket.Bind(new IPEndPoint(IPAddress.Loopback, port)))))
             {
                 return first;
             }
@@ -104,12 +156,12 @@ internal abstract class Cluster : IDisposable
         throw new BenchFailedException($"no {PortCount} consecutive free ports were found between 18000 and 30000");
     }
 
-    private static bool Succeeds(int port, Action<Socket, IPEndPoint> action)
+    private static bool Succeeds(Action<Socket> action)
     {
         using var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
         try
         {
-            action(socket, new IPEndPoint(IPAddress.Loopback, port));
+            action(socket);
             return true;
         }
         catch (SocketException)

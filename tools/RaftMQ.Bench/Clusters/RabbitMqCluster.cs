@@ -2,41 +2,33 @@ using System.Text.Json.Nodes;
 
 namespace RaftMQ.Bench.Clusters;
 
-/// <summary>Three nodes of RabbitMQ, with default settings and no plugins.</summary>
+/// <summary>The nodes of RabbitMQ, with default settings and no plugins.</summary>
 internal sealed class RabbitMqCluster : Cluster
 {
-    private const int DistributionPort = 1;
-    private const int MapperPort = 2;
-    private static readonly string[] Names = [.. AllNodes.Select(node => $"rabbit{node + 1}@localhost")];
-
+    private readonly string[] _names;
     private readonly RabbitMqPrograms _programs;
     private readonly ChildProcess _portMapper;
 
     /// <param name="server">The path of rabbitmq-server.</param>
-    public RabbitMqCluster(string server, string parentFolder)
-        : base(parentFolder)
+    public RabbitMqCluster(string server, SetUp setUp, string parentFolder)
+        : base(setUp, parentFolder)
     {
         if (!File.Exists(server))
         {
             throw new BenchFailedException($"{server} does not exist; name the script rabbitmq-server of RabbitMQ 4");
         }
 
-        _programs = new RabbitMqPrograms(server, Folder, Port(MapperPort, 0));
+        _names = [.. AllNodes.Select(node => $"rabbit{node + 1}@localhost")];
+        _programs = new RabbitMqPrograms(server, Folder, Port(PortKind.Control, 0), PeerHost);
         _portMapper = _programs.Start("epmd", []);
         foreach (int node in AllNodes)
         {
-            File.WriteAllLines(
-                Path.Combine(Directory.CreateDirectory(FolderOf(node)).FullName, "rabbitmq.conf"),
-                [
-                    $"listeners.tcp.1 = {AddressOf(node).Authority}",
-                    "cluster_formation.peer_discovery_backend = classic_config",
-                    .. Names.Select((name, index) => $"cluster_formation.classic_config.nodes.{index + 1} = {name}"),
-                ]);
-            Start(node);
+            string folder = Directory.CreateDirectory(FolderOf(node)).FullName;
+            File.WriteAllLines(Path.Combine(folder, "rabbitmq.conf"), ConfigurationOf(node));
         }
 
         // A quorum queue gets replicas only on the nodes that have joined. A node listens after it has joined.
-        WaitUntil(AllListen, "all nodes of RabbitMQ listen");
+        StartAll();
     }
 
     public override void Dispose()
@@ -46,22 +38,48 @@ internal sealed class RabbitMqCluster : Cluster
     }
 
     protected override ChildProcess Launch(int node) =>
-        _programs.StartNode(Names[node], FolderOf(node), Port(DistributionPort, node));
+        _programs.StartNode(_names[node], FolderOf(node), Port(PortKind.Peer, node));
 
     protected override int? LeaderIfCaughtUp(string queue)
     {
-        if (!AllListen())
+        if (!IsReady())
         {
             return null;
         }
 
-        string[] arguments = ["--node", Names[0], "quorum_status", queue, "--formatter", "json"];
+        if (AllNodes.Count == 1)
+        {
+            return 0;
+        }
+
+        string[] arguments = ["--node", _names[0], "quorum_status", queue, "--formatter", "json"];
         string output = string.Join('\n', _programs.Start("rabbitmq-queues", arguments).ReadToEnd() ?? []);
         int begin = output.IndexOf('[', StringComparison.Ordinal);
         JsonArray replicas = begin < 0 ? [] : JsonNode.Parse(output[begin..])!.AsArray();
         JsonNode? leader = replicas.FirstOrDefault(replica => $"{replica!["Raft State"]}" == "leader");
         bool areCurrent = replicas.Count == AllNodes.Count
             && replicas.All(replica => $"{replica!["Last Applied"]}" == $"{leader?["Commit Index"]}");
-        return leader is not null && areCurrent ? Array.IndexOf(Names, $"{leader["Node Name"]}") : null;
+        return leader is not null && areCurrent ? Array.IndexOf(_names, $"{leader["Node Name"]}") : null;
+    }
+
+    private List<string> ConfigurationOf(int node)
+    {
+        List<string> lines = SetUp.HasTls
+            ? [
+                "listeners.tcp = none",
+                $"listeners.ssl.1 = {AddressOf(node).Authority}",
+                $"ssl_options.cacertfile = {Folder}/ca.crt",
+                $"ssl_options.certfile = {Folder}/tls.crt",
+                $"ssl_options.keyfile = {Folder}/tls.key",
+                "ssl_options.verify = verify_none",
+            ]
+            : [$"listeners.tcp.1 = {AddressOf(node).Authority}"];
+        if (AllNodes.Count > 1)
+        {
+            lines.Add("cluster_formation.peer_discovery_backend = classic_config");
+            lines.AddRange(_names.Select((name, index) => $"cluster_formation.classic_config.nodes.{index + 1} = {name}"));
+        }
+
+        return lines;
     }
 }

@@ -1,3 +1,4 @@
+using System.Net;
 using System.Security.Cryptography;
 
 namespace RaftMQ.Bench.Clusters;
@@ -9,7 +10,8 @@ namespace RaftMQ.Bench.Clusters;
 /// <param name="server">The path of rabbitmq-server.</param>
 /// <param name="home">The home folder of the programs.</param>
 /// <param name="mapperPort">The port for epmd.</param>
-internal sealed class RabbitMqPrograms(string server, string home, int mapperPort)
+/// <param name="peerHost">Where the nodes listen for each other.</param>
+internal sealed class RabbitMqPrograms(string server, string home, int mapperPort, IPAddress peerHost)
 {
     private readonly string[] _folders =
         [Path.GetDirectoryName(Path.GetFullPath(server))!, .. (Environment.GetEnvironmentVariable("PATH") ?? "").Split(':')];
@@ -27,7 +29,7 @@ internal sealed class RabbitMqPrograms(string server, string home, int mapperPor
             ["HOME"] = home,
             ["ERL_EPMD_ADDRESS"] = "127.0.0.1",
             ["ERL_EPMD_PORT"] = $"{mapperPort}",
-            ["ERL_AFLAGS"] = "-start_epmd false -kernel inet_dist_use_interface {127,0,0,1}",
+            ["ERL_AFLAGS"] = $"-start_epmd false -kernel inet_dist_use_interface {{{peerHost.ToString().Replace('.', ',')}}}",
             ["ERL_CRASH_DUMP_SECONDS"] = "0",
             ["RABBITMQ_ERLANG_COOKIE"] = _cookie,
             ["RABBITMQ_CONF_ENV_FILE"] = Path.Combine(home, "rabbitmq-env.conf"),

@@ -2,40 +2,52 @@ using System.Text.Json.Nodes;
 
 namespace RaftMQ.Bench.Clusters;
 
-/// <summary>Three nodes of RaftMQ, with default settings except for the inherited variables.</summary>
+/// <summary>The nodes of RaftMQ, with default settings except for the inherited variables.</summary>
 internal sealed class RaftMqCluster : Cluster
 {
-    private const int HttpPort = 1;
-    private const int PeerPort = 2;
     private static readonly HttpClient Http =
         new(new SocketsHttpHandler { UseProxy = false }) { Timeout = TimeSpan.FromSeconds(2) };
 
     private readonly string _server;
 
-    public RaftMqCluster(string server, string parentFolder)
-        : base(parentFolder)
+    public RaftMqCluster(string server, SetUp setUp, string parentFolder)
+        : base(setUp, parentFolder)
     {
         _server = server;
-        foreach (int node in AllNodes)
-        {
-            Start(node);
-        }
-
-        WaitUntil(() => AllListen() && LeaderIfCaughtUp("") is not null, "the nodes of RaftMQ have formed a cluster");
+        StartAll();
     }
 
     public override int? Leader => LeaderAmong([.. AllNodes.Select(StateOf)]);
 
-    // A supervised node exits when its standard input closes, so the node never outlives this process.
-    protected override ChildProcess Launch(int node) => ChildProcess.Start(_server, ["serve", "--supervised"], new()
+    public override long? Term => AllNodes.Max(node => (long?)StateOf(node)?["term"]);
+
+    public Uri HttpAddressOf(int node) => new($"http://127.0.0.1:{Port(PortKind.Control, node)}");
+
+    protected override ChildProcess Launch(int node)
     {
-        ["RAFTMQ_NODE_ID"] = $"{node + 1}",
-        ["RAFTMQ_MEMBERS"] = string.Join(
-            ',', AllNodes.Select(each => $"{each + 1}=127.0.0.1:{Port(HttpPort, each)}/127.0.0.1:{Port(PeerPort, each)}")),
-        ["RAFTMQ_DATA_FOLDER"] = FolderOf(node),
-        ["RAFTMQ_AMQP_LISTEN"] = AddressOf(node).Authority,
-        ["RAFTMQ_MANAGEMENT_LISTEN"] = "off",
-    });
+        PortKind client = SetUp.HasTls ? PortKind.Https : PortKind.Control;
+        var variables = new Dictionary<string, string>
+        {
+            ["RAFTMQ_NODE_ID"] = $"{node + 1}",
+            ["RAFTMQ_MEMBERS"] = string.Join(
+                ',', AllNodes.Select(each => $"{each + 1}=127.0.0.1:{Port(client, each)}/127.0.0.1:{Port(PortKind.Peer, each)}")),
+            ["RAFTMQ_DATA_FOLDER"] = FolderOf(node),
+            ["RAFTMQ_PEER_LISTEN"] = $"{PeerHost}:{Port(PortKind.Peer, node)}",
+            ["RAFTMQ_AMQP_LISTEN"] = AddressOf(node).Authority,
+            ["RAFTMQ_MANAGEMENT_LISTEN"] = "off",
+        };
+        if (SetUp.HasTls)
+        {
+            variables["RAFTMQ_TLS_FOLDER"] = Folder;
+            variables["RAFTMQ_PLAIN_CLIENT_LISTEN"] = HttpAddressOf(node).Authority;
+            variables["RAFTMQ_SECURITY_GUEST"] = "loopback";
+        }
+
+        // A supervised node exits when its standard input closes, so the node never outlives this process.
+        return ChildProcess.Start(_server, ["serve", "--supervised"], variables);
+    }
+
+    protected override bool IsReady() => base.IsReady() && LeaderIfCaughtUp("") is not null;
 
     protected override int? LeaderIfCaughtUp(string queue)
     {
@@ -55,8 +67,7 @@ internal sealed class RaftMqCluster : Cluster
     {
         try
         {
-            return JsonNode.Parse(
-                Http.GetStringAsync($"http://127.0.0.1:{Port(HttpPort, node)}/v1/node").GetAwaiter().GetResult());
+            return JsonNode.Parse(Http.GetStringAsync(new Uri(HttpAddressOf(node), "/v1/node")).GetAwaiter().GetResult());
         }
         catch (Exception gone) when (gone is HttpRequestException or TaskCanceledException)
         {

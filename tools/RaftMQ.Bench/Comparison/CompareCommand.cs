@@ -4,104 +4,135 @@ using RaftMQ.Bench.Flows;
 
 namespace RaftMQ.Bench.Comparison;
 
-/// <summary>Runs a table of flows on RaftMQ and on RabbitMQ in turn. Each round has new clusters.</summary>
+/// <summary>Runs a table of flows on RaftMQ and on RabbitMQ. Only one cluster runs at a time.</summary>
 internal static class CompareCommand
 {
-    /// <summary>Lets a broker finish its background work, which would slow down the other broker.</summary>
-    private static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);
+    /// <summary>Lets a broker finish its background work, which would slow down the next flow.</summary>
+    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan ShortWarmUp = TimeSpan.FromSeconds(1);
 
     public static Command Build()
     {
         var command = new Command("compare", "Runs the same flows on RaftMQ and RabbitMQ, and prints the medians as Markdown.");
+        Func<ParseResult, ComparedFlow[]> flowsOf = AddFlows(command, out Option only);
         Option<string> server = command.Server();
         Option<string> data = command.Data();
-        Option<string> rabbitMq = command.With(
-            new Option<string>("--rabbitmq") { Description = "The script rabbitmq-server.", HelpName = "PATH", Required = true });
+        Option<string> rabbitMq = command.With(new Option<string>("--rabbitmq")
+        {
+            Description = "The script rabbitmq-server. Without it, only RaftMQ is measured.",
+            HelpName = "PATH",
+        });
         Option<long> rounds = command.Number("--rounds", "How often each flow runs.", 1, 1, 99);
-        Option<long> seconds = command.Number("--seconds", "How long each flow publishes.", 5, 1, 600);
-        Option<long> backlog = command.Number("--backlog", "Waiting messages for memory and restart.", 500_000, 1, 100_000_000);
+        Option<long> warmUp = command.Number("--warm-up", "Seconds in which RaftMQ compiles a new kind of load.", 8, 1, 600);
         Option<string> repository = command.With(new Option<string>("--write")
         {
-            Description = "Replace the figures and charts of docs/internals/performance.md of this repository.",
+            Description = "Replace the figures and charts in the documentation of this repository.",
             HelpName = "DIR",
         });
         command.SetAction(parsed =>
         {
-            Pages? pages = parsed.GetValue(repository) is { } folder ? new Pages(folder) : null;
-            ComparedFlow[] flows = [.. Flows(TimeSpan.FromSeconds(parsed.GetValue(seconds)), parsed.GetValue(backlog))];
+            ComparedFlow[] flows = flowsOf(parsed);
+            (string folder, string? script) = (parsed.GetValue(data)!, parsed.GetValue(rabbitMq));
+            Pages? pages = parsed.GetValue(repository) is { } root ? new Pages(root) : null;
+            if (pages is not null && (script is null || parsed.GetResult(only) is { Implicit: false }))
+            {
+                throw new BenchFailedException("--write needs all figures; add --rabbitmq, and leave out --only");
+            }
+
+            List<Disk> disks = [];
             for (int round = 0; round < parsed.GetValue(rounds); round++)
             {
-                using var ours = new RaftMqCluster(parsed.GetValue(server)!, parsed.GetValue(data)!);
-                using var theirs = new RabbitMqCluster(parsed.GetValue(rabbitMq)!, parsed.GetValue(data)!);
-                foreach (ComparedFlow flow in flows)
+                foreach (IGrouping<SetUp, ComparedFlow> group in flows.GroupBy(flow => flow.SetUp))
                 {
-                    flow.RaftMq.Add(Run(flow, ours));
-                    flow.RabbitMq.Add(Run(flow, theirs));
+                    disks.Add(Disk.Measure(folder));
+                    Run([.. group], () => new RaftMqCluster(parsed.GetValue(server)!, group.Key, folder),
+                        TimeSpan.FromSeconds(parsed.GetValue(warmUp)), flow => flow.RaftMq);
+
+                    // Erlang compiles a module when it loads the module, so RabbitMQ needs no long warm-up.
+                    Run([.. group.Where(flow => script is not null && !flow.IsOnlyForRaftMq)],
+                        () => new RabbitMqCluster(script!, group.Key, folder), ShortWarmUp, flow => flow.RabbitMq);
                 }
             }
 
-            var tables = new Tables(flows, parsed.GetValue(seconds));
-            Console.WriteLine($"{tables.Conditions}\n\n{tables.Comparison}\n\n{tables.Costs}");
+            var tables = new Tables(flows, disks, parsed.GetRequiredValue<long>("--seconds"));
+            Console.WriteLine($"{tables.Comparison}\n\n{tables.Costs}");
             pages?.Write(tables);
         });
         return command;
     }
 
-    /// <summary>The backlog is first, because it needs unused nodes. The fail-over is last, because it leaves two.</summary>
-    private static IEnumerable<ComparedFlow> Flows(TimeSpan duration, long backlog)
+    private static Func<ParseResult, ComparedFlow[]> AddFlows(Command command, out Option only)
     {
-        static TrafficResult Traffic(FlowResult result) => result[Phase.Load].Traffic!;
-        var throughput = new Metric("", Metric.Rate, result => Traffic(result).DeliveredPerSecond);
-        var p50 = new Metric(", p50 to delivery", " ms", result => Traffic(result).Delivery!.P50Ms);
-        var p99 = new Metric(", p99 to delivery", " ms", result => Traffic(result).Delivery!.P99Ms);
-        var cores = new Metric(", processor time", " cores", result => result[Phase.Load].Cores);
-        var gap = new Metric("", " ms", result => Traffic(result).LongestConfirmGapMs);
-        var memory = new Metric(", memory", " MB", result => result[Phase.Rest].Nodes.Max(node => node.ResidentBytes) / 1e6);
-        var restart = new Metric(", restart", " s", result => result[Phase.Restart].Seconds);
-        var load = new Load { Duration = duration, Size = 1000 };
-        FlowSettings Warm(Load each) => new(each) { WarmUp = duration / 5 };
+        Option<long> seconds = command.Number("--seconds", "How long each flow publishes.", 3, 1, 600);
+        Option<long> backlog = command.Number("--backlog", "Waiting messages for memory and restart.", 200_000, 1, 100_000_000);
+        Option<long> clients = command.Number("--clients", "Clients of the storm and of the reconnect.", 5_000, 1, 20_000);
+        Option<string[]> texts = command.With(new Option<string[]>("--only")
+        {
+            Description = "Run only the flows whose name contains one of these texts, such as zones or 'one-node: 64 KiB'.",
+            HelpName = "TEXT",
+            AllowMultipleArgumentsPerToken = true,
+        });
+        only = texts;
+        return parsed =>
+        {
+            ComparedFlow[] all = ComparedFlow.All(
+                TimeSpan.FromSeconds(parsed.GetValue(seconds)), parsed.GetValue(backlog), (int)parsed.GetValue(clients));
+            string[] wanted = parsed.GetValue(texts) ?? [];
+            if (wanted.FirstOrDefault(text => !all.Any(flow => Matches(flow, text))) is { } unknown)
+            {
+                string names = string.Join('\n', all.Select(flow => flow.FullName));
+                throw new BenchFailedException($"no flow has \"{unknown}\" in its name. The flows are:\n{names}");
+            }
 
-        var waiting = new FlowSettings(new Load { Duration = TimeSpan.Zero }) { Backlog = backlog, Rest = duration };
-        yield return new($"{backlog:N0} × 1 KiB waiting", waiting with { Fault = Fault.Restart }, memory, restart);
-
-        // The restarted nodes compile their code during this warm-up.
-        Load small = load with { Size = 100, Window = 512, Prefetch = 512 };
-        yield return new("100 B", new(small) { WarmUp = 3 * duration }, throughput);
-        Load workers = load with { Publishers = 10, Consumers = 20, Window = 1, Prefetch = 1 };
-        yield return new("1 KB, 20 workers with prefetch 1", Warm(workers), throughput);
-        yield return new("64 KiB", Warm(load with { Size = 64 << 10, Window = 16, Prefetch = 32 }), throughput);
-        yield return new("1 MiB", Warm(load with { Size = 1 << 20, Window = 2, Prefetch = 4 }), throughput, p99);
-        yield return new("200/s of 1 KB", Warm(load with { Rate = 200 }), p50, cores);
-        yield return new("fail-over", new(load with { Rate = 1000 }) { Fault = Fault.KillLeader }, gap);
+            return [.. all.Where(flow => wanted.Length == 0 || wanted.Any(text => Matches(flow, text)))];
+        };
     }
 
-    private static FlowResult Run(ComparedFlow flow, Cluster cluster)
+    private static bool Matches(ComparedFlow flow, string text) =>
+        flow.Metrics.Any(metric => (flow.FullName + metric.Name).Contains(text, StringComparison.OrdinalIgnoreCase));
+
+    /// <param name="firstWarmUp">For the first flow of each pattern after a start of nodes.</param>
+    private static void Run(
+        ComparedFlow[] flows, Func<Cluster> start, TimeSpan firstWarmUp, Func<ComparedFlow, List<FlowResult>> resultsOf)
     {
-        FlowResult result = Flow.Run(flow.Settings, cluster);
-        foreach (Metric metric in flow.Metrics)
+        if (flows.Length == 0)
         {
-            Console.Error.WriteLine($"{result.Broker}: {flow.Name}{metric.Name}: {metric.Text(metric.Of(result))}");
+            return;
         }
 
-        Thread.Sleep(Pause);
-        return result;
+        using Cluster cluster = start();
+        HashSet<Pattern> warm = [];
+        foreach (ComparedFlow flow in flows)
+        {
+            // The flow before may have killed a node.
+            cluster.StartAll();
+            Thread.Sleep(Pause);
+            FlowSettings settings = flow.Settings;
+            if (settings.Fault == Fault.Restart)
+            {
+                warm.Clear();
+            }
+            else
+            {
+                settings = settings with { WarmUp = warm.Add(settings.Load.Pattern) ? firstWarmUp : ShortWarmUp };
+            }
+
+            FlowResult result = Flow.Run(settings, cluster);
+            resultsOf(flow).Add(result);
+            Console.Error.WriteLine(ProgressLine(flow, result));
+        }
     }
-}
 
-/// <summary>A flow and its results, one for each round.</summary>
-internal sealed record ComparedFlow(string Name, FlowSettings Settings, params Metric[] Metrics)
-{
-    public List<FlowResult> RaftMq { get; } = [];
+    /// <summary>Also has what could make the figures wrong: a busy client, and an unexpected election.</summary>
+    private static string ProgressLine(ComparedFlow flow, FlowResult result)
+    {
+        string line = $"{result.Broker}, {flow.FullName}"
+            + string.Concat(flow.Metrics.Select(metric => $"{metric.Name}: {metric.Text(metric.Of(result))}"));
+        if (result.Phases.GetValueOrDefault(Phase.Load) is { Traffic: { } traffic } load)
+        {
+            line += $"; the benchmark used {traffic.ClientProcessorSeconds / load.Seconds:F2} cores";
+        }
 
-    public List<FlowResult> RabbitMq { get; } = [];
-}
-
-/// <param name="Name">Follows the name of the flow.</param>
-internal sealed record Metric(string Name, string Unit, Func<FlowResult, double> Of)
-{
-    public const string Rate = "/s";
-
-    public bool IsMoreBetter => Unit == Rate;
-
-    public string Text(double value) => FlowReport.Figure(value) + Unit;
+        return result.Elections > 0 && flow.Settings.Fault == Fault.None ? $"{line}; the leader has changed" : line;
+    }
 }

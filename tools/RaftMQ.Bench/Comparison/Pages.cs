@@ -1,5 +1,6 @@
 using System.Text;
 using System.Text.RegularExpressions;
+using RaftMQ.Bench.Clusters;
 
 namespace RaftMQ.Bench.Comparison;
 
@@ -10,7 +11,7 @@ internal sealed class Pages
 
     private static readonly (string File, string Place, Func<Tables, string> Text)[] Places =
     [
-        (Performance, Between("comparison"), tables => $"{tables.Conditions}\n\n{tables.Comparison}"),
+        (Performance, Between("comparison"), tables => tables.Comparison),
         (Performance, Between("costs"), tables => tables.Costs),
     ];
 
@@ -38,47 +39,72 @@ internal sealed class Pages
             File.WriteAllText(path, Regex.Replace(File.ReadAllText(path), place, _ => text(tables)));
         }
 
-        foreach (IGrouping<bool, Row> rows in tables.Rows.GroupBy(row => row.Metric.IsMoreBetter))
-        {
-            File.WriteAllText(
-                Path.Combine(_repository, $"docs/internals/performance-{(rows.Key ? "throughput" : "costs")}.svg"),
-                Chart(rows.Key ? "Messages per second: longer is better" : "Time and memory: shorter is better", [.. rows]));
-        }
+        Row[] rows = [.. tables.Rows.Where(row => row.Theirs is not null)];
+        File.WriteAllText(Path.Combine(_repository, "docs/internals/performance-all.svg"), Chart(rows));
+        File.WriteAllText(
+            Path.Combine(_repository, "docs/internals/performance-summary.svg"),
+            Chart(rows.Where(row => row.Flow.IsInSummary && row.Metric == row.Flow.Metrics[0])));
     }
 
     private static string Between(string name) => $@"(?s)(?<=<!-- begin {name} -->\n).*?(?=\n<!-- end {name} -->)";
 
-    /// <summary>Each pair of bars has its own scale. The chart has its own background, so it is readable on any page.</summary>
-    private static string Chart(string title, Row[] rows)
+    /// <summary>Each set-up goes into the shorter of two columns. The chart has its own background, for any page.</summary>
+    private static string Chart(IEnumerable<Row> rows)
     {
-        const int Top = 50, RowHeight = 62, BarHeight = 16, BarLeft = 84, LongestBar = 240;
-        var svg = new StringBuilder($$"""
-            <svg xmlns="http://www.w3.org/2000/svg" width="410" height="{{Top + (rows.Length * RowHeight) - 8}}" role="img"
-              font-family="sans-serif" font-size="12" fill="#1f2328">
-            <title>{{title}}</title>
-            <style>@media (prefers-color-scheme: dark) { text { fill: #e6edf3 } .page { fill: #0d1117 } }</style>
+        const int ColumnWidth = 420, TitleHeight = 34, RowHeight = 62;
+        var elements = new StringBuilder();
+        int[] heights = [0, 0];
+        foreach (IGrouping<SetUp, Row> setUp in Tables.BySetUp(rows))
+        {
+            int column = heights[0] <= heights[1] ? 0 : 1;
+            void Add(string element, int height)
+            {
+                string place = $"translate({column * ColumnWidth} {heights[column]})";
+                elements.Append($"""<g transform="{place}">{element}</g>""" + "\n");
+                heights[column] += height;
+            }
+
+            Add($"""<text x="12" y="26" font-size="15" font-weight="bold">{setUp.Key.Title}</text>""", TitleHeight);
+            foreach (Row row in setUp)
+            {
+                Add(Bars(row), RowHeight);
+            }
+        }
+
+        return $$"""
+            <svg xmlns="http://www.w3.org/2000/svg" width="{{2 * ColumnWidth}}" height="{{heights.Max() + 32}}" role="img"
+              viewBox="0 0 {{2 * ColumnWidth}} {{heights.Max() + 32}}" font-family="sans-serif" font-size="12" fill="#1f2328">
+            <title>RaftMQ beside RabbitMQ</title>
+            <style>
+              .worse { fill: #cf222e }
+              @media (prefers-color-scheme: dark) { text { fill: #e6edf3 } .page { fill: #0d1117 } .worse { fill: #ff7b72 } }
+            </style>
             <rect class="page" width="100%" height="100%" rx="6" fill="#ffffff"/>
-            <text x="12" y="24" font-size="14" font-weight="bold">{{title}}</text>
+            {{elements}}<text x="12" y="{{heights.Max() + 20}}">For a rate, longer is better. Otherwise shorter is better.</text>
+            </svg>
 
-            """);
-        foreach ((int index, Row row) in rows.Index())
+            """;
+    }
+
+    /// <summary>Each pair of bars has its own scale.</summary>
+    private static string Bars(Row row)
+    {
+        const int BarLeft = 84, LongestBar = 240;
+        string Bar(string broker, double value, string colour, int y)
         {
-            int y = Top + (index * RowHeight);
-            Add($"""<text x="12" y="{y}" font-weight="bold">{row.Name}</text>""");
-            Bar(row, "RaftMQ", row.Ours, "#2f81f7", y + 6);
-            Bar(row, "RabbitMQ", row.Theirs, "#8b949e", y + 8 + BarHeight);
+            double width = LongestBar * value / Math.Max(row.Ours, row.Theirs!.Value);
+            return $"""
+                <text x="12" y="{y + 12}">{broker}</text>
+                <rect x="{BarLeft}" y="{y}" width="{width:F1}" height="16" fill="{colour}"/>
+                <text x="{BarLeft + width + 6:F1}" y="{y + 12}">{row.Metric.Text(value)}</text>
+                """;
         }
 
-        return svg.Append("</svg>\n").ToString();
-
-        void Add(string element) => svg.Append(element).Append('\n');
-
-        void Bar(Row row, string broker, double value, string colour, int y)
-        {
-            double width = LongestBar * value / Math.Max(row.Ours, row.Theirs);
-            Add($"""<text x="12" y="{y + 12}">{broker}</text>""");
-            Add($"""<rect x="{BarLeft}" y="{y}" width="{width:F1}" height="{BarHeight}" fill="{colour}"/>""");
-            Add($"""<text x="{BarLeft + width + 6:F1}" y="{y + 12}">{row.Metric.Text(value)}</text>""");
-        }
+        return $"""
+            <text x="12" y="16" font-weight="bold">{row.Name}</text>
+            <text x="396" y="16" text-anchor="end"{(row.IsWorse ? " class=\"worse\"" : "")}>{row.Verdict}</text>
+            {Bar("RaftMQ", row.Ours, "#2f81f7", 22)}
+            {Bar("RabbitMQ", row.Theirs!.Value, "#8b949e", 40)}
+            """;
     }
 }

@@ -4,21 +4,34 @@ using RaftMQ.Bench.Flows;
 namespace RaftMQ.Bench.Comparison;
 
 /// <summary>The medians of a comparison, as Markdown.</summary>
-internal sealed class Tables(ComparedFlow[] flows, long seconds)
+internal sealed class Tables(ComparedFlow[] flows, List<Disk> disks, long seconds)
 {
     private static readonly string[] Threads = ["raftmq-replica", "raftmq-log", "raftmq-disk", "thread pool", "background GC"];
 
-    public string Ours => flows[0].RaftMq[0].Broker;
-
-    public string Theirs => flows[0].RabbitMq[0].Broker;
-
-    public Row[] Rows { get; } =
+    public Row[] Rows =>
     [
-        .. flows.OrderBy(flow => flow.Settings.Backlog > 0).SelectMany(flow => flow.Metrics.Select(metric =>
-            new Row(flow.Name + metric.Name, metric, Median(flow.RaftMq, metric.Of), Median(flow.RabbitMq, metric.Of)))),
+        .. flows.OrderBy(flow => flow.Settings.Fault != Fault.None || flow.Settings.Load.Pattern == Pattern.Storm)
+            .SelectMany(flow => flow.Metrics.Select(metric => new Row(
+                flow,
+                metric,
+                Median(flow.RaftMq, metric.Of),
+                flow.RabbitMq.Count == 0 ? null : Median(flow.RabbitMq, metric.Of),
+                metric.Limit?.Invoke(Disk)))),
     ];
 
-    public string Conditions
+    public string Comparison => string.Join("\n\n", [Conditions, .. BySetUp(Rows).Select(TableOf)]);
+
+    /// <summary>What the leader of RaftMQ spends on each message.</summary>
+    public string Costs => Table(
+        ["load", "process", .. Threads, "read per byte", "written per byte"],
+        flows.Where(flow => flow.Settings is { Fault: Fault.None, Load.Pattern: not Pattern.Storm }).Select(CostsOf));
+
+    private Disk Disk => new(
+        Median(disks, disk => disk.SyncMs),
+        Median(disks, disk => disk.SyncAfterPauseMs),
+        Median(disks, disk => disk.BytesPerSecond));
+
+    private string Conditions
     {
         get
         {
@@ -27,18 +40,29 @@ internal sealed class Tables(ComparedFlow[] flows, long seconds)
             int rounds = flows[0].RaftMq.Count;
             return $"Measured on {DateTime.UtcNow:yyyy-MM-dd}, on {Environment.ProcessorCount} cores ({model ?? "unknown model"})"
                 + $" with {GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 1e9:F0} GB of memory. Each load runs for {seconds} s."
-                + (rounds == 1 ? " The figures are from one round." : $" The figures are the medians of {rounds} rounds.");
+                + (rounds == 1 ? " The figures are from one round." : $" The figures are the medians of {rounds} rounds.")
+                + $" A sync of 4 KiB takes {FlowReport.Figure(Disk.SyncMs)} ms, and {FlowReport.Figure(Disk.SyncAfterPauseMs)} ms"
+                + $" after a pause. The disk syncs {Disk.BytesPerSecond / 1e6:N0} MB/s.";
         }
     }
 
-    public string Comparison => Table(
-        ["load", Ours, Theirs, "RaftMQ is"],
-        Rows.Select(row => (string[])[row.Name, row.Metric.Text(row.Ours), row.Metric.Text(row.Theirs), row.Verdict]));
+    public static IEnumerable<IGrouping<SetUp, Row>> BySetUp(IEnumerable<Row> rows) =>
+        SetUp.All.SelectMany(setUp => rows.Where(row => row.Flow.SetUp == setUp)).GroupBy(row => row.Flow.SetUp);
 
-    /// <summary>What the leader of RaftMQ spends on each message.</summary>
-    public string Costs => Table(
-        ["load", "process", .. Threads, "read per byte", "written per byte"],
-        flows.Where(flow => flow.Settings.Fault == Fault.None).Select(CostsOf));
+    private string TableOf(IGrouping<SetUp, Row> rows)
+    {
+        string theirs = flows.SelectMany(flow => flow.RabbitMq).FirstOrDefault()?.Broker ?? "RabbitMQ";
+        return $"### {rows.Key.Title}\n" + Table(
+            ["load", flows[0].RaftMq[0].Broker, theirs, "RaftMQ is", "physical limit"],
+            rows.Select(row => (string[])
+            [
+                row.Name,
+                row.Metric.Text(row.Ours),
+                row.Metric.Text(row.Theirs),
+                row.IsWorse ? $"**{row.Verdict}**" : row.Verdict,
+                row.Metric.Text(row.Limit),
+            ]));
+    }
 
     private static string[] CostsOf(ComparedFlow flow)
     {
@@ -47,7 +71,7 @@ internal sealed class Tables(ComparedFlow[] flows, long seconds)
 
         return
         [
-            flow.Name,
+            flow.FullName,
             $"{PerMessage(node => node.ProcessorSeconds * 1e6)} µs",
             .. Threads.Select(thread => $"{PerMessage(node => node.ThreadSeconds.GetValueOrDefault(thread) * 1e6)} µs"),
             PerMessage(node => (double)node.ReadBytes / flow.Settings.Load.Size),
@@ -55,7 +79,7 @@ internal sealed class Tables(ComparedFlow[] flows, long seconds)
         ];
     }
 
-    private static double Median(List<FlowResult> rounds, Func<FlowResult, double> figure)
+    private static double Median<T>(List<T> rounds, Func<T, double> figure)
     {
         double[] sorted = [.. rounds.Select(figure).Order()];
         return (sorted[(sorted.Length - 1) / 2] + sorted[sorted.Length / 2]) / 2;
@@ -68,12 +92,24 @@ internal sealed class Tables(ComparedFlow[] flows, long seconds)
     }
 }
 
-internal sealed record Row(string Name, Metric Metric, double Ours, double Theirs)
+/// <param name="Theirs">Null if RabbitMQ was not measured.</param>
+internal sealed record Row(ComparedFlow Flow, Metric Metric, double Ours, double? Theirs, double? Limit)
 {
-    public string Verdict => (Metric.IsMoreBetter ? Ours / Theirs : Theirs / Ours) switch
+    public const string Dash = "–";
+
+    /// <summary>A smaller ratio counts as equal.</summary>
+    private const double Noticeable = 1.05;
+
+    public string Name => Flow.Name + Metric.Name;
+
+    public bool IsWorse => Ratio <= 1 / Noticeable;
+
+    public string Verdict => Ratio switch
     {
-        >= 1.05 and var ratio => $"{ratio:F1} × better",
-        <= 1 / 1.05 and var ratio => $"**{1 / ratio:F1} × worse**",
-        _ => "equal",
+        null => Dash,
+        >= Noticeable => $"{Ratio:F1} × better",
+        _ => IsWorse ? $"{1 / Ratio:F1} × worse" : "equal",
     };
+
+    private double? Ratio => Metric.IsMoreBetter ? Ours / Theirs : Theirs / Ours;
 }

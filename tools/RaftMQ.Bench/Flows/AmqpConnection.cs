@@ -20,28 +20,24 @@ internal sealed class AmqpConnection : IDisposable
 
     private readonly Socket _socket = new(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
     private readonly string _name;
-    private readonly byte[] _input = new byte[4 * MaxFrameBytes];
-    private ReadOnlySequence<byte> _unread;
-    private byte[] _output = new byte[4096];
-    private int _sent;
-    private int _written;
+    private readonly byte[] _input;
+    private readonly SendBuffer _output = new();
 
-    public AmqpConnection(Uri address)
+    /// <summary>What the socket gets. Without TLS, this is <see cref="_output"/>.</summary>
+    private readonly SendBuffer _wire;
+    private readonly TlsClient? _tls;
+    private ReadOnlySequence<byte> _unread;
+
+    /// <param name="inputBytes">At least the size of the largest frame that will arrive.</param>
+    public AmqpConnection(Uri address, int inputBytes = 4 * MaxFrameBytes)
     {
         bool isTls = address.Scheme == "amqps";
         int port = address.Port >= 0 ? address.Port : isTls ? 5671 : 5672;
-        _name = $"{address.Host}:{port}";
+        (_name, _input, _wire) = ($"{address.Host}:{port}", new byte[inputBytes], isTls ? new() : _output);
         try
         {
-            if (isTls)
-            {
-                TlsTunnel.Connect(_socket, address.IdnHost, port);
-            }
-            else
-            {
-                _socket.Connect(address.IdnHost, port);
-            }
-
+            _socket.Connect(address.IdnHost, port);
+            _tls = isTls ? new TlsClient(_socket, address.IdnHost, _wire) : null;
             _socket.Blocking = false;
             Open(address);
         }
@@ -56,9 +52,17 @@ internal sealed class AmqpConnection : IDisposable
     /// <summary>The product and the version that the broker has announced.</summary>
     public string Broker { get; private set; } = "";
 
-    public bool HasOutput => _sent < _written;
+    /// <summary>Call <see cref="Flush"/> first.</summary>
+    public PollEntry PollEntry => new((int)_socket.Handle, (short)(Native.Readable | (_wire.IsEmpty ? 0 : Native.Writable)));
 
-    public PollEntry PollEntry => new((int)_socket.Handle, (short)(Native.Readable | (HasOutput ? Native.Writable : 0)));
+    public static ReadOnlyMemory<byte> PublishMethod(string queue) =>
+        FrameWriter.Method(Channel, AmqpMethod.BasicPublish, frame =>
+        {
+            frame.Short(0);
+            frame.ShortText("");
+            frame.ShortText(queue);
+            frame.Octet(0);
+        });
 
     /// <summary>Declares a durable queue, and returns the number of its ready messages.</summary>
     public long Declare(string queue, FieldTable arguments = default, bool isPassive = false)
@@ -73,6 +77,28 @@ internal sealed class AmqpConnection : IDisposable
         });
         reply.ShortBytes();
         return reply.Long();
+    }
+
+    /// <summary>Declares a private queue, and consumes it without acknowledgements. Returns its generated name.</summary>
+    public string ConsumePrivateQueue()
+    {
+        const byte Exclusive = 4, AutoDelete = 8, NoAck = 2;
+        string queue = Call(Channel, AmqpMethod.QueueDeclare, AmqpMethod.QueueDeclareOk, frame =>
+        {
+            frame.Short(0);
+            frame.ShortText("");
+            frame.Octet(Exclusive | AutoDelete);
+            frame.LongBytes([]);
+        }).ShortText();
+        Call(Channel, AmqpMethod.BasicConsume, AmqpMethod.BasicConsumeOk, frame =>
+        {
+            frame.Short(0);
+            frame.ShortText(queue);
+            frame.ShortText("");
+            frame.Octet(NoAck);
+            frame.LongBytes([]);
+        });
+        return queue;
     }
 
     public void Delete(string queue) => Call(Channel, AmqpMethod.QueueDelete, AmqpMethod.QueueDeleteOk, frame =>
@@ -130,40 +156,50 @@ internal sealed class AmqpConnection : IDisposable
         return WaitFor(reply);
     }
 
-    /// <summary>Copies bytes to the send buffer. The caller may change the returned copy until the next call.</summary>
-    public Span<byte> Append(ReadOnlySpan<byte> bytes)
+    /// <summary>Waits for a method. Other frames are dropped.</summary>
+    public ArgumentReader WaitFor(AmqpMethod reply)
     {
-        if (bytes.Length > _output.Length - _written)
+        while (true)
         {
-            int unsent = _written - _sent;
-            byte[] target = unsent + bytes.Length > _output.Length / 2 ? new byte[2 * (unsent + bytes.Length)] : _output;
-            _output.AsSpan(_sent, unsent).CopyTo(target);
-            (_output, _sent, _written) = (target, 0, unsent);
-        }
+            while (TryRead(out Frame frame, out AmqpMethod method))
+            {
+                if (method == reply)
+                {
+                    return ArgumentsOf(frame);
+                }
+            }
 
-        Span<byte> copy = _output.AsSpan(_written, bytes.Length);
-        bytes.CopyTo(copy);
-        _written += bytes.Length;
-        return copy;
+            Flush();
+            bool isSent = _wire.IsEmpty;
+            if (!_socket.Poll(ReplyTimeout, isSent ? SelectMode.SelectRead : SelectMode.SelectWrite))
+            {
+                throw new BenchFailedException($"{_name} has not sent {reply} within {ReplyTimeout.TotalSeconds} s");
+            }
+
+            if (isSent || _socket.Available > 0)
+            {
+                Receive();
+            }
+        }
     }
+
+    /// <summary>Copies bytes to the send buffer. The caller may change the returned copy until the next call.</summary>
+    public Span<byte> Append(ReadOnlySpan<byte> bytes) => _output.Append(bytes);
 
     /// <summary>Sends as much as the socket accepts now.</summary>
     public void Flush()
     {
-        if (HasOutput)
-        {
-            _sent += _socket.Send(_output.AsSpan(_sent.._written), SocketFlags.None, out SocketError error);
-            RequireOpen(error is SocketError.Success or SocketError.WouldBlock);
-            (_sent, _written) = HasOutput ? (_sent, _written) : (0, 0);
-        }
+        _tls?.Encrypt(_output);
+        RequireOpen(_wire.SendTo(_socket));
     }
 
-    /// <summary>Reads what has arrived. Earlier frames become invalid.</summary>
+    /// <summary>Reads what has arrived. Call this when the socket is readable. Earlier frames become invalid.</summary>
     public void Receive()
     {
         int kept = (int)_unread.Length;
         _unread.CopyTo(_input);
-        int count = _socket.Receive(_input.AsSpan(kept), SocketFlags.None, out SocketError error);
+        SocketError error = SocketError.Success;
+        int count = _tls?.Receive(_input.AsSpan(kept)) ?? _socket.Receive(_input.AsSpan(kept), SocketFlags.None, out error);
         RequireOpen(count > 0 || error == SocketError.WouldBlock);
         _unread = new ReadOnlySequence<byte>(_input, 0, kept + count);
     }
@@ -192,7 +228,11 @@ internal sealed class AmqpConnection : IDisposable
         frame.Long(0);
     });
 
-    public void Dispose() => _socket.Dispose();
+    public void Dispose()
+    {
+        _tls?.Dispose();
+        _socket.Dispose();
+    }
 
     /// <summary>Finds a text in an encoded table: its name with a length, the type S, and the text with a length.</summary>
     private static string TextOf(ReadOnlyMemory<byte> table, string name)
@@ -207,7 +247,10 @@ internal sealed class AmqpConnection : IDisposable
         string[] login = address.UserInfo.Length > 0 ? address.UserInfo.Split(':', 2) : ["guest", "guest"];
         Append("AMQP\0\0\u0009\u0001"u8);
         ReadOnlyMemory<byte> start = WaitFor(AmqpMethod.ConnectionStart).Rest;
-        Broker = $"{TextOf(start, "product")} {TextOf(start, "version")}";
+
+        // The field "version" of RaftMQ is that of RabbitMQ, for clients that check it.
+        string version = TextOf(start, "raftmq_version") is { Length: > 0 } ours ? ours : TextOf(start, "version");
+        Broker = $"{TextOf(start, "product")} {version}";
         Call(0, AmqpMethod.ConnectionStartOk, AmqpMethod.ConnectionTune, frame =>
         {
             frame.LongBytes([]);
@@ -227,28 +270,6 @@ internal sealed class AmqpConnection : IDisposable
             frame.Short(0);
         });
         Call(Channel, AmqpMethod.ChannelOpen, AmqpMethod.ChannelOpenOk, frame => frame.ShortText(""));
-    }
-
-    private ArgumentReader WaitFor(AmqpMethod reply)
-    {
-        while (true)
-        {
-            while (TryRead(out Frame frame, out AmqpMethod method))
-            {
-                if (method == reply)
-                {
-                    return ArgumentsOf(frame);
-                }
-            }
-
-            Flush();
-            if (!_socket.Poll(ReplyTimeout, HasOutput ? SelectMode.SelectWrite : SelectMode.SelectRead))
-            {
-                throw new BenchFailedException($"{_name} has not sent {reply} within {ReplyTimeout.TotalSeconds} s");
-            }
-
-            Receive();
-        }
     }
 
     private void RequireOpen(bool isOpen)

@@ -10,6 +10,7 @@ internal sealed class Flow
 {
     private const int FillWindowBytes = 4 << 20;
     private const int LargestFillWindow = 2048;
+    private const int SmallStormClients = 100;
     private const int SamplesPerProgressLine = 20;
     private static readonly TimeSpan SampleInterval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan CountTimeout = TimeSpan.FromSeconds(10);
@@ -25,6 +26,9 @@ internal sealed class Flow
     /// <summary>The nodes that get clients and are measured. A node that a fault kills is left out.</summary>
     private int[] _nodes;
 
+    /// <summary>Publishers stop when this task ends.</summary>
+    private Task? _replays;
+
     private Flow(FlowSettings settings, Cluster? cluster, IReadOnlyList<Uri> addresses)
     {
         (_settings, _cluster, _addresses) = (settings, cluster, addresses);
@@ -39,6 +43,8 @@ internal sealed class Flow
 
     private FlowQueue[] AllQueues => [.. _queues, _backlog];
 
+    private string QueueType => _cluster?.SetUp.QueueType ?? "quorum";
+
     public static FlowResult Run(FlowSettings settings, IReadOnlyList<Uri> addresses) =>
         new Flow(settings, null, addresses).Run();
 
@@ -46,7 +52,7 @@ internal sealed class Flow
     {
         try
         {
-            return new Flow(settings, cluster, [.. Cluster.AllNodes.Select(cluster.AddressOf)]).Run();
+            return new Flow(settings, cluster, [.. cluster.AllNodes.Select(cluster.AddressOf)]).Run();
         }
         catch (BenchFailedException)
         {
@@ -59,6 +65,7 @@ internal sealed class Flow
     private FlowResult Run()
     {
         string broker = "";
+        long? firstTerm = _cluster?.Term;
         ForEachQueue((connection, queue) =>
         {
             connection.Declare(queue.Name, ArgumentsOf(queue));
@@ -88,13 +95,13 @@ internal sealed class Flow
 
         ForEachQueue(RequireWaitingMessages);
         ForEachQueue((connection, queue) => connection.Delete(queue.Name));
-        return new FlowResult(broker, _phases);
+        return new FlowResult(broker, _phases, _cluster?.Term - firstTerm);
     }
 
     private FieldTable ArgumentsOf(FlowQueue queue) =>
         queue == _backlog && _settings.Replays > 0 ? FieldTable.Of([new("x-queue-type", "stream")])
-        : _settings.Load.Groups.Count > 0 ? FieldTable.Of([new("x-queue-type", "quorum"), new("x-max-per-group", 1L)])
-        : FieldTable.Of([new("x-queue-type", "quorum")]);
+        : _settings.Load.Groups.Count > 0 ? FieldTable.Of([new("x-queue-type", QueueType), new("x-max-per-group", 1L)])
+        : FieldTable.Of([new("x-queue-type", QueueType)]);
 
     /// <summary>Uses the nodes in turn, because RabbitMQ puts the leader of a queue on the node that declares it.</summary>
     private void ForEachQueue(Action<AmqpConnection, FlowQueue> action)
@@ -153,16 +160,17 @@ internal sealed class Flow
     private void RunLoad()
     {
         Load load = _settings.Load;
-        if (_settings.WarmUp > TimeSpan.Zero)
+        WarmUp(load);
+        if (_settings.Fault == Fault.KillLeader && load.Pattern == Pattern.Storm)
         {
-            Send(null, load with { Duration = _settings.WarmUp, Messages = long.MaxValue }, _queues);
+            Reconnect(_cluster!, load);
         }
-
-        if (_settings.Fault == Fault.KillLeader)
+        else if (_settings.Fault == Fault.KillLeader)
         {
             int leader = _cluster!.WaitUntilCaughtUp(_queues[0].Name);
             _nodes = [.. _nodes.Except([leader])];
-            Send(Phase.Load, load, _queues, halfway: () => _cluster.Kill(leader));
+            using var killer = new Timer(_ => _cluster.Kill(leader));
+            Send(Phase.Load, load, _queues, atStart: () => killer.Change(load.Duration / 2, TimeSpan.Zero));
         }
         else if (_settings.Fault == Fault.FollowerAway)
         {
@@ -170,7 +178,7 @@ internal sealed class Flow
             _nodes = [.. _nodes.Except([follower])];
             _cluster.Kill(follower);
             Send(Phase.Load, load, _queues);
-            _nodes = [.. Cluster.AllNodes];
+            _nodes = [.. _cluster.AllNodes];
             Measure(Phase.CatchUp, () =>
             {
                 _cluster.Start(follower);
@@ -180,12 +188,35 @@ internal sealed class Flow
         else if (_settings.Replays > 0)
         {
             EvictFiles();
-            Send(Phase.Load, load with { Duration = TimeSpan.MaxValue }, _queues, beside: ReplayAsync);
+            Send(Phase.Load, load with { Duration = TimeSpan.MaxValue }, _queues, atStart: () => _replays = ReplayAsync());
+            _replays!.GetAwaiter().GetResult();
         }
         else if (load.Duration > TimeSpan.Zero)
         {
             Send(Phase.Load, load, _queues);
         }
+    }
+
+    /// <summary>A storm ends by itself, so its warm-up is a series of small storms.</summary>
+    private void WarmUp(Load load)
+    {
+        load = load.Pattern == Pattern.Storm
+            ? load with { Consumers = SmallStormClients }
+            : load with { Duration = _settings.WarmUp, Messages = long.MaxValue };
+        for (long began = Stopwatch.GetTimestamp(); Stopwatch.GetElapsedTime(began) < _settings.WarmUp;)
+        {
+            Send(null, load, _queues);
+        }
+    }
+
+    /// <summary>All clients are at the leader. The time runs from its kill until all clients are at the other nodes.</summary>
+    private void Reconnect(Cluster cluster, Load load)
+    {
+        int leader = cluster.WaitUntilCaughtUp(_queues[0].Name);
+        using var lost = new Storm(load with { Window = SmallStormClients }, [_addresses[leader]]);
+        lost.Run();
+        _nodes = [.. _nodes.Except([leader])];
+        Send(Phase.Load, load, _queues, atStart: () => cluster.Kill(leader));
     }
 
     /// <summary>Kills all nodes. The time runs from their start to the first confirm of the queue with the backlog.</summary>
@@ -230,29 +261,46 @@ internal sealed class Flow
     }
 
     /// <param name="phase">Null if the traffic is not measured.</param>
-    /// <param name="halfway">Runs on another thread, after half of the duration.</param>
-    /// <param name="beside">Starts with the traffic. Publishers stop when its task ends.</param>
-    private void Send(Phase? phase, Load load, FlowQueue[] queues, Action? halfway = null, Func<Task>? beside = null)
+    /// <param name="atStart">Runs in the measured time, before the clients start.</param>
+    private void Send(Phase? phase, Load load, FlowQueue[] queues, Action? atStart = null)
     {
-        using var traffic = new Traffic(load, queues, _ledger, Addresses);
+        using IClients clients = ClientsOf(load, queues);
         if (phase is { } measured)
         {
             TrafficResult? result = null;
             Measure(measured, () =>
             {
-                using Timer? timer = halfway is null ? null : new(_ => halfway(), null, load.Duration / 2, TimeSpan.Zero);
-                Task? until = beside?.Invoke();
-                result = traffic.Run(until);
-                until?.GetAwaiter().GetResult();
-            }, () => traffic.Progress);
+                TimeSpan before = Environment.CpuUsage.TotalTime;
+                atStart?.Invoke();
+                result = clients.Run() with { ClientProcessorSeconds = (Environment.CpuUsage.TotalTime - before).TotalSeconds };
+            }, () => clients.Progress);
             _phases[measured] = _phases[measured] with { Traffic = result };
         }
         else
         {
-            traffic.Run();
+            clients.Run();
         }
 
-        traffic.Close();
+        clients.Close();
+    }
+
+    private IClients ClientsOf(Load load, FlowQueue[] queues)
+    {
+        switch (load.Pattern)
+        {
+            case Pattern.Queues:
+                return new Traffic(load, queues, _ledger, Addresses) { ShouldStop = () => _replays is { IsCompleted: true } };
+            case Pattern.Calls:
+                // The time of a call depends on the place of the leader, so each round gets the same.
+                int caller = _cluster?.Leader ?? 0;
+                return new Calls(load, _addresses[caller], _addresses[(caller + 1) % _addresses.Count]);
+            case Pattern.Storm:
+                return new Storm(load, Addresses);
+            case Pattern.Http when _cluster is RaftMqCluster ours:
+                return new HttpTraffic(load, queues[0], _ledger, [.. _nodes.Select(ours.HttpAddressOf)]);
+            default:
+                throw new UnreachableException($"this broker has no clients for {load.Pattern}");
+        }
     }
 
     private void Measure(Phase phase, Action work, Func<string>? progress = null)

@@ -22,7 +22,7 @@ internal static class FlowCommand
         Option<string> data = command.Data();
         Option<string> rabbitMq = command.With(new Option<string>("--rabbitmq")
         {
-            Description = "Start three nodes of RabbitMQ instead, with this script rabbitmq-server.",
+            Description = "Start the nodes of RabbitMQ instead, with this script rabbitmq-server.",
             HelpName = "PATH",
         });
         Option<string[]> urls = command.With(new Option<string[]>("--url")
@@ -30,6 +30,11 @@ internal static class FlowCommand
             Description = "Use running nodes instead: amqp://[USER:PASSWORD@]HOST[:PORT][/VHOST], one for each node.",
             AllowMultipleArgumentsPerToken = true,
         });
+        Option<string> setUpName = command.With(new Option<string>("--set-up")
+        {
+            Description = "Which nodes to start. One node has classic queues, and three nodes have quorum queues.",
+            DefaultValueFactory = _ => SetUp.ThreeNodes.Name,
+        }.AcceptOnlyFromAmong([.. SetUp.All.Select(setUp => setUp.Name)]));
         Option<bool> json = command.With(new Option<bool>("--json") { Description = "Print the result as JSON." });
         command.SetAction(parsed =>
         {
@@ -37,9 +42,12 @@ internal static class FlowCommand
             Uri[] addresses = [.. (parsed.GetValue(urls) ?? []).Select(Address)];
             Require(CountGiven(parsed, server, rabbitMq, urls) <= 1, "choose one of --server, --rabbitmq and --url");
             Require(addresses.Length == 0 || settings.Fault == Fault.None, "--fault needs its own nodes; leave out --url");
+            Require(CountGiven(parsed, setUpName, urls) <= 1, "--set-up needs its own nodes; leave out --url");
+            SetUp setUp = SetUp.All.Single(each => each.Name == parsed.GetValue(setUpName));
+            Require(Allows(setUp, settings.Fault), "this --fault needs --set-up three-nodes");
             using Cluster? cluster = addresses.Length > 0 ? null
-                : parsed.GetValue(rabbitMq) is { } script ? new RabbitMqCluster(script, parsed.GetValue(data)!)
-                : new RaftMqCluster(parsed.GetValue(server)!, parsed.GetValue(data)!);
+                : parsed.GetValue(rabbitMq) is { } script ? new RabbitMqCluster(script, setUp, parsed.GetValue(data)!)
+                : new RaftMqCluster(parsed.GetValue(server)!, setUp, parsed.GetValue(data)!);
             FlowResult result = cluster is null ? Flow.Run(settings, addresses) : Flow.Run(settings, cluster);
             if (parsed.GetValue(json))
             {
@@ -149,6 +157,10 @@ internal static class FlowCommand
             Require(settings.Fault is Fault.None or Fault.Restart, "--drain has no publishers; its only --fault is restart");
         }
     }
+
+    /// <summary>RabbitMQ cannot start again behind a relay.</summary>
+    private static bool Allows(SetUp setUp, Fault fault) =>
+        fault == Fault.None || setUp == SetUp.ThreeNodes || (fault == Fault.Restart && setUp.NodeCount == 1);
 
     private static Uri Address(string text) =>
         Uri.TryCreate(text, UriKind.Absolute, out Uri? address) && address is { Scheme: "amqp" or "amqps", Host.Length: > 0 }

@@ -16,14 +16,14 @@ internal static class FlowReport
     /// <summary>Three significant digits, but all digits before the point.</summary>
     public static string Figure(double value) => value switch
     {
-        >= 99.95 or 0 => $"{value:N0}",
+        _ when value >= 99.95 || double.IsInteger(value) => $"{value:N0}",
         >= 9.995 => $"{value:F1}",
         _ => $"{value:F2}",
     };
 
     public static void Print(FlowResult result)
     {
-        Console.WriteLine(result.Broker);
+        Console.WriteLine(result.Elections > 0 ? $"{result.Broker}; elections: {result.Elections}" : result.Broker);
         foreach ((Phase name, PhaseResult phase) in result.Phases)
         {
             Console.WriteLine($"\n{NameOf(name)}: {Figure(phase.Seconds)} s");

@@ -1,9 +1,11 @@
+using System.Diagnostics;
 using RaftMQ.Bench.Clusters;
 
 namespace RaftMQ.Bench.Flows;
 
 /// <param name="Broker">The product and its version.</param>
-internal sealed record FlowResult(string Broker, Dictionary<Phase, PhaseResult> Phases)
+/// <param name="Elections">By how much the Raft term has risen; null if the term is unknown.</param>
+internal sealed record FlowResult(string Broker, Dictionary<Phase, PhaseResult> Phases, long? Elections)
 {
     public PhaseResult this[Phase phase] => Phases[phase];
 }
@@ -55,6 +57,14 @@ internal sealed record TrafficResult
     public double LongestConfirmGapMs { get; init; }
 
     public double ClientProcessorSeconds { get; init; }
+
+    /// <param name="start">The timestamp of the first publish. The last delivery has just arrived.</param>
+    public static TrafficResult Of(Load load, long delivered, long start) => new()
+    {
+        Size = load.Size,
+        Delivered = delivered,
+        DeliveredPerSecond = delivered / Stopwatch.GetElapsedTime(start).TotalSeconds,
+    };
 }
 
 internal sealed record Latency(double P50Ms, double P99Ms)

@@ -28,6 +28,8 @@ internal sealed record FlowSettings(Load Load)
 /// <summary>The clients of one phase. Publishers stop after the duration or the number of messages, whichever is first.</summary>
 internal sealed record Load
 {
+    public Pattern Pattern { get; init; }
+
     public int Publishers { get; init; } = 3;
 
     public int Consumers { get; init; } = 3;
@@ -50,6 +52,22 @@ internal sealed record Load
     public TimeSpan Duration { get; init; } = TimeSpan.MaxValue;
 
     public long Messages { get; init; } = long.MaxValue;
+}
+
+/// <summary>What the clients do.</summary>
+internal enum Pattern
+{
+    /// <summary>See <see cref="Traffic"/>.</summary>
+    Queues,
+
+    /// <summary>See <see cref="Flows.Calls"/>.</summary>
+    Calls,
+
+    /// <summary>See <see cref="Flows.Storm"/>.</summary>
+    Storm,
+
+    /// <summary>See <see cref="HttpTraffic"/>.</summary>
+    Http,
 }
 
 internal enum Fault

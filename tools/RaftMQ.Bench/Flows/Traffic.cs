@@ -9,7 +9,7 @@ namespace RaftMQ.Bench.Flows;
 /// Runs publishers and consumers on one thread, each with its own connection. After the last publish it waits for all confirms
 /// and deliveries, so rates and costs refer to the same messages. Times are timestamps of <see cref="Stopwatch"/>.
 /// </summary>
-internal sealed class Traffic : IDisposable
+internal sealed class Traffic : IClients
 {
     /// <summary>A body begins with the time at which the message was due (8 bytes) and its id (4 bytes).</summary>
     public const int MinBodyBytes = sizeof(long) + sizeof(int);
@@ -46,13 +46,7 @@ internal sealed class Traffic : IDisposable
     public Traffic(Load load, FlowQueue[] queues, Ledger ledger, IReadOnlyList<Uri> addresses)
     {
         (_load, _queues, _ledger, _firstId) = (load, queues, ledger, ledger.Published);
-        _publishMethods = [.. queues.Select(queue => FrameWriter.Method(AmqpConnection.Channel, AmqpMethod.BasicPublish, frame =>
-        {
-            frame.Short(0);
-            frame.ShortText("");
-            frame.ShortText(queue.Name);
-            frame.Octet(0);
-        }))];
+        _publishMethods = [.. queues.Select(queue => AmqpConnection.PublishMethod(queue.Name))];
 
         // The properties are the group and the delivery mode "persistent". The body is random, so that no disk can compress it.
         byte[] body = new byte[load.Size];
@@ -71,12 +65,13 @@ internal sealed class Traffic : IDisposable
 
     public string Progress => $"{_confirms.Count:N0} confirmed, {_delivered:N0} delivered";
 
+    /// <summary>Publishers also stop when this function returns true.</summary>
+    public Func<bool>? ShouldStop { get; init; }
+
     private long Published => _ledger.Published - _firstId;
 
-    /// <param name="until">Publishers also stop when this task ends.</param>
-    public TrafficResult Run(Task? until = null)
+    public TrafficResult Run()
     {
-        TimeSpan processorBefore = Environment.CpuUsage.TotalTime;
         var entries = new PollEntry[_clients.Count];
         _began = _lastConfirm = _lastDelivery = Stopwatch.GetTimestamp();
         Subscribe();
@@ -86,7 +81,7 @@ internal sealed class Traffic : IDisposable
         }
 
         long start = _lastConfirm = Stopwatch.GetTimestamp();
-        while (Published < _load.Messages && Stopwatch.GetElapsedTime(start) < _load.Duration && until?.IsCompleted != true)
+        while (Published < _load.Messages && Stopwatch.GetElapsedTime(start) < _load.Duration && ShouldStop?.Invoke() != true)
         {
             Exchange(entries, Publish(start));
         }
@@ -108,7 +103,6 @@ internal sealed class Traffic : IDisposable
             Confirm = Latency.Of(_confirms),
             Delivery = Latency.Of(_deliveries),
             LongestConfirmGapMs = Stopwatch.GetElapsedTime(0, _longestGap).TotalMilliseconds,
-            ClientProcessorSeconds = (Environment.CpuUsage.TotalTime - processorBefore).TotalSeconds,
         };
     }
 
