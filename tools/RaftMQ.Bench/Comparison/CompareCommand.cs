@@ -63,8 +63,8 @@ internal static class CompareCommand
 
     private static Func<ParseResult, ComparedFlow[]> AddFlows(Command command, out Option only)
     {
-        Option<long> seconds = command.Number("--seconds", "How long each flow publishes.", 3, 1, 600);
-        Option<long> backlog = command.Number("--backlog", "Waiting messages for memory and restart.", 200_000, 1, 100_000_000);
+        Option<long> seconds = command.Number("--seconds", "How long each flow publishes.", 2, 1, 600);
+        Option<long> backlog = command.Number("--backlog", "Waiting messages for memory and restart.", 100_000, 1, 100_000_000);
         Option<long> clients = command.Number("--clients", "Clients of the storm and of the reconnect.", 5_000, 1, 20_000);
         Option<string[]> texts = command.With(new Option<string[]>("--only")
         {

@@ -21,13 +21,16 @@ internal sealed record ComparedFlow(SetUp SetUp, string Name, FlowSettings Setti
 
     public List<FlowResult> RabbitMq { get; } = [];
 
-    /// <summary>A flow that measures memory is first in its set-up, because it needs unused nodes. Kills are last.</summary>
+    /// <summary>
+    /// A flow that measures memory is first in its set-up, because it needs unused nodes. The fixed rate follows the fast flows,
+    /// because .NET optimises a method only after many calls. Kills are last.
+    /// </summary>
     public static ComparedFlow[] All(TimeSpan duration, long backlog, int clients)
     {
         var load = new Load { Duration = duration, Size = 1000 };
         ComparedFlow[] Summary(SetUp setUp) =>
         [
-            .. new[] { Small(setUp, load), Medium(setUp, load), Slow(setUp, load), RequestAndReply(setUp, load) }
+            .. new[] { Small(setUp, load), Medium(setUp, load), RequestAndReply(setUp, load), Slow(setUp, load) }
                 .Select(flow => flow with { IsInSummary = true }),
         ];
 
@@ -50,8 +53,8 @@ internal sealed record ComparedFlow(SetUp SetUp, string Name, FlowSettings Setti
             Reconnect(three, clients),
             Small(SetUp.Zones, load),
             Workers(SetUp.Zones, load),
-            Slow(SetUp.Zones, load),
             RequestAndReply(SetUp.Zones, load),
+            Slow(SetUp.Zones, load),
             Small(SetUp.Tls, load),
             Medium(SetUp.Tls, load),
         ];
