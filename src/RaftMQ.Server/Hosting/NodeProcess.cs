@@ -13,6 +13,9 @@ internal static partial class NodeProcess
     /// <exception cref="CommandFailedException">The node could not start or has failed.</exception>
     public static async Task RunAsync(NodePlan plan, ILoggerFactory logs, StopSignal stop)
     {
+        // The collector then compacts the whole heap only if memory is short. That stops all threads, for 0.8 s with 30 million
+        // waiting messages, and can cause an election.
+        System.Runtime.GCSettings.LatencyMode = System.Runtime.GCLatencyMode.SustainedLowLatency;
         ILogger logger = logs.CreateLogger("RaftMQ.Server");
         await using var host = new NodeHost(plan with { WatchedHeap = new ProcessHeap() }, logs);
         await host.OpenAsync(killed: default);

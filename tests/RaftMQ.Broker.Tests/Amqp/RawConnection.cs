@@ -11,6 +11,10 @@ internal sealed class RawConnection(TestCluster cluster) : IDisposable
 
     public ValueTask SendAsync(ReadOnlyMemory<byte> bytes) => _client.GetStream().WriteAsync(bytes);
 
+    /// <summary>Fills the buffer with the next bytes, and allocates next to nothing.</summary>
+    public ValueTask ReadAsync(Memory<byte> buffer, CancellationToken patience) =>
+        _client.GetStream().ReadExactlyAsync(buffer, patience);
+
     /// <summary>All bytes of the next frame.</summary>
     /// <exception cref="IOException">The server has closed the connection.</exception>
     public async Task<byte[]> ReadFrameAsync()

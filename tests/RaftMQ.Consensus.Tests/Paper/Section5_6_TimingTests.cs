@@ -93,6 +93,38 @@ public sealed class Section5_6_TimingTests
     }
 
     [Fact]
+    public void The_first_leader_after_a_start_may_be_slow_until_responses_have_been_fast_for_a_while()
+    {
+        Server leader = WithColdStart(4 * ElectionTimeoutTicks, recoveryTicks: 60).Elected();
+
+        leader.Ticks(3 * ElectionTimeoutTicks).Core.Role.ShouldBe(Role.Leader);
+        Announced(leader).ShouldBe(4 * ElectionTimeoutTicks);
+        leader.Core.OnLinkUp(S2);
+        RunFor(leader, 80, S2, respondsAfter: 0);
+        Announced(leader).ShouldBe(ElectionTimeoutTicks);
+    }
+
+    [Fact]
+    public void A_cold_start_does_not_delay_the_first_election() =>
+        WithColdStart(Longest).Ticks(2 * ElectionTimeoutTicks).Core.Role.ShouldBe(Role.Candidate);
+
+    [Theory]
+    [InlineData(false, Longest)]
+    [InlineData(true, ElectionTimeoutTicks)]
+    public void A_voter_waits_longer_only_if_it_has_followed_no_leader_since_its_start(bool hasFollowed, int timeout)
+    {
+        Server voter = WithColdStart(2 * Longest);
+        if (hasFollowed)
+        {
+            voter.Receive(Replicates(S2, 1, At(2, 1), 2));
+        }
+
+        voter.Receive(AsksForVote(S3, 2, At(2, 1), transfer: true));
+
+        (voter.Core.VotedFor, voter.Core.ElectionTimeoutTicks).ShouldBe((S3, timeout));
+    }
+
+    [Fact]
     public void An_absence_counts_at_most_as_one_timeout()
     {
         Server leader = WithAdaptiveTimeout(3, 1, 1).Elected();

@@ -27,7 +27,7 @@ internal sealed class Server
 
     private Server(
         int servers, ulong[] terms, HardState state, int compacted = 0, bool isInMemory = true,
-        int longestTimeout = ElectionTimeoutTicks, long lastTime = 0, int recoveryTicks = int.MaxValue)
+        int longestTimeout = ElectionTimeoutTicks, long lastTime = 0, int recoveryTicks = int.MaxValue, int coldStartTicks = 0)
     {
         LogEntry[] log = [.. terms.Select((term, i) => i == 0 ? FirstEntryOf(servers) : Entry((ulong)i + 1, term))];
         Core = new RaftCore(
@@ -40,6 +40,7 @@ internal sealed class Server
                 HeartbeatTicks = HeartbeatTicks,
                 WaitWindowTicks = WaitWindowTicks,
                 RecoveryTicks = recoveryTicks,
+                ColdStartTimeoutTicks = coldStartTicks,
                 MaxSnapshotPieceBytes = PieceBytes,
             },
             new RecoveredLog
@@ -88,6 +89,10 @@ internal sealed class Server
     /// <summary>Like <see cref="WithAdaptiveTimeout"/>, but the server forgets long response times early.</summary>
     public static Server WithRecovery(int ticks) =>
         new(3, [1, 1], new HardState(new Term(1), null), longestTimeout: 5 * ElectionTimeoutTicks, recoveryTicks: ticks);
+
+    public static Server WithColdStart(int ticks, int recoveryTicks = int.MaxValue) => new(
+        3, [1, 1], new HardState(new Term(1), null), longestTimeout: 5 * ElectionTimeoutTicks, recoveryTicks: recoveryTicks,
+        coldStartTicks: ticks);
 
     public static Server WithVote(ulong term, ServerId? vote, params ulong[] terms) =>
         new(3, terms, new HardState(new Term(term), vote));

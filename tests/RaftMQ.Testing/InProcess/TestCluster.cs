@@ -175,12 +175,13 @@ public sealed class TestCluster : IAsyncDisposable, ILoggerFactory
     {
     }
 
-    internal static async Task<TestCluster> StartWithAsync(int nodes, Func<NodePlan, NodePlan> configure)
+    internal static async Task<TestCluster> StartWithAsync(int nodes, Func<NodePlan, NodePlan> configure, string? folder = null)
     {
         var cluster = new TestCluster();
         cluster.Embedded = await EmbeddedBroker.StartAsync(new()
         {
             Nodes = nodes,
+            DataFolder = folder,
             LoggerFactory = cluster,
             Configure = plan => configure(cluster.Instrumented(plan)),
         });

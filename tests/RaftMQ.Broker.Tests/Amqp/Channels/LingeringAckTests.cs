@@ -1,5 +1,6 @@
 using RabbitMQ.Client;
 using RabbitMQ.Client.Events;
+using RaftMQ.Amqp.Channels;
 
 namespace RaftMQ.Amqp.Tests.Channels;
 
@@ -59,6 +60,22 @@ public sealed class LingeringAckTests : IAsyncLifetime
         await ConsumeAsync(prefetch);
 
         await TestCluster.EventuallyAsync(() => _acknowledged == 50);
+    }
+
+    [Fact]
+    public async Task A_consumer_without_acknowledgements_gets_a_backlog_beyond_its_window_and_leaves_nothing()
+    {
+        const int Messages = (2 * AmqpConsumer.Window) + 500;
+        await Task.WhenAll(Enumerable.Range(0, Messages)
+            .Select(_ => _channel.BasicPublishAsync("", "a", "m"u8.ToArray()).AsTask()));
+        var consumer = new AsyncEventingBasicConsumer(_channel);
+        consumer.ReceivedAsync += (_, _) => Task.FromResult(Interlocked.Increment(ref _acknowledged));
+
+        await _channel.BasicConsumeAsync("a", autoAck: true, consumer);
+
+        await TestCluster.EventuallyAsync(() => _acknowledged == Messages);
+        await _channel.CloseAsync().WaitAsync(TimeSpan.FromSeconds(5));
+        await TestCluster.EventuallyAsync(() => _cluster.QueuesOf(1).Status.MessageCount == 0);
     }
 
     [Fact]

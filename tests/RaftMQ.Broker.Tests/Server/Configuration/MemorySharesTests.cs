@@ -23,8 +23,9 @@ public sealed class MemorySharesTests
         long state = new Heap(available).DefaultBudgetBytes;
         long requests = MemoryShares.RequestBytesOf(available);
         long clients = MemoryShares.ClientBytesOf(available);
-        long connection = Math.Max(20 * 1024, 2 * MemoryShares.BufferBytesOf(available));
-        long connections = connection * MemoryShares.ConnectionsOf(available);
+        long connections = Math.Max(
+            20L * 1024 * MemoryShares.ConnectionsOf(available),
+            2L * MemoryShares.BufferBytesOf(available) * Math.Min(4_096, MemoryShares.ConnectionsOf(available)));
         const long Program = 32 * Megabyte;
 
         // The node's own requests, those of other nodes, those on their way to other nodes, and the uncommitted end of the log
@@ -43,9 +44,9 @@ public sealed class MemorySharesTests
 
     [Theory]
     [InlineData(192, 8, 4_000_000, 1_228)]
-    [InlineData(1_000, 31, 4_000_000, 4_096)]
-    [InlineData(4_096, 128, 8_000_000, 4_096)]
-    [InlineData(8_192, 256, 16_000_000, 8_192)]
+    [InlineData(1_000, 31, 4_000_000, 6_400)]
+    [InlineData(4_096, 128, 8_000_000, 26_214)]
+    [InlineData(8_192, 256, 16_000_000, 52_428)]
     [InlineData(131_072, 512, 64_000_000, 65_536)]
     public void The_tail_the_keys_and_the_connections_grow_with_memory(long megabytes, long tail, int keys, int connections)
     {
@@ -66,7 +67,6 @@ public sealed class MemorySharesTests
     {
         MemoryShares.RequestBytesOf(2048 * Megabyte).ShouldBe(64 * Megabyte);
         MemoryShares.ClientBytesOf(2048 * Megabyte).ShouldBe(256 * Megabyte);
-        MemoryShares.ConnectionsOf(2048 * Megabyte).ShouldBe(4_096);
         MemoryShares.MessageBytesOf(1024 * Megabyte).ShouldBe(MessageContent.MaxBodyBytes);
         MemoryShares.MessageBytesOf(192 * Megabyte).ShouldBe((int)(3 * Megabyte));
     }

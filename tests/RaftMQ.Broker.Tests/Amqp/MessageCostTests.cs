@@ -1,0 +1,154 @@
+using System.Collections.Concurrent;
+using RaftMQ.Amqp.Wire;
+using RaftMQ.Consensus;
+using RaftMQ.Consensus.Messages;
+using RaftMQ.Queues.Properties;
+using RaftMQ.Replica.Peers;
+
+namespace RaftMQ.Amqp.Tests;
+
+/// <summary>
+/// What a message costs three nodes, from its publish to its acknowledgement. These counts do not depend on the speed of the
+/// machine. If a feature needs a higher bound, measure it with the benchmark first (docs/internals/performance.md). No other test
+/// may run meanwhile, because the allocations are those of the whole process.
+/// </summary>
+[Collection(nameof(MessageCostTests))]
+[CollectionDefinition(nameof(MessageCostTests), DisableParallelization = true)]
+public sealed class MessageCostTests
+{
+    [Fact]
+    public async Task Small_messages_that_arrive_together_share_their_syncs_and_objects()
+    {
+        Costs costs = await MeasureAsync(size: 100, together: 200, rounds: 100, autoAck: false);
+
+        costs.ShouldBeWithin(new(Syncs: 0, LogBytes: 0, AllocatedBytes: 0));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_single_message_and_its_acknowledgement_need_one_sync(bool autoAck)
+    {
+        Costs costs = await MeasureAsync(size: 100, together: 1, rounds: 300, autoAck);
+
+        costs.ShouldBeWithin(new(Syncs: 0, LogBytes: 0, AllocatedBytes: 0));
+    }
+
+    /// <summary>The body is allocated once for the request, and once for the log entry of each node.</summary>
+    [Theory]
+    [InlineData(64 * 1024, 200)]
+    [InlineData(1024 * 1024, 12)]
+    public async Task A_large_body_is_allocated_four_times_and_logged_once(int size, int rounds)
+    {
+        Costs costs = await MeasureAsync(size, together: 1, rounds, autoAck: false);
+
+        costs.ShouldBeWithin(new(Syncs: 0, LogBytes: 0, AllocatedBytes: 0));
+    }
+
+    private static async Task<Costs> MeasureAsync(int size, int together, int rounds, bool autoAck)
+    {
+        // No acknowledgement gets a log entry of its own because the machine is slow, and node 1 stays the leader.
+        await using TestCluster cluster = await TestCluster.StartAsync(nodes: 3, options => options with
+        {
+            Replica = options.Replica with
+            {
+                LingerMilliseconds = 3_600_000,
+                Raft = options.Replica.Raft with { ElectionTimeoutTicks = options.Replica.Raft.TicksOf(3_000) },
+            },
+        });
+        using var client = new RawConnection(cluster);
+        using var patience = new CancellationTokenSource(TestCluster.Patience);
+        await client.SendAsync(Consuming(autoAck));
+        await client.ReadAsync(AmqpMethod.BasicConsumeOk);
+        await client.SendAsync(Publishing(size, 1, acknowledges: false));
+        byte[] deliveries = new byte[together * await ReadDeliveryAsync(client, size)];
+        ReadOnlyMemory<byte> publishes = Publishing(size, together, acknowledges: !autoAck);
+
+        // The first rounds fill the pools of buffers.
+        await RunAsync(3);
+        ConcurrentDictionary<LogIndex, int> entries = WatchEntries(cluster);
+        (long syncs, long allocated) = (cluster.QueuesOf(1).Status.LogSyncs, GC.GetTotalAllocatedBytes(precise: true));
+        await RunAsync(rounds);
+        double messages = rounds * together;
+        return new Costs(
+            (cluster.QueuesOf(1).Status.LogSyncs - syncs) / messages,
+            entries.Values.Sum() / messages,
+            (GC.GetTotalAllocatedBytes(precise: true) - allocated) / messages);
+
+        async Task RunAsync(int count)
+        {
+            for (int round = 0; round < count; round++)
+            {
+                await client.SendAsync(publishes);
+                await client.ReadAsync(deliveries, patience.Token);
+            }
+        }
+    }
+
+    /// <summary>Records the size of each entry that the leader sends from now on.</summary>
+    private static ConcurrentDictionary<LogIndex, int> WatchEntries(TestCluster cluster)
+    {
+        var sizes = new ConcurrentDictionary<LogIndex, int>();
+        cluster.Lose(1, message =>
+        {
+            foreach (LogEntry entry in message is RaftPeerMessage { Message: AppendEntries append } ? append.Entries.Span : [])
+            {
+                sizes[entry.Index] = entry.Payload.Length;
+            }
+
+            return false;
+        });
+        return sizes;
+    }
+
+    private static ReadOnlyMemory<byte> Consuming(bool autoAck)
+    {
+        const byte Durable = 2, NoAck = 2;
+        FrameWriter frames = RawClient.WithChannel();
+        frames.Add(1, AmqpMethod.QueueDeclare, (ushort)0, "q", Durable, default(FieldTable));
+        frames.Add(1, AmqpMethod.BasicQos, 0u, (ushort)2_000, (byte)0);
+        frames.Add(1, AmqpMethod.BasicConsume, (ushort)0, "q", "c", autoAck ? NoAck : (byte)0, default(FieldTable));
+        return frames.Written;
+    }
+
+    /// <param name="acknowledges">Whether the frames first acknowledge all earlier deliveries.</param>
+    private static ReadOnlyMemory<byte> Publishing(int size, int count, bool acknowledges)
+    {
+        var frames = new FrameWriter();
+        if (acknowledges)
+        {
+            frames.Add(1, AmqpMethod.BasicAck, 0UL, (byte)1);
+        }
+
+        for (int i = 0; i < count; i++)
+        {
+            frames.Add(1, AmqpMethod.BasicPublish, (ushort)0, "", "q", (byte)0);
+            frames.Content(1, [], new byte[size], maxFrameBytes: 131_072);
+        }
+
+        return frames.Written;
+    }
+
+    /// <returns>The size of all frames of the delivery.</returns>
+    private static async Task<int> ReadDeliveryAsync(RawConnection client, int size)
+    {
+        int bytes = (await client.ReadFrameAsync()).Length + (await client.ReadFrameAsync()).Length + size;
+        for (; size > 0; bytes += Frame.OverheadBytes)
+        {
+            size -= (await client.ReadFrameAsync()).Length - Frame.OverheadBytes;
+        }
+
+        return bytes;
+    }
+
+    /// <summary>For each message: the syncs of the leader, the bytes of log entries, and the allocations of all nodes.</summary>
+    private sealed record Costs(double Syncs, double LogBytes, double AllocatedBytes)
+    {
+        public void ShouldBeWithin(Costs bounds)
+        {
+            Syncs.ShouldBeInRange(double.Epsilon, bounds.Syncs, $"{this}");
+            LogBytes.ShouldBeInRange(double.Epsilon, bounds.LogBytes, $"{this}");
+            AllocatedBytes.ShouldBeLessThanOrEqualTo(bounds.AllocatedBytes, $"{this}");
+        }
+    }
+}
