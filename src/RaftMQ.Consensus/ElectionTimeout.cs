@@ -23,10 +23,10 @@ internal sealed class ElectionTimeout(RaftOptions options)
     }
 
     /// <summary>
-    /// Called for each vote of this server. If it has followed no leader yet, the whole cluster may be starting. The timeout
-    /// rises only now, so that the first election does not begin later.
+    /// Called when this server becomes the leader, or gets the first entry of a new cluster. If the server has known no leader
+    /// since its start, the timeout rises. It does not rise earlier, because that would delay the first election.
     /// </summary>
-    public void OnVoted()
+    public void OnLeaderChosen()
     {
         Ticks = Math.Max(Ticks, _isColdStart ? Math.Min(options.ColdStartTimeoutTicks, options.MaxElectionTimeoutTicks) : 0);
         _isColdStart = false;

@@ -142,11 +142,6 @@ public sealed partial class RaftCore
         _campaignInTicks = -1;
         _votes.Clear();
         _refusals.Clear();
-        if (!preVote)
-        {
-            _timeout.OnVoted();
-        }
-
         ResetElectionTimer();
         SetLeader(null);
         Term term = CurrentTerm.Next;
@@ -234,7 +229,6 @@ public sealed partial class RaftCore
         {
             _hardStateChanged |= VotedFor is null;
             VotedFor = request.From;
-            _timeout.OnVoted();
             ResetElectionTimer();
             _sendAfterPersist.Add(new RequestVoteResponse(_options.Self, request.From, CurrentTerm, false, true));
             return;

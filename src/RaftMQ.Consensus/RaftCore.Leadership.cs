@@ -136,6 +136,7 @@ public sealed partial class RaftCore
     {
         Role = Role.Leader;
         SetLeader(_options.Self);
+        _timeout.OnLeaderChosen();
         _heartbeatElapsedTicks = 0;
         _heartbeatsInWindow = 0;
         _transferTarget = null;

@@ -139,7 +139,7 @@ public sealed partial class RaftCore
         {
             CurrentTerm = firstEntry.Term;
             VotedFor = creator;
-            _timeout.OnVoted();
+            _timeout.OnLeaderChosen();
             _hardStateChanged = true;
         }
 

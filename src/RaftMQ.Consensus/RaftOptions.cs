@@ -32,8 +32,8 @@ public sealed record RaftOptions
     public int MaxElectionTimeoutTicks { get; init; } = 500;
 
     /// <summary>
-    /// The election timeout under the first leader that a server votes for after its start, until that leader has measured
-    /// short response times. A new process is slow while it loads and compiles its code. 0 for no longer timeout.
+    /// The election timeout that a new process announces if it leads at once, until it has measured short response times. A new
+    /// process is slow while it loads and compiles its code. 0 for no longer timeout.
     /// </summary>
     public int ColdStartTimeoutTicks { get; init; }
 

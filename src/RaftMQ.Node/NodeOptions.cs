@@ -5,8 +5,10 @@ public sealed record NodeOptions
 {
     private const int WaitWindowMs = 30_000;
     private const int RecoveryMs = 4_000;
-    private const int ColdStartTimeoutMs = 1_500;
     private const int SnapshotTimeoutMs = 20_000;
+
+    /// <summary>At most a quarter of the cut-off time applies, so that an election closes no connections.</summary>
+    private const int ColdStartTimeoutMs = 1_500;
 
     public required NodeId Node { get; init; }
 
@@ -64,7 +66,7 @@ public sealed record NodeOptions
         {
             WaitWindowTicks = Replica.Raft.TicksOf(WaitWindowMs),
             RecoveryTicks = Math.Max(Replica.Raft.TicksOf(RecoveryMs), 4 * Replica.Raft.HeartbeatTicks),
-            ColdStartTimeoutTicks = Replica.Raft.TicksOf(ColdStartTimeoutMs),
+            ColdStartTimeoutTicks = Replica.Raft.TicksOf(Math.Min(ColdStartTimeoutMs, Replica.CutOffMilliseconds / 4)),
             SnapshotTimeoutTicks = Replica.Raft.TicksOf(SnapshotTimeoutMs),
             TailBytes = Wal.TailBytes,
         },

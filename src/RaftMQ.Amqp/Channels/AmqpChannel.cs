@@ -63,6 +63,9 @@ internal sealed class AmqpChannel
     /// <summary>The latest <c>basic.get</c> that has found a message. A close waits until its reply is written.</summary>
     public GetReply? LastGet { get; set; }
 
+    /// <summary>Acknowledgements linger only while half of the prefetch is free. Otherwise they could delay a delivery.</summary>
+    public int MaxLingering => ((_consumers.LowestPrefetch ?? AmqpConsumer.Window) / 2) - Unsettled.Count;
+
     private bool HoldsTooMuch => Memory.IsScarce && Unsettled.Count >= AmqpConsumer.Window;
 
     /// <inheritdoc cref="PublishMethods.CountTick"/>
@@ -92,9 +95,7 @@ internal sealed class AmqpChannel
     /// </summary>
     public void SendSettlements()
     {
-        // Acknowledgements linger only while half of the prefetch is free. Otherwise they could delay a delivery.
-        int prefetch = _consumers.LowestPrefetch ?? AmqpConsumer.Window;
-        Settlements.Send(maxLingering: (prefetch / 2) - Unsettled.Count);
+        Settlements.Send(MaxLingering);
         Prefetch?.Resume();
         GrantWithheldPrefetch();
     }

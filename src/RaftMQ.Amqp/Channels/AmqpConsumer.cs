@@ -113,7 +113,7 @@ internal sealed class AmqpConsumer : IConsumer, IRecipient
         if (NeedsNoAck || !isWritten)
         {
             // An automatic acknowledgement lingers like one of the client. Otherwise its sync would delay the next message.
-            Channel.Settlements.Send(maxLingering: isWritten ? Prefetch.Messages / 2 : 0);
+            Channel.Settlements.Send(maxLingering: isWritten ? Channel.MaxLingering : 0);
         }
     }
 

@@ -52,7 +52,7 @@ internal readonly record struct Frame(FrameType Type, ushort Channel, ReadOnlyMe
         }
 
         int frameBytes = (int)length + OverheadBytes;
-        byte[]? copy = first.Length < frameBytes ? ArrayPool<byte>.Shared.Rent(frameBytes) : null;
+        byte[]? copy = first.Length < frameBytes ? ByteBuffers.Rent(frameBytes) : null;
         if (copy is not null)
         {
             buffer.Slice(0, frameBytes).CopyTo(copy);
@@ -75,7 +75,7 @@ internal readonly record struct Frame(FrameType Type, ushort Channel, ReadOnlyMe
     {
         if (Copy is not null)
         {
-            ArrayPool<byte>.Shared.Return(Copy);
+            ByteBuffers.Return(Copy);
         }
     }
 

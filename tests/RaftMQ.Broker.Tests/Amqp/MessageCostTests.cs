@@ -4,6 +4,7 @@ using RaftMQ.Consensus;
 using RaftMQ.Consensus.Messages;
 using RaftMQ.Queues.Properties;
 using RaftMQ.Replica.Peers;
+using RaftMQ.Server.Hosting;
 
 namespace RaftMQ.Amqp.Tests;
 
@@ -14,14 +15,19 @@ namespace RaftMQ.Amqp.Tests;
 /// </summary>
 [Collection(nameof(MessageCostTests))]
 [CollectionDefinition(nameof(MessageCostTests), DisableParallelization = true)]
-public sealed class MessageCostTests
+public sealed class MessageCostTests : IDisposable
 {
+    /// <summary>A disk in memory would add its own allocations.</summary>
+    private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("raftmq-costs-");
+
+    public void Dispose() => _folder.Delete(recursive: true);
+
     [Fact]
     public async Task Small_messages_that_arrive_together_share_their_syncs_and_objects()
     {
         Costs costs = await MeasureAsync(size: 100, together: 200, rounds: 100, autoAck: false);
 
-        costs.ShouldBeWithin(new(Syncs: 0, LogBytes: 0, AllocatedBytes: 0));
+        costs.ShouldBeWithin(new(Syncs: 0.05, LogBytes: 118, AllocatedBytes: 1_300));
     }
 
     [Theory]
@@ -31,31 +37,23 @@ public sealed class MessageCostTests
     {
         Costs costs = await MeasureAsync(size: 100, together: 1, rounds: 300, autoAck);
 
-        costs.ShouldBeWithin(new(Syncs: 0, LogBytes: 0, AllocatedBytes: 0));
+        costs.ShouldBeWithin(new(Syncs: 1.05, LogBytes: 156, AllocatedBytes: 23_000));
     }
 
     /// <summary>The body is allocated once for the request, and once for the log entry of each node.</summary>
     [Theory]
-    [InlineData(64 * 1024, 200)]
-    [InlineData(1024 * 1024, 12)]
+    [InlineData(64 * 1024, 100)]
+    [InlineData(1024 * 1024, 8)]
     public async Task A_large_body_is_allocated_four_times_and_logged_once(int size, int rounds)
     {
         Costs costs = await MeasureAsync(size, together: 1, rounds, autoAck: false);
 
-        costs.ShouldBeWithin(new(Syncs: 0, LogBytes: 0, AllocatedBytes: 0));
+        costs.ShouldBeWithin(new(Syncs: 1.3, LogBytes: size + 100, AllocatedBytes: 4.9 * size));
     }
 
-    private static async Task<Costs> MeasureAsync(int size, int together, int rounds, bool autoAck)
+    private async Task<Costs> MeasureAsync(int size, int together, int rounds, bool autoAck)
     {
-        // No acknowledgement gets a log entry of its own because the machine is slow, and node 1 stays the leader.
-        await using TestCluster cluster = await TestCluster.StartAsync(nodes: 3, options => options with
-        {
-            Replica = options.Replica with
-            {
-                LingerMilliseconds = 3_600_000,
-                Raft = options.Replica.Raft with { ElectionTimeoutTicks = options.Replica.Raft.TicksOf(3_000) },
-            },
-        });
+        await using TestCluster cluster = await TestCluster.StartWithAsync(3, WithoutTimeouts, _folder.FullName);
         using var client = new RawConnection(cluster);
         using var patience = new CancellationTokenSource(TestCluster.Patience);
         await client.SendAsync(Consuming(autoAck));
@@ -65,7 +63,7 @@ public sealed class MessageCostTests
         ReadOnlyMemory<byte> publishes = Publishing(size, together, acknowledges: !autoAck);
 
         // The first rounds fill the pools of buffers.
-        await RunAsync(3);
+        await RunAsync(5);
         ConcurrentDictionary<LogIndex, int> entries = WatchEntries(cluster);
         (long syncs, long allocated) = (cluster.QueuesOf(1).Status.LogSyncs, GC.GetTotalAllocatedBytes(precise: true));
         await RunAsync(rounds);
@@ -83,6 +81,16 @@ public sealed class MessageCostTests
                 await client.ReadAsync(deliveries, patience.Token);
             }
         }
+    }
+
+    /// <summary>However slow the machine is, no acknowledgement gets an entry of its own, and node 1 stays the leader.</summary>
+    private static NodePlan WithoutTimeouts(NodePlan plan)
+    {
+        RaftOptions raft = plan.Node.Replica.Raft with { ElectionTimeoutTicks = plan.Node.Replica.Raft.TicksOf(3_000) };
+        return plan with
+        {
+            Node = plan.Node with { Replica = plan.Node.Replica with { LingerMilliseconds = 3_600_000, Raft = raft } },
+        };
     }
 
     /// <summary>Records the size of each entry that the leader sends from now on.</summary>

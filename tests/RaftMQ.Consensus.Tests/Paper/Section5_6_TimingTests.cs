@@ -105,23 +105,21 @@ public sealed class Section5_6_TimingTests
     }
 
     [Fact]
-    public void A_cold_start_does_not_delay_the_first_election() =>
-        WithColdStart(Longest).Ticks(2 * ElectionTimeoutTicks).Core.Role.ShouldBe(Role.Candidate);
-
-    [Theory]
-    [InlineData(false, Longest)]
-    [InlineData(true, ElectionTimeoutTicks)]
-    public void A_voter_waits_longer_only_if_it_has_followed_no_leader_since_its_start(bool hasFollowed, int timeout)
+    public void A_cold_start_delays_neither_the_first_election_nor_its_repetition()
     {
-        Server voter = WithColdStart(2 * Longest);
-        if (hasFollowed)
-        {
-            voter.Receive(Replicates(S2, 1, At(2, 1), 2));
-        }
+        Server candidate = WithColdStart(Longest).Ticks(2 * ElectionTimeoutTicks);
 
-        voter.Receive(AsksForVote(S3, 2, At(2, 1), transfer: true));
+        candidate.Receive(new RequestVoteResponse(S2, S1, new Term(2), true, true));
 
-        (voter.Core.VotedFor, voter.Core.ElectionTimeoutTicks).ShouldBe((S3, timeout));
+        (candidate.Core.CurrentTerm.Value, candidate.Core.ElectionTimeoutTicks).ShouldBe((2ul, ElectionTimeoutTicks));
+    }
+
+    [Fact]
+    public void A_server_that_has_followed_a_leader_is_not_cold_when_it_leads()
+    {
+        Server successor = WithColdStart(Longest).Receive(Replicates(S2, 1, At(2, 1), 2)).Elected();
+
+        successor.Core.ElectionTimeoutTicks.ShouldBe(ElectionTimeoutTicks);
     }
 
     [Fact]

@@ -234,7 +234,9 @@ public sealed partial class ReferencePageTests
         };
         long here = setting.Get(new ServeConfiguration());
         here.ShouldBe(ofMemory?.Invoke(MemoryShares.AvailableBytes) ?? here, setting.Key);
-        return ofMemory?.Invoke(2L << 30) ?? here;
+
+        // The page assumes enough open files.
+        return setting.Key == "http.maxConnections" ? MemoryShares.ConnectionsOf(2L << 30) : ofMemory?.Invoke(2L << 30) ?? here;
     }
 
     private static string TextOf(SettingRow row, QueueSettings settings) =>
