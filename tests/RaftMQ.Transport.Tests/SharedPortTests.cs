@@ -19,7 +19,8 @@ public sealed class SharedPortTests
         shared.Start();
         var one = new ServerIdentity(new ClusterId(42), TestNode.Id(1));
         await using TestNode node = TestNode.Start(one, ports, options => options with { Listen = null });
-        Task accepting = AcceptAsync(shared, node.Network);
+        using var stop = new CancellationTokenSource();
+        Task accepting = AcceptAsync(shared, node.Network, stop.Token);
         await using TestNode other = TestNode.Start(new ServerIdentity(new ClusterId(42), TestNode.Id(2)), ports);
 
         await Task.WhenAll(node.Events.UntilUp(other.Server), other.Events.UntilUp(node.Server));
@@ -30,7 +31,7 @@ public sealed class SharedPortTests
 
         await other.DisposeAsync();
         await node.Events.UntilDown(other.Server);
-        shared.Stop();
+        await stop.CancelAsync();
         await accepting;
     }
 
@@ -66,19 +67,19 @@ public sealed class SharedPortTests
         await serving;
     }
 
-    private static async Task AcceptAsync(TcpListener listener, PeerNetwork network)
+    private static async Task AcceptAsync(TcpListener listener, PeerNetwork network, CancellationToken stop)
     {
         var serving = new List<Task>();
         try
         {
             while (true)
             {
-                Socket socket = await listener.AcceptSocketAsync();
+                Socket socket = await listener.AcceptSocketAsync(stop);
                 var stream = new NetworkStream(socket, ownsSocket: true);
                 serving.Add(network.AcceptAsync(stream, socket.RemoteEndPoint, CancellationToken.None));
             }
         }
-        catch (SocketException)
+        catch (OperationCanceledException)
         {
             await Task.WhenAll(serving);
         }
