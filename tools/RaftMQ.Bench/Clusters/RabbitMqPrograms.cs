@@ -16,7 +16,7 @@ internal sealed class RabbitMqPrograms(string server, string home, int mapperPor
     private readonly string[] _folders =
         [Path.GetDirectoryName(Path.GetFullPath(server))!, .. (Environment.GetEnvironmentVariable("PATH") ?? "").Split(':')];
 
-    private readonly string _cookie = RandomNumberGenerator.GetHexString(32);
+    private readonly string _cookie = CreateCookie(home);
 
     /// <summary>Starts a program from the folder of rabbitmq-server or from the PATH.</summary>
     public ChildProcess Start(string name, string[] arguments, Dictionary<string, string>? variables = null)
@@ -53,4 +53,17 @@ internal sealed class RabbitMqPrograms(string server, string home, int mapperPor
             ["RABBITMQ_MNESIA_BASE"] = Path.Combine(folder, "data"),
             ["RABBITMQ_LOG_BASE"] = Path.Combine(folder, "log"),
         });
+
+    /// <summary>Without this file, nodes that start together all create it, and one may find it readable by others.</summary>
+    private static string CreateCookie(string home)
+    {
+        (string path, string cookie) = (Path.Combine(home, ".erlang.cookie"), RandomNumberGenerator.GetHexString(32));
+        File.WriteAllText(path, cookie);
+        if (!OperatingSystem.IsWindows())
+        {
+            File.SetUnixFileMode(path, UnixFileMode.UserRead);
+        }
+
+        return cookie;
+    }
 }
