@@ -185,7 +185,6 @@ internal sealed class FrameReader(PipeReader input, AmqpConnection connection)
                 // Count the payload twice more: it may have been copied out of the buffer, and again into a request.
                 await CountWhileAsync(handled, readBytes + (2 * frame.Payload.Length));
                 goesOn = await handled;
-                frame.Release();
                 EndFrameUpload();
             }
 
@@ -300,7 +299,7 @@ internal sealed class FrameReader(PipeReader input, AmqpConnection connection)
         {
             if (!await connection.Session.RenewLoginAsync(secret))
             {
-                throw new AmqpException(ReplyCode.NotAllowed, "the new secret belongs to another user");
+                throw new AmqpException(ReplyCode.NotAllowed, "the new secret belongs to another user or person");
             }
         }
         catch (ProblemException refused)

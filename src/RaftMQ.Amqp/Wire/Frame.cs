@@ -2,7 +2,7 @@ namespace RaftMQ.Amqp.Wire;
 
 /// <summary>A frame: type (1 byte), channel (2), length (4), payload, end (1).</summary>
 /// <param name="Channel">The channel; 0 for the connection itself.</param>
-/// <param name="Payload">Valid until <see cref="Release"/>, or until the receive buffer is released.</param>
+/// <param name="Payload">Valid until the receive buffer is released.</param>
 internal readonly record struct Frame(FrameType Type, ushort Channel, ReadOnlyMemory<byte> Payload)
 {
     /// <summary>The bytes of a frame besides its payload.</summary>
@@ -13,9 +13,6 @@ internal readonly record struct Frame(FrameType Type, ushort Channel, ReadOnlyMe
 
     private const int ChannelAt = 1;
     private const int LengthAt = 3;
-
-    /// <summary>The rented array of a frame that has arrived in several buffers of the socket.</summary>
-    private byte[]? Copy { get; init; }
 
     /// <summary>Reads the next frame, if it is complete.</summary>
     /// <param name="buffer">The received bytes. The frame is removed from them.</param>
@@ -52,31 +49,16 @@ internal readonly record struct Frame(FrameType Type, ushort Channel, ReadOnlyMe
         }
 
         int frameBytes = (int)length + OverheadBytes;
-        byte[]? copy = first.Length < frameBytes ? ByteBuffers.Rent(frameBytes) : null;
-        if (copy is not null)
-        {
-            buffer.Slice(0, frameBytes).CopyTo(copy);
-            first = copy;
-        }
-
+        first = first.Length < frameBytes ? buffer.Slice(0, frameBytes).ToArray() : first;
         if (first.Span[frameBytes - 1] != End)
         {
             throw new AmqpException(ReplyCode.FrameError, "a frame does not end where it says");
         }
 
         ushort channel = BinaryPrimitives.ReadUInt16BigEndian(header[ChannelAt..]);
-        frame = new Frame((FrameType)header[0], channel, first.Slice(HeaderBytes, (int)length)) { Copy = copy };
+        frame = new Frame((FrameType)header[0], channel, first.Slice(HeaderBytes, (int)length));
         buffer = buffer.Slice(frameBytes);
         return true;
-    }
-
-    /// <summary>Ends the life of <see cref="Payload"/>, so that its array can be reused. Call this at most once.</summary>
-    public void Release()
-    {
-        if (Copy is not null)
-        {
-            ByteBuffers.Return(Copy);
-        }
     }
 
     /// <summary>The size of the payload of an incomplete frame; 0 if its header is incomplete, too.</summary>
