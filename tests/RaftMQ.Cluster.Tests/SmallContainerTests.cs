@@ -1,6 +1,8 @@
+using System.Collections.Concurrent;
 using System.Net.Sockets;
 using System.Text;
 using System.Text.Json;
+using RaftMQ.Server.Configuration;
 
 namespace RaftMQ.Cluster.Tests;
 
@@ -125,6 +127,52 @@ public sealed class SmallContainerTests
         HasLogged("OutOfMemory").ShouldBeFalse(cluster.Outputs());
 
         bool HasLogged(string text) => cluster.Process(1).Output.Contains(text, StringComparison.Ordinal);
+    }
+
+    /// <summary>The default number of connections assumes that they are idle. Here all of them fill their buffers.</summary>
+    [CiFact]
+    public async Task As_many_busy_TLS_clients_as_the_default_allows_do_not_end_a_node()
+    {
+        const long HeapBytes = 192 << 20;
+        using ServeCluster cluster = await ServeCluster.StartWithTlsAsync(1, null, ("DOTNET_GCHeapHardLimit", $"{HeapBytes:X}"));
+        (await cluster[1].CreateAsync("orders")).IsDone.ShouldBeTrue();
+
+        // The first request waits, so the node cannot take the rest out of its buffers.
+        byte[] requests =
+        [
+            .. RawRequest.Bytes(
+                "POST /v1/queues/orders/receive", """{"waitMs":20000}"""u8, "Content-Type: application/json",
+                $"Padding: {new string('p', 15_000)}"),
+            .. new byte[50_000],
+        ];
+        ConcurrentBag<Stream> clients = [];
+        int allowed = MemoryShares.ConnectionsOf(HeapBytes);
+        try
+        {
+            await Parallel.ForAsync(0, allowed, new ParallelOptions { MaxDegreeOfParallelism = 8 }, async (_, stop) =>
+            {
+                try
+                {
+                    Stream client = await cluster.Certificates.OpenAsync(cluster[1].Address);
+                    clients.Add(client);
+                    await client.WriteAsync(requests, stop);
+                }
+                catch (Exception refused) when (refused is IOException or SocketException)
+                {
+                    // The node may shed clients.
+                }
+            });
+
+            clients.Count.ShouldBeGreaterThan(allowed / 2, cluster.Outputs());
+            await Eventually.TrueAsync(async () => await cluster[1].ReportAsync() is not null, cluster.Outputs);
+        }
+        finally
+        {
+            clients.ToList().ForEach(client => client.Dispose());
+        }
+
+        await Eventually.TrueAsync(async () => (await cluster[1].PublishAsync("orders", "after it")).IsDone, cluster.Outputs);
+        cluster.Outputs().ShouldNotContain("OutOfMemory");
     }
 
     /// <summary>Keeps all clients connected until each has received the start of its response.</summary>

@@ -7,7 +7,7 @@ internal static class ExchangeCommand
         "raftmq exchange create orders --type topic\nraftmq bind orders jobs --routing-key 'order.*'")
     {
         Create(), List(), Show(), Delete(),
-        DiagnosisCommands.Mute(isOfQueue: false, isMuted: true), DiagnosisCommands.Mute(isOfQueue: false, isMuted: false),
+        DiagnosisCommands.Mute(MuteTarget.Exchange), DiagnosisCommands.Unmute(MuteTarget.Exchange),
     };
 
     private static Command Create()

@@ -16,8 +16,8 @@ internal static class QueueCommand
         Pause("pause", "Stop the deliveries of a queue. Publishes go on.", isPaused: true),
         Pause("resume", "Deliver the messages of a paused queue again.", isPaused: false),
         DiagnosisCommands.Explain(),
-        DiagnosisCommands.Mute(isOfQueue: true, isMuted: true),
-        DiagnosisCommands.Mute(isOfQueue: true, isMuted: false),
+        DiagnosisCommands.Mute(MuteTarget.Queue),
+        DiagnosisCommands.Unmute(MuteTarget.Queue),
         Consumers(),
         OffsetsCommand.Build(),
     };

@@ -47,21 +47,10 @@ internal static class DiagnosisCommands
         });
     }
 
-    /// <summary>The commands <c>mute</c> and <c>unmute</c>.</summary>
-    public static Command Mute(bool isOfQueue, bool isMuted)
-    {
-        Argument<string> name = isOfQueue ? ApiCommand.Queue() : ApiCommand.Exchange();
-        (string kind, string example) = isOfQueue ? ("queue", "losing") : ("exchange", "unroutable");
-        string verb = isMuted ? "mute" : "unmute";
-        var state = new Argument<string>("STATE") { Description = $"The state that the warning names, for example {example}." };
-        string description = isMuted ? $"Stop one warning about this {kind}, in the console, in top and in alerts."
-            : "Show a muted warning again.";
-        return new CommandWithExample(verb, description, $"raftmq {kind} {verb} orders {example}") { name, state }.Runs(
-            async call => call.Print(
-                await (isOfQueue ? call.Api.MuteQueueAsync(call.Get(name), call.Get(state), isMuted, call.Cancellation)
-                    : call.Api.MuteExchangeAsync(call.Get(name), call.Get(state), isMuted, call.Cancellation)),
-                $"{verb}d"));
-    }
+    public static Command Mute(MuteTarget target) => Muting(
+        target, "mute", $"Stop one warning about this {target.Kind}, in the console, in top and in alerts.", isMuted: true);
+
+    public static Command Unmute(MuteTarget target) => Muting(target, "unmute", "Show a muted warning again.", isMuted: false);
 
     public static string LineOf(FindingResponse finding) => (finding.Muted, finding.Severity) switch
     {
@@ -69,6 +58,18 @@ internal static class DiagnosisCommands
         (_, "normal") => $"{finding.State}: {finding.Text}",
         _ => $"{finding.State} ({finding.Severity}): {finding.Text}",
     };
+
+    private static Command Muting(MuteTarget target, string verb, string description, bool isMuted)
+    {
+        Argument<string> name = target.NewArgument();
+        var state = new Argument<string>("STATE")
+        {
+            Description = $"The state that the warning names, for example {target.ExampleState}.",
+        };
+        string example = $"raftmq {target.Kind} {verb} orders {target.ExampleState}";
+        return new CommandWithExample(verb, description, example) { name, state }.Runs(async call => call.Print(
+            await target.SendAsync(call.Api, call.Get(name), call.Get(state), isMuted, call.Cancellation), $"{verb}d"));
+    }
 
     private static string HeadOf(DropResponse drop) =>
         $"{TimeText.Of(DateTimeOffset.FromUnixTimeMilliseconds(drop.TimeMs))}  "
@@ -134,4 +135,19 @@ internal static class DiagnosisCommands
             .Select(each => $"{Field.TitleOf(each.Key)} {ShownSetting.Of(each.Key, info.Settings.GetValueOrDefault(each.Key))}")
         where values.Any()
         select $"{layer.Who}: {string.Join(", ", values)}";
+}
+
+/// <summary>A kind of object whose warnings can be muted.</summary>
+internal sealed record MuteTarget(string Kind, string ExampleState, Func<Argument<string>> NewArgument, MuteTarget.Send SendAsync)
+{
+    public delegate Task<ApiReply<EmptyResponse>> Send(
+        ApiClient api, string name, string state, bool isMuted, CancellationToken cancellation);
+
+    public static MuteTarget Queue { get; } = new(
+        "queue", "losing", () => ApiCommand.Queue(),
+        (api, name, state, isMuted, cancellation) => api.MuteQueueAsync(name, state, isMuted, cancellation));
+
+    public static MuteTarget Exchange { get; } = new(
+        "exchange", "unroutable", () => ApiCommand.Exchange(),
+        (api, name, state, isMuted, cancellation) => api.MuteExchangeAsync(name, state, isMuted, cancellation));
 }

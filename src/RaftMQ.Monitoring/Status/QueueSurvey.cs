@@ -27,7 +27,14 @@ internal sealed record QueueSurvey(Dictionary<uint, HostSurvey> Hosts, LimitUse[
         LocalReads reads, Func<QueueEngine, Observation> observe, bool withTexts)
     {
         QueueSurvey? survey = null;
-        bool? isComplete = await reads.ReadInStepsAsync(engine => SurveysOf(observe(engine), withTexts), grown => survey = grown);
+        bool? isComplete = await reads.ReadInStepsAsync(
+            engine =>
+            {
+                Observation moment = observe(engine);
+                survey = WithoutQueues(moment);
+                return survey.AddEach(moment, withTexts);
+            },
+            use: _ => { });
         return (isComplete == true ? survey : null, isComplete is null);
     }
 
@@ -92,8 +99,7 @@ internal sealed record QueueSurvey(Dictionary<uint, HostSurvey> Hosts, LimitUse[
             row.Totals.Ready + row.Totals.Held + row.Totals.Delayed + row.Totals.Blocked + row.Totals.Parked + row.Totals.Stored;
     }
 
-    /// <summary>Returns the same survey again and again: at first empty, and then after each queue and each exchange.</summary>
-    private static IEnumerable<QueueSurvey> SurveysOf(Observation moment, bool withTexts)
+    private static QueueSurvey WithoutQueues(Observation moment)
     {
         QueueEngine engine = moment.Engine;
         var hosts = engine.VirtualHosts().ToDictionary(
@@ -102,19 +108,24 @@ internal sealed record QueueSurvey(Dictionary<uint, HostSurvey> Hosts, LimitUse[
             {
                 SnapshotBytes = engine.MaxSnapshotBytesOf(host.Id),
             });
-        var survey = new QueueSurvey(hosts, LimitUse.OfCluster(engine), moment.History) { _deleted = engine.CountsOfDeleted };
-        (IEnumerable<QueueView> queues, IEnumerable<ExchangeView> exchanges) = (engine.QueueViews(), engine.ExchangeViews());
-        yield return survey;
-        foreach (QueueView queue in queues)
+        return new QueueSurvey(hosts, LimitUse.OfCluster(engine), moment.History) { _deleted = engine.CountsOfDeleted };
+    }
+
+    /// <summary>Adds one queue or exchange for each item that the caller enumerates.</summary>
+    /// <returns>The names of those that were added.</returns>
+    private IEnumerable<QueueName> AddEach(Observation moment, bool withTexts)
+    {
+        IEnumerable<ExchangeView> exchanges = moment.Engine.ExchangeViews();
+        foreach (QueueView queue in moment.Engine.QueueViews())
         {
-            survey.Add(moment, queue, withTexts);
-            yield return survey;
+            Add(moment, queue, withTexts);
+            yield return queue.Name;
         }
 
         foreach (ExchangeView exchange in exchanges)
         {
-            hosts[exchange.Name.VirtualHost].Judge(new(moment, exchange), withTexts);
-            yield return survey;
+            Hosts[exchange.Name.VirtualHost].Judge(new(moment, exchange), withTexts);
+            yield return exchange.Name;
         }
     }
 

@@ -147,6 +147,22 @@ public sealed class ConsumerTests : ChannelTest
     }
 
     [Fact]
+    public async Task The_end_of_a_channel_does_not_overtake_an_acknowledgement_that_the_node_has_refused()
+    {
+        await FillAsync("a", 1);
+        ulong tag = (await Channel.BasicGetAsync("a", autoAck: false))!.DeliveryTag;
+        Cluster.Node.IsRefusing = true;
+        Cluster.Node.Submitted.Clear();
+
+        await Channel.BasicAckAsync(tag, multiple: false);
+        await Channel.CloseAsync();
+
+        Cluster.Node.Submitted.Distinct().ShouldBe([Queues.Operations.OperationKind.Settle]);
+        Cluster.Node.IsRefusing = false;
+        await TestCluster.EventuallyAsync(() => Cluster.QueuesOf(1).Status.MessageCount == 0);
+    }
+
+    [Fact]
     public async Task A_message_returns_if_the_transaction_that_settles_it_fails()
     {
         await FillAsync("a", 1);

@@ -35,6 +35,46 @@ public sealed class ConnectionMemoryTests
     }
 
     [Fact]
+    public async Task An_outbox_gives_way_to_other_tenants_between_its_replies()
+    {
+        using ByteBudget.Holder account = new ByteBudget(Limit, TimeProvider.System).Open(1_000, () => { });
+        int slices = 0;
+        var outbox = new Outbox(account) { Time = new TimeSlices(isHeapAlmostGone: () => ++slices < 0) };
+        for (int i = 0; i < 5; i++)
+        {
+            outbox.Send(FrameWriter.Method(1, AmqpMethod.BasicQosOk), complete: WorkForMoreThanASlice);
+        }
+
+        outbox.Complete();
+        await outbox.RunAsync(PipeWriter.Create(Stream.Null), _ => Task.CompletedTask, _ => { });
+
+        slices.ShouldBeGreaterThanOrEqualTo(4);
+
+        static void WorkForMoreThanASlice() => SpinWait.SpinUntil(() => false, TimeSpan.FromMilliseconds(5));
+    }
+
+    [Fact]
+    public async Task Publishes_of_alternating_channels_in_one_read_are_all_confirmed()
+    {
+        await using TestCluster cluster = await StartAsync();
+        using var client = new RawConnection(cluster);
+        FrameWriter frames = RawClient.WithChannel();
+        frames.Add(2, AmqpMethod.ChannelOpen, "");
+        frames.Add(1, AmqpMethod.ConfirmSelect, (byte)0);
+        frames.Add(2, AmqpMethod.ConfirmSelect, (byte)0);
+        foreach (ushort channel in (ushort[])[1, 2])
+        {
+            frames.Add(channel, AmqpMethod.BasicPublish, (ushort)0, "", "a", (byte)0);
+            frames.Content(channel, default, "one"u8, FrameBytes);
+        }
+
+        await client.SendAsync(frames.Written);
+
+        await client.ReadAsync(AmqpMethod.BasicAck);
+        await client.ReadAsync(AmqpMethod.BasicAck);
+    }
+
+    [Fact]
     public async Task A_consumer_that_does_not_read_gives_up_its_memory_and_later_gets_every_byte()
     {
         // Together the messages are more than the buffers of the operating system hold.
@@ -133,12 +173,7 @@ public sealed class ConnectionMemoryTests
     public async Task An_announced_body_that_never_comes_gives_way_to_a_waiting_one()
     {
         await using TestCluster cluster = await StartAsync(frameBytes: 8_192);
-        using var silent = new RawConnection(cluster);
-        FrameWriter frames = RawClient.WithChannel();
-        frames.Add(1, AmqpMethod.BasicPublish, (ushort)0, "", "a", (byte)0);
-        frames.ContentHeader(1, [0, 0], 300_000);
-        await silent.SendAsync(frames.Written);
-        await TestCluster.EventuallyAsync(() => cluster.MemoryBytes > 300_000);
+        using RawConnection silent = await AnnounceBodyAsync(cluster, 300_000);
         await using IConnection connection = await cluster.ConnectAsync();
         IChannel channel = await connection.CreateChannelAsync(new CreateChannelOptions(true, true));
 
@@ -156,12 +191,7 @@ public sealed class ConnectionMemoryTests
     public async Task Empty_frames_do_not_keep_the_lease_of_an_upload(byte type, byte channelNumber, int count)
     {
         await using TestCluster cluster = await StartAsync(frameBytes: 8_192);
-        using var idle = new RawConnection(cluster);
-        FrameWriter frames = RawClient.WithChannel();
-        frames.Add(1, AmqpMethod.BasicPublish, (ushort)0, "", "a", (byte)0);
-        frames.ContentHeader(1, [0, 0], 300_000);
-        await idle.SendAsync(frames.Written);
-        await TestCluster.EventuallyAsync(() => cluster.MemoryBytes > 300_000);
+        using RawConnection idle = await AnnounceBodyAsync(cluster, 300_000);
         await using IConnection connection = await cluster.ConnectAsync();
         IChannel channel = await connection.CreateChannelAsync(new CreateChannelOptions(true, true));
         byte[] empty = [type, 0, channelNumber, 0, 0, 0, 0, Frame.End];
@@ -183,12 +213,7 @@ public sealed class ConnectionMemoryTests
     public async Task Body_frames_of_one_byte_do_not_keep_the_lease_of_an_upload()
     {
         await using TestCluster cluster = await StartAsync(frameBytes: 8_192);
-        using var slow = new RawConnection(cluster);
-        FrameWriter frames = RawClient.WithChannel();
-        frames.Add(1, AmqpMethod.BasicPublish, (ushort)0, "", "a", (byte)0);
-        frames.ContentHeader(1, [0, 0], 300_000);
-        await slow.SendAsync(frames.Written);
-        await TestCluster.EventuallyAsync(() => cluster.MemoryBytes > 300_000);
+        using RawConnection slow = await AnnounceBodyAsync(cluster, 300_000);
         await using IConnection connection = await cluster.ConnectAsync();
         IChannel channel = await connection.CreateChannelAsync(new CreateChannelOptions(true, true));
         byte[] oneByte = [(byte)FrameType.Body, 0, 1, 0, 0, 0, 1, 0, Frame.End];
@@ -402,6 +427,18 @@ public sealed class ConnectionMemoryTests
     }
 
     /// <returns>The tag of the first delivery.</returns>
+    /// <summary>Begins a publish, and waits until the node has reserved the memory for the body.</summary>
+    private static async Task<RawConnection> AnnounceBodyAsync(TestCluster cluster, int bytes)
+    {
+        var client = new RawConnection(cluster);
+        FrameWriter frames = RawClient.WithChannel();
+        frames.Add(1, AmqpMethod.BasicPublish, (ushort)0, "", "a", (byte)0);
+        frames.ContentHeader(1, [0, 0], bytes);
+        await client.SendAsync(frames.Written);
+        await TestCluster.EventuallyAsync(() => cluster.MemoryBytes > bytes);
+        return client;
+    }
+
     private static async Task<ulong> ConsumeOneAsync(
         IChannel channel, string queue, string tag, Dictionary<string, object?>? arguments = null)
     {
