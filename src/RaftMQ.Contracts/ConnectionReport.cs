@@ -19,13 +19,14 @@ namespace RaftMQ.Contracts;
 /// <param name="PublishRate">The messages that the client has published per second, in the last 5 to 10 seconds.</param>
 /// <param name="DeliveryRate">The messages that the client has received per second, in the same time.</param>
 /// <param name="Queues">The first 10 queues that the client consumes from.</param>
+/// <param name="Person">Who has logged in, if a group of the OpenID Connect provider has chosen the user.</param>
 public sealed record ConnectionReport(
     string Id, string Session, uint Node, string Name, string? ClientName, string? Product, string User, string Vhost, bool Tls,
     long ConnectedMs, int ChannelCount, int[] Channels, int Consumers, int Held, bool WithoutConfirms = false,
-    double PublishRate = 0, double DeliveryRate = 0, string[]? Queues = null);
+    double PublishRate = 0, double DeliveryRate = 0, string[]? Queues = null, string? Person = null);
 
 /// <summary>One page of the AMQP connections of all nodes.</summary>
-/// <param name="Connections">The connections, ordered by node and name.</param>
+/// <param name="Connections">The connections. Unless the request names a field, they are ordered by node and name.</param>
 /// <param name="Total">The number of connections that match the search.</param>
 /// <param name="Unreachable">The nodes that have not responded.</param>
 public sealed record ConnectionList(IReadOnlyList<ConnectionReport> Connections, int Total, IReadOnlyList<uint> Unreachable)

@@ -236,6 +236,14 @@ public sealed record Reason(string Token, int Status, string Title, string Advic
         "send it again, or to another node",
         retryAfterSeconds: 1);
 
+    /// <summary>Not executed: a JWT cannot be verified. This is no failed login.</summary>
+    public static readonly Reason NoProviderKeys = Add(
+        "no-provider-keys",
+        503,
+        "this node has not been able to fetch the keys of the OpenID Connect provider; nothing was done",
+        "send the request again, or log in with a password; the log of the node has the reason",
+        retryAfterSeconds: 2);
+
     /// <summary>Not executed: too many requests are in progress.</summary>
     public static readonly Reason Overloaded = Add(
         "overloaded", 429, "too many requests are in progress; nothing was done", "send it again", retryAfterSeconds: 1);

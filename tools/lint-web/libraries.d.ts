@@ -7,6 +7,10 @@ declare module '*/hooks.module.js' {
     export * from 'preact/hooks';
 }
 
+declare module '*/oauth4webapi/index.js' {
+    export * from 'oauth4webapi';
+}
+
 /** The tag `html`, as templates.js calls it. */
 declare module '*/htm.module.js' {
     interface Html {

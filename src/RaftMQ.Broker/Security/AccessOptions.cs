@@ -31,11 +31,8 @@ public sealed record AccessOptions
     /// <summary>The stored users that may log in only from this machine.</summary>
     public IReadOnlyList<string> LoopbackUsers { get; init; } = [];
 
-    /// <summary>
-    /// A function that verifies a JWT of an OpenID Connect provider, and returns null for an invalid JWT. The property is null if
-    /// no provider is configured.
-    /// </summary>
-    public Func<string, Task<OpenIdLogin?>>? VerifyOpenId { get; init; }
+    /// <summary>The provider whose JWTs log in; null for none.</summary>
+    public IOpenIdProvider? OpenId { get; init; }
 
     /// <summary>The maximum number of failed logins of one user from one address in a minute.</summary>
     public int MaxFailedLogins { get => LimitOfFailures(field, 10); init; }
@@ -67,5 +64,19 @@ public enum GuestAccess
     Stored,
 }
 
-/// <summary>The user name and the expiry time of a valid JWT.</summary>
-public sealed record OpenIdLogin(string User, DateTimeOffset ExpiresAt);
+public interface IOpenIdProvider : IDisposable
+{
+    /// <summary>Checks a JWT. It does not check that the user of the login exists.</summary>
+    /// <exception cref="ProblemException">The node has no keys of the provider yet.</exception>
+    Task<OpenIdResult> VerifyAsync(string token);
+
+    /// <returns>Null if the console offers no sign-in.</returns>
+    ConsoleSignIn? DescribeSignIn();
+}
+
+/// <summary>Either the login of a valid JWT, or the reason for the refusal. The reason never quotes the token.</summary>
+public readonly record struct OpenIdResult(Login? Login, string? Refusal);
+
+/// <summary>What the console needs to get a token from the provider.</summary>
+/// <param name="TokenEndpoint">The issuer, until the provider has told the node its endpoint.</param>
+public sealed record ConsoleSignIn(Uri Issuer, Uri TokenEndpoint, string ClientId, string Scopes);

@@ -54,6 +54,7 @@ public sealed partial class AuditLog
     private void Write(Caller caller, string action, string target, string virtualHost, string outcome)
     {
         string login = caller.Login.Source ?? (caller.Login.TokenId is { } id ? $"token {id}" : KebabCase(caller.Login.Method));
+        login = caller.Login.Person is { } person ? $"{login}, person {OneLine(person)}" : login;
         target = OneLine(target);
         LogChange(_logger, caller.Login.User, caller.Address, login, action, target, virtualHost, outcome);
     }

@@ -37,11 +37,11 @@ public sealed class Caller
         : null;
 
     /// <summary>
-    /// The idempotency key as the cluster stores it: a hash of the user name and the client's key. Anyone who repeats a key gets
-    /// the result of the first request, so users must not share keys. The guest's keys are stored unchanged.
+    /// The idempotency key as the cluster stores it: a hash of the user, the person and the client's key. Anyone who repeats a
+    /// key gets the result of the first request, so neither users nor persons may share keys. The guest's keys stay unchanged.
     /// </summary>
-    public byte[] KeyOf(byte[] key) =>
-        Login.Method == LoginMethod.Guest ? key : SHA256.HashData([.. Encoding.UTF8.GetBytes(Login.User), 0, .. key]);
+    public byte[] KeyOf(byte[] key) => Login.Method == LoginMethod.Guest ? key : SHA256.HashData(
+        [.. Encoding.UTF8.GetBytes(Login.Person is { } person ? $"{Login.User}\0{person}" : Login.User), 0, .. key]);
 
     /// <summary>A copy of this caller whose login survives a password change, as a connection to RabbitMQ does.</summary>
     public Caller ForConnection() =>

@@ -8,6 +8,9 @@ public sealed record Login(string User, LoginMethod Method)
 
     public DateTimeOffset ExpiresAt { get; init; } = DateTimeOffset.MaxValue;
 
+    /// <summary>Who has logged in, if a group of the OpenID Connect provider has chosen <see cref="User"/>.</summary>
+    public string? Person { get; init; }
+
     public string? TokenId { get; init; }
 
     /// <summary>The <see cref="User.PasswordVersion"/> that the login depends on, if any.</summary>

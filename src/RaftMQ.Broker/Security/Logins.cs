@@ -20,7 +20,7 @@ internal sealed class Logins(AccessOptions options, KnownAccounts accounts, Pass
     };
 
     private bool IsToken(string secret) =>
-        TokenText.IsToken(secret) || (options.VerifyOpenId is not null && TokenText.IsJwt(secret));
+        TokenText.IsToken(secret) || (options.OpenId is not null && TokenText.IsJwt(secret));
 
     /// <summary>
     /// Applies <see cref="AccessOptions.Guest"/> to every login of a user named guest. Most definitions files have such a user
@@ -148,18 +148,19 @@ internal sealed class Logins(AccessOptions options, KnownAccounts accounts, Pass
     /// </summary>
     private async ValueTask<Login> VerifyProofAsync(Credentials shown, CancellationToken cancellation)
     {
+        OpenIdResult jwt = shown.Secret is { } secret && options.OpenId is { } provider && TokenText.IsJwt(secret)
+            ? await provider.VerifyAsync(secret)
+            : default;
         Login? named = shown.Secret is null
             ? new Login(shown.Certificate!.Name, LoginMethod.Certificate) { ExpiresAt = shown.Certificate.ExpiresAt }
-            : options.VerifyOpenId is { } verify && TokenText.IsJwt(shown.Secret) && await verify(shown.Secret) is { } jwt
-                ? new Login(jwt.User, LoginMethod.OpenId) { ExpiresAt = jwt.ExpiresAt }
-            : null;
+            : jwt.Login;
         Login? login = FindIn(accounts.Latest);
         if (login is null)
         {
             _failures.RequireNotBlocked(shown.Address, null);
         }
 
-        bool needsRead = login is null ? !IsKnownFailure(shown, Fingerprint()) : !MayUseLatest(shown);
+        bool needsRead = login is null ? jwt.Refusal is null && !IsKnownFailure(shown, Fingerprint()) : !MayUseLatest(shown);
         if (needsRead)
         {
             login = FindIn(await ReadAsync(shown, cancellation));
@@ -168,8 +169,8 @@ internal sealed class Logins(AccessOptions options, KnownAccounts accounts, Pass
         if (login is null)
         {
             _failures.RecordFailure(shown.Address, null, Fingerprint());
-            throw Refused(named is null ? "the token is wrong, has expired or was revoked"
-                : named.ExpiresAt <= clock.GetUtcNow() ? $"the certificate or token of \"{named.User}\" has expired"
+            throw Refused(named is null ? jwt.Refusal ?? "the token is wrong, has expired or was revoked"
+                : named.ExpiresAt <= clock.GetUtcNow() ? $"the certificate or JWT of \"{named.Person ?? named.User}\" has expired"
                 : $"there is no user \"{named.User}\"");
         }
 

@@ -93,7 +93,7 @@ public sealed class ConnectedSession : BrokerSession, IHoldingSession
     /// Replaces an expiring token with a new token. For the guest and for a password login, which do not expire, any secret is
     /// accepted and ignored, as in RabbitMQ.
     /// </summary>
-    /// <returns>False if the secret belongs to another user. In that case the login stays unchanged.</returns>
+    /// <returns>False if the secret belongs to another user or person. In that case the login stays unchanged.</returns>
     public async Task<bool> RenewLoginAsync(string secret)
     {
         if (Caller.Login.Method is LoginMethod.Guest or LoginMethod.Password)
@@ -103,7 +103,7 @@ public sealed class ConnectedSession : BrokerSession, IHoldingSession
 
         var credentials = new Credentials(Caller.Address) { User = Caller.Login.User, Secret = secret };
         Caller renewed = (await Broker.LogInAsync(credentials, Client)).Caller;
-        if (renewed.Login.User != Caller.Login.User)
+        if ((renewed.Login.User, renewed.Login.Person) != (Caller.Login.User, Caller.Login.Person))
         {
             return false;
         }

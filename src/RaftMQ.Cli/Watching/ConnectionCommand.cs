@@ -15,7 +15,7 @@ internal static class ConnectionCommand
     {
         var search = new Option<string>("--search")
         {
-            Description = "Show only those with this text in id, address, name, user or virtual host.",
+            Description = "Show only those with this text in id, address, name, user, person or virtual host.",
             HelpName = "TEXT",
         };
         var command = new CommandWithExample("list", "List up to 1,000 connections.", "raftmq connection list") { search };
@@ -23,9 +23,10 @@ internal static class ConnectionCommand
         {
             ApiReply<ConnectionList> reply =
                 await call.Api.ListConnectionsAsync(call.Get(search) ?? "", MaxListed, call.Cancellation);
+            string[] login = reply.Value.Connections.Any(each => each.Person is not null) ? ["user", "person"] : ["user"];
             Table table = Rows.Of(
-                reply, "connections", "id", "name", "clientName", "user", "vhost", "channelCount", "consumers", "held",
-                "withoutConfirms");
+                reply, "connections",
+                ["id", "name", "clientName", .. login, "vhost", "channelCount", "consumers", "held", "withoutConfirms"]);
             call.Print(reply, table, "no connections");
             foreach (uint node in reply.Value.Unreachable)
             {

@@ -33,4 +33,8 @@ public sealed record TopicPermissionResponse(string Vhost, string Exchange, stri
 public sealed record UserListResponse(IReadOnlyList<UserResponse> Users);
 
 /// <summary>The user that has sent the request.</summary>
-public sealed record WhoAmIResponse(string User, [property: AllowedValues("none", "monitor", "operator", "admin")] string Role);
+/// <param name="User">The user whose rights apply.</param>
+/// <param name="Role">The role of this user.</param>
+/// <param name="Person">Who has logged in, if a group of the OpenID Connect provider has chosen the user.</param>
+public sealed record WhoAmIResponse(
+    string User, [property: AllowedValues("none", "monitor", "operator", "admin")] string Role, string? Person = null);

@@ -15,19 +15,26 @@ internal static class ConnectionEndpoints
     }
 
     /// <summary>List the AMQP connections of all nodes.</summary>
-    /// <param name="search">List only connections with this text in their id, name, clientName, user or vhost.</param>
+    /// <param name="search">List only connections with this text in their id, name, clientName, user, person or vhost.</param>
+    /// <param name="sort">The field to sort by. The name is clientName, or else product. The rate is the sum of both rates.
+    /// Without sort and order, the list is ordered by node and address.</param>
+    /// <param name="order">The sort order: ascending or descending.</param>
     /// <param name="offset">How many connections to skip. Offset and limit together are at most 1000.</param>
     /// <param name="limit">The maximum number of connections in the response.</param>
     internal static async Task<Ok<ConnectionList>> ListConnectionsAsync(
-        MonitorSession monitor, string? search = null, [Range(0, ConnectionList.MaxListed - 1)] int offset = 0,
+        MonitorSession monitor, string? search = null,
+        [AllowedValues("name", "user", "consumers", "held", "rate")] string? sort = null,
+        [AllowedValues("asc", "desc")] string order = "asc", [Range(0, ConnectionList.MaxListed - 1)] int offset = 0,
         [Range(1, ConnectionList.MaxListed)] int limit = 100)
     {
         var rule = new FieldRule(nameof(offset), FieldKind.Number) { Max = ConnectionList.MaxListed - limit };
         rule.RequireNumber("parameter", offset);
-        ClientList found =
-            await monitor.Clients.ListAsync(new(ClientDepth.Summaries) { Search = search, Limit = offset + limit });
-        return TypedResults.Ok(new ConnectionList(
-            [.. found.Connections.Skip(offset).Take(limit).Select(each => each.ToReport())], found.Total, found.Unreachable));
+        ClientOrder? wanted = (sort, order) is (null, "asc") ? null
+            : new(Enum.Parse<ClientSort>(sort ?? "name", ignoreCase: true), IsDescending: order == "desc");
+        ClientList found = await monitor.Clients.ListAsync(
+            new(ClientDepth.Summaries) { Search = search, Order = wanted, Limit = offset + limit });
+        IEnumerable<ConnectionDetails> page = (wanted?.Sort(found.Connections) ?? found.Connections).Skip(offset).Take(limit);
+        return TypedResults.Ok(new ConnectionList([.. page.Select(each => each.ToReport())], found.Total, found.Unreachable));
     }
 
     /// <summary>List the closed channels and connections, and the refused logins, of the last hour.</summary>

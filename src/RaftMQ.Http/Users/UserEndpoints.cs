@@ -17,8 +17,8 @@ internal static class UserEndpoints
     }
 
     /// <summary>Show the user of this request.</summary>
-    internal static Ok<WhoAmIResponse> WhoAmI(BrokerSession session) =>
-        TypedResults.Ok(new WhoAmIResponse(session.Caller.Login.User, UserRules.NameOf(session.Caller.Role ?? UserRole.None)));
+    internal static Ok<WhoAmIResponse> WhoAmI(BrokerSession session) => TypedResults.Ok(new WhoAmIResponse(
+        session.Caller.Login.User, UserRules.NameOf(session.Caller.Role ?? UserRole.None), session.Caller.Login.Person));
 
     /// <summary>List the users.</summary>
     internal static async Task<Ok<UserListResponse>> ListUsersAsync(BrokerSession session)

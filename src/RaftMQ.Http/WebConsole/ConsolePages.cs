@@ -8,6 +8,8 @@ public static class ConsolePages
 {
     public const string Path = "/console";
 
+    private const string SignInPath = Path + "/sign-in.json";
+
     private static readonly Lazy<ConsoleSite> _site = new();
 
     /// <summary>Serves the files of the console, and passes on all other requests.</summary>
@@ -26,11 +28,23 @@ public static class ConsolePages
             return next(context);
         }
 
-        string path = request.Path.Value!;
-        return path is Path or Path + "/" ? SendAsync(context, _site.Value.Page, "no-cache")
-            : _site.Value.Find(path) is { } file ? SendAsync(context, file, "public, max-age=31536000, immutable")
-            : next(context);
+        ConsoleSignIn? signIn = context.Service().Access.Options.OpenId?.DescribeSignIn();
+        (SiteFile? file, string caching) = request.Path.Value! switch
+        {
+            Path or Path + "/" => (_site.Value.Page, "no-cache"),
+            SignInPath => (FileOf(signIn), "no-cache"),
+            var path => (_site.Value.Find(path), "public, max-age=31536000, immutable"),
+        };
+        return file is null ? next(context) : SendAsync(context, file, caching, _site.Value.PolicyFor(signIn));
     }
+
+    /// <summary>The file that <c>lib/sign-in.js</c> reads. Its fields are null if the console offers no sign-in.</summary>
+    private static SiteFile FileOf(ConsoleSignIn? signIn) => new(SignInPath, Encoding.UTF8.GetBytes(new JsonObject
+    {
+        ["issuer"] = signIn?.Issuer.OriginalString,
+        ["clientId"] = signIn?.ClientId,
+        ["scopes"] = signIn?.Scopes,
+    }.ToJsonString()));
 
     private static bool WantsPage(HttpRequest request) =>
         request.GetTypedHeaders().Accept.Any(type => type.MediaType == "text/html");
@@ -39,7 +53,7 @@ public static class ConsolePages
     private static bool IsOnManagementPort(HttpContext context) => ApiRequest.Of(context).Service.Monitor.Ports
         .Any(port => port.Use == PortUse.Management && port.Port == context.Connection.LocalPort);
 
-    private static async Task SendAsync(HttpContext context, SiteFile file, string caching)
+    private static async Task SendAsync(HttpContext context, SiteFile file, string caching, string policy)
     {
         bool isCompressed = context.Request.GetTypedHeaders().AcceptEncoding
             .Any(encoding => encoding.Value == "gzip" && encoding.Quality is not 0);
@@ -50,7 +64,7 @@ public static class ConsolePages
         headers.ContentEncoding = isCompressed ? "gzip" : null;
         headers.Vary = "Accept-Encoding";
         headers.CacheControl = caching;
-        headers.ContentSecurityPolicy = _site.Value.Policy;
+        headers.ContentSecurityPolicy = policy;
         headers.XContentTypeOptions = "nosniff";
         headers["Referrer-Policy"] = "same-origin";
         headers["Cross-Origin-Opener-Policy"] = "same-origin";

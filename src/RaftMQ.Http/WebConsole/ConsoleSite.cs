@@ -11,7 +11,11 @@ internal sealed class ConsoleSite
     /// <summary>The path of a JavaScript module that is generated from the table of queue settings.</summary>
     private const string SchemaName = "actions/setting-schema.js";
 
+    /// <summary>A large library that only a sign-in loads.</summary>
+    private const string OAuthName = "vendor/oauth4webapi/index.js";
+
     private readonly Dictionary<string, SiteFile> _files = [];
+    private readonly string _policy;
 
     public ConsoleSite()
     {
@@ -33,7 +37,7 @@ internal sealed class ConsoleSite
         hash.AppendData(_files[SchemaName].Content);
         Folder = $"{ConsolePages.Path}/{Convert.ToHexStringLower(hash.GetHashAndReset())[..12]}/";
         _files.Remove(PageName, out SiteFile? template);
-        (Page, Policy) = Complete(Encoding.UTF8.GetString(template!.Content));
+        (Page, _policy) = Complete(Encoding.UTF8.GetString(template!.Content));
     }
 
     /// <summary>The URL prefix of the files. It contains a hash of all files, so browsers may cache the files forever.</summary>
@@ -42,7 +46,13 @@ internal sealed class ConsoleSite
     /// <summary>The only HTML page.</summary>
     public SiteFile Page { get; }
 
-    public string Policy { get; }
+    /// <summary>The content security policy. The page may connect only to its node, and to the provider of a sign-in.</summary>
+    public string PolicyFor(ConsoleSignIn? signIn)
+    {
+        Uri[] provider = signIn is null ? [] : [signIn.Issuer, signIn.TokenEndpoint];
+        IEnumerable<string> origins = provider.Select(url => $" {url.Scheme}://{url.IdnHost}:{url.Port}");
+        return $"connect-src 'self'{string.Concat(origins.Distinct())}; {_policy}";
+    }
 
     public SiteFile? Find(string path) =>
         path.StartsWith(Folder, StringComparison.Ordinal) ? _files.GetValueOrDefault(path[Folder.Length..]) : null;
@@ -54,7 +64,7 @@ internal sealed class ConsoleSite
         string importsHash = Convert.ToBase64String(SHA256.HashData(Encoding.UTF8.GetBytes(imports)));
 
         // Preload all modules. Otherwise the browser would need one round trip for each level of imports.
-        IEnumerable<string> preloads = _files.Keys
+        IEnumerable<string> preloads = _files.Keys.Except([OAuthName])
             .Where(name => name.EndsWith(".js", StringComparison.Ordinal) && !template.Contains(name, StringComparison.Ordinal))
             .Select(name => $"\n<link rel=\"modulepreload\" href=\"{Folder}{name}\">");
         string page = template.Replace("\"./", $"\"{Folder}", StringComparison.Ordinal).Replace(
@@ -63,7 +73,7 @@ internal sealed class ConsoleSite
         return (
             new SiteFile(PageName, Encoding.UTF8.GetBytes(page)),
             $"default-src 'none'; script-src 'self' 'sha256-{importsHash}'; style-src 'self'; img-src 'self'; "
-            + "connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'; "
+            + "base-uri 'none'; form-action 'none'; frame-ancestors 'none'; "
             + "require-trusted-types-for 'script'; trusted-types 'none'");
     }
 }

@@ -28,11 +28,44 @@ public sealed record ClientQuery(ClientDepth Depth)
     /// <summary>The name of a queue. Only its consumers are listed, with their channels and connections.</summary>
     public string? Queue { get; init; }
 
-    /// <summary>A substring of the id, the names, the user or the virtual host of a connection.</summary>
+    /// <summary>A substring of the id, the names, the user, the person or the virtual host of a connection.</summary>
     public string? Search { get; init; }
 
     /// <summary>The most connections of each node. Only for <see cref="ClientDepth.Summaries"/>.</summary>
     public int? Limit { get; init; }
+
+    /// <summary>Which connections are the first, for <see cref="Limit"/>; null for the order of their names.</summary>
+    public ClientOrder? Order { get; init; }
+}
+
+public enum ClientSort
+{
+    /// <summary>The name that the client has given its connection, or else the name of its library.</summary>
+    Name,
+    User,
+    Consumers,
+    Held,
+
+    /// <summary>The messages published and delivered per second.</summary>
+    Rate,
+}
+
+public sealed record ClientOrder(ClientSort By, bool IsDescending)
+{
+    /// <summary>Equal connections keep their order.</summary>
+    public IEnumerable<ConnectionDetails> Sort(IEnumerable<ConnectionDetails> connections) => By switch
+    {
+        ClientSort.Name => Sort(connections, each => each.ClientName ?? each.Product, StringComparer.OrdinalIgnoreCase),
+        ClientSort.User => Sort(connections, each => $"{each.User} {each.Person}", StringComparer.OrdinalIgnoreCase),
+        ClientSort.Consumers => Sort(connections, each => each.Consumers),
+        ClientSort.Held => Sort(connections, each => each.Unsettled),
+        ClientSort.Rate => Sort(connections, each => each.PublishRate + each.DeliveryRate),
+        _ => throw new System.Diagnostics.UnreachableException(),
+    };
+
+    private IEnumerable<ConnectionDetails> Sort<T>(
+        IEnumerable<ConnectionDetails> connections, Func<ConnectionDetails, T> keyOf, IComparer<T>? comparer = null) =>
+        IsDescending ? connections.OrderByDescending(keyOf, comparer) : connections.OrderBy(keyOf, comparer);
 }
 
 /// <param name="Connections">Ordered by node and name. A connection, and one of its channels, may be there several times, each
@@ -54,6 +87,9 @@ public sealed record ConnectionDetails(
     ReadOnlyMemory<byte> Properties, List<ChannelDetails> Channels)
 {
     public uint Session { get; init; }
+
+    /// <inheritdoc cref="Login.Person"/>
+    public string? Person { get; init; }
 
     /// <summary>The name that the client has given its connection; null for none.</summary>
     public string? ClientName { get; init; }
@@ -79,7 +115,7 @@ public sealed record ConnectionDetails(
     public ConnectionReport ToReport() => new(
         RemoteClients.IdOf(Node, Session, ConnectedMs), $"{Node}-{Session}", Node, Name, ClientName, Product, User, VirtualHost,
         IsEncrypted, ConnectedMs, ChannelCount, FirstChannels, Consumers, Unsettled, WithoutConfirms, PublishRate, DeliveryRate,
-        Queues);
+        Queues, Person);
 }
 
 /// <summary>The numbers of AMQP connections and channels, on one node or on several.</summary>
@@ -94,7 +130,7 @@ internal sealed record ClientPageRequest(ClientQuery Query, ClientPosition? From
 
 /// <param name="Next">Where the next page begins; null after the last page.</param>
 /// <param name="Bytes">An estimate of the page's size, in a peer message and in memory.</param>
-/// <param name="Total">The matching connections on this page and on all later pages.</param>
+/// <param name="Total">The matching connections of the node, including those beyond the limit.</param>
 internal sealed record ClientPage(List<ConnectionDetails> Connections, ClientPosition? Next, int Bytes, int Total);
 
 /// <summary>A place in the order of a node's clients. The place stays valid while clients come and go.</summary>

@@ -50,7 +50,7 @@ internal sealed class ClusterClients(MessageBroker broker, NodeClients own)
             {
                 found.AddRange(page.Connections);
                 total ??= page.Total;
-                request = new(query with { Limit = query.Limit - found.Count }, page.Next);
+                request = new(query, page.Next);
                 if (page.Next is null || found.Count >= query.Limit)
                 {
                     return new(found, []) { Total = total.Value };

@@ -41,12 +41,11 @@ internal sealed class NodeClients(IQueueService queues, ClientDirectory clients,
         HashSet<uint>? hosts = query.VirtualHosts?.ToHashSet();
         IListedClient[] matching =
         [
-            .. clients.All.Where(client => string.CompareOrdinal(client.Name, start.Connection) >= 0
-                && (query.Connection ?? client.Name) == client.Name && hosts?.Contains(client.VirtualHost.Id) != false
-                && (query.Search is null || Contains(client, query.Search))),
+            .. clients.All.Where(client => (query.Connection ?? client.Name) == client.Name
+                && hosts?.Contains(client.VirtualHost.Id) != false && (query.Search is null || Contains(client, query.Search))),
         ];
         var page = new PageBuilder(query, node);
-        foreach (IListedClient client in matching.Take(query.Limit ?? int.MaxValue))
+        foreach (IListedClient client in FirstOf(matching, query).Where(IsOnThisPage))
         {
             if (!page.TryAdd(client, client.Name == start.Connection ? start : new(client.Name, 0, 0)))
             {
@@ -56,6 +55,34 @@ internal sealed class NodeClients(IQueueService queues, ClientDirectory clients,
 
         bool isComplete = !page.NeedsQueueState || (await _reads.ReadAsync(page.AddQueueState))?.Value == true;
         return isComplete ? page.ToPage(matching.Length) : null;
+
+        bool IsOnThisPage(IListedClient client) => string.CompareOrdinal(client.Name, start.Connection) >= 0;
+    }
+
+    private static ConnectionDetails Describe(IListedClient client, ClientDepth depth, uint node)
+    {
+        IReadOnlyList<int> numbers = client.Channels;
+        ChannelDetails[] channels =
+            depth == ClientDepth.Summaries ? [.. numbers.Select(client.DescribeChannel).OfType<ChannelDetails>()] : [];
+        return new(
+            node, client.Name, $"{client.VirtualHost.Name}", client.Caller.Login.User, client.Mechanism, client.IsEncrypted,
+            $"{client.Local.Address}", client.Local.Port, $"{client.Remote.Address}", client.Remote.Port,
+            client.ConnectedAt.ToUnixTimeMilliseconds(), client.HeartbeatSeconds, client.MaxFrameBytes, numbers.Count,
+            depth == ClientDepth.Connections ? client.Properties.Encoded : default, [])
+        {
+            Session = client.Session,
+            Person = client.Caller.Login.Person,
+            ClientName = PropertyOf(client, "connection_name"u8),
+            Product = PropertyOf(client, "product"u8),
+            WithoutConfirms = client.PublishesWithoutConfirms,
+            PublishRate = client.Rates.Published,
+            DeliveryRate = client.Rates.Delivered,
+            FirstChannels = [.. channels.Take(MaxFirstChannels).Select(channel => channel.Number)],
+            Consumers = channels.Sum(channel => channel.ConsumerCount),
+            Unsettled = channels.Sum(channel => channel.Unsettled),
+            Queues = [.. channels.SelectMany(channel => client.ConsumersOf(channel.Number, 0))
+                .Select(consumer => consumer.Queue).Distinct().Take(MaxQueues)],
+        };
     }
 
     private static string? PropertyOf(IListedClient client, ReadOnlySpan<byte> name)
@@ -73,12 +100,26 @@ internal sealed class NodeClients(IQueueService queues, ClientDirectory clients,
         return null;
     }
 
+    /// <summary>The clients within the limit of the query. They stay in the order of their names, which the pages need.</summary>
+    private IEnumerable<IListedClient> FirstOf(IListedClient[] matching, ClientQuery query)
+    {
+        if (query is not { Order: { } order, Limit: { } limit })
+        {
+            return matching.Take(query.Limit ?? int.MaxValue);
+        }
+
+        HashSet<string> first =
+            [.. order.Sort(matching.Select(client => Describe(client, query.Depth, node))).Take(limit).Select(each => each.Name)];
+        return matching.Where(client => first.Contains(client.Name));
+    }
+
     private bool Contains(IListedClient client, string text)
     {
         string?[] fields =
         [
             RemoteClients.IdOf(node, client.Session, client.ConnectedAt.ToUnixTimeMilliseconds()), client.Name,
-            client.Caller.Login.User, client.VirtualHost.Name.ToString(), PropertyOf(client, "connection_name"u8),
+            client.Caller.Login.User, client.Caller.Login.Person, client.VirtualHost.Name.ToString(),
+            PropertyOf(client, "connection_name"u8),
         ];
         return fields.Any(each => each?.Contains(text, StringComparison.Ordinal) == true);
     }
@@ -94,7 +135,7 @@ internal sealed class NodeClients(IQueueService queues, ClientDirectory clients,
         private ClientPosition? _next;
         private int _bytes;
 
-        public bool NeedsQueueState => _consumers.Count > 0 || query.Depth == ClientDepth.Summaries;
+        public bool NeedsQueueState => _consumers.Count > 0;
 
         public ClientPage ToPage(int total) => new(_connections, _next, _bytes, total);
 
@@ -106,7 +147,7 @@ internal sealed class NodeClients(IQueueService queues, ClientDirectory clients,
                 return false;
             }
 
-            ConnectionDetails connection = Describe(client);
+            ConnectionDetails connection = Describe(client, query.Depth, node);
             foreach (int number in query.Depth < ClientDepth.Channels ? []
                 : client.Channels.Where(each => each >= start.Channel && (query.Channel ?? each) == each))
             {
@@ -121,7 +162,7 @@ internal sealed class NodeClients(IQueueService queues, ClientDirectory clients,
             {
                 _connections.Add(connection);
                 _bytes += ConnectionBytes + (6 * connection.FirstChannels.Length)
-                    + (2 * connection.Queues.Sum(queue => queue.Length))
+                    + (2 * (connection.Queues.Sum(queue => queue.Length) + $"{connection.Person}".Length))
                     + (2 * (connection.Properties.Length + $"{connection.ClientName}{connection.Product}".Length));
             }
 
@@ -138,16 +179,6 @@ internal sealed class NodeClients(IQueueService queues, ClientDirectory clients,
                 {
                     IsSingleActive = engine.ActiveConsumerOf(queue) is { } id ? id == Holder.Of(run, list[index].Id) : null,
                     TimeoutMs = engine.FindQueue(queue)?.Settings.ConsumerTimeoutMs,
-                };
-            }
-
-            for (int i = 0; query.Depth == ClientDepth.Summaries && i < _connections.Count; i++)
-            {
-                ConsumerInfo[] consumers = [.. engine.ConsumersOfSession(Holder.Of(run, _connections[i].Session))];
-                _connections[i] = _connections[i] with
-                {
-                    Consumers = consumers.Count(consumer => consumer.IsSubscribed),
-                    Unsettled = consumers.Sum(consumer => consumer.Held),
                 };
             }
 
@@ -189,22 +220,5 @@ internal sealed class NodeClients(IQueueService queues, ClientDirectory clients,
             _next = _bytes >= MaxPageBytes ? position : null;
             return _next is not null;
         }
-
-        private ConnectionDetails Describe(IListedClient client) => new(
-            node, client.Name, $"{client.VirtualHost.Name}", client.Caller.Login.User, client.Mechanism, client.IsEncrypted,
-            $"{client.Local.Address}", client.Local.Port, $"{client.Remote.Address}", client.Remote.Port,
-            client.ConnectedAt.ToUnixTimeMilliseconds(), client.HeartbeatSeconds, client.MaxFrameBytes, client.Channels.Count,
-            query.Depth == ClientDepth.Connections ? client.Properties.Encoded : default, [])
-        {
-            Session = client.Session,
-            ClientName = PropertyOf(client, "connection_name"u8),
-            Product = PropertyOf(client, "product"u8),
-            FirstChannels = query.Depth == ClientDepth.Summaries ? [.. client.Channels.Take(MaxFirstChannels)] : [],
-            WithoutConfirms = client.PublishesWithoutConfirms,
-            PublishRate = client.Rates.Published,
-            DeliveryRate = client.Rates.Delivered,
-            Queues = query.Depth != ClientDepth.Summaries ? [] : [.. client.Channels
-                .SelectMany(channel => client.ConsumersOf(channel, 0)).Select(each => each.Queue).Distinct().Take(MaxQueues)],
-        };
     }
 }

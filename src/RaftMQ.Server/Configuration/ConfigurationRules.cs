@@ -17,9 +17,7 @@ internal static class ConfigurationRules
     {
         CheckMembers(configuration);
         CheckTls(configuration);
-        Require(
-            configuration.OpenId.Issuer is null == configuration.OpenId.Audience is null, "oidc",
-            "it needs both issuer and audience; without the audience, tokens for other services would log in here");
+        CheckOpenId(configuration.OpenId);
         CheckTimeouts(configuration.Timeouts);
         CheckSizes(configuration);
         CheckBudgets(configuration.Budgets, configuration.Node.Wal);
@@ -70,6 +68,17 @@ internal static class ConfigurationRules
         {
             Require(hasTls || !configuration.Listeners.ContainsKey(kind), kind.Key, Needs);
         }
+    }
+
+    private static void CheckOpenId(OpenIdSettings oidc)
+    {
+        Require(
+            oidc.Issuer is null == oidc.Audience is null, "oidc",
+            "it needs both issuer and audience; without the audience, tokens for other services would log in here");
+        Require(oidc.Issuer is not null || oidc.ClientId is null, "oidc.clientId", "it needs oidc.issuer");
+        Require(oidc.Issuer is not null || oidc.Groups.Count == 0, "oidc.groups", "it needs oidc.issuer");
+        Require(oidc.Groups.Count > 0 || oidc.GroupClaim is null, "oidc.groupClaim", "it needs oidc.groups");
+        Require(oidc.ClientId is not null || oidc.Scopes is null, "oidc.scopes", "it needs oidc.clientId");
     }
 
     private static void CheckTimeouts(Timeouts timeouts)

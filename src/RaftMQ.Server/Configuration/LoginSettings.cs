@@ -4,6 +4,7 @@ namespace RaftMQ.Server.Configuration;
 internal static class LoginSettings
 {
     private const int MaxValue = 1_000_000;
+    private const int MaxGroups = 100;
 
     public static IEnumerable<Setting> All { get; } =
     [
@@ -18,6 +19,10 @@ internal static class LoginSettings
         new TextSetting("oidc.issuer", (c, v) => c with { OpenId = c.OpenId with { Issuer = IssuerOf(v) } }),
         new TextSetting("oidc.audience", (c, v) => c with { OpenId = c.OpenId with { Audience = NotEmpty(v) } }),
         new TextSetting("oidc.userClaim", (c, v) => c with { OpenId = c.OpenId with { UserClaim = NotEmpty(v) } }),
+        new TextSetting("oidc.groupClaim", (c, v) => c with { OpenId = c.OpenId with { GroupClaim = NotEmpty(v) } }),
+        new TextSetting("oidc.groups", (c, v) => c with { OpenId = c.OpenId with { Groups = GroupsOf(v) } }),
+        new TextSetting("oidc.clientId", (c, v) => c with { OpenId = c.OpenId with { ClientId = NotEmpty(v) } }),
+        new TextSetting("oidc.scopes", (c, v) => c with { OpenId = c.OpenId with { Scopes = NotEmpty(v) } }),
     ];
 
     private static NumberSetting Limit(string name, Func<AccessOptions, long> get, Func<AccessOptions, int, AccessOptions> put) =>
@@ -40,6 +45,23 @@ internal static class LoginSettings
         Uri.TryCreate(text, UriKind.Absolute, out Uri? url) && (url.Scheme == "https" || (url.Scheme == "http" && url.IsLoopback))
             ? text
             : throw new FormatException($"\"{text}\" is not an https:// address; write the issuer as its tokens name it");
+
+    private static UserOfGroup[] GroupsOf(string text)
+    {
+        UserOfGroup[] pairs = [.. text.Split(',').Select(PairOf)];
+        if (pairs.Length > MaxGroups)
+        {
+            throw new FormatException($"it has {pairs.Length} pairs; at most {MaxGroups} are allowed");
+        }
+
+        return pairs.GroupBy(pair => pair.Group).FirstOrDefault(same => same.Count() > 1) is { } repeated
+            ? throw new FormatException($"it names the group \"{repeated.Key}\" twice; a group has the rights of one user")
+            : pairs;
+
+        static UserOfGroup PairOf(string pair) =>
+            pair.Split('=', StringSplitOptions.TrimEntries) is [{ Length: > 0 } group, { Length: > 0 } user] ? new(group, user)
+            : throw new FormatException($"\"{pair}\" is not GROUP=USER; write for example mq-admins=admin,shop-team=shop");
+    }
 
     private static string NotEmpty(string text) => text.Length > 0 ? text : throw new FormatException("it must not be empty");
 }

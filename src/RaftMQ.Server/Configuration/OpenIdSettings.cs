@@ -11,4 +11,19 @@ internal sealed record OpenIdSettings
 
     /// <summary>The claim with the name of the user.</summary>
     public string UserClaim { get; init; } = "sub";
+
+    /// <summary>The claim with the groups; null for <c>groups</c>.</summary>
+    public string? GroupClaim { get; init; }
+
+    /// <summary>The first pair whose group is in a token decides. Without pairs, the user claim names the stored user.</summary>
+    public IReadOnlyList<UserOfGroup> Groups { get; init; } = [];
+
+    /// <summary>The id of the console at the provider; null if the console offers no sign-in.</summary>
+    public string? ClientId { get; init; }
+
+    /// <summary>The scopes that the console requests, separated by spaces; null for <c>openid</c>.</summary>
+    public string? Scopes { get; init; }
 }
+
+/// <summary>The members of a group of the provider have the rights of this stored user.</summary>
+internal sealed record UserOfGroup(string Group, string User);

@@ -33,6 +33,7 @@ internal sealed partial class NodeHost : IAsyncDisposable
     private readonly NodeStartup _startup;
     private readonly ClientConnections _connections;
     private HeapWatch? _heapWatch;
+    private IOpenIdProvider? _openId;
     private IDisposable? _export;
     private IDisposable? _metrics;
     private IDisposable? _history;
@@ -160,7 +161,7 @@ internal sealed partial class NodeHost : IAsyncDisposable
         await using PeerNetwork network = _network;
         await using RaftNode node = Node;
         using NodeStartup startup = _startup;
-        using IDisposable? export = _export, metrics = _metrics, history = _history, heapWatch = _heapWatch;
+        using IDisposable? export = _export, metrics = _metrics, history = _history, heapWatch = _heapWatch, openId = _openId;
         await using ClientListener? listener = _listener;
         await using AmqpListener? amqpListener = _amqpListener;
         using StatusSocket? status = _status;
@@ -168,11 +169,11 @@ internal sealed partial class NodeHost : IAsyncDisposable
 
     private MessageBroker CreateBroker()
     {
+        _openId = _plan.OpenId.Issuer is null ? _plan.Access.OpenId : OpenIdProvider.Start(_plan.OpenId, Node.Clock, _logger);
         AccessOptions access = _plan.Access with
         {
             AdminPasswordHash = _plan.AdminPasswordHash ?? _plan.Access.AdminPasswordHash,
-            VerifyOpenId = _plan.OpenId.Issuer is null
-                ? _plan.Access.VerifyOpenId : OpenIdProvider.VerifierOf(_plan.OpenId, _logger),
+            OpenId = _openId,
         };
         return new MessageBroker(_plan.WrapNode(Node), _plan.Node, access, _logs)
         {

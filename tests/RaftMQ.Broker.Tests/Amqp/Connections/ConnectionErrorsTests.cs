@@ -143,6 +143,43 @@ public sealed class ConnectionErrorsTests
         await cluster.Clock.AdvanceUntilAsync(() => cluster.Clients.All[0].Rates == (0, 0), TimeSpan.FromSeconds(1));
     }
 
+    [Theory]
+    [InlineData("sort=consumers&order=desc&limit=3", "c5 c4 c3")]
+    [InlineData("sort=held&order=desc&limit=2&offset=1", "c1 c2")]
+    [InlineData("order=desc&limit=1", "c5")]
+    [InlineData("sort=name&limit=2", "c0 c1")]
+    public async Task A_sorted_page_has_the_first_connections_of_all_nodes(string query, string names)
+    {
+        await using TestCluster cluster = await TestCluster.StartAsync(nodes: 3);
+        List<IConnection> clients = [];
+        foreach (int i in (int[])[2, 3, 1, 0, 5, 4])
+        {
+            var factory = new ConnectionFactory { HostName = "127.0.0.1", Port = cluster.PortOf(i == 3 ? 1u : 2u) };
+            clients.Add(await factory.CreateConnectionAsync($"c{i}"));
+            IChannel channel = await clients[^1].CreateChannelAsync(new CreateChannelOptions(true, true));
+            string queue = await channel.QueueDeclareAsync();
+
+            // The client has i consumers, and holds 6 - i messages.
+            for (int n = 0; n < 6 - i; n++)
+            {
+                await channel.BasicPublishAsync("", queue, new byte[1]);
+                await channel.BasicGetAsync(queue, autoAck: false);
+            }
+
+            for (int n = 0; n < i; n++)
+            {
+                await channel.BasicConsumeAsync(queue, autoAck: false, new AsyncEventingBasicConsumer(channel));
+            }
+        }
+
+        using var http = new HttpClient { BaseAddress = cluster.Urls[2] };
+        ConnectionList list = JsonSerializer.Deserialize(
+            await http.GetStringAsync($"/v1/connections?{query}"), ContractJson.Default.ConnectionList)!;
+
+        (string.Join(' ', list.Connections.Select(each => each.ClientName)), list.Total).ShouldBe((names, 6));
+        await Task.WhenAll(clients.Select(client => client.DisposeAsync().AsTask()));
+    }
+
     private static void AddCause(FrameWriter frames, string cause)
     {
         const byte Passive = 1;

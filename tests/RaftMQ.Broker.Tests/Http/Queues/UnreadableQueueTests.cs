@@ -53,11 +53,11 @@ public sealed class UnreadableQueueTests : IAsyncLifetime
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task The_list_of_connections_names_the_node_as_unreachable(bool hangs)
+    public async Task The_list_of_connections_needs_no_queues(bool hangs)
     {
         _service.Node.ServesLocalReads = hangs ? _serves.Task : Task.FromResult(false);
 
         (await _service.Cluster.Clock.AdvanceUntilAsync(_service.Get("/v1/connections"), _step))
-            .ShouldRespond(200, """{"connections":[],"total":0,"unreachable":[1]}""");
+            .ShouldRespond(200, """{"connections":[],"total":0,"unreachable":[]}""");
     }
 }

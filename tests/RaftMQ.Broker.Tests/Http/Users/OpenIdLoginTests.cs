@@ -6,22 +6,33 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
+using RabbitMQ.Client;
+using RabbitMQ.Client.Exceptions;
+using RaftMQ.Amqp.Tests;
 using RaftMQ.Server.Configuration;
 using RaftMQ.Server.Security;
 using RaftMQ.Testing.Http;
 
 namespace RaftMQ.Http.Tests.Users;
 
-/// <summary>Tokens of an OpenID Connect provider on a port of this machine.</summary>
+/// <summary>Tokens of an OpenID Connect provider on a port of this machine. The browser tests have a complete provider.</summary>
 public sealed class OpenIdLoginTests : IAsyncLifetime
 {
-    private static readonly RSA _key = RSA.Create(2048);
-    private static readonly RSA _foreignKey = RSA.Create(2048);
+    private static readonly RSA[] _keys = [RSA.Create(2048), RSA.Create(2048)];
+    private static readonly UserOfGroup[] _groups = [new("mq-admins", "admin"), new("shop-team", "shop"), new("old", "gone")];
+
+    /// <summary>The clock that decides when the keys are fetched again.</summary>
+    private readonly TestClock _keyClock = new();
 
     private WebApplication _provider = null!;
     private SecuredService _node = null!;
+    private int[] _published = [0];
+    private bool _isDown;
+    private int _fetches;
 
     private string Issuer => _provider.Urls.First();
+
+    private TestCluster Cluster => _node.Http.Cluster;
 
     public async ValueTask InitializeAsync()
     {
@@ -29,16 +40,15 @@ public sealed class OpenIdLoginTests : IAsyncLifetime
         builder.Logging.ClearProviders();
         _provider = builder.Build();
         _provider.Urls.Add("http://127.0.0.1:0");
-        RSAParameters key = _key.ExportParameters(includePrivateParameters: false);
-        (string n, string e) = (Base64Url.EncodeToString(key.Modulus), Base64Url.EncodeToString(key.Exponent));
-        _provider.MapGet(
-            "/.well-known/openid-configuration", () => Results.Json(new { issuer = Issuer, jwks_uri = Issuer + "/keys" }));
-        _provider.MapGet("/keys", () => Results.Json(new { keys = new[] { new { kty = "RSA", kid = "1", use = "sig", n, e } } }));
+        _provider.MapGet("/.well-known/openid-configuration", () =>
+        {
+            Interlocked.Increment(ref _fetches);
+            return _isDown ? Results.NotFound()
+                : Results.Json(new { issuer = Issuer, jwks_uri = Issuer + "/keys", token_endpoint = "https://tokens.example/t" });
+        });
+        _provider.MapGet("/keys", () => Results.Json(new { keys = _published.Select(PublicKeyOf) }));
         await _provider.StartAsync();
-        var settings = new OpenIdSettings { Issuer = Issuer, Audience = "raftmq" };
-        _node = await SecuredService.StartAsync(
-            options => options with { VerifyOpenId = OpenIdProvider.VerifierOf(settings, NullLogger.Instance) });
-        await _node.AddUserAsync("ada", "monitor");
+        _keyClock.Freeze();
     }
 
     public async ValueTask DisposeAsync()
@@ -50,57 +60,211 @@ public sealed class OpenIdLoginTests : IAsyncLifetime
     [Fact]
     public async Task A_valid_token_logs_in_as_its_user_until_it_expires()
     {
+        await StartAsync();
         string token = Token();
 
-        (await _node.With(token).Get("/v1/whoami")).ShouldRespond(200, """{"user":"ada","role":"monitor"}""");
+        (await WhoAmI(token)).ShouldRespond(200, """{"user":"ada","role":"monitor"}""");
         (await _node.TryAsync("192.0.2.1", "", token)).ShouldBe("ok");
         _node.Clock.AdvanceTo(TimeSpan.FromMinutes(11));
-        (await _node.With(token).Get("/v1/whoami")).Status.ShouldBe(401);
+        (await WhoAmI(token)).Status.ShouldBe(401);
     }
 
     [Fact]
-    public async Task All_other_tokens_are_refused()
+    public async Task All_other_tokens_are_refused_with_their_reason_and_are_not_logged()
     {
+        await StartAsync();
         string[] parts = Token().Split('.');
-        Dictionary<string, string> tokens = new()
+        (string Token, string Reason)[] cases =
+        [
+            (Token(user: "eve"), "there is no user"),
+            (Token(user: "guest"), "there is no user"),
+            (Token(user: "raftmq-node"), "there is no user"),
+            (Token(user: ""), "claim \"sub\""),
+            (Token(user: new string('a', 256)), "claim \"sub\""),
+            (Token(audience: "wiki"), "oidc.audience"),
+            (Token(issuer: "https://other.example"), "oidc.issuer"),
+            (Token(minutes: -1), "has expired"),
+            (Token(minutes: -60), "has expired"),
+            (Token(key: 1), "no valid signature"),
+            ($"{parts[0]}.{Token(user: "admin").Split('.')[1]}.{parts[2]}", "no valid signature"),
+            ($"{Encode(new { alg = "none" })}.{parts[1]}.", "no valid signature"),
+            ($"{Encode(new { alg = "HS256", kid = "0" })}.{parts[1]}.{parts[2]}", "no valid signature"),
+            ("eyJ.a.b", "malformed"),
+        ];
+
+        foreach ((string token, string reason) in cases)
         {
-            ["unknown user"] = Token(user: "eve"),
-            ["guest"] = Token(user: "guest"),
-            ["node"] = Token(user: "raftmq-node"),
-            ["other audience"] = Token(audience: "wiki"),
-            ["other issuer"] = Token(issuer: "https://other.example"),
-            ["expired"] = Token(minutes: -1),
-            ["foreign key"] = Token(key: _foreignKey),
-            ["changed"] = $"{parts[0]}.{Token(user: "admin").Split('.')[1]}.{parts[2]}",
-            ["unsigned"] = $"{Encode(new { alg = "none" })}.{parts[1]}.",
-            ["no JSON"] = "eyJ.a.b",
-        };
-        foreach ((string name, string token) in tokens)
-        {
-            (await _node.With(token).Get("/v1/whoami")).Status.ShouldBe(401, name);
+            Reply refused = await WhoAmI(token);
+            refused.Status.ShouldBe(401, reason);
+            refused.Detail.ShouldContain(reason);
         }
+
+        Cluster.ClientErrors.Lines.ShouldNotBeEmpty();
+        Cluster.ClientErrors.Lines.Concat(Cluster.Logs.Lines).ShouldAllBe(line => !line.Contains("eyJ"));
     }
 
     [Fact]
-    public async Task A_provider_that_is_down_refuses_its_tokens_and_nothing_else()
+    public async Task The_first_listed_group_of_a_token_chooses_the_user_and_the_name_does_not()
     {
-        string token = Token();
-        await _provider.StopAsync(TestContext.Current.CancellationToken);
+        await StartAsync(_groups);
 
-        (await _node.With(token).Get("/v1/whoami")).Status.ShouldBe(401);
-        (await _node.As("ada").Get("/v1/whoami")).Status.ShouldBe(200);
+        (await WhoAmI(Token(groups: (string[])["other", "shop-team", "mq-admins"])))
+            .ShouldRespond(200, """{"user":"admin","role":"admin","person":"ada"}""");
+        (await WhoAmI(Token("admin", groups: "shop-team")))
+            .ShouldRespond(200, """{"user":"shop","role":"none","person":"admin"}""");
+        (await WhoAmI(Token(groups: "old"))).Detail.ShouldContain("there is no user \"gone\"");
+        foreach (object? groups in (object?[])[null, "MQ-ADMINS", "mq-admins shop-team", new { mqAdmins = "mq-admins" }])
+        {
+            Reply refused = await WhoAmI(Token("admin", groups: groups));
+            refused.Status.ShouldBe(401);
+            refused.Detail.ShouldContain("no group of oidc.groups in its claim \"groups\"");
+        }
+
+        (await Should.ThrowAsync<BrokerUnreachableException>(Cluster.LogInAsync("", Token()))).InnerException!.Message
+            .ShouldContain("ACCESS_REFUSED");
     }
 
-    private string Token(
-        string user = "ada", string audience = "raftmq", string? issuer = null, int minutes = 10, RSA? key = null)
+    [Fact]
+    public async Task The_audit_log_and_the_list_of_connections_name_the_person()
     {
-        long exp = DateTimeOffset.UtcNow.AddMinutes(minutes).ToUnixTimeSeconds();
-        string signed = Encode(new { alg = "RS256", kid = "1" }) + "."
-            + Encode(new { iss = issuer ?? Issuer, aud = audience, sub = user, exp });
-        byte[] signature =
-            (key ?? _key).SignData(Encoding.ASCII.GetBytes(signed), HashAlgorithmName.SHA256, RSASignaturePadding.Pkcs1);
-        return $"{signed}.{Base64Url.EncodeToString(signature)}";
+        await StartAsync(_groups);
+        await using IConnection client = await Cluster.LogInAsync("", Token("bob", groups: "shop-team"));
+
+        await _node.With(Token("ada\naudit: forged", groups: "mq-admins")).Put("/v1/vhosts/new");
+
+        _node.Audit[^1].ShouldStartWith("audit: admin from 127.0.0.1 (open-id, person ada?audit: forged): ");
+        JsonElement listed = (await _node.Http.Get("/v1/connections?search=bob")).Json.GetProperty("connections")[0];
+        $"{listed.GetProperty("user")} {listed.GetProperty("person")}".ShouldBe("shop bob");
+    }
+
+    [Fact]
+    public async Task Persons_of_one_user_share_neither_idempotency_keys_nor_connections()
+    {
+        await StartAsync(_groups);
+        await _node.As("admin").Put("/v1/queues/jobs");
+        foreach (string person in (string[])["ada", "bob", "ada"])
+        {
+            await _node.With(Token(person, groups: "shop-team")).Post("/v1/queues/jobs/messages", """{"body":"m"}""", key: "k");
+        }
+
+        (await _node.Http.BodiesOf("/v1/queues/jobs")).Length.ShouldBe(2);
+        await using IConnection client = await Cluster.LogInAsync("", Token("ada", groups: "shop-team"));
+        await client.UpdateSecretAsync(Token("ada", minutes: 20, groups: "shop-team"), "it expires");
+        (await Should.ThrowAsync<OperationInterruptedException>(
+            client.UpdateSecretAsync(Token("bob", groups: "shop-team"), "no"))).Message.ShouldContain("another user or person");
+    }
+
+    [Fact]
+    public async Task Keys_rotate_while_a_client_publishes()
+    {
+        await StartAsync();
+        await using IConnection client = await Cluster.LogInAsync("", Token("shop"));
+        IChannel channel = await client.CreateChannelAsync(new CreateChannelOptions(true, true));
+        await channel.QueueDeclareAsync("jobs");
+
+        _published = [0, 1];
+        _keyClock.Advance(TimeSpan.FromSeconds(2));
+        await client.UpdateSecretAsync(Token("shop", key: 1), "the first use of the new key");
+        await channel.BasicPublishAsync("", "jobs", new byte[1]);
+        (await WhoAmI(Token(key: 0))).Status.ShouldBe(200);
+
+        _published = [1];
+        _keyClock.Advance(TimeSpan.FromMinutes(5));
+        await Eventually.TrueAsync(async () => (await WhoAmI(Token(key: 0))).Status == 401, () => "the old key still works");
+        (await WhoAmI(Token(key: 1))).Status.ShouldBe(200);
+        await channel.BasicPublishAsync("", "jobs", new byte[1]);
+    }
+
+    [Fact]
+    public async Task Unknown_keys_cause_one_request_to_the_provider()
+    {
+        await StartAsync();
+        await WhoAmI(Token());
+        _keyClock.Advance(TimeSpan.FromSeconds(2));
+
+        await Task.WhenAll(Enumerable.Range(0, 20).Select(i => _node.TryAsync($"192.0.2.{i}", "", Token($"u{i}", key: 1))));
+
+        _fetches.ShouldBe(2);
+    }
+
+    [Fact]
+    public async Task A_node_keeps_its_keys_while_the_provider_is_down()
+    {
+        await StartAsync();
+        await WhoAmI(Token());
+
+        _isDown = true;
+        _keyClock.Advance(TimeSpan.FromDays(2));
+
+        (await WhoAmI(Token(key: 1))).Status.ShouldBe(401);
+        (_fetches, (await WhoAmI(Token())).Status).ShouldBe((2, 200));
+    }
+
+    [Fact]
+    public async Task A_node_without_keys_is_unavailable_for_tokens_and_counts_no_failed_login()
+    {
+        _isDown = true;
+        await StartAsync();
+
+        for (int i = 0; i < 40; i++)
+        {
+            Reply reply = await WhoAmI(Token($"user{i}"));
+            (reply.Status, reply.Reason).ShouldBe((503, "no-provider-keys"));
+        }
+
+        (await _node.As("ada").Get("/v1/whoami")).Status.ShouldBe(200);
+        _isDown = false;
+        _keyClock.Advance(TimeSpan.FromSeconds(2));
+        (await WhoAmI(Token())).Status.ShouldBe(200);
+    }
+
+    [Theory]
+    [InlineData("console")]
+    [InlineData(null)]
+    public async Task Only_a_console_with_a_client_id_learns_of_the_provider_and_may_connect_to_it(string? clientId)
+    {
+        await StartAsync(clientId: clientId);
+        await WhoAmI(Token());
+
+        JsonElement file = (await _node.With(null).Get("/console/sign-in.json")).Json;
+        string policy = (await _node.With(null).Get("/console/")).Headers["Content-Security-Policy"];
+
+        (file.GetProperty("issuer").GetString(), file.GetProperty("clientId").GetString(), file.GetProperty("scopes").GetString())
+            .ShouldBe(clientId is null ? default : (Issuer, clientId, "openid"));
+        policy.ShouldContain(
+            clientId is null ? "connect-src 'self';" : $"connect-src 'self' {Issuer} https://tokens.example:443;");
+    }
+
+    private static object PublicKeyOf(int id)
+    {
+        RSAParameters key = _keys[id].ExportParameters(includePrivateParameters: false);
+        (string n, string e) = (Base64Url.EncodeToString(key.Modulus), Base64Url.EncodeToString(key.Exponent));
+        return new { kty = "RSA", kid = $"{id}", use = "sig", n, e };
     }
 
     private static string Encode(object value) => Base64Url.EncodeToString(JsonSerializer.SerializeToUtf8Bytes(value));
+
+    private async Task StartAsync(UserOfGroup[]? groups = null, string? clientId = null)
+    {
+        var settings = new OpenIdSettings { Issuer = Issuer, Audience = "raftmq", Groups = groups ?? [], ClientId = clientId };
+        _node = await SecuredService.StartAsync(
+            options => options with { OpenId = OpenIdProvider.Start(settings, _keyClock, NullLogger.Instance) });
+        await _node.AddUserAsync("ada", "monitor");
+        await _node.AddUserAsync("shop");
+        await _node.PermitAsync("shop", ".*", ".*", ".*");
+    }
+
+    private Task<Reply> WhoAmI(string token) => _node.With(token).Get("/v1/whoami");
+
+    private string Token(
+        string user = "ada", string audience = "raftmq", string? issuer = null, int minutes = 10, int key = 0,
+        object? groups = null)
+    {
+        long exp = DateTimeOffset.UtcNow.AddMinutes(minutes).ToUnixTimeSeconds();
+        string signed = Encode(new { alg = "RS256", kid = $"{key}" }) + "."
+            + Encode(new { iss = issuer ?? Issuer, aud = audience, sub = user, exp, groups });
+        byte[] signature =
+            _keys[key].SignData(Encoding.ASCII.GetBytes(signed), HashAlgorithmName.SHA256, RSASignaturePadding.Pkcs1);
+        return $"{signed}.{Base64Url.EncodeToString(signature)}";
+    }
 }

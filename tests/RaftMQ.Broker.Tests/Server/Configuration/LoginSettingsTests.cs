@@ -27,8 +27,28 @@ public sealed class LoginSettingsTests
     [InlineData("security", """{"guest": "no"}""", "is not loopback, off, anywhere or stored")]
     [InlineData("oidc", """{"issuer": "http://login.example.com", "audience": "raftmq"}""", "is not an https:// address")]
     [InlineData("oidc", """{"issuer": "https://login.example.com", "audience": ""}""", "must not be empty")]
+    [InlineData("oidc", """{"clientId": "console"}""", "needs oidc.issuer")]
+    [InlineData("oidc", """{"groups": "ops=admin"}""", "needs oidc.issuer")]
+    [InlineData("oidc", """{"groupClaim": "roles"}""", "needs oidc.groups")]
+    [InlineData("oidc", """{"scopes": "openid"}""", "needs oidc.clientId")]
+    [InlineData("oidc", """{"groups": "ops"}""", "is not GROUP=USER")]
+    [InlineData("oidc", """{"groups": "ops=admin,"}""", "is not GROUP=USER")]
+    [InlineData("oidc", """{"groups": "cn=ops,ou=groups=admin"}""", "is not GROUP=USER")]
+    [InlineData("oidc", """{"groups": "ops=admin, ops=shop"}""", "twice")]
     public void A_wrong_value_is_refused(string section, string json, string reason) =>
         Should.Throw<ConfigurationException>(() => Load(section, json)).Message.ShouldContain(reason);
+
+    [Fact]
+    public void At_most_100_groups_are_allowed()
+    {
+        static string Groups(int count) => $$"""
+            {"issuer": "https://login.example.com", "audience": "raftmq",
+             "groups": "{{string.Join(',', Enumerable.Range(0, count).Select(i => $"group {i} = shop"))}}"}
+            """;
+
+        Load("oidc", Groups(100)).OpenId.Groups[99].ShouldBe(new UserOfGroup("group 99", "shop"));
+        Should.Throw<ConfigurationException>(() => Load("oidc", Groups(101))).Message.ShouldContain("at most 100");
+    }
 
     [Fact]
     public void The_text_of_an_account_has_no_secret()

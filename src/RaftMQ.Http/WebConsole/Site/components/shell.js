@@ -108,7 +108,10 @@ function Account() {
 
     return html`
         <footer>
-            <div><strong>${user?.name}</strong><p class="hint">role: ${user?.role}</p></div>
+            <div>
+                <strong>${user?.person ?? user?.name}</strong>
+                <p class="hint">${user?.person && `user: ${user.name}, `}role: ${user?.role}</p>
+            </div>
             <button class="quiet" onClick=${logOut}>Log out</button>
             <label>
                 Theme

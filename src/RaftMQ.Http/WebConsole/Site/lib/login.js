@@ -1,5 +1,6 @@
 // The page exchanges the password for a token, and keeps only the token (decision 25).
 import { api, attempt, credentials, send } from './api.js';
+import { finishSignIn } from './sign-in.js';
 import { Store } from './store.js';
 
 const TOKEN_KEY = 'raftmq.token';
@@ -10,7 +11,7 @@ const ROLES = ['none', 'monitor', 'operator', 'admin'];
 
 /**
  * `user` is null without a login. `isKnown` is false until the node has first been asked.
- * @typedef {{user: {name: string, role: Role}, isKnown: boolean, notice: string}} Login
+ * @typedef {{user: {name: string, role: Role, person?: string}, isKnown: boolean, notice: string}} Login
  */
 export const login = new Store(/** @type {Login} */ ({ user: null, isKnown: false, notice: null }));
 
@@ -29,18 +30,26 @@ credentials.subscribe(({ wasRefused }) => {
  */
 export const hasRole = (role = 'none') => ROLES.indexOf(login.value.user?.role) >= ROLES.indexOf(role);
 
-/** Continues with the token of this tab. Without one, it continues as the guest if it may. */
+/** Continues with the token of a sign-in that is ending, or of this tab. Without one, it continues as the guest if it may. */
 export async function resumeLogin() {
-    const token = sessionStorage.getItem(TOKEN_KEY);
-    use(token && `Bearer ${token}`);
+    const stored = sessionStorage.getItem(TOKEN_KEY);
+    let isSignIn = true;
     try {
+        const issued = await finishSignIn();
+        isSignIn = Boolean(issued);
+        if (issued) {
+            sessionStorage.setItem(TOKEN_KEY, issued);
+        }
+
+        use((issued || stored) && `Bearer ${issued || stored}`);
         await identify();
     } catch (failure) {
         const error = /** @type {ApiError} */ (failure);
+        const notice = `${error.message}. ${error.detail}`;
         if (error.status === 401) {
-            forget(token && 'Your login has ended. Log in again.');
+            forget(isSignIn ? notice : stored && 'Your login has ended. Log in again.');
         } else {
-            login.update({ isKnown: true, notice: `${error.message}. ${error.detail}` });
+            login.update({ isKnown: true, notice });
         }
     }
 }
@@ -92,8 +101,8 @@ async function exchangeForToken() {
 }
 
 async function identify() {
-    const { user: name, role } = await send(api('GET /v1/whoami'));
-    login.update({ user: { name, role }, isKnown: true, notice: null });
+    const { user: name, role, person } = await send(api('GET /v1/whoami'));
+    login.update({ user: { name, role, person }, isKnown: true, notice: null });
 }
 
 /** @param {string} notice */

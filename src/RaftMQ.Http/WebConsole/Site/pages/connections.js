@@ -41,7 +41,11 @@ const COLUMNS = [
             <p class="hint">${each.name.split(' -> ')[0]} to node ${each.node}</p>
             <p class="hint">${count(each.channelCount, 'channel')}, since ${time(each.connectedMs)}</p>`,
     },
-    { title: 'User', sort: 'user', cell: ({ user, vhost }) => html`${user}<p class="hint">in ${vhost}</p>` },
+    {
+        title: 'User',
+        sort: 'user',
+        cell: ({ user, person, vhost }) => html`${user}${person && ` (${person})`}<p class="hint">in ${vhost}</p>`,
+    },
     {
         title: 'Consumers',
         sort: 'consumers',
@@ -55,29 +59,6 @@ const COLUMNS = [
         cell: each => html`${rateOf(each.publishRate, 'published')}${rateOf(each.deliveryRate, 'delivered')}`,
     },
 ];
-
-const byText = new Intl.Collator('en-US', { numeric: true }).compare;
-
-/** @type {Record<string, (one: Api.ConnectionReport, other: Api.ConnectionReport) => number>} */
-const ORDERS = {
-    name: (one, other) => byText(nameOf(one), nameOf(other)),
-    user: (one, other) => byText(one.user, other.user),
-    consumers: (one, other) => one.consumers - other.consumers,
-    held: (one, other) => one.held - other.held,
-    rate: (one, other) => trafficOf(one) - trafficOf(other),
-};
-
-/** @param {Api.ConnectionReport} connection */
-const trafficOf = ({ publishRate, deliveryRate }) => (publishRate ?? 0) + (deliveryRate ?? 0);
-
-/**
- * The route lists by node and address, so the browser sorts.
- * @param {Api.ConnectionReport[]} connections @param {string} sort @param {string} order
- */
-function sorted(connections, sort, order) {
-    const compare = Object.hasOwn(ORDERS, sort) ? ORDERS[sort] : ORDERS.name;
-    return [...connections].sort((one, other) => (order === 'desc' ? -1 : 1) * compare(one, other) || ORDERS.name(one, other));
-}
 
 /** @param {Api.ConnectionReport} connection */
 const close = connection => defineAction({
@@ -114,10 +95,11 @@ const buttonsOf = each => html`
     <${ActionButton} kind="quiet risky" of=${nameOf(each)} action=${() => close(each)}>Close<//>`;
 
 export function ConnectionsPage() {
-    const { search, sort, order, offset, limit } = useListParameters();
-    const resource = useResource(api('GET /v1/connections', { search, limit: MAX_LISTED }));
+    const { search, sort = 'name', ...page } = useListParameters();
+    const field = /** @type {'name' | 'user' | 'consumers' | 'held' | 'rate'} */ (sort);
+    const resource = useResource(api('GET /v1/connections', { search, sort: field, ...page }));
     const total = resource.data?.total;
-    const hint = total > MAX_LISTED ? `The first ${number(MAX_LISTED)} of ${number(total)}. Search to find the others.`
+    const hint = total > MAX_LISTED ? `The first ${number(MAX_LISTED)} of ${number(total)}. Search or sort to find the others.`
         : 'The connections to all nodes.';
     return html`
         <${Heading} title="Connections"><${Search} label="Search clients and users" /><//>
@@ -127,7 +109,7 @@ export function ConnectionsPage() {
                 ${({ connections, unreachable }) => html`
                     ${unreachable.map(node => html`
                         <p class="note warning">Node ${node} does not respond. Its clients are not listed.</p>`)}
-                    <${Table} rows=${sorted(connections, sort, order).slice(offset, offset + limit)} rowKey=${each => each.id}
+                    <${Table} rows=${connections} rowKey=${each => each.id}
                         columns=${COLUMNS} buttons=${hasRole('operator') && buttonsOf}
                         empty=${search ? `No connection matches "${search}".` : 'No AMQP client is connected.'} />
                     <${Pager} total=${Math.min(total, MAX_LISTED)} />`}
@@ -158,13 +140,13 @@ export function ConnectionPage() {
 }
 
 /** @param {Api.ConnectionReport} connection */
-const Details = ({ name, product, user, vhost, node, session, tls, connectedMs, queues, publishRate, deliveryRate }) => html`
+const Details = ({ name, product, user, person, vhost, node, session, tls, connectedMs, queues, ...rates }) => html`
     <${Card} title="Client">
         <${Facts} facts=${[
-            ['Address', name.split(' -> ')[0]], ['Library', product], ['User', user], ['Virtual host', vhost], ['Node', node],
-            ['Session', session], ['TLS', tls ? 'yes' : 'no'], ['Connected', time(connectedMs)],
-            ['Consumes from', queuesOf({ queues, vhost }) || null], ['Published/s', rate(publishRate)],
-            ['Delivered/s', rate(deliveryRate)],
+            ['Address', name.split(' -> ')[0]], ['Library', product], ['User', user], ['Person', person], ['Virtual host', vhost],
+            ['Node', node], ['Session', session], ['TLS', tls ? 'yes' : 'no'], ['Connected', time(connectedMs)],
+            ['Consumes from', queuesOf({ queues, vhost }) || null], ['Published/s', rate(rates.publishRate)],
+            ['Delivered/s', rate(rates.deliveryRate)],
         ]} />
     <//>
     <${Card} title="Channels">

@@ -1,17 +1,20 @@
 import { Brand, Failure } from '../components/parts.js';
 import { logIn, login } from '../lib/login.js';
 import { html, useLayoutEffect, useRef, useState } from '../lib/preact.js';
+import { beginSignIn, readProvider } from '../lib/sign-in.js';
 import { useStore } from '../lib/store.js';
 
 export function LoginPage() {
     const { notice } = useStore(login);
     const [{ isBusy, error }, setState] = useState(/** @type {{isBusy?: boolean, error?: ApiError}} */ ({}));
+    const [issuer, setIssuer] = useState(/** @type {string} */ (null));
 
     /** @type {{current: HTMLInputElement}[]} */
     const [name, secret] = [useRef(), useRef()];
     useLayoutEffect(() => {
         document.title = 'Log in · RaftMQ';
         name.current.focus();
+        readProvider().then(provider => setIssuer(provider.issuer));
     }, []);
     function submit(/** @type {Event} */ event) {
         event.preventDefault();
@@ -26,6 +29,11 @@ export function LoginPage() {
             <${Brand} />
             <form class="card" onSubmit=${submit}>
                 <h1>Log in</h1>
+                ${issuer && html`
+                    <button type="button" class="primary" onClick=${() => beginSignIn().catch(error => setState({ error }))}>
+                        Sign in
+                    </button>
+                    <p class="hint">Sign in with your account at ${new URL(issuer).host}, or log in with a password.</p>`}
                 <div class="field">
                     <label for="name">User</label>
                     <input id="name" ref=${name} autocomplete="username" autocapitalize="off" spellcheck=${false} />
@@ -37,7 +45,9 @@ export function LoginPage() {
                 <div role="alert">
                     ${error ? html`<${Failure} error=${error} />` : notice && html`<p class="note warning">${notice}</p>`}
                 </div>
-                <button class="primary" aria-disabled=${Boolean(isBusy)}>${isBusy ? 'Logging in…' : 'Log in'}</button>
+                <button class=${issuer ? '' : 'primary'} aria-disabled=${Boolean(isBusy)}>
+                    ${isBusy ? 'Logging in…' : 'Log in'}
+                </button>
             </form>
             <p class="hint">${location.host} · log in as a user of this cluster</p>
         </main>`;

@@ -42,7 +42,7 @@ public sealed partial class ChangedRequestTests
         MaxFailedLogins = InputsPerNode,
         MaxFailedLoginsPerUser = InputsPerNode,
         MaxFailedLoginsPerAddress = InputsPerNode / 100,
-        VerifyOpenId = _ => Task.FromResult<OpenIdLogin?>(null),
+        OpenId = new RefusingProvider(),
     };
 
     private readonly SortedDictionary<string, int> _statuses = [];
@@ -182,4 +182,15 @@ public sealed partial class ChangedRequestTests
 
     [GeneratedRegex("\"(receipt|token)\":\"([^\"]+)\"")]
     private static partial Regex ReceiptOrToken();
+
+    private sealed class RefusingProvider : IOpenIdProvider
+    {
+        public Task<OpenIdResult> VerifyAsync(string token) => Task.FromResult(new OpenIdResult(null, "the JWT is malformed"));
+
+        public ConsoleSignIn? DescribeSignIn() => null;
+
+        public void Dispose()
+        {
+        }
+    }
 }
