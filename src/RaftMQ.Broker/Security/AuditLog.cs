@@ -8,6 +8,7 @@ public sealed partial class AuditLog
     public const string Category = "RaftMQ.Audit";
 
     private const int LongestText = 4_000;
+    private const string ChangeText = "audit: {User} from {Address} ({Login}): {Action} {Target}; vhost \"{Vhost}\"; {Outcome}";
 
     private readonly ILogger _logger;
     private readonly IQueueService _queues;
@@ -54,17 +55,27 @@ public sealed partial class AuditLog
     private void Write(Caller caller, string action, string target, string virtualHost, string outcome)
     {
         string login = caller.Login.Source ?? (caller.Login.TokenId is { } id ? $"token {id}" : KebabCase(caller.Login.Method));
-        login = caller.Login.Person is { } person ? $"{login}, person {OneLine(person)}" : login;
         target = OneLine(target);
+        if (caller.Login.Person is { } person)
+        {
+            // People may choose their names. At the end of the line, a name cannot pose as another field.
+            person = OneLine(person);
+            LogChangeOfPerson(_logger, caller.Login.User, caller.Address, login, action, target, virtualHost, outcome, person);
+            return;
+        }
+
         LogChange(_logger, caller.Login.User, caller.Address, login, action, target, virtualHost, outcome);
     }
 
     /// <summary>The name of an enum value in kebab-case, for example <c>declare-queue</c>.</summary>
     private static string KebabCase(Enum value) => JsonNamingPolicy.KebabCaseLower.ConvertName(value.ToString());
 
-    [LoggerMessage(
-        Level = LogLevel.Information, EventName = "Change",
-        Message = "audit: {User} from {Address} ({Login}): {Action} {Target}; vhost \"{Vhost}\"; {Outcome}")]
+    [LoggerMessage(Level = LogLevel.Information, EventName = "ChangeByPerson", Message = ChangeText + "; person {Person}")]
+    private static partial void LogChangeOfPerson(
+        ILogger logger, string user, IPAddress address, string login, string action, string target, string vhost, string outcome,
+        string person);
+
+    [LoggerMessage(Level = LogLevel.Information, EventName = "Change", Message = ChangeText)]
     private static partial void LogChange(
         ILogger logger, string user, IPAddress address, string login, string action, string target, string vhost, string outcome);
 

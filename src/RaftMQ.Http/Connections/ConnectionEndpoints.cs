@@ -33,7 +33,7 @@ internal static class ConnectionEndpoints
             : new(Enum.Parse<ClientSort>(sort ?? "name", ignoreCase: true), IsDescending: order == "desc");
         ClientList found = await monitor.Clients.ListAsync(
             new(ClientDepth.Summaries) { Search = search, Order = wanted, Limit = offset + limit });
-        IEnumerable<ConnectionDetails> page = (wanted?.Sort(found.Connections) ?? found.Connections).Skip(offset).Take(limit);
+        IEnumerable<ConnectionDetails> page = (wanted?.Merge(found.Connections) ?? found.Connections).Skip(offset).Take(limit);
         return TypedResults.Ok(new ConnectionList([.. page.Select(each => each.ToReport())], found.Total, found.Unreachable));
     }
 

@@ -1,3 +1,6 @@
+using System.Diagnostics;
+using System.Text.RegularExpressions;
+
 namespace RaftMQ.Monitoring.Clients;
 
 public enum ClientDepth
@@ -50,22 +53,33 @@ public enum ClientSort
     Rate,
 }
 
-public sealed record ClientOrder(ClientSort By, bool IsDescending)
+public sealed partial record ClientOrder(ClientSort By, bool IsDescending)
 {
-    /// <summary>Equal connections keep their order.</summary>
-    public IEnumerable<ConnectionDetails> Sort(IEnumerable<ConnectionDetails> connections) => By switch
-    {
-        ClientSort.Name => Sort(connections, each => each.ClientName ?? each.Product, StringComparer.OrdinalIgnoreCase),
-        ClientSort.User => Sort(connections, each => $"{each.User} {each.Person}", StringComparer.OrdinalIgnoreCase),
-        ClientSort.Consumers => Sort(connections, each => each.Consumers),
-        ClientSort.Held => Sort(connections, each => each.Unsettled),
-        ClientSort.Rate => Sort(connections, each => each.PublishRate + each.DeliveryRate),
-        _ => throw new System.Diagnostics.UnreachableException(),
-    };
+    /// <summary>Merges the lists of several nodes. A connection whose rank has changed may be on two pages of its node.</summary>
+    public IEnumerable<ConnectionDetails> Merge(IEnumerable<ConnectionDetails> connections) =>
+        Sort(connections.DistinctBy(each => (each.Node, each.Name)), each => each.SortKey);
 
-    private IEnumerable<ConnectionDetails> Sort<T>(
-        IEnumerable<ConnectionDetails> connections, Func<ConnectionDetails, T> keyOf, IComparer<T>? comparer = null) =>
-        IsDescending ? connections.OrderByDescending(keyOf, comparer) : connections.OrderBy(keyOf, comparer);
+    /// <summary>Items with equal keys keep their order.</summary>
+    internal IEnumerable<T> Sort<T>(IEnumerable<T> items, Func<T, string?> keyOf) => IsDescending
+        ? items.OrderByDescending(keyOf, StringComparer.OrdinalIgnoreCase)
+        : items.OrderBy(keyOf, StringComparer.OrdinalIgnoreCase);
+
+    /// <summary>A text that sorts as the client does. Its numbers have one length, so worker-9 comes before worker-10.</summary>
+    internal string KeyOf(IListedClient client) => Digits().Replace(
+        By switch
+        {
+            ClientSort.Name =>
+                NodeClients.PropertyOf(client, "connection_name"u8) ?? NodeClients.PropertyOf(client, "product"u8) ?? "",
+            ClientSort.User => $"{client.Caller.Login.User} {client.Caller.Login.Person}",
+            ClientSort.Consumers => $"{client.Channels.Sum(channel => client.DescribeChannel(channel)?.ConsumerCount)}",
+            ClientSort.Held => $"{client.Channels.Sum(channel => client.DescribeChannel(channel)?.Unsettled)}",
+            ClientSort.Rate => $"{(long)(1_000 * (client.Rates.Published + client.Rates.Delivered))}",
+            _ => throw new UnreachableException(),
+        },
+        number => number.Value.PadLeft(12, '0'));
+
+    [GeneratedRegex("[0-9]+")]
+    private static partial Regex Digits();
 }
 
 /// <param name="Connections">Ordered by node and name. A connection, and one of its channels, may be there several times, each
@@ -87,6 +101,9 @@ public sealed record ConnectionDetails(
     ReadOnlyMemory<byte> Properties, List<ChannelDetails> Channels)
 {
     public uint Session { get; init; }
+
+    /// <summary>See <see cref="ClientOrder.KeyOf"/>; null if the query has no order.</summary>
+    public string? SortKey { get; init; }
 
     /// <inheritdoc cref="Login.Person"/>
     public string? Person { get; init; }
@@ -126,7 +143,8 @@ public sealed record ClientTotals(long Connections, long Channels, ChurnCount[] 
 public sealed record ChurnCount(Figure Figure, long Count, double? Rate);
 
 /// <param name="From">Where the page begins; null for the first page.</param>
-internal sealed record ClientPageRequest(ClientQuery Query, ClientPosition? From);
+/// <param name="Rank">Where the page begins instead, if the query has an order: the connections on the earlier pages.</param>
+internal sealed record ClientPageRequest(ClientQuery Query, ClientPosition? From, int Rank = 0);
 
 /// <param name="Next">Where the next page begins; null after the last page.</param>
 /// <param name="Bytes">An estimate of the page's size, in a peer message and in memory.</param>

@@ -50,7 +50,7 @@ internal sealed class ClusterClients(MessageBroker broker, NodeClients own)
             {
                 found.AddRange(page.Connections);
                 total ??= page.Total;
-                request = new(query, page.Next);
+                request = new(query, page.Next, Rank: found.Count);
                 if (page.Next is null || found.Count >= query.Limit)
                 {
                     return new(found, []) { Total = total.Value };

@@ -45,7 +45,10 @@ internal sealed class NodeClients(IQueueService queues, ClientDirectory clients,
                 && hosts?.Contains(client.VirtualHost.Id) != false && (query.Search is null || Contains(client, query.Search))),
         ];
         var page = new PageBuilder(query, node);
-        foreach (IListedClient client in FirstOf(matching, query).Where(IsOnThisPage))
+        int limit = query.Limit ?? int.MaxValue;
+        foreach (IListedClient client in query.Order is { } order
+            ? order.Sort(matching, order.KeyOf).Take(limit).Skip(request.Rank)
+            : matching.Take(limit).Where(client => string.CompareOrdinal(client.Name, start.Connection) >= 0))
         {
             if (!page.TryAdd(client, client.Name == start.Connection ? start : new(client.Name, 0, 0)))
             {
@@ -55,37 +58,9 @@ internal sealed class NodeClients(IQueueService queues, ClientDirectory clients,
 
         bool isComplete = !page.NeedsQueueState || (await _reads.ReadAsync(page.AddQueueState))?.Value == true;
         return isComplete ? page.ToPage(matching.Length) : null;
-
-        bool IsOnThisPage(IListedClient client) => string.CompareOrdinal(client.Name, start.Connection) >= 0;
     }
 
-    private static ConnectionDetails Describe(IListedClient client, ClientDepth depth, uint node)
-    {
-        IReadOnlyList<int> numbers = client.Channels;
-        ChannelDetails[] channels =
-            depth == ClientDepth.Summaries ? [.. numbers.Select(client.DescribeChannel).OfType<ChannelDetails>()] : [];
-        return new(
-            node, client.Name, $"{client.VirtualHost.Name}", client.Caller.Login.User, client.Mechanism, client.IsEncrypted,
-            $"{client.Local.Address}", client.Local.Port, $"{client.Remote.Address}", client.Remote.Port,
-            client.ConnectedAt.ToUnixTimeMilliseconds(), client.HeartbeatSeconds, client.MaxFrameBytes, numbers.Count,
-            depth == ClientDepth.Connections ? client.Properties.Encoded : default, [])
-        {
-            Session = client.Session,
-            Person = client.Caller.Login.Person,
-            ClientName = PropertyOf(client, "connection_name"u8),
-            Product = PropertyOf(client, "product"u8),
-            WithoutConfirms = client.PublishesWithoutConfirms,
-            PublishRate = client.Rates.Published,
-            DeliveryRate = client.Rates.Delivered,
-            FirstChannels = [.. channels.Take(MaxFirstChannels).Select(channel => channel.Number)],
-            Consumers = channels.Sum(channel => channel.ConsumerCount),
-            Unsettled = channels.Sum(channel => channel.Unsettled),
-            Queues = [.. channels.SelectMany(channel => client.ConsumersOf(channel.Number, 0))
-                .Select(consumer => consumer.Queue).Distinct().Take(MaxQueues)],
-        };
-    }
-
-    private static string? PropertyOf(IListedClient client, ReadOnlySpan<byte> name)
+    public static string? PropertyOf(IListedClient client, ReadOnlySpan<byte> name)
     {
         foreach (Field field in client.Properties)
         {
@@ -100,17 +75,32 @@ internal sealed class NodeClients(IQueueService queues, ClientDirectory clients,
         return null;
     }
 
-    /// <summary>The clients within the limit of the query. They stay in the order of their names, which the pages need.</summary>
-    private IEnumerable<IListedClient> FirstOf(IListedClient[] matching, ClientQuery query)
+    private static ConnectionDetails Describe(IListedClient client, ClientQuery query, uint node)
     {
-        if (query is not { Order: { } order, Limit: { } limit })
+        ClientDepth depth = query.Depth;
+        IReadOnlyList<int> numbers = client.Channels;
+        ChannelDetails[] channels =
+            depth == ClientDepth.Summaries ? [.. numbers.Select(client.DescribeChannel).OfType<ChannelDetails>()] : [];
+        return new(
+            node, client.Name, $"{client.VirtualHost.Name}", client.Caller.Login.User, client.Mechanism, client.IsEncrypted,
+            $"{client.Local.Address}", client.Local.Port, $"{client.Remote.Address}", client.Remote.Port,
+            client.ConnectedAt.ToUnixTimeMilliseconds(), client.HeartbeatSeconds, client.MaxFrameBytes, numbers.Count,
+            depth == ClientDepth.Connections ? client.Properties.Encoded : default, [])
         {
-            return matching.Take(query.Limit ?? int.MaxValue);
-        }
-
-        HashSet<string> first =
-            [.. order.Sort(matching.Select(client => Describe(client, query.Depth, node))).Take(limit).Select(each => each.Name)];
-        return matching.Where(client => first.Contains(client.Name));
+            Session = client.Session,
+            SortKey = query.Order?.KeyOf(client),
+            Person = client.Caller.Login.Person,
+            ClientName = PropertyOf(client, "connection_name"u8),
+            Product = PropertyOf(client, "product"u8),
+            WithoutConfirms = client.PublishesWithoutConfirms,
+            PublishRate = client.Rates.Published,
+            DeliveryRate = client.Rates.Delivered,
+            FirstChannels = [.. channels.Take(MaxFirstChannels).Select(channel => channel.Number)],
+            Consumers = channels.Sum(channel => channel.ConsumerCount),
+            Unsettled = channels.Sum(channel => channel.Unsettled),
+            Queues = [.. channels.SelectMany(channel => client.ConsumersOf(channel.Number, 0))
+                .Select(consumer => consumer.Queue).Distinct().Take(MaxQueues)],
+        };
     }
 
     private bool Contains(IListedClient client, string text)
@@ -147,7 +137,7 @@ internal sealed class NodeClients(IQueueService queues, ClientDirectory clients,
                 return false;
             }
 
-            ConnectionDetails connection = Describe(client, query.Depth, node);
+            ConnectionDetails connection = Describe(client, query, node);
             foreach (int number in query.Depth < ClientDepth.Channels ? []
                 : client.Channels.Where(each => each >= start.Channel && (query.Channel ?? each) == each))
             {
@@ -162,7 +152,7 @@ internal sealed class NodeClients(IQueueService queues, ClientDirectory clients,
             {
                 _connections.Add(connection);
                 _bytes += ConnectionBytes + (6 * connection.FirstChannels.Length)
-                    + (2 * (connection.Queues.Sum(queue => queue.Length) + $"{connection.Person}".Length))
+                    + (2 * (connection.Queues.Sum(queue => queue.Length) + $"{connection.Person}{connection.SortKey}".Length))
                     + (2 * (connection.Properties.Length + $"{connection.ClientName}{connection.Product}".Length));
             }
 

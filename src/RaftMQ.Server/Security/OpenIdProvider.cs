@@ -17,7 +17,7 @@ internal sealed partial class OpenIdProvider : IOpenIdProvider
     private static readonly TimeSpan _keyLifetime = TimeSpan.FromMinutes(5);
 
     /// <summary>Any client can name an unknown key, so this limits the requests to the provider.</summary>
-    private static readonly TimeSpan _minFetchInterval = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan _minFetchInterval = TimeSpan.FromSeconds(1);
 
     private static readonly HttpClient _http = new(new SocketsHttpHandler { PooledConnectionLifetime = _keyLifetime })
     {
@@ -37,13 +37,16 @@ internal sealed partial class OpenIdProvider : IOpenIdProvider
     /// <summary>The result of the last fetch that has succeeded; null before the first.</summary>
     private volatile OpenIdConnectConfiguration? _known;
 
-    private Task? _fetch;
-    private long _fetchBegan;
+    /// <summary>The fetch that has not begun yet, if somebody needs one.</summary>
+    private Task? _nextFetch;
+
+    /// <summary>Completes when the next fetch may begin.</summary>
+    private Task _pause = Task.CompletedTask;
 
     private OpenIdProvider(OpenIdSettings settings, TimeProvider clock, ILogger logger)
     {
         (_settings, _issuer, _clock, _logger) = (settings, new Uri(settings.Issuer!), clock, logger);
-        _refresh = clock.CreateTimer(state => _ = FetchUnlessRecentAsync(), null, TimeSpan.Zero, _keyLifetime);
+        _refresh = clock.CreateTimer(state => _ = NextFetchAsync(), null, TimeSpan.Zero, _keyLifetime);
     }
 
     /// <summary>
@@ -60,7 +63,7 @@ internal sealed partial class OpenIdProvider : IOpenIdProvider
         if (_known is null)
         {
             // The console must load while the provider hangs, so do not wait.
-            _ = FetchUnlessRecentAsync();
+            _ = NextFetchAsync();
         }
 
         Uri tokenEndpoint = Uri.TryCreate(_known?.TokenEndpoint, UriKind.Absolute, out Uri? url) ? url : _issuer;
@@ -72,7 +75,7 @@ internal sealed partial class OpenIdProvider : IOpenIdProvider
         TokenValidationResult? result = await ValidateAsync(token);
         if (result is null or { Exception: SecurityTokenSignatureKeyNotFoundException })
         {
-            await FetchUnlessRecentAsync();
+            await NextFetchAsync();
             result = await ValidateAsync(token) ?? throw new ProblemException(new Problem(Reason.NoProviderKeys));
         }
 
@@ -81,6 +84,7 @@ internal sealed partial class OpenIdProvider : IOpenIdProvider
         {
             null => LoginOf((JsonWebToken)result.SecurityToken),
             SecurityTokenExpiredException => Refused("has expired"),
+            SecurityTokenNoExpirationException => Refused("has no expiry time (claim \"exp\")"),
             SecurityTokenNotYetValidException => Refused("is not valid yet; check the clocks of the provider and of this node"),
             SecurityTokenInvalidAudienceException => Refused($"is not for the audience \"{_settings.Audience}\" (oidc.audience)"),
             SecurityTokenInvalidIssuerException => Refused($"is not from the issuer {_settings.Issuer} (oidc.issuer)"),
@@ -115,7 +119,7 @@ internal sealed partial class OpenIdProvider : IOpenIdProvider
     }
 
     /// <returns>Null if the node has no keys.</returns>
-    private async Task<TokenValidationResult?> ValidateAsync(string token) => _known is { SigningKeys.Count: > 0 } known
+    private async Task<TokenValidationResult?> ValidateAsync(string token) => _known is { } known
         ? await _tokens.ValidateTokenAsync(token, new TokenValidationParameters
         {
             ValidIssuer = known.Issuer,
@@ -124,35 +128,51 @@ internal sealed partial class OpenIdProvider : IOpenIdProvider
         })
         : null;
 
-    /// <summary>Begins a fetch, unless one is running or has begun within the last two seconds.</summary>
-    /// <returns>The latest fetch. It never fails.</returns>
-    private Task FetchUnlessRecentAsync()
+    /// <summary>Waits for a fetch that begins after this call. All waiting callers share it. The task never fails.</summary>
+    private Task NextFetchAsync()
     {
         lock (_gate)
         {
-            if (_fetch is null || (_fetch.IsCompleted && _clock.GetElapsedTime(_fetchBegan) >= _minFetchInterval))
+            return _nextFetch ??= Task.Run(async () =>
             {
-                (_fetchBegan, _fetch) = (_clock.GetTimestamp(), Task.Run(FetchAsync));
-            }
+                await _pause;
+                Task fetch;
+                lock (_gate)
+                {
+                    fetch = Task.Run(FetchAsync);
+                    (_nextFetch, _pause) = (null, Task.WhenAll(fetch, Task.Delay(_minFetchInterval, _clock)));
+                }
 
-            return _fetch;
+                await fetch;
+            });
         }
     }
 
     private async Task FetchAsync()
     {
-        string address = $"{_settings.Issuer!.TrimEnd('/')}/.well-known/openid-configuration";
+        string issuer = _settings.Issuer!.TrimEnd('/');
+        string address = $"{issuer}/.well-known/openid-configuration";
+        string? problem;
         try
         {
             var documents = new HttpDocumentRetriever(_http) { RequireHttps = !_issuer.IsLoopback };
-            _known = await OpenIdConnectConfigurationRetriever.GetAsync(address, documents, CancellationToken.None);
+            OpenIdConnectConfiguration fetched =
+                await OpenIdConnectConfigurationRetriever.GetAsync(address, documents, CancellationToken.None);
+
+            // The issuers must be equal (OpenID Connect Discovery 1.0, section 4.3).
+            problem = fetched.Issuer?.TrimEnd('/') != issuer ? $"the document names the issuer \"{fetched.Issuer}\""
+                : fetched.SigningKeys.Count == 0 ? "the provider lists no signing key"
+                : null;
+            _known = problem is null ? fetched : _known;
         }
         catch (Exception failure) when (failure is not OutOfMemoryException)
         {
-            if (_warnings.TryTake(out _))
-            {
-                LogFetchFailed(_logger, address, failure.GetBaseException().Message);
-            }
+            problem = failure.GetBaseException().Message;
+        }
+
+        if (problem is not null && _warnings.TryTake(out _))
+        {
+            LogFetchFailed(_logger, address, problem);
         }
     }
 

@@ -150,11 +150,12 @@ public sealed class ConsumerTests : ChannelTest
     public async Task The_end_of_a_channel_does_not_overtake_an_acknowledgement_that_the_node_has_refused()
     {
         await FillAsync("a", 1);
-        ulong tag = (await Channel.BasicGetAsync("a", autoAck: false))!.DeliveryTag;
+        await ConsumeAsync("a", "me");
+        await WhenDeliveredAsync(1);
         Cluster.Node.IsRefusing = true;
         Cluster.Node.Submitted.Clear();
 
-        await Channel.BasicAckAsync(tag, multiple: false);
+        await Channel.BasicAckAsync(1, multiple: false);
         await Channel.CloseAsync();
 
         Cluster.Node.Submitted.Distinct().ShouldBe([Queues.Operations.OperationKind.Settle]);

@@ -180,6 +180,26 @@ public sealed class ConnectionErrorsTests
         await Task.WhenAll(clients.Select(client => client.DisposeAsync().AsTask()));
     }
 
+    [Fact]
+    public async Task A_sorted_list_continues_over_several_pages_of_a_node()
+    {
+        const int Clients = 120;
+        await using TestCluster cluster = await TestCluster.StartAsync();
+        var factory = new ConnectionFactory { HostName = "127.0.0.1", Port = cluster.PortOf(1) };
+
+        // With such names, a page has room for about 70 connections.
+        string[] names = [.. Enumerable.Range(0, Clients).Select(i => $"worker-{i}{string.Concat(Enumerable.Repeat("-0", 90))}")];
+        IConnection[] clients = await Task.WhenAll(names.Select(name => factory.CreateConnectionAsync(name)));
+        await TestCluster.EventuallyAsync(() => cluster.Clients.Count == Clients);
+
+        using var http = new HttpClient { BaseAddress = cluster.Urls[0] };
+        ConnectionList list = JsonSerializer.Deserialize(
+            await http.GetStringAsync("/v1/connections?sort=name&order=desc&limit=110"), ContractJson.Default.ConnectionList)!;
+
+        list.Connections.Select(each => each.ClientName).ShouldBe(names.Reverse().Take(110));
+        await Task.WhenAll(clients.Select(client => client.DisposeAsync().AsTask()));
+    }
+
     private static void AddCause(FrameWriter frames, string cause)
     {
         const byte Passive = 1;

@@ -1,4 +1,5 @@
 using System.Buffers.Text;
+using System.Diagnostics;
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
@@ -28,6 +29,7 @@ public sealed class OpenIdLoginTests : IAsyncLifetime
     private SecuredService _node = null!;
     private int[] _published = [0];
     private bool _isDown;
+    private string? _otherIssuer;
     private int _fetches;
 
     private string Issuer => _provider.Urls.First();
@@ -43,12 +45,12 @@ public sealed class OpenIdLoginTests : IAsyncLifetime
         _provider.MapGet("/.well-known/openid-configuration", () =>
         {
             Interlocked.Increment(ref _fetches);
+            string issuer = _otherIssuer ?? Issuer;
             return _isDown ? Results.NotFound()
-                : Results.Json(new { issuer = Issuer, jwks_uri = Issuer + "/keys", token_endpoint = "https://tokens.example/t" });
+                : Results.Json(new { issuer, jwks_uri = Issuer + "/keys", token_endpoint = "https://tokens.example/t" });
         });
         _provider.MapGet("/keys", () => Results.Json(new { keys = _published.Select(PublicKeyOf) }));
         await _provider.StartAsync();
-        _keyClock.Freeze();
     }
 
     public async ValueTask DisposeAsync()
@@ -85,6 +87,7 @@ public sealed class OpenIdLoginTests : IAsyncLifetime
             (Token(issuer: "https://other.example"), "oidc.issuer"),
             (Token(minutes: -1), "has expired"),
             (Token(minutes: -60), "has expired"),
+            (Token(minutes: null), "no expiry time"),
             (Token(key: 1), "no valid signature"),
             ($"{parts[0]}.{Token(user: "admin").Split('.')[1]}.{parts[2]}", "no valid signature"),
             ($"{Encode(new { alg = "none" })}.{parts[1]}.", "no valid signature"),
@@ -132,7 +135,7 @@ public sealed class OpenIdLoginTests : IAsyncLifetime
 
         await _node.With(Token("ada\naudit: forged", groups: "mq-admins")).Put("/v1/vhosts/new");
 
-        _node.Audit[^1].ShouldStartWith("audit: admin from 127.0.0.1 (open-id, person ada?audit: forged): ");
+        _node.Audit[^1].ShouldMatch(@"^audit: admin from 127.0.0.1 \(open-id\): .*; done; person ada\?audit: forged$");
         JsonElement listed = (await _node.Http.Get("/v1/connections?search=bob")).Json.GetProperty("connections")[0];
         $"{listed.GetProperty("user")} {listed.GetProperty("person")}".ShouldBe("shop bob");
     }
@@ -163,7 +166,6 @@ public sealed class OpenIdLoginTests : IAsyncLifetime
         await channel.QueueDeclareAsync("jobs");
 
         _published = [0, 1];
-        _keyClock.Advance(TimeSpan.FromSeconds(2));
         await client.UpdateSecretAsync(Token("shop", key: 1), "the first use of the new key");
         await channel.BasicPublishAsync("", "jobs", new byte[1]);
         (await WhoAmI(Token(key: 0))).Status.ShouldBe(200);
@@ -176,28 +178,45 @@ public sealed class OpenIdLoginTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Unknown_keys_cause_one_request_to_the_provider()
+    public async Task Unknown_keys_cause_at_most_one_request_to_the_provider_in_a_second()
+    {
+        await StartAsync();
+        long began = Stopwatch.GetTimestamp();
+        int before = _fetches;
+
+        await Task.WhenAll(Enumerable.Range(0, 10).Select(async client =>
+        {
+            for (int i = 0; i < 3; i++)
+            {
+                await _node.TryAsync($"192.0.2.{client}", "", Token(key: 1));
+            }
+        }));
+
+        (_fetches - before).ShouldBeInRange(3, 1 + (int)Math.Ceiling(Stopwatch.GetElapsedTime(began).TotalSeconds));
+    }
+
+    [Theory]
+    [InlineData("is down")]
+    [InlineData("has no keys")]
+    [InlineData("names another issuer")]
+    public async Task A_node_keeps_its_keys_while_the_provider(string fault)
     {
         await StartAsync();
         await WhoAmI(Token());
-        _keyClock.Advance(TimeSpan.FromSeconds(2));
 
-        await Task.WhenAll(Enumerable.Range(0, 20).Select(i => _node.TryAsync($"192.0.2.{i}", "", Token($"u{i}", key: 1))));
+        (_isDown, _published) = (fault == "is down", fault == "has no keys" ? [] : [1]);
+        _otherIssuer = fault == "names another issuer" ? "https://other.example" : null;
 
-        _fetches.ShouldBe(2);
+        (await WhoAmI(Token(key: 1, issuer: _otherIssuer))).Status.ShouldBe(401);
+        (await WhoAmI(Token())).Status.ShouldBe(200);
     }
 
     [Fact]
-    public async Task A_node_keeps_its_keys_while_the_provider_is_down()
+    public async Task Other_claims_can_name_the_person_and_the_groups()
     {
-        await StartAsync();
-        await WhoAmI(Token());
+        await StartAsync(_groups, change: settings => settings with { UserClaim = "groups", GroupClaim = "sub" });
 
-        _isDown = true;
-        _keyClock.Advance(TimeSpan.FromDays(2));
-
-        (await WhoAmI(Token(key: 1))).Status.ShouldBe(401);
-        (_fetches, (await WhoAmI(Token())).Status).ShouldBe((2, 200));
+        (await WhoAmI(Token("shop-team", groups: "ada"))).ShouldRespond(200, """{"user":"shop","role":"none","person":"ada"}""");
     }
 
     [Fact]
@@ -206,15 +225,11 @@ public sealed class OpenIdLoginTests : IAsyncLifetime
         _isDown = true;
         await StartAsync();
 
-        for (int i = 0; i < 40; i++)
-        {
-            Reply reply = await WhoAmI(Token($"user{i}"));
-            (reply.Status, reply.Reason).ShouldBe((503, "no-provider-keys"));
-        }
+        Reply[] replies = await Task.WhenAll(Enumerable.Range(0, 40).Select(i => WhoAmI(Token($"user{i}"))));
 
+        replies.ShouldAllBe(reply => reply.Status == 503 && reply.Reason == "no-provider-keys");
         (await _node.As("ada").Get("/v1/whoami")).Status.ShouldBe(200);
         _isDown = false;
-        _keyClock.Advance(TimeSpan.FromSeconds(2));
         (await WhoAmI(Token())).Status.ShouldBe(200);
     }
 
@@ -223,14 +238,14 @@ public sealed class OpenIdLoginTests : IAsyncLifetime
     [InlineData(null)]
     public async Task Only_a_console_with_a_client_id_learns_of_the_provider_and_may_connect_to_it(string? clientId)
     {
-        await StartAsync(clientId: clientId);
+        await StartAsync(change: settings => settings with { ClientId = clientId, Scopes = "openid groups" });
         await WhoAmI(Token());
 
         JsonElement file = (await _node.With(null).Get("/console/sign-in.json")).Json;
         string policy = (await _node.With(null).Get("/console/")).Headers["Content-Security-Policy"];
 
         (file.GetProperty("issuer").GetString(), file.GetProperty("clientId").GetString(), file.GetProperty("scopes").GetString())
-            .ShouldBe(clientId is null ? default : (Issuer, clientId, "openid"));
+            .ShouldBe(clientId is null ? default : (Issuer, clientId, "openid groups"));
         policy.ShouldContain(
             clientId is null ? "connect-src 'self';" : $"connect-src 'self' {Issuer} https://tokens.example:443;");
     }
@@ -244,9 +259,10 @@ public sealed class OpenIdLoginTests : IAsyncLifetime
 
     private static string Encode(object value) => Base64Url.EncodeToString(JsonSerializer.SerializeToUtf8Bytes(value));
 
-    private async Task StartAsync(UserOfGroup[]? groups = null, string? clientId = null)
+    private async Task StartAsync(UserOfGroup[]? groups = null, Func<OpenIdSettings, OpenIdSettings>? change = null)
     {
-        var settings = new OpenIdSettings { Issuer = Issuer, Audience = "raftmq", Groups = groups ?? [], ClientId = clientId };
+        var settings = new OpenIdSettings { Issuer = Issuer, Audience = "raftmq", Groups = groups ?? [] };
+        settings = change?.Invoke(settings) ?? settings;
         _node = await SecuredService.StartAsync(
             options => options with { OpenId = OpenIdProvider.Start(settings, _keyClock, NullLogger.Instance) });
         await _node.AddUserAsync("ada", "monitor");
@@ -257,12 +273,19 @@ public sealed class OpenIdLoginTests : IAsyncLifetime
     private Task<Reply> WhoAmI(string token) => _node.With(token).Get("/v1/whoami");
 
     private string Token(
-        string user = "ada", string audience = "raftmq", string? issuer = null, int minutes = 10, int key = 0,
+        string user = "ada", string audience = "raftmq", string? issuer = null, int? minutes = 10, int key = 0,
         object? groups = null)
     {
-        long exp = DateTimeOffset.UtcNow.AddMinutes(minutes).ToUnixTimeSeconds();
+        Dictionary<string, object?> claims = new()
+        {
+            ["iss"] = issuer ?? Issuer,
+            ["aud"] = audience,
+            ["sub"] = user,
+            ["exp"] = minutes is null ? null : DateTimeOffset.UtcNow.AddMinutes(minutes.Value).ToUnixTimeSeconds(),
+            ["groups"] = groups,
+        };
         string signed = Encode(new { alg = "RS256", kid = $"{key}" }) + "."
-            + Encode(new { iss = issuer ?? Issuer, aud = audience, sub = user, exp, groups });
+            + Encode(claims.Where(claim => claim.Value is not null).ToDictionary());
         byte[] signature =
             _keys[key].SignData(Encoding.ASCII.GetBytes(signed), HashAlgorithmName.SHA256, RSASignaturePadding.Pkcs1);
         return $"{signed}.{Base64Url.EncodeToString(signature)}";

@@ -32,24 +32,28 @@ export const hasRole = (role = 'none') => ROLES.indexOf(login.value.user?.role) 
 
 /** Continues with the token of a sign-in that is ending, or of this tab. Without one, it continues as the guest if it may. */
 export async function resumeLogin() {
-    const stored = sessionStorage.getItem(TOKEN_KEY);
-    let isSignIn = true;
     try {
         const issued = await finishSignIn();
-        isSignIn = Boolean(issued);
         if (issued) {
+            use(`Bearer ${issued}`);
+            await identify();
             sessionStorage.setItem(TOKEN_KEY, issued);
+            return;
         }
+    } catch (failure) {
+        forget(noticeOf(failure));
+        return;
+    }
 
-        use((issued || stored) && `Bearer ${issued || stored}`);
+    const token = sessionStorage.getItem(TOKEN_KEY);
+    use(token && `Bearer ${token}`);
+    try {
         await identify();
     } catch (failure) {
-        const error = /** @type {ApiError} */ (failure);
-        const notice = `${error.message}. ${error.detail}`;
-        if (error.status === 401) {
-            forget(isSignIn ? notice : stored && 'Your login has ended. Log in again.');
+        if (/** @type {ApiError} */ (failure).status === 401) {
+            forget(token && 'Your login has ended. Log in again.');
         } else {
-            login.update({ isKnown: true, notice });
+            login.update({ isKnown: true, notice: noticeOf(failure) });
         }
     }
 }
@@ -71,9 +75,10 @@ export async function logIn(name, secret) {
 }
 
 export async function logOut() {
-    const revoked = send(api('DELETE /v1/login'));
+    // Only the provider could revoke a JWT.
+    const revoked = credentials.value.header?.startsWith('Bearer eyJ') ? null : send(api('DELETE /v1/login'));
     forget(null);
-    await revoked.catch(() => login.update({ notice: 'The token could not be revoked. It ends within 12 hours.' }));
+    await revoked?.catch(() => login.update({ notice: 'The token could not be revoked. It ends within 12 hours.' }));
 }
 
 // A cluster without a leader cannot store a token, and that is when people need the console. Then
@@ -103,6 +108,12 @@ async function exchangeForToken() {
 async function identify() {
     const { user: name, role, person } = await send(api('GET /v1/whoami'));
     login.update({ user: { name, role, person }, isKnown: true, notice: null });
+}
+
+/** @param {unknown} failure */
+function noticeOf(failure) {
+    const { message, detail } = /** @type {ApiError} */ (failure);
+    return `${message}. ${detail}`;
 }
 
 /** @param {string} notice */
