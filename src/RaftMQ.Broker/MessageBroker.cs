@@ -128,6 +128,10 @@ public sealed partial class MessageBroker
             throw;
         }
     }
+
+    /// <summary>Opens a session for a client of the metrics port: it has the role monitor, and no permission.</summary>
+    public BrokerSession OpenMetricsSession(Credentials shown, IClientConnection connection) =>
+        new(this, new Caller(this, Login.MetricsPort, shown.Address), connection);
 }
 
 /// <summary>What a <see cref="BrokerSession"/> needs from its client's connection. Each protocol implements this.</summary>

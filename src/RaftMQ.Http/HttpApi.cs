@@ -32,6 +32,14 @@ public static class HttpApi
         app.Run(_routing.Value.HandleAsync);
     }
 
+    /// <summary>The pipeline of the metrics port, which needs no login and has no other route.</summary>
+    public static void UseOnlyMetrics(IApplicationBuilder app, HttpService service, ILogger logger)
+    {
+        app.Use(new ErrorMiddleware(service, logger).HandleAsync);
+        app.Use(MetricsEndpoint.AdmitWithoutLoginAsync);
+        app.Run(_routing.Value.HandleAsync);
+    }
+
     private static (RequestDelegate, EndpointDataSource) BuildRouting()
     {
         ServiceProvider services = new ServiceCollection().AddLogging().AddMetrics().AddHttpApi()

@@ -32,9 +32,13 @@ public sealed class Caller
     /// <summary>Whether the right to publish may depend on the routing key for a topic exchange.</summary>
     internal bool HasTopicPermissions => Current is { HasTopicPermissions: true };
 
-    private Rights? Current => _access.Accounts.Latest is var accounts && Login.RoleIn(accounts, _access.Clock) is { } role
-        ? new Rights(Login.User, role, accounts, StoredIn(accounts))
-        : null;
+    private Rights? Current => _access.Accounts.Latest switch
+    {
+        _ when Login.Method == LoginMethod.MetricsPort => Rights.OfMetricsPort,
+        var accounts when Login.RoleIn(accounts, _access.Clock) is { } role =>
+            new Rights(Login.User, role, accounts, StoredIn(accounts)),
+        _ => null,
+    };
 
     /// <summary>
     /// The idempotency key as the cluster stores it: a hash of the user name and the client's key. Anyone who repeats a key gets

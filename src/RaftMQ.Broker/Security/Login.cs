@@ -6,6 +6,9 @@ public sealed record Login(string User, LoginMethod Method)
     /// <summary>The built-in administrator that needs no setup. A stored user of the same name takes its place.</summary>
     public static Login Guest { get; } = new(Queues.Users.User.Guest, LoginMethod.Guest);
 
+    /// <summary>The login of all clients of the metrics port. Its rights are <see cref="Rights.OfMetricsPort"/>.</summary>
+    internal static Login MetricsPort { get; } = new("raftmq-metrics", LoginMethod.MetricsPort);
+
     public DateTimeOffset ExpiresAt { get; init; } = DateTimeOffset.MaxValue;
 
     public string? TokenId { get; init; }
@@ -56,4 +59,7 @@ public enum LoginMethod
 
     /// <summary>As the node itself, which imports definitions at its start.</summary>
     Startup,
+
+    /// <summary>Without credentials, on the metrics port.</summary>
+    MetricsPort,
 }

@@ -20,6 +20,10 @@ internal readonly record struct Rights(string User, UserRole Role, Accounts Acco
     /// <summary>Caches the patterns of topic permissions, with their variables replaced.</summary>
     private static readonly ConditionalWeakTable<TopicPermission, TopicPermission> _expanded = [];
 
+    /// <summary>A monitor without permissions. A stored user of the same name does not change these rights.</summary>
+    public static Rights OfMetricsPort { get; } =
+        new(Login.MetricsPort.User, UserRole.Monitor, Accounts.Empty, new(Login.MetricsPort.User, UserRole.Monitor, ""));
+
     /// <summary>
     /// Whether a topic permission that refuses a key is void, because its exchange has another type. Null if none is.
     /// </summary>

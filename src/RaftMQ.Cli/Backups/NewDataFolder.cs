@@ -45,6 +45,7 @@ internal sealed class NewDataFolder : IDisposable
         {
             // Check again under the lock: another process may have used the folder after the first check.
             RequireEmpty(path);
+            RestoredFolder.Mark(Files);
         }
         catch
         {

@@ -169,6 +169,7 @@ internal static class HealthChecks
         "amqp091" or "amqp0-9-1" => "amqp",
         "amqp/ssl" or "amqp/tls" => "amqps",
         "management" or "http_api" => "http",
+        "prometheus" or "http/prometheus" => "metrics",
         var scheme => scheme,
     };
 

@@ -9,7 +9,7 @@ internal static class Plugins
         ["rabbitmq_management"] = "the API is at /api, and the console at /console",
         ["rabbitmq_management_agent"] = "every node serves the management API",
         ["rabbitmq_web_dispatch"] = "every node serves HTTP",
-        ["rabbitmq_prometheus"] = "the metrics are at /metrics of the HTTP ports and need a login; port 15692 is not open",
+        ["rabbitmq_prometheus"] = "the metrics are at /metrics of port 15692; with TLS, RAFTMQ_METRICS_LISTEN opens that port",
         ["rabbitmq_delayed_message_exchange"] = "declare an exchange of the type x-delayed-message",
         ["rabbitmq_consistent_hash_exchange"] = "declare an exchange of the type x-consistent-hash",
         ["rabbitmq_auth_mechanism_ssl"] = "EXTERNAL works on a port with TLS",

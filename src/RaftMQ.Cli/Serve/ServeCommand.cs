@@ -65,7 +65,8 @@ internal static partial class ServeCommand
         {
             AllowInsecure = configuration.AllowInsecure == true || allowInsecure,
             Http = OpenFileLimit.LimitConnections(
-                configuration.Http, OpenFileLimit.OfProcess(), logger, configuration.ProtocolCount),
+                configuration.Http, OpenFileLimit.OfProcess(), logger, configuration.ProtocolCount,
+                reserved: configuration.Listeners.ContainsKey(ListenerKind.Metrics) ? OpenFileLimit.OfMetricsPort : 0),
         };
         JoiningNode? joining = configuration.Join is { } member ? new(member, logger, stop) : null;
         NodeCertificates? certificates = null;

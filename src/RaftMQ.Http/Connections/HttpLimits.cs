@@ -16,6 +16,9 @@ public static class HttpLimits
     /// </summary>
     public const int MaxClosingConnections = 32;
 
+    /// <summary>The maximum number of connections of the metrics port.</summary>
+    public const int MaxMetricsConnections = 32;
+
     /// <summary>How many connections may be open in addition to <see cref="HttpOptions.MaxConnections"/>.</summary>
     public static int ConnectionsAboveMax => MaxRefusedConnections + MaxClosingConnections;
 

@@ -12,6 +12,7 @@ internal static class NodeRoutes
     {
         PortUse.Amqp => port.UsesTls ? "amqp/ssl" : "amqp",
         PortUse.Peers => "clustering",
+        PortUse.Metrics => "http/prometheus",
         _ => port.UsesTls ? "https" : "http",
     };
 

@@ -1,3 +1,4 @@
+using Microsoft.AspNetCore.Connections.Features;
 using RaftMQ.Monitoring.Metrics;
 
 namespace RaftMQ.Http.Metrics;
@@ -8,6 +9,8 @@ namespace RaftMQ.Http.Metrics;
 internal static class MetricsEndpoint
 {
     private const string PrometheusType = "text/plain; version=0.0.4; charset=utf-8";
+    private const string PerObjectPath = "/metrics/per-object";
+    private const string DetailedPath = "/metrics/detailed";
     private const int MaxValues = 100;
 
     // Do not use MapFeature here: it refuses repeated query parameters, and Prometheus repeats a parameter to send a list.
@@ -17,9 +20,25 @@ internal static class MetricsEndpoint
     /// <summary>Maps the paths of RabbitMQ's Prometheus plugin.</summary>
     public static void MapOfRabbitMq(IEndpointRouteBuilder routes)
     {
-        RouteGroupBuilder metrics = routes.MapGroup("/metrics").Requires(Requirement.Monitor with { NeedsNoLeader = true });
-        metrics.MapRead("/per-object", context => WriteForRabbitMqAsync(context, isDetailed: false));
-        metrics.MapRead("/detailed", context => WriteForRabbitMqAsync(context, isDetailed: true));
+        RouteGroupBuilder metrics = routes.MapGroup("").Requires(Requirement.Monitor with { NeedsNoLeader = true });
+        metrics.MapRead(PerObjectPath, context => WriteForRabbitMqAsync(context, isDetailed: false));
+        metrics.MapRead(DetailedPath, context => WriteForRabbitMqAsync(context, isDetailed: true));
+    }
+
+    /// <summary>Gives a request on the metrics port its session, or refuses the request. Credentials are not read.</summary>
+    public static Task AdmitWithoutLoginAsync(HttpContext context, RequestDelegate next)
+    {
+        // Otherwise idle strangers could keep all connections of the port.
+        context.Features.Get<IConnectionLifetimeNotificationFeature>()?.RequestClose();
+        if (context.Request is not { Method: "GET" or "HEAD", Path.Value: "/metrics" or PerObjectPath or DetailedPath })
+        {
+            throw new ProblemException(Problem.Of(
+                Reason.NotFound, "this port has only the metrics", $"use GET /metrics, {PerObjectPath} or {DetailedPath}"));
+        }
+
+        ApiRequest request = ApiRequest.Of(context);
+        request.Session = request.Service.Access.OpenMetricsSession(new Credentials(context.Connection.RemoteIpAddress), request);
+        return next(context);
     }
 
     /// <summary>Get the metrics for Prometheus.</summary>

@@ -14,7 +14,10 @@ internal static class AccessMiddleware
 
         ApiRequest request = ApiRequest.Of(context);
         HttpService service = request.Service;
-        BrokerSession session = request.Session = await service.Access.LogInAsync(ReadCredentials(context, requirement), request);
+
+        // A request on the metrics port has its session already.
+        BrokerSession session =
+            request.Session ??= await service.Access.LogInAsync(ReadCredentials(context, requirement), request);
         MeteredConnection.Of(context).Admit(context, session.Caller);
         await TimeSlices.YieldAsync();
         RoutePaths.DecodeValues(context);

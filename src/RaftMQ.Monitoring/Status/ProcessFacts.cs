@@ -51,6 +51,8 @@ public enum PortUse
     Http,
 
     Peers,
+
+    Metrics,
 }
 
 public sealed record OpenPort(PortUse Use, string Address, int Port, bool UsesTls);

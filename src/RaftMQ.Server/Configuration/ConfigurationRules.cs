@@ -18,6 +18,9 @@ internal static class ConfigurationRules
         CheckMembers(configuration);
         CheckTls(configuration);
         Require(
+            configuration.MetricsEnabled || !configuration.Listeners.ContainsKey(ListenerKind.Metrics), ListenerKind.Metrics.Key,
+            "it needs metrics.enabled; set that to true, or remove this key");
+        Require(
             configuration.OpenId.Issuer is null == configuration.OpenId.Audience is null, "oidc",
             "it needs both issuer and audience; without the audience, tokens for other services would log in here");
         CheckTimeouts(configuration.Timeouts);

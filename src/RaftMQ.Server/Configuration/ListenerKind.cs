@@ -5,6 +5,9 @@ internal enum Protocol
 {
     Http,
     Amqp,
+
+    /// <summary>HTTP in clear text and without a login, only for the metrics.</summary>
+    Metrics,
 }
 
 /// <summary>
@@ -23,10 +26,12 @@ internal sealed record ListenerKind(string Key, Protocol Protocol, int ExamplePo
     /// <summary>A second HTTP port, where clients of RabbitMQ's management API expect that API.</summary>
     public static ListenerKind Management { get; } = new("managementListen", Protocol.Http, 15672);
 
+    public static ListenerKind Metrics { get; } = new("metricsListen", Protocol.Metrics, 15692);
+
     public static ListenerKind PlainClient { get; } = new("plainClientListen", Protocol.Http, 8080, IsPlain: true);
 
     public static ListenerKind PlainAmqp { get; } = new("plainAmqpListen", Protocol.Amqp, 5672, IsPlain: true);
 
     /// <summary>All kinds except <see cref="Client"/>. A node opens these ports only if they are configured.</summary>
-    public static IReadOnlyList<ListenerKind> Optional { get; } = [Amqp, Management, PlainClient, PlainAmqp];
+    public static IReadOnlyList<ListenerKind> Optional { get; } = [Amqp, Management, Metrics, PlainClient, PlainAmqp];
 }

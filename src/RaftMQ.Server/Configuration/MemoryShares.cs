@@ -89,7 +89,8 @@ internal static class MemoryShares
     /// <param name="openFiles">The limit of open files; null for none.</param>
     public static int ConnectionsOf(long available, int? openFiles = null)
     {
-        int ofFiles = Math.Clamp(OpenFileLimit.RoomOf(openFiles, ports: 2), UsualConnections, HighestMaxConnections);
+        int room = OpenFileLimit.RoomOf(openFiles - OpenFileLimit.OfMetricsPort, ports: 2);
+        int ofFiles = Math.Clamp(room, UsualConnections, HighestMaxConnections);
         return (int)Math.Clamp(available / 8 / ConnectionBytes, 64, ofFiles);
     }
 

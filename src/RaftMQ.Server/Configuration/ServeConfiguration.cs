@@ -35,8 +35,8 @@ internal sealed record ServeConfiguration : NodeSettings
     /// <summary>The address to listen on for HTTP clients: <c>clientListen</c>, or else the member's client address.</summary>
     public HostPort ClientListen => Listeners.GetValueOrDefault(ListenerKind.Client) ?? Self.Client;
 
-    /// <summary>The number of different protocols on the ports for clients.</summary>
-    public int ProtocolCount => Listeners.Keys.Select(kind => kind.Protocol).Append(Protocol.Http).Distinct().Count();
+    /// <summary>The number of protocols that have <c>http.maxConnections</c> connections each.</summary>
+    public int ProtocolCount => Listeners.Keys.Any(kind => kind.Protocol == Protocol.Amqp) ? 2 : 1;
 
     /// <summary>The address to listen on for the other nodes; null for the member's peer address.</summary>
     public HostPort? PeerListen { get; init; }

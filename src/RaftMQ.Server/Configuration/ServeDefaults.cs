@@ -119,7 +119,9 @@ internal static class ServeDefaults
 
     private static ServeConfiguration WithUsualListeners(ServeConfiguration configuration, string host)
     {
-        foreach (ListenerKind kind in new[] { ListenerKind.Amqp, ListenerKind.Management })
+        ListenerKind[] kinds = configuration is { IsContainer: true, TlsFolder: null, MetricsEnabled: true }
+            ? [ListenerKind.Amqp, ListenerKind.Management, ListenerKind.Metrics] : [ListenerKind.Amqp, ListenerKind.Management];
+        foreach (ListenerKind kind in kinds)
         {
             int port = UsualPort(kind, hasTls: configuration.TlsFolder is not null);
             bool isTaken = configuration.Listeners.Values.Append(configuration.ClientListen).Any(other => other.Port == port);

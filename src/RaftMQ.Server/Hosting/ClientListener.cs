@@ -43,7 +43,7 @@ internal sealed class ClientListener : IAsyncDisposable
                     listen.Use(sniffer);
                 }
 
-                security?.Use(listen, Protocol.Http);
+                security?.Use(listen, listener.Kind.Protocol);
                 if (listener.UsesTls)
                 {
                     https!.Use(listen);

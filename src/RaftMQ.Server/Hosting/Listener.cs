@@ -28,6 +28,10 @@ internal static partial class ListenLog
         {
             LogManagement(logger, listener.Scheme, listener.Address);
         }
+        else if (listener.Kind == ListenerKind.Metrics)
+        {
+            LogMetrics(logger, listener.Address);
+        }
         else if (listener.Kind.IsPlain)
         {
             LogPlain(logger, listener.Scheme, listener.Address);
@@ -49,6 +53,12 @@ internal static partial class ListenLog
     [LoggerMessage(
         Level = LogLevel.Information, EventName = "ManagementListening", Message = "management API at {Scheme}://{Address}/api")]
     private static partial void LogManagement(ILogger logger, string scheme, IPEndPoint address);
+
+    [LoggerMessage(
+        Level = LogLevel.Information, EventName = "MetricsListening",
+        Message = "metrics at http://{Address}/metrics, without a login and in clear text; they show the names of queues and "
+            + "virtual hosts; metricsListen=off closes this port")]
+    private static partial void LogMetrics(ILogger logger, IPEndPoint address);
 
     [LoggerMessage(Level = LogLevel.Warning, EventName = "ListenWarning", Message = "{Text}")]
     private static partial void LogListenWarning(ILogger logger, string text);

@@ -38,6 +38,7 @@ internal sealed partial class NodeHost : IAsyncDisposable
     private IDisposable? _history;
     private StatusSocket? _status;
     private ClientListener? _listener;
+    private ClientListener? _metricsListener;
     private AmqpListener? _amqpListener;
 
     public NodeHost(NodePlan plan, ILoggerFactory logs)
@@ -92,6 +93,13 @@ internal sealed partial class NodeHost : IAsyncDisposable
             _plan.ListenersOf(Protocol.Http), _connections, UseApi, _logs,
             SharesPort ? new SharedPort(_connections, _network.AcceptAsync, _logger).Route : null, ports);
         _amqpListener = await AmqpListener.StartAsync(_plan, Amqp, ports, _logs);
+        if (_plan.ListenersOf(Protocol.Metrics) is [_, ..] metricsPort)
+        {
+            var scrapers = new ClientConnections(
+                _plan.Http with { MaxConnections = HttpLimits.MaxMetricsConnections }, Broker.Memory);
+            _metricsListener = await ClientListener.StartAsync(
+                metricsPort, scrapers, app => HttpApi.UseOnlyMetrics(app, Http, _logger), _logs, sniffer: null, ports);
+        }
 
         // Log the ports only now: while one of them is in use, the start is repeated every second.
         foreach (Listener open in _plan.Listeners)
@@ -161,7 +169,7 @@ internal sealed partial class NodeHost : IAsyncDisposable
         await using RaftNode node = Node;
         using NodeStartup startup = _startup;
         using IDisposable? export = _export, metrics = _metrics, history = _history, heapWatch = _heapWatch;
-        await using ClientListener? listener = _listener;
+        await using ClientListener? listener = _listener, metricsListener = _metricsListener;
         await using AmqpListener? amqpListener = _amqpListener;
         using StatusSocket? status = _status;
     }

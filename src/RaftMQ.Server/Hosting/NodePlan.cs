@@ -101,6 +101,7 @@ internal sealed record NodePlan : NodeSettings
         static PortUse UseOf(ListenerKind kind) => kind switch
         {
             { Protocol: Protocol.Amqp } => PortUse.Amqp,
+            { Protocol: Protocol.Metrics } => PortUse.Metrics,
             _ when kind == ListenerKind.Management => PortUse.Management,
             _ => PortUse.Http,
         };

@@ -17,6 +17,7 @@ internal static partial class NodeProcess
         // waiting messages, and can cause an election.
         System.Runtime.GCSettings.LatencyMode = System.Runtime.GCLatencyMode.SustainedLowLatency;
         ILogger logger = logs.CreateLogger("RaftMQ.Server");
+        RestoredFolder.RequireAloneAtFirstStart(plan);
         await using var host = new NodeHost(plan with { WatchedHeap = new ProcessHeap() }, logs);
         await host.OpenAsync(killed: default);
         IFileSystem files = OpenFolder(plan, logger);

@@ -18,6 +18,9 @@ internal static partial class OpenFileLimit
 
     private const string Advice = "LimitNOFILE= in the systemd unit, or ulimit -n";
 
+    /// <summary>The most descriptors that the metrics port uses.</summary>
+    public static int OfMetricsPort => HttpLimits.MaxMetricsConnections + HttpLimits.ConnectionsAboveMax;
+
     /// <summary>The limit of this process; null if unknown. .NET has already raised the limit to the hard limit.</summary>
     public static int? OfProcess()
     {
@@ -41,23 +44,24 @@ internal static partial class OpenFileLimit
     /// <summary>Lowers the maximum number of client connections to fit the limit of open files, and logs the change.</summary>
     /// <param name="limit">The limit of the process; null for none.</param>
     /// <param name="ports">How many protocols the node serves. Each protocol gets the same number of connections.</param>
+    /// <param name="reserved">The descriptors of another port.</param>
     /// <exception cref="CommandFailedException">The limit is too low for a node.</exception>
-    public static HttpOptions LimitConnections(HttpOptions options, int? limit, ILogger logger, int ports = 1)
+    public static HttpOptions LimitConnections(HttpOptions options, int? limit, ILogger logger, int ports = 1, int reserved = 0)
     {
-        if (limit < MinFiles)
+        if (limit < MinFiles + reserved)
         {
             throw new CommandFailedException(
                 ExitCode.Configuration,
-                $"this process may open {limit} files, but a node needs {MinFiles}; raise the limit ({Advice})");
+                $"this process may open {limit} files, but a node needs {MinFiles + reserved}; raise the limit ({Advice})");
         }
 
-        int room = RoomOf(limit, ports);
+        int room = RoomOf(limit - reserved, ports);
         if (options.MaxConnections <= room)
         {
             return options;
         }
 
-        int needed = (options.MaxConnections * ports) + ReservedForNode + HttpLimits.ConnectionsAboveMax;
+        int needed = (options.MaxConnections * ports) + reserved + ReservedForNode + HttpLimits.ConnectionsAboveMax;
         LogLowered(logger, limit!.Value, room, options.MaxConnections, needed, Advice);
         return options with { MaxConnections = room };
     }

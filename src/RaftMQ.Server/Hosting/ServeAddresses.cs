@@ -20,8 +20,12 @@ internal sealed record ServeAddresses(IReadOnlyList<Listener> Listeners, IPEndPo
         List<Listener> listeners = [new(ListenerKind.Client, clients, hasTls)];
         foreach (ListenerKind kind in ListenerKind.Optional.Where(configuration.Listeners.ContainsKey))
         {
-            IPEndPoint address = await ResolveAsync(configuration.Listeners[kind], kind.Key, kind.Key, kind.IsPlain);
-            listeners.Add(new Listener(kind, address, hasTls && !kind.IsPlain));
+            // No password and no message crosses the metrics port, so its clear text needs no permission.
+            (HostPort named, bool isMetrics) = (configuration.Listeners[kind], kind == ListenerKind.Metrics);
+            IPEndPoint address = await (isMetrics
+                ? ListenAddress.ResolveAsync(named, kind.Key, mayBePublic: true, lookup, advice: null, kind.Key)
+                : ResolveAsync(named, kind.Key, kind.Key, kind.IsPlain));
+            listeners.Add(new Listener(kind, address, hasTls && !kind.IsPlain && !isMetrics));
         }
 
         var found = new ServeAddresses(listeners, peers, null);
@@ -59,7 +63,8 @@ internal sealed record ServeAddresses(IReadOnlyList<Listener> Listeners, IPEndPo
     public string? ClearTextWarning(ServeConfiguration configuration)
     {
         bool hasOpenPeers = !IPAddress.IsLoopback(Peers.Address);
-        bool isOpen = hasOpenPeers || Listeners.Any(listener => !IPAddress.IsLoopback(listener.Address.Address));
+        bool isOpen = hasOpenPeers
+            || Listeners.Any(each => each.Kind != ListenerKind.Metrics && !IPAddress.IsLoopback(each.Address.Address));
         return !configuration.IsContainer || configuration.TlsFolder is not null || !isOpen ? null
             : "passwords and messages cross the network in clear text"
                 + (hasOpenPeers ? $", and port {Peers.Port} accepts other nodes without a login" : "")

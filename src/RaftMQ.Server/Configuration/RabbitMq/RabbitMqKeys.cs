@@ -15,7 +15,7 @@ internal sealed partial class RabbitMqKeys(IReadOnlyDictionary<string, string> e
     private static readonly string[] BuiltInPlugins =
     [
         "rabbitmq_management", "rabbitmq_management_agent", "rabbitmq_web_dispatch", "rabbitmq_delayed_message_exchange",
-        "rabbitmq_consistent_hash_exchange",
+        "rabbitmq_consistent_hash_exchange", "rabbitmq_prometheus",
     ];
 
     private readonly OrderedDictionary<string, string> _keys = [];
@@ -226,7 +226,8 @@ internal sealed partial class RabbitMqKeys(IReadOnlyDictionary<string, string> e
         string key = application switch
         {
             "rabbit" => name,
-            "rabbitmq_management" => "management." + name.Replace("_config", "", StringComparison.Ordinal),
+            "rabbitmq_management" or "rabbitmq_prometheus" =>
+                $"{application["rabbitmq_".Length..]}.{name.Replace("_config", "", StringComparison.Ordinal)}",
             _ => $"{application}.{name}",
         };
         key = key switch { "tcp_listeners" => "listeners.tcp", "ssl_listeners" => "listeners.ssl", _ => key };
@@ -236,7 +237,8 @@ internal sealed partial class RabbitMqKeys(IReadOnlyDictionary<string, string> e
                 (item, i) => ($"{i + 1}", (string?)(item.Text ?? string.Join(':', item.Items.Select(each => each.Text))))),
             "loopback_users" or "default_user_tags" => value.Items.Select(item => ($"{item.Text}", (string?)"true")),
             "default_permissions" => RabbitMqSettings.PermissionKinds.Zip(value.Items.Select(item => item.Text)),
-            "definitions" or "management.listener" or "management.tcp" or "management.ssl" =>
+            "definitions" or "management.listener" or "management.tcp" or "management.ssl"
+                or "prometheus.tcp" or "prometheus.ssl" or "prometheus.authentication" =>
                 value.Pairs.Select(pair => (pair.Key == "local_path" ? "local.path" : pair.Key, pair.Value.Text)),
             _ => null,
         };

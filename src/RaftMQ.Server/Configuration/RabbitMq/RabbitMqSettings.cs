@@ -22,7 +22,7 @@ internal sealed partial class RabbitMqSettings(RabbitMqKeys keys, ICollection<st
         keys.ReadAll(folder);
         RequireOwnLogins();
         configuration = WithQueueType(WithMessageSize(WithLoopbackUsers(WithManagementPort(WithAmqpPort(configuration)))));
-        configuration = WithLogLevel(WithLogLevel(configuration, "log.console.level"), "log.default.level");
+        configuration = WithLogLevel(WithLogLevel(WithMetricsPort(configuration), "log.console.level"), "log.default.level");
         return configuration.Definitions.Location is not null ? configuration
             : configuration with { Definitions = configuration.Definitions with { Location = TakeDefinitions(folder) } };
     }
@@ -238,6 +238,31 @@ internal sealed partial class RabbitMqSettings(RabbitMqKeys keys, ICollection<st
             ? configuration.With(ListenerKind.Client, client) : configuration;
         return isClientOpen && address == client ? configuration.Without(ListenerKind.Management)
             : configuration.With(ListenerKind.Management, address);
+    }
+
+    /// <summary>The metrics port has neither a login nor TLS, so it stays closed if RabbitMQ's port had one of them.</summary>
+    private ServeConfiguration WithMetricsPort(ServeConfiguration configuration)
+    {
+        const string Login = "prometheus.authentication.enabled";
+        if (!IsOpen(configuration, ListenerKind.Metrics) || !configuration.MetricsEnabled)
+        {
+            return configuration;
+        }
+
+        string[] protections = [.. keys.Below("prometheus.ssl"), .. keys.Take(Login) is null or "false" ? [] : new[] { Login }];
+        if (protections.Length > 0)
+        {
+            Array.ForEach(protections, key => keys.Take(key));
+            warnings.Add(
+                $"{string.Join(", ", protections)}: the metrics port stays closed, because it has neither a login nor TLS; "
+                + "read /metrics on another HTTP port, with a login (docs/operations/monitoring.md)");
+            return configuration.Without(ListenerKind.Metrics);
+        }
+
+        (string? host, string? port) = (keys.Take("prometheus.tcp.ip"), keys.Take("prometheus.tcp.port"));
+        string address = $"{host ?? ServeDefaults.AllAddresses}:{port ?? $"{ListenerKind.Metrics.ExamplePort}"}";
+        return (host ?? port) is null ? configuration
+            : configuration.With(ListenerKind.Metrics, AddressOf(address, "prometheus.tcp"));
     }
 
     private ServeConfiguration WithLogLevel(ServeConfiguration configuration, string key)

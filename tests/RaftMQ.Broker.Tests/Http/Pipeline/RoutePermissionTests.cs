@@ -1,9 +1,15 @@
+using System.Net;
 using System.Text.RegularExpressions;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.Extensions.DependencyInjection;
+using RaftMQ.Broker.Security;
 using RaftMQ.Http.Pipeline;
+using RaftMQ.Queues.Users;
+using RaftMQ.Server.Configuration;
+using RaftMQ.Server.Hosting;
 using RaftMQ.Testing.Http;
+using RaftMQ.Testing.InProcess;
 
 namespace RaftMQ.Http.Tests.Pipeline;
 
@@ -106,6 +112,56 @@ public sealed partial class RoutePermissionTests
                 (await SendAsync(node, route, credential)).Status.ShouldNotBeOneOf([401, 403, 500], $"{route} with {credential}");
             }
         }
+    }
+
+    [Fact]
+    public async Task The_metrics_port_serves_the_metrics_without_a_login_and_no_other_route()
+    {
+        IPEndPoint port = FreePorts.TakeAddress();
+        await using TestCluster cluster = await TestCluster.StartWithAsync(1, plan => plan with
+        {
+            Listeners = [.. plan.Listeners, new Listener(ListenerKind.Metrics, port)],
+            MetricsEnabled = true,
+            RabbitMqMetrics = true,
+        });
+        await using var node = new Service(cluster);
+        await node.Put("/v1/queues/jobs");
+        using var client = new HttpClient { BaseAddress = new Uri($"http://{port}") };
+        string[] paths = [.. _routes.Select(route => Parameter().Replace(route.Split(' ')[1], "jobs")).Distinct()];
+        string[] odd = ["/", "/console", "/metrics/", "/METRICS", "/metrics/../v1/users", "/metrics/%2E%2E/v1/users"];
+
+        var asWritten = new UriCreationOptions { DangerousDisablePathAndQueryCanonicalization = true };
+        List<string> found = [];
+        foreach (string path in paths.Union(odd))
+        {
+            foreach (string method in new[] { "GET", "HEAD", "PUT", "POST", "PATCH", "DELETE", "OPTIONS" })
+            {
+                var url = new Uri($"http://{port}{path}", asWritten);
+                using var request = new HttpRequestMessage(new HttpMethod(method), url);
+                using HttpResponseMessage response = await client.SendAsync(request, TestContext.Current.CancellationToken);
+                response.Headers.ConnectionClose.ShouldBe(true);
+                found.AddRange(response.StatusCode == HttpStatusCode.NotFound ? [] : [$"{method} {path} {response.StatusCode}"]);
+            }
+        }
+
+        string[] open = ["/metrics", "/metrics/per-object", "/metrics/detailed"];
+        found.ShouldBe(open.SelectMany(path => new[] { $"GET {path} OK", $"HEAD {path} OK" }), ignoreOrder: true);
+        await node.Put("/v1/users/guest", """{"password": "no longer guest", "role": "admin"}""");
+        (await node.Get("/metrics")).Status.ShouldBe(401);
+        (await client.GetStringAsync("/metrics/per-object", TestContext.Current.CancellationToken)).ShouldContain("\"jobs\"");
+    }
+
+    [Fact]
+    public async Task The_login_of_the_metrics_port_is_a_monitor_even_if_an_administrator_has_its_name()
+    {
+        await using Service node = await Service.StartAsync();
+        var caller = new Caller(node.Broker, Login.MetricsPort, IPAddress.Loopback);
+        await node.Put($"/v1/users/{caller.Login.User}", """{"role": "admin"}""");
+        string all = """{"configure": ".*", "write": ".*", "read": ".*"}""";
+        node.Login = "guest:guest";
+        (await node.Put($"/api/permissions/%2F/{caller.Login.User}", all)).Status.ShouldBe(201);
+
+        (caller.Role, caller.MayUse(0)).ShouldBe((UserRole.Monitor, false));
     }
 
     private async Task FillAsync(SecuredService node)

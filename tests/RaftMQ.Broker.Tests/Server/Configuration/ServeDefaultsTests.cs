@@ -1,5 +1,7 @@
+using System.Net;
 using RaftMQ.Broker.Security;
 using RaftMQ.Server.Configuration;
+using RaftMQ.Server.Hosting;
 using static RaftMQ.Server.Tests.Configuration.FakeRoot;
 
 namespace RaftMQ.Server.Tests.Configuration;
@@ -25,6 +27,30 @@ public sealed class ServeDefaultsTests : IDisposable
         string Of(ListenerKind kind) => node.Listeners.GetValueOrDefault(kind)?.ToString() ?? "-";
         $"{node.ClientListen} {node.PeerListen ?? node.Self.Peer} {Of(ListenerKind.Amqp)} {Of(ListenerKind.Management)}"
             .ShouldBe(ports);
+    }
+
+    [Theory]
+    [InlineData(null)]
+    [InlineData("[::]:15692", Container)]
+    [InlineData(null, Container, "RAFTMQ_TLS_FOLDER=tls")]
+    [InlineData(null, Container, "RAFTMQ_METRICS_LISTEN=off")]
+    [InlineData(null, Container, "RAFTMQ_METRICS_ENABLED=false")]
+    [InlineData("a:9419", "RAFTMQ_TLS_FOLDER=tls", "RAFTMQ_METRICS_LISTEN=a:9419")]
+    public void The_metrics_port_is_open_by_default_only_in_a_container_without_TLS(string? address, params string[] variables) =>
+        (_root.Load(variables).Configuration.Listeners.GetValueOrDefault(ListenerKind.Metrics)?.ToString()).ShouldBe(address);
+
+    [Fact]
+    public void A_metrics_port_without_metrics_is_refused() =>
+        Should.Throw<ConfigurationException>(() => _root.Load("RAFTMQ_METRICS_LISTEN=a:1", "RAFTMQ_METRICS_ENABLED=false"))
+            .Message.ShouldContain("it needs metrics.enabled");
+
+    [Fact]
+    public async Task The_metrics_port_uses_clear_text_beside_TLS_without_allowInsecure()
+    {
+        ServeConfiguration node = _root.Load("RAFTMQ_TLS_FOLDER=tls", "RAFTMQ_METRICS_LISTEN=0.0.0.0:15692").Configuration;
+
+        (await ServeAddresses.FindAsync(node)).Listeners.Where(each => !each.UsesTls)
+            .ShouldBe([new Listener(ListenerKind.Metrics, IPEndPoint.Parse("0.0.0.0:15692"))]);
     }
 
     [Theory]

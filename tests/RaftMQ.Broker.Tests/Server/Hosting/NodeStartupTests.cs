@@ -1,8 +1,10 @@
 using System.Net;
 using System.Text;
+using System.Text.Json.Nodes;
 using Microsoft.Extensions.Logging;
 using RabbitMQ.Client;
 using RaftMQ.Cli.Serve;
+using RaftMQ.Cli.Tests;
 using RaftMQ.Contracts;
 using RaftMQ.Server.Hosting;
 using RaftMQ.Server.Tests.Configuration;
@@ -147,12 +149,65 @@ public sealed class NodeStartupTests : IDisposable
         (await second.SendAsync(HttpMethod.Get, "/api/permissions/%2F/ada", "ada:a")).ShouldBe(HttpStatusCode.OK);
     }
 
+    [CiFact]
+    public async Task Definitions_replace_a_lost_password_and_keep_the_permissions()
+    {
+        await using (RunningNode first = await StartAsync("RABBITMQ_DEFAULT_USER=shop", "RABBITMQ_DEFAULT_PASS=lost"))
+        {
+            await first.Log.UntilLine(Complete);
+        }
+
+        _root.Write("d.json", """{"users": [{"name": "shop", "password": "found", "tags": "administrator"}]}""");
+        await using RunningNode second = await StartAsync(Definitions);
+
+        await second.Log.UntilLine(Complete);
+        (await second.SendAsync(HttpMethod.Put, "/api/queues/%2F/q", "shop:found", "{}")).ShouldBe(HttpStatusCode.Created);
+        (await second.SendAsync(HttpMethod.Get, "/v1/whoami", "shop:lost")).ShouldBe(HttpStatusCode.Unauthorized);
+    }
+
+    [CiTheory]
+    [InlineData("restore")]
+    [InlineData("recover")]
+    public async Task A_restored_folder_starts_beside_other_members_only_after_it_has_run_alone(string command)
+    {
+        string[] three =
+            ["RAFTMQ_DATA_FOLDER=ROOT/new", "RAFTMQ_NODE_ID=1", $"RAFTMQ_MEMBERS={MemberOf(1)},{MemberOf(2)},{MemberOf(3)}"];
+        string[] source = await MakeSourceAsync(command);
+        (int code, _, string error) = await Commands.RunAsync([command, .. source, "--data", _root.PathOf("new")]);
+        code.ShouldBe(0, error);
+
+        for (int attempt = 0; attempt < 2; attempt++)
+        {
+            Task start = (await StartAsync(three)).Running.WaitAsync(Eventually.Patience, Cancelled);
+            CommandFailedException refused = await Should.ThrowAsync<CommandFailedException>(() => start);
+            refused.ExitCode.ShouldBe(ExitCode.DataRefused);
+            refused.Message.ShouldContain("members also lists nodes 2 and 3");
+        }
+
+        foreach (string[] variables in new[] { three[..1], three })
+        {
+            await using RunningNode node = await StartAsync(variables);
+            await node.Log.UntilLine(Complete);
+        }
+    }
+
+    /// <summary>Runs a node, and returns the arguments that name its backup or its folder.</summary>
+    private async Task<string[]> MakeSourceAsync(string command)
+    {
+        await using RunningNode old = await StartAsync("RAFTMQ_CONTAINER=false", "RAFTMQ_DATA_FOLDER=ROOT/old");
+        await old.Log.UntilLine(Complete);
+        using var client = new HttpClient { BaseAddress = old.Url };
+        await File.WriteAllBytesAsync(_root.PathOf("backup"), await client.GetByteArrayAsync("/v1/backup", Cancelled), Cancelled);
+        string cluster = $"{JsonNode.Parse(await client.GetStringAsync("/v1/cluster", Cancelled))!["cluster"]}";
+        return command == "restore" ? [_root.PathOf("backup")] : [_root.PathOf("old"), "--confirm", cluster[..8]];
+    }
+
     private static string MemberOf(int id) => $"{id}={FreePorts.TakeAddress()}/{FreePorts.TakeAddress()}";
 
     /// <summary>Starts a node with the defaults of a container, but on loopback.</summary>
     private async Task<RunningNode> StartAsync(params string[] variables)
     {
-        string[] ports = ["CLIENT", "PEER", "AMQP", "MANAGEMENT"];
+        string[] ports = ["CLIENT", "PEER", "AMQP", "MANAGEMENT", "METRICS"];
         string[] all = [.. variables, FakeRoot.Container, .. ports.Select(p => $"RAFTMQ_{p}_LISTEN={FreePorts.TakeAddress()}")];
         NodePlan plan = await ServeCommand.PlanAsync(_root.Load([.. all.DistinctBy(each => each.Split('=')[0])]).Configuration);
         return new RunningNode(plan with { Access = plan.Access with { PasswordIterations = 10 } });
@@ -168,6 +223,8 @@ public sealed class NodeStartupTests : IDisposable
         public RecordedLog Log { get; } = new();
 
         public Task Running { get; }
+
+        public Uri Url => new($"http://{_plan.Clients}");
 
         public int AmqpPort => _plan.ListenersOf(Server.Configuration.Protocol.Amqp)[0].Address.Port;
 

@@ -99,6 +99,24 @@ public sealed class RabbitMqSettingsTests : IDisposable
         node.Node.Replica.Limits.MaxMessageBytes.ShouldBe(1024);
     }
 
+    [Theory]
+    [InlineData("prometheus.tcp.port = 9419", "[::]:9419")]
+    [InlineData("prometheus.tcp.ip = 127.0.0.1\nprometheus.authentication.enabled = false", "127.0.0.1:15692")]
+    [InlineData("[{rabbitmq_prometheus, [{tcp_config, [{port, 9419}, {ip, \"::1\"}]}]}].", "[::1]:9419")]
+    [InlineData("prometheus.authentication.enabled = true", null)]
+    [InlineData("prometheus.ssl.port = 15691", null)]
+    [InlineData("[{rabbitmq_prometheus, [{authentication, [{enabled, true}]}]}].", null)]
+    [InlineData("[{rabbitmq_prometheus, [{ssl_config, [{port, 15691}]}]}].", null)]
+    public void The_metrics_port_follows_the_keys_and_stays_closed_if_they_ask_for_a_login_or_TLS(string text, string? address)
+    {
+        _root.Write(Conf, text);
+
+        (ServeConfiguration node, IReadOnlyList<string> warnings) = _root.Load(Container);
+
+        (node.Listeners.GetValueOrDefault(ListenerKind.Metrics)?.ToString()).ShouldBe(address);
+        warnings.Select(line => line.Contains("the metrics port stays closed")).ShouldBe(address is null ? [true] : []);
+    }
+
     [Fact]
     public void What_is_ignored_is_named_without_its_value()
     {
