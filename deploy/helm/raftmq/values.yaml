@@ -1,4 +1,11 @@
 # One release is one cluster. docs/operations/kubernetes.md explains these values.
+# NAME is the full name: RELEASE-CHART, or RELEASE if that contains the name of the chart. An alias replaces that name.
+
+# Only for the condition of a parent chart.
+enabled: true
+
+nameOverride: ""
+fullnameOverride: ""
 
 image:
   # Required, because no image is published yet. For example registry.example.com/raftmq
@@ -9,19 +16,56 @@ image:
   pullSecrets: []
 
 # The number of pods. A new cluster has them all as members. Later, `raftmq cluster` adds and removes the members.
-replicas: 3
+replicaCount: 3
 
 # Set this before you add pods to a running cluster, and keep it. With true, the pods never create a cluster.
 join: false
+
+# The first user, an administrator. A new cluster creates it once, so a later change of these values does not change the user.
+auth:
+  username: user
+  # Stored in the Secret NAME, with the key rabbitmq-password. The chart never generates a password.
+  password: ""
+  # Your own Secret with the password, instead of auth.password.
+  existingPasswordSecret: ""
+  existingSecretPasswordKey: rabbitmq-password
+
+loadDefinition:
+  # A Secret with files of definitions, whose names end with .json. Each pod imports them at each start.
+  existingSecret: ""
 
 # Each name gets a Service, which is the host name of a virtual host. `raftmq vhost create` creates the virtual host itself.
 virtualHosts: []
 
 tls:
-  # The secret with the folder of `raftmq secure init`. The default is RELEASE-tls.
+  # With false, all ports use clear text, and clients use 5672 and 15672.
+  enabled: true
+  # The secret with the folder of `raftmq secure init`. The default is NAME-tls.
   secret: ""
   # A secret with tls.crt and tls.key of a certificate for the clients, such as a wildcard certificate.
   publicSecret: ""
+
+metrics:
+  # Opens port 15692 of each pod, without a login and in clear text. It shows the names of queues and virtual hosts.
+  enabled: false
+  serviceMonitor:
+    # Needs the Prometheus Operator.
+    enabled: false
+    # The labels by which your Prometheus selects its ServiceMonitors.
+    labels: {}
+
+backup:
+  # The times of the CronJob NAME-backup, such as "17 3 * * *". Empty for no backups.
+  schedule: ""
+  # The number of backups that stay. The volume needs space for one more.
+  keep: 7
+  # The volume NAME-backup. `helm uninstall` keeps it.
+  size: 20Gi
+  storageClass: ""
+  # Your own claim, instead of that volume. Give each cluster its own.
+  existingClaim: ""
+  # The name of a file on that volume, from which pod 1 creates a new cluster. Follow the guide.
+  restore: ""
 
 # The addresses and networks of load balancers that send a PROXY header. A connection from there without a header is refused,
 # so list no address of a client. In httpFrom, also list no machine of Kubernetes (probes) and no pod of this release (join).
@@ -32,16 +76,21 @@ proxyProtocol:
 # Any other keys of docs/reference/configuration.md, for example: {limits: {maxQueues: 1000}}. A change restarts the pods.
 settings: {}
 
-# The Service RELEASE-clients.
+# The Service NAME. It also has port 8080, for HTTP or HTTPS.
 service:
   type: ClusterIP
   annotations: {}
+  ports:
+    amqpTls: 5671
+    # These two exist only without TLS.
+    amqp: 5672
+    manager: 15672
 
-# The volume of each pod. Kubernetes refuses to change these two values later.
-storage:
+# The volume of each pod. Kubernetes refuses to change these values later.
+persistence:
   size: 20Gi
   # The default is the default class of Kubernetes.
-  className: ""
+  storageClass: ""
 
 resources:
   requests:
@@ -53,7 +102,15 @@ resources:
 # Two nodes on one machine would fail together. Use false only to try the chart.
 oneNodePerMachine: true
 
+# The default prefers different zones, and also schedules where there are none. A rule without labelSelector selects the nodes.
+topologySpreadConstraints:
+  - topologyKey: topology.kubernetes.io/zone
+    maxSkew: 1
+    whenUnsatisfiable: ScheduleAnyway
+
 # These are copied into the pod, and into its container.
+podAnnotations: {}
+priorityClassName: ""
 nodeSelector: {}
 tolerations: []
 env: []

@@ -1,19 +1,125 @@
-{{/* Selects the pods of this release, and of no other cell. */}}
+{{- define "raftmq.name" -}}
+{{- .Values.nameOverride | default .Chart.Name }}
+{{- end }}
+
+{{/* Helm's usual full name. With an alias, .Chart.Name is the alias. */}}
+{{- define "raftmq.fullname" -}}
+{{- $name := include "raftmq.name" . }}
+{{- $usual := contains $name .Release.Name | ternary .Release.Name (printf "%s-%s" .Release.Name $name) }}
+{{- .Values.fullnameOverride | default $usual }}
+{{- end }}
+
+{{/* Selects the pods of this cluster, and those of no other cell and no parent chart. */}}
 {{- define "raftmq.labels" -}}
-app.kubernetes.io/name: raftmq
+app.kubernetes.io/name: {{ include "raftmq.name" . | quote }}
 app.kubernetes.io/instance: {{ .Release.Name | quote }}
+{{- end }}
+
+{{/* The host name of a node. The argument is a list of the chart's context and the id. */}}
+{{- define "raftmq.host" -}}
+{{- $name := include "raftmq.fullname" (first .) }}
+{{- printf "%s-%v.%s-headless" $name (last .) $name }}
+{{- end }}
+
+{{- define "raftmq.url" -}}
+{{- printf "%s://%s:8080" (.Values.tls.enabled | ternary "https" "http") (include "raftmq.fullname" .) }}
+{{- end }}
+
+{{- define "raftmq.image" -}}
+{{- $missing := "image.repository is missing; push the image to your registry, and set its name here" }}
+{{- printf "%s:%s" (required $missing .Values.image.repository) (.Values.image.tag | default .Chart.AppVersion) | quote }}
+{{- end }}
+
+{{/* The name of the Secret with the password; empty if there is no password. */}}
+{{- define "raftmq.passwordSecret" -}}
+{{- if .Values.auth.existingPasswordSecret }}
+  {{- tpl .Values.auth.existingPasswordSecret . }}
+{{- else if .Values.auth.password }}
+  {{- include "raftmq.fullname" . }}
+{{- end }}
+{{- end }}
+
+{{- define "raftmq.password" -}}
+{{- $key := empty .Values.auth.existingPasswordSecret | ternary "rabbitmq-password" .Values.auth.existingSecretPasswordKey -}}
+secretKeyRef:
+  name: {{ include "raftmq.passwordSecret" . | quote }}
+  key: {{ quote $key }}
+{{- end }}
+
+{{/* The login of a joining node, of a backup, and of a command in a pod. With TLS, they use the node certificate. */}}
+{{- define "raftmq.login" -}}
+{{- if not .Values.tls.enabled -}}
+- name: RAFTMQ_ALLOW_INSECURE
+  value: "true"
+{{- if include "raftmq.passwordSecret" . }}
+- name: RAFTMQ_USER
+  value: {{ quote .Values.auth.username }}
+- name: RAFTMQ_PASSWORD
+  valueFrom: {{- include "raftmq.password" . | nindent 4 }}
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{- define "raftmq.tlsSecret" -}}
+{{- .Values.tls.secret | default (printf "%s-tls" (include "raftmq.fullname" .)) }}
+{{- end }}
+
+{{- define "raftmq.backupClaim" -}}
+{{- .Values.backup.existingClaim | default (printf "%s-backup" (include "raftmq.fullname" .)) }}
+{{- end }}
+
+{{/* What the pods of the nodes and of the backups have in common. */}}
+{{- define "raftmq.pod" -}}
+# Otherwise Kubernetes sets variables that begin with RAFTMQ_ or RABBITMQ_, and the node warns about them.
+enableServiceLinks: false
+automountServiceAccountToken: false
+securityContext:
+  runAsNonRoot: true
+  runAsUser: 999
+  runAsGroup: 999
+  fsGroup: 999
+  # Otherwise Kubernetes opens the data folder to the group at each start.
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile:
+    type: RuntimeDefault
+{{- range $key, $value := pick .Values "nodeSelector" "tolerations" "priorityClassName" }}
+{{- if $value }}
+{{ $key }}: {{ toJson $value }}
+{{- end }}
+{{- end }}
+{{- with .Values.image.pullSecrets }}
+imagePullSecrets:
+  {{- range . }}
+  - name: {{ quote . }}
+  {{- end }}
+{{- end }}
+{{- end }}
+
+{{- define "raftmq.container" -}}
+image: {{ include "raftmq.image" . }}
+securityContext:
+  allowPrivilegeEscalation: false
+  readOnlyRootFilesystem: true
+  capabilities:
+    drop: ["ALL"]
 {{- end }}
 
 {{/* The settings that a running node gets only by a restart. The members and "join" matter only to a new node. */}}
 {{- define "raftmq.settings" -}}
-{{- $own := dict
-  "dataFolder" "/var/lib/rabbitmq/raftmq"
-  "clientListen" "[::]:8080"
-  "peerListen" "[::]:7001"
-  "amqpListen" "[::]:5671"
-  "tls" (dict "folder" "/tls") }}
+{{- $own := dict "dataFolder" "/var/lib/rabbitmq/raftmq" "clientListen" "[::]:8080" "peerListen" "[::]:7001" }}
+{{- if .Values.tls.enabled }}
+  {{- $_ := merge $own (dict "amqpListen" "[::]:5671" "tls" (dict "folder" "/tls")) }}
+{{- else }}
+  {{- $_ := merge $own (dict "amqpListen" "[::]:5672" "managementListen" "[::]:15672" "allowInsecure" true) }}
+{{- end }}
 {{- if .Values.tls.publicSecret }}
   {{- $_ := set $own.tls "publicFolder" "/tls-public" }}
+{{- end }}
+{{- if .Values.metrics.enabled }}
+  {{- $_ := set $own "metricsListen" "[::]:15692" }}
+{{- end }}
+{{- if .Values.loadDefinition.existingSecret }}
+  {{- $_ := set $own "definitions" (dict "path" "/definitions") }}
 {{- end }}
 {{- range $key, $networks := .Values.proxyProtocol }}
   {{- if $networks }}
@@ -21,30 +127,4 @@ app.kubernetes.io/instance: {{ .Release.Name | quote }}
   {{- end }}
 {{- end }}
 {{- merge $own .Values.settings | toJson }}
-{{- end }}
-
-{{/* The rules that values.schema.json cannot express or explain. */}}
-{{- define "raftmq.check" -}}
-{{- $name := .Release.Name }}
-{{- if not (regexMatch "^[a-z][-a-z0-9]{0,51}$" $name) }}
-  {{- fail (printf "release %q cannot name pods; begin with a letter, and use no dot and at most 52 characters" $name) }}
-{{- end }}
-{{- range $key, $advice := dict
-  "nodeId" "each pod has its own" "members" "use the value replicas" "join" "use the value join" "tls" "use the value tls"
-  "proxyProtocol" "use the value proxyProtocol" "dataFolder" "remove it" "clientListen" "remove it" "peerListen" "remove it"
-  "amqpListen" "remove it" }}
-  {{- if hasKey $.Values.settings $key }}
-    {{- fail (printf "settings.%s is set by the chart; %s" $key $advice) }}
-  {{- end }}
-{{- end }}
-{{- range .Values.virtualHosts }}
-  {{- if has . (list $name (printf "%s-clients" $name)) }}
-    {{- fail (printf "virtualHosts: the release already has a Service %q; choose another name for one of them" .) }}
-  {{- end }}
-{{- end }}
-{{- with lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
-  {{- if and (gt (int $.Values.replicas) (int .spec.replicas)) (gt (int .spec.replicas) 0) (not $.Values.join) }}
-    {{- fail "replicas: new pods must join the running cluster; set join to true, and then run `raftmq cluster add`" }}
-  {{- end }}
-{{- end }}
 {{- end }}

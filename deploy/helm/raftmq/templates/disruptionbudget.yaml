@@ -2,7 +2,7 @@
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
-  name: {{ .Release.Name | quote }}
+  name: {{ include "raftmq.fullname" . | quote }}
   labels: {{- include "raftmq.labels" . | nindent 4 }}
 spec:
   maxUnavailable: 1

@@ -1,13 +1,14 @@
-{{- $missing := "image.repository is missing; push the image to your registry, and set its name here" }}
-{{- $image := printf "%s:%s" (required $missing .Values.image.repository) (.Values.image.tag | default .Chart.AppVersion) }}
+{{- include "raftmq.check" . }}
+{{- $name := include "raftmq.fullname" . }}
+{{- $scheme := .Values.tls.enabled | ternary "HTTPS" "HTTP" }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
-  name: {{ .Release.Name | quote }}
+  name: {{ quote $name }}
   labels: {{- include "raftmq.labels" . | nindent 4 }}
 spec:
-  serviceName: {{ .Release.Name | quote }}
-  replicas: {{ .Values.replicas }}
+  serviceName: {{ $name }}-headless
+  replicas: {{ .Values.replicaCount }}
   # A node's id is the number of its pod, and 0 is not allowed.
   ordinals:
     start: 1
@@ -25,20 +26,12 @@ spec:
       annotations:
         # A node reads its settings only at its start.
         checksum/settings: {{ include "raftmq.settings" . | sha256sum | quote }}
+        {{- with .Values.podAnnotations }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
     spec:
-      # Otherwise Kubernetes sets variables that begin with RAFTMQ_, and the node warns about them.
-      enableServiceLinks: false
-      automountServiceAccountToken: false
+      {{- include "raftmq.pod" . | nindent 6 }}
       terminationGracePeriodSeconds: 30
-      securityContext:
-        runAsNonRoot: true
-        runAsUser: 999
-        runAsGroup: 999
-        fsGroup: 999
-        # Otherwise Kubernetes opens the data folder to the group at each start.
-        fsGroupChangePolicy: OnRootMismatch
-        seccompProfile:
-          type: RuntimeDefault
       {{- if .Values.oneNodePerMachine }}
       affinity:
         podAntiAffinity:
@@ -47,44 +40,53 @@ spec:
               labelSelector:
                 matchLabels: {{- include "raftmq.labels" . | nindent 18 }}
       {{- end }}
-      {{- with .Values.nodeSelector }}
-      nodeSelector: {{- toYaml . | nindent 8 }}
-      {{- end }}
-      {{- with .Values.tolerations }}
-      tolerations: {{- toYaml . | nindent 8 }}
-      {{- end }}
-      {{- with .Values.image.pullSecrets }}
-      imagePullSecrets:
+      {{- with .Values.topologySpreadConstraints }}
+      topologySpreadConstraints:
+        {{- $selector := dict "matchLabels" (include "raftmq.labels" $ | fromYaml) }}
         {{- range . }}
-        - name: {{ quote . }}
+        - {{ set (deepCopy .) "labelSelector" (.labelSelector | default $selector) | toJson }}
         {{- end }}
+      {{- end }}
+      {{- if .Values.backup.restore }}
+      initContainers: {{- include "raftmq.restore" . | nindent 8 }}
       {{- end }}
       containers:
         - name: raftmq
-          image: {{ quote $image }}
+          {{- include "raftmq.container" . | nindent 10 }}
           args: ["serve", "--config", "/etc/raftmq/node.json"]
           env:
             - name: RAFTMQ_NODE_ID
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.labels['apps.kubernetes.io/pod-index']
+            {{- if include "raftmq.passwordSecret" . }}
+            - name: RABBITMQ_DEFAULT_USER
+              value: {{ quote .Values.auth.username }}
+            - name: RABBITMQ_DEFAULT_PASS
+              valueFrom: {{- include "raftmq.password" . | nindent 16 }}
+            {{- end }}
+            {{- include "raftmq.login" . | nindent 12 }}
             {{- with .Values.env }}
             {{- toYaml . | nindent 12 }}
             {{- end }}
           ports:
-            - containerPort: 8080
-            - containerPort: 5671
-            - containerPort: 7001
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities:
-              drop: ["ALL"]
+            - { name: peers, containerPort: 7001 }
+            {{- if .Values.tls.enabled }}
+            - { name: https, containerPort: 8080 }
+            - { name: amqps, containerPort: 5671 }
+            {{- else }}
+            - { name: http, containerPort: 8080 }
+            - { name: amqp, containerPort: 5672 }
+            - { name: management, containerPort: 15672 }
+            {{- end }}
+            {{- if .Values.metrics.enabled }}
+            - { name: metrics, containerPort: 15692 }
+            {{- end }}
           readinessProbe:
             httpGet:
               path: /healthz/ready
               port: 8080
-              scheme: HTTPS
+              scheme: {{ $scheme }}
             periodSeconds: 2
             timeoutSeconds: 2
             failureThreshold: 2
@@ -92,7 +94,7 @@ spec:
             httpGet:
               path: /healthz/live
               port: 8080
-              scheme: HTTPS
+              scheme: {{ $scheme }}
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
@@ -104,8 +106,14 @@ spec:
           volumeMounts:
             - name: config
               mountPath: /etc/raftmq
+            {{- if .Values.tls.enabled }}
             - name: tls
               mountPath: /tls
+            {{- end }}
+            {{- if .Values.loadDefinition.existingSecret }}
+            - name: definitions
+              mountPath: /definitions
+            {{- end }}
             {{- if .Values.tls.publicSecret }}
             - name: tls-public
               mountPath: /tls-public
@@ -118,11 +126,24 @@ spec:
       volumes:
         - name: config
           configMap:
-            name: {{ .Release.Name | quote }}
+            name: {{ quote $name }}
+        {{- if .Values.tls.enabled }}
         - name: tls
           secret:
-            secretName: {{ .Values.tls.secret | default (printf "%s-tls" .Release.Name) | quote }}
+            secretName: {{ include "raftmq.tlsSecret" . | quote }}
             defaultMode: 0440
+        {{- end }}
+        {{- with .Values.loadDefinition.existingSecret }}
+        - name: definitions
+          secret:
+            secretName: {{ tpl . $ | quote }}
+            defaultMode: 0440
+        {{- end }}
+        {{- if .Values.backup.restore }}
+        - name: backups
+          persistentVolumeClaim:
+            claimName: {{ include "raftmq.backupClaim" . | quote }}
+        {{- end }}
         {{- with .Values.tls.publicSecret }}
         - name: tls-public
           secret:
@@ -141,9 +162,9 @@ spec:
         name: data
       spec:
         accessModes: ["ReadWriteOnce"]
-        {{- with .Values.storage.className }}
+        {{- with .Values.persistence.storageClass }}
         storageClassName: {{ quote . }}
         {{- end }}
         resources:
           requests:
-            storage: {{ .Values.storage.size }}
+            storage: {{ .Values.persistence.size }}

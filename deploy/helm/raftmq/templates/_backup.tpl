@@ -1,0 +1,30 @@
+{{/* No Service selects a pod with these labels. */}}
+{{- define "raftmq.backupLabels" -}}
+app.kubernetes.io/name: {{ printf "%s-backup" (include "raftmq.name" .) | quote }}
+app.kubernetes.io/instance: {{ .Release.Name | quote }}
+{{- end }}
+
+{{/* The container that restores a backup before node 1 starts. `raftmq restore` refuses a volume that has data. */}}
+{{- define "raftmq.restore" -}}
+{{- $host := include "raftmq.host" (list . 1) -}}
+- name: restore
+  {{- include "raftmq.container" . | nindent 2 }}
+  command:
+    - sh
+    - -ec
+    - |
+      file={{ .Values.backup.restore }}
+      cd /var/lib/rabbitmq
+      # This container runs again whenever the pod is created again.
+      if [ -e "restored-$file" ]; then exit 0; fi
+      trap 'exit 1' TERM
+      if [ ! -e "/backups/$file" ]; then echo "waiting for /backups/$file; the volume has:"; ls -l /backups; fi
+      until [ -e "/backups/$file" ]; do sleep 1; done
+      raftmq restore "/backups/$file" --data raftmq --client {{ $host }}:8080 --peer {{ $host }}:7001
+      : > "restored-$file"
+      sync .
+  resources: {{- toYaml .Values.resources | nindent 4 }}
+  volumeMounts:
+    - { name: backups, mountPath: /backups }
+    - { name: data, mountPath: /var/lib/rabbitmq }
+{{- end }}

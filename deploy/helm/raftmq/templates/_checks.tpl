@@ -1,0 +1,110 @@
+{{/* The rules that values.schema.json cannot express or explain. */}}
+{{- define "raftmq.check" -}}
+{{- include "raftmq.checkRabbitMqValues" . }}
+{{- include "raftmq.checkNames" . }}
+{{- include "raftmq.checkLogins" . }}
+{{- include "raftmq.checkSettings" . }}
+{{- include "raftmq.checkMembers" . }}
+{{- end }}
+
+{{/* Names all such values at once, because a parent chart often sets several. */}}
+{{- define "raftmq.checkRabbitMqValues" -}}
+{{- $problems := list }}
+{{- range $key, $advice := dict
+  "clustering" "replicaCount alone makes the cluster"
+  "extraPlugins" "management, Prometheus, delayed and consistent-hash exchanges are built in, and there are no other plugins"
+  "extraConfiguration" "use settings, with the keys of docs/reference/configuration.md"
+  "memoryHighWatermark" "use resources.limits.memory, from which a node derives its budgets" }}
+  {{- if get $.Values $key }}
+    {{- $problems = append $problems (printf "%s is a value of RabbitMQ's chart; remove it: %s" $key $advice) }}
+  {{- end }}
+{{- end }}
+{{- if .Values.auth.erlangCookie }}
+  {{- $advice := "the nodes trust each other by their certificate (tls.secret), or without TLS by a NetworkPolicy" }}
+  {{- $problems = append $problems (printf "auth.erlangCookie is a value of RabbitMQ's chart; remove it: %s" $advice) }}
+{{- end }}
+{{- if not (dig "enabled" true .Values.persistence) }}
+  {{- $problems = append $problems "persistence.enabled is false, but a node needs a volume; use persistence.size" }}
+{{- end }}
+{{- with .Values.loadDefinition }}
+  {{- if and (hasKey . "enabled") (eq .enabled (empty .existingSecret)) }}
+    {{- $problems = append $problems "loadDefinition.enabled contradicts loadDefinition.existingSecret; set only the secret" }}
+  {{- end }}
+{{- end }}
+{{- if $problems }}
+  {{- fail (join "\n" $problems) }}
+{{- end }}
+{{- end }}
+
+{{- define "raftmq.checkNames" -}}
+{{- $name := include "raftmq.fullname" . }}
+{{- /* Kubernetes adds 11 characters to the name of a StatefulSet or a CronJob, and allows 63. */}}
+{{- $max := empty .Values.backup.schedule | ternary 52 45 }}
+{{- if or (gt (len $name) $max) (not (regexMatch "^[a-z]([-a-z0-9]*[a-z0-9])?$" $name)) }}
+  {{- $rule := printf "at most %d small letters, digits and hyphens, beginning with a letter" $max }}
+  {{- fail (printf "%q cannot name pods; set fullnameOverride to %s" $name $rule) }}
+{{- end }}
+{{- range .Values.virtualHosts }}
+  {{- if has . (list $name (printf "%s-headless" $name)) }}
+    {{- fail (printf "virtualHosts: the release already has a Service %q; choose another name for one of them" .) }}
+  {{- end }}
+{{- end }}
+{{- end }}
+
+{{- define "raftmq.checkLogins" -}}
+{{- if not .Values.tls.enabled }}
+  {{- if or .Values.tls.secret .Values.tls.publicSecret }}
+    {{- fail "tls.enabled is false, but a secret for TLS is set; set tls.enabled to true, or remove the secret" }}
+  {{- end }}
+  {{- if not (include "raftmq.passwordSecret" .) }}
+    {{- $advice := "set auth.password or auth.existingPasswordSecret" }}
+    {{- if not .Values.loadDefinition.existingSecret }}
+      {{- fail (printf "without TLS, the cluster needs a first user; %s, or loadDefinition.existingSecret" $advice) }}
+    {{- else if or .Values.join .Values.backup.schedule }}
+      {{- fail (printf "without TLS, join and backup.schedule log in as auth.username, an administrator; %s" $advice) }}
+    {{- end }}
+  {{- end }}
+{{- end }}
+{{- end }}
+
+{{- define "raftmq.checkSettings" -}}
+{{- range $key, $advice := dict
+  "nodeId" "each pod has its own" "members" "use the value replicaCount" "join" "use the value join" "tls" "use the value tls"
+  "proxyProtocol" "use the value proxyProtocol" "dataFolder" "remove it" "clientListen" "remove it" "peerListen" "remove it"
+  "amqpListen" "remove it" "metricsListen" "use the value metrics.enabled" }}
+  {{- if hasKey $.Values.settings $key }}
+    {{- fail (printf "settings.%s is set by the chart; %s" $key $advice) }}
+  {{- end }}
+{{- end }}
+{{- if and (not .Values.tls.enabled) (pick .Values.settings "managementListen" "allowInsecure") }}
+  {{- fail "without TLS, settings.managementListen and settings.allowInsecure are set by the chart; remove them" }}
+{{- end }}
+{{- if and .Values.loadDefinition.existingSecret (dig "definitions" "path" "" .Values.settings) }}
+  {{- fail "settings.definitions.path is set by the chart; remove it, or remove loadDefinition.existingSecret" }}
+{{- end }}
+{{- if and .Values.metrics.serviceMonitor.enabled (not .Values.metrics.enabled) }}
+  {{- fail "metrics.serviceMonitor.enabled needs the metrics port; set metrics.enabled to true" }}
+{{- end }}
+{{- end }}
+
+{{/* `helm template` and Argo CD have no lookup, so there only the first rule applies. */}}
+{{- define "raftmq.checkMembers" -}}
+{{- $name := include "raftmq.fullname" . }}
+{{- if .Values.backup.restore }}
+  {{- if or .Values.join (ne (int .Values.replicaCount) 1) }}
+    {{- fail "backup.restore creates a cluster of one node; set replicaCount to 1 and join to false, or remove it" }}
+  {{- end }}
+  {{- range $id := untilStep 2 10 1 }}
+    {{- $claim := printf "data-%s-%d" $name $id }}
+    {{- if lookup "v1" "PersistentVolumeClaim" $.Release.Namespace $claim }}
+      {{- $why := printf "the volume %s still has the old cluster, which would run beside the new one" $claim }}
+      {{- fail (printf "backup.restore: %s; delete all data volumes first (docs/operations/kubernetes-backup.md)" $why) }}
+    {{- end }}
+  {{- end }}
+{{- end }}
+{{- with lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
+  {{- if and (gt (int $.Values.replicaCount) (int .spec.replicas)) (gt (int .spec.replicas) 0) (not $.Values.join) }}
+    {{- fail "replicaCount: new pods must join the running cluster; set join to true, and then run `raftmq cluster add`" }}
+  {{- end }}
+{{- end }}
+{{- end }}
