@@ -42,6 +42,26 @@ jobs:
           if-no-files-found: ignore
           retention-days: 14
 
+  kubernetes:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: ./.github/actions/setup
+      # The runner has Docker, kind, kubectl and Helm. The trial starts its own Prometheus.
+      - run: >-
+          sudo apt-get update && sudo apt-get install -y --no-install-recommends python3-pika prometheus
+          && sudo systemctl stop prometheus
+      - run: scripts/kubernetes kind
+      - if: ${{ failure() }}
+        uses: actions/upload-artifact@v6
+        with:
+          name: kind-logs
+          path: artifacts/kubernetes/kind-logs
+          retention-days: 14
+
   differential:
     runs-on: ubuntu-24.04
     timeout-minutes: 90

@@ -8,8 +8,11 @@ import yaml
 
 from isolated import ROOT, read, set_up, shell, succeeds, wait_for, write
 
-CHART = f"{ROOT}/deploy/helm/raftmq --set image.repository=registry.example.com/raftmq"
+IMAGE = "registry.example.com/raftmq"
+CHART = f"{ROOT}/deploy/helm/raftmq --set image.repository={IMAGE}"
+PLAIN = "tls.enabled=false,auth.password=secret"
 VALUES = """
+fullnameOverride: cell-a
 virtualHosts: [orders]
 tls: {publicSecret: wildcard}
 proxyProtocol: {amqpFrom: [10.9.0.5, "fd00::/64"], httpFrom: [10.9.0.5]}
@@ -17,21 +20,43 @@ settings: {limits: {maxBytes: 5000000000000}}
 """
 REFUSED = {
     "replica=5": "'?replica'? .*not allowed",
-    "replicas=0": "replicas",
+    "replicaCount=0": "replicaCount",
     "join=yes": "join",
     "tls.publicFolder=/tls": "publicFolder",
     "virtualHosts={Orders}": "virtualHosts",
-    "virtualHosts={cell-a}": "already has a Service",
+    "virtualHosts={cell-a-raftmq}": "already has a Service",
     "proxyProtocol.amqpFrom={haproxy}": "amqpFrom",
-    "storage.size=20GB": "size",
+    "persistence.size=20GB": "size",
     "settings.tls.folder=/other": "settings.tls is set by the chart",
     "image.repository=": "image.repository is missing",
+    "image.repository=bitnamilegacy/rabbitmq": "still RabbitMQ's image",
+    "tls.enabled=false": "needs a first user",
+    "tls.enabled=false,loadDefinition.existingSecret=d,join=true": "log in as auth.username",
+    f"{PLAIN},tls.publicSecret=wildcard": "a secret for TLS is set",
+    f"{PLAIN},settings.allowInsecure=false": "set by the chart",
+    "auth.erlangCookie=c": "auth.erlangCookie .* certificate",
+    "clustering.enabled=false": "clustering .* replicaCount",
+    "extraPlugins=rabbitmq_shovel": "extraPlugins .* built in",
+    "extraConfiguration=a": "extraConfiguration .* use settings",
+    "memoryHighWatermark.enabled=true": "memoryHighWatermark .* resources.limits.memory",
+    "persistence.enabled=false": "needs a volume",
+    "loadDefinition.enabled=true": "contradicts",
+    "loadDefinition.enabled=false,loadDefinition.existingSecret=d": "contradicts",
+    "metrics.serviceMonitor.enabled=true": "needs the metrics port",
+    "nameOverride=Queue": "cannot name pods",
+    f"fullnameOverride={'a' * 46},backup.schedule=@daily": "at most 45",
+    "backup.keep=0": "keep",
+    "backup.restore=a.backup": "set replicaCount to 1",
+    "backup.restore=a.backup,replicaCount=1,join=true": "join to false",
+    "backup.restore=../a;b,replicaCount=1": "restore",
 }
 
 
-def render(release, options=""):
-    documents = yaml.safe_load_all(shell(f"helm template {release} {CHART} {options}"))
-    return {(each["kind"], each["metadata"]["name"]): each for each in documents if each}
+def render(release, options="", chart=CHART):
+    documents = [each for each in yaml.safe_load_all(shell(f"helm template {release} {chart} {options}")) if each]
+    objects = {(each["kind"], each["metadata"]["name"]): each for each in documents}
+    assert len(objects) == len(documents), "two objects have the same name"
+    return objects
 
 
 def pod_of(objects, release):
@@ -47,13 +72,84 @@ def check_values():
 
 def check_two_cells(first, second):
     assert not first.keys() & second.keys(), "two releases have an object with the same name"
-    own, other = pod_of(first, "cell-a"), pod_of(second, "cell-b")
+    own, other = pod_of(first, "cell-a"), pod_of(second, "cell-b-raftmq")
     [rule] = own["spec"]["affinity"]["podAntiAffinity"]["requiredDuringSchedulingIgnoredDuringExecution"]
-    selectors = [first["Service", name]["spec"]["selector"] for name in ["cell-a", "cell-a-clients", "orders"]]
+    selectors = [first["Service", name]["spec"]["selector"] for name in ["cell-a", "cell-a-headless", "orders"]]
     selectors += [first["PodDisruptionBudget", "cell-a"]["spec"]["selector"]["matchLabels"], rule["labelSelector"]["matchLabels"]]
-    for selector in selectors:
+    [spread] = own["spec"]["topologySpreadConstraints"]
+    assert (spread["topologyKey"], spread["whenUnsatisfiable"]) == ("topology.kubernetes.io/zone", "ScheduleAnyway")
+    for selector in [*selectors, spread["labelSelector"]["matchLabels"]]:
         assert selector.items() <= own["metadata"]["labels"].items(), selector
         assert not selector.items() <= other["metadata"]["labels"].items(), f"{selector} selects the other cell"
+
+
+def render_parent(values):
+    """Renders the release `shop` of a chart that has one dependency for each key of the values."""
+    dependencies = [{"name": "raftmq", "alias": alias, "version": "*", "condition": f"{alias}.enabled"} for alias in values]
+    write("shop/Chart.yaml", json.dumps({"apiVersion": "v2", "name": "shop", "version": "1.0.0", "dependencies": dependencies}))
+    write("shop/values.yaml", json.dumps({alias: own | {"image": {"repository": IMAGE}} for alias, own in values.items()}))
+    shell(f"mkdir -p shop/charts; cp -r {ROOT}/deploy/helm/raftmq shop/charts")
+    return render("shop", chart="shop")
+
+
+def settings_of(objects, name):
+    return json.loads(objects["ConfigMap", name]["data"]["node.json"])
+
+
+def password_of(objects, name):
+    variables = {each["name"]: each for each in pod_of(objects, name)["spec"]["containers"][0]["env"]}
+    return variables["RABBITMQ_DEFAULT_USER"]["value"], variables["RABBITMQ_DEFAULT_PASS"]["valueFrom"]["secretKeyRef"]
+
+
+def check_dependencies():
+    plain = {"tls": {"enabled": False}, "auth": {"username": "ada", "password": "secret"}, "backup": {"schedule": "@daily"}}
+    plain |= {"metrics": {"enabled": True, "serviceMonitor": {"enabled": True}}, "service": {"ports": {"amqp": 5673}}}
+    secure = {"auth": {"existingPasswordSecret": "own", "existingSecretPasswordKey": "key"}, "replicaCount": 1}
+    secure |= {"loadDefinition": {"existingSecret": "definitions"}, "podAnnotations": {"a": "b"}, "priorityClassName": "high"}
+    objects = render_parent({"rabbitmq": plain, "events": secure, "unused": {"enabled": False}})
+    assert all(re.match("shop-(rabbitmq|events)", name) for _, name in objects), objects.keys()
+    assert [name for kind, name in objects if kind in ["Secret", "NetworkPolicy", "ServiceMonitor"]] == ["shop-rabbitmq"] * 3
+
+    assert password_of(objects, "shop-rabbitmq") == ("ada", {"name": "shop-rabbitmq", "key": "rabbitmq-password"})
+    assert objects["Secret", "shop-rabbitmq"]["data"] == {"rabbitmq-password": "c2VjcmV0"}
+    assert password_of(objects, "shop-events") == ("user", {"name": "own", "key": "key"})
+    events = pod_of(objects, "shop-events")
+    assert (events["metadata"]["annotations"]["a"], events["spec"]["priorityClassName"]) == ("b", "high")
+    mounts = {each["name"]: each["mountPath"] for each in events["spec"]["containers"][0]["volumeMounts"]}
+    assert settings_of(objects, "shop-events")["definitions"] == {"path": mounts["definitions"]}
+    assert not settings_of(objects, "shop-events").keys() & {"metricsListen", "allowInsecure"}
+    check_ports(objects, "shop-rabbitmq")
+    check_selectors(objects, "shop-rabbitmq", events)
+
+
+def check_ports(objects, name):
+    listening = {key: int(value.split(":")[-1]) for key, value in settings_of(objects, name).items() if key.endswith("Listen")}
+    ports = {each["port"]: each.get("targetPort", each["port"]) for each in objects["Service", name]["spec"]["ports"]}
+    assert ports == {8080: listening["clientListen"], 5673: listening["amqpListen"], 15672: listening["managementListen"]}
+    [scraped] = objects["ServiceMonitor", name]["spec"]["endpoints"]
+    assert {"name": scraped["port"], "port": listening["metricsListen"]} in objects["Service", f"{name}-headless"]["spec"]["ports"]
+    rules = objects["NetworkPolicy", name]["spec"]["ingress"]
+    is_restricted = {each["port"]: "from" in rule for rule in rules for each in rule["ports"]}
+    assert is_restricted == {port: key == "peerListen" for key, port in listening.items()}
+
+
+def check_selectors(objects, name, other):
+    """The selectors match the nodes, and neither the pods of the backups nor those of the other dependency."""
+    policy = objects["NetworkPolicy", name]["spec"]
+    selectors = [policy["podSelector"]["matchLabels"], policy["ingress"][0]["from"][0]["podSelector"]["matchLabels"]]
+    selectors += [objects["Service", name]["spec"]["selector"], objects["ServiceMonitor", name]["spec"]["selector"]["matchLabels"]]
+    strangers = [other["metadata"], objects["CronJob", f"{name}-backup"]["spec"]["jobTemplate"]["spec"]["template"]["metadata"]]
+    for selector in selectors:
+        assert selector.items() <= pod_of(objects, name)["metadata"]["labels"].items(), selector
+        for stranger in [*strangers, objects["PersistentVolumeClaim", f"{name}-backup"]["metadata"]]:
+            assert not selector.items() <= stranger["labels"].items(), f"{selector} selects {stranger}"
+
+
+def check_names():
+    for release, options, name in [("raftmq", "", "raftmq"), ("a", "--set nameOverride=mq", "a-mq")]:
+        assert ("StatefulSet", name) in render(release, options)
+    everything = f"--set {PLAIN},backup.schedule=@daily"
+    assert render("a", everything) == render("a", everything), "the chart generates something, which Argo CD would replace"
 
 
 def start_pod(objects, node):
@@ -109,28 +205,30 @@ def check_cluster(three):
 
 
 def check_growth(three):
-    four = render("cell-a", "-f values.yaml --set replicas=4,join=true")
+    four = render("cell-a", "-f values.yaml --set replicaCount=4,join=true")
     assert pod_of(four, "cell-a") == pod_of(three, "cell-a"), "growth restarts the old pods"
     assert pod_of(render("cell-a", "-f values.yaml --set settings.limits.maxQueues=9"), "cell-a") != pod_of(three, "cell-a")
     pods[4] = start_pod(four, 4)
     wait_for_probe(four, 4, "livenessProbe")
-    inside("cluster add 4 --client cell-a-4.cell-a:8080 --peer cell-a-4.cell-a:7001")
+    inside("cluster add 4 --client cell-a-4.cell-a-headless:8080 --peer cell-a-4.cell-a-headless:7001")
     wait_for_probe(four, 4, "readinessProbe")
     members = json.loads(inside("cluster status --json"))["members"]
     assert [member["suffrage"] for member in members] == ["voter"] * 4, members
 
 
 # The Services lead to pod 2.
-names = {"cell-a-clients": "10.0.0.2"} | {f"cell-a-{node}.cell-a": f"10.0.0.{node}" for node in [1, 2, 3, 4]}
+names = {"cell-a": "10.0.0.2"} | {f"cell-a-{node}.cell-a-headless": f"10.0.0.{node}" for node in [1, 2, 3, 4]}
 set_up(names | {"orders.mq.example.com": "10.0.0.2"})
 write("values.yaml", VALUES)
 check_values()
+check_names()
+check_dependencies()
 cell = render("cell-a", "-f values.yaml")
 check_two_cells(cell, render("cell-b", "--set virtualHosts={billing}"))
-shell(f"""raftmq secure init {",".join(names)} --password-file password; mv secrets/cell-a-clients cell-a-tls
+shell(f"""raftmq secure init {",".join(names)} --password-file password; mv secrets/cell-a cell-a-tls
     install {ROOT}/deploy/image/docker-entrypoint.sh {ROOT}/deploy/image/rabbitmq-server bin
     mount -t tmpfs none /run; ip link add pods up type bridge; ip address add 10.0.0.99/24 dev pods""")
 pods = {}
 check_cluster(cell)
 check_growth(cell)
-print(f"helm: the chart refuses {len(REFUSED)} wrong values; three of its pods form a cluster, and a fourth joins")
+print(f"helm: the chart refuses {len(REFUSED)} wrong values and works as a dependency; three pods form a cluster, and a fourth joins")

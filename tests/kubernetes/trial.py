@@ -144,8 +144,8 @@ def install():
 
 def metrics():
     """Prometheus reads port 15692 without credentials."""
-    jobs = [{"job_name": path, "metrics_path": path, "scrape_interval": "1s", "static_configs": [{"targets": ["127.0.0.1:15692"]}]}
-            for path in ["/metrics", "/metrics/per-object", "/metrics/detailed"]]
+    job = {"scrape_interval": "1s", "static_configs": [{"targets": ["127.0.0.1:15692"]}]}
+    jobs = [job | {"job_name": path, "metrics_path": path} for path in ["/metrics", "/metrics/per-object", "/metrics/detailed"]]
     write("prometheus.yml", {"scrape_configs": jobs})
 
     def query(text):
@@ -153,11 +153,11 @@ def metrics():
             return json.load(response)["data"]["result"]
 
     leader = json.loads(inside("cluster status --json"))["leader"]
-    commands = [f"kubectl --namespace trial port-forward {NAME}-{leader} 15692", "prometheus --web.listen-address 127.0.0.1:9090"]
+    forward = f"kubectl --namespace trial port-forward {NAME}-{leader} 15692"
+    prometheus = "prometheus --web.listen-address 127.0.0.1:9090 --config.file prometheus.yml --storage.tsdb.path series"
     with under_load(), contextlib.ExitStack() as programs:
-        for command in commands:
-            options = ["--config.file=prometheus.yml", "--storage.tsdb.path=series"] if command == commands[1] else []
-            process = subprocess.Popen(command.split() + options, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+        for command in [forward, prometheus]:
+            process = subprocess.Popen(command.split(), stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
             programs.callback(process.kill)
         wait_for("three targets", lambda: query("sum(up)==3"))
         wait_for("the messages of a queue", lambda: query("rabbitmq_queue_messages_ready{queue='kept'}>0"))
@@ -178,7 +178,7 @@ def update():
 
 
 def pod():
-    """The pod of the leader is deleted, first in order and then by force."""
+    """The pod of the leader is deleted, first in order and then with a grace period of one second."""
     with under_load():
         for options in ["", "--grace-period 1"]:
             shell(f"kubectl delete pod {NAME}-{wait_for_voters(3)['leader']} {options}")
@@ -244,8 +244,9 @@ def backup():
     """Scheduled backups, of which two stay, and the restore of the last one after all volumes were deleted."""
     old = wait_for_voters(3)["cluster"]
     load = Load(address_of_shop())
-    upgrade(backup_schedule="* * * * *", backup_keep=2)
-    wait_for("a scheduled backup", lambda: any(job["status"].get("succeeded") for job in get("jobs")["items"]))
+    shell(helm_command(backup_schedule="0 0 1 1 *", backup_keep=2) + " --wait --timeout 90s")
+    upgrade(backup_schedule="* * * * *")
+    wait_for("a scheduled backup", lambda: "lastSuccessfulTime" in get(f"cronjob {NAME}-backup")["status"])
     upgrade(backup_schedule="0 0 1 1 *")
     back_up_now(NAME)
     load.stop()
@@ -283,7 +284,7 @@ def password():
 
 def cells():
     """Two cells with TLS, on machines without zones. One is updated and backed up, and the other must not notice."""
-    shell(f"helm uninstall shop --ignore-not-found --wait; kubectl delete pvc --all; kubectl delete secret reset --ignore-not-found")
+    shell("helm uninstall shop --ignore-not-found --wait; kubectl delete jobs,pvc --all")
     zones = {node["metadata"]["name"]: node["metadata"]["labels"].get(ZONE) for node in get("nodes")["items"]}
     hosts = {"cell-a": "orders", "cell-b": "billing"}
     write("cell.yaml", COMMON | {"backup": {"schedule": "0 0 1 1 *"}})

@@ -27,8 +27,8 @@ internal static class RestoredFolder
             throw new CommandFailedException(
                 ExitCode.DataRefused,
                 $"{plan.DataFolder} was restored as a new cluster, but members also lists {Plural.Nodes(others)}, whose old data "
-                + "would run as a second cluster; stop all other nodes, remove their data folders, and start this node as the "
-                + "only member (in the Helm chart: replicaCount 1); see docs/operations/backup.md");
+                + "would run as a second cluster; to use the restored data, stop the other nodes, move their data away, and "
+                + "start this node as the only member (docs/operations/backup.md); to keep the old cluster, empty this folder");
         }
 
         try

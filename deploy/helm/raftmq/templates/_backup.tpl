@@ -4,6 +4,28 @@ app.kubernetes.io/name: {{ printf "%s-backup" (include "raftmq.name" .) | quote 
 app.kubernetes.io/instance: {{ .Release.Name | quote }}
 {{- end }}
 
+{{/* A pod that only lists the backups. */}}
+{{- define "raftmq.firstConsumer" -}}
+metadata:
+  labels: {{- include "raftmq.backupLabels" . | nindent 4 }}
+spec:
+  {{- include "raftmq.pod" . | nindent 2 }}
+  restartPolicy: Never
+  containers:
+    - name: list
+      {{- include "raftmq.container" . | nindent 6 }}
+      command: ["ls", "-l", "/backups"]
+      resources:
+        requests: { cpu: 10m, memory: 32Mi }
+        limits: { memory: 32Mi }
+      volumeMounts:
+        - { name: backups, mountPath: /backups }
+  volumes:
+    - name: backups
+      persistentVolumeClaim:
+        claimName: {{ include "raftmq.backupClaim" . | quote }}
+{{- end }}
+
 {{/* The container that restores a backup before node 1 starts. `raftmq restore` refuses a volume that has data. */}}
 {{- define "raftmq.restore" -}}
 {{- $host := include "raftmq.host" (list . 1) -}}

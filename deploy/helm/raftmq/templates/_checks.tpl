@@ -23,6 +23,10 @@
   {{- $advice := "the nodes trust each other by their certificate (tls.secret), or without TLS by a NetworkPolicy" }}
   {{- $problems = append $problems (printf "auth.erlangCookie is a value of RabbitMQ's chart; remove it: %s" $advice) }}
 {{- end }}
+{{- if regexMatch "(^|/)bitnami[a-z]*/rabbitmq$" .Values.image.repository }}
+  {{- $advice := "set it and image.tag to RaftMQ's image; if clients use port 5672, also set tls.enabled to false" }}
+  {{- $problems = append $problems (printf "image.repository is still RabbitMQ's image; %s" $advice) }}
+{{- end }}
 {{- if not (dig "enabled" true .Values.persistence) }}
   {{- $problems = append $problems "persistence.enabled is false, but a node needs a volume; use persistence.size" }}
 {{- end }}

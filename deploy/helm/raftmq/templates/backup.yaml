@@ -18,6 +18,19 @@ spec:
   resources:
     requests:
       storage: {{ .size }}
+{{- if not .restore }}
+{{- $job := include "raftmq.firstConsumer" $ }}
+---
+# Most volumes are created only for their first pod. Without this Job, `helm --wait` and Argo CD would wait for the first backup.
+apiVersion: batch/v1
+kind: Job
+metadata:
+  # Kubernetes refuses to change a Job, so the name changes with it.
+  name: {{ $name }}-volume-{{ sha256sum $job | trunc 8 }}
+  labels: {{- include "raftmq.backupLabels" $ | nindent 4 }}
+spec:
+  template: {{- $job | nindent 4 }}
+{{- end }}
 {{- end }}
 {{- if .schedule }}
 ---

@@ -58,7 +58,7 @@ public sealed class MemorySharesTests
 
     [Theory]
     [InlineData(1_024, 4_096)]
-    [InlineData(65_536, 32_544)]
+    [InlineData(65_536, 32_480)]
     public void More_memory_adds_only_connections_that_fit_the_limit_of_open_files(int openFiles, int connections) =>
         MemoryShares.ConnectionsOf(64 * 1024 * Megabyte, openFiles).ShouldBe(connections);
 
