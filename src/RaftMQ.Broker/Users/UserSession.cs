@@ -18,9 +18,12 @@ public sealed class UserSession(BrokerSession session)
     /// Like <see cref="GetAccountsAsync"/>, but also returns the names of the virtual hosts by id. Both are read at the same log
     /// index.
     /// </summary>
-    public async Task<(Accounts Accounts, Dictionary<uint, string> Hosts)> GetAccountsWithHostsAsync()
+    /// <param name="change">Runs before the read. The read succeeds even if the change ends the client's own login.</param>
+    public async Task<(Accounts Accounts, Dictionary<uint, string> Hosts)> GetAccountsWithHostsAsync(Func<Task>? change = null)
     {
-        await GetAccountsAsync();
+        await session.Caller.RequireAsync(UserRole.Admin, session.Aborted);
+        await (change?.Invoke() ?? Task.CompletedTask);
+        await session.Broker.Accounts.ReadAsync(session.Aborted);
         return await session.ScanAsync(
             state => (state.Accounts, state.VirtualHosts().ToDictionary(host => host.Id, host => $"{host.Name}")),
             isLarge: false);

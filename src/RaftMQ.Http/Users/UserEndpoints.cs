@@ -45,17 +45,13 @@ internal static class UserEndpoints
                 Problem.Of(Reason.BadValue, "the name of the user is not allowed", "use no colons") with { Field = "user" });
         }
 
-        await session.Users.SetAsync(RoutePaths.UserName(user), ChangesOf(body.Value), UserCondition.IfNew);
-        return TypedResults.Created((string?)null, await ReadAsync(session, user));
+        return TypedResults.Created((string?)null, await SetAsync(session, user, body.Value, UserCondition.IfNew));
     }
 
     /// <summary>Change the password or the role of a user.</summary>
     internal static async Task<Ok<UserResponse>> ChangeUserAsync(
-        BrokerSession session, string user, JsonBody<SetUserRequest> body)
-    {
-        await session.Users.SetAsync(RoutePaths.UserName(user), ChangesOf(body.Value), UserCondition.IfExists);
-        return TypedResults.Ok(await ReadAsync(session, user));
-    }
+        BrokerSession session, string user, JsonBody<SetUserRequest> body) =>
+        TypedResults.Ok(await SetAsync(session, user, body.Value, UserCondition.IfExists));
 
     /// <summary>Delete a user with its permissions and tokens.</summary>
     internal static async Task<Ok<EmptyResponse>> DeleteUserAsync(BrokerSession session, string user)
@@ -87,9 +83,12 @@ internal static class UserEndpoints
         Role = request.Role is { } role ? Enum.Parse<UserRole>(role, ignoreCase: true) : null,
     };
 
-    private static async Task<UserResponse> ReadAsync(BrokerSession session, string name)
+    private static Task<UserResponse> SetAsync(BrokerSession session, string name, SetUserRequest request, UserCondition when) =>
+        ReadAsync(session, name, () => session.Users.SetAsync(RoutePaths.UserName(name), ChangesOf(request), when));
+
+    private static async Task<UserResponse> ReadAsync(BrokerSession session, string name, Func<Task>? change = null)
     {
-        (Accounts accounts, Dictionary<uint, string> hosts) = await session.Users.GetAccountsWithHostsAsync();
+        (Accounts accounts, Dictionary<uint, string> hosts) = await session.Users.GetAccountsWithHostsAsync(change);
         User user = accounts.FindUser(name) ?? throw new ProblemException(Outcomes.NoSuchUser(name));
         return ResponseOf(
             user, accounts.Permissions.Where(each => each.User == name),

@@ -15,6 +15,19 @@ public sealed class UserTests : IAsyncLifetime
 
     public ValueTask DisposeAsync() => _node.DisposeAsync();
 
+    [Theory]
+    [InlineData("""{"password": "another password"}""", 401)]
+    [InlineData("""{"role": "none"}""", 403)]
+    public async Task An_administrator_gets_the_result_of_a_change_that_ends_its_own_rights(string change, int afterwards)
+    {
+        await using SecuredService node = await SecuredService.StartAsync();
+        await node.AddUserAsync("ada", "admin");
+
+        (await node.As("ada").Patch("/v1/users/ada", change)).Status.ShouldBe(200);
+
+        (await node.As("ada").Get("/v1/users/ada")).Status.ShouldBe(afterwards);
+    }
+
     [Fact]
     public async Task A_user_is_created_changed_and_deleted()
     {
