@@ -94,7 +94,7 @@ start_control_plane() {
     start apiserver kube-apiserver --etcd-servers http://127.0.0.1:2379 --cert-dir certificates --advertise-address $gateway \
         --token-auth-file /run/tokens --service-cluster-ip-range 10.96.0.0/16 --kubelet-preferred-address-types InternalIP \
         --service-account-issuer local --service-account-key-file /run/accounts.key \
-        --service-account-signing-key-file /run/accounts.key
+        --service-account-signing-key-file /run/accounts.key --allow-privileged
     retry kubectl get --raw /readyz
     start controllers kube-controller-manager --kubeconfig kubeconfig --leader-elect=false --secure-port 0 \
         --flex-volume-plugin-dir /run/plugins --pvclaimbinder-sync-period 2s

@@ -260,7 +260,7 @@ def backup():
     shell(f"kubectl delete pvc {PODS}; {restore}")
     assert wait_for_voters(1)["cluster"] != old
     print("  " + shell(f"kubectl logs {NAME}-1 --container restore").strip())
-    shell(f"kubectl delete pod {NAME}-1")
+    shell(f"{restore}; kubectl delete pod {NAME}-1")
     wait_for_voters(1)
     add_nodes(2, 3)
     print(f"  {load.check()}")

@@ -31,11 +31,12 @@ internal static class ClusterText
             return text.ToString().TrimEnd();
         }
 
-        text.AppendLine("node  role      client                 peer");
+        int width = report.Members.Select(member => member.Client.Length + 1).Append(22).Max();
+        text.AppendLine("node  role      " + "client".PadRight(width) + " peer");
         foreach (ClusterMember member in report.Members)
         {
             string role = RoleOf(member, report);
-            text.Append(CultureInfo.InvariantCulture, $"{member.Node,-5} {role,-9} {member.Client,-22} {member.Peer}");
+            text.Append(CultureInfo.InvariantCulture, $"{member.Node,-5} {role,-9} {member.Client.PadRight(width)} {member.Peer}");
             text.AppendLine(string.Concat(ClusterProblems.RemarksOn(member, report).Select(remark => $"  {remark}")));
         }
 

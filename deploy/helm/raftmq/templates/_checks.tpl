@@ -94,19 +94,22 @@
 {{/* `helm template` and Argo CD have no lookup, so there only the first rule applies. */}}
 {{- define "raftmq.checkMembers" -}}
 {{- $name := include "raftmq.fullname" . }}
+{{- $running := lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
 {{- if .Values.backup.restore }}
   {{- if or .Values.join (ne (int .Values.replicaCount) 1) }}
     {{- fail "backup.restore creates a cluster of one node; set replicaCount to 1 and join to false, or remove it" }}
   {{- end }}
-  {{- range $id := untilStep 2 10 1 }}
+  {{- /* If the restore has begun, volume 1 is the new one. */}}
+  {{- $hasBegun := contains "\"name\":\"restore\"" (dig "spec" "template" "spec" "initContainers" list $running | toJson) }}
+  {{- range $id := untilStep ($hasBegun | ternary 2 1) 10 1 }}
     {{- $claim := printf "data-%s-%d" $name $id }}
     {{- if lookup "v1" "PersistentVolumeClaim" $.Release.Namespace $claim }}
-      {{- $why := printf "the volume %s still has the old cluster, which would run beside the new one" $claim }}
+      {{- $why := printf "the volume %s still has the old cluster" $claim }}
       {{- fail (printf "backup.restore: %s; delete all data volumes first (docs/operations/kubernetes-backup.md)" $why) }}
     {{- end }}
   {{- end }}
 {{- end }}
-{{- with lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
+{{- with $running }}
   {{- if and (gt (int $.Values.replicaCount) (int .spec.replicas)) (gt (int .spec.replicas) 0) (not $.Values.join) }}
     {{- fail "replicaCount: new pods must join the running cluster; set join to true, and then run `raftmq cluster add`" }}
   {{- end }}

@@ -24,6 +24,7 @@ spec:
     metadata:
       labels: {{- include "raftmq.labels" . | nindent 8 }}
       annotations:
+        kubectl.kubernetes.io/default-container: raftmq
         # A node reads its settings only at its start.
         checksum/settings: {{ include "raftmq.settings" . | sha256sum | quote }}
         {{- with .Values.podAnnotations }}

@@ -178,6 +178,16 @@ public sealed class ClusterTextTests
         ]);
     }
 
+    [Fact]
+    public void The_columns_fit_the_long_names_of_pods()
+    {
+        ClusterReport report = ReportOf(1, [1, 1]);
+        report = report with { Members = [report.Members[0] with { Client = new string('c', 40) }, report.Members[1]] };
+
+        ClusterText.Table(report).Split(Environment.NewLine)[^3..]
+            .Select(line => line.LastIndexOf(" p", StringComparison.Ordinal)).Distinct().ShouldHaveSingleItem();
+    }
+
     /// <summary>A learner may be connected or not while it catches up.</summary>
     [Theory]
     [InlineData(

@@ -9,7 +9,6 @@ using RaftMQ.Queues.Users;
 using RaftMQ.Server.Configuration;
 using RaftMQ.Server.Hosting;
 using RaftMQ.Testing.Http;
-using RaftMQ.Testing.InProcess;
 
 namespace RaftMQ.Http.Tests.Pipeline;
 
