@@ -127,7 +127,8 @@ def check_ports(objects, name):
     ports = {each["port"]: each.get("targetPort", each["port"]) for each in objects["Service", name]["spec"]["ports"]}
     assert ports == {8080: listening["clientListen"], 5673: listening["amqpListen"], 15672: listening["managementListen"]}
     [scraped] = objects["ServiceMonitor", name]["spec"]["endpoints"]
-    assert {"name": scraped["port"], "port": listening["metricsListen"]} in objects["Service", f"{name}-headless"]["spec"]["ports"]
+    headless = objects["Service", f"{name}-headless"]["spec"]["ports"]
+    assert {"name": scraped["port"], "port": listening["metricsListen"]} in headless
     rules = objects["NetworkPolicy", name]["spec"]["ingress"]
     is_restricted = {each["port"]: "from" in rule for rule in rules for each in rule["ports"]}
     assert is_restricted == {port: key == "peerListen" for key, port in listening.items()}
@@ -137,7 +138,8 @@ def check_selectors(objects, name, other):
     """The selectors match the nodes, and neither the pods of the backups nor those of the other dependency."""
     policy = objects["NetworkPolicy", name]["spec"]
     selectors = [policy["podSelector"]["matchLabels"], policy["ingress"][0]["from"][0]["podSelector"]["matchLabels"]]
-    selectors += [objects["Service", name]["spec"]["selector"], objects["ServiceMonitor", name]["spec"]["selector"]["matchLabels"]]
+    selectors += [objects["Service", name]["spec"]["selector"]]
+    selectors += [objects["ServiceMonitor", name]["spec"]["selector"]["matchLabels"]]
     strangers = [other["metadata"], objects["CronJob", f"{name}-backup"]["spec"]["jobTemplate"]["spec"]["template"]["metadata"]]
     for selector in selectors:
         assert selector.items() <= pod_of(objects, name)["metadata"]["labels"].items(), selector
@@ -231,4 +233,4 @@ shell(f"""raftmq secure init {",".join(names)} --password-file password; mv secr
 pods = {}
 check_cluster(cell)
 check_growth(cell)
-print(f"helm: the chart refuses {len(REFUSED)} wrong values and works as a dependency; three pods form a cluster, and a fourth joins")
+print(f"helm: the chart refuses {len(REFUSED)} wrong values and works as a dependency; three pods start, and a fourth joins")

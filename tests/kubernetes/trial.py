@@ -224,7 +224,8 @@ def mistake():
         "restartPolicy": "Never", "securityContext": template["securityContext"],
         "containers": [helper | {key: container[key] for key in ["image", "securityContext"]}],
         "volumes": [{"name": "data", "persistentVolumeClaim": {"claimName": f"data-{NAME}-1"}}]}})
-    shell(f"""kubectl create --filename pod.json; kubectl wait pod by-hand --for jsonpath={{.status.phase}}=Succeeded --timeout 90s
+    shell(f"""kubectl create --filename pod.json
+        kubectl wait pod by-hand --for jsonpath={{.status.phase}}=Succeeded --timeout 90s
         kubectl delete pod by-hand; kubectl scale statefulset {NAME} --replicas 3""")
     wait_for("the old nodes", lambda: len(ready_pods()) >= 2)
     refusal = wait_for("the refusal", lambda: re.search(r"raftmq: .*", shell(f"kubectl logs {NAME}-1")))[0]
@@ -336,6 +337,6 @@ with tempfile.TemporaryDirectory() as work:
             STAGES[name]()
         except BaseException:
             print(shell("""kubectl get pods,pvc --output wide; kubectl events | tail -n 20
-                kubectl logs --selector app.kubernetes.io/instance --prefix --all-containers --ignore-errors --tail 15 || true"""))
+                kubectl logs --selector app.kubernetes.io/instance --prefix --all-containers --ignore-errors --tail 9 || true"""))
             raise
         print(f"  passed in {time.monotonic() - started:.0f} s")

@@ -36,7 +36,8 @@ internal static class ClusterText
         foreach (ClusterMember member in report.Members)
         {
             string role = RoleOf(member, report);
-            text.Append(CultureInfo.InvariantCulture, $"{member.Node,-5} {role,-9} {member.Client.PadRight(width)} {member.Peer}");
+            string client = member.Client.PadRight(width);
+            text.Append(CultureInfo.InvariantCulture, $"{member.Node,-5} {role,-9} {client} {member.Peer}");
             text.AppendLine(string.Concat(ClusterProblems.RemarksOn(member, report).Select(remark => $"  {remark}")));
         }
 
