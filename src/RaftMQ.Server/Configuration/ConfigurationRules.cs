@@ -17,6 +17,9 @@ internal static class ConfigurationRules
     {
         CheckMembers(configuration);
         CheckTls(configuration);
+        Require(
+            configuration.MetricsEnabled || !configuration.Listeners.ContainsKey(ListenerKind.Metrics), ListenerKind.Metrics.Key,
+            "it needs metrics.enabled; set that to true, or remove this key");
         CheckOpenId(configuration.OpenId);
         CheckTimeouts(configuration.Timeouts);
         CheckSizes(configuration);
