@@ -195,6 +195,21 @@ tests:
               summary: "mq has no leader and serves no clients"
               description: "Run raftmq cluster status. Start the missing nodes, or repair the network between them."
 
+  - name: Node a is restored beside the old cluster
+    interval: 1m
+    input_series:
+      - {series: 'raftmq_raft_role{job="mq",instance="a",role="leader"}', values: 0x4 1x5}
+      - {series: 'raftmq_raft_role{job="mq",instance="b",role="leader"}', values: 1x10}
+    alert_rule_test:
+      - {eval_time: 6m, alertname: RaftMQTwoClusters}
+      - eval_time: 7m
+        alertname: RaftMQTwoClusters
+        exp_alerts:
+          - exp_labels: {severity: critical, job: mq}
+            exp_annotations:
+              summary: "mq has several leaders, so its nodes are not one cluster"
+              description: "Run raftmq cluster status at each node, and stop the nodes of the old cluster."
+
   - name: A disk is full, and publishes are refused
     interval: 1m
     input_series:

@@ -27,6 +27,14 @@ groups:
           summary: "{{ $labels.job }} has no leader and serves no clients"
           description: "Run raftmq cluster status. Start the missing nodes, or repair the network between them."
 
+      - alert: RaftMQTwoClusters
+        expr: sum by (job) (raftmq_raft_role{role="leader"}) > 1
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.job }} has several leaders, so its nodes are not one cluster"
+          description: "Run raftmq cluster status at each node, and stop the nodes of the old cluster."
+
       - alert: RaftMQPublishesRefused
         expr: max by (job) (raftmq_nodes_full) == 1
         for: 1m

@@ -150,6 +150,8 @@ def check_selectors(objects, name, other):
 def check_names():
     for release, options, name in [("raftmq", "", "raftmq"), ("a", "--set nameOverride=mq", "a-mq")]:
         assert ("StatefulSet", name) in render(release, options)
+    only_definitions = render("raftmq", "--set tls.enabled=false,loadDefinition.existingSecret=d")
+    assert settings_of(only_definitions, "raftmq")["security"] == {"guest": "off"}
     everything = f"--set {PLAIN},backup.schedule=@daily"
     assert render("a", everything) == render("a", everything), "the chart generates something, which Argo CD would replace"
 

@@ -2,6 +2,7 @@
 # The Kubernetes of scripts/kubernetes. It runs in its folder, in new network, mount and cgroup namespaces.
 # Each of the three steps at the end starts the next one in more namespaces.
 set -euo pipefail
+: "${IN_KUBERNETES_TRIAL:?use scripts/kubernetes}"
 machines=(1 2 3)
 gateway=10.244.0.1
 images=$2

@@ -1,4 +1,4 @@
-"""trial.py [STAGE...]: runs the chart's pods on the Kubernetes of KUBECONFIG, and follows the guides under load.
+"""The stages of scripts/kubernetes: runs the chart's pods, and follows the guides under load.
 
 Each stage can run alone. All use the namespace `trial`, which stays, so that you can look at a failure.
 """
@@ -24,6 +24,7 @@ IMAGE = "raftmq.test/raftmq"
 NAME = "shop-rabbitmq"
 PASSWORD = "s3cret $(HOME) 'x'"
 PODS = "--selector app.kubernetes.io/name=rabbitmq,app.kubernetes.io/instance=shop"
+SLEEP = '{"spec":{"template":{"spec":{"containers":[{"name":"backup","command":["sleep","3600"]}]}}}}'
 ZONE = "topology.kubernetes.io/zone"
 
 # Several pods share the few processors of one machine.
@@ -170,6 +171,7 @@ def metrics():
 
 def update():
     """A rolling update."""
+    assert "stop all pods first" in shell(f"! {helm_command(tls_enabled='true')} 2>&1")
     before = {pod["metadata"]["uid"] for pod in ready_pods()}
     with under_load():
         upgrade(podAnnotations_trial=f"at-{time.time()}")
@@ -206,12 +208,14 @@ def grow():
         inside("cluster remove 5")
         inside("cluster remove 4")
         upgrade(replicaCount=3)
+        assert "the data of an earlier node" in shell(f"! {helm_command(replicaCount=5)} 2>&1")
         shell(f"kubectl delete pvc data-{NAME}-4 data-{NAME}-5")
         wait_for_voters(3)
 
 
 def mistake():
     """A backup is restored by hand into volume 1, beside the old volumes. Only the old cluster may become ready."""
+    upgrade(join="false")
     load = Load(address_of_shop())
     inside("backup /var/lib/rabbitmq/by-hand.backup")
     load.stop()
@@ -229,7 +233,7 @@ def mistake():
         kubectl delete pod by-hand; kubectl scale statefulset {NAME} --replicas 3""")
     wait_for("the old nodes", lambda: len(ready_pods()) >= 2)
     refusal = wait_for("the refusal", lambda: re.search(r"raftmq: .*", shell(f"kubectl logs {NAME}-1")))[0]
-    assert re.search("was restored as a new cluster|belongs to cluster", refusal), refusal
+    assert "was restored as a new cluster" in refusal, refusal
     assert [pod["metadata"]["name"] for pod in ready_pods()] == [f"{NAME}-2", f"{NAME}-3"]
     print(f"  {refusal}\n  {load.check()}")
     shell(f"kubectl delete pvc data-{NAME}-1 --wait=false; kubectl delete pod {NAME}-1")
@@ -255,6 +259,13 @@ def backup():
     files = re.findall(r"^-rw.* (\S+)$", log, re.MULTILINE)
     assert len(files) == 2 and "removed" in log, log
 
+    shell(f"""kubectl create job files --from cronjob/{NAME}-backup --dry-run=client -o json |
+            kubectl patch --local -f - -o json -p '{SLEEP}' | kubectl create -f -
+        kubectl wait job/files --for jsonpath={{.status.ready}}=1 --timeout 2m
+        kubectl exec job/files -- cat /backups/{files[-1]} > copy.backup
+        kubectl delete job files
+        raftmq restore copy.backup --data check""")
+
     restore = helm_command(backup_restore=files[-1], replicaCount=1, join="false")
     assert "still has the old cluster" in shell(f"! {restore} 2>&1")
     stop_pods()
@@ -264,6 +275,8 @@ def backup():
     shell(f"{restore}; kubectl delete pod {NAME}-1")
     wait_for_voters(1)
     add_nodes(2, 3)
+    logs = [back_up_now(NAME) for _ in range(2)]
+    assert all(file in logs[-1] for file in files) and "removed" not in logs[-1], "the backups of the old cluster must stay"
     print(f"  {load.check()}")
 
 
@@ -310,6 +323,7 @@ def cells():
         shell("kubectl rollout restart statefulset cell-a; kubectl rollout status statefulset cell-a --timeout 300s")
         assert "bytes" in back_up_now("cell-a")
     assert other.reconnects == 0
+    assert not any(each["restartCount"] for pod in get("pods")["items"] for each in pod["status"].get("containerStatuses", []))
     shell("helm uninstall cell-a cell-b --wait; kubectl delete pvc --all; kubectl delete secret cell-a-tls cell-b-tls")
 
 
@@ -323,6 +337,8 @@ def prepare(stage):
 
 
 STAGES = {each.__name__: each for each in [install, metrics, update, pod, volume, grow, mistake, backup, password, cells]}
+if not os.environ.get("IN_KUBERNETES_TRIAL"):
+    sys.exit("use scripts/kubernetes; the trial would change the labels of your machines")
 if unknown := set(sys.argv[1:]) - set(STAGES):
     sys.exit(f"there is no stage {', '.join(unknown)}; the stages are {', '.join(STAGES)}")
 with tempfile.TemporaryDirectory() as work:

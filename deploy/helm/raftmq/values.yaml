@@ -57,7 +57,7 @@ metrics:
 backup:
   # The times of the CronJob NAME-backup, such as "17 3 * * *". Empty for no backups.
   schedule: ""
-  # The number of backups that stay. The volume needs space for one more.
+  # The number of backups that stay. The volume needs space for one more. Those of an earlier cluster are never deleted.
   keep: 7
   # The volume NAME-backup. `helm uninstall` keeps it.
   size: 20Gi

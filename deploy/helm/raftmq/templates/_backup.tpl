@@ -26,7 +26,7 @@ spec:
         claimName: {{ include "raftmq.backupClaim" . | quote }}
 {{- end }}
 
-{{/* The container that restores a backup before node 1 starts. `raftmq restore` refuses a volume that has data. */}}
+{{/* The container that restores a backup before node 1 starts. It can be interrupted, and never replaces data. */}}
 {{- define "raftmq.restore" -}}
 {{- $host := include "raftmq.host" (list . 1) -}}
 - name: restore
@@ -38,12 +38,16 @@ spec:
       file={{ .Values.backup.restore }}
       cd /var/lib/rabbitmq
       # This container runs again whenever the pod is created again.
-      if [ -e "restored-$file" ]; then exit 0; fi
+      if [ -e raftmq ] && [ -e "restored-$file" ]; then exit 0; fi
+      if [ -e raftmq ]; then echo "this volume has the data of a node; delete it first, or remove backup.restore"; exit 1; fi
       trap 'exit 1' TERM
       if [ ! -e "/backups/$file" ]; then echo "waiting for /backups/$file; the volume has:"; ls -l /backups; fi
       until [ -e "/backups/$file" ]; do sleep 1; done
-      raftmq restore "/backups/$file" --data raftmq --client {{ $host }}:8080 --peer {{ $host }}:7001
+      rm -rf raftmq.part
+      raftmq restore "/backups/$file" --data raftmq.part --client {{ $host }}:8080 --peer {{ $host }}:7001
       : > "restored-$file"
+      sync .
+      mv raftmq.part raftmq
       sync .
   resources: {{- toYaml .Values.resources | nindent 4 }}
   volumeMounts:

@@ -109,9 +109,21 @@
     {{- end }}
   {{- end }}
 {{- end }}
-{{- with $running }}
-  {{- if and (gt (int $.Values.replicaCount) (int .spec.replicas)) (gt (int .spec.replicas) 0) (not $.Values.join) }}
-    {{- fail "replicaCount: new pods must join the running cluster; set join to true, and then run `raftmq cluster add`" }}
+{{- $pods := dig "spec" "replicas" 0 $running | int }}
+{{- if gt $pods 0 }}
+  {{- if ne .Values.tls.enabled (toJson $running.spec.template.spec.containers | contains "\"name\":\"amqps\"") }}
+    {{- $stop := printf "kubectl scale statefulset %s --replicas 0" $name }}
+    {{- fail (printf "tls.enabled: nodes with and without TLS cannot talk to each other; stop all pods first: %s" $stop) }}
+  {{- end }}
+  {{- range $id := untilStep (add1 $pods | int) (add1 .Values.replicaCount | int) 1 }}
+    {{- if not $.Values.join }}
+      {{- fail "replicaCount: new pods must join the running cluster; set join to true, and then run `raftmq cluster add`" }}
+    {{- end }}
+    {{- $claim := printf "data-%s-%d" $name $id }}
+    {{- if lookup "v1" "PersistentVolumeClaim" $.Release.Namespace $claim }}
+      {{- $advice := printf "delete it, or if that node is still a member, start it with kubectl scale statefulset %s" $name }}
+      {{- fail (printf "replicaCount: the volume %s has the data of an earlier node; %s" $claim $advice) }}
+    {{- end }}
   {{- end }}
 {{- end }}
 {{- end }}

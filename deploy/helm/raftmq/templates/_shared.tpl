@@ -126,5 +126,10 @@ securityContext:
     {{- $_ := merge $own (dict "proxyProtocol" (dict $key (join ", " $networks))) }}
   {{- end }}
 {{- end }}
-{{- merge $own .Values.settings | toJson }}
+{{- $defaults := dict }}
+{{- if not (or .Values.tls.enabled (include "raftmq.passwordSecret" .)) }}
+  {{- /* If the definitions name no user, a container creates guest with its known password. */}}
+  {{- $_ := set $defaults "security" (dict "guest" "off") }}
+{{- end }}
+{{- merge $own .Values.settings $defaults | toJson }}
 {{- end }}

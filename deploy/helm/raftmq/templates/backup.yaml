@@ -63,8 +63,10 @@ spec:
                 - |
                   cd /backups
                   rm -f scheduled-*.backup.part
-                  raftmq backup "scheduled-$(date -u +%Y%m%dT%H%M%SZ).backup"
-                  ls -r scheduled-*.backup | tail -n +{{ add1 .keep }} | while read -r old; do rm -v "$old"; done
+                  # If all data is lost, the pods form a new, empty cluster. Its backups must not push out the old ones.
+                  id=$(raftmq cluster status --json | sed -n 's/.*"cluster": *"\([0-9a-f]\{8\}\).*/\1/p')
+                  raftmq backup "scheduled-$(date -u +%Y%m%dT%H%M%SZ)-${id:?the cluster has no id yet}.backup"
+                  ls -r scheduled-*-$id.backup | tail -n +{{ add1 .keep }} | while read -r old; do rm -v "$old"; done
                   ls -l
               env:
                 - name: RAFTMQ_URL

@@ -259,6 +259,11 @@ internal sealed partial class RabbitMqSettings(RabbitMqKeys keys, ICollection<st
             return configuration.Without(ListenerKind.Metrics);
         }
 
+        if (keys.Take("prometheus.tcp.listener") == "none")
+        {
+            return configuration.Without(ListenerKind.Metrics);
+        }
+
         (string? host, string? port) = (keys.Take("prometheus.tcp.ip"), keys.Take("prometheus.tcp.port"));
         string address = $"{host ?? ServeDefaults.AllAddresses}:{port ?? $"{ListenerKind.Metrics.ExamplePort}"}";
         return (host ?? port) is null ? configuration

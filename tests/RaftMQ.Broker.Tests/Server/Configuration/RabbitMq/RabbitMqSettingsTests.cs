@@ -118,6 +118,16 @@ public sealed class RabbitMqSettingsTests : IDisposable
     }
 
     [Fact]
+    public void The_metrics_port_can_be_turned_off_as_in_RabbitMQ()
+    {
+        _root.Write(Conf, "prometheus.tcp.listener = none");
+
+        (ServeConfiguration node, _) = _root.Load(Container);
+
+        node.Listeners.Keys.ShouldNotContain(ListenerKind.Metrics);
+    }
+
+    [Fact]
     public void What_is_ignored_is_named_without_its_value()
     {
         _root.Write(Conf, "heartbeat = hush\ndefault_user = hush\nlisteners.ssl.default = hush\nlisteners.tcp.1 = hush");
