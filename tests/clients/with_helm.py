@@ -19,7 +19,12 @@ proxyProtocol: {amqpFrom: [10.9.0.5, "fd00::/64"], httpFrom: [10.9.0.5]}
 settings: {limits: {maxBytes: 5000000000000}}
 """
 REFUSED = {
-    "replica=5": "'?replica'? .*not allowed",
+    "replica=5": "replica is not allowed",
+    "vhost=a,service.port=1,pdb.create=false": "(?s)pdb is not.*vhost is not.*service.port is not.*parentValues",
+    "metrics.serviceMonitor.interval=1s,parentValues={metrics.interval}": "metrics.serviceMonitor.interval is not",
+    "rbac=false": "rbac is not allowed",
+    "extraSecrets.a.b=c": "create these Secrets yourself",
+    "image.tag=3.12.1-debian-11-r0": "still a tag",
     "replicaCount=0": "replicaCount",
     "join=yes": "join",
     "tls.publicFolder=/tls": "publicFolder",
@@ -65,6 +70,7 @@ def pod_of(objects, release):
 
 def check_values():
     shell(f"helm lint --strict {CHART}; helm lint --strict {CHART} -f values.yaml")
+    assert render("a", "--set 'vhost=a,service.port=1,parentValues={vhost,service.port},pdb=null'") == render("a")
     for value, error in REFUSED.items():
         output = shell(f"! helm template cell-a {CHART} --set {shlex.quote(value)} 2>&1")
         assert re.search(error, output), f"{value}: {output}"

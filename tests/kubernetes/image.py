@@ -12,7 +12,7 @@ import sys
 import tempfile
 
 IMAGE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../deploy/image")
-TOOLS = "sh cat cp date env id ls mkdir mv rm sleep sync tail tar touch".split()
+TOOLS = "sh cat cp date env id ls mkdir mv rm sed sleep sync tail tar touch".split()
 
 
 def output(*command):

@@ -136,6 +136,7 @@ def install():
     """A parent chart with the alias rabbitmq and without TLS: three zones, and a login with the password of the Secret."""
     make_parent("two", {"orders": COMMON | {"backup": {"schedule": "@daily"}}, "billing": VALUES})
     shell("helm template two two | kubectl create --dry-run=server --warnings-as-errors --filename -")
+    assert "TLS is on by default" in shell("! helm install other shop --set rabbitmq.tls.enabled=true 2>&1")
     zones = {node["metadata"]["name"]: node["metadata"]["labels"].get(ZONE) for node in get("nodes")["items"]}
     assert len({zones[pod["spec"]["nodeName"]] for pod in ready_pods()}) == 3
     with under_load():
@@ -269,7 +270,9 @@ def backup():
     restore = helm_command(backup_restore=files[-1], replicaCount=1, join="false")
     assert "still has the old cluster" in shell(f"! {restore} 2>&1")
     stop_pods()
-    shell(f"kubectl delete pvc {PODS}; {restore}")
+    shell(f"kubectl delete pvc {PODS}")
+    assert "rabbitmq.backup.restore" in shell(f"! {restore.replace('rabbitmq.', '')} 2>&1"), "the alias was forgotten"
+    shell(restore)
     assert wait_for_voters(1)["cluster"] != old
     print("  " + shell(f"kubectl logs {NAME}-1 --container restore").strip())
     shell(f"{restore}; kubectl delete pod {NAME}-1")

@@ -4,6 +4,9 @@
 # Only for the condition of a parent chart.
 enabled: true
 
+# Keys in these values that only the templates of the parent chart read, such as [vhost, service.port]. They have no effect here.
+parentValues: []
+
 nameOverride: ""
 fullnameOverride: ""
 

@@ -7,32 +7,66 @@
 {{- include "raftmq.checkMembers" . }}
 {{- end }}
 
+{{/* The keys of the sections in which RabbitMQ's chart has more. The schema checks the keys of the other sections. */}}
+{{- define "raftmq.knownKeys" -}}
+"": [global, enabled, parentValues, nameOverride, fullnameOverride, image, replicaCount, join, auth, loadDefinition, virtualHosts,
+  tls, metrics, backup, proxyProtocol, settings, service, persistence, resources, oneNodePerMachine, topologySpreadConstraints,
+  podAnnotations, priorityClassName, nodeSelector, tolerations, env, volumes, volumeMounts]
+image.: [repository, tag, pullSecrets]
+auth.: [username, password, existingPasswordSecret, existingSecretPasswordKey]
+metrics.: [enabled, serviceMonitor]
+metrics.serviceMonitor.: [enabled, labels]
+service.: [type, annotations, ports]
+service.ports.: [amqp, amqpTls, manager]
+persistence.: [enabled, size, storageClass]
+{{- end }}
+
+{{- define "raftmq.advice" -}}
+clustering: replicaCount alone makes the cluster
+extraPlugins: management, Prometheus, delayed and consistent-hash exchanges are built in, and there are no other plugins
+extraConfiguration: use settings, with the keys of docs/reference/configuration.md
+memoryHighWatermark: use resources.limits.memory, from which a node derives its budgets
+extraSecrets: create these Secrets yourself; if one is loadDefinition.existingSecret, the pods wait for it
+extraEnvVars: use env
+pdb: the chart always has a PodDisruptionBudget
+auth.erlangCookie: the nodes trust each other by their certificate (tls.secret), or without TLS by a NetworkPolicy
+image.registry: write the whole name into image.repository
+persistence.existingClaim: each pod gets its own claim, and RaftMQ cannot read RabbitMQ's volume
+{{- end }}
+
 {{/* Names all such values at once, because a parent chart often sets several. */}}
 {{- define "raftmq.checkRabbitMqValues" -}}
 {{- $problems := list }}
-{{- range $key, $advice := dict
-  "clustering" "replicaCount alone makes the cluster"
-  "extraPlugins" "management, Prometheus, delayed and consistent-hash exchanges are built in, and there are no other plugins"
-  "extraConfiguration" "use settings, with the keys of docs/reference/configuration.md"
-  "memoryHighWatermark" "use resources.limits.memory, from which a node derives its budgets" }}
-  {{- if get $.Values $key }}
-    {{- $problems = append $problems (printf "%s is a value of RabbitMQ's chart; remove it: %s" $key $advice) }}
+{{- range $prefix, $known := include "raftmq.knownKeys" . | fromYaml }}
+  {{- $section := $.Values }}
+  {{- range splitList "." $prefix | compact }}
+    {{- $section = get $section . | default dict }}
+  {{- end }}
+  {{- range $key, $value := $section }}
+    {{- $path := print $prefix $key }}
+    {{- if not (or (has $key $known) (has $path $.Values.parentValues) (has $value (list nil "" dict list))) }}
+      {{- $advice := get (include "raftmq.advice" $ | fromYaml) $path | default "the chart has no such value" }}
+      {{- $problems = append $problems (printf "%s is not allowed: %s" $path $advice) }}
+    {{- end }}
   {{- end }}
 {{- end }}
-{{- if .Values.auth.erlangCookie }}
-  {{- $advice := "the nodes trust each other by their certificate (tls.secret), or without TLS by a NetworkPolicy" }}
-  {{- $problems = append $problems (printf "auth.erlangCookie is a value of RabbitMQ's chart; remove it: %s" $advice) }}
+{{- if $problems }}
+  {{- $advice := "Remove these values, or set them to null. If templates of the parent read one, list it in parentValues." }}
+  {{- $problems = append $problems $advice }}
 {{- end }}
 {{- if regexMatch "(^|/)bitnami[a-z]*/rabbitmq$" .Values.image.repository }}
   {{- $advice := "set it and image.tag to RaftMQ's image; if clients use port 5672, also set tls.enabled to false" }}
   {{- $problems = append $problems (printf "image.repository is still RabbitMQ's image; %s" $advice) }}
+{{- else if contains "-debian-" (.Values.image.tag | default "") }}
+  {{- $problems = append $problems "image.tag is still a tag of RabbitMQ's image; set it to \"\", the version of this chart" }}
 {{- end }}
 {{- if not (dig "enabled" true .Values.persistence) }}
   {{- $problems = append $problems "persistence.enabled is false, but a node needs a volume; use persistence.size" }}
 {{- end }}
 {{- with .Values.loadDefinition }}
   {{- if and (hasKey . "enabled") (eq .enabled (empty .existingSecret)) }}
-    {{- $problems = append $problems "loadDefinition.enabled contradicts loadDefinition.existingSecret; set only the secret" }}
+    {{- $advice := "to import definitions, set both; otherwise set enabled to false and existingSecret to \"\"" }}
+    {{- $problems = append $problems (printf "loadDefinition.enabled contradicts loadDefinition.existingSecret; %s" $advice) }}
   {{- end }}
 {{- end }}
 {{- if $problems }}
@@ -56,6 +90,15 @@
 {{- end }}
 
 {{- define "raftmq.checkLogins" -}}
+{{- /* Such a parent expects port 5672, and Helm hides our notes. The account exists unless Helm renders without Kubernetes. */}}
+{{- if and .Values.tls.enabled (not .Values.tls.secret) (eq .Chart.Name "rabbitmq") }}
+  {{- $secret := include "raftmq.tlsSecret" . }}
+  {{- $namespace := .Release.Namespace }}
+  {{- if and (not (lookup "v1" "Secret" $namespace $secret)) (lookup "v1" "ServiceAccount" $namespace "default") }}
+    {{- $advice := "if clients use port 5672, set tls.enabled to false; otherwise create the Secret, or name it in tls.secret" }}
+    {{- fail (printf "TLS is on by default, but the Secret %s is missing; %s" $secret $advice) }}
+  {{- end }}
+{{- end }}
 {{- if not .Values.tls.enabled }}
   {{- if or .Values.tls.secret .Values.tls.publicSecret }}
     {{- fail "tls.enabled is false, but a secret for TLS is set; set tls.enabled to true, or remove the secret" }}
@@ -110,7 +153,16 @@
   {{- end }}
 {{- end }}
 {{- $pods := dig "spec" "replicas" 0 $running | int }}
-{{- if gt $pods 0 }}
+{{- if and $running (eq $pods 0) (not .Values.backup.restore) }}
+  {{- $claims := list }}
+  {{- range $id := untilStep 1 10 1 }}
+    {{- $claims = append $claims (lookup "v1" "PersistentVolumeClaim" $.Release.Namespace (printf "data-%s-%d" $name $id)) }}
+  {{- end }}
+  {{- if not (compact $claims) }}
+    {{- $restore := printf "to restore, set backup.restore (in a parent chart, %s.backup.restore)" .Chart.Name }}
+    {{- fail (printf "all data volumes are gone; %s; to begin empty, run kubectl delete statefulset %s" $restore $name) }}
+  {{- end }}
+{{- else if gt $pods 0 }}
   {{- if ne .Values.tls.enabled (toJson $running.spec.template.spec.containers | contains "\"name\":\"amqps\"") }}
     {{- $stop := printf "kubectl scale statefulset %s --replicas 0" $name }}
     {{- fail (printf "tls.enabled: nodes with and without TLS cannot talk to each other; stop all pods first: %s" $stop) }}
