@@ -20,6 +20,11 @@ public sealed partial class MessageBroker
     /// <exception cref="ProblemException">The cluster is unavailable or full.</exception>
     public async Task<(BrokerSession Session, bool FoundUsers)> BeginSetupAsync(CancellationToken cancellation)
     {
+        if (Accounts.IsStandby)
+        {
+            throw new ProblemException(new Problem(Reason.Standby));
+        }
+
         await Accounts.ReadAsync(cancellation);
         return (OwnSession(source: null, cancellation), _firstAccounts.FoundUsers);
     }
@@ -39,8 +44,8 @@ public sealed partial class MessageBroker
     /// <summary>Waits for <see cref="Setup"/>, at most as long as a request waits for a leader.</summary>
     private async Task WaitForSetupAsync(Credentials credentials, CancellationToken cancellation)
     {
-        // The setup needs a leader, and an operator must be able to ask a node why it has none.
-        if (credentials.NeedsNoLeader && !Accounts.HasLeader)
+        // The setup needs a leader, and an operator must be able to ask a node why it has none. A standby has no setup.
+        if (Accounts.IsStandby || (credentials.NeedsNoLeader && !Accounts.HasLeader))
         {
             return;
         }

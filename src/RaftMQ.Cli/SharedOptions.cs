@@ -112,6 +112,13 @@ internal static class SharedOptions
         CustomParser = result => WholeNumber(result, 1u, uint.MaxValue, $"{name} is the number of a node, 1 or more"),
     };
 
+    public static Option<uint?> OtherNode(string name, string description) => new(name)
+    {
+        Description = description,
+        HelpName = "NODE",
+        CustomParser = result => WholeNumber(result, 1u, uint.MaxValue, $"{name} is the number of a node, 1 or more"),
+    };
+
     /// <summary>Requires two different addresses that others can reach.</summary>
     /// <exception cref="CommandFailedException">An address is invalid, or both addresses are equal.</exception>
     public static void RequireAddresses(string client, string peer)

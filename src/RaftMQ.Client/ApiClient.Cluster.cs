@@ -47,6 +47,12 @@ internal sealed partial class ApiClient
     public Task AddMemberAsync(uint node, AddMemberRequest member, Deadline deadline, CancellationToken cancellation) =>
         SendChangeAsync(new(HttpMethod.Put, $"cluster/members/{node}", ApiJson.Utf8(member)), deadline, null, cancellation);
 
+    /// <summary>Starts to make a standby a voter, which may replace another member.</summary>
+    public Task PromoteMemberAsync(uint node, uint? replaces, Deadline deadline, CancellationToken cancellation) =>
+        SendChangeAsync(
+            new(HttpMethod.Post, $"cluster/members/{node}/promote", ApiJson.Utf8(new PromoteMemberRequest(replaces))), deadline,
+            null, cancellation);
+
     /// <summary>Starts to remove a member.</summary>
     public Task RemoveMemberAsync(uint node, Deadline deadline, CancellationToken cancellation) =>
         SendChangeAsync(new(HttpMethod.Delete, $"cluster/members/{node}"), deadline, null, cancellation);

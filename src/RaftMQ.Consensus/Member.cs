@@ -30,9 +30,13 @@ public enum Suffrage : byte
 /// <param name="PeerAddress">The address for other nodes, as host:port, at most 255 bytes of UTF-8.</param>
 /// <param name="ClientAddress">The address for clients, as host:port, at most 255 bytes of UTF-8.</param>
 /// <param name="Replaces">For a learner: the voter that the learner replaces, or 0.</param>
+/// <param name="IsStandby">
+/// For a learner: whether it stays a learner until an operator promotes it (docs/decisions/0067). The thesis (§4.2.1) names this
+/// use of non-voting members.
+/// </param>
 public sealed record Member(
     NodeId Node, ulong Incarnation, string PeerAddress, string ClientAddress,
-    Suffrage Suffrage = Suffrage.Voter, NodeId Replaces = default)
+    Suffrage Suffrage = Suffrage.Voter, NodeId Replaces = default, bool IsStandby = false)
 {
     /// <summary>The member's id and incarnation. The incarnation of a learner is 0.</summary>
     public ServerId Server => new(Node, Incarnation);

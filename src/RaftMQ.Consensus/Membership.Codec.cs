@@ -17,6 +17,9 @@ public sealed partial class Membership
 
     private const int MaxAddressBytes = 255;
 
+    /// <summary>The byte that a standby has instead of its suffrage.</summary>
+    private const byte StandbyCode = 4;
+
     /// <summary>
     /// A UTF-8 encoding that throws on invalid bytes. The default encoding would insert replacement characters, which could make
     /// an address longer than its limit.
@@ -34,7 +37,7 @@ public sealed partial class Membership
         {
             AppendUInt(bytes, member.Node.Value, sizeof(uint));
             AppendUInt(bytes, member.Incarnation, sizeof(ulong));
-            bytes.Add((byte)member.Suffrage);
+            bytes.Add(member.IsStandby ? StandbyCode : (byte)member.Suffrage);
             AppendUInt(bytes, member.Replaces.Value, sizeof(uint));
             AppendAddress(bytes, member.PeerAddress);
             AppendAddress(bytes, member.ClientAddress);
@@ -123,14 +126,15 @@ public sealed partial class Membership
         {
             var node = new NodeId(UInt32());
             ulong incarnation = UInt64();
-            byte suffrage = Byte();
+            byte code = Byte();
+            byte suffrage = code == StandbyCode ? (byte)Suffrage.Learner : code;
             if (suffrage > (byte)Suffrage.Outgoing)
             {
                 throw new FormatException($"{suffrage} is not a valid suffrage");
             }
 
             var replaces = new NodeId(UInt32());
-            return new Member(node, incarnation, String(), String(), (Suffrage)suffrage, replaces);
+            return new Member(node, incarnation, String(), String(), (Suffrage)suffrage, replaces, code == StandbyCode);
         }
 
         private string String()

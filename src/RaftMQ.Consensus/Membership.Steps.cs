@@ -12,6 +12,12 @@ public sealed partial class Membership
     public Membership WithoutLearner(NodeId node) =>
         new([.. _members.Where(member => member.Node != node || member.Suffrage != Suffrage.Learner)], Version);
 
+    /// <summary>Returns this configuration with a standby as an ordinary learner.</summary>
+    /// <param name="replaces">The voter that the learner replaces, or 0.</param>
+    public Membership WithPromoted(NodeId standby, NodeId replaces) =>
+        new([.. _members.Select(member =>
+            member.Node == standby ? member with { IsStandby = false, Replaces = replaces } : member)], Version);
+
     public Membership WithAddresses(NodeId node, string peer, string client) =>
         new([.. _members.Select(member =>
             member.Node == node ? member with { PeerAddress = peer, ClientAddress = client } : member)], Version);
@@ -41,11 +47,12 @@ public sealed partial class Membership
 
     /// <summary>
     /// Whether <paramref name="next"/> may follow this configuration. Every majority of this configuration must overlap every
-    /// majority of the next. Four steps are allowed:
+    /// majority of the next. Five steps are allowed:
     /// (1) A learner is added or removed.
     /// (2) The addresses of a member change.
     /// (3) A joint configuration begins or ends (thesis §4.3). It needs majorities of the old and of the new voters.
     /// (4) The cluster version rises, and nothing else changes.
+    /// (5) A standby becomes an ordinary learner. Only then may a joint configuration make it a voter.
     /// After a joint configuration, only its final configuration is allowed.
     /// </summary>
     public bool MayBeFollowedBy(Membership next)
@@ -56,7 +63,7 @@ public sealed partial class Membership
         }
 
         return next.Version == Version
-            ? ChangesOneLearner(next) || ChangesAddressesOfOne(next) || BeginsToBeJoint(next)
+            ? ChangesOneLearner(next) || ChangesAddressesOfOne(next) || BeginsToBeJoint(next) || PromotesOneStandby(next)
             : next.Version > Version && HasSameMembers(this, next);
     }
 
@@ -104,6 +111,14 @@ public sealed partial class Membership
             [.. next._members.Where(member => member.Suffrage == Suffrage.Incoming).Select(member => member.Server)];
         NodeId[] outgoing =
             [.. next._members.Where(member => member.Suffrage == Suffrage.Outgoing).Select(member => member.Node)];
-        return next.IsJoint && JointMembers(incoming, outgoing).SequenceEqual(next._members);
+        return next.IsJoint && !Array.Exists(incoming, server => IsStandby(server.Node))
+            && JointMembers(incoming, outgoing).SequenceEqual(next._members);
+    }
+
+    private bool PromotesOneStandby(Membership next)
+    {
+        Member[] changed = [.. next._members.Except(_members)];
+        return changed is [var learner] && IsStandby(learner.Node)
+            && HasSameMembers(WithPromoted(learner.Node, learner.Replaces), next);
     }
 }

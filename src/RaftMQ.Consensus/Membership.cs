@@ -70,6 +70,8 @@ public sealed partial class Membership
     /// <summary>Whether the server's votes and acknowledgements count: true for an old or a new voter.</summary>
     public bool Counts(ServerId server) => Array.IndexOf(_voters, server) >= 0;
 
+    public bool IsStandby(NodeId node) => Find(node) is { IsStandby: true };
+
     /// <summary>
     /// Returns the member with this node id, or null. If the node occurs twice, returns the incoming incarnation.
     /// </summary>
@@ -105,6 +107,12 @@ public sealed partial class Membership
             {
                 return "the members are not in ascending order of their node ids";
             }
+        }
+
+        if (Array.Find(members, member => member is { IsStandby: true } and not { Suffrage: Suffrage.Learner, Replaces.Value: 0 })
+            is { } standby)
+        {
+            return $"standby {standby.Node} votes or replaces a voter";
         }
 
         Member? wrong = Array.Find(members, member => (member.Incarnation == 0) != (member.Suffrage == Suffrage.Learner));

@@ -76,6 +76,9 @@ public sealed partial class RaftCore
         }
     }
 
+    /// <summary>Whether a node is a standby in the configuration in force.</summary>
+    public bool IsStandby(NodeId node) => Membership?.IsStandby(node) == true;
+
     /// <summary>
     /// While leading: whether the peer has responded within an election timeout, and its last catch-up round was shorter than
     /// <see cref="LongestRoundOf"/>.

@@ -16,6 +16,12 @@ public sealed partial class RaftCore
     private LogPosition _newestSnapshot;
 
     /// <summary>
+    /// Whether the disk has space to keep old entries and snapshots for standbys. If not, nothing is kept for a standby, not even
+    /// the snapshot that it receives. No majority needs a standby, so a standby must not fill the leader's disk.
+    /// </summary>
+    public bool HasSpaceForStandbys { get; set; } = true;
+
+    /// <summary>
     /// Collects the snapshots that this leader is using. The caller must keep these snapshots and the log entries after them. A
     /// snapshot is in use while it is being sent, and while a follower that installed it is still catching up.
     /// </summary>
@@ -35,7 +41,7 @@ public sealed partial class RaftCore
         {
             bool isSending = peer.Transfer?.StalledTicks < _options.SnapshotTimeoutTicks;
             LogPosition? needed = isShortOfSpace && !isSending ? null : peer.Transfer?.Snapshot ?? peer.CatchesUpFrom;
-            if (needed is { } snapshot && !into.Contains(snapshot))
+            if (needed is { } snapshot && !into.Contains(snapshot) && (HasSpaceForStandbys || !IsStandby(peer.Server.Node)))
             {
                 into.Add(snapshot);
             }
@@ -45,7 +51,8 @@ public sealed partial class RaftCore
     /// <summary>
     /// While leading: whether a follower still needs entries that the newest snapshot covers. If so, the caller delays the next
     /// snapshot, because that snapshot would cause the entries to be deleted. A follower that has made no progress for
-    /// <see cref="RaftOptions.SnapshotTimeoutTicks"/> is ignored.
+    /// <see cref="RaftOptions.SnapshotTimeoutTicks"/> is ignored. A standby is not ignored, because the link between two sites
+    /// may be down for minutes, and a snapshot takes long on that link.
     /// </summary>
     public bool FollowerNeedsOlderLog
     {
@@ -53,8 +60,9 @@ public sealed partial class RaftCore
         {
             foreach (PeerProgress peer in _peers)
             {
-                bool catchesUp = peer.Mode != PeerMode.Snapshot && peer.StalledTicks < _options.SnapshotTimeoutTicks;
-                if (catchesUp && peer.RemovedAt is null && peer.MatchIndex < _newestSnapshot.Index)
+                bool isAwaited =
+                    IsStandby(peer.Server.Node) ? HasSpaceForStandbys : peer.StalledTicks < _options.SnapshotTimeoutTicks;
+                if (isAwaited && peer.Mode != PeerMode.Snapshot && peer.RemovedAt is null && peer.MatchIndex < _newestSnapshot.Index)
                 {
                     return true;
                 }

@@ -29,6 +29,20 @@ public record ClusterMember
     /// <summary>The member's right to vote: voter, learner, incoming or outgoing.</summary>
     public required string Suffrage { get; init; }
 
+    /// <summary>Whether the member is a standby: a learner that becomes a voter only if an operator promotes it.</summary>
+    public bool Standby { get; init; }
+
+    /// <summary>
+    /// For a standby: the age of the oldest committed entry that it has not stored, or 0. The lag of a silent standby is at least
+    /// its silence. Only the leader reports this field.
+    /// </summary>
+    public long? LagMs { get; init; }
+
+    /// <summary>
+    /// For a standby: whether its memory budget is below the limit of the cluster. Only the leader reports this field.
+    /// </summary>
+    public bool? LacksMemory { get; init; }
+
     /// <summary>The voter that leaves when this learner is promoted; null for none.</summary>
     public uint? Replaces { get; init; }
 
@@ -70,6 +84,9 @@ public sealed record OverviewNode : ClusterMember
     /// <summary>The role of a member that has not responded.</summary>
     public const string Unreachable = "unreachable";
 
+    /// <summary>The role of a standby that is in contact. The overview does not ask a standby for its own status.</summary>
+    public const string StandbyRole = "standby";
+
     /// <summary>For JSON deserialization.</summary>
     public OverviewNode()
     {
@@ -80,7 +97,7 @@ public sealed record OverviewNode : ClusterMember
     public OverviewNode(ClusterMember member)
         : base(member) => Role = Unreachable;
 
-    /// <summary>The member's role: leader, follower, candidate or unreachable.</summary>
+    /// <summary>The member's role: leader, follower, candidate, standby or unreachable.</summary>
     public required string Role { get; init; }
 
     /// <summary>The latest term that the member knows.</summary>

@@ -10,6 +10,7 @@ namespace RaftMQ.Contracts;
 [JsonSerializable(typeof(TransferLeadershipRequest))]
 [JsonSerializable(typeof(AddMemberRequest))]
 [JsonSerializable(typeof(MoveMemberRequest))]
+[JsonSerializable(typeof(PromoteMemberRequest))]
 [JsonSerializable(typeof(ConnectionList))]
 [JsonSerializable(typeof(ClientErrorList))]
 [JsonSerializable(typeof(QueueSettingValues))]

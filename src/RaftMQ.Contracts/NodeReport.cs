@@ -96,7 +96,9 @@ public sealed record LimitReport(string Name, long Used, long? Limit);
 /// <param name="Incarnation">The id of the member's data folder in 16 hexadecimal digits; zeros for a learner.</param>
 /// <param name="Client">The address for clients, as host:port.</param>
 /// <param name="Peer">The address for the other nodes, as host:port.</param>
-public sealed record MemberReport(uint Node, string Suffrage, string Incarnation, string Client, string Peer);
+/// <param name="Standby">Whether the member is a standby.</param>
+public sealed record MemberReport(
+    uint Node, string Suffrage, string Incarnation, string Client, string Peer, bool Standby = false);
 
 /// <summary>Source-generated JSON for <see cref="NodeReport"/>.</summary>
 [JsonSerializable(typeof(NodeReport))]

@@ -213,6 +213,13 @@ public sealed record Reason(string Token, int Status, string Title, string Advic
     public static readonly Reason NoLeader = Add(
         "no-leader", 503, "the cluster has no leader at the moment; nothing was done", "send it again", retryAfterSeconds: 1);
 
+    /// <summary>Not executed: this node is a standby.</summary>
+    public static readonly Reason Standby = Add(
+        "standby",
+        503,
+        "this node is a standby, which serves no clients; nothing was done",
+        "send the request to a voter; GET /v1/cluster lists them");
+
     /// <summary>Not executed: this node was removed from the cluster.</summary>
     public static readonly Reason NotAMember = Add(
         "not-a-member",

@@ -35,6 +35,8 @@ public sealed class NodeMonitor
 
     public bool IsDiskFull => !Status.AcceptsPublishes;
 
+    public bool IsStandby => Status.Phase == NodePhase.Standby;
+
     public uint Node => Options.Node.Value;
 
     /// <summary>The node's role in Raft (Leader, Follower or Candidate) and its term, both from the same moment.</summary>
@@ -92,7 +94,16 @@ public sealed class NodeMonitor
     /// <inheritdoc cref="MessageBroker.WhyNotReady"/>
     public Problem? WhyNotReady() => _broker.WhyNotReady(isStopping: Draining.IsCancellationRequested);
 
-    /// <summary>The ports that accept connections now. The AMQP ports are closed while the node is cut off or stops.</summary>
+    /// <summary>Why this node is not a standby that hears its leader; null if it is one.</summary>
+    public Problem? WhyNoStandby() => Status switch
+    {
+        { Phase: not NodePhase.Standby } =>
+            Problem.Of(Reason.NotReady, "this node is not a standby", "GET /v1/node shows its phase"),
+        { Leader: null } => new Problem(Reason.NoLeader, "this standby hears no leader"),
+        _ => null,
+    };
+
+    /// <summary>The ports that accept connections now. The AMQP ports are closed while the node serves no clients.</summary>
     public IEnumerable<OpenPort> OpenPorts() =>
         Status.Serving?.HasEnded == true || IsStopping ? Ports.Where(port => port.Use != PortUse.Amqp) : Ports;
 

@@ -1,5 +1,6 @@
 using RaftMQ.Queues.Users;
 using RaftMQ.Replica.Capacity;
+using RaftMQ.Replica.Members;
 
 namespace RaftMQ.Node;
 
@@ -15,6 +16,9 @@ public enum NodePhase
     AwaitingPromotion,
 
     Member,
+
+    /// <summary>The node receives the log, but does not vote and serves no clients.</summary>
+    Standby,
 
     /// <summary>The node was removed from its cluster, and serves no clients.</summary>
     Removed,
@@ -161,6 +165,13 @@ public sealed record NodeStatus
 
     /// <summary>On a leader: the progress of all other members, including learners.</summary>
     public IReadOnlyList<FollowerProgress> Followers { get; init; } = [];
+
+    /// <summary>On a leader: the lag of each standby.</summary>
+    public IReadOnlyList<StandbyStatus> Standbys { get; init; } = [];
+
+    /// <summary>The <see cref="Followers"/> that are voters, or will be.</summary>
+    public IEnumerable<FollowerProgress> FollowersWithoutStandbys =>
+        Followers.Where(follower => Membership?.IsStandby(follower.Node) != true);
 
     /// <summary>
     /// The configured members that this node cannot reach. The list is filled only while this node has no data.

@@ -98,16 +98,17 @@ internal sealed class ReplicaSupervisor(
     /// <returns>Why the node ends; null if the folder was set aside.</returns>
     private NodeEnd? SetAside(StorageDamagedException damage)
     {
-        _repairs = status.Current.Phase == NodePhase.Member ? 1 : _repairs + 1;
+        _repairs = status.Current.Phase is NodePhase.Member or NodePhase.Standby ? 1 : _repairs + 1;
         if (status.Current.Membership is { } members)
         {
             // Use the current membership instead of the configuration file, which may be older. Only the current members can
-            // admit this node again.
+            // admit this node again. Another standby is no help in that.
             _options = _options with
             {
                 Members =
                 [
-                    .. members.Members.Select(member => new Member(member.Node, 0, member.PeerAddress, member.ClientAddress)),
+                    .. members.Members.Where(member => !member.IsStandby || member.Node == _options.Node)
+                        .Select(member => new Member(member.Node, 0, member.PeerAddress, member.ClientAddress)),
                 ],
             };
         }

@@ -54,13 +54,14 @@ internal sealed class StatusPublisher(NodeId node, TimeProvider clock)
             { Core.OlderCopy: not null } => NodePhase.OlderCopy,
             { Identity.Cluster.IsSet: false } => NodePhase.Uninitialised,
             { IsMember: true } => NodePhase.Member,
+            { IsStandby: true } => NodePhase.Standby,
             { IsRemoved: true } => NodePhase.Removed,
             _ => NodePhase.AwaitingPromotion,
         };
         NodeStatus before = Current;
         ConnectionLease serving = before.Serving!.Continue(replica.ServesUntilMs);
         bool isNews = before.Phase != phase || before.Role != core.Role || before.Term != core.CurrentTerm
-            || before.Leader != core.Leader?.Node || before.Identity != replica.Identity || before.Serving != serving;
+            || before.Leader != replica.Leader || before.Identity != replica.Identity || before.Serving != serving;
         FollowerProgress[] followers = core.Role == Role.Leader ? FollowersOf(replica) : [];
         bool isCaughtUp = phase == NodePhase.Member && replica.IsCaughtUp;
         bool hasChanged = before.IsCaughtUp != isCaughtUp || before.CommitIndex != core.CommitIndex
@@ -73,7 +74,7 @@ internal sealed class StatusPublisher(NodeId node, TimeProvider clock)
             || phase == NodePhase.Uninitialised || !before.Followers.SequenceEqual(followers)
             || !ReferenceEquals(before.Membership, core.Membership)
             || !ReferenceEquals(before.UnderstoodByLinked, replica.UnderstoodByLinked)
-            || !ReferenceEquals(before.LostFolders, replica.LostFolders);
+            || !ReferenceEquals(before.LostFolders, replica.LostFolders) || !ReferenceEquals(before.Standbys, replica.Standbys);
         if (!isNews && !hasChanged)
         {
             return;
@@ -87,7 +88,7 @@ internal sealed class StatusPublisher(NodeId node, TimeProvider clock)
                 OlderCopy = core.OlderCopy,
                 Role = core.Role,
                 Term = core.CurrentTerm,
-                Leader = core.Leader?.Node,
+                Leader = replica.Leader,
                 Identity = replica.Identity,
                 LastLog = core.Log.Last,
                 CommitIndex = core.CommitIndex,
@@ -111,6 +112,7 @@ internal sealed class StatusPublisher(NodeId node, TimeProvider clock)
                 IsClusterFull = replica.Space.IsFull,
                 DiskShare = replica.DiskShare,
                 Followers = followers,
+                Standbys = replica.Standbys,
                 WaitingFor = replica.WaitingFor,
                 LogSyncs = disk.Syncs,
                 Gauges = NodeGauges.Of(replica, disk.FolderBytes),

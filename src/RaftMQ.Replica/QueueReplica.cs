@@ -36,6 +36,7 @@ public sealed class QueueReplica
     private readonly VersionController _version;
     private readonly MembershipController _membership;
     private readonly ClusterMonitor _monitor;
+    private readonly StandbyMonitor _standbys;
     private long _lastTickMs;
     private long? _stopStartedMs;
 
@@ -77,6 +78,7 @@ public sealed class QueueReplica
         var addresses = new AddressCheck(_context, peers);
         _links = new PeerLinks(_context, peers, addresses, _bootstrap, _sender);
         _monitor = new ClusterMonitor(_context, _bootstrap, addresses, peers);
+        _standbys = new StandbyMonitor(_context, peers, _memory);
         NextTickMs = start.MonotonicMs;
         if (restored is not null)
         {
@@ -138,6 +140,15 @@ public sealed class QueueReplica
 
     /// <summary>Whether this server is a voter as far as it knows. Its log may be behind.</summary>
     public bool IsMember => _context.IsMember;
+
+    /// <inheritdoc cref="ReplicaContext.IsStandby"/>
+    public bool IsStandby => _context.IsStandby;
+
+    /// <summary>The known leader. A standby never campaigns, so its core would remember a lost leader forever.</summary>
+    public NodeId? Leader => IsStandby && _cutOff.IsCutOff ? null : Core.Leader?.Node;
+
+    /// <inheritdoc cref="StandbyMonitor.Standbys"/>
+    public IReadOnlyList<StandbyStatus> Standbys => _standbys.Standbys;
 
     /// <summary>Whether this node was a member of the cluster and no longer is.</summary>
     public bool IsRemoved => _context.IsRemoved;
@@ -381,6 +392,7 @@ public sealed class QueueReplica
 
         // 3. A backup chooses its snapshot before the relay tells the disk which snapshots to keep.
         _backups.Update();
+        Core.HasSpaceForStandbys = _snapshots.HasSpaceForStandbys;
         _relay.Update(_output, isDiskFull: _snapshots.MustFreeSpace, _backups.Snapshot);
 
         // 4. Apply, which completes operations. An entry may show that a later process of this node has replaced this process. In
@@ -433,7 +445,8 @@ public sealed class QueueReplica
         _bootstrap.OnTick();
         _membership.OnTick();
         _version.OnTick();
-        _bootstrap.SetAside.OnTick(IsMember);
+        _bootstrap.SetAside.OnTick(IsMember || (IsStandby && _context.HasAppliedAll));
+        _standbys.OnTick();
         _links.OnTick();
         _capacity.OnTick();
         _persister.OnTick();

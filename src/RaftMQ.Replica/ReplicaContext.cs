@@ -39,6 +39,8 @@ internal sealed class ReplicaContext(
     /// <summary>The time for new log entries.</summary>
     public LogClock Clock { get; } = new();
 
+    public EntryTimes EntryTimes { get; } = new();
+
     public InvalidMessages InvalidMessages => field ??= new InvalidMessages(this);
 
     /// <summary>Monotonic milliseconds at the last <see cref="ClockInput"/>.</summary>
@@ -65,6 +67,9 @@ internal sealed class ReplicaContext(
     /// <summary>Whether this server is a voter and takes part in its cluster.</summary>
     public bool IsMember => !IsExcluded && Core.Membership?.Counts(Identity.Server) == true;
 
+    /// <summary>Whether this node only receives the log, and serves no clients (docs/decisions/0067).</summary>
+    public bool IsStandby => !IsExcluded && Core.IsStandby(Identity.Server.Node);
+
     /// <summary>
     /// Whether this node leads and may propose a new configuration. The current one must be committed and not joint.
     /// </summary>
@@ -85,7 +90,7 @@ internal sealed class ReplicaContext(
     {
         _ when IsStopping => RequestOutcome.Stopping,
         not Role.Leader when !Options.Forward => RequestOutcome.NotLeader,
-        _ when IsExcluded => RequestOutcome.NoLeader,
+        _ when IsExcluded || IsStandby => RequestOutcome.NoLeader,
         not Role.Leader when IsLagging => RequestOutcome.NotReady,
         _ => null,
     };
@@ -107,11 +112,14 @@ internal sealed class ReplicaContext(
     public bool IsLagging => Core.IsCatchingUpBySnapshot || NowMs - WritingSinceMs >= LagLimitMs
         || NowMs - VersionRefusedMs < LagLimitMs;
 
+    /// <summary>Whether this node is a voter, and <see cref="HasAppliedAll"/>.</summary>
+    public bool IsCaughtUp => IsMember && HasAppliedAll;
+
     /// <summary>
-    /// Whether this voter has applied the last commit index that it heard from its leader, and is not lagging. A new leader knows
+    /// Whether this server has applied the last commit index that it heard from its leader, and is not lagging. A new leader knows
     /// the commit index only after it has committed an entry of its own term (§8).
     /// </summary>
-    public bool IsCaughtUp => IsMember && !IsLagging && Core.Leader is not null && Applied.Term == Core.CurrentTerm
+    public bool HasAppliedAll => !IsLagging && Core.Leader is not null && Applied.Term == Core.CurrentTerm
         && Applied.Index >= (Core.Role == Role.Leader ? Core.CommitIndex : Core.LeaderCommit);
 
     public int ElectionTimeoutMs => Core.ElectionTimeoutTicks * Options.Raft.TickMilliseconds;

@@ -47,6 +47,7 @@ internal static class Refusals
         [Reason.NoLeader] = NoLeader,
         [Reason.NotReady] = NoLeader,
         [Reason.NotAMember] = NoLeader,
+        [Reason.Standby] = "this node is a standby; connect to another node",
         [Reason.NotLeader] = "the node cannot do this now; try again",
         [Reason.Stopping] = Stopping,
         [Reason.OutcomeUnknown] = "no result in time; the last method may have been executed",

@@ -21,6 +21,10 @@ internal static class ChangeRefusalText
             + (r.IsLearner
                 ? $"remove node {r.Node} first, and ask again"
                 : $"to only remove node {r.Leaves}: raftmq cluster remove {r.Leaves}"),
+        MemberIsStandby r => $"node {r.Node} is a standby; to make it a voter: raftmq cluster promote {r.Node}",
+        MemberIsNoStandby r =>
+            $"node {r.Node} is a voter, or is becoming one; to make it a standby, remove it first: "
+            + $"raftmq cluster remove {r.Node}",
         SelfReplacement r =>
             $"node {r.Node} cannot replace itself; a node whose disk was lost joins again when it starts with an empty folder",
         LastVoter r => $"node {r.Node} is the last voter: without it nobody could decide anything; add another node first",

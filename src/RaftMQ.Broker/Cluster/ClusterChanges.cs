@@ -44,7 +44,7 @@ internal sealed class ClusterChanges(IQueueService queues, NodeOptions options, 
 }
 
 /// <summary>A change that a follower forwards to the leader.</summary>
-/// <param name="Kind">transfer, add, replace, move or remove.</param>
+/// <param name="Kind">transfer, add, standby, promote, replace, move or remove.</param>
 /// <param name="Node">The affected node; 0 for a transfer to any voter.</param>
 /// <param name="Replaces">The member that leaves.</param>
 internal sealed record ForwardedChange(string Kind, uint Node, string Client = "", string Peer = "", uint Replaces = 0)
@@ -52,7 +52,9 @@ internal sealed record ForwardedChange(string Kind, uint Node, string Client = "
     public static ForwardedChange Of(ClusterChange change) => change switch
     {
         LeadershipTransfer transfer => new("transfer", transfer.To?.Value ?? 0),
-        MemberAddition { Newcomer: var member } => new("add", member.Node.Value, member.ClientAddress, member.PeerAddress),
+        MemberAddition { Newcomer: var member } =>
+            new(member.IsStandby ? "standby" : "add", member.Node.Value, member.ClientAddress, member.PeerAddress),
+        StandbyPromotion promotion => new("promote", promotion.Node.Value, Replaces: promotion.Leaves?.Value ?? 0),
         MemberReplacement { Newcomer: var member, Leaves: var leaves } =>
             new("replace", member.Node.Value, member.ClientAddress, member.PeerAddress, leaves.Value),
         MemberMove move => new("move", move.Node.Value, move.ClientAddress, move.PeerAddress),
@@ -66,8 +68,9 @@ internal sealed record ForwardedChange(string Kind, uint Node, string Client = "
         "transfer" => new LeadershipTransfer(Node == 0 ? null : new NodeId(Node)),
         _ when Node == 0 => null,
         "remove" => new MemberRemoval(new NodeId(Node)),
+        "promote" => new StandbyPromotion(new NodeId(Node), Replaces == 0 ? null : new NodeId(Replaces)),
         _ when !HasValidAddresses() => null,
-        "add" => new MemberAddition(new Member(new NodeId(Node), 0, Peer, Client)),
+        "add" or "standby" => new MemberAddition(new Member(new NodeId(Node), 0, Peer, Client, IsStandby: Kind == "standby")),
         "replace" when Replaces != 0 =>
             new MemberReplacement(new NodeId(Replaces), new Member(new NodeId(Node), 0, Peer, Client)),
         "move" => new MemberMove(new NodeId(Node), Peer, Client),

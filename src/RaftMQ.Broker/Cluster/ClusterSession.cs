@@ -18,13 +18,23 @@ public sealed class ClusterSession
     public Task TransferLeadershipAsync(uint? node) =>
         ChangeAsync(UserRole.Operator, () => new LeadershipTransfer(node is { } id ? new NodeId(id) : null));
 
-    /// <summary>Adds a member, which may replace another member. Needs the role admin.</summary>
-    public Task AddMemberAsync(uint node, string client, string peer, uint? replaces) => ChangeAsync(UserRole.Admin, () =>
+    /// <summary>Adds a member, which may replace another member or be a standby. Needs the role admin.</summary>
+    public Task AddMemberAsync(uint node, AddMemberRequest request) => ChangeAsync(UserRole.Admin, () =>
     {
-        RequireAddresses(client, peer);
-        var member = new Member(new NodeId(node), 0, peer, client);
-        return replaces is { } old ? new MemberReplacement(new NodeId(old), member) : new MemberAddition(member);
+        RequireAddresses(request.Client, request.Peer);
+        var member = new Member(new NodeId(node), 0, request.Peer, request.Client, IsStandby: request.Standby == true);
+        return request.Replaces switch
+        {
+            null => new MemberAddition(member),
+            _ when member.IsStandby => throw new ProblemException(
+                Problem.Of(Reason.BadMember, "a standby replaces no member", "name that member when you promote the standby")),
+            { } old => new MemberReplacement(new NodeId(old), member),
+        };
     });
+
+    /// <summary>Lets a standby become a voter, which may replace another member. Needs the role admin.</summary>
+    public Task PromoteMemberAsync(uint node, uint? replaces) =>
+        ChangeAsync(UserRole.Admin, () => new StandbyPromotion(new NodeId(node), replaces is { } old ? new NodeId(old) : null));
 
     /// <summary>
     /// Changes the addresses of a member. Needs the role admin, because <c>raftmq</c> commands will send their credentials to the

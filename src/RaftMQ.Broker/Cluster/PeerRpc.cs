@@ -14,9 +14,9 @@ internal sealed class PeerRpc(IQueueService queues, uint self)
     public Func<NodeId, ReadOnlyMemory<byte>, TimeSpan, Task<ReadOnlyMemory<byte>?>> Send { get; set; } =
         (_, _, _) => Task.FromResult<ReadOnlyMemory<byte>?>(null);
 
-    /// <summary>This node and all members, ordered by id.</summary>
-    public IEnumerable<uint> Nodes =>
-        (queues.Status.Membership?.Members ?? []).Select(member => member.Node.Value).Append(self).Distinct().Order();
+    /// <summary>This node and all members, ordered by id. Standbys are left out, so that no call waits for one.</summary>
+    public IEnumerable<uint> Nodes => (queues.Status.Membership?.Members ?? []).Where(member => !member.IsStandby)
+        .Select(member => member.Node.Value).Append(self).Distinct().Order();
 
     /// <param name="json">Knows both types. A new field needs a default value, because older nodes do not send it.</param>
     /// <param name="handle">Executes a request on this node. Returns null if the node cannot do that now.</param>

@@ -13,7 +13,8 @@ internal static class Readiness
     public static Problem? WhyNotReady(NodeStatus status, bool forwards, bool isStopping) => status switch
     {
         _ when isStopping || status.Phase is NodePhase.Stopping or NodePhase.Stopped => new Problem(Reason.Stopping),
-        { Phase: NodePhase.Removed or NodePhase.OlderCopy } or { Leader: null } => Outcomes.NoLeader(status),
+        { Phase: NodePhase.Removed or NodePhase.OlderCopy or NodePhase.Standby } or { Leader: null } =>
+            Outcomes.NoLeader(status),
         { Phase: NodePhase.Member, Serving.HasEnded: true } =>
             new Problem(Reason.NoLeader, "this node is cut off: no leader confirms that it hears this node"),
         { Role: not Role.Leader } when !forwards => new Problem(Reason.NotLeader),

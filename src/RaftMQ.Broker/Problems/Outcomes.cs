@@ -266,6 +266,7 @@ public static class Outcomes
             Reason.NoLeader, $"the cluster has not been created yet; this node waits for {Plural.Nodes(status.WaitingFor)}"),
         NodePhase.OlderCopy =>
             new Problem(Reason.NotReady, "its data folder is an older copy; its log and /v1/node say what to do"),
+        NodePhase.Standby => new Problem(Reason.Standby),
         NodePhase.Removed => new Problem(Reason.NotAMember),
         NodePhase.Uninitialised => new Problem(Reason.NoLeader, "the cluster has not been created yet"),
         _ => new Problem(Reason.NoLeader),

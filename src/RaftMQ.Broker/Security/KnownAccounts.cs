@@ -26,8 +26,10 @@ internal sealed class KnownAccounts(IQueueService queues, FirstAccounts first)
     }
 
     /// <summary>Whether <see cref="Latest"/> is recent enough to let a client in.</summary>
-    public bool IsRecent => queues.Status is var status
-        && status.BehindMs < TrustedMs;
+    public bool IsRecent => IsStandby || queues.Status.BehindMs < TrustedMs;
+
+    /// <summary>A standby uses only its own copy, because operators need it most when the other nodes are lost.</summary>
+    public bool IsStandby => queues.Status.Phase == NodePhase.Standby;
 
     /// <summary>Whether the node has been caught up since its start. Before that, its state may be of any age.</summary>
     public bool WasEverRecent => queues.Status.BehindMs is not null;
@@ -39,6 +41,11 @@ internal sealed class KnownAccounts(IQueueService queues, FirstAccounts first)
     /// <exception cref="ProblemException">The cluster is unavailable.</exception>
     public async ValueTask<Accounts> ReadAsync(CancellationToken cancellation)
     {
+        if (IsStandby)
+        {
+            return Latest;
+        }
+
         Accounts accounts = await ReadAsync(state => state.Accounts, cancellation);
         if (await first.CreateAsync(accounts, cancellation))
         {

@@ -222,7 +222,11 @@ internal static class RecoverCommand
 
     private static string Summary(string path, ServerIdentity identity, MinorityRecovery found) =>
         $"{path}: node {identity.Server.Node} of cluster {identity.Cluster}, {Plural.Of(found.Machine.MessageCount, "message")} "
-        + $"in {Plural.Of(found.Machine.QueueCount, "queue")}. The log ends at entry {found.Last}.";
+        + $"in {Plural.Of(found.Machine.QueueCount, "queue")}. The log ends at entry {found.Last}, written at "
+        + string.Create(CultureInfo.InvariantCulture, $"{DateOf(found.LastDateMs):yyyy-MM-dd HH:mm:ss.fff} UTC.");
+
+    private static DateTimeOffset DateOf(long ms) =>
+        DateTimeOffset.FromUnixTimeMilliseconds(Math.Clamp(ms, 0, DateTimeOffset.MaxValue.ToUnixTimeMilliseconds()));
 
     private static string MajorityWarning(MinorityRecovery found) => $"""
         This command makes a new cluster from this folder. Use it only if a majority of the data folders is lost for good.

@@ -12,7 +12,7 @@ internal static class ClusterCommand
         "cluster", "Show or change the members of a running cluster.",
         "raftmq cluster status\nraftmq cluster add 4 --client 127.0.0.1:8084 --peer 127.0.0.1:7004")
     {
-        Status("cluster status"), Add(), Remove(), Replace(), Move(), Transfer(), Limits(),
+        Status("cluster status"), Add(), Promote(), Remove(), Replace(), Move(), Transfer(), Limits(),
     };
 
     /// <param name="words">The words that call the command, for its example.</param>
@@ -33,17 +33,46 @@ internal static class ClusterCommand
         Option<string> peer = Peer();
         Option<int> wait = SharedOptions.Wait();
         Argument<uint> node = SharedOptions.Node("NODE", "Number of the new node.");
+        var standby = new Option<bool>("--standby")
+        {
+            Description = "The node only receives the log, for disaster recovery. It does not vote, and serves no clients.",
+        };
         var command = new CommandWithExample(
             "add", "Add a node. It becomes a voter when it has received all data.",
-            "raftmq cluster add 4 --client 127.0.0.1:8084 --peer 127.0.0.1:7004") { node, client, peer, wait };
+            "raftmq cluster add 4 --client 127.0.0.1:8084 --peer 127.0.0.1:7004") { node, client, peer, standby, wait };
         return command.RunsOnCluster(async call =>
         {
             uint newcomer = call.Get(node);
             var deadline = new Deadline(call.Get(wait));
-            await call.Api.AddMemberAsync(newcomer, MemberOf(call.Arguments, client, peer), deadline, call.Cancellation);
+            AddMemberRequest member = MemberOf(call.Arguments, client, peer) with { Standby = call.Get(standby) ? true : null };
+            await call.Api.AddMemberAsync(newcomer, member, deadline, call.Cancellation);
             await new ClusterCall(call).UntilAsync(
                 report => ClusterText.Arrival(report, newcomer, HowToStart), deadline, call.Cancellation,
                 undo: $"raftmq cluster remove {newcomer}");
+        });
+    }
+
+    private static Command Promote()
+    {
+        Option<int> wait = SharedOptions.Wait();
+        Argument<uint> node = SharedOptions.Node("NODE", "The standby.");
+        Option<uint?> replaces = SharedOptions.OtherNode("--replaces", "The voter that leaves when the standby becomes a voter.");
+        var command = new CommandWithExample(
+            "promote", "Make a standby a voter, when it has received all data. After the loss of a site, use recover instead.",
+            "raftmq cluster promote 4 --replaces 1") { node, replaces, wait };
+        return command.RunsOnCluster(async call =>
+        {
+            (uint standby, uint? leaves) = (call.Get(node), call.Get(replaces));
+            var deadline = new Deadline(call.Get(wait));
+            string done = ClusterText.Promoted(await call.Api.GetClusterAsync(deadline, call.Cancellation), standby);
+            await call.Api.PromoteMemberAsync(standby, leaves, deadline, call.Cancellation);
+            await new ClusterCall(call).UntilAsync(
+                report => ClusterText.Promotion(report, standby, leaves), deadline, call.Cancellation, done,
+                undo: $"raftmq cluster remove {standby}");
+            if (leaves is { } removed)
+            {
+                await WarnOfCertificateAsync(call.Api.Nodes[0], removed);
+            }
         });
     }
 

@@ -4,6 +4,9 @@ internal static class ClusterText
 {
     public const string Done = "done";
 
+    /// <summary>The lag at which a new standby counts as having the data. Under load, its lag is never 0.</summary>
+    private const int CaughtUpLagMs = 2_000;
+
     /// <summary>A table with one line for each member.</summary>
     /// <param name="unreached">Why the leader could not be reached; null if the leader has responded, or there is none.</param>
     public static string Table(ClusterReport report, string? unreached = null)
@@ -74,7 +77,9 @@ internal static class ClusterText
         $"members: {string.Join(", ", report.Members.Select(member => member.Node).Distinct())}; "
         + (report.LeadingMember is { } leader ? $"node {leader.Node} leads" : "no leader at the moment");
 
-    /// <summary>Describes what must still happen before a new node is a voter; null if the node is a voter.</summary>
+    /// <summary>
+    /// Describes what must still happen before a new node is a voter, or a standby that has the data; null if nothing.
+    /// </summary>
     /// <param name="howToStart">The command that starts the node.</param>
     public static string? Arrival(ClusterReport report, uint node, string howToStart) =>
         report.Members.FirstOrDefault(member => member.Node == node) switch
@@ -88,11 +93,17 @@ internal static class ClusterText
                     + $"if it runs, or another cluster's node is there, the log of node {report.Node} says why it has no link",
             { Suffrage: ClusterMember.Learner, SilentMs: { } silentMs } =>
                 $"node {node} {ClusterProblems.Silence(silentMs)}: see that it runs",
+            { Standby: true, MatchIndex: not null, SnapshotBytes: null, LagMs: <= CaughtUpLagMs } => null,
             { Suffrage: ClusterMember.Learner } member =>
                 $"node {node} {string.Join("; ", ClusterProblems.Progress(member, report))}",
             _ when !IsSettled(report) => $"node {node} becomes a voter",
             _ => null,
         };
+
+    /// <summary>Describes why the promotion of a standby is not complete yet; null if the promotion is complete.</summary>
+    public static string? Promotion(ClusterReport report, uint node, uint? leaves) =>
+        report.Members.Any(member => member.Node == node && member.Standby) ? $"node {node} is still a standby"
+            : Arrival(report, node, "start it") ?? (leaves is { } old ? Departure(report, old) : null);
 
     /// <summary>Describes why the removal of a node is not complete yet; null if the removal is complete.</summary>
     public static string? Departure(ClusterReport report, uint node) =>
@@ -112,6 +123,11 @@ internal static class ClusterText
     public static string Replaced(ClusterReport before, uint leaves, uint comes) =>
         Has(before, leaves) || !Has(before, comes) ? Done
         : $"node {leaves} is not a member, and node {comes} is already a member";
+
+    /// <summary>Returns the last line that a promotion prints. The line says so if the node was a voter already.</summary>
+    public static string Promoted(ClusterReport before, uint node) =>
+        before.Members.Any(member => member.Node == node && member.Suffrage == ClusterMember.Voter)
+            ? $"node {node} is already a voter" : Done;
 
     /// <summary>A warning if a running node is replaced while another voter is down; otherwise null.</summary>
     public static string? OtherIsDown(ClusterReport before, uint leaves)
@@ -133,6 +149,7 @@ internal static class ClusterText
         _ when member.Node == report.Leader => "leader",
         { Suffrage: ClusterMember.Voter } when report.Node == report.Leader
             && ClusterProblems.StateOf(member, report) is MemberState.Active or MemberState.CatchingUp => "follower",
+        { Standby: true } => OverviewNode.StandbyRole,
         _ => member.Suffrage,
     };
 

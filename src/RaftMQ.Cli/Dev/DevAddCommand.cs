@@ -40,7 +40,7 @@ internal static class DevAddCommand
     {
         ClusterMember? begun = report.Members.FirstOrDefault(
             member =>
-                member.Suffrage is ClusterMember.Learner or ClusterMember.Incoming
+                member is { Standby: false, Suffrage: ClusterMember.Learner or ClusterMember.Incoming }
                 && member.Client == plan.ClientAddress((int)member.Node));
         return begun is null ? null : plan.Find((int)begun.Node)
             ?? plan.WithRabbitPorts(new DevNode((int)begun.Node, new Uri($"tcp://{begun.Peer}").Port, Joins: true));

@@ -104,7 +104,7 @@ internal sealed class InspectionText(TextWriter output)
 
     private static string[] RowOf(Member member) =>
     [
-        member.Node.ToString(), member.Suffrage.ToString().ToLowerInvariant(),
+        member.Node.ToString(), StatusReports.KindOf(member),
         member.Incarnation == 0 ? "" : InspectionReport.Hex(member.Incarnation),
         EntryText.Printable(member.PeerAddress), EntryText.Printable(member.ClientAddress),
     ];

@@ -76,21 +76,28 @@ internal static class ClusterFiles
         return kept;
     }
 
-    /// <summary>Writes all nodes into each file. <c>join</c> names the oldest node that is left.</summary>
-    public static void Update(SecretsFolder secrets)
+    /// <summary>Writes all voters into the file of each voter. <c>join</c> names the oldest voter that is left.</summary>
+    /// <param name="changed">A node that becomes a standby or a voter.</param>
+    public static void Update(SecretsFolder secrets, (string Host, bool IsStandby)? changed = null)
     {
         NodeFile[] nodes = NodesOf(secrets);
-        MemberAddresses[] members = [.. nodes.Select(node => node.Configuration.Self)];
+        NodeFile[] standbys = Array.FindAll(nodes, node =>
+            changed is var (host, isStandby) && node.Folder == secrets.NodeFolder(host) ? isStandby : node.IsOfStandby);
+
+        // When all voters are gone, the oldest standby is the node that was recovered.
+        standbys = standbys.Length == nodes.Length ? [.. standbys.Skip(1)] : standbys;
+        MemberAddresses[] voters = [.. nodes.Except(standbys).Select(node => node.Configuration.Self)];
         foreach (NodeFile node in nodes)
         {
-            Uri? join = node.Configuration.Join is null ? null
-                : members.Where(other => other != node.Configuration.Self).Select(UrlOf).FirstOrDefault();
-            SecretFiles.Write(node.Folder, (NodeFile.Name, node.TextWith(members, join)));
+            MemberAddresses self = node.Configuration.Self;
+            bool joins = node.Configuration.Join is not null || standbys.Contains(node);
+            Uri? join = joins ? voters.Where(other => other != self).Select(UrlOf).FirstOrDefault() : null;
+            SecretFiles.Write(node.Folder, (NodeFile.Name, node.TextWith(standbys.Contains(node) ? [self] : voters, join)));
         }
 
-        if (members.Length > 0)
+        if (voters.Length > 0)
         {
-            SecretFiles.Write(secrets.Root, (AdminVariables, VariablesOf(secrets, members)));
+            SecretFiles.Write(secrets.Root, (AdminVariables, VariablesOf(secrets, voters)));
         }
     }
 

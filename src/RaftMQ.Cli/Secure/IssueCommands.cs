@@ -6,20 +6,27 @@ internal static class IssueCommands
     /// <summary>The maximum length of a certificate's common name (RFC 5280, appendix A).</summary>
     private const int MaxNameLength = 64;
 
-    public static Command BuildNode() => Build(
-        new CommandWithExample(
-            "node", "Create the folder of a new node, or renew the certificate of a node. A renewed one keeps its names.",
-            "raftmq secure node mq4.example.com,10.0.0.14"),
-        new Argument<string>("NODE") { Description = SecureCommand.NodeHelp },
-        IssueNode);
+    public static Command BuildNode()
+    {
+        var role = new Option<string>("--role")
+        {
+            Description = "A standby is left out of the files of the other nodes. [default: as before, or voter for a new node]",
+        }.AcceptOnlyFromAmong(ClusterMember.Voter, OverviewNode.StandbyRole);
+        return Build(
+            new CommandWithExample(
+                "node", "Create the folder of a new node, or renew the certificate of a node. A renewed one keeps its names.",
+                "raftmq secure node mq4.example.com,10.0.0.14") { role },
+            new Argument<string>("NODE") { Description = SecureCommand.NodeHelp },
+            (secrets, node, days, arguments) => IssueNode(secrets, node, days, arguments.GetValue(role)));
+    }
 
     public static Command BuildClient() => Build(
         new CommandWithExample(
             "client", "Create or renew a certificate with which a user logs in.", "raftmq secure client shop"),
         new Argument<string>("NAME") { Description = "The name of the user." },
-        IssueClient);
+        (secrets, user, days, _) => IssueClient(secrets, user, days));
 
-    private static Command Build(Command command, Argument<string> name, Action<SecretsFolder, string, int> issue)
+    private static Command Build(Command command, Argument<string> name, Action<SecretsFolder, string, int, ParseResult> issue)
     {
         Option<string> secrets = SecureCommand.Secrets();
         Option<int> days = SecureCommand.Days();
@@ -29,11 +36,12 @@ internal static class IssueCommands
         command.SetAction(arguments => SecureCommand.RunAsync(arguments.GetRequiredValue(secrets), () => issue(
             new SecretsFolder(arguments.GetRequiredValue(secrets)),
             arguments.GetRequiredValue(name),
-            arguments.GetValue(days))));
+            arguments.GetValue(days),
+            arguments)));
         return command;
     }
 
-    private static void IssueNode(SecretsFolder secrets, string node, int days)
+    private static void IssueNode(SecretsFolder secrets, string node, int days, string? role)
     {
         string[] hosts = SecureCommand.HostsOf(node);
         string folder = secrets.NodeFolder(hosts[0]);
@@ -42,12 +50,13 @@ internal static class IssueCommands
         X509Certificate2 certificate = authority.IssueNode(hosts.Concat(earlier), days);
         MemberAddresses? added = ClusterFiles.Add(secrets, hosts[0]);
         SecretsFolder.WriteCertificate(folder, certificate, authority);
-        ClusterFiles.Update(secrets);
+        bool isStandby = role == OverviewNode.StandbyRole;
+        ClusterFiles.Update(secrets, role is null && added is null ? null : (hosts[0], isStandby));
         CommandConsole.Out.WriteLine(
             $"{folder}: {ValidUntil(certificate)} for {string.Join(", ", CertificateAuthority.HostsOf(certificate))}; "
             + (added is null ? "copy its files to the node, which needs no restart"
                 : $"install it on the new machine, then: raftmq cluster add {added.Id} --client {added.Client} "
-                    + $"--peer {added.Peer} (or replace OLD {added.Id})"));
+                    + $"--peer {added.Peer} " + (isStandby ? "--standby" : $"(or replace OLD {added.Id})")));
     }
 
     private static void IssueClient(SecretsFolder secrets, string user, int days)

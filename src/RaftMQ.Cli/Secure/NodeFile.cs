@@ -5,6 +5,9 @@ internal sealed record NodeFile(string Folder, string Text, ServeConfiguration C
 {
     public const string Name = "node.json";
 
+    /// <summary>A standby joins, and lists only itself. No other file lists it, because it is in no majority.</summary>
+    public bool IsOfStandby => Configuration is { Join: not null, Members.Count: 1 };
+
     /// <summary>Reads and checks the file in a folder; null if there is none.</summary>
     /// <exception cref="CommandFailedException">A node would refuse the file.</exception>
     public static NodeFile? Find(string folder)

@@ -43,9 +43,12 @@ internal static class OverviewText
         var table = new Table("node", "role", "term", "lag", "disk", "free", "resident", "connections");
         foreach (OverviewNode node in nodes)
         {
+            string kind = node.Standby ? OverviewNode.StandbyRole : node.Suffrage;
+            string lag = node.LagMs is { } ms ? string.Create(CultureInfo.InvariantCulture, $"{ms / 1_000.0:0.0} s")
+                : Number(node.LagEntries);
             table.Add(
-                $"{node.Node}", node.Suffrage == ClusterMember.Voter ? node.Role : $"{node.Role} ({node.Suffrage})",
-                Number(node.Term), Number(node.LagEntries), Size(node.DiskBytes), Size(node.DiskFreeBytes),
+                $"{node.Node}", kind == ClusterMember.Voter || kind == node.Role ? node.Role : $"{node.Role} ({kind})",
+                Number(node.Term), lag, Size(node.DiskBytes), Size(node.DiskFreeBytes),
                 Size(node.ProcessBytes), Number(node.Connections));
         }
 

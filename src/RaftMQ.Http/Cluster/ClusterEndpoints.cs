@@ -16,6 +16,7 @@ internal static class ClusterEndpoints
         RouteGroupBuilder changes = routes.MapFeature("Cluster").WithMetadata(_bodyLimit);
         changes.MapPut("/v1/cluster/leader", TransferLeadershipAsync).Requires(Requirement.Operator).Essential();
         changes.MapPut("/v1/cluster/members/{node}", AddMemberAsync).Requires(Requirement.Admin).Essential();
+        changes.MapPost("/v1/cluster/members/{node}/promote", PromoteMemberAsync).Requires(Requirement.Admin).Essential();
         changes.MapPatch("/v1/cluster/members/{node}", MoveMemberAsync).Requires(Requirement.Admin).Essential();
         changes.MapDelete("/v1/cluster/members/{node}", RemoveMemberAsync).Requires(Requirement.Admin);
     }
@@ -45,11 +46,18 @@ internal static class ClusterEndpoints
         BrokerSession session, JsonBody<TransferLeadershipRequest> body) =>
         ResponseOfAsync(session.Cluster.TransferLeadershipAsync(body.Value.Node));
 
-    /// <summary>Add a member, or let it replace another member.</summary>
+    /// <summary>Add a voter or a standby, or let a new voter replace another member.</summary>
     /// <param name="node">The id of the node.</param>
     /// <response code="200">The change has begun.</response>
     internal static Task<Ok<EmptyResponse>> AddMemberAsync(BrokerSession session, string node, JsonBody<AddMemberRequest> body) =>
-        ResponseOfAsync(session.Cluster.AddMemberAsync(IdOf(node), body.Value.Client, body.Value.Peer, body.Value.Replaces));
+        ResponseOfAsync(session.Cluster.AddMemberAsync(IdOf(node), body.Value));
+
+    /// <summary>Let a standby become a voter.</summary>
+    /// <param name="node">The id of the standby.</param>
+    /// <response code="200">The change has begun.</response>
+    internal static Task<Ok<EmptyResponse>> PromoteMemberAsync(
+        BrokerSession session, string node, JsonBody<PromoteMemberRequest> body) =>
+        ResponseOfAsync(session.Cluster.PromoteMemberAsync(IdOf(node), body.Value.Replaces));
 
     /// <summary>Change the addresses of a member.</summary>
     /// <param name="node">The id of the node.</param>

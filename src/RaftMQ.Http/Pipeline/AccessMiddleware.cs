@@ -14,6 +14,11 @@ internal static class AccessMiddleware
 
         ApiRequest request = ApiRequest.Of(context);
         HttpService service = request.Service;
+        if (service.Monitor.IsStandby && !requirement.IsServedByStandby)
+        {
+            throw new ProblemException(new Problem(Reason.Standby));
+        }
+
         BrokerSession session = request.Session = await service.Access.LogInAsync(ReadCredentials(context, requirement), request);
         MeteredConnection.Of(context).Admit(context, session.Caller);
         await TimeSlices.YieldAsync();

@@ -16,10 +16,12 @@ internal static class NodeEndpoints
         RouteGroupBuilder api = routes.MapGroup("").WithTags("Node");
         api.MapGet("/v1/node", GetNodeAsync).AndHead().Requires(Requirement.Monitor with { NeedsNoLeader = true })
             .Produces<NodeReport>();
-        api.MapGet("/v1/backup", GetBackupAsync).Requires(Requirement.Admin)
+        api.MapGet("/v1/backup", GetBackupAsync).Requires(Requirement.Admin with { IsServedByStandby = true })
             .Produces<Stream>(contentType: BackupType);
         api.MapMethods("/healthz/live", _healthMethods, IsAlive).Requires(Requirement.Anyone).Produces<CourseSuccessResponse>();
         api.MapMethods("/healthz/ready", _healthMethods, IsReady).Requires(Requirement.Anyone).Produces<CourseSuccessResponse>();
+        api.MapMethods("/healthz/standby", _healthMethods, IsStandby).Requires(Requirement.Anyone)
+            .Produces<CourseSuccessResponse>();
         routes.Map("/", RespondToRootAsync).Requires(Requirement.Anyone);
     }
 
@@ -36,17 +38,18 @@ internal static class NodeEndpoints
     }
 
     /// <summary>Check that the process is alive.</summary>
-    internal static void IsAlive(HttpContext context)
-    {
-        NameMethods(context);
-        JsonResponse.WriteRecord(context.Response, StatusCodes.Status200OK, new CourseSuccessResponse(true));
-    }
+    internal static void IsAlive(HttpContext context) => Respond(context, null);
 
     /// <summary>Check that the node can handle requests.</summary>
-    internal static void IsReady(HttpContext context, HttpService service)
+    internal static void IsReady(HttpContext context, HttpService service) => Respond(context, service.Monitor.WhyNotReady());
+
+    /// <summary>Check that the node is a standby, and hears its leader.</summary>
+    internal static void IsStandby(HttpContext context, HttpService service) => Respond(context, service.Monitor.WhyNoStandby());
+
+    private static void Respond(HttpContext context, Problem? problem)
     {
         NameMethods(context);
-        if (service.Monitor.WhyNotReady() is { } problem)
+        if (problem is not null)
         {
             ProblemWriter.Write(context, problem);
         }

@@ -91,7 +91,7 @@ internal sealed class RabbitMqMetrics(MessageTotals totals, NodeMonitor monitor,
         if (ReportsCluster)
         {
             Write(output, "unreachable_cluster_peers_count", "Members that do not respond to the leader",
-                status.Followers.Count(peer => peer.SilentMs is not null));
+                status.FollowersWithoutStandbys.Count(peer => peer.SilentMs is not null));
             Write(output, "channel_messages_unroutable_dropped_total", "Messages that matched no queue and were dropped",
                 state?.Totals is null ? null : state.Unroutable);
             Write(output, "channel_messages_unroutable_returned_total", "Messages that matched no queue and were returned",

@@ -23,6 +23,7 @@ internal sealed class StatusMetrics(NodeMonitor monitor, Meter meter)
         Gauges("raftmq.node.info", null, "Always 1, with the id of the node and the version of the program", () =>
             [new(1, new("node", $"{monitor.Node}"), new("version", monitor.Version))]);
         Flag("raftmq.node.ready", "1 if /healthz/ready succeeds", () => monitor.WhyNotReady() is null);
+        Flag("raftmq.node.standby", "1 if this node is a standby", () => monitor.IsStandby);
         Flag("raftmq.node.full", "1 if the disk or the memory of this node is full", () => !Status.AcceptsPublishes);
         Flag("raftmq.node.shedding", "1 if this node sheds load because its heap is nearly full", () => monitor.IsShedding);
         Flag("raftmq.nodes.full", "1 if publishes are refused because disks or memory are full", () => Status.IsClusterFull);
@@ -49,6 +50,11 @@ internal sealed class StatusMetrics(NodeMonitor monitor, Meter meter)
             (status, peer) => Math.Max(0, (long)status.LastLog.Index.Value - (long)peer.MatchIndex.Value));
         Peers("raftmq.peer.up", null, "On the leader: 1 if another member has responded within the election timeout",
             (_, peer) => peer.SilentMs is null ? 1 : 0);
+        meter.CreateObservableGauge(
+            "raftmq.standby.lag",
+            () => Status.Standbys.Select(standby =>
+                new Measurement<double>(standby.LagMs / 1_000.0, new KeyValuePair<string, object?>("peer", $"{standby.Node}"))),
+            "s", "On the leader: the age of the oldest committed entry that a standby has not stored, or its silence");
     }
 
     private void AddResources()
@@ -86,7 +92,7 @@ internal sealed class StatusMetrics(NodeMonitor monitor, Meter meter)
         Gauges(name, unit, help, () =>
         {
             NodeStatus status = Status;
-            return status.Followers.Select(peer => Of(value(status, peer), "peer", $"{peer.Node.Value}"));
+            return status.FollowersWithoutStandbys.Select(peer => Of(value(status, peer), "peer", $"{peer.Node.Value}"));
         });
 
     private void Flag(string name, string help, Func<bool> value) => Gauge(name, null, help, () => value() ? 1 : 0);

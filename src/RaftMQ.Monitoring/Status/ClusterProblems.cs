@@ -17,7 +17,10 @@ public enum MemberState
     /// <summary>The member has a link, but has not replied to the leader for an election timeout.</summary>
     Silent,
 
-    /// <summary>A learner, or a voter that receives a snapshot.</summary>
+    /// <summary>A standby without a known fault.</summary>
+    Standby,
+
+    /// <summary>Any other learner, or a voter that receives a snapshot.</summary>
     CatchingUp,
 
     /// <summary>A voter without a known fault.</summary>
@@ -27,12 +30,18 @@ public enum MemberState
 /// <summary>What is wrong with a cluster and its members. <c>raftmq cluster status</c> and the overview use this.</summary>
 public static class ClusterProblems
 {
+    /// <summary>The lag at which the overview warns of a standby. The alert RaftMQStandbyLags has the same threshold.</summary>
+    private const int StandbyWarningMs = 60_000;
+
+    private const string StandbyGuide = "docs/operations/disaster-recovery.md";
+
     public static MemberState StateOf(ClusterMember member, ClusterReport report) => member switch
     {
         { Suffrage: ClusterMember.Learner, MatchIndex: null } when !IsLinked(member, report) => MemberState.Absent,
         _ when !IsLinked(member, report) => MemberState.Disconnected,
         { OlderCopy: true } => MemberState.OlderCopy,
         { SilentMs: not null } => MemberState.Silent,
+        { Standby: true } => MemberState.Standby,
         { Suffrage: ClusterMember.Learner } or { SnapshotBytes: not null } => MemberState.CatchingUp,
         _ => MemberState.Active,
     };
@@ -40,18 +49,24 @@ public static class ClusterProblems
     /// <summary>Remarks on the condition of a member; empty for a voter that is up to date.</summary>
     public static IReadOnlyList<string> RemarksOn(ClusterMember member, ClusterReport report)
     {
-        string? lag = LagOf(member, report) is { } entries and > 0
-            ? $"{Plural.Of((long)entries, "entry", "entries")} behind" : null;
+        string? lag = (member.LagMs, LagOf(member, report)) switch
+        {
+            ({ } lagMs, _) => string.Create(CultureInfo.InvariantCulture, $"lag {lagMs / 1_000.0:0.0} s"),
+            (_, { } entries and > 0) => $"{Plural.Of((long)entries, "entry", "entries")} behind",
+            _ => null,
+        };
         string andLag = lag is null ? "" : $", {lag}";
         IEnumerable<string> remarks = StateOf(member, report) switch
         {
-            MemberState.Absent => ["not there yet"],
-            MemberState.Disconnected => [$"no link with node {report.Node}{andLag}"],
+            MemberState.Absent when !member.Standby => ["not there yet"],
+            MemberState.Standby when member.SnapshotBytes is not null => [.. Progress(member, report), lag ?? ""],
+            MemberState.Absent or MemberState.Disconnected => [$"no link with node {report.Node}{andLag}"],
             MemberState.OlderCopy => ["takes no part: its data folder is an older copy; its log says what to do"],
             MemberState.Silent => [Silence(member.SilentMs!.Value) + andLag],
             MemberState.CatchingUp => Progress(member, report),
             _ => new[] { lag, Fullness(member) }.OfType<string>(),
         };
+        remarks = member.LacksMemory == true ? remarks.Append("its memory budget is below the limit of the cluster") : remarks;
         return member.Replaces is { } other ? [.. remarks, $"replaces node {other}"] : [.. remarks];
     }
 
@@ -148,6 +163,11 @@ public static class ClusterProblems
             return ("older-copy", "takes no part", facts?.Cluster.Problem ?? "its log says what to do");
         }
 
+        if (member.Standby)
+        {
+            return FaultOfStandby(member, all.Report);
+        }
+
         // One missed reply does not prove that a member is down. If there is a leader, trust the leader's view of which members
         // are silent.
         if ((facts is null && !hasLeader) || !IsLinked(member, all.Report) || member.SilentMs > 0)
@@ -169,6 +189,20 @@ public static class ClusterProblems
             : null;
     }
 
+    /// <summary>A short silence is no fault, because it is normal on the link between two sites.</summary>
+    private static (string Code, string Text, string Advice)? FaultOfStandby(ClusterMember standby, ClusterReport report) =>
+        standby switch
+        {
+            { AcceptsPublishes: false } => ("member-full", "its disk is full", "give the standby as much disk as a voter"),
+            _ when standby.LagMs >= StandbyWarningMs || !IsLinked(standby, report) => (
+                "standby-behind", "is behind",
+                $"see that the standby runs, and check its disk and the link to {standby.Peer} ({StandbyGuide})"),
+            { LacksMemory: true } => (
+                "standby-memory", "has too little memory",
+                "give the standby as much memory as the smallest voter; otherwise it ends when the queues outgrow its memory"),
+            _ => null,
+        };
+
     private static (string What, string Advice)? MissingVoters(ClusterReport report, string ignoredSuffrage)
     {
         ClusterMember[] voters =
@@ -178,8 +212,10 @@ public static class ClusterProblems
         return missing.Length == 0 || voters.Length - missing.Length >= needed ? null : (
             $"node {report.Node} has no link with {Plural.Nodes(missing)}, and {needed} of {voters.Length} voters are "
                 + "needed to elect a leader",
-            "start the missing nodes; if nodes have moved, write the new addresses of all members into the "
-                + "configuration file of one node, and restart that node");
+            report.Members.Any(member => member.Standby && member.Node == report.Node)
+                ? $"check the link; if their site is lost for good, stop this standby and run raftmq recover ({StandbyGuide})"
+                : "start the missing nodes; if nodes have moved, write the new addresses of all members into the "
+                    + "configuration file of one node, and restart that node");
     }
 
     /// <summary>

@@ -25,8 +25,11 @@ internal sealed class ClusterSurvey
     /// <summary>The members. A member that is replacing its previous incarnation appears only once.</summary>
     public IReadOnlyList<OverviewNode> Nodes { get; }
 
-    /// <summary>All members and this node. A node that still reads its disk knows no members, not even itself.</summary>
-    public IEnumerable<NodeState> States => Nodes.Select(member => member.Node).Append(Self).Distinct()
+    /// <summary>
+    /// All members except standbys, and this node. A node that still reads its disk knows no members, not even itself.
+    /// </summary>
+    public IEnumerable<NodeState> States => Nodes.Where(member => !member.Standby).Select(member => member.Node).Append(Self)
+        .Distinct()
         .Select(node => new NodeState(
             node, MemberOf(node), Facts.ContainsKey(node) || IsHeardByLeader(node), Facts.GetValueOrDefault(node)?.Process));
 
@@ -36,7 +39,7 @@ internal sealed class ClusterSurvey
     /// Why the cluster could not go on without this node; null if this node may be stopped now. The only member of a cluster may
     /// always be stopped, because waiting would not help.
     /// </summary>
-    public string? WhyQuorumCritical() => Report.Members switch
+    public string? WhyQuorumCritical() => Report.Members.Where(member => !member.Standby).ToArray() switch
     {
         [] => $"node {Self} does not know the members of its cluster yet",
         [var only] when only.Node == Self => null,
@@ -86,9 +89,14 @@ internal sealed class ClusterSurvey
             LagEntries = member.Node == Report.Node && Report.Node == Report.Leader ? 0 : ClusterProblems.LagOf(member, Report),
             Remark = ClusterProblems.RemarksOn(member, Report) is { Count: > 0 } remarks ? string.Join("; ", remarks) : null,
         };
+        if (ClusterProblems.StateOf(member, Report) == MemberState.Standby)
+        {
+            node = node with { Role = OverviewNode.StandbyRole };
+        }
+
         return Facts.GetValueOrDefault(member.Node) is not { } facts ? node : node with
         {
-            Role = facts.Role,
+            Role = member.Standby ? OverviewNode.StandbyRole : facts.Role,
             Term = facts.Cluster.Term,
             DiskBytes = facts.Gauges.FolderBytes,
             DiskFreeBytes = facts.Gauges.FreeBytes,

@@ -27,6 +27,8 @@ internal static class NodeProblems
             new(Critical, "starting", $"node {own.Node} is reading its disk", "wait, or ask another node"),
         { Phase: NodePhase.Removed } =>
             new(Critical, "not-a-member", $"node {own.Node} was removed", "stop it, and ask another node"),
+        { Phase: NodePhase.Standby, Leader: not null } =>
+            new(Warning, "standby", $"node {own.Node} is a standby, which serves no clients", "ask a voter"),
         _ when isHanging => new(
             Critical, "not-responding", $"node {own.Node} is overloaded or hangs: it cannot read its queues in time",
             "ask another node; if it lasts, check the CPU and the log of this node, and restart it"),

@@ -1,11 +1,17 @@
+using RaftMQ.Replica.Members;
+
 namespace RaftMQ.Monitoring.Status;
 
 /// <summary>Converts a <see cref="NodeStatus"/> to the records that clients see.</summary>
 public static class StatusReports
 {
     /// <summary>A member as the log stores it, for <c>GET /v1/node</c> and <c>raftmq inspect</c>.</summary>
-    public static MemberReport OfMember(Member member) =>
-        new(member.Node.Value, NameOf(member.Suffrage), Hex(member.Incarnation), member.ClientAddress, member.PeerAddress);
+    public static MemberReport OfMember(Member member) => new(
+        member.Node.Value, NameOf(member.Suffrage), Hex(member.Incarnation), member.ClientAddress, member.PeerAddress,
+        member.IsStandby);
+
+    /// <summary>The word for a member in texts: its suffrage, or <c>standby</c>.</summary>
+    public static string KindOf(Member member) => member.IsStandby ? OverviewNode.StandbyRole : NameOf(member.Suffrage);
 
     internal static ClusterReport OfCluster(NodeStatus status) => new()
     {
@@ -65,12 +71,16 @@ public static class StatusReports
     {
         bool isSelf = member.Node.Value == status.Server.Node.Value;
         FollowerProgress? progress = status.Followers.Cast<FollowerProgress?>().FirstOrDefault(each => each?.Node == member.Node);
+        StandbyStatus? standby = status.Standbys.Cast<StandbyStatus?>().FirstOrDefault(each => each?.Node == member.Node);
         return new ClusterMember
         {
             Node = member.Node.Value,
             Client = member.ClientAddress,
             Peer = member.PeerAddress,
             Suffrage = NameOf(member.Suffrage),
+            Standby = member.IsStandby,
+            LagMs = standby?.LagMs,
+            LacksMemory = standby?.LacksMemory,
             Replaces = member.Replaces.Value == 0 ? null : member.Replaces.Value,
             MatchIndex = progress?.MatchIndex is { Value: > 0 } match ? match.Value : null,
             NewestClusterVersion = isSelf ? status.Understands.Newest

@@ -44,8 +44,8 @@ internal sealed class BatchSender
     public long WaitingBytes => _window.Waiting.Bytes;
 
     /// <summary>Whether this node has a leader, and may send batches to it.</summary>
-    public bool CanSend =>
-        _context is { IsExcluded: false, IsLagging: false, Core.Leader: not null } && _context.Core.DurableIndex > LogIndex.Zero;
+    public bool CanSend => _context is { IsExcluded: false, IsStandby: false, IsLagging: false, Core.Leader: not null }
+        && _context.Core.DurableIndex > LogIndex.Zero;
 
     /// <summary>
     /// Whether this node can send, and one of its batches was applied recently. If so, the later batches will probably be

@@ -31,6 +31,10 @@ internal sealed class MemoryLimit(ReplicaContext context)
         _ceilings[report.From] = (BytesOf(report.Limit), context.NowMs);
     }
 
+    /// <summary>Whether a server has reported a memory budget below the limit of the cluster.</summary>
+    public bool IsBelowLimit(ServerId server) =>
+        _budgets.GetValueOrDefault(server, NoLimit) < context.Machine.Limits.MaxMemoryBytes;
+
     /// <summary>Proposes new limits if this node leads. Call it before requests are appended.</summary>
     public void Update()
     {

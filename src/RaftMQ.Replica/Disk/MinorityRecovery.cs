@@ -8,10 +8,11 @@ namespace RaftMQ.Replica.Disk;
 /// </summary>
 /// <param name="Machine">The state machine after all entries were applied.</param>
 /// <param name="Last">The last entry of the log.</param>
+/// <param name="LastDateMs">When the leader proposed that entry, in milliseconds since 1970.</param>
 /// <param name="KnownCommitted">The last entry that is known to be committed. Later ones may have been committed, too.</param>
 /// <param name="Pieces">The backup. It is created while it is enumerated, so the folder must stay open.</param>
 public sealed record MinorityRecovery(
-    QueueEngine Machine, LogPosition Last, LogIndex KnownCommitted, IEnumerable<ReadOnlyMemory<byte>> Pieces)
+    QueueEngine Machine, LogPosition Last, long LastDateMs, LogIndex KnownCommitted, IEnumerable<ReadOnlyMemory<byte>> Pieces)
 {
     private const int BytesPerRead = 1024 * 1024;
     private const int BytesPerPiece = 1024 * 1024;
@@ -45,7 +46,8 @@ public sealed record MinorityRecovery(
         var metadata = new SnapshotMetadata(last, time, state.StateHash, configurations);
         IEnumerable<byte[]> frames = SnapshotFrames.Of(
             metadata, state.Encode(ChunkBytes), RestoredState.LiveIn(state), folder.ReadParts);
-        return new MinorityRecovery(machine, last, recovered.CommittedIndex, Combine(frames));
+        long dateMs = machine.Calendar.DateOf(time.Milliseconds);
+        return new MinorityRecovery(machine, last, dateMs, recovered.CommittedIndex, Combine(frames));
     }
 
     /// <summary>

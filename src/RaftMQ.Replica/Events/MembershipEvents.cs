@@ -31,3 +31,12 @@ public sealed record VersionChanged(int Version) : ReplicaEvent;
 /// <summary>This node dropped an entry whose cluster version this program does not support.</summary>
 /// <param name="Reason">A text that names both versions and says what to do.</param>
 public sealed record VersionRefused(NodeId From, string Reason) : ReplicaEvent;
+
+/// <summary>This node has learned that it is a standby.</summary>
+public sealed record StandbyBegun : ReplicaEvent;
+
+/// <summary>This standby has lost contact with the leader, or has contact again.</summary>
+public sealed record StandbyContactChanged(bool HearsLeader) : ReplicaEvent;
+
+/// <summary>The configuration file of this voter lists a standby.</summary>
+public sealed record StandbyConfigured(NodeId Node) : ReplicaEvent;

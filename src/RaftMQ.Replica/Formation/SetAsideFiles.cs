@@ -2,7 +2,7 @@ namespace RaftMQ.Replica.Formation;
 
 /// <summary>
 /// Deletes the files of a damaged folder that was set aside (docs/decisions/0006). The files are kept until this node is a voter
-/// again and has applied all entries that were committed by that time.
+/// or a standby again, and has applied all entries that were committed by that time.
 /// </summary>
 internal sealed class SetAsideFiles(ReplicaContext context)
 {

@@ -6,6 +6,7 @@ internal sealed class ClusterMonitor(ReplicaContext context, Bootstrap bootstrap
     private ServerId? _leader;
     private Role _role;
     private bool _wasVoter;
+    private bool _wasStandby;
     private Membership? _members;
 
     private NodeId Self => context.Identity.Server.Node;
@@ -50,6 +51,12 @@ internal sealed class ClusterMonitor(ReplicaContext context, Bootstrap bootstrap
             }
         }
 
+        if (context.IsStandby && !_wasStandby)
+        {
+            context.Ports.Report(new StandbyBegun());
+        }
+
+        _wasStandby = context.IsStandby;
         if (context.IsMember && !_wasVoter)
         {
             _wasVoter = true;
@@ -119,5 +126,5 @@ internal sealed class ClusterMonitor(ReplicaContext context, Bootstrap bootstrap
     private static bool HaveSameMembers(Membership before, Membership now) =>
         before.Members.Select(Vote).SequenceEqual(now.Members.Select(Vote));
 
-    private static (NodeId Node, Suffrage Suffrage) Vote(Member member) => (member.Node, member.Suffrage);
+    private static (NodeId, Suffrage, bool) Vote(Member member) => (member.Node, member.Suffrage, member.IsStandby);
 }

@@ -2,7 +2,7 @@ namespace RaftMQ.Replica.Members;
 
 /// <summary>
 /// Promotes servers to voters when they have caught up with the leader. These servers are learners, or nodes that lost their disk
-/// and returned as a new incarnation (docs/decisions/0002).
+/// and returned as a new incarnation (docs/decisions/0002). A standby is not promoted.
 /// </summary>
 internal sealed class VoterPromotion(ReplicaContext context, PeerDirectory peers)
 {
@@ -51,7 +51,7 @@ internal sealed class VoterPromotion(ReplicaContext context, PeerDirectory peers
     }
 
     private bool MayVote(PeerProgress peer, Membership membership) =>
-        membership.Find(peer.Server.Node) is not null && !membership.Counts(peer.Server)
+        membership.Find(peer.Server.Node) is { IsStandby: false } && !membership.Counts(peer.Server)
         && peers.IsLinked(peer.Server) && context.Core.HasCaughtUp(peer);
 
     private static bool IsVoter(NodeId node, Membership membership) =>

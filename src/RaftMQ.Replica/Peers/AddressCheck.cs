@@ -68,7 +68,11 @@ internal sealed class AddressCheck(ReplicaContext context, PeerDirectory peers)
         {
             Member? member = context.Core.Membership!.Find(configured.Node);
             bool isSame = (member?.PeerAddress, member?.ClientAddress) == (configured.PeerAddress, configured.ClientAddress);
-            if (!isSame)
+            if (member is { IsStandby: true })
+            {
+                context.Ports.Report(new StandbyConfigured(member.Node));
+            }
+            else if (!isSame)
             {
                 context.Ports.Report(new ConfiguredAddressDiffers(configured, member));
             }

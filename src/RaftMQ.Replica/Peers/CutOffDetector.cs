@@ -13,7 +13,12 @@ internal sealed class CutOffDetector(ReplicaContext context, PeerDirectory peers
     /// value is safe, because no leader can count the run as silent before the run is opened.
     /// </summary>
     private long _confirmedMs = context.NowMs;
+
+    /// <summary>When the last report of a leader arrived.</summary>
+    private long _reportMs = context.NowMs;
+
     private bool _wasCutOff;
+    private bool _wasStandby;
     private bool _isReported;
     private Func<ServerId, bool>? _hasEnded;
 
@@ -23,7 +28,8 @@ internal sealed class CutOffDetector(ReplicaContext context, PeerDirectory peers
     /// </summary>
     public long ServesUntilMs => IsOnlyVoter ? long.MaxValue : _confirmedMs + LimitMs;
 
-    public bool IsCutOff => context.NowMs >= ServesUntilMs;
+    /// <summary>A standby never serves connections. It is cut off if it has not heard a leader within the time limit.</summary>
+    public bool IsCutOff => context.NowMs >= (context.IsStandby ? _reportMs + LimitMs : ServesUntilMs);
 
     /// <summary>
     /// Whether half of the time limit has passed without a confirmation. The second half is reserved for a possible election.
@@ -52,8 +58,9 @@ internal sealed class CutOffDetector(ReplicaContext context, PeerDirectory peers
     /// <summary>Extends the time limit with a <see cref="StatusReport.Stamp"/> that the leader has confirmed.</summary>
     public void OnConfirmed(ulong stamp)
     {
+        _reportMs = context.NowMs;
         ulong ageMs = unchecked(Stamp - stamp);
-        if (stamp != 0 && ageMs < (ulong)LimitMs && !context.IsExcluded)
+        if (stamp != 0 && ageMs < (ulong)LimitMs && !context.IsExcluded && !context.IsStandby)
         {
             _confirmedMs = Math.Max(_confirmedMs, context.NowMs - (long)ageMs);
         }
@@ -63,15 +70,20 @@ internal sealed class CutOffDetector(ReplicaContext context, PeerDirectory peers
     public void OnTick(long? ledMs)
     {
         _confirmedMs = IsOnlyVoter ? context.NowMs
-            : context.IsExcluded || MayLookDead ? Math.Min(_confirmedMs, context.NowMs - LimitMs)
+            : context.IsExcluded || context.IsStandby || MayLookDead ? Math.Min(_confirmedMs, context.NowMs - LimitMs)
             : Math.Max(_confirmedMs, ledMs ?? long.MinValue);
 
         // Do not report a cut-off if the node is outside a cluster or is stopping. That reason was reported already.
         bool takesPart = context is { Identity.Cluster.IsSet: true, IsExcluded: false, IsStopping: false };
+
+        // A standby that was just promoted has no confirmation yet. That is no fault.
+        _wasCutOff |= _wasStandby && !context.IsStandby;
+        _wasStandby = context.IsStandby;
         if (IsCutOff ? !_wasCutOff && takesPart : _isReported)
         {
             _isReported = IsCutOff;
-            context.Ports.Report(IsCutOff ? new NodeCutOff() : new NodeHeardAgain());
+            ReplicaEvent ofVoter = IsCutOff ? new NodeCutOff() : new NodeHeardAgain();
+            context.Ports.Report(context.IsStandby ? new StandbyContactChanged(HearsLeader: !IsCutOff) : ofVoter);
         }
 
         _wasCutOff = IsCutOff;

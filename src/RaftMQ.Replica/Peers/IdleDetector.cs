@@ -55,7 +55,7 @@ internal sealed class IdleDetector(ReplicaContext context, CutOffDetector cutOff
         {
             _reportedIdleMs[report.From.Node] = context.NowMs;
         }
-        else
+        else if (!context.Core.IsStandby(report.From.Node))
         {
             _reportedIdleMs.Remove(report.From.Node);
             IsClusterIdle = false;
@@ -78,11 +78,12 @@ internal sealed class IdleDetector(ReplicaContext context, CutOffDetector cutOff
     /// <summary>
     /// Whether all followers are idle and reply fast enough for slow ticks: every reply must come before the next tick. The
     /// leader measures response times in ticks (docs/decisions/0012), so with slow ticks it would not notice that a slow network
-    /// needs a longer election timeout.
+    /// needs a longer election timeout. A standby does not count: it never campaigns, so it does not mind rare heartbeats.
     /// </summary>
     private bool MayLeaderIdle() =>
         context.Core.ElectionTimeoutTicks == context.Options.Raft.ElectionTimeoutTicks
-        && context.Core.Peers.All(peer => IsIdle(peer.Server) && (!IsClusterIdle || peer.WaitingTicks <= 1));
+        && context.Core.Peers.All(peer => context.Core.IsStandby(peer.Server.Node)
+            || (IsIdle(peer.Server) && (!IsClusterIdle || peer.WaitingTicks <= 1)));
 
     private bool IsIdle(ServerId? server) =>
         server?.Node is { } node && _reportedIdleMs.TryGetValue(node, out long atMs) && context.NowMs - atMs < ReportValidMs;

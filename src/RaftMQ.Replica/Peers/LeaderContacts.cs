@@ -74,7 +74,12 @@ internal sealed class LeaderContacts(ReplicaContext context)
             UpdateLed();
             foreach (PeerProgress peer in context.Core.Peers)
             {
-                Update(peer, ContactOf(peer));
+                // A standby gets no confirmation, and counts as silent. So its run ends, if it opened one before it knew that
+                // it is a standby.
+                if (!context.Core.IsStandby(peer.Server.Node))
+                {
+                    Update(peer, ContactOf(peer));
+                }
             }
         }
     }

@@ -52,7 +52,7 @@ internal sealed class LinkTargets
 
         // Keep all old targets until a leader has confirmed the members. This node's log may be so old that all members in the
         // log have left the cluster.
-        _knowsMembers |= now.Leader is not null && now.IsCommitted && _context.IsMember;
+        _knowsMembers |= now.Leader is not null && now.IsCommitted && (_context.IsMember || _context.IsStandby);
         Dictionary<NodeId, string> targets =
             hasLeft ? [] : _context.Identity.Cluster.IsSet ? Members(now.Leader) : ConfiguredPeers;
         foreach ((NodeId node, string address) in _peers.Visits)

@@ -27,6 +27,12 @@ public sealed record AlreadyBeingReplaced(NodeId Leaves, NodeId Newcomer) : Chan
 /// <summary>The new node is a member already, and does not replace the old one.</summary>
 public sealed record MemberDoesNotReplace(NodeId Node, NodeId Leaves, bool IsLearner) : ChangeRefusal;
 
+/// <summary>The node to add as a voter is a standby.</summary>
+public sealed record MemberIsStandby(NodeId Node) : ChangeRefusal;
+
+/// <summary>The node to add as a standby is a voter, or is becoming one.</summary>
+public sealed record MemberIsNoStandby(NodeId Node) : ChangeRefusal;
+
 public sealed record SelfReplacement(NodeId Node) : ChangeRefusal;
 
 public sealed record LastVoter(NodeId Node) : ChangeRefusal;

@@ -39,18 +39,40 @@ public abstract record MembershipChange : ClusterChange
         int others = now.Members.Count(member => member.Node != leaves);
         return others < Membership.MaxVoters ? null : new TooManyMembers(others);
     }
+
+    /// <summary>Returns a refusal unless a node is a voter that no other node is replacing; otherwise null.</summary>
+    private protected static ChangeRefusal? ValidateReplaceable(Membership now, NodeId leaves)
+    {
+        if (now.Find(leaves) is not { Suffrage: Suffrage.Voter })
+        {
+            return new NotAVoter(leaves);
+        }
+
+        Member? rival = now.Members.FirstOrDefault(other => other.Replaces == leaves);
+        return rival is null ? null : new AlreadyBeingReplaced(leaves, rival.Node);
+    }
+
+    /// <summary>Returns a refusal unless a member replaces a node, or that node has left already; otherwise null.</summary>
+    private protected static ChangeRefusal? ValidateRepeated(Membership now, Member member, NodeId leaves) =>
+        now.Find(leaves) is null || member.Replaces == leaves ? null
+            : new MemberDoesNotReplace(member.Node, leaves, IsLearner: member.Suffrage == Suffrage.Learner);
 }
 
-/// <summary>Adds a node. It becomes a voter when it has received the log.</summary>
+/// <summary>Adds a node. It becomes a voter when it has received the log, unless it is a standby.</summary>
 /// <param name="Newcomer">The node and its addresses, with any incarnation.</param>
 public sealed record MemberAddition(Member Newcomer) : MembershipChange
 {
-    public override string ToString() => $"add node {Newcomer.Node}";
+    public override string ToString() => $"add {(Newcomer.IsStandby ? "standby" : "node")} {Newcomer.Node}";
 
     internal override (Membership? Target, ChangeRefusal? Reason) FirstStep(Membership now)
     {
         if (now.Find(Newcomer.Node) is { } member)
         {
+            if (member.IsStandby != Newcomer.IsStandby)
+            {
+                return Refuse(member.IsStandby ? new MemberIsStandby(member.Node) : new MemberIsNoStandby(member.Node));
+            }
+
             if (member.Replaces != default)
             {
                 return Refuse(new AlreadyReplacing(member.Node, member.Replaces));
@@ -94,24 +116,42 @@ public sealed record MemberReplacement(NodeId Leaves, Member Newcomer) : Members
             return Refuse(new SelfReplacement(Leaves));
         }
 
-        Member? leaving = now.Find(Leaves);
         if (now.Find(Newcomer.Node) is { } member)
         {
-            // If the old node is no longer a member, the replacement is complete.
-            bool isRepeated = leaving is null || member.Replaces == Leaves;
-            ChangeRefusal? wrong = isRepeated
-                ? ValidateSameAddresses(member, Newcomer)
-                : new MemberDoesNotReplace(member.Node, Leaves, IsLearner: member.Suffrage == Suffrage.Learner);
+            ChangeRefusal? wrong = member.IsStandby ? new MemberIsStandby(member.Node)
+                : ValidateRepeated(now, member, Leaves) ?? ValidateSameAddresses(member, Newcomer);
             return wrong is null ? default : Refuse(wrong);
         }
 
-        Member? rival = now.Members.FirstOrDefault(other => other.Replaces == Leaves);
-        ChangeRefusal? problem = leaving is not { Suffrage: Suffrage.Voter }
-            ? new NotAVoter(Leaves)
-            : rival is not null ? new AlreadyBeingReplaced(Leaves, rival.Node)
-            : ValidateSize(now, Leaves)
-                ?? ValidateUniqueAddresses(now, Newcomer.Node, Newcomer.PeerAddress, Newcomer.ClientAddress);
+        ChangeRefusal? problem = ValidateReplaceable(now, Leaves) ?? ValidateSize(now, Leaves)
+            ?? ValidateUniqueAddresses(now, Newcomer.Node, Newcomer.PeerAddress, Newcomer.ClientAddress);
         return problem is null ? (now.WithLearner(Newcomer with { Replaces = Leaves }), null) : Refuse(problem);
+    }
+}
+
+/// <summary>Makes a standby an ordinary learner, which becomes a voter when it has caught up.</summary>
+/// <param name="Leaves">The voter that leaves at that moment; null for none.</param>
+public sealed record StandbyPromotion(NodeId Node, NodeId? Leaves) : MembershipChange
+{
+    public override string ToString() => $"promote standby {Node}" + (Leaves is { } old ? $" to replace node {old}" : "");
+
+    internal override (Membership? Target, ChangeRefusal? Reason) FirstStep(Membership now)
+    {
+        Member? member = now.Find(Node);
+        ChangeRefusal? problem = (member, Leaves) switch
+        {
+            (null, _) => new NotAMember(Node),
+            _ when Leaves == Node => new SelfReplacement(Node),
+            ({ IsStandby: true }, { } leaves) => ValidateReplaceable(now, leaves),
+            (_, { } leaves) => ValidateRepeated(now, member, leaves),
+            _ => member.Replaces == default ? null : new AlreadyReplacing(Node, member.Replaces),
+        };
+        if (problem is not null)
+        {
+            return Refuse(problem);
+        }
+
+        return member!.IsStandby ? (now.WithPromoted(Node, Leaves ?? default), null) : default;
     }
 }
 

@@ -96,6 +96,12 @@ internal sealed class SnapshotScheduler(ReplicaContext context, DiskCapacity cap
     public bool MustFreeSpace => capacity.IsFull || ReclaimableBytes > capacity.FreeBytes / 2 || MayFreeFollower;
 
     /// <summary>
+    /// Whether the disk may keep data for a standby. The margin frees that data long before the disk would refuse a publish.
+    /// </summary>
+    public bool HasSpaceForStandbys =>
+        capacity.FreeBytes / SlowFollowerShare >= context.Options.SnapshotLogBytes && ReclaimableBytes <= capacity.FreeBytes / 2;
+
+    /// <summary>
     /// Whether an idle single node needs one more log entry, so that it can shrink its folder with a second snapshot. Unlike a
     /// node of a cluster, it must keep two snapshots, because no other node could replace a damaged one.
     /// </summary>
@@ -162,6 +168,9 @@ internal sealed class SnapshotScheduler(ReplicaContext context, DiskCapacity cap
         SnapshotMetadata metadata = restored.Metadata;
         Invariant.Require(metadata.StateHash == context.Machine.StateHash, "a snapshot restores the state that was saved (I11)");
         (_appliedTime, Configurations) = (metadata.Time, metadata.Configurations);
+
+        // The times of the entries in a snapshot are unknown. None is older than the first entry of the cluster.
+        context.EntryTimes.Add(metadata.Last.Index, Configurations is [var first, ..] ? first.Time : default);
         _lastSnapshotBytes = restored.Bytes;
         _newest = Now;
         _older = restored.BytesBelow > 0 ? _newest with { LiveBytes = restored.BytesBelow } : _newest;
@@ -173,6 +182,11 @@ internal sealed class SnapshotScheduler(ReplicaContext context, DiskCapacity cap
         _loggedBytes += WriteAheadLog.SpaceFor(entry.Payload.Length);
         _appliedMs = context.NowMs;
         _appliedTime = Applier.TimeFor(context.Machine, entry.Time);
+        if (entry.Kind is EntryKind.Bootstrap or EntryKind.Command)
+        {
+            context.EntryTimes.Add(entry.Index, entry.Time);
+        }
+
         if (entry.Kind is EntryKind.Bootstrap or EntryKind.Membership)
         {
             Configurations = Configurations.Count == 0 ? [entry] : [Configurations[0], entry];

@@ -205,12 +205,15 @@ internal sealed partial class JoiningNode(Uri url, ILogger logger, StopSignal st
         return joining;
     }
 
-    /// <summary>Returns a plan with the members of the cluster. This node comes first.</summary>
+    /// <summary>
+    /// Returns a plan with the members of the cluster. This node comes first. Other standbys are left out, because they cannot
+    /// help to admit this node after a repair.
+    /// </summary>
     private static NodePlan Among(NodePlan plan, ClusterReport report)
     {
         Member self = plan.Node.Members.First(member => member.Node == plan.Node.Node);
         Member[] others =
-            [.. report.Members.Where(member => member.Node != self.Node.Value)
+            [.. report.Members.Where(member => member.Node != self.Node.Value && !member.Standby)
             .Select(member => new Member(new NodeId(member.Node), 0, member.Peer, member.Client))];
         Array.ForEach(others, member => PeerAddress.Parse(member.PeerAddress));
         return plan with
@@ -247,6 +250,6 @@ internal sealed partial class JoiningNode(Uri url, ILogger logger, StopSignal st
         Level = LogLevel.Information, EventName = "JoinUnknown",
         Message =
         "waiting until this node is added to cluster {Cluster} of nodes {Nodes}: {Command} (to replace another node: replace "
-        + "OLD {Node} instead of add {Node})")]
+        + "OLD {Node} instead of add {Node}; for a standby: add --standby)")]
     private static partial void LogUnknown(ILogger logger, string cluster, string nodes, string command, NodeId node);
 }

@@ -61,8 +61,8 @@ internal sealed partial class NodeStartup(NodePlan plan, ILogger logger) : IDisp
             _setup.SetResult();
         }
 
-        // A follower of raftmq classroom is never ready, because it does not forward requests.
-        while (broker.WhyNotReady() is { } problem && problem.Reason != Reason.NotLeader)
+        // A follower of raftmq classroom is never ready, because it does not forward requests. Neither is a standby.
+        while (broker.WhyNotReady() is { } problem && problem.Reason != Reason.NotLeader && problem.Reason != Reason.Standby)
         {
             await Task.Delay(PollInterval, TimeProvider.System, cancellation);
         }

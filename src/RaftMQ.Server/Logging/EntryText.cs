@@ -90,7 +90,7 @@ internal static class EntryText
     private static string SuffrageOf(Member member)
     {
         string replaces = member.Replaces == default ? "" : $" for {member.Replaces}";
-        return member.Suffrage == Suffrage.Voter ? "" : $" ({member.Suffrage.ToString().ToLowerInvariant()}{replaces})";
+        return member.Suffrage == Suffrage.Voter ? "" : $" ({StatusReports.KindOf(member)}{replaces})";
     }
 
     private static string BatchOf(ReadOnlyMemory<byte> payload)

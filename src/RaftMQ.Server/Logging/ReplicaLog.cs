@@ -82,6 +82,18 @@ internal static class ReplicaLog
             case NodeRemoved:
                 ReplicaLogLines.NodeRemoved(logger);
                 break;
+            case StandbyConfigured e:
+                ReplicaLogLines.StandbyConfigured(logger, e.Node);
+                break;
+            case StandbyBegun:
+                ReplicaLogLines.StandbyBegun(logger);
+                break;
+            case StandbyContactChanged { HearsLeader: true }:
+                ReplicaLogLines.StandbyContactRestored(logger);
+                break;
+            case StandbyContactChanged:
+                ReplicaLogLines.StandbyContactLost(logger);
+                break;
             case NodePromoted:
                 ReplicaLogLines.NodePromoted(logger);
                 break;
@@ -171,7 +183,7 @@ internal static class ReplicaLog
 
     private static string Describe(Member member) => member.Suffrage == Suffrage.Voter
         ? $"{member.Node}"
-        : $"{member.Node} ({member.Suffrage.ToString().ToLowerInvariant()})";
+        : $"{member.Node} ({StatusReports.KindOf(member)})";
 
     private static string Addresses(EventList<Member> members) =>
         string.Join(", ", members.Select(member => $"node {member.Node} ({member.PeerAddress})"));

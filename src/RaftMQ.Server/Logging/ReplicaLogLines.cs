@@ -63,7 +63,7 @@ internal static partial class ReplicaLogLines
 
     [LoggerMessage(
         LogLevel.Information,
-        "joining cluster {Cluster} without data: this node receives the log and then becomes a voter")]
+        "joining cluster {Cluster} without data: this node receives the log and then becomes a voter or a standby")]
     public static partial void ClusterJoined(ILogger logger, ClusterId cluster);
 
     [LoggerMessage(
@@ -101,6 +101,24 @@ internal static partial class ReplicaLogLines
 
     [LoggerMessage(LogLevel.Information, "this node has caught up and is a voter now")]
     public static partial void NodePromoted(ILogger logger);
+
+    [LoggerMessage(LogLevel.Information, "this node is a standby: it receives the log, does not vote, and serves no clients")]
+    public static partial void StandbyBegun(ILogger logger);
+
+    [LoggerMessage(
+        LogLevel.Warning,
+        "node {Node} is a standby; remove it from members in the configuration of this node, which would count it as a voter "
+        + "if it lost its data")]
+    public static partial void StandbyConfigured(ILogger logger, NodeId node);
+
+    [LoggerMessage(
+        LogLevel.Warning,
+        "this standby hears no leader, so its data gets old; check the link and the voters, and that it is still a member "
+        + "(docs/operations/disaster-recovery.md)")]
+    public static partial void StandbyContactLost(ILogger logger);
+
+    [LoggerMessage(LogLevel.Information, "this standby hears a leader again")]
+    public static partial void StandbyContactRestored(ILogger logger);
 
     [LoggerMessage(LogLevel.Information, "{Change}: proposed as entry {Entry}")]
     public static partial void ChangeProposed(ILogger logger, ClusterChange change, LogPosition entry);

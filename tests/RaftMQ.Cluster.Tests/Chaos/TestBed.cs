@@ -44,14 +44,17 @@ internal sealed class TestBed : IDisposable
     /// <param name="initialMembers">The number of nodes without the spare node.</param>
     /// <param name="seed">The seed for the conditions of the links.</param>
     /// <param name="certificates">With certificates, all ports use TLS.</param>
-    public TestBed(int initialMembers, int seed, Certificates? certificates = null)
+    /// <param name="hasStandby">Whether there is one more machine, for <see cref="Standby"/>.</param>
+    public TestBed(int initialMembers, int seed, Certificates? certificates = null, bool hasStandby = false)
     {
         InitialMembers = initialMembers;
         Spare = initialMembers + 1;
-        Network = new Network(Spare, seed, certificates);
+        Standby = hasStandby ? Spare + 1 : null;
+        int nodes = Standby ?? Spare;
+        Network = new Network(nodes, seed, certificates);
         try
         {
-            for (int id = 1; id <= Spare; id++)
+            for (int id = 1; id <= nodes; id++)
             {
                 _clocks.Add(new SteppedClock());
                 _disks.Add(MountedDisk.InFile(DiskBytes));
@@ -63,13 +66,13 @@ internal sealed class TestBed : IDisposable
             throw;
         }
 
-        Machine[] machines = [.. Enumerable.Range(1, Spare).Select(id => Network.Machine(id) with
+        Machine[] machines = [.. Enumerable.Range(1, nodes).Select(id => Network.Machine(id) with
         {
             Disk = _disks[id - 1],
             Scheme = certificates is null ? Uri.UriSchemeHttp : Uri.UriSchemeHttps,
             Environment = _clocks[id - 1].Environment.Concat(PortSettings(certificates, id)).ToDictionary(),
         })];
-        Cluster = new ServeCluster(Spare, LongKeyWindow, FrequentSnapshots, initialMembers: initialMembers, machines: machines);
+        Cluster = new ServeCluster(nodes, LongKeyWindow, FrequentSnapshots, initialMembers: initialMembers, machines: machines);
         Accounting = new Accounting(Cluster, Topic, requestRate: RequestRate);
         _bulk = new Bulk(Cluster, BulkBytes);
     }
@@ -79,6 +82,12 @@ internal sealed class TestBed : IDisposable
 
     /// <summary>The id of the node that can be added.</summary>
     public int Spare { get; }
+
+    /// <summary>
+    /// The id of the node that can be a standby, or null. Faults that cut links leave its links alone, so an isolated leader
+    /// still reaches it.
+    /// </summary>
+    public int? Standby { get; }
 
     /// <summary>Whether only one fault is active.</summary>
     public bool HasSingleFault { get; set; }
@@ -133,7 +142,11 @@ internal sealed class TestBed : IDisposable
 
         (await leader.CreateAsync(Topic)).IsDone.ShouldBeTrue(Cluster.Outputs());
         await _bulk.CreateAsync(leader);
-        await Accounting.ExcludeAsync(Cluster[Spare]);
+        foreach (NodeClient outsider in Cluster.Nodes.Skip(InitialMembers))
+        {
+            await Accounting.ExcludeAsync(outsider);
+        }
+
         _load = Task.WhenAll(
             Accounting.RunAsync(Publishers, _stop.Token), Accounting.ConsumeAsync(Consumers, _stop.Token, Backlog));
     }

@@ -11,6 +11,8 @@ internal sealed class SoakSteps(TestBed testBed, Certificates certificates, Amqp
 
     private static readonly Target[] Roles = [Target.Leader, Target.Follower, Target.OtherFollower];
 
+    private static readonly TimeSpan StandbyOutage = TimeSpan.FromSeconds(10);
+
     private readonly Random _random = new(seed);
 
     public void Install(string program) =>
@@ -23,6 +25,32 @@ internal sealed class SoakSteps(TestBed testBed, Certificates certificates, Amqp
         string seen = await ProcessFaults.RollAsync(testBed, SteadyNode, TimeSpan.Zero, _random);
         testBed.SteadyNode = SteadyNode;
         return $"rolling upgrade ({seen})";
+    }
+
+    public async Task<string> AddStandbyAsync()
+    {
+        int id = testBed.Standby!.Value;
+        testBed.Cluster.Start(id);
+        (int exitCode, string output) =
+            await testBed.Cluster.OperateAsync(SteadyNode, ["add", $"{id}", "--standby", .. testBed.Cluster.AddressesOf(id)]);
+        exitCode.ShouldBe(0, $"{output}\n{testBed.Cluster.Outputs()}");
+        return $"node {id} is a standby";
+    }
+
+    /// <summary>Kills the standby for a while. Every second time, the standby also loses its data.</summary>
+    public async Task<string> DisturbStandbyAsync(int round)
+    {
+        (int id, bool isWiped) = (testBed.Standby!.Value, round % 2 == 0);
+        testBed.Cluster.Kill(id);
+        await TestBed.WaitAsync(StandbyOutage);
+        if (isWiped)
+        {
+            testBed.Cluster.Wipe(id);
+        }
+
+        testBed.Cluster.Start(id);
+        await testBed.Cluster.UntilPhaseAsync(id, "standby");
+        return $"standby killed{(isWiped ? " and wiped" : "")} (returned)";
     }
 
     public async Task<string> RenewCertificatesAsync()

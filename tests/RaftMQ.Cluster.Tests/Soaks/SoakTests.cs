@@ -4,8 +4,8 @@ using RaftMQ.Cluster.Tests.Chaos;
 namespace RaftMQ.Cluster.Tests.Soaks;
 
 /// <summary>
-/// For an hour: an upgrade, certificate renewals and all faults of the chaos test, with TLS and with clients of HTTP and AMQP. No
-/// time limit is checked, except the usual timeouts.
+/// For an hour: an upgrade, certificate renewals and all faults of the chaos test, with TLS and with clients of HTTP and AMQP. A
+/// standby follows the cluster, and must end with the same state. No time limit is checked, except the usual timeouts.
 /// </summary>
 [Collection(QuietMachine.Name)]
 public sealed class SoakTests
@@ -28,8 +28,12 @@ public sealed class SoakTests
         TestLength.Print(
             $"seed {SoakSettings.Seed}, {SoakSettings.Length.TotalMinutes} minutes, from {SoakSettings.FirstProgram}");
         using var certificates = new Certificates();
-        await certificates.CreateAsync([.. Enumerable.Range(1, Members + 1).Select(Network.OwnAddress)]);
-        using var testBed = new TestBed(Members, SoakSettings.Seed, certificates) { ChecksTiming = false, Consumers = 12 };
+        await certificates.CreateAsync([.. Enumerable.Range(1, Members + 2).Select(Network.OwnAddress)]);
+        using var testBed = new TestBed(Members, SoakSettings.Seed, certificates, hasStandby: true)
+        {
+            ChecksTiming = false,
+            Consumers = 12,
+        };
         using var connections = new AmqpConnections(testBed, certificates);
         using var amqp = new AmqpClients(connections);
         var resources = new ResourceUse(testBed.Cluster, Members);
@@ -37,8 +41,10 @@ public sealed class SoakTests
         {
             await RunAsync(testBed, new SoakSteps(testBed, certificates, connections, SoakSettings.Seed), amqp, resources);
             await amqp.VerifyAsync(testBed.Cluster[SoakSteps.SteadyNode]);
+            await testBed.Cluster.UntilPhaseAsync(testBed.Standby!.Value, "standby");
             await testBed.VerifyAsync();
-            TestLength.Print("every message is accounted for, nothing is left, and the state hashes are equal");
+            TestLength.Print(
+                "every message is accounted for, nothing is left, and the state hashes are equal, also on the standby");
         }
         finally
         {
@@ -64,6 +70,7 @@ public sealed class SoakTests
         TestLength.Print($"step, time, memory/descriptors/folder of node {SoakSteps.SteadyNode}, leader, messages, event");
         await RecoverAsync("start");
         await RecoverAsync(await steps.UpgradeAsync());
+        await RecoverAsync(await steps.AddStandbyAsync());
         RaftMqProcess steady = testBed.Cluster.Process(SoakSteps.SteadyNode);
 
         // The plan has spare episodes, because the test ends after a fixed time.
@@ -74,6 +81,7 @@ public sealed class SoakTests
             if (i % EpisodesPerRenewal == 0)
             {
                 leader = await RecoverAsync(await steps.RenewCertificatesAsync());
+                leader = await RecoverAsync(await steps.DisturbStandbyAsync(i / EpisodesPerRenewal));
             }
 
             leader = await RecoverAsync(await steps.ApplyAsync(episodes[i], leader));

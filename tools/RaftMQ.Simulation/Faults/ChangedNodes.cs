@@ -21,6 +21,7 @@ internal static class ChangedNodes
         {
             MemberRemoval removal => removal.Node,
             MemberReplacement replacement => replacement.Leaves,
+            StandbyPromotion promotion => promotion.Leaves,
             _ => null,
         };
     }

@@ -30,6 +30,9 @@ internal sealed class FaultDriver(SimulatedCluster cluster, Plan plan)
     /// <summary>Whether any requested cluster change still awaits its response.</summary>
     public bool AwaitsChanges => _asked.Exists(change => change.IsAwaited);
 
+    /// <summary>The nodes that the operator has ever asked to become voters.</summary>
+    public HashSet<NodeId> WantedVoters { get; } = [];
+
     /// <summary>Plans the faults.</summary>
     /// <param name="events">The number of events over which the faults are planned. The simulation may end earlier.</param>
     public void Begin(long events)
@@ -68,6 +71,13 @@ internal sealed class FaultDriver(SimulatedCluster cluster, Plan plan)
     {
         _asked.RemoveAll(earlier => !earlier.IsAwaited);
         _asked.Add(new SimulatedChange(change, node));
+        NodeId? wanted = change switch
+        {
+            StandbyPromotion promotion => promotion.Node,
+            MemberAddition { Newcomer.IsStandby: true } => null,
+            _ => change.AddedNode,
+        };
+        WantedVoters.UnionWith(wanted is { } voter ? [voter] : []);
         Record(change.ToString(), node.Id);
         node.Post(new RequestInput(_asked[^1].Request));
     }

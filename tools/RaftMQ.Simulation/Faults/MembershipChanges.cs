@@ -1,6 +1,7 @@
 using RaftMQ.Consensus;
 using RaftMQ.Replica.Requests;
 using RaftMQ.Simulation.Cluster;
+using RaftMQ.Simulation.Invariants;
 using RaftMQ.Simulation.Runs;
 
 namespace RaftMQ.Simulation.Faults;
@@ -9,11 +10,13 @@ namespace RaftMQ.Simulation.Faults;
 /// Simulates an operator who adds, removes, replaces and moves nodes, including the leader, and transfers leadership. In half of
 /// the simulations the operator waits for the end of each change. In the other half the operator does not wait, repeats some
 /// requests, and sends some requests to a random node. The nodes that may lose their data (<see cref="Runs.Plan.Vulnerable"/>)
-/// always stay a minority. Otherwise even a correct cluster could lose committed entries.
+/// always stay a minority. Otherwise even a correct cluster could lose committed entries. In half of the simulations the operator
+/// also adds, promotes and removes standbys, and tries <c>raftmq recover</c> on copies of their disks.
 /// </summary>
 internal sealed class MembershipChanges(SimulatedCluster cluster, RandomSource random, bool isHasty)
 {
     private readonly ConcurrentAdditions _additions = new(cluster, random.Fork(1));
+    private readonly RandomSource? _standbys = random.Fork(2).Percent(50) ? random.Fork(3) : null;
     private int _moves;
 
     public static void Plan(SimulatedCluster cluster, Plan plan, long events)
@@ -39,6 +42,10 @@ internal sealed class MembershipChanges(SimulatedCluster cluster, RandomSource r
         }
 
         _additions.StartWhenAdded(membership);
+        foreach (Member standby in membership.Members.Where(member => member.IsStandby))
+        {
+            StandbyRules.TryRecovery(cluster, cluster.Nodes[(int)standby.Node.Value], _standbys!.Next());
+        }
 
         // Also wait for uncommitted configurations on any node, because such a configuration may still come into force.
         bool isSettled = !membership.IsJoint && !cluster.Faults.AwaitsChanges && !cluster.Model.Configurations.AnyIsUncommitted();
@@ -80,6 +87,21 @@ internal sealed class MembershipChanges(SimulatedCluster cluster, RandomSource r
         NodeId leaves = random.Percent(25) && voters.Contains(new NodeId(asked)) ? new NodeId(asked)
             : voters[random.Below(voters.Length)];
         Member? comes = others.Length > 0 ? Runs.Plan.MemberOf(others[random.Below(others.Length)]) : null;
+        NodeId[] standbys = [.. membership.Members.Where(member => member.IsStandby).Select(member => member.Node)];
+        NodeId? standby = standbys.Length > 0 ? standbys[_standbys!.Below(standbys.Length)] : null;
+        return (_standbys?.Below(20), standby) switch
+        {
+            ( < 3, _) or ( < 10, null) when comes is not null => new MemberAddition(comes with { IsStandby = true }),
+            (3, { } node) => new StandbyPromotion(node, null),
+            (4, { } node) => new StandbyPromotion(node, leaves),
+            (5, { } node) => new MemberRemoval(node),
+            (6, { } node) => new LeadershipTransfer(node),
+            _ => DrawForVoters(leaves, comes),
+        };
+    }
+
+    private ClusterChange? DrawForVoters(NodeId leaves, Member? comes)
+    {
         return random.Below(12) switch
         {
             < 4 when comes is not null => new MemberAddition(comes),

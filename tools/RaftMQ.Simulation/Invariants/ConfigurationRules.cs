@@ -39,6 +39,7 @@ internal sealed class ConfigurationRules(SimulatedCluster cluster, Observations 
         cluster.Findings.Checks++;
         (ulong index, Membership before) = given.Configurations[^1];
         Membership next = Membership.Decode(entry.Payload.Span, out _);
+        StandbyRules.OnChange(cluster, before, next);
         if (!before.MayBeFollowedBy(next) || !Majorities.AlwaysMeet(before, next))
         {
             cluster.Findings.Report(
@@ -75,6 +76,7 @@ internal sealed class ConfigurationRules(SimulatedCluster cluster, Observations 
     {
         IReadOnlyList<(ulong Index, Membership Membership)> configurations = observed.Given.Configurations;
         Membership inLog = configurations[^1].Membership;
+        StandbyRules.RequireFollower(cluster, core, observed.Server, inLog);
         if (ReferenceEquals(inLog, observed.MembershipSeen) && ReferenceEquals(core.Membership, observed.MembershipInForce))
         {
             return;

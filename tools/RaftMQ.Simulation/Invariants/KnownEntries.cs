@@ -18,6 +18,19 @@ internal sealed class KnownEntries(Findings findings)
         return found;
     }
 
+    /// <summary>Returns the log that ends with an entry, from its first entry on.</summary>
+    public Stack<LogEntry> LogUpTo(LogPosition last)
+    {
+        var log = new Stack<LogEntry>();
+        for ((ulong index, ulong term) = (last.Index.Value, last.Term.Value); index > 0; index--)
+        {
+            (LogEntry entry, term) = _entries[(index, term)];
+            log.Push(entry);
+        }
+
+        return log;
+    }
+
     /// <summary>
     /// Records that a server has this entry after an entry of the given term. Checks the entry against its earlier copies.
     /// </summary>

@@ -15,13 +15,15 @@ internal sealed class RecoveryRules(SimulatedCluster cluster, Observations obser
     public void OnSetAside(ServerId server) => observations.StateOf(server).IsSetAside = true;
 
     /// <summary>
-    /// Called before the files that were set aside are deleted. Checks that the node has become a voter again (I20).
+    /// Called before the files that were set aside are deleted. Checks that the node has become a voter again, or is a standby
+    /// that has applied what its leader had committed (I20).
     /// </summary>
     public void OnAsideRemoval(SimulatedNode node)
     {
         cluster.Findings.Checks++;
         ServerId server = node.Replica!.Identity.Server;
-        if (observations.Cluster?.Committed.WasVoter(server) != true)
+        bool isStandbyWithData = node.Replica.IsStandby && node.Replica.AppliedIndex >= node.Replica.Core.LeaderCommit;
+        if (observations.Cluster?.Committed.WasVoter(server) != true && !isStandbyWithData)
         {
             cluster.Findings.Report(
                 "I20", $"server {server} was never a voter, and the files that its node set aside are deleted");

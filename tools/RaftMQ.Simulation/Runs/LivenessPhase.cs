@@ -130,7 +130,7 @@ internal sealed class LivenessPhase
         yield return Expect(() => _cluster.Clients.Probes.Left == 0, TimeoutsToTheEnd, "a request gets no response");
         _cluster.Clients.BeginDrain();
         yield return Expect(() => IsDrained() && !_cluster.Clients.AnyWaits, TimeoutsToTheEnd, "the queues are not empty");
-        yield return Expect(() => _newcomers.TrueForAll(IsVoter), TimeoutsToTheEnd, "a new node is not a voter");
+        yield return Expect(() => _newcomers.TrueForAll(HasArrived), TimeoutsToTheEnd, "a new node is not a voter");
         yield return Expect(IsRaised, TimeoutsToTheEnd, "the cluster does not get the version that all members support");
         yield return Expect(IsDateRight, TimeoutsToTheEnd, "the date does not follow the wall clocks");
         yield return Expect(AreEqual, TimeoutsToTheEnd, "the states are not equal");
@@ -221,6 +221,9 @@ internal sealed class LivenessPhase
         bool isMember = _inForce.All(
             membership => membership.Find(new NodeId((uint)node.Id)) is { Suffrage: not Suffrage.Outgoing });
         bool isNewcomer = isSound && isMember && !_inForce.Any(membership => membership.Counts(node.Identity.Server));
+
+        // The cluster must not need a standby, so half of the standbys keep their faults.
+        isNewcomer &= !(isNewcomer && _inForce.All(each => each.IsStandby(new NodeId((uint)node.Id))) && _random.Percent(50));
         bool isOutsider = isSound && !isMember && _random.Percent(50);
         int kind = isNewcomer ? 4 : isOutsider ? 5 : _random.Below(4);
         _cluster.Trace.Record(_cluster.Now, node.Id, TraceKind.Fault, kind, text: "keeps its faults");
@@ -282,8 +285,9 @@ internal sealed class LivenessPhase
     private bool HasLeader() =>
         Leader is { } leader && _staying.TrueForAll(node => node.Replica?.Core.Leader == leader.Replica!.Identity.Server);
 
-    private bool IsVoter(SimulatedNode newcomer) =>
-        _cluster.Model.Cluster?.Committed.Configuration.Membership?.Counts(newcomer.Identity.Server) == true;
+    private bool HasArrived(SimulatedNode newcomer) =>
+        _cluster.Model.Cluster?.Committed.Configuration.Membership is { } membership
+        && (membership.Counts(newcomer.Identity.Server) || membership.IsStandby(new NodeId((uint)newcomer.Id)));
 
     /// <summary>
     /// Whether the cluster has reached the newer version. Always true if there is no upgrade, or if a member still has faults.

@@ -109,6 +109,12 @@ public enum Situation
     /// <summary>Several learners became voters in one change.</summary>
     LearnersPromotedTogether,
 
+    /// <summary>A standby became an ordinary learner.</summary>
+    StandbyPromoted,
+
+    /// <summary>A new cluster was made from a copy of a standby's disk.</summary>
+    RecoveredFromStandby,
+
     /// <summary>
     /// A leader proposed a joint configuration whose old and new voters can form disjoint majorities. Such a configuration is
     /// safe only if both majorities are required.

@@ -51,6 +51,8 @@ internal static class SituationMinimums
         new(Situation.ChangeFinishedByAnother, "joint change completed by a later leader", Usual),
         new(Situation.LearnerPromoted, "learner became a voter", Usual),
         new(Situation.LearnersPromotedTogether, "several learners became voters together", Usual),
+        new(Situation.StandbyPromoted, "standby promoted", Usual),
+        new(Situation.RecoveredFromStandby, "recovered from a standby", Usual),
         new(Situation.DisjointMajorities, "joint change with disjoint majorities", Usual),
         new(Situation.MemoryFullRefusedAndRecovered, "full memory refused publishes and recovered", Usual),
         new(Situation.EntryCut, "entry cut after too much work", Usual),

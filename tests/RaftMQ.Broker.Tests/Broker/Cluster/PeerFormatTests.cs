@@ -44,6 +44,8 @@ public sealed class PeerFormatTests
     [InlineData("""reply-address {"routingKey":"amq.rabbitmq.reply-to.1.AB"}""", "exists")]
     [InlineData("""close {"id":"1-5-0","reason":"enough","channel":2}""", "isClosed")]
     [InlineData("""change {"kind":"replace","node":4,"client":"d:1","peer":"d:2","replaces":3}""", "outcome")]
+    [InlineData("""change {"kind":"standby","node":4,"client":"d:1","peer":"d:2"}""", "outcome")]
+    [InlineData("""change {"kind":"promote","node":4,"replaces":3}""", "outcome")]
     public async Task The_requests_of_version_1_are_understood(string request, string fieldOfReply)
     {
         await using Service service = await Service.StartAsync();

@@ -121,6 +121,31 @@ public sealed class SecureCommandTests : IDisposable
         string Outputs() => string.Concat(commands.Select(command => command.Output));
     }
 
+    [Fact]
+    public async Task No_other_file_lists_a_standby_until_it_is_a_voter_or_the_last_node()
+    {
+        await RunAsync($"init mq1 mq2 --password-file {PasswordFile}");
+
+        (await RunAsync("node far --role standby")).Output.ShouldEndWith("--peer far:7001 --standby" + Environment.NewLine);
+        await RunAsync("node mq4");
+        await RunAsync("node far");
+        (IdsIn("mq1"), IdsIn("mq4"), IdsIn("far")).ShouldBe(("1 2 4", "1 2 4", "3"));
+
+        await RunAsync("node far --role voter");
+        (IdsIn("mq1"), IdsIn("far")).ShouldBe(("1 2 3 4", "1 2 3 4"));
+
+        await RunAsync("node far --role standby");
+        await RunAsync("remove mq1");
+        await RunAsync("remove mq2");
+        (IdsIn("mq4"), ConfigurationOf("far").Join).ShouldBe(("4", new Uri("https://mq4:8080")));
+
+        await RunAsync("remove mq4");
+        (IdsIn("far"), ConfigurationOf("far").Join).ShouldBe(("3", null));
+        File.ReadAllText(Path.Combine(Secrets, "admin.env")).ShouldContain("'https://far:8080'");
+
+        string IdsIn(string node) => string.Join(' ', ConfigurationOf(node).Members.Select(member => member.Id));
+    }
+
     [Theory]
     [InlineData("init mq1:8080", "is not a host name or IP address")]
     [InlineData("init 1 2 3", "is not a host name or IP address")]

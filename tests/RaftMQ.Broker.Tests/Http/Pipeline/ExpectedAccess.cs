@@ -21,6 +21,7 @@ internal static class ExpectedAccess
         ($"{Invalid} {Users}", """
             GET /healthz/live
             GET /healthz/ready
+            GET /healthz/standby
             GET /v1/openapi.json
             """),
         (Users, """
@@ -211,6 +212,7 @@ internal static class ExpectedAccess
         (Admins, """
             PUT /v1/cluster/members/{node} | {"peer": "127.0.0.1:7002", "client": "127.0.0.1:8082"}
             PATCH /v1/cluster/members/{node} | {"peer": "127.0.0.1:7002", "client": "127.0.0.1:8082"}
+            POST /v1/cluster/members/{node}/promote | {}
             DELETE /v1/cluster/members/{node}
             GET /v1/backup
             PUT /api/cluster-name | {"name": "other"}

@@ -19,6 +19,17 @@ export const addMember = () => defineAction({
     done: (_, { node }) => `Node ${node} is a learner until it has caught up.`,
 });
 
+/** @param {number} node */
+export const promoteMember = node => defineAction({
+    title: `Promote standby ${node}`,
+    verb: 'Promote',
+    text: 'The standby becomes a voter when it has caught up. Confirms may then wait for its site.',
+    fields: /** @type {const} */ ([{ id: 'replaces', label: 'Voter that leaves, if any', kind: 'number', isWide: true }]),
+    request: body => api('POST /v1/cluster/members/{node}/promote', { node }, body),
+    command: options => raftmq('cluster promote', [node], options),
+    done: () => `Node ${node} is a learner until it has caught up.`,
+});
+
 /** @param {number} old */
 export const replaceMember = old => defineAction({
     title: `Replace node ${old}`,

@@ -9,6 +9,9 @@ const TONES = { leader: 'accent', candidate: 'warning', unreachable: 'critical' 
 const ofLimit = (used, limit, rest) =>
     html`${bytes(used)}${limit != null && html` <span class="faint">${rest}</span><${Meter} used=${used} limit=${limit} />`}`;
 
+/** @param {number} lag */
+const entries = lag => (lag > 1 ? `${number(lag)} entries` : lag === 1 ? '1 entry' : number(lag));
+
 /**
  * Columns for the nodes of `GET /v1/overview`.
  * @satisfies {Record<string, Column<Api.OverviewNode>>}
@@ -21,14 +24,17 @@ export const nodeColumns = {
     },
     role: {
         title: 'Role',
-        cell: ({ role, suffrage }) =>
-            html`<${Badge} tone=${TONES[role]}>${role}<//> ${suffrage !== 'voter' && html`<${Badge}>${suffrage}<//>`}`,
+        cell: ({ role, suffrage, standby }) => {
+            const kind = standby ? 'standby' : suffrage;
+            return html`
+                <${Badge} tone=${TONES[role]}>${role}<//> ${kind !== 'voter' && kind !== role && html`<${Badge}>${kind}<//>`}`;
+        },
     },
     term: { title: 'Term', isNumber: true, cell: ({ term }) => number(term) },
     lag: {
         title: 'Lag',
         isNumber: true,
-        cell: ({ lagEntries: lag }) => (lag > 1 ? `${number(lag)} entries` : lag === 1 ? '1 entry' : number(lag)),
+        cell: ({ lagEntries, lagMs }) => (lagMs == null ? entries(lagEntries) : `${(lagMs / 1000).toFixed(1)} s`),
     },
     disk: {
         title: 'Disk',

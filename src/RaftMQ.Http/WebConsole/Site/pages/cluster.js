@@ -1,4 +1,4 @@
-import { addMember, downloadBackup, transferLeadership, removeMember, replaceMember } from '../actions/cluster.js';
+import { addMember, downloadBackup, promoteMember, transferLeadership, removeMember, replaceMember } from '../actions/cluster.js';
 import { ActionButton } from '../components/action.js';
 import { nodeColumns, summaryOf } from '../components/nodes.js';
 import { Card, Facts, Heading, Loaded } from '../components/parts.js';
@@ -27,13 +27,15 @@ const COLUMNS = [
 
 /** @param {Api.OverviewNode} member @param {Api.OverviewNode[]} nodes */
 function buttonsOf(member, nodes) {
-    const { node, role, suffrage } = member;
+    const { node, role, suffrage, standby } = member;
     return html`
         ${role === 'follower' && suffrage === 'voter' && html`
             <${ActionButton} kind="quiet" of="to node ${node}" action=${() => transferLeadership(node)}>
                 Transfer leadership<//>`}
         ${hasRole('admin') && suffrage === 'voter' && html`
             <${ActionButton} kind="quiet" of="node ${node}" action=${() => replaceMember(node)}>Replace<//>`}
+        ${hasRole('admin') && standby && html`
+            <${ActionButton} kind="quiet" of="node ${node}" action=${() => promoteMember(node)}>Promote<//>`}
         ${hasRole('admin') && html`
             <${ActionButton} kind="quiet risky" of="node ${node}" action=${() => removeMember(member, nodes)}>Remove<//>`}`;
 }
