@@ -257,6 +257,24 @@ tests:
               summary: "Node 1 of mq is 20000 entries behind"
               description: "Check its disk and its network. Do not stop another node until it has caught up."
 
+  - name: A standby is never ready, and loses its link
+    interval: 1m
+    input_series:
+      - {series: 'raftmq_node_ready{job="mq",instance="d"}', values: 0x30}
+      - {series: 'raftmq_node_standby{job="mq",instance="d"}', values: 1x30}
+      - {series: 'raftmq_standby_lag_seconds{job="mq",instance="a",peer="4"}', values: 0.2x9 59 0.2x4 60 120 180 0.2x10}
+    alert_rule_test:
+      - {eval_time: 11m, alertname: RaftMQNodeNotReady}
+      - {eval_time: 11m, alertname: RaftMQStandbyLags}
+      - eval_time: 17m
+        alertname: RaftMQStandbyLags
+        exp_alerts:
+          - exp_labels: {severity: warning, job: mq, peer: "4"}
+            exp_annotations:
+              summary: "Standby 4 of mq is 2m 0s behind"
+              description: "The loss of the first site would lose these messages. Check the standby, its disk, and the link to it."
+      - {eval_time: 19m, alertname: RaftMQStandbyLags}
+
   - name: The leader changes every minute
     interval: 1m
     input_series:

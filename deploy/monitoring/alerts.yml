@@ -36,7 +36,7 @@ groups:
           description: "Consume or purge messages, or give the nodes more space. See docs/operations/full-disks.md."
 
       - alert: RaftMQNodeNotReady
-        expr: raftmq_node_ready == 0
+        expr: raftmq_node_ready == 0 unless raftmq_node_standby == 1
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -58,6 +58,14 @@ groups:
         annotations:
           summary: "Node {{ $labels.peer }} of {{ $labels.job }} is {{ $value }} entries behind"
           description: "Check its disk and its network. Do not stop another node until it has caught up."
+
+      - alert: RaftMQStandbyLags
+        expr: max by (job, peer) (raftmq_standby_lag_seconds) >= 60
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "Standby {{ $labels.peer }} of {{ $labels.job }} is {{ $value | humanizeDuration }} behind"
+          description: "The loss of the first site would lose these messages. Check the standby, its disk, and the link to it."
 
       - alert: RaftMQFrequentElections
         expr: max by (job) (increase(raftmq_raft_leader_changes_total[15m])) > 5
@@ -82,7 +90,7 @@ groups:
           description: "Consume messages, lower the budgets, or give the node more memory. See docs/reference/limits.md."
 
       - alert: RaftMQDiskAlmostFull
-        expr: raftmq_disk_free_bytes < 0.15 * (raftmq_disk_free_bytes + raftmq_disk_usage_bytes) and raftmq_node_ready == 1
+        expr: raftmq_disk_free_bytes < 0.15 * (raftmq_disk_free_bytes + raftmq_disk_usage_bytes) and (raftmq_node_ready == 1 or raftmq_node_standby == 1)
         for: 10m
         labels: {severity: warning}
         annotations:

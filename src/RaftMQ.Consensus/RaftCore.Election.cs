@@ -136,7 +136,6 @@ public sealed partial class RaftCore
     private void Campaign(bool preVote, bool byTransfer)
     {
         Invariant.Require(MayCampaign, "only a voter campaigns");
-        Invariant.Require(!IsStandby(_options.Self.Node), "a standby does not campaign");
         Invariant.Require(!IsInstallingSnapshot, "a server does not campaign while a snapshot replaces its log");
         Role = Role.Candidate;
         _isPreVote = preVote;

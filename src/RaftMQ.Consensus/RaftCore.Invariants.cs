@@ -19,6 +19,7 @@ public sealed partial class RaftCore
         Invariant.Require(Role != Role.Leader || Leader == _options.Self, "a leader knows that it leads");
         Invariant.Require(Role != Role.Leader || VotedFor == _options.Self, "a leader has its own vote");
         Invariant.Require(Role != Role.Candidate || Leader is null, "a candidate knows no leader");
+        Invariant.Require(Role == Role.Follower || !IsStandby(_options.Self.Node), "a standby neither campaigns nor leads");
         _highestTermSeen = CurrentTerm;
         _highestCommitSeen = CommitIndex;
         foreach (PeerProgress peer in _peers)

@@ -109,7 +109,8 @@ public sealed partial class RaftCore
     /// </summary>
     public ProposeResult ProposeMembership(LogTime time, Membership target)
     {
-        if (Role != Role.Leader || _transferTarget is not null)
+        // A removed leader still leads for a moment (thesis §4.2.2). Only its successor may add it as a standby.
+        if (Role != Role.Leader || _transferTarget is not null || target.IsStandby(_options.Self.Node))
         {
             return new ProposeResult(ProposeOutcome.NotLeader, LogPosition.Zero);
         }

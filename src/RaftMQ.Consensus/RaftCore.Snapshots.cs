@@ -16,8 +16,8 @@ public sealed partial class RaftCore
     private LogPosition _newestSnapshot;
 
     /// <summary>
-    /// Whether the disk has space to keep old entries and snapshots for standbys. If not, nothing is kept for a standby, not even
-    /// the snapshot that it receives. No majority needs a standby, so a standby must not fill the leader's disk.
+    /// Whether the disk has space to keep old entries and snapshots for standbys. If not, even a transfer to a standby ends
+    /// when there is a newer snapshot. No majority needs a standby, so a standby must not fill the leader's disk.
     /// </summary>
     public bool HasSpaceForStandbys { get; set; } = true;
 
@@ -41,7 +41,7 @@ public sealed partial class RaftCore
         {
             bool isSending = peer.Transfer?.StalledTicks < _options.SnapshotTimeoutTicks;
             LogPosition? needed = isShortOfSpace && !isSending ? null : peer.Transfer?.Snapshot ?? peer.CatchesUpFrom;
-            if (needed is { } snapshot && !into.Contains(snapshot) && (HasSpaceForStandbys || !IsStandby(peer.Server.Node)))
+            if (needed is { } snapshot && !into.Contains(snapshot))
             {
                 into.Add(snapshot);
             }
@@ -222,6 +222,12 @@ public sealed partial class RaftCore
     {
         peer.PauseTicks = Math.Max(0, peer.PauseTicks - 1);
         peer.StalledTicks = peer.MatchIndex < _newestSnapshot.Index ? peer.StalledTicks + 1 : 0;
+        if (!HasSpaceForStandbys && IsStandby(peer.Server.Node))
+        {
+            peer.Transfer = peer.Transfer?.Snapshot == _newestSnapshot ? peer.Transfer : null;
+            peer.CatchesUpFrom = null;
+        }
+
         if (peer.Transfer is { } transfer)
         {
             transfer.Ticks++;

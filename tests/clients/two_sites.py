@@ -248,7 +248,8 @@ def drill():
         json.dump({"nodeId": 4, "dataFolder": "drill",
                    "members": [{"node": 4, "client": "127.0.0.1:9080", "peer": "127.0.0.1:9001"}]}, file)
     with open("drill.log", "w") as log:
-        copy = subprocess.Popen(at(STANDBY, f"exec raftmq serve --config drill.json --tls-folder secrets/{STANDBY}"), stdout=log)
+        serve = f"exec raftmq serve --config drill.json --tls-folder secrets/{STANDBY}"
+        copy = subprocess.Popen(at(STANDBY, serve), stdout=log, stderr=log)
     until(lambda: "Server startup complete" in open("drill.log").read(), "the copy is ready")
     listed = run("raftmq queue list --url https://127.0.0.1:9080", STANDBY)
     count = int(re.search(r"^orders\D+([\d,]+)", listed, re.MULTILINE).group(1).replace(",", ""))

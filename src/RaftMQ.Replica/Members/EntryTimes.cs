@@ -11,14 +11,14 @@ internal sealed class EntryTimes
 
     private const int MaxSpans = 4_096;
 
-    private readonly List<(LogIndex Last, long FromMs)> _spans = [];
+    private readonly List<(LogIndex Last, long FromMs, long ToMs)> _spans = [];
 
     /// <summary>Records that the entries up to an index, and after those recorded before, are not older than a time.</summary>
     public void Add(LogIndex last, LogTime time)
     {
         if (_spans is [.., var newest] && time.Milliseconds - newest.FromMs < SpanMs)
         {
-            _spans[^1] = (last, newest.FromMs);
+            _spans[^1] = (last, newest.FromMs, Math.Max(newest.ToMs, time.Milliseconds));
             return;
         }
 
@@ -27,7 +27,7 @@ internal sealed class EntryTimes
             MergeOldSpans(time.Milliseconds);
         }
 
-        _spans.Add((last, time.Milliseconds));
+        _spans.Add((last, time.Milliseconds, time.Milliseconds));
     }
 
     /// <summary>The log time of the first command after an index, or an earlier time; null if there is no such command.</summary>
@@ -52,8 +52,8 @@ internal sealed class EntryTimes
         int kept = 0;
         for (int i = 1; i < _spans.Count; i++)
         {
-            bool isClose = _spans[i].FromMs - _spans[kept].FromMs <= (nowMs - _spans[i].FromMs) / 32;
-            (LogIndex, long) span = isClose ? (_spans[i].Last, _spans[kept].FromMs) : _spans[i];
+            bool isClose = _spans[i].ToMs - _spans[kept].FromMs <= (nowMs - _spans[i].ToMs) / 32;
+            (LogIndex, long, long) span = isClose ? _spans[i] with { FromMs = _spans[kept].FromMs } : _spans[i];
             _spans[isClose ? kept : ++kept] = span;
         }
 

@@ -87,7 +87,7 @@ public sealed partial class TelemetryTests
 
     private static string Read(string path) => File.ReadAllText(Path.Combine(ReferencePages.Root(), path));
 
-    /// <summary>The metrics of the totals and of each queue, after a redelivery, a purge, and a stored offset.</summary>
+    /// <summary>The metrics of the totals and of each queue, after a redelivery, a purge, and a stored offset, with a standby.</summary>
     private async Task<string[]> AllLinesAsync()
     {
         int leader = await PublishOnLeaderAsync("jobs");
@@ -97,8 +97,15 @@ public sealed partial class TelemetryTests
         await cluster.SendAsync(leader, HttpMethod.Post, "/v1/queues/jobs/purge");
         await cluster.SendAsync(leader, HttpMethod.Put, "/v1/queues/log", """{"stream":true}""");
         await cluster.SendAsync(leader, HttpMethod.Put, "/v1/queues/log/offsets/audit", """{"offset":0}""");
-        IEnumerable<Task<string[]>> totals = cluster.Serve.Nodes.Select(node => cluster.ScrapeAsync(node.Id));
-        return [.. (await Task.WhenAll(totals)).SelectMany(lines => lines), .. await cluster.ScrapeAsync(leader, "?queue=*")];
+        const string Standby = """{"client":"127.0.0.1:1","peer":"127.0.0.1:2","standby":true}""";
+        await cluster.SendAsync(leader, HttpMethod.Put, "/v1/cluster/members/9", Standby);
+        await Eventually.TrueAsync(
+            async () => (await cluster.ScrapeAsync(leader))
+                .Any(line => line.StartsWith("raftmq_standby", StringComparison.Ordinal)),
+            () => "the leader reports no standby");
+        string[][] totals = await Task.WhenAll(cluster.Serve.Nodes.Select(node => cluster.ScrapeAsync(node.Id)));
+        await cluster.SendAsync(leader, HttpMethod.Delete, "/v1/cluster/members/9");
+        return [.. totals.SelectMany(lines => lines), .. await cluster.ScrapeAsync(leader, "?queue=*")];
     }
 
     [GeneratedRegex(@"^ +expr: (.+)$", RegexOptions.Multiline)]

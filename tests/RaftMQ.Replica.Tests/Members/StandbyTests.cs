@@ -90,6 +90,7 @@ public sealed class StandbyTests
     public void A_snapshot_that_trickles_to_a_standby_does_not_fill_the_disk_of_the_leader()
     {
         Start(options => options with { SnapshotLogBytes = 60_000, Raft = options.Raft with { MaxSnapshotPieceBytes = 10 } });
+        LimitDisksOfVoters(segments: 16);
         Standby.Kill();
         _cluster.Do(Leader.Id, Ask.Create("backlog"));
         _cluster.Do(Leader.Id, Ask.Publish("backlog", new byte[10_000]));
@@ -97,7 +98,6 @@ public sealed class StandbyTests
         Standby.Start();
         Standby.DiskIsHeld = true;
         _cluster.Until(() => Standby.Replica.Core.IsReceivingSnapshot);
-        LimitDisksOfVoters(segments: 16);
 
         for (int piece = 0; piece < 100; piece++)
         {

@@ -44,8 +44,6 @@ public sealed class PeerFormatTests
     [InlineData("""reply-address {"routingKey":"amq.rabbitmq.reply-to.1.AB"}""", "exists")]
     [InlineData("""close {"id":"1-5-0","reason":"enough","channel":2}""", "isClosed")]
     [InlineData("""change {"kind":"replace","node":4,"client":"d:1","peer":"d:2","replaces":3}""", "outcome")]
-    [InlineData("""change {"kind":"standby","node":4,"client":"d:1","peer":"d:2"}""", "outcome")]
-    [InlineData("""change {"kind":"promote","node":4,"replaces":3}""", "outcome")]
     public async Task The_requests_of_version_1_are_understood(string request, string fieldOfReply)
     {
         await using Service service = await Service.StartAsync();
@@ -55,6 +53,18 @@ public sealed class PeerFormatTests
         JsonElement.Parse(reply).TryGetProperty(fieldOfReply, out _).ShouldBeTrue();
         service.Node.Changes.ShouldBe(fieldOfReply != "outcome" ? []
             : [new MemberReplacement(new NodeId(3), new Member(new NodeId(4), 0, "d:2", "d:1"))]);
+    }
+
+    [Theory]
+    [InlineData("""change {"kind":"standby","node":4,"client":"d:1","peer":"d:2"}""", "add standby 4")]
+    [InlineData("""change {"kind":"promote","node":4,"replaces":3}""", "promote standby 4 to replace node 3")]
+    public async Task The_changes_of_a_standby_are_understood(string request, string change)
+    {
+        await using Service service = await Service.StartAsync();
+
+        await service.Broker.Peers.RespondAsync(Encoding.UTF8.GetBytes(request));
+
+        service.Node.Changes.ShouldHaveSingleItem().ToString().ShouldBe(change);
     }
 
     [Fact]

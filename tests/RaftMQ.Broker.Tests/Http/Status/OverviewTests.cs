@@ -93,6 +93,29 @@ public sealed class OverviewTests
         ]);
     }
 
+    [Theory]
+    [InlineData(59_900, false, true, null)]
+    [InlineData(60_000, false, true, "standby-behind")]
+    [InlineData(0, true, true, "standby-memory")]
+    [InlineData(0, false, false, "member-full")]
+    public async Task A_standby_is_reported_if_it_is_a_minute_behind_or_too_small(
+        long lagMs, bool lacksMemory, bool hasSpace, string? code)
+    {
+        await using TwoNodes nodes = await TwoNodes.StartAsync();
+        IReadOnlyList<Member> members = nodes.Leader.Node.Status.Membership!.Members;
+        nodes.Leader.Node.Status = nodes.Leader.Node.Status with
+        {
+            Membership = new Membership([members[0]]).WithLearner(members[1] with { IsStandby = true }),
+            Followers = [new FollowerProgress(new NodeId(2), new LogIndex(1), null, SilentMs: 300, hasSpace)],
+            Standbys = [new(new NodeId(2), lagMs, lacksMemory)],
+        };
+
+        Overview overview = await GetAsync(nodes.Leader);
+
+        overview.Problems.Select(problem => problem.Code).ShouldBe(code is null ? [] : [code]);
+        overview.Nodes[1].LagMs.ShouldBe(lagMs);
+    }
+
     [Fact]
     public async Task The_advice_for_a_snapshot_without_space_names_the_node_whose_folder_to_empty()
     {
