@@ -49,7 +49,7 @@ public sealed partial class RaftCore
     /// The removed voter may be the only server with a complete log, so it may have to lead to commit its own removal. It does
     /// not count its own vote (thesis §4.2.2, figure 4.6), and it stops campaigning when it learns that the removal is committed.
     /// </summary>
-    private bool MayCampaign => Membership is { } membership && !KnowsItWasRemoved
+    private bool MayCampaign => Membership is { } membership && !KnowsItWasRemoved && !IsStandby(_options.Self.Node)
         && (membership.Counts(_options.Self)
             || (!IsMembershipCommitted && _memberships.Count > 1 && _memberships[^2].Membership.Counts(_options.Self)));
 
