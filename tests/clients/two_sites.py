@@ -3,6 +3,8 @@
 This process and the clients are in the first site, 10.0.0.x. The second site, 10.1.0.x, is another network namespace.
 """
 import datetime
+import fcntl
+import glob
 import itertools
 import json
 import os
@@ -69,6 +71,15 @@ def connect_sites():
                                     "ip link set wan txqueuelen 10000 up"), check=True)
     subprocess.Popen(f"exec dpipe vde_plug tap://wan = wirefilter -d 50 = nsenter --net=/proc/{second_site.pid}/ns/net "
                      "vde_plug tap://wan", shell=True, stderr=subprocess.DEVNULL)
+
+    # A burst can fill the pipes of both directions, and then the three programs wait for each other forever.
+    time.sleep(3)
+    wire = next(path for path in glob.glob("/proc/[0-9]*") if open(f"{path}/comm").read() == "wirefilter\n")
+    for path in glob.glob(f"{wire}/fd/*"):
+        if os.readlink(path).startswith("pipe"):
+            pipe = os.open(path, os.O_RDONLY | os.O_NONBLOCK)
+            fcntl.fcntl(pipe, fcntl.F_SETPIPE_SZ, 1024 * 1024)
+            os.close(pipe)
 
 
 def cut_link():

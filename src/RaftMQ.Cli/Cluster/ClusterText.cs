@@ -91,7 +91,7 @@ internal static class ClusterText
             { } member when ClusterProblems.StateOf(member, report) == MemberState.Absent =>
                 $"node {node} is not there yet: {howToStart}, so that peers reach it at {member.Peer}; "
                     + $"if it runs, or another cluster's node is there, the log of node {report.Node} says why it has no link",
-            { Suffrage: ClusterMember.Learner, SilentMs: { } silentMs } =>
+            { Suffrage: ClusterMember.Learner, SilentMs: { } silentMs } and not { Standby: true, SilentMs: < CaughtUpLagMs } =>
                 $"node {node} {ClusterProblems.Silence(silentMs)}: see that it runs",
             { Standby: true, MatchIndex: not null, SnapshotBytes: null, LagMs: <= CaughtUpLagMs } => null,
             { Suffrage: ClusterMember.Learner } member =>

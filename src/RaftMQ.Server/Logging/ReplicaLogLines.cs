@@ -107,8 +107,8 @@ internal static partial class ReplicaLogLines
 
     [LoggerMessage(
         LogLevel.Warning,
-        "node {Node} is a standby; remove it from members in the configuration of this node, which would count it as a voter "
-        + "if it lost its data")]
+        "the configuration of this node lists standby {Node}, and a repair would count it as a voter; "
+        + "check the key members, and remove the standby there")]
     public static partial void StandbyConfigured(ILogger logger, NodeId node);
 
     [LoggerMessage(

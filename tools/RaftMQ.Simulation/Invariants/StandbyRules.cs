@@ -53,6 +53,7 @@ internal static class StandbyRules
 
         var random = new RandomSource(seed);
         SimulatedDisk copy = standby.Disk.Copy(random.Next());
+        copy.CapacityBytes = long.MaxValue;
         using ReplicaFolder folder = ReplicaFolder.Open(
             copy, standby.Identity.Server.Node, cluster.Plan.Wal, DrawId, null, ClusterId.None, Upgrades.Newer);
         if (MinorityRecovery.Read(folder, null) is not { } found)

@@ -72,9 +72,9 @@ public sealed partial class ReferencePageTests
         Reason.All.Select(reason => reason.Token).ShouldBeUnique();
         Reason.All.ShouldAllBe(reason => Kebab().IsMatch(reason.Token));
 
-        // A retry helps for every other reason. A removed node does not return by itself.
+        // A retry helps for every other reason. A standby or a removed node does not become a voter by itself.
         Reason.All.Where(reason => reason.Status is 429 or 503).Where(reason => reason.RetryAfterSeconds == 0)
-            .ShouldBe([Reason.NotAMember]);
+            .ShouldBe([Reason.Standby, Reason.NotAMember]);
     }
 
     [Fact]
