@@ -62,7 +62,8 @@ public sealed partial class RaftCore
             {
                 bool isAwaited =
                     IsStandby(peer.Server.Node) ? HasSpaceForStandbys : peer.StalledTicks < _options.SnapshotTimeoutTicks;
-                if (isAwaited && peer.Mode != PeerMode.Snapshot && peer.RemovedAt is null && peer.MatchIndex < _newestSnapshot.Index)
+                if (isAwaited && peer is { Mode: not PeerMode.Snapshot, RemovedAt: null }
+                    && peer.MatchIndex < _newestSnapshot.Index)
                 {
                     return true;
                 }

@@ -166,6 +166,12 @@ public sealed record NodeStatus
     /// <summary>On a leader: the progress of all other members, including learners.</summary>
     public IReadOnlyList<FollowerProgress> Followers { get; init; } = [];
 
+    /// <summary>
+    /// Whether this is a standby that has not caught up since its start. Its state may then be that of its last snapshot, because
+    /// only a leader can tell it that the later entries are committed.
+    /// </summary>
+    public bool IsStaleStandby { get; init; }
+
     /// <summary>On a leader: the lag of each standby.</summary>
     public IReadOnlyList<StandbyStatus> Standbys { get; init; } = [];
 

@@ -64,7 +64,10 @@ internal sealed class StatusPublisher(NodeId node, TimeProvider clock)
             || before.Leader != replica.Leader || before.Identity != replica.Identity || before.Serving != serving;
         FollowerProgress[] followers = core.Role == Role.Leader ? FollowersOf(replica) : [];
         bool isCaughtUp = phase == NodePhase.Member && replica.IsCaughtUp;
+        bool isStale = phase == NodePhase.Standby && (before.Phase != phase || before.IsStaleStandby)
+            && !(replica.AppliedIndex >= core.LeaderCommit && core.Log.TermAt(replica.AppliedIndex) == core.CurrentTerm);
         bool hasChanged = before.IsCaughtUp != isCaughtUp || before.CommitIndex != core.CommitIndex
+            || before.IsStaleStandby != isStale
             || before.AppliedIndex != replica.AppliedIndex || before.LastLog != core.Log.Last
             || before.Gauges.MemoryBytes / GaugeStepBytes != replica.Machine.MemoryBytes / GaugeStepBytes
             || before.AcceptsPublishes != core.AcceptsPublishes || before.IsClusterFull != replica.Space.IsFull
@@ -94,6 +97,7 @@ internal sealed class StatusPublisher(NodeId node, TimeProvider clock)
                 CommitIndex = core.CommitIndex,
                 AppliedIndex = replica.AppliedIndex,
                 IsCaughtUp = isCaughtUp,
+                IsStaleStandby = isStale,
                 Serving = serving,
                 CaughtUpAtMs = before.IsCaughtUp ? clock.NowMs() : before.CaughtUpAtMs,
                 LogTimeOffsetMs = isCaughtUp ? replica.Now.Milliseconds - clock.NowMs() : null,

@@ -116,8 +116,8 @@ internal sealed class ReplicaContext(
     public bool IsCaughtUp => IsMember && HasAppliedAll;
 
     /// <summary>
-    /// Whether this server has applied the last commit index that it heard from its leader, and is not lagging. A new leader knows
-    /// the commit index only after it has committed an entry of its own term (§8).
+    /// Whether this server has applied the last commit index that it heard from its leader, and is not lagging. A new leader
+    /// knows the commit index only after it has committed an entry of its own term (§8).
     /// </summary>
     public bool HasAppliedAll => !IsLagging && Core.Leader is not null && Applied.Term == Core.CurrentTerm
         && Applied.Index >= (Core.Role == Role.Leader ? Core.CommitIndex : Core.LeaderCommit);

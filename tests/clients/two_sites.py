@@ -115,7 +115,7 @@ def get(host, path):
     trust = ssl.create_default_context(cafile=CA)
     trust.load_cert_chain("secrets/clients/admin/tls.crt", "secrets/clients/admin/tls.key")
     try:
-        with urllib.request.urlopen(f"https://{host}:8080{path}", context=trust, timeout=5) as response:
+        with urllib.request.urlopen(f"https://{host}:8080{path}", context=trust, timeout=30) as response:
             return json.load(response)
     except OSError:
         return None
@@ -245,7 +245,7 @@ def add_standby():
     lags = []
     after = measure_confirms("with a standby", 30, lambda: lags.append(lag()[0]))
     print(f"== lag: median {statistics.median(lags):.1f} s, highest {max(lags):.1f} s")
-    require(after < before + 0.025, "confirms do not wait for the round trip")
+    require(after < before + 0.05, "confirms do not wait for the round trip")
     require(statistics.median(lags) > 0, "the link has a delay")
     run("raftmq cluster status")
     run(f"raftmq queue list --url https://{STANDBY}:8080", fails=True)

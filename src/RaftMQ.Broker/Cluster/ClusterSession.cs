@@ -84,6 +84,13 @@ public sealed class ClusterSession
 
     private async Task CopyBackupAsync(Stream output)
     {
+        if (_broker.Node.Status.IsStaleStandby)
+        {
+            throw new ProblemException(Problem.Of(
+                Reason.NotReady, "this standby has not caught up since its start, so a backup could lack much of its log",
+                "wait; if the voters are lost, stop this node and run raftmq recover"));
+        }
+
         try
         {
             await foreach (ReadOnlyMemory<byte> chunk in _broker.Node.BackupAsync(_session.Aborted))

@@ -87,7 +87,9 @@ public sealed partial class TelemetryTests
 
     private static string Read(string path) => File.ReadAllText(Path.Combine(ReferencePages.Root(), path));
 
-    /// <summary>The metrics of the totals and of each queue, after a redelivery, a purge, and a stored offset, with a standby.</summary>
+    /// <summary>
+    /// The metrics of the totals and of each queue, after a redelivery, a purge, and a stored offset, with a standby.
+    /// </summary>
     private async Task<string[]> AllLinesAsync()
     {
         int leader = await PublishOnLeaderAsync("jobs");

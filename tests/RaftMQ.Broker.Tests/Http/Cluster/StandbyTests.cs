@@ -29,7 +29,8 @@ public sealed class StandbyTests : IAsyncLifetime
         var standby = new { client = _cluster.Urls[2].Authority, peer, standby = true };
         (await _http.PutAsJsonAsync(new Uri(_cluster.Urls[1], "/v1/cluster/members/3"), standby)).EnsureSuccessStatusCode();
         await SucceedAsync($"cluster add 3 --standby --client {standby.client} --peer {peer}");
-        await TestCluster.EventuallyAsync(() => _cluster.QueuesOf(3).Status is { Phase: NodePhase.Standby, Leader: not null });
+        await TestCluster.EventuallyAsync(
+            () => _cluster.QueuesOf(3).Status is { Leader: not null, Phase: NodePhase.Standby, IsStaleStandby: false });
     }
 
     public ValueTask DisposeAsync()
@@ -86,6 +87,25 @@ public sealed class StandbyTests : IAsyncLifetime
 
         void LogIn(string login) => _http.DefaultRequestHeaders.Authorization =
             new AuthenticationHeaderValue("Basic", Convert.ToBase64String(System.Text.Encoding.UTF8.GetBytes(login)));
+    }
+
+    [Fact]
+    public async Task A_standby_that_restarts_without_a_leader_refuses_a_backup_of_its_old_snapshot()
+    {
+        await GetAsync(3, "/v1/backup");
+        _cluster.Lose(1, message => message.To.Node.Value == 3);
+        _cluster.Lose(2, message => message.To.Node.Value == 3);
+
+        using var started = new CancellationTokenSource();
+        Task restart = _cluster.Embedded.Nodes[2].RestartAsync(started.Token);
+        await TestCluster.EventuallyAsync(() => _cluster.Embedded.Nodes[2].Status is { IsStaleStandby: true });
+        await started.CancelAsync();
+        await restart.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+
+        (await ReasonOfAsync(3, "/v1/backup")).ShouldBe("not-ready");
+        _cluster.Lose(1, null);
+        _cluster.Lose(2, null);
+        await Eventually.TrueAsync(async () => await ReasonOfAsync(3, "/v1/backup") is null, () => "the standby stays stale");
     }
 
     [Fact]
