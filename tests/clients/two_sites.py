@@ -204,7 +204,9 @@ def drain():
             if int(body) > last:
                 break
 
-    # The deliveries of a lost node come again after ten seconds.
+    # MassTransit's consumer may reconnect long after its publisher. The deliveries of a lost node come again after ten seconds.
+    newest = max(invoices.confirmed.copy())
+    until(lambda: max(invoices.received.copy()) > newest, "MassTransit consumes")
     time.sleep(15)
     return now
 
@@ -331,6 +333,7 @@ def lose_first_site(seconds_without_link):
         oldest = min(missing.values(), default=lost_at)
         print(f"== {client.name}: {len(missing)} of {len(client.confirmed)} confirmed messages are missing, "
               f"the oldest confirmed {lost_at - oldest:.2f} s before the loss")
+        require(max(missing.values(), default=0) < began, "nothing is missing that the new cluster has confirmed")
         require(oldest >= safe, "each missing message is within the reported lag")
         require(oldest >= last_entry - LAG_PRECISION, "each missing message is newer than the last entry")
         client.lost |= missing.keys()
@@ -374,7 +377,8 @@ run("raftmq user add shop --configure '.*' --write '.*' --read '.*' >shop.passwo
 password = open("shop.password").read().strip()
 latencies = []
 orders = Client("pika", publish_with_pika)
-clients = [orders, Client("MassTransit", follow_masstransit)]
+invoices = Client("MassTransit", follow_masstransit)
+clients = [orders, invoices]
 for each in clients:
     each.until_progress()
 

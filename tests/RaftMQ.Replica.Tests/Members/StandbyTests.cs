@@ -95,6 +95,7 @@ public sealed class StandbyTests
         _cluster.Do(Leader.Id, Ask.Create("backlog"));
         _cluster.Do(Leader.Id, Ask.Publish("backlog", new byte[10_000]));
         Churn(100);
+        Leader.Replica.Core.Log.Base.Index.ShouldBeGreaterThan(new LogIndex(100));
         Standby.Start();
         Standby.DiskIsHeld = true;
         _cluster.Until(() => Standby.Replica.Core.IsReceivingSnapshot);
@@ -104,6 +105,9 @@ public sealed class StandbyTests
             Standby.DoDiskWork();
             Churn(3);
         }
+
+        Standby.Reports.OfType<SnapshotInstalled>().ShouldBeEmpty();
+        Leader.Replica.Core.Peers.Single(peer => peer.Server.Node == Four).Mode.ShouldBe(PeerMode.Snapshot);
     }
 
     [Fact]
@@ -148,8 +152,11 @@ public sealed class StandbyTests
     {
         Start(options => options with { IdleAfterMilliseconds = 2_000 });
         _cluster.Until(() => Leader.Replica.IsClusterIdle);
-        _cluster.Pass(1_000);
-        LagMs.ShouldBe(0);
+        for (int tick = 0; tick < 1_000; tick++)
+        {
+            _cluster.Pass();
+            (Leader.Replica.IsClusterIdle, LagMs).ShouldBe((true, 0));
+        }
 
         Standby.Kill();
         _cluster.Pass(6_000);
