@@ -7,7 +7,6 @@ using RabbitMQ.Client;
 using RaftMQ.Cli.Tests;
 using RaftMQ.Contracts;
 using RaftMQ.Node;
-using RaftMQ.Testing.InProcess;
 
 namespace RaftMQ.Http.Tests.Cluster;
 
