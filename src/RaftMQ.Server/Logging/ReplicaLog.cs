@@ -89,10 +89,10 @@ internal static class ReplicaLog
                 ReplicaLogLines.StandbyBegun(logger);
                 break;
             case StandbyContactChanged { HearsLeader: true }:
-                ReplicaLogLines.StandbyContactRestored(logger);
+                ReplicaLogLines.Variant.StandbyContactChanged(logger);
                 break;
             case StandbyContactChanged:
-                ReplicaLogLines.StandbyContactLost(logger);
+                ReplicaLogLines.StandbyContactChanged(logger);
                 break;
             case NodePromoted:
                 ReplicaLogLines.NodePromoted(logger);

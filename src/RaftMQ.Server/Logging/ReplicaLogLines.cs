@@ -115,10 +115,7 @@ internal static partial class ReplicaLogLines
         LogLevel.Warning,
         "this standby hears no leader, so its data gets old; check the link and the voters, and that it is still a member "
         + "(docs/operations/disaster-recovery.md)")]
-    public static partial void StandbyContactLost(ILogger logger);
-
-    [LoggerMessage(LogLevel.Information, "this standby hears a leader again")]
-    public static partial void StandbyContactRestored(ILogger logger);
+    public static partial void StandbyContactChanged(ILogger logger);
 
     [LoggerMessage(LogLevel.Information, "{Change}: proposed as entry {Entry}")]
     public static partial void ChangeProposed(ILogger logger, ClusterChange change, LogPosition entry);
@@ -242,6 +239,9 @@ internal static partial class ReplicaLogLines
 
         [LoggerMessage(LogLevel.Information, "joined cluster {Cluster}, created by node {Creator}")]
         public static partial void ClusterJoined(ILogger logger, ClusterId cluster, NodeId creator);
+
+        [LoggerMessage(LogLevel.Information, "this standby hears a leader again")]
+        public static partial void StandbyContactChanged(ILogger logger);
 
         [LoggerMessage(LogLevel.Information, "caught up and voters from now on: {Nodes}")]
         public static partial void VotersPromoted(ILogger logger, string nodes);
