@@ -76,6 +76,9 @@ public sealed partial class RaftCore
         }
     }
 
+    /// <summary>Whether a node is a standby in the configuration in force.</summary>
+    public bool IsStandby(NodeId node) => Membership?.IsStandby(node) == true;
+
     /// <summary>
     /// While leading: whether the peer has responded within an election timeout, and its last catch-up round was shorter than
     /// <see cref="LongestRoundOf"/>.
@@ -106,7 +109,8 @@ public sealed partial class RaftCore
     /// </summary>
     public ProposeResult ProposeMembership(LogTime time, Membership target)
     {
-        if (Role != Role.Leader || _transferTarget is not null)
+        // A removed leader still leads for a moment (thesis §4.2.2). Only its successor may add it as a standby.
+        if (Role != Role.Leader || _transferTarget is not null || target.IsStandby(_options.Self.Node))
         {
             return new ProposeResult(ProposeOutcome.NotLeader, LogPosition.Zero);
         }

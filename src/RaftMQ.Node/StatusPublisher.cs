@@ -54,16 +54,20 @@ internal sealed class StatusPublisher(NodeId node, TimeProvider clock)
             { Core.OlderCopy: not null } => NodePhase.OlderCopy,
             { Identity.Cluster.IsSet: false } => NodePhase.Uninitialised,
             { IsMember: true } => NodePhase.Member,
+            { IsStandby: true } => NodePhase.Standby,
             { IsRemoved: true } => NodePhase.Removed,
             _ => NodePhase.AwaitingPromotion,
         };
         NodeStatus before = Current;
         ConnectionLease serving = before.Serving!.Continue(replica.ServesUntilMs);
         bool isNews = before.Phase != phase || before.Role != core.Role || before.Term != core.CurrentTerm
-            || before.Leader != core.Leader?.Node || before.Identity != replica.Identity || before.Serving != serving;
+            || before.Leader != replica.Leader || before.Identity != replica.Identity || before.Serving != serving;
         FollowerProgress[] followers = core.Role == Role.Leader ? FollowersOf(replica) : [];
         bool isCaughtUp = phase == NodePhase.Member && replica.IsCaughtUp;
+        bool isStale = phase == NodePhase.Standby && (before.Phase != phase || before.IsStaleStandby)
+            && !(replica.AppliedIndex >= core.LeaderCommit && core.Log.TermAt(replica.AppliedIndex) == core.CurrentTerm);
         bool hasChanged = before.IsCaughtUp != isCaughtUp || before.CommitIndex != core.CommitIndex
+            || before.IsStaleStandby != isStale
             || before.AppliedIndex != replica.AppliedIndex || before.LastLog != core.Log.Last
             || before.Gauges.MemoryBytes / GaugeStepBytes != replica.Machine.MemoryBytes / GaugeStepBytes
             || before.AcceptsPublishes != core.AcceptsPublishes || before.IsClusterFull != replica.Space.IsFull
@@ -73,7 +77,7 @@ internal sealed class StatusPublisher(NodeId node, TimeProvider clock)
             || phase == NodePhase.Uninitialised || !before.Followers.SequenceEqual(followers)
             || !ReferenceEquals(before.Membership, core.Membership)
             || !ReferenceEquals(before.UnderstoodByLinked, replica.UnderstoodByLinked)
-            || !ReferenceEquals(before.LostFolders, replica.LostFolders);
+            || !ReferenceEquals(before.LostFolders, replica.LostFolders) || !ReferenceEquals(before.Standbys, replica.Standbys);
         if (!isNews && !hasChanged)
         {
             return;
@@ -87,12 +91,13 @@ internal sealed class StatusPublisher(NodeId node, TimeProvider clock)
                 OlderCopy = core.OlderCopy,
                 Role = core.Role,
                 Term = core.CurrentTerm,
-                Leader = core.Leader?.Node,
+                Leader = replica.Leader,
                 Identity = replica.Identity,
                 LastLog = core.Log.Last,
                 CommitIndex = core.CommitIndex,
                 AppliedIndex = replica.AppliedIndex,
                 IsCaughtUp = isCaughtUp,
+                IsStaleStandby = isStale,
                 Serving = serving,
                 CaughtUpAtMs = before.IsCaughtUp ? clock.NowMs() : before.CaughtUpAtMs,
                 LogTimeOffsetMs = isCaughtUp ? replica.Now.Milliseconds - clock.NowMs() : null,
@@ -111,6 +116,7 @@ internal sealed class StatusPublisher(NodeId node, TimeProvider clock)
                 IsClusterFull = replica.Space.IsFull,
                 DiskShare = replica.DiskShare,
                 Followers = followers,
+                Standbys = replica.Standbys,
                 WaitingFor = replica.WaitingFor,
                 LogSyncs = disk.Syncs,
                 Gauges = NodeGauges.Of(replica, disk.FolderBytes),

@@ -14,6 +14,10 @@ internal static class AccessMiddleware
 
         ApiRequest request = ApiRequest.Of(context);
         HttpService service = request.Service;
+        if (service.Monitor.IsStandby && !requirement.IsServedByStandby)
+        {
+            throw new ProblemException(new Problem(Reason.Standby));
+        }
 
         // A request on the metrics port has its session already.
         BrokerSession session =

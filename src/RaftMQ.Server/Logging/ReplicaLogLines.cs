@@ -63,7 +63,7 @@ internal static partial class ReplicaLogLines
 
     [LoggerMessage(
         LogLevel.Information,
-        "joining cluster {Cluster} without data: this node receives the log and then becomes a voter")]
+        "joining cluster {Cluster} without data: this node receives the log and then becomes a voter or a standby")]
     public static partial void ClusterJoined(ILogger logger, ClusterId cluster);
 
     [LoggerMessage(
@@ -101,6 +101,21 @@ internal static partial class ReplicaLogLines
 
     [LoggerMessage(LogLevel.Information, "this node has caught up and is a voter now")]
     public static partial void NodePromoted(ILogger logger);
+
+    [LoggerMessage(LogLevel.Information, "this node is a standby: it receives the log, does not vote, and serves no clients")]
+    public static partial void StandbyBegun(ILogger logger);
+
+    [LoggerMessage(
+        LogLevel.Warning,
+        "the configuration of this node lists standby {Node}, and a repair would count it as a voter; "
+        + "check the key members, and remove the standby there")]
+    public static partial void StandbyConfigured(ILogger logger, NodeId node);
+
+    [LoggerMessage(
+        LogLevel.Warning,
+        "this standby hears no leader, so its data gets old; check the link and the voters, and that it is still a member "
+        + "(docs/operations/disaster-recovery.md)")]
+    public static partial void StandbyContactChanged(ILogger logger);
 
     [LoggerMessage(LogLevel.Information, "{Change}: proposed as entry {Entry}")]
     public static partial void ChangeProposed(ILogger logger, ClusterChange change, LogPosition entry);
@@ -224,6 +239,9 @@ internal static partial class ReplicaLogLines
 
         [LoggerMessage(LogLevel.Information, "joined cluster {Cluster}, created by node {Creator}")]
         public static partial void ClusterJoined(ILogger logger, ClusterId cluster, NodeId creator);
+
+        [LoggerMessage(LogLevel.Information, "this standby hears a leader again")]
+        public static partial void StandbyContactChanged(ILogger logger);
 
         [LoggerMessage(LogLevel.Information, "caught up and voters from now on: {Nodes}")]
         public static partial void VotersPromoted(ILogger logger, string nodes);

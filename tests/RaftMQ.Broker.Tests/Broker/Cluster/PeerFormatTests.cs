@@ -55,6 +55,18 @@ public sealed class PeerFormatTests
             : [new MemberReplacement(new NodeId(3), new Member(new NodeId(4), 0, "d:2", "d:1"))]);
     }
 
+    [Theory]
+    [InlineData("""change {"kind":"standby","node":4,"client":"d:1","peer":"d:2"}""", "add standby 4")]
+    [InlineData("""change {"kind":"promote","node":4,"replaces":3}""", "promote standby 4 to replace node 3")]
+    public async Task The_changes_of_a_standby_are_understood(string request, string change)
+    {
+        await using Service service = await Service.StartAsync();
+
+        await service.Broker.Peers.RespondAsync(Encoding.UTF8.GetBytes(request));
+
+        service.Node.Changes.ShouldHaveSingleItem().ToString().ShouldBe(change);
+    }
+
     [Fact]
     public void The_replies_of_version_1_are_understood()
     {
