@@ -75,7 +75,7 @@ public sealed class PeerProgress
     internal int TicksSinceRemoval { get; set; }
 
     /// <summary>Whether the peer has ever responded to this leader.</summary>
-    public bool HasResponded { get; private set; }
+    internal bool HasResponded { get; private set; }
 
     /// <summary>How the log is replicated to the peer. The initial mode is <see cref="PeerMode.Probe"/>.</summary>
     public PeerMode Mode { get; private set; }

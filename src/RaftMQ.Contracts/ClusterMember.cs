@@ -32,9 +32,12 @@ public record ClusterMember
     /// <summary>Whether the member is a standby: a learner that becomes a voter only if an operator promotes it.</summary>
     public bool Standby { get; init; }
 
+    /// <summary>The id of another cluster, if the node with this id has named it in its latest handshake.</summary>
+    public string? OtherCluster { get; init; }
+
     /// <summary>
     /// For a standby: the age of the oldest committed entry that it has not stored, or 0. The lag of a silent standby is at least
-    /// its silence. Only the leader reports this field.
+    /// its silence. Only the leader reports this field, and only after it has learned which entries the standby has.
     /// </summary>
     public long? LagMs { get; init; }
 

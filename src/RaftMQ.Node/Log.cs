@@ -10,9 +10,9 @@ internal static partial class Log
 
     [LoggerMessage(
         4, LogLevel.Information,
-        "recovered {Entries} entries in {Milliseconds} ms; node {Node}, incarnation {Incarnation}, cluster {Cluster}")]
+        "recovered the log up to entry {Index} in {Milliseconds} ms; node {Node}, incarnation {Incarnation}, cluster {Cluster}")]
     public static partial void Recovered(
-        ILogger logger, ulong entries, long milliseconds, uint node, string incarnation, string cluster);
+        ILogger logger, ulong index, long milliseconds, uint node, string incarnation, string cluster);
 
     [LoggerMessage(6, LogLevel.Information, "continuing after the snapshot of {Bytes} bytes, which ends at entry {Index}")]
     public static partial void Restored(ILogger logger, long bytes, ulong index);

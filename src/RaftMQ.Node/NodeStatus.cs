@@ -121,6 +121,9 @@ public sealed record NodeStatus
     /// </summary>
     public IReadOnlyList<NodeId> LostFolders { get; init; } = [];
 
+    /// <inheritdoc cref="QueueReplica.InOtherClusters"/>
+    public IReadOnlyDictionary<NodeId, ClusterId> InOtherClusters { get; init; } = new Dictionary<NodeId, ClusterId>();
+
     /// <summary>Whether <see cref="Membership"/> is committed. Until then another leader may revert it.</summary>
     public bool IsMembershipCommitted { get; init; }
 

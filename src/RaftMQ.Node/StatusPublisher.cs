@@ -77,6 +77,7 @@ internal sealed class StatusPublisher(NodeId node, TimeProvider clock)
             || phase == NodePhase.Uninitialised || !before.Followers.SequenceEqual(followers)
             || !ReferenceEquals(before.Membership, core.Membership)
             || !ReferenceEquals(before.UnderstoodByLinked, replica.UnderstoodByLinked)
+            || !ReferenceEquals(before.InOtherClusters, replica.InOtherClusters)
             || !ReferenceEquals(before.LostFolders, replica.LostFolders) || !ReferenceEquals(before.Standbys, replica.Standbys);
         if (!isNews && !hasChanged)
         {
@@ -107,6 +108,7 @@ internal sealed class StatusPublisher(NodeId node, TimeProvider clock)
                 MessageCount = replica.Machine.MessageCount,
                 Membership = core.Membership,
                 LostFolders = replica.LostFolders,
+                InOtherClusters = replica.InOtherClusters,
                 IsMembershipCommitted = core.IsMembershipCommitted,
                 ClusterVersion = replica.ClusterVersion,
                 Understands = replica.Understands,

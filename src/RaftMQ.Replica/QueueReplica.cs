@@ -78,7 +78,7 @@ public sealed class QueueReplica
         var addresses = new AddressCheck(_context, peers);
         _links = new PeerLinks(_context, peers, addresses, _bootstrap, _sender);
         _monitor = new ClusterMonitor(_context, _bootstrap, addresses, peers);
-        _standbys = new StandbyMonitor(_context, peers, _memory);
+        _standbys = new StandbyMonitor(_context, _memory);
         NextTickMs = start.MonotonicMs;
         if (restored is not null)
         {
@@ -133,7 +133,7 @@ public sealed class QueueReplica
     public ClusterSecret? Secret => _context.Secret;
 
     /// <summary>The free bytes for publishes, and whether the cluster refuses them.</summary>
-    public (long FreeBytes, bool IsFull) Space => (_capacity.FreeBytes, _capacity.RefusalOfPublish(0) is not null);
+    public (long FreeBytes, bool IsFull) Space => (_capacity.FreeBytes, !IsStandby && _capacity.RefusalOfPublish(0) is not null);
 
     /// <summary>The rule that divides the disk of this node among the virtual hosts.</summary>
     public DiskShare DiskShare => _capacity.Share;
@@ -158,6 +158,9 @@ public sealed class QueueReplica
 
     /// <summary>Voters that returned with an empty folder, if the others cannot elect a leader. Never modified.</summary>
     public IReadOnlyList<NodeId> LostFolders => _membership.LostFolders;
+
+    /// <inheritdoc cref="PeerLinks.InOtherClusters"/>
+    public IReadOnlyDictionary<NodeId, ClusterId> InOtherClusters => _links.InOtherClusters;
 
     /// <summary>The cluster's version after the last applied entry; 0 before the first entry.</summary>
     public int ClusterVersion => _version.Applied;

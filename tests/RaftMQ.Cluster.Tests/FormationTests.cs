@@ -140,6 +140,10 @@ public sealed class FormationTests
             && cluster.Process(2).Output.Contains("different clusters", StringComparison.Ordinal),
             cluster.Outputs);
 
+        using var http = new HttpClient { BaseAddress = cluster[2].Url };
+        await Eventually.TrueAsync(
+            async () => (await http.GetStringAsync("/v1/overview")).Contains("other-cluster", StringComparison.Ordinal),
+            cluster.Outputs);
         (await cluster[2].CreateAsync("orders")).IsDone.ShouldBeTrue();
         (await cluster[3].TopicsAsync()).Body.ShouldContain("orders");
         (await cluster[2].ReportAsync())!.Cluster.ShouldNotBe((await cluster[1].ReportAsync())!.Cluster);

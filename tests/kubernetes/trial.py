@@ -172,7 +172,7 @@ def metrics():
 
 def update():
     """A rolling update."""
-    assert "stop all pods first" in shell(f"! {helm_command(tls_enabled='true')} 2>&1")
+    assert "stop all pods first" in shell(f"! {helm_command(tls_enabled='true', tls_secret='any')} 2>&1")
     before = {pod["metadata"]["uid"] for pod in ready_pods()}
     with under_load():
         upgrade(podAnnotations_trial=f"at-{time.time()}")

@@ -9,7 +9,7 @@ internal static class ChangeRefusalText
             $"node {r.Node} is a member at {r.PeerAddress} for peers and {r.ClientAddress} for clients; choose other addresses",
         MemberHasOtherAddresses r =>
             $"node {r.Current.Node} is a member already, at {r.Current.PeerAddress} for peers "
-            + $"and {r.Current.ClientAddress} for clients; to reach it elsewhere: "
+            + $"and {r.Current.ClientAddress} for clients; give a new node an unused id; if this node has moved: "
             + $"raftmq cluster move {r.Current.Node} --client {r.Requested.ClientAddress} --peer {r.Requested.PeerAddress}",
         TooManyMembers r =>
             $"there are {r.Others} other members already, and a cluster has at most {Membership.MaxVoters}; "

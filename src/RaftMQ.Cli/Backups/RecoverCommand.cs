@@ -232,7 +232,7 @@ internal static class RecoverCommand
         This command makes a new cluster from this folder. Use it only if a majority of the data folders is lost for good.
         - Messages that are only in the lost folders are lost. Use the folder with the newest log.
           raftmq inspect shows where a log ends.
-        - Log entries after entry {found.KnownCommitted} are kept. They may never have been confirmed to a client.
+        - The whole log is kept. Some entries after entry {found.KnownCommitted} may never have been confirmed to a client.
         - Messages that were received recently may be delivered again.
         - Never start the old nodes beside the new cluster. If a majority of them can return, start them instead.
         """;

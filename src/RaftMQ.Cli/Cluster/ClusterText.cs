@@ -76,7 +76,7 @@ internal static class ClusterText
         Missing(report) is { } missing ? $"{said}; {missing}" : said;
 
     public static string Members(ClusterReport report) =>
-        $"members: {string.Join(", ", report.Members.Select(member => member.Node).Distinct())}; "
+        $"members: {string.Join(", ", report.Members.Select(NameOf).Distinct())}; "
         + (report.LeadingMember is { } leader ? $"node {leader.Node} leads" : "no leader at the moment");
 
     /// <summary>
@@ -146,6 +146,8 @@ internal static class ClusterText
     /// Returns the role to show for a member. A voter is shown as "follower" only if the report is from the leader and the voter
     /// replies to the leader. In all other cases the voter may be down.
     /// </summary>
+    private static string NameOf(ClusterMember member) => member.Standby ? $"{member.Node} (standby)" : $"{member.Node}";
+
     private static string RoleOf(ClusterMember member, ClusterReport report) => member switch
     {
         _ when member.Node == report.Leader => "leader",

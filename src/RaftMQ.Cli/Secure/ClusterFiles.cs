@@ -70,6 +70,13 @@ internal static class ClusterFiles
             throw new TlsFolderException($"{host} is the last node; first add another one with `raftmq secure node`");
         }
 
+        if (nodes.Length > 2 && nodes.All(node => node == removed || node.IsOfStandby))
+        {
+            throw new TlsFolderException(
+                $"{host} is the last voter, and there are several standbys; first name the one that you have recovered: "
+                + "raftmq secure node HOST --role voter");
+        }
+
         string kept = Path.Combine(secrets.AuthorityFolder, $"removed-{removed.Configuration.NodeId}");
         Directory.Move(removed.Folder, kept);
         Update(secrets);
@@ -84,7 +91,7 @@ internal static class ClusterFiles
         NodeFile[] standbys = Array.FindAll(nodes, node =>
             changed is var (host, isStandby) && node.Folder == secrets.NodeFolder(host) ? isStandby : node.IsOfStandby);
 
-        // When all voters are gone, the oldest standby is the node that was recovered.
+        // When all voters are gone, the only standby is the node that was recovered.
         standbys = standbys.Length == nodes.Length ? [.. standbys.Skip(1)] : standbys;
         MemberAddresses[] voters = [.. nodes.Except(standbys).Select(node => node.Configuration.Self)];
         foreach (NodeFile node in nodes)

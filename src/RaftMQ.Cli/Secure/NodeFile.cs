@@ -64,11 +64,18 @@ internal sealed record NodeFile(string Folder, string Text, ServeConfiguration C
             reader.Read();
             int start = (int)reader.TokenStartIndex;
             reader.Skip();
-            end = (int)reader.BytesConsumed;
+            (int previousEnd, end) = (end, (int)reader.BytesConsumed);
+            if (isKey && value is not null)
+            {
+                return Part(..start) + value + Part(end..);
+            }
+
             if (isKey)
             {
+                // Without the last key, the comma before it must go, too.
                 reader.Read();
-                return value is null ? Part(..name) + Part((int)reader.TokenStartIndex..) : Part(..start) + value + Part(end..);
+                return reader.TokenType == JsonTokenType.EndObject ? Part(..previousEnd) + Part(end..)
+                    : Part(..name) + Part((int)reader.TokenStartIndex..);
             }
         }
 

@@ -22,7 +22,8 @@ internal static class PrometheusText
     public static void WriteSample(IBufferWriter<byte> output, string name, string labels, double value)
     {
         string series = labels.Length == 0 ? name : $"{name}{{{labels}}}";
-        Encoding.UTF8.GetBytes(string.Create(CultureInfo.InvariantCulture, $"{series} {value}\n"), output);
+        string number = double.IsPositiveInfinity(value) ? "+Inf" : value.ToString(CultureInfo.InvariantCulture);
+        Encoding.UTF8.GetBytes($"{series} {number}\n", output);
     }
 
     /// <summary>Writes a sample without an allocation. The name of the series is given in two parts.</summary>

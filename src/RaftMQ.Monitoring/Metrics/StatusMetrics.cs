@@ -52,9 +52,10 @@ internal sealed class StatusMetrics(NodeMonitor monitor, Meter meter)
             (_, peer) => peer.SilentMs is null ? 1 : 0);
         meter.CreateObservableGauge(
             "raftmq.standby.lag",
-            () => Status.Standbys.Select(standby =>
-                new Measurement<double>(standby.LagMs / 1_000.0, new KeyValuePair<string, object?>("peer", $"{standby.Node}"))),
-            "s", "On the leader: the age of the oldest committed entry that a standby has not stored, or its silence");
+            () => Status.Standbys.Select(standby => new Measurement<double>(
+                standby.LagMs / 1_000.0 ?? double.PositiveInfinity, new KeyValuePair<string, object?>("peer", $"{standby.Node}"))),
+            "s",
+            "On the leader: the age of the oldest committed entry that a standby has not stored, or its silence. Infinite if unknown");
     }
 
     private void AddResources()

@@ -30,6 +30,8 @@ public enum MemberState
 /// <summary>What is wrong with a cluster and its members. <c>raftmq cluster status</c> and the overview use this.</summary>
 public static class ClusterProblems
 {
+    private const string OtherClusterAdvice = "if that node was recovered or restored on purpose, stop all nodes of this cluster";
+
     /// <summary>The lag at which the overview warns of a standby. The alert RaftMQStandbyLags has the same threshold.</summary>
     private const int StandbyWarningMs = 60_000;
 
@@ -52,12 +54,15 @@ public static class ClusterProblems
         string? lag = (member.LagMs, LagOf(member, report)) switch
         {
             ({ } lagMs, _) => string.Create(CultureInfo.InvariantCulture, $"lag {lagMs / 1_000.0:0.0} s"),
+            _ when member.Standby && report.Node == report.Leader => "lag unknown",
             (_, { } entries and > 0) => $"{Plural.Of((long)entries, "entry", "entries")} behind",
             _ => null,
         };
         string andLag = lag is null ? "" : $", {lag}";
         IEnumerable<string> remarks = StateOf(member, report) switch
         {
+            MemberState.Absent or MemberState.Disconnected when member.OtherCluster is { } cluster =>
+                [$"belongs to another cluster, {cluster}; {OtherClusterAdvice}"],
             MemberState.Absent when !member.Standby => ["not there yet"],
             MemberState.Standby when member.SnapshotBytes is not null => [.. Progress(member, report), lag ?? ""],
             MemberState.Absent or MemberState.Disconnected => [$"no link with node {report.Node}{andLag}"],
@@ -135,7 +140,12 @@ public static class ClusterProblems
         foreach (OverviewNode node in survey.Nodes)
         {
             NodeFacts? facts = survey.Facts.GetValueOrDefault(node.Node);
-            if (FaultOf(node, facts, survey) is var (code, defaultText, advice))
+            if (node.OtherCluster is { } other && !IsLinked(node, survey.Report))
+            {
+                string text = $"node {node.Node} belongs to another cluster, {other}, so clients may reach two clusters";
+                yield return new(Critical, "other-cluster", text, OtherClusterAdvice, node.Node);
+            }
+            else if (FaultOf(node, facts, survey) is var (code, defaultText, advice))
             {
                 yield return new(Warning, code, $"node {node.Node}: {node.Remark ?? defaultText}", advice, node.Node);
             }
@@ -174,7 +184,8 @@ public static class ClusterProblems
         {
             return (
                 "member-down", $"does not respond to node {all.Own.Cluster.Node}",
-                $"see that it runs, and that peers reach it at {member.Peer}; if it is lost: raftmq cluster replace");
+                $"see that it runs, and that peers reach it at {member.Peer}"
+                    + (hasLeader ? "; if it is lost: raftmq cluster replace" : ""));
         }
 
         if ((facts?.AcceptsPublishes ?? member.AcceptsPublishes) == false)
@@ -194,7 +205,8 @@ public static class ClusterProblems
         standby switch
         {
             { AcceptsPublishes: false } => ("member-full", "its disk is full", "give the standby as much disk as a voter"),
-            _ when standby.LagMs >= StandbyWarningMs || !IsLinked(standby, report) => (
+            _ when (standby.LagMs ?? standby.SilentMs) >= StandbyWarningMs || !IsLinked(standby, report)
+                || standby is { LagMs: null, SnapshotBytes: not null } => (
                 "standby-behind", "is behind",
                 $"see that the standby runs, and check its disk and the link to {standby.Peer} ({StandbyGuide})"),
             { LacksMemory: true } => (

@@ -79,6 +79,7 @@ public static class StatusReports
             Peer = member.PeerAddress,
             Suffrage = NameOf(member.Suffrage),
             Standby = member.IsStandby,
+            OtherCluster = status.InOtherClusters.TryGetValue(member.Node, out ClusterId other) ? other.ToString() : null,
             LagMs = standby?.LagMs,
             LacksMemory = standby?.LacksMemory,
             Replaces = member.Replaces.Value == 0 ? null : member.Replaces.Value,

@@ -28,6 +28,7 @@ internal sealed class FullFollowerCheck(ReplicaContext context)
         (_nextCheckMs, _behindAtLastCheck) = (context.NowMs + IntervalMs, behind);
     }
 
-    private bool IsFullAndBehind(PeerProgress peer) =>
-        !peer.AcceptsPublishes && context.Core.IsActive(peer) && peer.MatchIndex < context.Core.CommitIndex;
+    /// <summary>A standby does not count: the leader would take a snapshot each second for as long as it stays full.</summary>
+    private bool IsFullAndBehind(PeerProgress peer) => !peer.AcceptsPublishes && !context.Core.IsStandby(peer.Server.Node)
+        && context.Core.IsActive(peer) && peer.MatchIndex < context.Core.CommitIndex;
 }

@@ -3,18 +3,15 @@ namespace RaftMQ.Replica.Members;
 /// <summary>What the leader knows about a standby.</summary>
 /// <param name="LagMs">
 /// The age of the oldest committed command that the standby has not stored, or 0. The lag of a silent standby is at least its
-/// silence. Rounded up to 100 ms.
+/// silence. Rounded up to 100 ms. Null until this leader knows which entries the standby has: any guess could be far too low.
 /// </param>
 /// <param name="LacksMemory">Whether the memory budget of the standby is below the limit of the cluster.</param>
-public readonly record struct StandbyStatus(NodeId Node, long LagMs, bool LacksMemory);
+public readonly record struct StandbyStatus(NodeId Node, long? LagMs, bool LacksMemory);
 
 /// <summary>Measures how far each standby is behind the leader (docs/decisions/0067).</summary>
-internal sealed class StandbyMonitor(ReplicaContext context, PeerDirectory peers, MemoryLimit memory)
+internal sealed class StandbyMonitor(ReplicaContext context, MemoryLimit memory)
 {
-    /// <summary>
-    /// When each standby was last heard. A follower notes when it last had a link, so that an election does not reset the
-    /// silence of a dead standby.
-    /// </summary>
+    /// <summary>When this node has last heard each standby as its leader.</summary>
     private Dictionary<NodeId, long> _heardMs = [];
 
     private readonly List<StandbyStatus> _next = [];
@@ -34,39 +31,31 @@ internal sealed class StandbyMonitor(ReplicaContext context, PeerDirectory peers
         }
 
         _next.Clear();
-        foreach (NodeId node in _nodes)
+        foreach (NodeId node in context.Core.Role == Role.Leader ? _nodes : [])
         {
-            if (context.Core.Role == Role.Leader)
-            {
-                _next.Add(Measure(node));
-            }
-            else if (peers.IsLinked(node))
-            {
-                _heardMs[node] = context.NowMs;
-            }
+            _next.Add(context.Core.Peers.TryGetValue(node, out PeerProgress? peer)
+                ? new(node, LagOf(peer), memory.IsBelowLimit(peer.Server))
+                : new(node, LagMs: null, LacksMemory: false));
         }
 
         Standbys = _next.Count + Standbys.Count == 0 || _next.SequenceEqual(Standbys) ? Standbys : [.. _next];
     }
 
-    private StandbyStatus Measure(NodeId node)
+    private long? LagOf(PeerProgress peer)
     {
-        context.Core.Peers.TryGetValue(node, out PeerProgress? peer);
-        bool isActive = peer is { HasResponded: true } && context.Core.IsActive(peer);
-        if (isActive && peer!.SilentTicks <= 1)
+        if (peer.MatchIndex == LogIndex.Zero)
         {
-            _heardMs[node] = context.NowMs;
+            return null;
         }
 
-        long lagMs = Math.Max(isActive ? 0 : context.NowMs - _heardMs[node], peer is null ? 0 : AgeOfMissingMs(peer));
-        long roundedMs = (lagMs + EntryTimes.SpanMs - 1) / EntryTimes.SpanMs * EntryTimes.SpanMs;
-        return new StandbyStatus(node, roundedMs, peer is not null && memory.IsBelowLimit(peer.Server));
-    }
+        bool isActive = context.Core.IsActive(peer);
+        if (isActive && peer.SilentTicks <= 1)
+        {
+            _heardMs[peer.Server.Node] = context.NowMs;
+        }
 
-    private long AgeOfMissingMs(PeerProgress peer)
-    {
-        // A new leader needs a round trip to learn what the standby has. Until then, assume what the leader's probe assumes.
-        LogIndex stored = peer is { Mode: PeerMode.Probe, MatchIndex.Value: 0 } ? peer.NextIndex.Previous : peer.MatchIndex;
-        return context.Clock.Now.Milliseconds - context.EntryTimes.FirstAfter(stored) ?? 0;
+        long silenceMs = isActive ? 0 : context.NowMs - _heardMs[peer.Server.Node];
+        long ageMs = context.Clock.Now.Milliseconds - context.EntryTimes.FirstAfter(peer.MatchIndex) ?? 0;
+        return (Math.Max(silenceMs, ageMs) + EntryTimes.SpanMs - 1) / EntryTimes.SpanMs * EntryTimes.SpanMs;
     }
 }

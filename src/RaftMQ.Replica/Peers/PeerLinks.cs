@@ -1,3 +1,5 @@
+using System.Collections.Immutable;
+
 namespace RaftMQ.Replica.Peers;
 
 /// <summary>The links to other nodes. Tells the parts of the replica when a link changes.</summary>
@@ -10,6 +12,12 @@ internal sealed class PeerLinks(
 
     public IReadOnlyDictionary<NodeId, ClusterVersions> UnderstoodByLinked => peers.UnderstoodByLinked;
 
+    /// <summary>
+    /// The members whose latest handshake named another cluster, for example after <c>raftmq recover</c>. The dictionary is never
+    /// modified, only replaced.
+    /// </summary>
+    public ImmutableDictionary<NodeId, ClusterId> InOtherClusters { get; private set; } = [];
+
     public void OnTick()
     {
         peers.OnTick();
@@ -19,6 +27,9 @@ internal sealed class PeerLinks(
 
     public void OnPeerMet(ServerIdentity peer, string? address)
     {
+        bool isForeign = peer.Cluster.IsSet && context.Identity.Cluster.IsSet && peer.Cluster != context.Identity.Cluster;
+        InOtherClusters =
+            isForeign ? InOtherClusters.SetItem(peer.Server.Node, peer.Cluster) : InOtherClusters.Remove(peer.Server.Node);
         peers.OnMet(peer, address);
         addresses.OnMet(peer, address);
         bootstrap.OnIntroduced(peer, isContact: address is not null);

@@ -97,9 +97,11 @@ internal sealed class SnapshotScheduler(ReplicaContext context, DiskCapacity cap
 
     /// <summary>
     /// Whether the disk may keep data for a standby. The margin frees that data long before the disk would refuse a publish.
+    /// It grows with the backlog, because <see cref="DiskShare"/> refuses a virtual host while a ninth of its messages and 3.6
+    /// of its snapshots would still fit.
     /// </summary>
-    public bool HasSpaceForStandbys =>
-        capacity.FreeBytes / SlowFollowerShare >= context.Options.SnapshotLogBytes && ReclaimableBytes <= capacity.FreeBytes / 2;
+    public bool HasSpaceForStandbys => ReclaimableBytes <= capacity.FreeBytes / 2 && capacity.FreeBytes
+        >= (SlowFollowerShare * context.Options.SnapshotLogBytes) + (LiveBytes / 4) + (5 * context.Machine.MaxSnapshotBytes);
 
     /// <summary>
     /// Whether an idle single node needs one more log entry, so that it can shrink its folder with a second snapshot. Unlike a

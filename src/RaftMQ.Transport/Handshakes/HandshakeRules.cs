@@ -99,7 +99,8 @@ internal static class HandshakeRules
             (RefusalReason.WrongNode, true) =>
                 "its address belongs to another node; correct the peer addresses in the member list",
             (RefusalReason.OtherCluster, _) =>
-                "the nodes belong to different clusters; correct the peer addresses, or start one with an empty data folder",
+                "the nodes belong to different clusters; after raftmq recover or restore, stop all nodes of the old cluster; "
+                + "otherwise correct the peer addresses, or start the node that you do not need with an empty data folder",
             (RefusalReason.OtherIncarnation, _) =>
                 "another process with the same node id but other data is connected; "
                 + "if it has ended, this is noticed within seconds; otherwise stop one of them",

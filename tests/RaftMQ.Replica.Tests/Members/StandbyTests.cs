@@ -1,6 +1,7 @@
 using RaftMQ.Consensus;
 using RaftMQ.Consensus.Messages;
 using RaftMQ.Queues;
+using RaftMQ.Queues.Operations;
 using RaftMQ.Replica.Disk;
 using RaftMQ.Replica.Events;
 using RaftMQ.Replica.Peers;
@@ -19,7 +20,7 @@ public sealed class StandbyTests
 
     private TestNode Standby => _cluster[4];
 
-    private long LagMs => Leader.Replica.Standbys.Single().LagMs;
+    private long LagMs => Leader.Replica.Standbys.Single().LagMs ?? long.MaxValue;
 
     [Fact]
     public void A_standby_gets_the_log_and_never_becomes_a_voter_or_opens_a_run()
@@ -111,6 +112,34 @@ public sealed class StandbyTests
     }
 
     [Fact]
+    public void A_standby_does_not_take_the_disk_share_of_a_virtual_host_with_a_backlog()
+    {
+        Start(options => options with { SnapshotLogBytes = 4_000, Raft = options.Raft with { MaxSnapshotPieceBytes = 10 } });
+        _cluster.Do(Leader.Id, QueueRequest.Of(new CreateVirtualHost(Utf8Text.Of("other"))));
+        Standby.Kill();
+        _cluster.Do(Leader.Id, Ask.Create("backlog"));
+        for (int i = 0; i < 400; i++)
+        {
+            _cluster.Do(Leader.Id, Ask.Publish("backlog", new byte[10_000]));
+        }
+
+        foreach (TestNode voter in _cluster.Nodes.Where(node => node != Standby))
+        {
+            voter.Disk.CapacityBytes = voter.Disk.UsedBytes + 2_000_000;
+        }
+
+        Standby.Start();
+        Standby.DiskIsHeld = true;
+        _cluster.Until(() => Standby.Replica.Core.IsReceivingSnapshot);
+
+        for (int piece = 0; piece < 200; piece++)
+        {
+            Standby.DoDiskWork();
+            Churn(3);
+        }
+    }
+
+    [Fact]
     public void The_leader_keeps_its_log_for_a_standby_that_is_away_for_minutes()
     {
         Start(options => options with { SnapshotLogBytes = 400_000 });
@@ -148,7 +177,7 @@ public sealed class StandbyTests
     }
 
     [Fact]
-    public void A_silent_standby_counts_its_silence_also_in_an_idle_cluster_and_after_an_election()
+    public void A_silent_standby_counts_its_silence_also_in_an_idle_cluster_and_a_new_leader_does_not_guess()
     {
         Start(options => options with { IdleAfterMilliseconds = 2_000 });
         _cluster.Until(() => Leader.Replica.IsClusterIdle);
@@ -165,7 +194,7 @@ public sealed class StandbyTests
 
         _cluster.Change(new LeadershipTransfer(null));
         _cluster.Pass(10);
-        LagMs.ShouldBeInRange(59_500, 62_000);
+        Leader.Replica.Standbys.Single().LagMs.ShouldBeNull();
     }
 
     [Fact]

@@ -1,6 +1,5 @@
 using RaftMQ.Consensus;
 using RaftMQ.Queues;
-using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Results;
 using RaftMQ.Replica.Disk;
 using RaftMQ.Simulation.Cluster;
@@ -58,6 +57,11 @@ internal static class StandbyRules
             copy, standby.Identity.Server.Node, cluster.Plan.Wal, DrawId, null, ClusterId.None, Upgrades.Newer);
         if (MinorityRecovery.Read(folder, null) is not { } found)
         {
+            if (MatchOf(cluster, standby) > 0)
+            {
+                cluster.Findings.Report("I8", $"standby {standby.Id} has acknowledged entries, and recovers nothing");
+            }
+
             return;
         }
 

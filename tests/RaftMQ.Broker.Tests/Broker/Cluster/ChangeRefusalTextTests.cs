@@ -15,8 +15,8 @@ public sealed class ChangeRefusalTextTests
         (new AddressInUse(_one, "peer:1", "client:1"),
             "node 1 is a member at peer:1 for peers and client:1 for clients; choose other addresses"),
         (new MemberHasOtherAddresses(new Member(_one, 5, "peer:1", "client:1"), new Member(_one, 0, "peer:2", "client:2")),
-            "node 1 is a member already, at peer:1 for peers and client:1 for clients; to reach it elsewhere: "
-            + "raftmq cluster move 1 --client client:2 --peer peer:2"),
+            "node 1 is a member already, at peer:1 for peers and client:1 for clients; give a new node an unused id; "
+            + "if this node has moved: raftmq cluster move 1 --client client:2 --peer peer:2"),
         (new TooManyMembers(9),
             "there are 9 other members already, and a cluster has at most 9; remove one first: raftmq cluster remove"),
         (new AlreadyReplacing(_four, _one), "node 4 is already replacing node 1; remove node 4 first, or wait"),

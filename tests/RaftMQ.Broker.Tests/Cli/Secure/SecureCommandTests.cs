@@ -141,9 +141,24 @@ public sealed class SecureCommandTests : IDisposable
 
         await RunAsync("remove mq4");
         (IdsIn("far"), ConfigurationOf("far").Join).ShouldBe(("3", null));
+        Should.NotThrow(() => System.Text.Json.JsonElement.Parse(File.ReadAllText(Path.Combine(Secrets, "far", "node.json"))));
         File.ReadAllText(Path.Combine(Secrets, "admin.env")).ShouldContain("'https://far:8080'");
 
         string IdsIn(string node) => string.Join(' ', ConfigurationOf(node).Members.Select(member => member.Id));
+    }
+
+    [Fact]
+    public async Task With_several_standbys_the_operator_names_the_recovered_one()
+    {
+        await RunAsync($"init mq1 --password-file {PasswordFile}");
+        await RunAsync("node far --role standby");
+        await RunAsync("node near --role standby");
+
+        (await RunAsync("remove mq1")).Error.ShouldContain("--role voter");
+        await RunAsync("node near --role voter");
+        await RunAsync("remove mq1");
+
+        (ConfigurationOf("near").Join, ConfigurationOf("far").Join).ShouldBe((null, new Uri("https://near:8080")));
     }
 
     [Theory]

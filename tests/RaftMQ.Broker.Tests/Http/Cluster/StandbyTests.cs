@@ -102,6 +102,9 @@ public sealed class StandbyTests : IAsyncLifetime
         await restart.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
 
         (await ReasonOfAsync(3, "/v1/backup")).ShouldBe("not-ready");
+        _http.DefaultRequestHeaders.Authorization = new("Basic", Convert.ToBase64String("newer:a long password"u8));
+        (await ReasonOfAsync(3, "/v1/backup")).ShouldBe("not-ready");
+        _http.DefaultRequestHeaders.Authorization = null;
         _cluster.Lose(1, null);
         _cluster.Lose(2, null);
         await Eventually.TrueAsync(async () => await ReasonOfAsync(3, "/v1/backup") is null, () => "the standby stays stale");
