@@ -53,9 +53,11 @@ internal sealed class StatusMetrics(NodeMonitor monitor, Meter meter)
         meter.CreateObservableGauge(
             "raftmq.standby.lag",
             () => Status.Standbys.Select(standby => new Measurement<double>(
-                standby.LagMs / 1_000.0 ?? double.PositiveInfinity, new KeyValuePair<string, object?>("peer", $"{standby.Node}"))),
+                standby.LagMs / 1_000.0 ?? double.PositiveInfinity,
+                new KeyValuePair<string, object?>("peer", $"{standby.Node}"))),
             "s",
-            "On the leader: the age of the oldest committed entry that a standby has not stored, or its silence. Infinite if unknown");
+            "On the leader: the age of the oldest committed entry that a standby has not stored, or its silence. "
+                + "Infinite if unknown");
     }
 
     private void AddResources()

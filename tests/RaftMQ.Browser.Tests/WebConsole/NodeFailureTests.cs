@@ -99,6 +99,23 @@ public sealed class NodeFailureTests(Chromium chromium) : IDisposable
         await Expect(members).ToHaveTextAsync([new Regex("^Node 1"), new Regex("^Node 2"), new Regex("^Node 4")]);
     }
 
+    [BrowserFact]
+    public async Task A_standby_shows_its_lag_and_is_promoted()
+    {
+        await _cluster.StartAsync();
+        await _cluster.SendAsync(
+            "PUT /v1/cluster/members/4", new { client = _cluster.Client(4), peer = _cluster.Peer(4), standby = true });
+        _cluster.Serve.Start(4);
+        await using Tab tab = await chromium.OpenConsoleAsync(_cluster.Url(1), "cluster");
+
+        await Expect(tab.Row("standby").Locator("[data-title=Lag]")).ToHaveTextAsync(new Regex(@"^\d\.\d s$"));
+        await tab.SaveScreenshotAsync("standby");
+        await tab.ActAsync("Promote node 4", "Node 4 is a learner");
+
+        await Expect(tab.Row("Node 4").Filter(new() { HasText = "follower" })).Not.ToContainTextAsync("learner");
+        await Expect(tab.Row("standby")).ToHaveCountAsync(0);
+    }
+
     public void Dispose() => _cluster.Dispose();
 
     private (string, string)[] NewNode(int node) =>
