@@ -293,6 +293,7 @@ def password():
     shell("kubectl create secret generic reset --from-file reset.json")
     upgrade(loadDefinition_existingSecret="reset")
     wait_for("the new password", lambda: "imported" in shell(f"kubectl logs {NAME}-3 || true"))
+    wait_for_voters(3)
     with under_load():
         upgrade(loadDefinition_existingSecret="")
         wait_for_voters(3)
