@@ -51,7 +51,7 @@ internal sealed class ConsoleSite
     {
         Uri[] provider = signIn is null ? [] : [signIn.Issuer, signIn.TokenEndpoint];
         IEnumerable<string> origins = provider.Select(url => $" {url.Scheme}://{url.IdnHost}:{url.Port}");
-        return $"connect-src 'self'{string.Concat(origins.Distinct())}; {_policy}";
+        return $"default-src 'none'; connect-src 'self'{string.Concat(origins.Distinct())}; {_policy}";
     }
 
     public SiteFile? Find(string path) =>
@@ -72,7 +72,7 @@ internal sealed class ConsoleSite
             StringComparison.Ordinal);
         return (
             new SiteFile(PageName, Encoding.UTF8.GetBytes(page)),
-            $"default-src 'none'; script-src 'self' 'sha256-{importsHash}'; style-src 'self'; img-src 'self'; "
+            $"script-src 'self' 'sha256-{importsHash}'; style-src 'self'; img-src 'self'; "
             + "base-uri 'none'; form-action 'none'; frame-ancestors 'none'; "
             + "require-trusted-types-for 'script'; trusted-types 'none'");
     }

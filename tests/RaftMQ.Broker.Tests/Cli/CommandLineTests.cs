@@ -64,7 +64,8 @@ public sealed class CommandLineTests
     [InlineData("recover old --data new --peer a", "--peer: \"a\" has no port")]
     [InlineData("cluster add 4 --client a:1 --peer 0.0.0.0:1", "--peer: nobody can reach a member at 0.0.0.0:1")]
     [InlineData(
-        "cluster", "a command is missing: status, add, remove, replace, move, transfer or limits; see `raftmq cluster --help`")]
+        "cluster",
+        "a command is missing: status, add, promote, remove, replace, move, transfer or limits; see `raftmq cluster --help`")]
     [InlineData(
         "cluster limits --set maxQueues",
         "--set: \"maxQueues\" is not a limit and its new value; write it as maxMessageBytes=2MiB")]

@@ -68,7 +68,9 @@ internal sealed class Members(SimulatedCluster cluster, Journal journal)
     {
         if (CanAdd)
         {
-            Ask(new MemberAddition(Plan.MemberOf(StartNext().Id)), MaxAttempts);
+            Member newcomer = Plan.MemberOf(StartNext().Id);
+            cluster.Faults.WantedVoters.Add(newcomer.Node);
+            Ask(new MemberAddition(newcomer), MaxAttempts);
         }
     }
 

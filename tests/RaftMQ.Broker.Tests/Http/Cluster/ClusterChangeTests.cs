@@ -181,15 +181,15 @@ public sealed class ClusterChangeTests
             .Select(member => member.ToString())
             .ShouldBe([
                 """{"node":1,"client":"127.0.0.1:8081","peer":"127.0.0.1:7001","suffrage":"voter","standby":false"""
-                + ""","lagMs":null,"lacksMemory":null,"replaces":null"""
+                + ""","otherCluster":null,"lagMs":null,"lacksMemory":null,"replaces":null"""
                 + ""","matchIndex":null,"newestClusterVersion":4,"snapshotBytes":null,"silentMs":null,"acceptsPublishes":true"""
                 + ""","olderCopy":null}""",
                 """{"node":2,"client":"127.0.0.1:8082","peer":"127.0.0.1:7002","suffrage":"voter","standby":false"""
-                + ""","lagMs":null,"lacksMemory":null,"replaces":null"""
+                + ""","otherCluster":null,"lagMs":null,"lacksMemory":null,"replaces":null"""
                 + ""","matchIndex":39,"newestClusterVersion":3,"snapshotBytes":null,"silentMs":45200,"acceptsPublishes":true"""
                 + ""","olderCopy":true}""",
                 """{"node":4,"client":"10.0.0.4:8080","peer":"10.0.0.4:7001","suffrage":"learner","standby":false"""
-                + ""","lagMs":null,"lacksMemory":null,"replaces":2,"matchIndex":17"""
+                + ""","otherCluster":null,"lagMs":null,"lacksMemory":null,"replaces":2,"matchIndex":17"""
                 + ""","newestClusterVersion":null,"snapshotBytes":5000,"silentMs":null,"acceptsPublishes":false"""
                 + ""","olderCopy":false}""",
             ]);

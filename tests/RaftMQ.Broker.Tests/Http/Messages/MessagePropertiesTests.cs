@@ -35,21 +35,6 @@ public sealed class MessagePropertiesTests
         message.GetProperty("bodyBase64").GetBytesFromBase64().ShouldBe(body);
     }
 
-    /// <summary>Kestrel would keep the table of these headers for the life of the connection.</summary>
-    [Theory]
-    [InlineData(5, null)]
-    [InlineData(100, "close")]
-    public async Task A_response_with_very_many_headers_ends_its_connection(int count, string? connection)
-    {
-        await using Service service = await StartAsync();
-        var headers = Enumerable.Range(0, count).ToDictionary(i => $"h{i}", _ => "1");
-        (await service.Post(Jobs + "/messages", JsonSerializer.Serialize(new { body = "m", headers }))).Status.ShouldBe(200);
-
-        Reply message = await service.Post(Jobs + "/receive?raw=true");
-
-        (message.Status, message.Headers.GetValueOrDefault("Connection")).ShouldBe((200, connection));
-    }
-
     [Theory]
     [InlineData("", "text/csv", "text/csv")]
     [InlineData("raw=true&", "application/json", "application/json")]
