@@ -117,6 +117,12 @@ public sealed partial class MessageBroker
             _weakHashes.OnLogin(caller);
             return new BrokerSession(this, caller, connection);
         }
+        catch (ProblemException refused) when (refused.Problem.IsAccessDenied && Node.Status.IsStaleStandby)
+        {
+            throw new ProblemException(Problem.Of(
+                Reason.NotReady, "the login failed, but this standby may lack the user: it has not caught up since its start",
+                "wait; if the voters are lost, stop this node and run raftmq recover"));
+        }
         catch (ProblemException refused) when (refused.Problem.IsAccessDenied)
         {
             // An unknown user name is not logged: it may be a password that was typed into the wrong field.

@@ -32,7 +32,7 @@ public record ClusterMember
     /// <summary>Whether the member is a standby: a learner that becomes a voter only if an operator promotes it.</summary>
     public bool Standby { get; init; }
 
-    /// <summary>The id of another cluster, if the node with this id has named it in its latest handshake.</summary>
+    /// <summary>The id of another cluster, if the node with this id has named it in the last minute.</summary>
     public string? OtherCluster { get; init; }
 
     /// <summary>

@@ -133,6 +133,7 @@ def check_ports(objects, name):
     ports = {each["port"]: each.get("targetPort", each["port"]) for each in objects["Service", name]["spec"]["ports"]}
     assert ports == {8080: listening["clientListen"], 5673: listening["amqpListen"], 15672: listening["managementListen"]}
     [scraped] = objects["ServiceMonitor", name]["spec"]["endpoints"]
+    assert scraped["relabelings"] == [{"targetLabel": "job", "replacement": f"default/{name}"}]
     headless = objects["Service", f"{name}-headless"]["spec"]["ports"]
     assert {"name": scraped["port"], "port": listening["metricsListen"]} in headless
     rules = objects["NetworkPolicy", name]["spec"]["ingress"]

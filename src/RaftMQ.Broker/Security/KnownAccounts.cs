@@ -43,9 +43,7 @@ internal sealed class KnownAccounts(IQueueService queues, FirstAccounts first)
     {
         if (IsStandby)
         {
-            return !queues.Status.IsStaleStandby ? Latest : throw new ProblemException(Problem.Of(
-                Reason.NotReady, "this standby has not caught up since its start, so it may not know your user",
-                "wait; if the voters are lost, stop this node and run raftmq recover"));
+            return Latest;
         }
 
         Accounts accounts = await ReadAsync(state => state.Accounts, cancellation);

@@ -142,12 +142,12 @@ internal static class ClusterText
             : $"warning: node {leaves} is running; the node that does not respond is {down[0]}, and it stays a member";
     }
 
+    private static string NameOf(ClusterMember member) => member.Standby ? $"{member.Node} (standby)" : $"{member.Node}";
+
     /// <summary>
     /// Returns the role to show for a member. A voter is shown as "follower" only if the report is from the leader and the voter
     /// replies to the leader. In all other cases the voter may be down.
     /// </summary>
-    private static string NameOf(ClusterMember member) => member.Standby ? $"{member.Node} (standby)" : $"{member.Node}";
-
     private static string RoleOf(ClusterMember member, ClusterReport report) => member switch
     {
         _ when member.Node == report.Leader => "leader",

@@ -38,7 +38,7 @@ internal sealed record NodeFile(string Folder, string Text, ServeConfiguration C
         """,
         members, join);
 
-    /// <summary>Returns the text with other members. Comments outside the two values stay.</summary>
+    /// <summary>Returns the text with other members. Comments stay, except in the two values and before a removed key.</summary>
     public string TextWith(IReadOnlyList<MemberAddresses> members, Uri? join) =>
         members.SequenceEqual(Configuration.Members) && join == Configuration.Join ? Text : WithMembers(Text, members, join);
 

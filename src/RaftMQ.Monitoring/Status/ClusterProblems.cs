@@ -30,7 +30,8 @@ public enum MemberState
 /// <summary>What is wrong with a cluster and its members. <c>raftmq cluster status</c> and the overview use this.</summary>
 public static class ClusterProblems
 {
-    private const string OtherClusterAdvice = "if that node was recovered or restored on purpose, stop all nodes of this cluster";
+    private const string OtherClusterAdvice =
+        "decide which cluster you keep, and stop all nodes of the other one; after a recovery or restore, keep the new cluster";
 
     /// <summary>The lag at which the overview warns of a standby. The alert RaftMQStandbyLags has the same threshold.</summary>
     private const int StandbyWarningMs = 60_000;

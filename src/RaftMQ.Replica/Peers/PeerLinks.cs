@@ -6,6 +6,11 @@ namespace RaftMQ.Replica.Peers;
 internal sealed class PeerLinks(
     ReplicaContext context, PeerDirectory peers, AddressCheck addresses, Bootstrap bootstrap, BatchSender sender)
 {
+    /// <summary>A node of another cluster is dialled again and again. If it stays silent for this long, it has stopped.</summary>
+    private const int ForeignForMs = 60_000;
+
+    private readonly Dictionary<NodeId, long> _foreignUntilMs = [];
+
     public LinkTargets Targets { get; } = new(context, peers);
 
     public SilenceMonitor Silence { get; } = new(context, peers);
@@ -13,8 +18,8 @@ internal sealed class PeerLinks(
     public IReadOnlyDictionary<NodeId, ClusterVersions> UnderstoodByLinked => peers.UnderstoodByLinked;
 
     /// <summary>
-    /// The members whose latest handshake named another cluster, for example after <c>raftmq recover</c>. The dictionary is never
-    /// modified, only replaced.
+    /// The members that have named another cluster in the last minute, for example after <c>raftmq recover</c>. The dictionary
+    /// is never modified, only replaced.
     /// </summary>
     public ImmutableDictionary<NodeId, ClusterId> InOtherClusters { get; private set; } = [];
 
@@ -23,13 +28,24 @@ internal sealed class PeerLinks(
         peers.OnTick();
         Silence.OnTick();
         addresses.OnTick();
+        foreach ((NodeId node, long untilMs) in _foreignUntilMs)
+        {
+            if (context.NowMs >= untilMs)
+            {
+                _foreignUntilMs.Remove(node);
+                InOtherClusters = InOtherClusters.Remove(node);
+            }
+        }
     }
 
     public void OnPeerMet(ServerIdentity peer, string? address)
     {
-        bool isForeign = peer.Cluster.IsSet && context.Identity.Cluster.IsSet && peer.Cluster != context.Identity.Cluster;
-        InOtherClusters =
-            isForeign ? InOtherClusters.SetItem(peer.Server.Node, peer.Cluster) : InOtherClusters.Remove(peer.Server.Node);
+        if (peer.Cluster.IsSet && context.Identity.Cluster.IsSet && peer.Cluster != context.Identity.Cluster)
+        {
+            _foreignUntilMs[peer.Server.Node] = context.NowMs + ForeignForMs;
+            InOtherClusters = InOtherClusters.SetItem(peer.Server.Node, peer.Cluster);
+        }
+
         peers.OnMet(peer, address);
         addresses.OnMet(peer, address);
         bootstrap.OnIntroduced(peer, isContact: address is not null);

@@ -110,7 +110,7 @@ public sealed class Thesis4_MembershipChangesTests
         Refuses(good, at: 0, value: 1, "the configuration has format 1; this program supports 2 and 3");
         Refuses(good, at: 1, value: 19, "a configuration has 1 to 18 members, not 19");
         Refuses(good, at: 2, value: 9, "the members are not in ascending order of their node ids");
-        Refuses(good, at: 14, value: 4, "4 is not a valid suffrage");
+        Refuses(good, at: 14, value: 5, "5 is not a valid suffrage");
         Refuses(good, at: 14, value: 1, "learner 1 has an incarnation");
         Refuses(good, at: 6, value: 0, "voter 1 has no incarnation");
         Refuses(

@@ -198,6 +198,20 @@ public sealed class StandbyTests
     }
 
     [Fact]
+    public void A_member_that_names_another_cluster_is_reported_for_a_minute()
+    {
+        Start();
+        var other = new ClusterId(7);
+
+        Leader.Handle(new PeerMetInput(Standby.Replica.Identity with { Cluster = other }, null));
+
+        _cluster.Pass(5_000);
+        Leader.Replica.InOtherClusters[Four].ShouldBe(other);
+        _cluster.Pass(1_100);
+        Leader.Replica.InOtherClusters.ShouldBeEmpty();
+    }
+
+    [Fact]
     public void A_small_standby_is_reported_and_does_not_lower_the_memory_limit()
     {
         Start();

@@ -10,4 +10,8 @@ spec:
     matchLabels: {{- include "raftmq.labels" . | nindent 6 }}
   endpoints:
     - port: metrics
+      # The alerts need one job for each cluster, also if two namespaces have the same release.
+      relabelings:
+        - targetLabel: job
+          replacement: {{ printf "%s/%s" .Release.Namespace (include "raftmq.fullname" .) | quote }}
 {{- end }}

@@ -103,7 +103,7 @@ public sealed class StandbyTests : IAsyncLifetime
 
         (await ReasonOfAsync(3, "/v1/backup")).ShouldBe("not-ready");
         _http.DefaultRequestHeaders.Authorization = new("Basic", Convert.ToBase64String("newer:a long password"u8));
-        (await ReasonOfAsync(3, "/v1/backup")).ShouldBe("not-ready");
+        (await ReasonOfAsync(3, "/v1/cluster")).ShouldBe("not-ready");
         _http.DefaultRequestHeaders.Authorization = null;
         _cluster.Lose(1, null);
         _cluster.Lose(2, null);

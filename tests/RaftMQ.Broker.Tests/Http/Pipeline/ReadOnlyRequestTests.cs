@@ -35,7 +35,7 @@ public sealed class ReadOnlyRequestTests
                 .Replace("{vhost}", "%2F", StringComparison.Ordinal)
                 .Replace("{policy}", "limits", StringComparison.Ordinal));
 
-        reply.Status.ShouldBe(200);
+        reply.Status.ShouldBe(path == "/healthz/standby" ? 503 : 200);
         service.Node.State.ShouldBe(before);
     }
 }

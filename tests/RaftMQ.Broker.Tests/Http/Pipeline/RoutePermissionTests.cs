@@ -21,6 +21,7 @@ public sealed partial class RoutePermissionTests
     /// <summary>Requests that are permitted, but name something that is not there or may not change.</summary>
     private static readonly string[] _unsuccessful =
     [
+        "GET /healthz/standby",
         "PUT /api/cluster-name", "GET /api/nodes/{node}/memory", "GET /api/global-parameters/{parameter}",
         "PUT /api/global-parameters/{parameter}", "DELETE /api/global-parameters/{parameter}",
         "PUT /api/parameters/{component}/{vhost}/{parameter}", "DELETE /api/parameters/{component}/{vhost}/{parameter}",
