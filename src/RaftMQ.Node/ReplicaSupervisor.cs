@@ -108,7 +108,8 @@ internal sealed class ReplicaSupervisor(
                 Members =
                 [
                     .. members.Members.Where(member => !member.IsStandby || member.Node == _options.Node)
-                        .Select(member => new Member(member.Node, 0, member.PeerAddress, member.ClientAddress)),
+                        .Select(member => new Member(
+                            member.Node, 0, member.PeerAddress, member.ClientAddress, IsStandby: member.IsStandby)),
                 ],
             };
         }
@@ -124,8 +125,8 @@ internal sealed class ReplicaSupervisor(
                 + "If a majority of the other nodes is running, empty this folder and start the node: "
                 + "it receives all data again")
             {
-                LacksMembers = status.Current.Membership is null
-                    && _options is { AutomaticRepair: true, Members.Count: < DamagedFolder.MinMembers },
+                LacksMembers = status.Current.Membership is null && _options.AutomaticRepair
+                    && !DamagedFolder.HaveMajorityWithout(_options.Members, _options.Node),
             };
         }
 

@@ -64,8 +64,7 @@ internal sealed class StatusPublisher(NodeId node, TimeProvider clock)
             || before.Leader != replica.Leader || before.Identity != replica.Identity || before.Serving != serving;
         FollowerProgress[] followers = core.Role == Role.Leader ? FollowersOf(replica) : [];
         bool isCaughtUp = phase == NodePhase.Member && replica.IsCaughtUp;
-        bool isStale = phase == NodePhase.Standby && (before.Phase != phase || before.IsStaleStandby)
-            && !(replica.AppliedIndex >= core.LeaderCommit && core.Log.TermAt(replica.AppliedIndex) == core.CurrentTerm);
+        bool isStale = phase == NodePhase.Standby && (before.Phase != phase || before.IsStaleStandby) && !replica.HasAppliedAll;
         bool hasChanged = before.IsCaughtUp != isCaughtUp || before.CommitIndex != core.CommitIndex
             || before.IsStaleStandby != isStale
             || before.AppliedIndex != replica.AppliedIndex || before.LastLog != core.Log.Last

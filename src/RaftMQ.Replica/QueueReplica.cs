@@ -69,7 +69,8 @@ public sealed class QueueReplica
         _requests = new ClientRequests(_context, deadlines, _reads, _sender, _contents, _capacity);
         _applier = new Applier(_context, _snapshots, _requests);
         _idle = new IdleDetector(_context, _cutOff);
-        _reports = new StatusReports(_context, _capacity, _memory, _requests, _idle, _cutOff, _lostRuns, peers, _clocks);
+        _standbys = new StandbyMonitor(_context, _memory);
+        _reports = new(_context, _capacity, _memory, _requests, _idle, _cutOff, _standbys, _lostRuns, peers, _clocks);
         _bootstrap = new Bootstrap(_context, peers, recovered);
         _persister = new OutputPersister(_context, _bootstrap, _capacity);
         _version = new VersionController(_context, peers, _snapshots);
@@ -78,7 +79,6 @@ public sealed class QueueReplica
         var addresses = new AddressCheck(_context, peers);
         _links = new PeerLinks(_context, peers, addresses, _bootstrap, _sender);
         _monitor = new ClusterMonitor(_context, _bootstrap, addresses, peers);
-        _standbys = new StandbyMonitor(_context, _memory);
         NextTickMs = start.MonotonicMs;
         if (restored is not null)
         {
@@ -144,8 +144,10 @@ public sealed class QueueReplica
     /// <inheritdoc cref="ReplicaContext.IsStandby"/>
     public bool IsStandby => _context.IsStandby;
 
-    /// <summary>The known leader. A standby never campaigns, so its core would remember a lost leader forever.</summary>
-    public NodeId? Leader => IsStandby && _cutOff.IsCutOff ? null : Core.Leader?.Node;
+    public NodeId? Leader => _standbys.HasLostLeader ? null : Core.Leader?.Node;
+
+    /// <inheritdoc cref="ReplicaContext.HasAppliedAll"/>
+    public bool HasAppliedAll => _context.HasAppliedAll;
 
     /// <inheritdoc cref="StandbyMonitor.Standbys"/>
     public IReadOnlyList<StandbyStatus> Standbys => _standbys.Standbys;
@@ -448,7 +450,7 @@ public sealed class QueueReplica
         _bootstrap.OnTick();
         _membership.OnTick();
         _version.OnTick();
-        _bootstrap.SetAside.OnTick(IsMember || (IsStandby && _context.HasAppliedAll));
+        _bootstrap.SetAside.OnTick(IsMember || (IsStandby && HasAppliedAll));
         _standbys.OnTick();
         _links.OnTick();
         _capacity.OnTick();

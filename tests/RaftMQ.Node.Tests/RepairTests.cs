@@ -1,3 +1,4 @@
+using RaftMQ.Consensus;
 using RaftMQ.Replica.Requests;
 using RaftMQ.Simulation.Disk;
 using RaftMQ.Storage.Identity;
@@ -44,6 +45,27 @@ public sealed class RepairTests
         end.Message.ShouldContain("repair.automatic is off");
         end.Message.ShouldContain("empty this folder");
         cluster.Disk(id).List().Where(name => !IsSpare(name)).ShouldBe(files.Where(name => !IsSpare(name)));
+    }
+
+    [Fact]
+    public async Task A_damaged_standby_of_a_single_voter_repairs_itself()
+    {
+        await using var cluster = new NodeCluster(2, options => options with { ScrubPauseMs = 0 });
+        uint leader = await cluster.StartAllAsync();
+        uint id = cluster.Ids.First(each => each != leader);
+        Member standby = new(new NodeId(id), 0, $"peer{id}:1", $"client{id}:1", IsStandby: true);
+        await cluster[leader].SubmitAsync(Ask.Declare("orders"), Never);
+        await cluster[leader].SubmitAsync(Ask.Publish("orders", "kept"u8), Never);
+        await cluster[leader].ChangeAsync(new MemberRemoval(standby.Node), Never);
+        await NodeCluster.EventuallyAsync(() => cluster[leader].Status.Membership!.Members.Count == 1);
+        await cluster[leader].ChangeAsync(new MemberAddition(standby), Never);
+        await NodeCluster.EventuallyAsync(() => cluster[id].Status.Phase == NodePhase.Standby);
+        ServerId before = cluster[id].Status.Identity.Server;
+
+        cluster.Disk(id).FlipBit(Segment, FirstRecord + 8, 1);
+
+        await NodeCluster.EventuallyAsync(() => cluster[id].Status is { Phase: NodePhase.Standby, MessageCount: 1 } repaired
+            && repaired.Identity.Server != before);
     }
 
     [Fact]

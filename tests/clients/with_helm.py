@@ -76,6 +76,17 @@ def check_values():
         assert re.search(error, output), f"{value}: {output}"
 
 
+def check_known_keys():
+    """The chart names its keys twice: in the schema, and for its own error messages."""
+    chart = f"{ROOT}/deploy/helm/raftmq"
+    known = re.search(r'(?s)define "raftmq.knownKeys" -}}(.*?){{', read(f"{chart}/templates/_checks.tpl"))[1]
+    for prefix, keys in yaml.safe_load(known).items():
+        section = json.loads(read(f"{chart}/values.schema.json"))
+        for name in filter(None, prefix.split(".")):
+            section = section["properties"][name]
+        assert set(keys) == set(section["properties"]), f"{prefix}: {set(keys) ^ set(section['properties'])}"
+
+
 def check_two_cells(first, second):
     assert not first.keys() & second.keys(), "two releases have an object with the same name"
     own, other = pod_of(first, "cell-a"), pod_of(second, "cell-b-raftmq")
@@ -232,6 +243,7 @@ names = {"cell-a": "10.0.0.2"} | {f"cell-a-{node}.cell-a-headless": f"10.0.0.{no
 set_up(names | {"orders.mq.example.com": "10.0.0.2"})
 write("values.yaml", VALUES)
 check_values()
+check_known_keys()
 check_names()
 check_dependencies()
 cell = render("cell-a", "-f values.yaml")

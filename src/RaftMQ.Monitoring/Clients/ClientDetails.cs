@@ -58,8 +58,22 @@ public sealed partial record ClientOrder(ClientSort By, bool IsDescending)
     public IEnumerable<ConnectionDetails> Merge(IEnumerable<ConnectionDetails> connections) =>
         Sort(connections.DistinctBy(each => (each.Node, each.Name)), each => each.SortKey);
 
+    /// <summary>The first clients in this order. A key may have some kilobytes, so only few keys exist at a time.</summary>
+    internal IEnumerable<IListedClient> First(IEnumerable<IListedClient> clients, int count)
+    {
+        const int ClientsPerRound = 100;
+        (IListedClient Client, string Key)[] first = [];
+        foreach (IListedClient[] next in clients.Chunk(Math.Max(count, ClientsPerRound)))
+        {
+            first = [.. first, .. next.Select(client => (client, KeyOf(client)))];
+            first = [.. Sort(first, each => each.Key).Take(count)];
+        }
+
+        return first.Select(each => each.Client);
+    }
+
     /// <summary>Items with equal keys keep their order.</summary>
-    internal IEnumerable<T> Sort<T>(IEnumerable<T> items, Func<T, string?> keyOf) => IsDescending
+    private IEnumerable<T> Sort<T>(IEnumerable<T> items, Func<T, string?> keyOf) => IsDescending
         ? items.OrderByDescending(keyOf, StringComparer.OrdinalIgnoreCase)
         : items.OrderBy(keyOf, StringComparer.OrdinalIgnoreCase);
 

@@ -47,7 +47,7 @@ internal sealed class NodeClients(IQueueService queues, ClientDirectory clients,
         var page = new PageBuilder(query, node);
         int limit = query.Limit ?? int.MaxValue;
         foreach (IListedClient client in query.Order is { } order
-            ? order.Sort(matching, order.KeyOf).Take(limit).Skip(request.Rank)
+            ? order.First(matching, limit).Skip(request.Rank)
             : matching.Take(limit).Where(client => string.CompareOrdinal(client.Name, start.Connection) >= 0))
         {
             if (!page.TryAdd(client, client.Name == start.Connection ? start : new(client.Name, 0, 0)))

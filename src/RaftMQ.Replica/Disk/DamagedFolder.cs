@@ -7,14 +7,16 @@ namespace RaftMQ.Replica.Disk;
 /// </summary>
 public static class DamagedFolder
 {
-    /// <summary>
-    /// The minimum cluster size for an automatic repair. In a smaller cluster, the other nodes have no majority without this
-    /// node, and only a majority can add the node again.
-    /// </summary>
-    public const int MinMembers = 3;
+    /// <summary>In a smaller cluster, the other voters are no majority.</summary>
+    private const int MinVoters = 3;
 
     /// <summary>The number of segments that a new log needs before it accepts the first entry.</summary>
     private const int SegmentsToBegin = 2;
+
+    /// <summary>Whether the other members are a majority without a node. Only a majority can add the node again.</summary>
+    /// <param name="members">The voters, and the node itself.</param>
+    public static bool HaveMajorityWithout(IReadOnlyList<Member> members, NodeId node) =>
+        members.Count >= MinVoters || members.Any(member => member.Node == node && member.IsStandby);
 
     /// <summary>Sets a damaged folder aside, durably.</summary>
     /// <param name="files">The folder, which is not in use.</param>
@@ -27,7 +29,8 @@ public static class DamagedFolder
     /// <exception cref="IOException">The disk failed. The next start continues.</exception>
     public static string? SetAside(IFileSystem files, NodeId node, ReplicaOptions options, WalOptions sizes, string damage)
     {
-        string? reason = options.Members.Count < MinMembers ? "without this node there is no majority that could add it again"
+        string? reason =
+            !HaveMajorityWithout(options.Members, node) ? "without this node there is no majority that could add it again"
             : options.Bootstrap == BootstrapPolicy.Majority ? "nodes with empty folders may create a new cluster"
             : ValidateOwner(files, node)
             ?? (HasSpace(files, sizes) ? null : "the disk has no space for a new log beside the damaged files");

@@ -8,7 +8,9 @@ namespace RaftMQ.Replica.Members;
 /// <param name="LacksMemory">Whether the memory budget of the standby is below the limit of the cluster.</param>
 public readonly record struct StandbyStatus(NodeId Node, long? LagMs, bool LacksMemory);
 
-/// <summary>Measures how far each standby is behind the leader (docs/decisions/0067).</summary>
+/// <summary>
+/// On a leader, measures how far each standby is behind. On a standby, notices the loss of the leader (docs/decisions/0067).
+/// </summary>
 internal sealed class StandbyMonitor(ReplicaContext context, MemoryLimit memory)
 {
     /// <summary>When this node has last heard each standby as its leader.</summary>
@@ -18,11 +20,26 @@ internal sealed class StandbyMonitor(ReplicaContext context, MemoryLimit memory)
     private Membership? _membership;
     private NodeId[] _nodes = [];
 
+    /// <summary>When the last report of a leader arrived.</summary>
+    private long _reportMs = context.NowMs;
+
     /// <summary>Empty unless this node leads. The list is never modified, only replaced.</summary>
     public IReadOnlyList<StandbyStatus> Standbys { get; private set; } = [];
 
+    /// <summary>Whether this node is a standby that hears no leader. It never campaigns, so its core does not notice.</summary>
+    public bool HasLostLeader { get; private set; }
+
+    public void OnLeaderReport() => _reportMs = context.NowMs;
+
     public void OnTick()
     {
+        bool hadLostLeader = HasLostLeader;
+        HasLostLeader = context.IsStandby && context.NowMs - _reportMs >= context.Options.CutOffMilliseconds;
+        if (HasLostLeader != hadLostLeader && context is { IsStandby: true, IsStopping: false })
+        {
+            context.Ports.Report(new StandbyContactChanged(HearsLeader: !HasLostLeader));
+        }
+
         if (!ReferenceEquals(_membership, context.Core.Membership))
         {
             _membership = context.Core.Membership;

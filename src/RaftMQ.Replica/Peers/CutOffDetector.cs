@@ -14,11 +14,7 @@ internal sealed class CutOffDetector(ReplicaContext context, PeerDirectory peers
     /// </summary>
     private long _confirmedMs = context.NowMs;
 
-    /// <summary>When the last report of a leader arrived.</summary>
-    private long _reportMs = context.NowMs;
-
     private bool _wasCutOff;
-    private bool _wasStandby;
     private bool _isReported;
     private Func<ServerId, bool>? _hasEnded;
 
@@ -28,8 +24,7 @@ internal sealed class CutOffDetector(ReplicaContext context, PeerDirectory peers
     /// </summary>
     public long ServesUntilMs => IsOnlyVoter ? long.MaxValue : _confirmedMs + LimitMs;
 
-    /// <summary>A standby never serves connections. It is cut off if it has not heard a leader within the time limit.</summary>
-    public bool IsCutOff => context.NowMs >= (context.IsStandby ? _reportMs + LimitMs : ServesUntilMs);
+    public bool IsCutOff => context.NowMs >= ServesUntilMs;
 
     /// <summary>
     /// Whether half of the time limit has passed without a confirmation. The second half is reserved for a possible election.
@@ -43,6 +38,8 @@ internal sealed class CutOffDetector(ReplicaContext context, PeerDirectory peers
     public ulong Stamp => unchecked((ulong)context.NowMs + context.Options.Seed);
 
     private int LimitMs => context.Options.CutOffMilliseconds;
+
+    private bool MayServe => !context.IsExcluded && !context.IsStandby;
 
     private bool IsOnlyVoter => context.Core is { Membership.Voters.Count: 1, IsMembershipCommitted: true } && context.IsMember;
 
@@ -58,9 +55,8 @@ internal sealed class CutOffDetector(ReplicaContext context, PeerDirectory peers
     /// <summary>Extends the time limit with a <see cref="StatusReport.Stamp"/> that the leader has confirmed.</summary>
     public void OnConfirmed(ulong stamp)
     {
-        _reportMs = context.NowMs;
         ulong ageMs = unchecked(Stamp - stamp);
-        if (stamp != 0 && ageMs < (ulong)LimitMs && !context.IsExcluded && !context.IsStandby)
+        if (stamp != 0 && ageMs < (ulong)LimitMs && MayServe)
         {
             _confirmedMs = Math.Max(_confirmedMs, context.NowMs - (long)ageMs);
         }
@@ -70,20 +66,15 @@ internal sealed class CutOffDetector(ReplicaContext context, PeerDirectory peers
     public void OnTick(long? ledMs)
     {
         _confirmedMs = IsOnlyVoter ? context.NowMs
-            : context.IsExcluded || context.IsStandby || MayLookDead ? Math.Min(_confirmedMs, context.NowMs - LimitMs)
-            : Math.Max(_confirmedMs, ledMs ?? long.MinValue);
+            : MayServe && !MayLookDead ? Math.Max(_confirmedMs, ledMs ?? long.MinValue)
+            : Math.Min(_confirmedMs, context.NowMs - LimitMs);
 
-        // Do not report a cut-off if the node is outside a cluster or is stopping. That reason was reported already.
-        bool takesPart = context is { Identity.Cluster.IsSet: true, IsExcluded: false, IsStopping: false };
-
-        // A standby that was just promoted has no confirmation yet. That is no fault.
-        _wasCutOff |= _wasStandby && !context.IsStandby;
-        _wasStandby = context.IsStandby;
+        // Do not report a cut-off if the node has no clients anyway, or is stopping. That reason was reported already.
+        bool takesPart = MayServe && context is { Identity.Cluster.IsSet: true, IsStopping: false };
         if (IsCutOff ? !_wasCutOff && takesPart : _isReported)
         {
             _isReported = IsCutOff;
-            ReplicaEvent ofVoter = IsCutOff ? new NodeCutOff() : new NodeHeardAgain();
-            context.Ports.Report(context.IsStandby ? new StandbyContactChanged(HearsLeader: !IsCutOff) : ofVoter);
+            context.Ports.Report(IsCutOff ? new NodeCutOff() : new NodeHeardAgain());
         }
 
         _wasCutOff = IsCutOff;

@@ -6,7 +6,7 @@ namespace RaftMQ.Replica.Peers;
 /// </summary>
 internal sealed class StatusReports(
     ReplicaContext context, DiskCapacity capacity, MemoryLimit memory, ClientRequests operations, IdleDetector idle,
-    CutOffDetector cutOff, LostRuns lostRuns, PeerDirectory peers, ClockSync clocks)
+    CutOffDetector cutOff, StandbyMonitor standbys, LostRuns lostRuns, PeerDirectory peers, ClockSync clocks)
 {
     /// <summary>
     /// How long this node still reports that clients wait for messages, after the last wait has ended. Workers wait again and
@@ -83,6 +83,7 @@ internal sealed class StatusReports(
         {
             capacity.OnLeaderReport(report);
             cutOff.OnConfirmed(report.Stamp);
+            standbys.OnLeaderReport();
             _suspect = report.EndedNode;
         }
     }

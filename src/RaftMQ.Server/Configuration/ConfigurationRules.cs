@@ -80,6 +80,7 @@ internal static class ConfigurationRules
             "it needs both issuer and audience; without the audience, tokens for other services would log in here");
         Require(oidc.Issuer is not null || oidc.ClientId is null, "oidc.clientId", "it needs oidc.issuer");
         Require(oidc.Issuer is not null || oidc.Groups.Count == 0, "oidc.groups", "it needs oidc.issuer");
+        Require(oidc.Issuer is not null || oidc.UserClaim is null, "oidc.userClaim", "it needs oidc.issuer");
         Require(oidc.Groups.Count > 0 || oidc.GroupClaim is null, "oidc.groupClaim", "it needs oidc.groups");
         Require(oidc.ClientId is not null || oidc.Scopes is null, "oidc.scopes", "it needs oidc.clientId");
     }

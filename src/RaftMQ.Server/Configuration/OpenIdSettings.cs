@@ -9,8 +9,8 @@ internal sealed record OpenIdSettings
     /// <summary>The audience that a token must name.</summary>
     public string? Audience { get; init; }
 
-    /// <summary>The claim with the name of the user.</summary>
-    public string UserClaim { get; init; } = "sub";
+    /// <summary>The claim with the name of the user; null for <c>sub</c>.</summary>
+    public string? UserClaim { get; init; }
 
     /// <summary>The claim with the groups; null for <c>groups</c>.</summary>
     public string? GroupClaim { get; init; }

@@ -211,7 +211,10 @@ internal sealed partial class JoiningNode(Uri url, ILogger logger, StopSignal st
     /// </summary>
     private static NodePlan Among(NodePlan plan, ClusterReport report)
     {
-        Member self = plan.Node.Members.First(member => member.Node == plan.Node.Node);
+        Member self = plan.Node.Members.First(member => member.Node == plan.Node.Node) with
+        {
+            IsStandby = report.Members.Any(member => member.Node == plan.Node.Node.Value && member.Standby),
+        };
         Member[] others =
             [.. report.Members.Where(member => member.Node != self.Node.Value && !member.Standby)
             .Select(member => new Member(new NodeId(member.Node), 0, member.Peer, member.Client))];

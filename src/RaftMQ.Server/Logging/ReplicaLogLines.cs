@@ -102,7 +102,9 @@ internal static partial class ReplicaLogLines
     [LoggerMessage(LogLevel.Information, "this node has caught up and is a voter now")]
     public static partial void NodePromoted(ILogger logger);
 
-    [LoggerMessage(LogLevel.Information, "this node is a standby: it receives the log, does not vote, and serves no clients")]
+    [LoggerMessage(
+        LogLevel.Information,
+        "this node is a standby: it receives the log, does not vote, and serves no clients; its AMQP ports are closed")]
     public static partial void StandbyBegun(ILogger logger);
 
     [LoggerMessage(

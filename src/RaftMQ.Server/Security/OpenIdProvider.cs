@@ -98,9 +98,10 @@ internal sealed partial class OpenIdProvider : IOpenIdProvider
 
     private OpenIdResult LoginOf(JsonWebToken token)
     {
-        if (ValuesOf(_settings.UserClaim) is not [{ Length: > 0 and <= MaxNameCharacters } name])
+        string userClaim = _settings.UserClaim ?? "sub";
+        if (ValuesOf(userClaim) is not [{ Length: > 0 and <= MaxNameCharacters } name])
         {
-            return Refused($"needs one text of 1 to {MaxNameCharacters} characters in its claim \"{_settings.UserClaim}\"");
+            return Refused($"needs one text of 1 to {MaxNameCharacters} characters in its claim \"{userClaim}\"");
         }
 
         var login = new Login(name, LoginMethod.OpenId) { ExpiresAt = new DateTimeOffset(token.ValidTo, TimeSpan.Zero) };

@@ -76,6 +76,12 @@ internal sealed class Dialler(LinkContext context, PeerLink link)
     private async Task<DialResult> DialAsync()
     {
         _address = NextAddress();
+        if (PeerConnection.Describe(_address) == context.Options.Address)
+        {
+            LogFailure("this node has that address now; this is normal while it replaces the other node");
+            return DialResult.Failed;
+        }
+
         (Socket? socket, SocketError failure) =
             await PeerSocket.ConnectAsync(_address, ConnectTimeout, link.Stopping).ConfigureAwait(false);
         if (socket is null)

@@ -8,11 +8,13 @@ namespace RaftMQ.Cluster.Tests.Soaks;
 
 /// <summary>
 /// Publishers with confirms, consumers with manual acknowledgements, and a client that opens and closes connections, channels and
-/// temporary queues all the time.
+/// temporary queues all the time. Every fifth message waits in a delayed exchange.
 /// </summary>
 internal sealed class AmqpClients(AmqpConnections connections) : IDisposable
 {
     private const string Queue = "jobs";
+    private const string DelayedExchange = "later";
+    private const int MaxDelayMs = 20_000;
     private const int Publishers = 3;
     private const int Consumers = 3;
     private const int MessagesPerBatch = 10;
@@ -39,6 +41,15 @@ internal sealed class AmqpClients(AmqpConnections connections) : IDisposable
     public async Task StartAsync(NodeClient node)
     {
         (await node.CreateAsync(Queue)).IsDone.ShouldBeTrue();
+        await using (IConnection connection = await connections.OpenAsync(node.Id))
+        {
+            await using IChannel channel = await connection.CreateChannelAsync();
+            await channel.ExchangeDeclareAsync(
+                DelayedExchange, "x-delayed-message", durable: true, autoDelete: false,
+                new Dictionary<string, object?> { ["x-delayed-type"] = "direct" });
+            await channel.QueueBindAsync(Queue, DelayedExchange, Queue);
+        }
+
         _publishing = Task.WhenAll(
             Run(Publishers, PublishAsync, _stopPublishing.Token), Run(1, UseTemporaryQueuesAsync, _stopPublishing.Token));
         _consuming = Run(Consumers, ConsumeAsync, _stopConsuming.Token);
@@ -59,6 +70,7 @@ internal sealed class AmqpClients(AmqpConnections connections) : IDisposable
     {
         await _stopPublishing.CancelAsync();
         await _publishing.WaitAsync(Eventually.Patience);
+        await TestBed.WaitAsync(TimeSpan.FromMilliseconds(MaxDelayMs));
         JsonObject? said = null;
         await Eventually.TrueAsync(
             async () =>
@@ -100,10 +112,14 @@ internal sealed class AmqpClients(AmqpConnections connections) : IDisposable
         {
             await _batches.WaitForTurnAsync();
             using var patience = new CancellationTokenSource(AmqpConnections.Patience);
-            await Task.WhenAll(Enumerable.Range(0, MessagesPerBatch).Select(async _ =>
+            await Task.WhenAll(Enumerable.Range(0, MessagesPerBatch).Select(async place =>
             {
-                int number = Ledger.Begin();
-                await channel.BasicPublishAsync("", Queue, mandatory: true, AmqpLedger.BodyOf(number), patience.Token);
+                int delayMs = place % 5 == 0 ? 1 + Random.Shared.Next(MaxDelayMs) : 0;
+                int number = Ledger.Begin(delayMs);
+                var properties = new BasicProperties { Headers = new Dictionary<string, object?> { ["x-delay"] = delayMs } };
+                await channel.BasicPublishAsync(
+                    delayMs > 0 ? DelayedExchange : "", Queue, mandatory: true, properties, AmqpLedger.BodyOf(number),
+                    patience.Token);
                 Ledger.Confirm(number);
             }));
         }

@@ -12,7 +12,11 @@ internal sealed class AmqpLedger
 {
     private const int BodyBytes = 200;
 
+    /// <summary>How far the log times of two leaders may differ. A clock fault would move a delay by an hour.</summary>
+    private const int ToleranceMs = 1_000;
+
     private readonly List<Events> _messages = [];
+    private readonly Dictionary<int, long> _dueMs = [];
     private readonly Lock _gate = new();
 
     [Flags]
@@ -29,6 +33,9 @@ internal sealed class AmqpLedger
     /// <summary>The number of different messages that were delivered.</summary>
     public int Delivered { get; private set; }
 
+    /// <summary>The number of different messages that were delivered after a delay.</summary>
+    public int Delayed { get; private set; }
+
     public int Repeated { get; private set; }
 
     public ConcurrentQueue<string> Violations { get; } = [];
@@ -37,10 +44,15 @@ internal sealed class AmqpLedger
         Encoding.ASCII.GetBytes(number.ToString(CultureInfo.InvariantCulture).PadRight(BodyBytes));
 
     /// <summary>Returns the id for a new message.</summary>
-    public int Begin()
+    public int Begin(int delayMs = 0)
     {
         lock (_gate)
         {
+            if (delayMs > 0)
+            {
+                _dueMs[_messages.Count] = Environment.TickCount64 + delayMs;
+            }
+
             _messages.Add(Events.None);
             return _messages.Count - 1;
         }
@@ -70,6 +82,15 @@ internal sealed class AmqpLedger
                 return;
             }
 
+            if (_dueMs.Remove(number, out long dueMs))
+            {
+                Delayed++;
+                if (dueMs - Environment.TickCount64 > ToleranceMs)
+                {
+                    Violations.Enqueue($"message {number} was delivered {dueMs - Environment.TickCount64} ms before it was due");
+                }
+            }
+
             Events before = _messages[number];
             if (!isRedelivered && before.HasFlag(Events.DeliveredWithoutFlag))
             {
@@ -92,5 +113,6 @@ internal sealed class AmqpLedger
     }
 
     public override string ToString() => FormattableString.Invariant(
-        $"{_messages.Count:N0} published, {Confirmed:N0} confirmed, {Delivered:N0} delivered, {Repeated:N0} delivered again");
+        $"{_messages.Count:N0} published, {Confirmed:N0} confirmed, {Delivered:N0} delivered ({Delayed:N0} after a delay), ")
+        + FormattableString.Invariant($"{Repeated:N0} delivered again");
 }

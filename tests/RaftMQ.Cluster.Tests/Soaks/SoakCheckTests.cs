@@ -32,6 +32,17 @@ public sealed class SoakCheckTests
         ledger.Violations.ShouldBe(["message 1 was delivered twice without the flag redelivered", "never published: 9"]);
     }
 
+    [Fact]
+    public void The_ledger_finds_a_delayed_message_that_comes_early()
+    {
+        var ledger = new AmqpLedger();
+
+        ledger.Deliver(AmqpLedger.BodyOf(ledger.Begin(delayMs: 1)), isRedelivered: false);
+        ledger.Deliver(AmqpLedger.BodyOf(ledger.Begin(delayMs: 3_600_000)), isRedelivered: false);
+
+        ledger.Violations.ShouldHaveSingleItem().ShouldMatch(@"message 1 was delivered \d+ ms before it was due");
+    }
+
     private static Flatness Judge(Func<int, double> value) =>
         Flatness.Of([.. Enumerable.Range(0, 90).Select(value)], percent: 10, slack: 5);
 }

@@ -69,6 +69,19 @@ public sealed class ReconnectTests
     }
 
     [Fact]
+    public async Task A_node_that_has_the_address_of_a_former_member_does_not_connect_to_itself()
+    {
+        IReadOnlyDictionary<uint, int> ports = TestNode.FreePorts(1, 2);
+        string own = $"127.0.0.1:{ports[1]}";
+
+        await using TestNode node = TestNode.Start(
+            One, ports,
+            options => options with { Address = own, Peers = new Dictionary<NodeId, string> { [Two.Server.Node] = own } });
+
+        await node.Log.UntilLine($"cannot connect to node 2 at {own}: this node has that address now");
+    }
+
+    [Fact]
     public async Task A_failure_that_repeats_is_logged_once()
     {
         IReadOnlyDictionary<uint, int> ports = TestNode.FreePorts(1, 2);

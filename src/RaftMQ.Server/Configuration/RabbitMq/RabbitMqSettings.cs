@@ -259,9 +259,10 @@ internal sealed partial class RabbitMqSettings(RabbitMqKeys keys, ICollection<st
             return configuration.Without(ListenerKind.Metrics);
         }
 
-        if (keys.Take("prometheus.tcp.listener") == "none")
+        if (keys.Take("prometheus.tcp.listener") is { } listener)
         {
-            return configuration.Without(ListenerKind.Metrics);
+            return listener == "none" ? configuration.Without(ListenerKind.Metrics) : throw new ConfigurationException(
+                "prometheus.tcp.listener", "only none is allowed; for an address, set prometheus.tcp.ip and prometheus.tcp.port");
         }
 
         (string? host, string? port) = (keys.Take("prometheus.tcp.ip"), keys.Take("prometheus.tcp.port"));

@@ -29,6 +29,7 @@ public sealed class LoginSettingsTests
     [InlineData("oidc", """{"issuer": "https://login.example.com", "audience": ""}""", "must not be empty")]
     [InlineData("oidc", """{"clientId": "console"}""", "needs oidc.issuer")]
     [InlineData("oidc", """{"groups": "ops=admin"}""", "needs oidc.issuer")]
+    [InlineData("oidc", """{"userClaim": "email"}""", "needs oidc.issuer")]
     [InlineData("oidc", """{"groupClaim": "roles"}""", "needs oidc.groups")]
     [InlineData("oidc", """{"scopes": "openid"}""", "needs oidc.clientId")]
     [InlineData("oidc", """{"groups": "ops"}""", "is not GROUP=USER")]

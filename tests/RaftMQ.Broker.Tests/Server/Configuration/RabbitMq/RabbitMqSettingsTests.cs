@@ -125,6 +125,8 @@ public sealed class RabbitMqSettingsTests : IDisposable
         (ServeConfiguration node, _) = _root.Load(Container);
 
         node.Listeners.Keys.ShouldNotContain(ListenerKind.Metrics);
+        _root.Write(Conf, "prometheus.tcp.listener = 15693");
+        Should.Throw<ConfigurationException>(() => _root.Load(Container)).Message.ShouldContain("only none is allowed");
     }
 
     [Fact]
