@@ -1,4 +1,5 @@
 import { bytes, count, number } from '../lib/format.js';
+import { live } from '../lib/live.js';
 import { html } from '../lib/preact.js';
 import { Badge, Meter } from './parts.js';
 
@@ -12,6 +13,20 @@ const ofLimit = (used, limit, rest) =>
 /** @param {number} lag */
 const entries = lag => (lag > 1 ? `${number(lag)} entries` : lag === 1 ? '1 entry' : number(lag));
 
+/** The part of a remark that the column Lag already shows. */
+const LAG = /(^|, )(lag [\d.]+ s|[\d,]+ entr(y|ies) behind)$/;
+
+/**
+ * The remark without the lag. It has the warning colour only if the overview reports it as a problem.
+ * @param {{node: number, remark: string}} props
+ */
+function Remark({ node, remark }) {
+    const text = remark.split('; ').map(part => part.replace(LAG, '')).filter(Boolean).join('; ');
+    const isProblem = live.value.overview?.problems.some(problem =>
+        problem.node === node && (problem.code === 'other-cluster' || problem.text.endsWith(remark)));
+    return text && html`<p class=${isProblem ? 'remark' : 'hint'}>${text}</p>`;
+}
+
 /**
  * Columns for the nodes of `GET /v1/overview`.
  * @satisfies {Record<string, Column<Api.OverviewNode>>}
@@ -19,8 +34,8 @@ const entries = lag => (lag > 1 ? `${number(lag)} entries` : lag === 1 ? '1 entr
 export const nodeColumns = {
     name: {
         title: 'Node',
-        cell: ({ node, client, remark }) =>
-            html`Node ${node} <span class="faint">${client}</span>${remark && html`<p class="remark">${remark}</p>`}`,
+        cell: ({ node, client, remark }) => html`
+            Node ${node} <span class="faint">${client}</span>${remark && html`<${Remark} node=${node} remark=${remark} />`}`,
     },
     role: {
         title: 'Role',
