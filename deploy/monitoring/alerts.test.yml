@@ -262,7 +262,7 @@ tests:
           - exp_labels: {severity: warning, job: mq, peer: "1"}
             exp_annotations:
               summary: "Node 1 of mq does not respond to the leader"
-              description: "Check that it runs, and that the other nodes reach its peer address."
+              description: "Check that the node runs, and that the other nodes reach its peer address."
       - {eval_time: 9m, alertname: RaftMQMemberLags}
       - eval_time: 10m
         alertname: RaftMQMemberLags
@@ -287,7 +287,7 @@ tests:
           - exp_labels: {severity: warning, job: mq, peer: "4"}
             exp_annotations:
               summary: "Standby 4 of mq is 2m 0s behind"
-              description: "The loss of the first site would lose these messages. Check the standby, its disk, and the link to it."
+              description: "If the site of the voters were lost now, all changes that the standby has not stored would be lost. Check the standby, its disk, and the link to it."
       - {eval_time: 19m, alertname: RaftMQStandbyLags}
 
   - name: The leader changes every minute
@@ -320,7 +320,7 @@ tests:
           - exp_labels: {severity: warning, job: mq, instance: a}
             exp_annotations:
               summary: "a sheds load, because its heap is nearly full"
-              description: "Consume messages, lower the budgets, or give the node more memory. See docs/reference/limits.md."
+              description: "Consume messages, lower the settings budgets.*, or give the node more memory. See docs/reference/limits.md."
       - {eval_time: 12m, alertname: RaftMQNodeShedsLoad}
 
   - name: A disk is almost full
@@ -399,7 +399,7 @@ tests:
           - exp_labels: {severity: warning, job: mq, instance: a, thread: log}
             exp_annotations:
               summary: "Work waits 500ms for the log thread of a"
-              description: "The replica thread needs processor time, the others a faster disk. See docs/operations/sizing.md."
+              description: "For the replica thread, give the node more processor time. For the other threads, use a faster disk. See docs/operations/sizing.md."
 
   - name: A full queue refuses messages on all nodes
     interval: 1m
@@ -489,8 +489,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: mq}
             exp_annotations:
-              summary: "Queues of mq drop messages (2)"
-              description: "Run raftmq top for the queues, and raftmq drops for the reasons. If a queue is meant to drop, run raftmq queue mute NAME losing."
+              summary: "Queues of mq drop messages (affected queues: 2)"
+              description: "Run raftmq top to find the queues, and raftmq drops to see the reasons. If the drops are intended, run raftmq queue mute NAME losing."
       - {eval_time: 21m, alertname: RaftMQMessagesDropped}
       - {eval_time: 20m, alertname: RaftMQOtherDiagnosis}
 
@@ -510,8 +510,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: mq}
             exp_annotations:
-              summary: "Exchanges of mq drop messages that match no binding (2)"
-              description: "Run raftmq drops for the routing keys. If an exchange is meant to drop, run raftmq exchange mute NAME unroutable."
+              summary: "Exchanges of mq drop messages that match no binding (affected exchanges: 2)"
+              description: "Run raftmq drops to see the routing keys. If the drops are intended, run raftmq exchange mute NAME unroutable."
       - {eval_time: 21m, alertname: RaftMQUnroutableMessages}
       - {eval_time: 20m, alertname: RaftMQOtherDiagnosis}
 
@@ -531,8 +531,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: mq}
             exp_annotations:
-              summary: "Queues of mq have no route for their dead letters (2)"
-              description: "Run raftmq top for the queues. Create the dead-letter exchange or queue, and bind it. raftmq drops shows what was lost."
+              summary: "Queues of mq have no route for their dead letters (affected queues: 2)"
+              description: "Run raftmq top to find the queues. Create the dead-letter exchange or queue, and bind it. raftmq drops shows what was lost."
       - {eval_time: 21m, alertname: RaftMQNoDeadLetterRoute}
       - {eval_time: 20m, alertname: RaftMQOtherDiagnosis}
 
@@ -552,8 +552,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: mq}
             exp_annotations:
-              summary: "Queues of mq have messages that fail repeatedly (2)"
-              description: "Run raftmq top for the queues. Fix the consumer, move the message, or set a failure limit."
+              summary: "Queues of mq have messages that fail repeatedly (affected queues: 2)"
+              description: "Run raftmq top to find the queues. Fix the consumer, move the message, or set a failure limit."
       - {eval_time: 21m, alertname: RaftMQMessagesFail}
       - {eval_time: 20m, alertname: RaftMQOtherDiagnosis}
 
@@ -573,8 +573,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: mq}
             exp_annotations:
-              summary: "Queues of mq have many messages and no consumer (2)"
-              description: "Run raftmq top for the queues. Start their consumers, or run raftmq queue mute NAME no-consumer."
+              summary: "Queues of mq have many messages and no consumer (affected queues: 2)"
+              description: "Run raftmq top to find the queues. Start their consumers, or run raftmq queue mute NAME no-consumer."
       - {eval_time: 21m, alertname: RaftMQNoConsumer}
       - {eval_time: 20m, alertname: RaftMQOtherDiagnosis}
 
@@ -594,8 +594,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: mq}
             exp_annotations:
-              summary: "Delayed exchanges of mq have overdue messages (2)"
-              description: "Run raftmq top for the exchanges. Their messages usually wait for space in a full queue."
+              summary: "Delayed exchanges of mq have overdue messages (affected exchanges: 2)"
+              description: "Run raftmq top to find the exchanges. Their messages usually wait for space in a full queue."
       - {eval_time: 21m, alertname: RaftMQDelayedMessagesOverdue}
       - {eval_time: 20m, alertname: RaftMQOtherDiagnosis}
 
@@ -619,7 +619,7 @@ tests:
           - exp_labels: {severity: warning, job: mq}
             exp_annotations:
               summary: "mq has 7 parked messages"
-              description: "The overview says where they are. Remove the cause, then run raftmq queue redrive."
+              description: "Run raftmq top to find their queues. Remove the cause, then run raftmq queue redrive."
       - {eval_time: 21m, alertname: RaftMQParkedMessages}
 
   - name: Other warnings give one alert for each state
@@ -642,12 +642,12 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: mq, state: stalled-consumer}
             exp_annotations:
-              summary: "Queues or exchanges of mq have the warning stalled-consumer (2)"
-              description: "Run raftmq top for their names, and raftmq queue explain for what to do."
+              summary: "Queues or exchanges of mq have the warning stalled-consumer (affected queues or exchanges: 2)"
+              description: "Run raftmq top to see their names, and raftmq queue explain to see what to do."
           - exp_labels: {severity: warning, job: mq, state: reader-overtaken}
             exp_annotations:
-              summary: "Queues or exchanges of mq have the warning reader-overtaken (1)"
-              description: "Run raftmq top for their names, and raftmq queue explain for what to do."
+              summary: "Queues or exchanges of mq have the warning reader-overtaken (affected queues or exchanges: 1)"
+              description: "Run raftmq top to see their names, and raftmq queue explain to see what to do."
       - {eval_time: 21m, alertname: RaftMQOtherDiagnosis}
 
   - name: The old values of a node that is cut off do not count
@@ -705,7 +705,7 @@ tests:
           - exp_labels: {severity: warning, job: mq}
             exp_annotations:
               summary: "The backlog of mq keeps growing, by 3k messages in 15 minutes"
-              description: "Run raftmq top for the queues. Start more consumers, or make them faster."
+              description: "Run raftmq top to find the queues. Start more consumers, or make them faster."
 
   - name: The backlog of a group grows in steps
     interval: 1m
@@ -720,7 +720,7 @@ tests:
           - exp_labels: {severity: warning, job: mq}
             exp_annotations:
               summary: "The backlog of mq keeps growing, by 5k messages in 15 minutes"
-              description: "Run raftmq top for the queues. Start more consumers, or make them faster."
+              description: "Run raftmq top to find the queues. Start more consumers, or make them faster."
 
   - name: A reader of a quiet stream is down, in a busy cluster
     interval: 1m
@@ -742,7 +742,7 @@ tests:
           - exp_labels: {severity: warning, job: mq}
             exp_annotations:
               summary: "A stream reader of mq is 620 messages behind, and its lag only grows"
-              description: "Find the reader with raftmq queue offsets list. Start it, or delete its offset if it is gone for good."
+              description: "Find the reader with raftmq queue offsets list. Start the reader. If the reader is gone for good, delete its offset."
       - {eval_time: 50m, alertname: RaftMQStreamReaderStopped}
       - {eval_time: 40m, alertname: RaftMQStreamReaderLags}
 

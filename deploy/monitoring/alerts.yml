@@ -57,7 +57,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Node {{ $labels.peer }} of {{ $labels.job }} does not respond to the leader"
-          description: "Check that it runs, and that the other nodes reach its peer address."
+          description: "Check that the node runs, and that the other nodes reach its peer address."
 
       - alert: RaftMQMemberLags
         expr: max by (job, peer) (raftmq_peer_lag) > 10000
@@ -73,7 +73,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Standby {{ $labels.peer }} of {{ $labels.job }} is {{ $value | humanizeDuration }} behind"
-          description: "The loss of the first site would lose these messages. Check the standby, its disk, and the link to it."
+          description: "If the site of the voters were lost now, all changes that the standby has not stored would be lost. Check the standby, its disk, and the link to it."
 
       - alert: RaftMQFrequentElections
         expr: max by (job) (increase(raftmq_raft_leader_changes_total[15m])) > 5
@@ -95,7 +95,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} sheds load, because its heap is nearly full"
-          description: "Consume messages, lower the budgets, or give the node more memory. See docs/reference/limits.md."
+          description: "Consume messages, lower the settings budgets.*, or give the node more memory. See docs/reference/limits.md."
 
       - alert: RaftMQDiskAlmostFull
         expr: raftmq_disk_free_bytes < 0.15 * (raftmq_disk_free_bytes + raftmq_disk_usage_bytes) and (raftmq_node_ready == 1 or raftmq_node_standby == 1)
@@ -128,7 +128,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Work waits {{ $value | humanizeDuration }} for the {{ $labels.thread }} thread of {{ $labels.instance }}"
-          description: "The replica thread needs processor time, the others a faster disk. See docs/operations/sizing.md."
+          description: "For the replica thread, give the node more processor time. For the other threads, use a faster disk. See docs/operations/sizing.md."
 
       - alert: RaftMQQueueFull
         expr: sum by (job) (rate(raftmq_refusals_total{error_type=~"queue-full|cluster-full"}[5m])) > 0
@@ -168,31 +168,31 @@ groups:
         expr: max by (job) (raftmq_diagnoses{state="losing",severity="warning"} and on (job, instance) max_over_time(raftmq_node_ready[1m]) == 1) > 0
         labels: {severity: warning}
         annotations:
-          summary: "Queues of {{ $labels.job }} drop messages ({{ $value }})"
-          description: "Run raftmq top for the queues, and raftmq drops for the reasons. If a queue is meant to drop, run raftmq queue mute NAME losing."
+          summary: "Queues of {{ $labels.job }} drop messages (affected queues: {{ $value }})"
+          description: "Run raftmq top to find the queues, and raftmq drops to see the reasons. If the drops are intended, run raftmq queue mute NAME losing."
 
       - alert: RaftMQUnroutableMessages
         expr: max by (job) (raftmq_diagnoses{state="unroutable",severity="warning"} and on (job, instance) max_over_time(raftmq_node_ready[1m]) == 1) > 0
         labels: {severity: warning}
         annotations:
-          summary: "Exchanges of {{ $labels.job }} drop messages that match no binding ({{ $value }})"
-          description: "Run raftmq drops for the routing keys. If an exchange is meant to drop, run raftmq exchange mute NAME unroutable."
+          summary: "Exchanges of {{ $labels.job }} drop messages that match no binding (affected exchanges: {{ $value }})"
+          description: "Run raftmq drops to see the routing keys. If the drops are intended, run raftmq exchange mute NAME unroutable."
 
       - alert: RaftMQNoDeadLetterRoute
         expr: max by (job) (raftmq_diagnoses{state="no-dead-letter-route",severity="warning"} and on (job, instance) max_over_time(raftmq_node_ready[1m]) == 1) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "Queues of {{ $labels.job }} have no route for their dead letters ({{ $value }})"
-          description: "Run raftmq top for the queues. Create the dead-letter exchange or queue, and bind it. raftmq drops shows what was lost."
+          summary: "Queues of {{ $labels.job }} have no route for their dead letters (affected queues: {{ $value }})"
+          description: "Run raftmq top to find the queues. Create the dead-letter exchange or queue, and bind it. raftmq drops shows what was lost."
 
       - alert: RaftMQMessagesFail
         expr: max by (job) (raftmq_diagnoses{state="failing",severity="warning"} and on (job, instance) max_over_time(raftmq_node_ready[1m]) == 1) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "Queues of {{ $labels.job }} have messages that fail repeatedly ({{ $value }})"
-          description: "Run raftmq top for the queues. Fix the consumer, move the message, or set a failure limit."
+          summary: "Queues of {{ $labels.job }} have messages that fail repeatedly (affected queues: {{ $value }})"
+          description: "Run raftmq top to find the queues. Fix the consumer, move the message, or set a failure limit."
 
       # Finds many messages that each fail a few times. RaftMQMessagesFail does not see them.
       - alert: RaftMQManyRedeliveries
@@ -208,8 +208,8 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "Queues of {{ $labels.job }} have many messages and no consumer ({{ $value }})"
-          description: "Run raftmq top for the queues. Start their consumers, or run raftmq queue mute NAME no-consumer."
+          summary: "Queues of {{ $labels.job }} have many messages and no consumer (affected queues: {{ $value }})"
+          description: "Run raftmq top to find the queues. Start their consumers, or run raftmq queue mute NAME no-consumer."
 
       # Compares the lowest backlog of the last 15 minutes with that of the 15 minutes before. So bursts that drain do not count.
       - alert: RaftMQBacklogGrows
@@ -218,7 +218,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The backlog of {{ $labels.job }} keeps growing, by {{ $value | humanize }} messages in 15 minutes"
-          description: "Run raftmq top for the queues. Start more consumers, or make them faster."
+          description: "Run raftmq top to find the queues. Start more consumers, or make them faster."
 
       - alert: RaftMQParkedMessages
         expr: max by (job) (raftmq_messages{state="parked"} and on (job, instance) raftmq_diagnoses{state="parked",severity="warning"} > 0 and on (job, instance) max_over_time(raftmq_node_ready[1m]) == 1) > 0
@@ -226,15 +226,15 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.job }} has {{ $value }} parked messages"
-          description: "The overview says where they are. Remove the cause, then run raftmq queue redrive."
+          description: "Run raftmq top to find their queues. Remove the cause, then run raftmq queue redrive."
 
       - alert: RaftMQDelayedMessagesOverdue
         expr: max by (job) (raftmq_diagnoses{state="exchange-overdue",severity="warning"} and on (job, instance) max_over_time(raftmq_node_ready[1m]) == 1) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "Delayed exchanges of {{ $labels.job }} have overdue messages ({{ $value }})"
-          description: "Run raftmq top for the exchanges. Their messages usually wait for space in a full queue."
+          summary: "Delayed exchanges of {{ $labels.job }} have overdue messages (affected exchanges: {{ $value }})"
+          description: "Run raftmq top to find the exchanges. Their messages usually wait for space in a full queue."
 
       # resets() counts how often the lag has fallen. The lag of a reader that keeps up falls again and again.
       - alert: RaftMQStreamReaderStopped
@@ -243,7 +243,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "A stream reader of {{ $labels.job }} is {{ $value | humanize }} messages behind, and its lag only grows"
-          description: "Find the reader with raftmq queue offsets list. Start it, or delete its offset if it is gone for good."
+          description: "Find the reader with raftmq queue offsets list. Start the reader. If the reader is gone for good, delete its offset."
 
       # Offsets are stored once a second, so a reader of a busy stream always lags. One minute of publishes is allowed.
       - alert: RaftMQStreamReaderLags
@@ -260,5 +260,5 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "Queues or exchanges of {{ $labels.job }} have the warning {{ $labels.state }} ({{ $value }})"
-          description: "Run raftmq top for their names, and raftmq queue explain for what to do."
+          summary: "Queues or exchanges of {{ $labels.job }} have the warning {{ $labels.state }} (affected queues or exchanges: {{ $value }})"
+          description: "Run raftmq top to see their names, and raftmq queue explain to see what to do."

@@ -99,7 +99,7 @@ public sealed class NodeMonitor
     {
         { Phase: not NodePhase.Standby } =>
             Problem.Of(Reason.NotReady, "this node is not a standby", "GET /v1/node shows its phase"),
-        { Leader: null } => new Problem(Reason.NoLeader, "this standby hears no leader"),
+        { Leader: null } => new Problem(Reason.NoLeader, "this standby has no contact with a leader"),
         _ => null,
     };
 

@@ -17,7 +17,8 @@ public sealed class QueueCommandTests
 
         (await RunAsync(node, "queue", "create", "jobs", "--max-failures", "3")).ShouldBe((0, "created\n"));
         (await RunAsync(node, "queue", "explain", "jobs")).ShouldBe((
-            0, "unused: the queue is empty: no message has reached it yet\n  if messages were sent, look for them: raftmq drops\n"
+            0, "unused: the queue is empty: no message has reached it yet\n"
+            + "  if messages were published, check whether they were dropped: raftmq drops\n"
                 + "these overrides apply (raftmq queue unset removes them): max-failures 3\n"));
         (await RunAsync(node, "bind", "amq.topic", "jobs", "--routing-key", "job.nwe")).Code.ShouldBe(0);
         (await RunAsync(node, "queue", "explain", "jobs")).Output.ShouldContain("bound to amq.topic with \"job.nwe\"\n");

@@ -86,5 +86,5 @@ internal sealed class ClusterClients(MessageBroker broker, NodeClients own)
             [.. replies.Where(each => each.Value is null).Select(each => Silent(each.Node))]);
     }
 
-    private static string Silent(uint node) => $"node {node} does not respond; its clients are missing";
+    private static string Silent(uint node) => $"node {node} does not respond; its clients are not listed";
 }

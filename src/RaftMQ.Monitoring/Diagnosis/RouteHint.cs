@@ -38,9 +38,9 @@ internal sealed class RouteHint(string exchange, ExchangeType? type, string rout
         _ when choices.Length == 0 => $"the exchange \"{exchange}\" has no binding",
         _ when _search.Value.Matches => $"the binding for \"{routingKey}\" was missing at that time, or leads to no queue; "
             + "an auto-delete or exclusive queue loses its bindings when its client leaves",
-        ExchangeType.Headers when HasLargeHeaders => $"the headers match nothing in \"{exchange}\"; the closest binding is "
+        ExchangeType.Headers when HasLargeHeaders => $"the headers match no binding of \"{exchange}\"; the closest binding is "
             + $"unknown, because a node remembers only headers of up to {Drop.MaxHeaderBytes} bytes",
-        ExchangeType.Headers => $"the headers match nothing in \"{exchange}\"{ClosestHeaders}",
+        ExchangeType.Headers => $"the headers match no binding of \"{exchange}\"{ClosestHeaders}",
         ExchangeType.Direct or ExchangeType.Topic => $"\"{routingKey}\" matches nothing{(Closest is null ? Keys : Question)}",
         _ => $"no binding of \"{exchange}\" has led to a queue",
     };
@@ -72,12 +72,13 @@ internal sealed class RouteHint(string exchange, ExchangeType? type, string rout
             }
 
             var name = new Utf8Text(wanted.Name);
-            return $"; the closest one wants {name} = {TextOf(wanted)}, and the message has " + HeaderFor(wanted) switch
+            return $"; the closest binding wants {name} = {TextOf(wanted)}, and the message has " + HeaderFor(wanted) switch
             {
                 null => "no such header",
                 { } other when TextOf(other) != TextOf(wanted) => $"{name} = {TextOf(other)}",
-                { } other when other.Type != wanted.Type => $"it with AMQP's type {other.Type} instead of {wanted.Type}",
-                _ => "one with other contents",
+                { } other when other.Type != wanted.Type =>
+                    $"this value with the AMQP type {other.Type} instead of {wanted.Type}",
+                _ => "this header with different contents",
             };
 
             Field? HeaderFor(Field condition) =>

@@ -79,12 +79,14 @@ internal static class RuleTable
         {
             Bit = 4,
             Advice = q => q.Repeated is null ? "look for the error in the log of the consumers"
-                : $"to take it out, stop the deliveries: raftmq queue pause {q.Argument}; then find it: raftmq peek {q.Argument}",
+                : $"to move or delete the message, first pause the queue: raftmq queue pause {q.Argument}; "
+                    + $"then find the message: raftmq peek {q.Argument}",
         },
         new("expiry-blocked", Targets.Queues, ExpiryBlocked, Sentences.ExpiryBlocked)
         {
             Bit = 18,
-            Advice = _ => "give each delay its own queue, or use a delayed exchange; move or delete the first message",
+            Advice = _ => "move or delete the first message; to prevent this, use one queue for each time to live, "
+                + "or a delayed exchange",
         },
         new("stalled-consumer", Targets.Queues, Stalled, Sentences.Stalled)
         {
@@ -132,18 +134,20 @@ internal static class RuleTable
         new("no-retention", Targets.Stream, NoRetention, Sentences.NoRetention)
         {
             Bit = 11,
-            Advice = q =>
-                $"limit it before it fills the cluster: raftmq queue set {q.Argument} --max-bytes 2GiB, or --time-to-live 7d",
+            Advice = q => "set a retention limit before the stream fills the disks: "
+                + $"raftmq queue set {q.Argument} --max-bytes 2GiB, or --time-to-live 7d",
         },
         new("reader-overtaken", Targets.Stream, (in q) => If(q.Missed.Messages > 0, Warning), Sentences.Overtaken)
         {
             Bit = 12,
             Weight = q => q.Missed.Messages,
-            Advice = q => $"read faster, or raise the retention; to see the readers: raftmq queue offsets list {q.Argument}",
+            Advice = q => "make the reader faster, or raise the retention limit; "
+                + $"to see the readers: raftmq queue offsets list {q.Argument}",
         },
         new("stream", Targets.Stream, (in _) => Normal, Sentences.Stream)
         {
-            Advice = q => $"an AMQP consumer without x-stream-offset gets only new ones; to read all: raftmq read {q.Argument}",
+            Advice = q => "an AMQP consumer without x-stream-offset gets only new messages; "
+                + $"to read all messages: raftmq read {q.Argument}",
         },
         new("delaying", Targets.Queues, (in q) => If(q is { IsForWaiting: true, Counts.Counters.Published: > 0 }, Normal),
             Sentences.Delaying),
@@ -156,7 +160,7 @@ internal static class RuleTable
         new("delayed", Targets.Queues, (in q) => If(q.Counts.Delayed > 0, Normal), Sentences.Delayed),
         new("unused", Targets.Queues, (in q) => If(q.Counts.Counters.Published == 0, Normal), Sentences.Unused)
         {
-            Advice = q => $"if messages were sent, look for them: raftmq drops{q.HostOption}",
+            Advice = q => $"if messages were published, check whether they were dropped: raftmq drops{q.HostOption}",
         },
         new("unroutable", Targets.Exchanges, (in x) => If(x.Unroutable > 0, Warning), Sentences.Unroutable)
         {
@@ -174,16 +178,17 @@ internal static class RuleTable
             Advice = x => $"to see them: raftmq drops --exchange {x.Argument}",
         },
         new("exchange-overdue", Targets.Exchanges, (in x) => If(x.Exchange is { Exists: true, Overdue: > 0 }, Warning),
-            x => $"{Plural.Of(x.Exchange.Overdue, "delayed message is", "delayed messages are")} due, and cannot leave")
+            x => $"{Plural.Of(x.Exchange.Overdue, "delayed message is", "delayed messages are")} due, but cannot be routed yet")
         {
             Bit = 15,
             Advice = x => $"to see why: raftmq peek {x.Argument} --exchange",
         },
         new("exchange-deleted", Targets.Exchanges, (in x) => If(!x.Exchange.Exists && x.Counts.Total > 0, Warning),
-            x => $"the exchange is deleted, and has left {Plural.Of(x.Counts.Total, "delayed message")}")
+            x => $"the exchange is deleted, but still stores {Plural.Of(x.Counts.Total, "delayed message")}")
         {
             Bit = 16,
-            Advice = x => $"declare it again before they are due, or delete them: raftmq exchange delete {x.Argument} --yes",
+            Advice = x => "declare the exchange again before the messages are due, or delete the messages: "
+                + $"raftmq exchange delete {x.Argument} --yes",
         },
     ];
 

@@ -8,13 +8,14 @@ internal static class Sentences
     public static string Losing(Facts q) => string.Join("; ", Losses(q, isIntended: false));
 
     public static string Dropping(Facts q) => q.IsFullOfNewest
-        ? $"the queue keeps only the newest {Messages(q.Waiting)}, so each new message pushes one out"
+        ? $"the queue keeps only the newest {Messages(q.Waiting)}, so each new message removes the oldest one"
         : $"{string.Join("; ", Losses(q, isIntended: true))}; that is normal for a queue with these settings";
 
     public static string NoDeadLetterRoute(Facts q) => q switch
     {
         { LacksDeadLetterRoute: false } =>
-            $"{Plural.Of(q.Counts.DeadLetters, "dead letter")} cannot leave, because no binding matches or the target is full",
+            $"{Plural.Of(q.Counts.DeadLetters, "dead letter")} cannot reach the dead-letter target, "
+                + "because no binding matches or the target queue is full",
         { Settings.DeadLetterStrategy: DeadLetterStrategy.AtMostOnce } =>
             "dead letters have nowhere to go, so rejected and expired messages are dropped",
         _ => "dead letters have nowhere to go, so they stay in this queue",
@@ -24,7 +25,7 @@ internal static class Sentences
     {
         long refused = q.Moment.Engine.StatisticsOf(q.Queue.Id)!.Value.Refused;
         return $"the queue is full with {Messages(q.Waiting)}, " + (q.Counts.FullQueues == 0
-            ? "so each new message pushes one out"
+            ? "so each new message removes the oldest one"
             : $"and refuses new ones{(refused > 0 ? $" ({refused:N0} so far)" : "")}");
     }
 
@@ -50,7 +51,7 @@ internal static class Sentences
     }
 
     public static string Stalled(Facts q) => $"{Plural.Of(q.Stalled.Held, "message is", "messages are")} unacked, and their "
-        + "consumers have settled none for five minutes";
+        + "consumers have not acked or rejected any message for five minutes";
 
     public static string AtPrefetch(Facts q)
     {
@@ -67,7 +68,7 @@ internal static class Sentences
     public static string BlockedGroup(Facts q)
     {
         var blocking = BlockingMessage.Of(q.Moment.Engine, q.Queue.First(MessageState.Blocking)!.Value, q.Counts.Consumers);
-        return $"{Plural.Of(q.Counts.Blocked, "message waits", "messages wait")} for others of the same group; "
+        return $"{Plural.Of(q.Counts.Blocked, "message waits", "messages wait")} for earlier messages of the same group; "
             + $"the first waits for message {blocking.Id}, which {blocking.Why}";
     }
 
@@ -77,13 +78,14 @@ internal static class Sentences
         (q.Counts.Parked == 1 ? "1 message is parked, because it " : $"{Messages(q.Counts.Parked)} are parked, because they ")
         + (q.Settings.DeadLetters is null ? "failed too often or got rejected" : "could not reach the dead-letter target");
 
-    public static string NoRetention(Facts q) => $"the stream grows, has {Messages(q.Counts.InStreams)}, and has no retention";
+    public static string NoRetention(Facts q) =>
+        $"the stream has {Messages(q.Counts.InStreams)} and keeps growing, because it has no retention limit";
 
     public static string Overtaken(Facts q) => $"the stream has removed {Messages(q.Missed.Messages)} before "
         + $"{(q.Missed.Reader is { } reader ? $"the reader \"{reader}\"" : "a reader")} had read them";
 
     public static string Stream(Facts q) => $"the stream stores {Messages(q.Counts.InStreams)}, which stay when they are read; "
-        + $"{PerSecond(q.Rate(Figure.Enqueued))} arrive";
+        + $"new messages arrive at {PerSecond(q.Rate(Figure.Enqueued))}";
 
     public static string Delaying(Facts q) =>
         $"a delay queue with {Messages(q.Waiting)}: each one goes to the dead-letter target when it expires";
@@ -92,7 +94,7 @@ internal static class Sentences
 
     public static string Unacked(Facts q) => $"{Plural.Of(q.Counts.Held, "message is", "messages are")} unacked"
         + (q.Queue.First(MessageState.Held)!.Value.UntilMs is < long.MaxValue and var untilMs
-            ? $"; the first returns at {TimeOf(q, untilMs)} unless it is acked"
+            ? $"; the first is requeued at {TimeOf(q, untilMs)} unless it is acked"
             : $"; the first was published {Duration(q.AgeOfFirstMs(MessageState.Held)!.Value)} ago");
 
     public static string Delayed(Facts q) => q.Counts.DeadLetters > 0
@@ -113,13 +115,13 @@ internal static class Sentences
 
     public static string NoSubscriber(Facts x) =>
         $"{Plural.Of(x.Unheard, "message was", "messages were")} dropped, because no binding matched; "
-        + "that is normal only for events and late replies";
+        + "this is normal for events that nobody subscribes to, and for replies whose client has left";
 
     /// <summary>Why the latest message of a drop has reached no consumer.</summary>
     public static string Of(Drop drop, RouteHint? hint) => drop switch
     {
         { DeadLetter: { Cause: var cause } } => $"{CauseOf(cause)}, and the dead letter was dropped: "
-            + (hint?.Text ?? "its target queue was full, or it would have gone round in a cycle"),
+            + (hint?.Text ?? "its target queue was full, or dead-lettering it would have formed a cycle"),
         { Reason: DropReason.Unroutable } => hint!.Text,
         { Reason: DropReason.Returned } => $"returned to the publisher: {hint!.Text}",
         _ => WhyDropped(drop.Reason),
@@ -131,14 +133,14 @@ internal static class Sentences
         DropReason.Expired => "the time to live ended before a delivery",
         DropReason.OverLimit => "the queue was at its length limit, and drops its oldest messages",
         DropReason.Rejected => "a consumer rejected them, and the queue has no dead-letter exchange",
-        DropReason.TooManyParked => "too many messages were parked",
+        DropReason.TooManyParked => "the limit on parked messages was reached",
         DropReason.DeadLetterLost => "they were dead letters that could not reach their target",
-        DropReason.Unroutable or DropReason.Returned => "no queue is bound for them",
-        DropReason.Refused => "the queue was full and refused them, which a publisher learns only with confirms",
-        DropReason.Duplicate => "the queue knew their deduplication id",
+        DropReason.Unroutable or DropReason.Returned => "no binding routes them to a queue",
+        DropReason.Refused => "the queue was full and refused them; an AMQP publisher needs confirms to notice this",
+        DropReason.Duplicate => "they were duplicates: the queue had already seen their deduplication id",
         DropReason.Purged => "the queue was purged",
         DropReason.Deleted => "a user deleted them",
-        DropReason.QueueDeleted => "their queue was deleted, by a user or with its client",
+        DropReason.QueueDeleted => "their queue was deleted by a user, or automatically when its client left",
         DropReason.QueueExpired => "their queue was deleted, because nobody had used it for its expiry time (x-expires)",
     };
 
@@ -165,8 +167,8 @@ internal static class Sentences
         { MaxFailures: 0 } => "; the queue has no failure limit (max-failures)",
         _ when q.Queue.RepeatedMessage?.Message.Failures > 0 => "",
         { CountedFailures: FailureCounting.AllButNacks } =>
-            "; basic.nack counts as a failure only with counted-failures all-returns",
-        _ => "; the outcome release counts no failure, so use fail",
+            "; this queue does not count basic.nack as a failure (to count it, set counted-failures to all-returns)",
+        _ => "; the outcome release does not count as a failure, so let the consumer use the outcome fail",
     };
 
     /// <summary>Assumes that the growth and the average size of a message stay as they are.</summary>
@@ -175,7 +177,7 @@ internal static class Sentences
         double averageBytes = Math.Max(1, (double)q.Counts.Bytes / q.Counts.Total);
         double?[] capacities = [q.Settings.MaxMessages, q.Settings.MaxBytes / averageBytes];
         double? seconds = (capacities.Min() - q.Waiting) / q.Rate(Figure.Ready);
-        return seconds is > 0 and < 1e8 ? $"; at this rate it is full in about {Duration((long)(seconds * 1_000))}" : "";
+        return seconds is > 0 and < 1e8 ? $"; at this rate the queue is full in about {Duration((long)(seconds * 1_000))}" : "";
     }
 
     private static string Rates(Facts q) =>

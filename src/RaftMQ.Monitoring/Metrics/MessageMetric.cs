@@ -17,8 +17,9 @@ internal sealed record MessageMetric(string Name, string Unit, string Help, para
         new("messages.size", "By", "Size of the messages", new Value(c => c.Bytes)),
         new("consumers", "{consumer}", "AMQP consumers", new Value(c => c.Consumers)),
         Counter("messages.published", "Messages that came into a queue", new Value(c => c.Counters.Published)),
-        Counter("messages.delivered", "Messages that were delivered, also repeatedly", new Value(c => c.Delivered)),
-        Counter("messages.redelivered", "Deliveries that repeat a message", new Value(c => c.Redelivered) { IsRare = true }),
+        Counter("messages.delivered", "Deliveries, including redeliveries", new Value(c => c.Delivered)),
+        Counter("messages.redelivered", "Deliveries of a message that was delivered before",
+            new Value(c => c.Redelivered) { IsRare = true }),
         Counter("messages.accepted", "Messages that a consumer has acked", new Value(c => c.Counters.Accepted)),
         Counter(
             "messages.removed", "Messages that left a queue without being acked",

@@ -43,13 +43,13 @@ internal sealed class MessageTotals(IQueueService queues, Func<QueueEngine, Obse
         meter.CreateObservableCounter(
             "raftmq.messages.unroutable",
             IEnumerable<Measurement<long>> () => Current() is { Totals: not null } last ? [new(last.Unroutable)] : [],
-            "{message}", "Messages that were dropped, because no queue is bound for them");
+            "{message}", "Messages that were dropped, because no binding routed them to a queue");
         meter.CreateObservableGauge(
             "raftmq.stream.lag",
             IEnumerable<Measurement<long>> () => Current() is { Totals: not null } last ? [new(last.StreamLag)] : [],
             "{message}", "The largest lag of a named reader of a stream, even if the reader is down");
         meter.CreateObservableGauge(
-            "raftmq.diagnoses", () => Current().Diagnoses, "{queue}", "Queues and exchanges with a finding that is not muted");
+            "raftmq.diagnoses", () => Current().Diagnoses, "{queue}", "Queues and exchanges with a diagnosis that is not muted");
     }
 
     /// <summary>Reads the totals, so that the next collection need not wait for them.</summary>

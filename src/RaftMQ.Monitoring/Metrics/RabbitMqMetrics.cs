@@ -11,7 +11,7 @@ internal sealed class RabbitMqMetrics(MessageTotals totals, NodeMonitor monitor,
     [
         ("queue_messages", "Ready, unacknowledged and parked messages, and waiting dead letters", counts => counts.Depth.Total),
         ("queue_messages_ready", "Messages that wait for their delivery", counts => counts.Depth.Ready),
-        ("queue_messages_unacked", "Messages that were delivered and are not settled", counts => counts.Held),
+        ("queue_messages_unacked", "Messages that were delivered and are not acked yet", counts => counts.Held),
         ("queue_consumers", "Consumers of the queues", counts => counts.Consumers),
     ];
 
@@ -122,11 +122,11 @@ internal sealed class RabbitMqMetrics(MessageTotals totals, NodeMonitor monitor,
         Write(output, "process_open_fds", "Open files and sockets", process.Files.Used);
         Write(output, "process_max_fds", "Limit of open files and sockets", process.Files.Limit);
         Write(output, "disk_space_available_bytes", "Space that is left for publishes", process.DiskFreeBytes);
-        Write(output, "disk_space_available_limit_bytes", "Always 0: the reserve is not part of the available space", 0);
+        Write(output, "disk_space_available_limit_bytes", "Always 0: the available space already excludes the reserve", 0);
         Write(output, "alarms_free_disk_space_watermark", "1 if the disk of this node is full", process.IsDiskFull ? 1 : 0);
         Write(output, "alarms_memory_used_watermark", "1 if a virtual host gets no more memory",
             state?.Totals is null ? null : state.LacksMemory ? 1 : 0);
-        Write(output, "alarms_file_descriptor_limit", "1 if the node has all the client connections that it accepts",
+        Write(output, "alarms_file_descriptor_limit", "1 if the node has reached its limit of client connections",
             process.Sockets.Used >= process.Sockets.Limit ? 1 : 0);
     }
 }

@@ -41,7 +41,7 @@ internal sealed class StatusMetrics(NodeMonitor monitor, Meter meter)
         Flag("raftmq.raft.has_leader", "1 if this node knows a leader", () => Status.Leader is not null);
         Gauge("raftmq.raft.term", "{term}", "The current term", () => (long)Status.Term.Value);
         Gauge("raftmq.raft.voters", "{node}", "Members that vote", () => Status.Membership?.Voters.Count ?? 0);
-        Gauges("raftmq.raft.index", Entry, "The last entry that this node has, knows as committed, and has applied", () =>
+        Gauges("raftmq.raft.index", Entry, "The last log index, commit index and applied index of this node", () =>
         [
             Of((long)Status.LastLog.Index.Value, "index", "last"), Of((long)Status.CommitIndex.Value, "index", "committed"),
             Of((long)Status.AppliedIndex.Value, "index", "applied"),
@@ -56,8 +56,8 @@ internal sealed class StatusMetrics(NodeMonitor monitor, Meter meter)
                 standby.LagMs / 1_000.0 ?? double.PositiveInfinity,
                 new KeyValuePair<string, object?>("peer", $"{standby.Node}"))),
             "s",
-            "On the leader: the age of the oldest committed entry that a standby has not stored, or its silence. "
-                + "Infinite if unknown");
+            "On the leader: the age of the oldest committed entry that a standby has not stored, "
+                + "or the time for which the standby has not responded. Infinite if unknown");
     }
 
     private void AddResources()
@@ -82,7 +82,7 @@ internal sealed class StatusMetrics(NodeMonitor monitor, Meter meter)
             "Time in which a thread has worked, or has waited for the disk");
         meter.CreateObservableGauge(
             "raftmq.thread.wait", () => SecondsOf(thread => thread.LongestWait), "s",
-            "The longest time that work has waited until a thread had done it, in the last 15 to 30 seconds");
+            "The longest time from queuing work for a thread until the work was done, in the last 15 to 30 seconds");
 
         IEnumerable<Measurement<double>> SecondsOf(Func<ThreadLoad, TimeSpan> time) => monitor.Threads.Select(thread =>
             new Measurement<double>(time(thread).TotalSeconds, new KeyValuePair<string, object?>("thread", thread.Name)));

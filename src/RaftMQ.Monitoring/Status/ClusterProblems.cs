@@ -72,7 +72,7 @@ public static class ClusterProblems
             MemberState.CatchingUp => Progress(member, report),
             _ => new[] { lag, Fullness(member) }.OfType<string>(),
         };
-        remarks = member.LacksMemory == true ? remarks.Append("its memory budget is below the limit of the cluster") : remarks;
+        remarks = member.LacksMemory == true ? remarks.Append("its memory budget is below the cluster's memory limit") : remarks;
         return member.Replaces is { } other ? [.. remarks, $"replaces node {other}"] : [.. remarks];
     }
 
@@ -171,7 +171,7 @@ public static class ClusterProblems
         bool hasLeader = all.Report.Leader is not null;
         if (facts?.Cluster.Problem is not null || member.OlderCopy == true)
         {
-            return ("older-copy", "takes no part", facts?.Cluster.Problem ?? "its log says what to do");
+            return ("older-copy", "takes no part in the cluster", facts?.Cluster.Problem ?? "the node's log says what to do");
         }
 
         if (member.Standby)
@@ -185,8 +185,8 @@ public static class ClusterProblems
         {
             return (
                 "member-down", $"does not respond to node {all.Own.Cluster.Node}",
-                $"see that it runs, and that peers reach it at {member.Peer}"
-                    + (hasLeader ? "; if it is lost: raftmq cluster replace" : ""));
+                $"check that the node runs, and that the other nodes can reach it at {member.Peer}"
+                    + (hasLeader ? "; if the node is lost for good: raftmq cluster replace" : ""));
         }
 
         if ((facts?.AcceptsPublishes ?? member.AcceptsPublishes) == false)
@@ -197,7 +197,8 @@ public static class ClusterProblems
         }
 
         return facts is { IsCurrent: false } && hasLeader
-            ? ("member-behind", "is not caught up", "wait, and stop no other node meanwhile; if it lasts, check its disk")
+            ? ("member-behind", "is not caught up",
+                "do not stop another node until this node has caught up; if that takes long, check its disk")
             : null;
     }
 
@@ -209,10 +210,10 @@ public static class ClusterProblems
             _ when (standby.LagMs ?? standby.SilentMs) >= StandbyWarningMs || !IsLinked(standby, report)
                 || standby is { LagMs: null, SnapshotBytes: not null } => (
                 "standby-behind", "is behind",
-                $"see that the standby runs, and check its disk and the link to {standby.Peer} ({StandbyGuide})"),
+                $"check that the standby runs, and check its disk and the link to {standby.Peer} ({StandbyGuide})"),
             { LacksMemory: true } => (
                 "standby-memory", "has too little memory",
-                "give the standby as much memory as the smallest voter; otherwise it ends when the queues outgrow its memory"),
+                "give the standby as much memory as the smallest voter; otherwise it exits when the queues outgrow its memory"),
             _ => null,
         };
 
@@ -226,7 +227,8 @@ public static class ClusterProblems
             $"node {report.Node} has no link with {Plural.Nodes(missing)}, and {needed} of {voters.Length} voters are "
                 + "needed to elect a leader",
             report.Members.Any(member => member.Standby && member.Node == report.Node)
-                ? $"check the link; if their site is lost for good, stop this standby and run raftmq recover ({StandbyGuide})"
+                ? "check the network; if the site of the voters is lost for good, "
+                    + $"stop this standby and run raftmq recover ({StandbyGuide})"
                 : "start the missing nodes; if nodes have moved, write the new addresses of all members into the "
                     + "configuration file of one node, and restart that node");
     }

@@ -76,12 +76,13 @@ internal sealed record LimitUse(
         (string? setting, string remedy) = SettingAndRemedy(row, hostName);
         bool isDisk = Node is not null && Resource == Resource.Bytes;
         string whose = IsOwn ? "its" : Node is { } node ? $"node {node}'s" : "the cluster's";
-        string end = !IsReached ? "" : IsOwn ? ", and gets no more" : ", and gets no more; what is left is kept for others";
+        string end = !IsReached ? ""
+            : IsOwn ? ", and gets no more" : ", and gets no more; the rest is reserved for other virtual hosts or users";
         return new OverviewProblem(
             IsAlarm ? OverviewProblem.Critical : OverviewProblem.Warning, "limit",
             $"the virtual host {hostName} uses {Used:N0} of {whose} {Limit:N0} {row.Unit}{(isDisk ? " of disk" : "")}"
                 + (setting is null ? "" : $" ({setting})") + Remark + end,
-            $"use less{remedy}", Node, hostName);
+            $"reduce the usage{remedy}", Node, hostName);
     }
 
     private (string? Setting, string Remedy) SettingAndRemedy(ResourceRow row, string hostName) => this switch

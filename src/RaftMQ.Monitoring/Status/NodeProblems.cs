@@ -24,14 +24,14 @@ internal static class NodeProblems
     public static OverviewProblem? WhyRefusing(ClusterReport own, NodeStatus status, bool isHanging) => status switch
     {
         { Phase: NodePhase.Recovering } =>
-            new(Critical, "starting", $"node {own.Node} is reading its disk", "wait, or ask another node"),
+            new(Critical, "starting", $"node {own.Node} is reading its disk", "wait, or connect to another node"),
         { Phase: NodePhase.Removed } =>
-            new(Critical, "not-a-member", $"node {own.Node} was removed", "stop it, and ask another node"),
+            new(Critical, "not-a-member", $"node {own.Node} was removed", "stop it, and connect to another node"),
         { Phase: NodePhase.Standby, Leader: not null } =>
-            new(Warning, "standby", $"node {own.Node} is a standby, which serves no clients", "ask a voter"),
+            new(Warning, "standby", $"node {own.Node} is a standby, which serves no clients", "connect to a voter"),
         _ when isHanging => new(
             Critical, "not-responding", $"node {own.Node} is overloaded or hangs: it cannot read its queues in time",
-            "ask another node; if it lasts, check the CPU and the log of this node, and restart it"),
+            "connect to another node; if this continues, check the CPU and the log of this node, and restart it"),
         _ when own.Leader is null => NoLeader(own),
         { IsClusterFull: true } => new(Critical, "nodes-full", "publishes are refused, because disks are full", FreeSpace),
         _ => null,
@@ -45,7 +45,7 @@ internal static class NodeProblems
         {
             yield return new(
                 Critical, "heap", $"node {node} sheds load, because its heap is nearly full",
-                "consume messages, lower the budgets, or give the node more memory (docs/reference/limits.md)", node);
+                "consume messages, lower the settings budgets.*, or give the node more memory (docs/reference/limits.md)", node);
         }
 
         if (facts is { AcceptsPublishes: true, MemoryBudgetBytes: { } budget } && used.MemoryBytes >= budget * NearlyFull)
@@ -72,7 +72,8 @@ internal static class NodeProblems
     private static OverviewProblem NoLeader(ClusterReport own)
     {
         (string what, string advice) = ClusterProblems.WhyNoLeader(own)
-            ?? ($"node {own.Node} knows none at the moment", "an election takes seconds; if it lasts, read the nodes' logs");
+            ?? ($"node {own.Node} knows no leader at the moment",
+                "an election takes a few seconds; if there is still no leader after that, read the logs of the nodes");
         return new(Critical, "no-leader", $"no leader: {what}", advice);
     }
 }

@@ -62,7 +62,8 @@ internal sealed class OverviewStreams(IQueueService queues, NodeMonitor monitor,
                 : null;
             if (full is not null)
             {
-                throw new ProblemException(new Problem(Reason.Overloaded, full) { Advice = "close one, or ask another node" });
+                throw new ProblemException(
+                    new Problem(Reason.Overloaded, full) { Advice = "close a console tab or raftmq top, or use another node" });
             }
 
             _users.Add(user);

@@ -66,7 +66,7 @@ internal sealed record QueueSurvey(Dictionary<uint, HostSurvey> Hosts, LimitUse[
                 yield return new OverviewProblem(
                     named[0].Severity, rule.State, $"in all, {all:N0} {(areQueues ? "queues" : "exchanges")} have the state "
                         + rule.State,
-                    areQueues ? "to see them, sort the list of queues by state" : "begin with those that are named");
+                    areQueues ? "to see them, sort the list of queues by state" : "fix the listed exchanges first");
             }
         }
     }

@@ -128,7 +128,7 @@ public sealed class DestructiveDialogTests(Chromium chromium, SharedCluster shar
 
         await tab.BeginAsync("Publish");
         await tab.SubmitAsync();
-        await Expect(tab.Dialog()).ToContainTextAsync("Closing does not stop it");
+        await Expect(tab.Dialog()).ToContainTextAsync("Closing this dialog does not cancel it");
         await tab.Button("Close").ClickAsync();
         await (await sent.Task).AbortAsync();
 

@@ -208,7 +208,7 @@ public sealed class StuckQueueTests(Chromium chromium, SharedCluster shared)
         await tab.ActAsync("Change the limit", "Changed", ("Message limit", "2"));
         await cluster.PublishAsync("ring", "b", "c");
 
-        await Expect(tab.Card("Diagnosis")).ToContainTextAsync("newest 2 messages, so each new message pushes one out");
+        await Expect(tab.Card("Diagnosis")).ToContainTextAsync("newest 2 messages, so each new message removes the oldest one");
     }
 
     [BrowserFact]

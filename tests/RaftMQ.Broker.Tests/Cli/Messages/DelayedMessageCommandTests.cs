@@ -59,10 +59,10 @@ public sealed class DelayedMessageCommandTests : ServiceCommandTestBase
         await FillAsync();
         await OutputAsync("queue set later --max-messages 0");
         await Api.SkipTimeAsync(7_200_000);
-        await ShouldReportAsync("exchange later: 2 delayed messages are due, and cannot leave");
+        await ShouldReportAsync("exchange later: 2 delayed messages are due, but cannot be routed yet");
 
         await Api.Delete("/api/exchanges/%2F/later");
-        await ShouldReportAsync("exchange later: the exchange is deleted, and has left 3 delayed messages");
+        await ShouldReportAsync("exchange later: the exchange is deleted, but still stores 3 delayed messages");
 
         await OutputAsync("exchange delete later --yes");
         (await RunAsync("peek later --exchange")).Error.ShouldContain("no delayed exchange has the name");

@@ -25,10 +25,12 @@ public sealed class DiagnosisTests : IAsyncLifetime
 
     [Theory]
     [InlineData(0, 0, "unused the queue is empty: no message has reached it yet")]
-    [InlineData(5, 0, "no-consumer nobody is receiving, with 5 messages ready; at this rate it is full in about 95 seconds")]
-    [InlineData(6, 5, "growing the queue grows: 1.2/s arrive and 1/s are acked; at this rate it is full in about 8 minutes")]
+    [InlineData(5, 0,
+        "no-consumer nobody is receiving, with 5 messages ready; at this rate the queue is full in about 95 seconds")]
+    [InlineData(6, 5,
+        "growing the queue grows: 1.2/s arrive and 1/s are acked; at this rate the queue is full in about 8 minutes")]
     [InlineData(5, 5, "flowing messages flow: 1/s arrive and 1/s are acked")]
-    [InlineData(100, 0, "dropping the queue keeps only the newest 100 messages, so each new message pushes one out")]
+    [InlineData(100, 0, "dropping the queue keeps only the newest 100 messages, so each new message removes the oldest one")]
     public async Task The_diagnosis_follows_the_traffic(int published, int accepted, string expected)
     {
         await PublishAsync(published);

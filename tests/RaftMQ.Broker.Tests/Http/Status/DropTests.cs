@@ -128,9 +128,9 @@ public sealed class DropTests
     }
 
     [Theory]
-    [InlineData("[1,2]", "[1,3]", 0, "wants a = an array, and the message has one with other contents")]
-    [InlineData("""{"b":1}""", """{"b":2}""", 0, "wants a = a table, and the message has one with other contents")]
-    [InlineData("1", "1.0", 0, "wants a = 1, and the message has it with AMQP's type d instead of l")]
+    [InlineData("[1,2]", "[1,3]", 0, "wants a = an array, and the message has this header with different contents")]
+    [InlineData("""{"b":1}""", """{"b":2}""", 0, "wants a = a table, and the message has this header with different contents")]
+    [InlineData("1", "1.0", 0, "wants a = 1, and the message has this value with the AMQP type d instead of l")]
     [InlineData("1", "2", Drop.MaxHeaderBytes, "a node remembers only headers of up to 512 bytes")]
     public async Task The_hint_compares_headers_as_the_router_does(string wanted, string sent, int padding, string hint)
     {

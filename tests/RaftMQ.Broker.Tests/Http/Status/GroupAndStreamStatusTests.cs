@@ -33,7 +33,7 @@ public sealed class GroupAndStreamStatusTests : IAsyncLifetime
         OverviewProblem problem = (await ProblemsAsync()).ShouldHaveSingleItem();
 
         problem.Text.ShouldStartWith(
-            "old: 2 messages wait for others of the same group; the first waits for "
+            "old: 2 messages wait for earlier messages of the same group; the first waits for "
             + $"message {held.GetProperty("id")}, which is unacked at an HTTP client until ");
         $"{problem}".ShouldNotContain("anna");
     }

@@ -198,7 +198,8 @@ public sealed class OverviewTests
         OverviewProblem problem = (await GetAsync(service)).Problems.Where(each => each.Node is null).ShouldHaveSingleItem();
 
         (problem.Code, problem.Text).ShouldBe(
-            ("stalled-consumer", "hung: 4 messages are unacked, and their consumers have settled none for five minutes"));
+            ("stalled-consumer",
+                "hung: 4 messages are unacked, and their consumers have not acked or rejected any message for five minutes"));
         problem.Advice.ShouldEndWith("raftmq queue consumers hung");
     }
 

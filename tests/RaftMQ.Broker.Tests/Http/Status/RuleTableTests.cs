@@ -46,11 +46,11 @@ public sealed class RuleTableTests : IAsyncLifetime
         await _service.SkipTimeAsync(heldMs);
 
         (await FindingsAsync()).ShouldHaveSingleItem()
-            .ShouldMatch($"^unacked {severity} 1 message is unacked; the first returns at .* UTC unless it is acked$");
+            .ShouldMatch($"^unacked {severity} 1 message is unacked; the first is requeued at .* UTC unless it is acked$");
     }
 
     [Theory]
-    [InlineData("release", "; the outcome release counts no failure, so use fail")]
+    [InlineData("release", "; the outcome release does not count as a failure, so let the consumer use the outcome fail")]
     [InlineData("fail", "")]
     public async Task Only_returns_that_are_not_counted_get_the_advice_to_count_them(string outcome, string advice)
     {
@@ -126,7 +126,8 @@ public sealed class RuleTableTests : IAsyncLifetime
         await SettleAsync("reject", 2);
 
         (await WarningsAsync()).ShouldHaveSingleItem().ShouldMatch(
-            "^no-dead-letter-route jobs: 2 dead letters cannot leave, .*: \"faild\" matches nothing; did you mean \"failed\"");
+            "^no-dead-letter-route jobs: 2 dead letters cannot reach the dead-letter target, "
+            + ".*: \"faild\" matches nothing; did you mean \"failed\"");
     }
 
     [Theory]

@@ -23,8 +23,11 @@ export const addMember = () => defineAction({
 export const promoteMember = node => defineAction({
     title: `Promote standby ${node}`,
     verb: 'Promote',
-    text: 'The standby becomes a voter when it has caught up. Confirms may then wait for its site.',
-    fields: /** @type {const} */ ([{ id: 'replaces', label: 'Voter that leaves, if any', kind: 'number', isWide: true }]),
+    text: 'The standby becomes a voter when it has caught up. '
+        + 'Publisher confirms may then be slower, because they may have to wait for the site of this node.',
+    fields: /** @type {const} */ ([
+        { id: 'replaces', label: 'Id of the voter to replace (optional)', kind: 'number', isWide: true },
+    ]),
     request: body => api('POST /v1/cluster/members/{node}/promote', { node }, body),
     command: options => raftmq('cluster promote', [node], options),
     done: () => `Node ${node} is a learner until it has caught up.`,
@@ -53,7 +56,9 @@ export function removeMember({ node, suffrage }, nodes) {
         verb: 'Remove',
         loss: suffrage === 'learner' ? `Node ${node} will stop copying the log, and will not become a voter.`
             : `The cluster will lose this copy of its data, and node ${node} will refuse its clients. `
-                + `Voters that remain: ${voters}. ${spare > 0 ? `Of these, ${spare} may fail.` : 'None of these may fail.'}`,
+                + `Voters that remain: ${voters}. `
+                + (spare > 0 ? `The cluster keeps working if at most ${spare} of them ${spare === 1 ? 'fails' : 'fail'}.`
+                    : 'The cluster stops working if any of them fails.'),
         name: `node ${node}`,
         request: () => api('DELETE /v1/cluster/members/{node}', { node }),
         command: () => raftmq('cluster remove', [node]),
@@ -65,7 +70,7 @@ export function removeMember({ node, suffrage }, nodes) {
 export const transferLeadership = node => defineAction({
     title: `Transfer leadership to node ${node}`,
     verb: 'Transfer',
-    text: 'Requests wait for a moment. No message is lost.',
+    text: 'Requests are delayed for a moment while the leader changes. No message is lost.',
     request: () => api('PUT /v1/cluster/leader', {}, { node }),
     command: () => raftmq('cluster transfer', [node]),
     done: () => `Node ${node} takes over.`,

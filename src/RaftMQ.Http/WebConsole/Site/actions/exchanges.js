@@ -14,8 +14,8 @@ const TYPES = {
     direct: 'direct: the routing key equals the binding key',
     fanout: 'fanout: every bound queue',
     headers: 'headers: the headers match',
-    'consistent-hash': 'consistent-hash: one queue for each key, by weight',
-    'modulus-hash': 'modulus-hash: one queue for each routing key',
+    'consistent-hash': 'consistent-hash: a hash picks one queue; bindings have weights',
+    'modulus-hash': 'modulus-hash: a hash of the routing key picks one queue',
 };
 
 const HASH_PROPERTIES = { '': 'None', message_id: 'Message id', correlation_id: 'Correlation id', timestamp: 'Timestamp' };
@@ -29,7 +29,7 @@ const NEW_EXCHANGE = /** @type {const} */ ([
     },
     { id: 'hashHeader', label: 'Hashed header', hint: 'Only for consistent-hash.', isAdvanced: true },
     { id: 'hashProperty', label: 'Hashed property', options: HASH_PROPERTIES, isAdvanced: true },
-    { id: 'autoDelete', label: 'Auto-delete: when its last binding is removed', kind: 'flag', isAdvanced: true },
+    { id: 'autoDelete', label: 'Auto-delete: deleted when its last binding is removed', kind: 'flag', isAdvanced: true },
     { id: 'internal', label: 'Internal: clients cannot publish to it', kind: 'flag', isAdvanced: true },
     { id: 'delayed', label: 'Delayed: keeps messages until their delay ends', kind: 'flag', isAdvanced: true },
 ]);

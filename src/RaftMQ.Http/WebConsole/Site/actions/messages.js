@@ -9,7 +9,7 @@ import { defineAction } from '../lib/submission.js';
 const HOLD_MS = 60_000;
 
 const OUTCOMES = {
-    release: ['Requeue: put it back, without a failure', 'The message is ready again.'],
+    release: ['Requeue: put it back, and count no failure', 'The message is ready again.'],
     accept: ['Ack: remove it from the queue', 'The message is removed.'],
     fail: ['Fail: count a failure, and retry later', 'The message has failed.'],
     reject: ['Reject: dead-letter it, or park it', 'The message is rejected.'],

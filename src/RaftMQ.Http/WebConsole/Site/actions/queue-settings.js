@@ -22,7 +22,7 @@ const LABELS = {
     maxPerGroup: 'Limit per group',
     maxParked: 'Limit of parked messages',
     isolatePoison: 'Retry poison messages alone',
-    allOrNone: 'If full, refuse for all queues',
+    allOrNone: 'If full, no other queue gets the message',
     delayedReturns: 'Retry delay applies to',
     reject: 'Refuse new messages',
     'drop-oldest': 'Drop or dead-letter the oldest',
@@ -194,7 +194,8 @@ export function lossOfChange({ type, settings: old }, changes) {
     const isUnusedSooner = next.expiresUnusedMs > 0 && (old.expiresUnusedMs === 0 || isLower('expiresUnusedMs'));
     return [
         expires && `Messages that wait longer than ${duration(next.timeToLiveMs)} will ${fate}`
-            + `${type === 'stream' ? ', also those that are stored now' : ', if they arrive from now on'}.`,
+            + (type === 'stream' ? ', including the messages that are already stored.'
+                : '. This time to live applies only to new messages.'),
         drops('maxMessages') && `The oldest messages will ${fate} while more than ${number(next.maxMessages)} are waiting.`,
         drops('maxBytes') && `The oldest messages will ${fate} while more than ${bytes(next.maxBytes)} are waiting.`,
         isUnusedSooner && `The queue and its messages will be lost if it is unused for ${duration(next.expiresUnusedMs)}.`,

@@ -45,7 +45,8 @@ export const changeQueue = ({ queue, ...current }) => defineAction({
     request: values => inHost('PATCH /v1/queues/{queue}', { queue }, changedSettings(values, current)),
     command: values => queueCommand('set', queue, changedSettings(values, current)),
     done: ({ capped }) =>
-        (capped ? `Stored, but an operator policy keeps ${Object.keys(capped).join(', ')} lower.` : `Changed ${queue}.`),
+        (capped ? `Saved, but an operator policy enforces a lower value for ${Object.keys(capped).join(', ')}.`
+            : `Changed ${queue}.`),
 });
 
 /** @param {string} queue @param {Setting} setting */

@@ -88,7 +88,7 @@ export const deleteSeveral = forSeveral(deleteMessage, {
 export const moveSeveral = forSeveral(moveMessage, {
     past: 'Moved',
     text: 'The messages go to the end of the target queue, in the order of the list. '
-        + 'They lose their failures, delay, time to live and dead-letter history.',
+        + 'Their failure count, delay, time to live and dead-letter history are cleared.',
 });
 
 export const redriveSeveral = forSeveral(redriveMessage, {

@@ -67,7 +67,8 @@ export const moveMessage = (queue, { id, handle, body, deaths }) => defineAction
     verb: 'Move',
     text: html`
         ${startOf(body)}
-        <p>The message goes to the end of the target queue. It loses its failures, delay, time to live and dead-letter history.
+        <p>The message goes to the end of the target queue.
+            Its failure count, delay, time to live and dead-letter history are cleared.
         </p>`,
     fields: [{ id: 'target', label: 'Target queue', value: deaths?.[0].queue, isRequired: true, isWide: true }],
     takesKey: true,

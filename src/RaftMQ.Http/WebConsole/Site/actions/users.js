@@ -11,7 +11,7 @@ const TOKEN_DAYS = 90;
 const ROLES = {
     none: 'none: only what its permissions allow',
     monitor: 'monitor: also sees the cluster and the connections',
-    operator: 'operator: also changes leader, limits and policies',
+    operator: 'operator: also transfers leadership, changes limits and policies',
     admin: 'admin: everything',
 };
 
@@ -24,7 +24,7 @@ const passwordField = (label, hint) => /** @type {const} */ ({ id: 'password', l
 export const addUser = () => defineAction({
     title: 'Add a user',
     verb: 'Add',
-    text: 'A user needs a permission to use queues: press Permit after you have added it. Administrators need none.',
+    text: 'After you add the user, press Permit to give the user access to queues. Administrators always have access.',
     fields: [
         { id: 'name', label: 'Name', isRequired: true, isWide: true },
         passwordField('Password', 'At least 8 characters. Without a password, the user needs a token or a certificate.'),
@@ -33,7 +33,7 @@ export const addUser = () => defineAction({
     request: ({ name = 'NAME', ...body }) => api('PUT /v1/users/{user}', { user: name }, body),
     command: ({ name = 'NAME', role, password }) =>
         raftmq('user add', [name], { role, [password ? 'passwordStdin' : 'noPassword']: true }),
-    done: ({ user, role }) => `Added ${user}.${role === 'admin' ? '' : ' It needs a permission to use queues.'}`,
+    done: ({ user, role }) => `Added ${user}.${role === 'admin' ? '' : ' Press Permit to give the user access to queues.'}`,
 });
 
 /** @param {Api.UserResponse} user */
@@ -122,7 +122,7 @@ export const createToken = user => defineAction({
 export const revokeToken = ({ id, user }) => defineAction({
     title: `Revoke the token ${id}`,
     verb: 'Revoke',
-    loss: `Clients that log in as ${user} with this token will be refused. It cannot be restored.`,
+    loss: `Clients that log in as ${user} with this token will be refused. The token cannot be restored.`,
     request: () => api('DELETE /v1/tokens/{id}', { id }),
     command: () => raftmq('token revoke', [id]),
     done: () => 'Revoked the token.',

@@ -98,7 +98,7 @@ function Dialog({ action, vhost }) {
                         ${failure && html`<${Failure} error=${failure}>${mayBeDone && 'The change may have been made.'}<//>`}
                     </div>
                     <div class="buttons">
-                        ${isBusy && html`<span class="hint">The request is sent. Closing does not stop it.</span>`}
+                        ${isBusy && html`<span class="hint">The request was sent. Closing this dialog does not cancel it.</span>`}
                         <button type="button" onClick=${closeAction}>${isBusy ? 'Close' : 'Cancel'}</button>
                         <button class=${loss ? 'danger' : 'primary'} aria-disabled=${!mayRun}>
                             ${isBusy ? 'Working…' : verb}

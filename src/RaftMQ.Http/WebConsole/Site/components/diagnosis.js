@@ -73,7 +73,7 @@ export function Findings({ kind, name, findings, muted, remedy, children }) {
                     </li>`)}
                 ${silent.map(state => html`
                     <li key=${state}>
-                        <${Badge}>muted<//><div>The warning "${stateName(state)}" is muted. It does not apply now.</div>
+                        <${Badge}>muted<//><div>The warning "${stateName(state)}" is muted. Its cause is not present now.</div>
                         ${muteButton(state)}
                     </li>`)}
                 ${children}
@@ -88,6 +88,9 @@ export const Diagnosis = ({ queue, queue: { diagnosis: { findings, muted, idleAr
         ${idleArguments && html`
             <li>
                 <${Badge} tone="accent">no effect<//>
-                <div>These have no effect on this queue: <code>${idleArguments.join(', ')}</code>. Check their spelling.</div>
+                <div>
+                    These arguments or options have no effect on this queue: <code>${idleArguments.join(', ')}</code>.
+                    Check their spelling.
+                </div>
             </li>`}
     <//>`;

@@ -7,7 +7,7 @@ const REASONS = {
     expired: 'expired',
     rejected: 'was rejected',
     failures: 'failed too often',
-    'queue-full': 'was pushed out by newer messages',
+    'queue-full': 'was removed by the queue length limit',
 };
 
 /** @type {(keyof ListedMessage)[]} */

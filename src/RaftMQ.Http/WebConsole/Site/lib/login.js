@@ -78,7 +78,7 @@ export async function logOut() {
     // Only the provider could revoke a JWT.
     const revoked = credentials.value.header?.startsWith('Bearer eyJ') ? null : send(api('DELETE /v1/login'));
     forget(null);
-    await revoked?.catch(() => login.update({ notice: 'The token could not be revoked. It ends within 12 hours.' }));
+    await revoked?.catch(() => login.update({ notice: 'The token could not be revoked. It expires within 12 hours.' }));
 }
 
 // A cluster without a leader cannot store a token, and that is when people need the console. Then

@@ -21,7 +21,7 @@ const COLUMNS = [
 export const PoliciesPage = () => html`
     <${Heading} title="Policies"><${Search} label="Search names" /><//>
     <${Policies} title="For queues and exchanges" add="Add policy" kind="policies"
-        hint="A policy changes the settings of all queues whose names match. If several match, only one applies." />
+        hint="A policy changes the settings of matching queues. If several policies match, the highest priority wins." />
     <${Policies} title="Operator policies" add="Add operator policy" kind="operator-policies"
         hint="Upper limits for queues. Declarations, other policies and overrides cannot exceed them." />`;
 

@@ -77,9 +77,9 @@ function PeekedMessages({ peek: { place, name, search, list, pages, page, lines 
     const { messages = [], searched } = list.resource.data ?? {};
     const status = searched == null ? `Page ${page}`
         : `Searched the ${page === 1 ? 'first' : 'next'} ${count(searched, 'message')}`;
-    const notFound = pages.Next ? `None of these messages has "${search}". Next searches further.`
+    const notFound = pages.Next ? `None of these messages has "${search}". Press Next to search further.`
         : `No ${page === 1 ? '' : 'further '}message has "${search}".`;
-    const nothing = page === 1 ? empty : 'The messages of this page have left.';
+    const nothing = page === 1 ? empty : 'The messages of this page are no longer there.';
     return html`
         <${MessageList} place=${place} name=${name} list=${list} messages=${messages} pages=${pages} status=${status}
             empty=${search ? notFound : nothing} />

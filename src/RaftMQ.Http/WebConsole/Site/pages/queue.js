@@ -87,7 +87,7 @@ function Consumers({ name }) {
     const { consumers = [], total } = resource.data ?? {};
     const shown = total > consumers.length ? ` The first ${consumers.length} of ${number(total)} are shown.` : '';
     return html`
-        <${Card} title="Consumers" hint=${total > 1 && `Each message goes to only one of them.${shown}`}>
+        <${Card} title="Consumers" hint=${total > 1 && `Each message goes to only one consumer.${shown}`}>
             <${Loaded} resource=${resource}>
                 ${() => html`
                     <${Table} rows=${consumers} rowKey=${consumer => consumer.id} columns=${CONSUMER_COLUMNS}
@@ -143,7 +143,8 @@ function Totals({ queue }) {
     const { ready, held, delayed, blocked, parked, stored = 0, diagnosis: { refused } } = queue;
     const ifAny = (/** @type {number} */ value) => (value ? number(value) : null);
     return html`
-        <${Card} title="Where the messages went" hint="Since the queue was created. Published is the sum of the others.">
+        <${Card} title="Where the messages went"
+            hint="Counted since the queue was created. The other numbers add up to Published.">
             <${Facts} facts=${[
                 ['Published', html`<strong>${number(queue.published)}</strong>`],
                 ['Still in the queue', `${number(ready + held + delayed + blocked + parked + stored)} (${bytes(queue.bytes)})`],

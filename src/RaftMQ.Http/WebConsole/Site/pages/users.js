@@ -79,7 +79,8 @@ export function UsersPage() {
             ${() => html`
                 <div class="card">
                     <${Table} rows=${shown} rowKey=${each => each.user} columns=${USERS} buttons=${userButtons}
-                        empty=${search ? `No user has "${search}" in its name.` : 'There are no users yet, only the guest.'} />
+                        empty=${search ? `No user has "${search}" in its name.`
+                            : 'There are no users yet, except the built-in user guest.'} />
                     <${Pager} total=${found.length} />
                 </div>
                 <${Card} title="Permissions" hint="What each user may do in a virtual host. Administrators may do everything.">

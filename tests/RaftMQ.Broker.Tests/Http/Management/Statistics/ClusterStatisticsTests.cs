@@ -164,7 +164,7 @@ public sealed class ClusterStatisticsTests : IAsyncLifetime
         foreach (string path in (string[])["connections", "channels", "consumers", "overview", "queues/%2F/jobs-b"])
         {
             Reply reply = await _cluster.SendAsync(Asked, HttpMethod.Get, $"/api/{path}");
-            (reply.Status, reply.Headers[Warning]).ShouldBe((200, "node 2 does not respond; its clients are missing"), path);
+            (reply.Status, reply.Headers[Warning]).ShouldBe((200, "node 2 does not respond; its clients are not listed"), path);
         }
 
         (await _cluster.GetAsync(Asked, "/api/connections")).EnumerateArray().Select(each => each.Show("node"))
