@@ -55,7 +55,7 @@ public sealed class RepairTests
         uint id = cluster.Ids.First(each => each != leader);
         Member standby = new(new NodeId(id), 0, $"peer{id}:1", $"client{id}:1", IsStandby: true);
         await cluster[leader].SubmitAsync(Ask.Declare("orders"), Never);
-        await cluster[leader].SubmitAsync(Ask.Publish("orders", "kept"u8), Never);
+        await cluster[leader].SubmitAsync(Ask.Publish("orders", new byte[1]), Never);
         await cluster[leader].ChangeAsync(new MemberRemoval(standby.Node), Never);
         await NodeCluster.EventuallyAsync(() => cluster[leader].Status.Membership!.Members.Count == 1);
         await cluster[leader].ChangeAsync(new MemberAddition(standby), Never);
