@@ -13,7 +13,8 @@ public sealed partial class MessageBroker
     /// <param name="isStopping">Whether the node drains its clients.</param>
     public Problem? WhyNotReady(bool isStopping = false) =>
         Readiness.WhyNotReady(Node.Status, Configuration.Replica.Forward, isStopping)
-        ?? (Setup.IsCompleted ? null : new Problem(Reason.NotReady, "it creates its first user or imports its definitions"));
+        ?? (Setup.IsCompleted ? null : new Problem(Reason.NotReady,
+            "the node is still creating its first user or importing its definitions"));
 
     /// <summary>Creates the missing first accounts, and opens a session in which the node may do everything.</summary>
     /// <returns>The session, and whether the cluster had users before, so that the first user was not created.</returns>

@@ -120,7 +120,8 @@ public sealed partial class MessageBroker
         catch (ProblemException refused) when (refused.Problem.IsAccessDenied && Node.Status.IsStaleStandby)
         {
             throw new ProblemException(Problem.Of(
-                Reason.NotReady, "the login failed, but this standby may lack the user: it has not caught up since its start",
+                Reason.NotReady,
+                "the login failed, but this standby has not caught up since its start, so it may not know the user yet",
                 "wait; if the voters are lost, stop this node and run raftmq recover"));
         }
         catch (ProblemException refused) when (refused.Problem.IsAccessDenied)

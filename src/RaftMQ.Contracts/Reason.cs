@@ -66,7 +66,8 @@ public sealed record Reason(string Token, int Status, string Title, string Advic
 
     /// <summary>The queue has no message with this handle.</summary>
     public static readonly Reason NoSuchMessage = Add(
-        "no-such-message", 404, "the message is not in the queue", "it may have left; look at the queue again");
+        "no-such-message", 404, "the message is not in the queue",
+        "it may have been consumed, or have expired; list the messages of the queue again");
 
     /// <summary>A client has received the message, and has not settled it.</summary>
     public static readonly Reason MessageHeld = Add(
@@ -91,7 +92,7 @@ public sealed record Reason(string Token, int Status, string Title, string Advic
     /// </summary>
     public static readonly Reason LimitReached = Add(
         "limit-reached", 429, "a limit is reached",
-        "delete some, or raise the limit with raftmq cluster limits", retryAfterSeconds: 60);
+        "delete what you no longer need, or raise the limit with raftmq cluster limits", retryAfterSeconds: 60);
 
     /// <summary>The message exceeds the size limit.</summary>
     public static readonly Reason MessageTooLarge = Add(
@@ -136,7 +137,7 @@ public sealed record Reason(string Token, int Status, string Title, string Advic
 
     /// <summary>No queue gets the message.</summary>
     public static readonly Reason NoRoute = Add(
-        "no-route", 404, "the exchange leads the message to no queue; it was not stored",
+        "no-route", 404, "the exchange cannot route the message to any queue; the message was not stored",
         "bind a queue to the exchange, or send mustRoute false");
 
     /// <summary>No binding has this id.</summary>
@@ -175,8 +176,8 @@ public sealed record Reason(string Token, int Status, string Title, string Advic
 
     /// <summary>Some messages could not be settled, because their leases have expired.</summary>
     public static readonly Reason StaleReceipt = Add(
-        "stale-receipt", 409, "some messages are no longer held under their receipts",
-        "receive them again; the results say which ones, and a longer visibilityTimeoutMs gives more time");
+        "stale-receipt", 409, "some receipts have expired or are no longer valid",
+        "receive these messages again (the results say which); a longer visibilityTimeoutMs gives you more time");
 
     /// <summary>A part of the request was executed.</summary>
     public static readonly Reason PartlyDone = Add(
@@ -309,14 +310,14 @@ public sealed record Reason(string Token, int Status, string Title, string Advic
         "change-in-progress",
         503,
         "another change of the members is in progress; nothing was done",
-        "send it again when GET /v1/cluster shows no joint configuration",
+        "send it again when GET /v1/cluster shows that the other change has finished",
         retryAfterSeconds: 1);
 
     /// <summary>Not executed: too few of the nodes that would vote after the change respond.</summary>
     public static readonly Reason TooFewVoters = Add(
         "too-few-voters",
         503,
-        "too few of the future voters respond; nothing was done",
+        "too few of the nodes that would vote after this change are responding; nothing was done",
         "send it again when they respond; GET /v1/cluster shows which members do not",
         retryAfterSeconds: 1);
 
@@ -378,7 +379,8 @@ public sealed record Reason(string Token, int Status, string Title, string Advic
 
     /// <summary>A browser has sent the request for a page of another web site.</summary>
     public static readonly Reason CrossSite = Add(
-        "cross-site", 403, "requests of other web sites are refused", "send the request from a program, or type the address");
+        "cross-site", 403, "cross-site requests from a browser are refused",
+        "send the request from a program, or type the URL into the browser's address bar");
 
     /// <summary>The client's credentials are missing or invalid.</summary>
     public static readonly Reason NotAuthenticated = Add(

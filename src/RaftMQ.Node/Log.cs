@@ -26,7 +26,7 @@ internal static partial class Log
         + "and the other nodes send it all data again")]
     public static partial void SetAside(ILogger logger, uint node, string damage);
 
-    [LoggerMessage(8, LogLevel.Error, "a question of node {Node} failed with an internal error, please report it")]
+    [LoggerMessage(8, LogLevel.Error, "a request from node {Node} failed with an internal error, please report it")]
     public static partial void PeerRpcFailed(ILogger logger, Exception exception, uint node);
 
     [LoggerMessage(

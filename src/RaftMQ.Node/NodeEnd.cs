@@ -42,7 +42,7 @@ public sealed record NodeEnd(NodeEndReason Reason, string Message)
         // A user in a container often has only a numeric id.
         string user = Environment.UserName is { Length: > 0 } name ? name : "USER";
         string cure = Directory.Exists(folder)
-            ? $"give it to the user of this node: chown -R {user} {folder}"
+            ? $"make the user that runs this node its owner: chown -R {user} {folder}"
             : $"create it as root: install -d -o {user} -m 700 {folder}";
         return new NodeEnd(
             NodeEndReason.DataRefused, $"the data folder {folder} cannot be used: {denied.Message.TrimEnd('.')}; {cure}");

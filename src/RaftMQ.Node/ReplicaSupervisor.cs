@@ -114,7 +114,8 @@ internal sealed class ReplicaSupervisor(
         }
 
         string? refusal = !_options.AutomaticRepair ? "repair.automatic is off"
-            : _repairs > MaxRepairsInARow ? $"it has been set aside {MaxRepairsInARow} times in a row, so the disk may be faulty"
+            : _repairs > MaxRepairsInARow
+                ? $"damaged files have been set aside {MaxRepairsInARow} times in a row, so the disk may be faulty"
             : DamagedFolder.SetAside(files, _options.Node, _options.ForReplica(), _options.ForRecovery(), damage.Message);
         if (refusal is not null)
         {

@@ -37,7 +37,7 @@ public sealed class SmallContainerTests
         statuses.ShouldContain(200, cluster.Outputs());
 
         // On a slow machine, an upload waits at the barrier for over a second. It then counts as stalled, and may be evicted.
-        bool hasEvicted = cluster.Outputs().Contains("hold their share", StringComparison.Ordinal);
+        bool hasEvicted = cluster.Outputs().Contains("have used up their share", StringComparison.Ordinal);
         statuses.ShouldBeSubsetOf([200, 429, 503, 504, .. hasEvicted ? [NoResponse] : (int[])[]], cluster.Outputs());
         await Eventually.TrueAsync(async () => (await leader.PublishAsync("orders", "after it")).IsDone, cluster.Outputs);
     }

@@ -115,8 +115,8 @@ public sealed class UpgradeTests
 
         exitCode.ShouldBe(6);
         output.ShouldContain(
-            $"node 4 understands {ClusterVersions.OfThisProgram}, and the cluster is at version {New}: run a raftmq on it that "
-            + "supports this version");
+            $"node 4 supports {ClusterVersions.OfThisProgram}, and the cluster is at version {New}: "
+            + "on that node, run a release of raftmq that supports this version");
     }
 
     private static async Task StartInitialMembersAsync(ServeCluster cluster)

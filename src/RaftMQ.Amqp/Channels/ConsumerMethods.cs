@@ -188,7 +188,7 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues)
         }
 
         return name is null ? StreamArguments.None : throw new AmqpException(
-            ReplyCode.PreconditionFailed, $"invalid arg '{name}' for queue '{queue}': it is no stream");
+            ReplyCode.PreconditionFailed, $"invalid arg '{name}' for queue '{queue}': the queue is not a stream");
     }
 
     private async Task SubscribeAsync(AmqpConsumer consumer, long priority, StreamArguments stream)

@@ -110,7 +110,7 @@ internal sealed class PublishMethods : IPublishListener
     {
         if (frame.Type != _next)
         {
-            throw new AmqpException(ReplyCode.UnexpectedFrame, $"a {frame.Type} frame came, and the next one must be {_next}");
+            throw new AmqpException(ReplyCode.UnexpectedFrame, $"expected a {_next} frame, but received a {frame.Type} frame");
         }
 
         if (frame.Type == FrameType.Header)

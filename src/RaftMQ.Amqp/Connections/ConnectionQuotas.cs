@@ -70,7 +70,7 @@ internal sealed class ConnectionQuotas
             : !here.IsUserWithinShareOf(limit) && login.Method != LoginMethod.Guest ? $"user '{login.User}'"
             : null;
         return tenant is null ? null
-            : $"{tenant} has its share of the {limit} {ResourceRow.Of(resource).Unit} of this node; "
+            : $"{tenant} has used up its share of the {limit} {ResourceRow.Of(resource).Unit} of this node; "
                 + "the rest is kept for others";
     }
 }

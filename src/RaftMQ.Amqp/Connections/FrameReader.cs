@@ -299,7 +299,8 @@ internal sealed class FrameReader(PipeReader input, AmqpConnection connection)
         {
             if (!await connection.Session.RenewLoginAsync(secret))
             {
-                throw new AmqpException(ReplyCode.NotAllowed, "the new secret belongs to another user or person");
+                throw new AmqpException(ReplyCode.NotAllowed,
+                    "the new secret belongs to another user, or to another person who shares this user");
             }
         }
         catch (ProblemException refused)

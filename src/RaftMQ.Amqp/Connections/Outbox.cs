@@ -9,7 +9,8 @@ namespace RaftMQ.Amqp.Connections;
 /// </summary>
 internal sealed class Outbox(ByteBudget.Holder memory)
 {
-    public const string NotRead = "the client did not read, and its memory was needed";
+    public const string NotRead =
+        "the client was not reading from its connection, and the node needed the memory of the unsent data";
 
     /// <summary>The maximum number of replies and messages that the loop takes from the queue at once.</summary>
     private const int MaxAtOnce = 256;
@@ -316,7 +317,7 @@ internal sealed class Outbox(ByteBudget.Holder memory)
         {
             // AMQP cannot cancel a message that is partly sent, so the connection must be aborted.
             IsBroken = true;
-            abort("a message left its queue while the client did not read the rest of it");
+            abort("a message was removed from its queue while the client had read only a part of it");
         }
 
         if (_offset is null ? message.Begin(frames) : !IsBroken)

@@ -29,7 +29,7 @@ internal static class Refusals
             ReplyCode.PreconditionFailed, (problem with { Advice = "commit earlier" }).Text),
         [Reason.ExclusiveConsumer] = (what, _) => new(ReplyCode.AccessRefused, $"{what} in exclusive use"),
         [Reason.ReservedExchange] = (what, _) => new(
-            ReplyCode.AccessRefused, $"the predefined {what} cannot be changed like this"),
+            ReplyCode.AccessRefused, $"the predefined {what} does not allow this operation"),
         [Reason.InternalExchange] = (what, _) => new(ReplyCode.AccessRefused, $"cannot publish to internal {what}"),
         [Reason.MessageTooLarge] = (what, problem) => new(
             ReplyCode.PreconditionFailed, $"the message is larger than the maximum of {problem.Limit} bytes ({what})"),
@@ -82,7 +82,8 @@ internal static class Refusals
 
     /// <summary>The error for a client that gets no memory, or is evicted.</summary>
     public static AmqpException Of(ByteBudget.Holder memory) =>
-        new(ReplyCode.ResourceError, $"{memory.Shortage}; read, acknowledge and commit earlier, or try again later");
+        new(ReplyCode.ResourceError,
+            $"{memory.Shortage}; let the client read deliveries, acknowledge and commit sooner, or try again later");
 
     /// <summary>
     /// The error that closes the connection when a message is not stored, or may not be stored, and a nack cannot report that.

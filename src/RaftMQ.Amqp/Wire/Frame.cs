@@ -52,7 +52,7 @@ internal readonly record struct Frame(FrameType Type, ushort Channel, ReadOnlyMe
         first = first.Length < frameBytes ? buffer.Slice(0, frameBytes).ToArray() : first;
         if (first.Span[frameBytes - 1] != End)
         {
-            throw new AmqpException(ReplyCode.FrameError, "a frame does not end where it says");
+            throw new AmqpException(ReplyCode.FrameError, "a frame has no frame-end byte at the position that its size gives");
         }
 
         ushort channel = BinaryPrimitives.ReadUInt16BigEndian(header[ChannelAt..]);

@@ -15,7 +15,7 @@ internal static class ChangeRefusalText
             $"there are {r.Others} other members already, and a cluster has at most {Membership.MaxVoters}; "
             + "remove one first: raftmq cluster remove",
         AlreadyReplacing r => $"node {r.Node} is already replacing node {r.Leaves}; remove node {r.Node} first, or wait",
-        AlreadyBeingReplaced r => $"node {r.Newcomer} is already replacing node {r.Leaves}; remove that one first",
+        AlreadyBeingReplaced r => $"node {r.Newcomer} is already replacing node {r.Leaves}; remove node {r.Newcomer} first",
         MemberDoesNotReplace r =>
             $"node {r.Node} is a member already and does not replace node {r.Leaves}; "
             + (r.IsLearner
@@ -27,13 +27,14 @@ internal static class ChangeRefusalText
             + $"raftmq cluster remove {r.Node}",
         SelfReplacement r =>
             $"node {r.Node} cannot replace itself; a node whose disk was lost joins again when it starts with an empty folder",
-        LastVoter r => $"node {r.Node} is the last voter: without it nobody could decide anything; add another node first",
+        LastVoter r => $"node {r.Node} is the last voter, and a cluster needs at least one; add another node first",
         NotAVoter r => $"node {r.Node} is not a voter of this cluster; see raftmq cluster status",
         NotAMember r => $"node {r.Node} is not a member of this cluster; see raftmq cluster status",
         VersionNotSupported r =>
-            $"node {r.Node} understands {r.Understands}, and the cluster is at version {r.Version}: "
-            + "run a raftmq on it that supports this version",
-        MajorityUnreachable r => $"of the {r.Voters} future voters, fewer than a majority respond at the moment",
+            $"node {r.Node} supports {r.Understands}, and the cluster is at version {r.Version}: on that node, "
+            + "run a release of raftmq that supports this version",
+        MajorityUnreachable r =>
+            $"of the {r.Voters} nodes that would vote after this change, fewer than a majority respond at the moment",
         NoOtherVoter => "there is no other voter; add a node first: raftmq cluster add",
         TransferTargetNotReady { Node: { } node } =>
             $"node {node} does not respond at the moment, or is far behind; "

@@ -27,7 +27,8 @@ public sealed class ClusterSession
         {
             null => new MemberAddition(member),
             _ when member.IsStandby => throw new ProblemException(
-                Problem.Of(Reason.BadMember, "a standby replaces no member", "name that member when you promote the standby")),
+                Problem.Of(Reason.BadMember, "a standby cannot replace a member",
+                    "add the standby first, and name the member to replace when you promote it")),
             { } old => new MemberReplacement(new NodeId(old), member),
         };
     });
@@ -112,7 +113,8 @@ public sealed class ClusterSession
         {
             if (HostPort.ParseReachable(client, ExampleClientPort) == HostPort.ParseReachable(peer, ExamplePeerPort))
             {
-                throw new ProblemException(new Problem(Reason.BadMember, $"{client} cannot be both addresses"));
+                throw new ProblemException(new Problem(Reason.BadMember,
+                    $"{client} cannot be both the client address and the peer address"));
             }
         }
         catch (FormatException wrong)

@@ -76,8 +76,8 @@ public sealed record HostPort(string Host, int Port)
             && (ip.Equals(IPAddress.Any) || ip.Equals(IPAddress.IPv6Any));
         return isUnspecified
             ? throw new FormatException(
-                $"nobody can reach a member at {address}, which stands for every address of a machine; write the one that "
-                + $"others dial, for example 10.0.0.2:{address.Port}; "
+                $"nobody can reach a member at {address}, which stands for every address of a machine; "
+                + $"write the address that clients and other nodes connect to, for example 10.0.0.2:{address.Port}; "
                 + "to listen on all addresses, set \"clientListen\" and \"peerListen\" in the member's configuration")
             : address;
     }

@@ -16,7 +16,7 @@ internal static class Readiness
         { Phase: NodePhase.Removed or NodePhase.OlderCopy or NodePhase.Standby } or { Leader: null } =>
             Outcomes.NoLeader(status),
         { Phase: NodePhase.Member, Serving.HasEnded: true } =>
-            new Problem(Reason.NoLeader, "this node is cut off: no leader confirms that it hears this node"),
+            new Problem(Reason.NoLeader, "this node is cut off: no leader has recently confirmed that it can reach this node"),
         { Role: not Role.Leader } when !forwards => new Problem(Reason.NotLeader),
         { Phase: NodePhase.Member, BehindMs: <= MaxLagMs } => null,
         _ => new Problem(Reason.NotReady),

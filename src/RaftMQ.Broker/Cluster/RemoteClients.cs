@@ -51,7 +51,8 @@ internal sealed class RemoteClients
         if (silent.Any(reply => isId || reply.WasSent))
         {
             throw new ProblemException(
-                Problem.Of(Reason.OutcomeUnknown, $"no response from {nodes}", "see that all nodes run, and send it again"));
+                Problem.Of(Reason.OutcomeUnknown, $"no response from {nodes}",
+                    "check that all nodes are running, and send the request again"));
         }
 
         string channel = close.Channel is null ? "" : $", or it has no channel {close.Channel}";

@@ -85,7 +85,7 @@ public sealed class BrowsingSession(BrokerSession session)
             queue.IsOfExchange ? OfDelayQueue(queue) : session.Usual($"{queue}"), key);
 
     private static Problem NoSuchWaitingMessage =>
-        new(Reason.NoSuchMessage) { Advice = "it may have been due; look at the exchange again" };
+        new(Reason.NoSuchMessage) { Advice = "its delay may have ended; list the delayed messages of the exchange again" };
 
     private static Problem NoSuchDelayQueue(QueueName name) =>
         new(Reason.NoSuchExchange, $"no delayed exchange has the name \"{name}\"")
@@ -96,7 +96,7 @@ public sealed class BrowsingSession(BrokerSession session)
     private static string? WhyOverdue(StoredMessage stored) => stored.Holder switch
     {
         Holder.Retried => "waits for space in a queue or in its virtual host",
-        Holder.Parked => "has a route that takes too much work",
+        Holder.Parked => "cannot be routed within limits.maxWorkPerRequest",
         _ => null,
     };
 
@@ -147,7 +147,7 @@ public sealed class BrowsingSession(BrokerSession session)
         { Owner: not 0 } when info.OwningUser != session.UserTag && session.Caller.Role != UserRole.Admin =>
             throw new ProblemException(Problem.Of(
                 Reason.NotPermitted, $"\"{queue}\" is an exclusive queue of another user",
-                "only this user and administrators may see its messages")),
+                "only that user and administrators may see its messages")),
         _ => info,
     };
 

@@ -152,7 +152,8 @@ public sealed class MessageSession(BrokerSession session)
         int maxBytes = session.Limits.MaxTransactionBytes;
         if (earlierBytes > 0 && earlierBytes + message.Content.EncodedBytes > maxBytes)
         {
-            throw new ProblemException(new Problem(Reason.TransactionTooLarge, $"its messages may have {maxBytes} bytes"));
+            throw new ProblemException(new Problem(Reason.TransactionTooLarge,
+                $"its messages may have at most {maxBytes} bytes"));
         }
     }
 

@@ -26,7 +26,8 @@ public static class PropertyRules
             if (name.SequenceEqual(RoutingHeaders.Cc) || name.SequenceEqual(RoutingHeaders.Bcc))
             {
                 publish = header.Type == 'A' ? publish with { HasMoreKeys = true }
-                    : throw Refused($"invalid message: the header {new Utf8Text(header.Name)} is no list", "use a list of texts");
+                    : throw Refused(
+                        $"invalid message: the header {new Utf8Text(header.Name)} is not a list", "use a list of texts");
             }
             else if (name.SequenceEqual(DeduplicationHeader))
             {

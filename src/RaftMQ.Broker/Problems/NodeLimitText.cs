@@ -7,14 +7,16 @@ public static class NodeLimitText
     {
         NodeLimit.Requests => $"{limit.Value} requests (budgets.maxRequests)",
         NodeLimit.RequestBytes => $"{limit.Value} bytes of requests (budgets.maxRequestBytes)",
-        NodeLimit.Backups => $"{limit.Value} backup is read at a time",
+        NodeLimit.Backups => $"only {limit.Value} backup can be downloaded at a time",
         NodeLimit.Disk => "the disk of this node, or of the leader, has only its reserve left",
-        NodeLimit.DiskShare => "the virtual host has its share of the disk; the last tenth is kept for other virtual hosts",
-        NodeLimit.Heap => $"the heap of a node is nearly full, so the queues may take {limit.Value} bytes",
+        NodeLimit.DiskShare =>
+            "the virtual host has used up its share of the disk; the last tenth is kept for other virtual hosts",
+        NodeLimit.Heap => $"the heap of a node is nearly full, so the queues may use at most {limit.Value} bytes",
         NodeLimit.DiskBudget =>
             $"the folder of this node, or of the leader, is limited to {limit.Value} bytes (budgets.diskBytes)",
         NodeLimit.NodesWithSpace =>
-            $"fewer than {limit.Value} nodes have space for it on disk and in memory (budgets.diskBytes, budgets.memoryBytes)",
+            $"fewer than {limit.Value} nodes have space for the request on disk and in memory "
+            + "(budgets.diskBytes, budgets.memoryBytes)",
         NodeLimit.ReceivedBytes => $"unread messages fill this client's share of {limit.Value} bytes (budgets.clientBytes)",
         _ => null,
     };

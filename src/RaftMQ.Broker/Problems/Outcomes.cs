@@ -17,7 +17,7 @@ public static class Outcomes
             RequestOutcome.NoLeader => NoLeader(status),
             RequestOutcome.NotLeader => new Problem(Reason.NotLeader),
             RequestOutcome.NotReady when status.Phase == NodePhase.Recovering => new Problem(Reason.NotReady),
-            RequestOutcome.NotReady => new Problem(Reason.NotReady, "a snapshot from the leader is on its way to it"),
+            RequestOutcome.NotReady => new Problem(Reason.NotReady, "this node is receiving a snapshot from the leader"),
             RequestOutcome.Overloaded when result.FollowsTimeout =>
                 new Problem(Reason.Overloaded, "not sent, because an earlier message got no result in time"),
             RequestOutcome.Overloaded => OfTheNode(Reason.Overloaded, limit),
@@ -103,7 +103,7 @@ public static class Outcomes
             Queue = queue,
         },
         Refusal.SettingsDiffer when reply.Setting == QueueSetting.DeadLetters => new Problem(
-            Reason.SettingsDiffer, $"the dead letters of \"{queue}\" go elsewhere")
+            Reason.SettingsDiffer, $"\"{queue}\" has another dead-letter target")
         {
             Queue = queue,
         },
@@ -136,17 +136,17 @@ public static class Outcomes
         Refusal.VirtualHostBeingDeleted => new Problem(Reason.VirtualHostBeingDeleted),
         Refusal.TooManyVirtualHosts => new Problem(Reason.TooManyVirtualHosts, $"{reply.Limit}"),
         Refusal.NoSuchPolicy => new Problem(Reason.NoSuchPolicy, $"\"{queue}\""),
-        Refusal.StaleReceipt => new Problem(Reason.StaleReceipt, $"one of \"{queue}\"; nothing was done")
+        Refusal.StaleReceipt => new Problem(Reason.StaleReceipt, $"a receipt of the queue \"{queue}\"; nothing was done")
         {
             Queue = queue,
-            Advice = "receive it again",
+            Advice = "receive the message again",
         },
-        Refusal.TooManyReceipts => new Problem(Reason.TransactionTooLarge, $"it may settle {reply.Limit} messages")
+        Refusal.TooManyReceipts => new Problem(Reason.TransactionTooLarge, $"it may settle at most {reply.Limit} messages")
         {
             Limit = reply.Limit,
         },
         Refusal.TooManyRoutedMessages => new Problem(
-            Reason.TransactionTooLarge, $"it may add {reply.Limit} messages to queues, counted once for each queue")
+            Reason.TransactionTooLarge, $"it may add at most {reply.Limit} messages to queues, counted once for each queue")
         {
             Limit = reply.Limit,
         },
@@ -158,14 +158,15 @@ public static class Outcomes
         Refusal.TooManyAccounts => new Problem(Reason.TooManyAccounts, $"{reply.Limit}") { Limit = reply.Limit },
         Refusal.KeyReused => new Problem(Reason.IdempotencyKeyReused),
         Refusal.InvalidGroup => Problem.Of(
-            Reason.BadValue, $"the header {MessageGroup.Header} names no group", "use a text of 1 to 255 bytes, not a number"),
+            Reason.BadValue,
+            $"the header {MessageGroup.Header} is not a valid group name", "use a text of 1 to 255 bytes, not a number"),
         Refusal.InvalidWeight => BindingArguments.InvalidWeight,
         Refusal.IsStream => new Problem(Reason.IsStream, $"\"{queue}\" is a stream") { Queue = queue },
         Refusal.NotStream => new Problem(Reason.NotStream, $"\"{queue}\" is an ordinary queue") { Queue = queue },
         Refusal.NoSuchMessage => new Problem(Reason.NoSuchMessage) { Queue = queue },
         Refusal.MessageHeld => new Problem(Reason.MessageHeld) { Queue = queue },
         Refusal.NotParked => Problem.Of(
-            Reason.BadValue, "the message is not parked, and waits for no retry", "move or delete it instead"),
+            Reason.BadValue, "the message is neither parked nor waiting for a retry", "move or delete it instead"),
         Refusal.InvalidTarget => Problem.Of(
             Reason.BadValue, "the target is missing, exclusive or a stream, or has the time to live 0",
             "name another queue of this virtual host"),
@@ -196,7 +197,8 @@ public static class Outcomes
         (string what, string advice) = (row.IsOf(type), type) switch
         {
             (true, _) => ($"this value of {row.Name} needs {row.Needs!.Value.What}", "change both"),
-            (_, QueueType.Quorum) => ($"only a classic queue has the setting {row.Name}", "a quorum queue has 32 priorities"),
+            (_, QueueType.Quorum) => ($"only a classic queue has the setting {row.Name}",
+                "leave it out; a quorum queue always has 32 priorities"),
             _ => ($"a stream does not have the setting {row.Name}", $"use only {string.Join(", ", ofStreams)}"),
         };
         return Problem.Of(Reason.BadValue, what, advice) with { Field = row.Name };

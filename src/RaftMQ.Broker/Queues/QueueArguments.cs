@@ -48,7 +48,8 @@ public static class QueueArguments
     public static string? Inequivalence(QueueInfo queue, QueueDeclaration received, string virtualHost) =>
         queue.Declaration.Difference(received) is var (name, wanted, current)
             ? $"inequivalent arg '{name}' for queue '{queue.Name}' in vhost '{virtualHost}': received {wanted} but current is "
-                + current + (name is "durable" or TypeArgument ? "" : "; declare the same, and use a policy or raftmq queue set")
+                + current + (name is "durable" or TypeArgument ? ""
+                    : "; declare the current value, and change it with a policy or raftmq queue set")
             : null;
 
     /// <summary>Parses the name of a queue type.</summary>

@@ -27,7 +27,7 @@ public static class QueueNames
         // HTTP clients resolve /message/.. to / before they send the request, so nobody could receive from this queue.
         if (name is "." or "..")
         {
-            return Refused($"\"{name}\" has a meaning of its own in a path");
+            return Refused($"\"{name}\" has a special meaning in a URL path");
         }
 
         foreach (char character in name)

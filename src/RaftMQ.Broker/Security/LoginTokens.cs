@@ -65,7 +65,7 @@ internal sealed class LoginTokens(MessageBroker access)
         lock (_gate)
         {
             return _turns.WaitingOf(user) < MaxWaiting ? _turns.TakeAsync(user, cancellation) : throw new ProblemException(
-                new Problem(Reason.Overloaded, $"{MaxWaiting} logins or logouts of \"{user}\" wait"));
+                new Problem(Reason.Overloaded, $"{MaxWaiting} logins or logouts of \"{user}\" are already waiting"));
         }
     }
 

@@ -45,7 +45,8 @@ public readonly struct ReceiptSigner(ClusterId cluster, ClusterSecret secret)
         Sign(queue, bytes[..SignatureAt], signature);
         if (!isWhole || !CryptographicOperations.FixedTimeEquals(signature, bytes[SignatureAt..]))
         {
-            throw new ProblemException(new Problem(Reason.BadReceipt, $"receipts[{place}] is not one of \"{queue}\""));
+            throw new ProblemException(new Problem(Reason.BadReceipt,
+                $"receipts[{place}] is not a receipt of the queue \"{queue}\""));
         }
 
         var receipt = new Receipt(

@@ -44,7 +44,7 @@ public sealed class ClientConnections(HttpOptions options, ByteBudget memory)
 
         using ConnectionGate.Handshake silent = gate.BeginHandshake(
             connection.RemoteEndPoint,
-            () => connection.Abort(new ConnectionAbortedException("it has sent nothing, and others wait")));
+            () => connection.Abort(new ConnectionAbortedException("the client has sent nothing, and other clients are waiting")));
         return await input.ReadAsync(timeout);
     }
 
@@ -67,7 +67,7 @@ public sealed class ClientConnections(HttpOptions options, ByteBudget memory)
 
         using ConnectionGate.Handshake anonymous = _gate.BeginHandshake(
             connection.RemoteEndPoint,
-            () => Evict(connection, "it has not logged in, and the port is full (http.maxConnections)"));
+            () => Evict(connection, "the client has not logged in, and the port is full (http.maxConnections)"));
         using var metered = new MeteredConnection(ticket, anonymous, memory, shortage => Evict(
             connection, $"{shortage}; let the client read its responses and finish its uploads, or give the node more memory"));
         connection.Features.Set(metered);

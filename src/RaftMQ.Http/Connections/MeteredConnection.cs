@@ -96,7 +96,7 @@ public sealed class MeteredConnection : IDisposable
         string user = caller.Login.User;
         if (caller.Role != UserRole.Admin && !_ticket.TryAssign(user, out int own))
         {
-            throw Closing(Overloaded($"{user} has {own} connections, its share of http.maxConnections"));
+            throw Closing(Overloaded($"{user} has {own} connections, and so has used up its share of http.maxConnections"));
         }
 
         if (!Memory.TryJoin(new Tenant(User: user)))

@@ -38,7 +38,7 @@ internal static class CourseBody
         {
             // The JSON reader throws this exception for half of a surrogate pair, such as "\ud800", which UTF-8 cannot encode.
             throw Refused(
-                Reason.BadJson, "a string holds one half of a surrogate pair (\\ud800 to \\udfff), which is no character");
+                Reason.BadJson, "a string contains an unpaired surrogate (\\ud800 to \\udfff), which is not valid Unicode");
         }
     }
 
@@ -81,7 +81,7 @@ internal static class CourseBody
         reader.Read();
         if (earlier is not null)
         {
-            throw Refused(Reason.BadJson, $"the field \"{field}\" stands twice", $"send it once: {example}");
+            throw Refused(Reason.BadJson, $"the field \"{field}\" appears twice", $"send it once: {example}");
         }
 
         return reader.TokenType == JsonTokenType.String ? Utf8String.Read(ref reader) : throw Refused(

@@ -124,5 +124,6 @@ internal static class MessageRoutes
     }
 
     private static byte[] Decode(byte[] base64) => JsonText.FromBase64(base64) ?? throw new ProblemException(
-        Problem.Of(Reason.BadValue, "the payload is not Base64", "send it so, or with the payload_encoding string"));
+        Problem.Of(Reason.BadValue, "the payload is not Base64",
+            "encode the payload as Base64, or set payload_encoding to string"));
 }

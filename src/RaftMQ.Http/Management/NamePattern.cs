@@ -28,7 +28,7 @@ internal sealed partial class NamePattern
             throw Refused(
                 "is not allowed",
                 $"use at most {MaxCharacters} characters and {MaxRepetitions} counted repetitions, "
-                + "lazy loops only as .*? or .+?, and (? only as (?: or (?i)");
+                + "no lazy quantifiers except .*? and .+?, and no special groups except (?:...) and (?i)");
         }
 
         try
@@ -65,7 +65,7 @@ internal sealed partial class NamePattern
         Refused($"needs more than {_time.TotalMilliseconds} ms for this list", "use a simpler one");
 
     private static ProblemException Refused(string why, string advice) =>
-        new(Problem.Of(Reason.BadValue, $"the pattern in the parameter name {why}", advice));
+        new(Problem.Of(Reason.BadValue, $"the pattern in the parameter \"name\" {why}", advice));
 
     /// <summary>
     /// Matches the syntax that a pattern must not use, such as most lazy loops. The regex engine checks its timeout only when it

@@ -74,14 +74,15 @@ internal sealed class PolicyRoutes(bool isOperator)
         {
             if ((Policy.TargetsOf(policy.Scope) & ~policy.Targets).HasFlag(RabbitKey.TargetOf(type)))
             {
-                yield return $"does not apply to {QueueDeclaration.NameOf(type)} queues, which lack a key";
+                yield return $"does not apply to {QueueDeclaration.NameOf(type)} queues, "
+                    + "because they do not support one of its keys";
             }
         }
 
         // Streams lack most keys, so a warning for the wider scopes would come with nearly every policy.
         if (policy is { Scope: PolicyScope.Streams, Targets: Targets.None })
         {
-            yield return "does not apply to streams, which lack a key";
+            yield return "does not apply to streams, because they do not support one of its keys";
         }
     }
 

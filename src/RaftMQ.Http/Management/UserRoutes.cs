@@ -102,7 +102,8 @@ internal static class UserRoutes
             && !tags.Any(tag => tag.Contains(','))
             ? text
             : throw new ProblemException(
-                Problem.Of(Reason.BadValue, "the tags are not allowed", "use 255 bytes in all, and no comma within a tag"));
+                Problem.Of(Reason.BadValue, "the tags are not allowed",
+                    "use at most 255 bytes for all tags together, and no comma within a tag"));
 
     private static string? ReadHash(ManagementFields fields, string? rabbitVersion)
     {
@@ -128,7 +129,8 @@ internal static class UserRoutes
 
         if (RabbitMqHash.Parse(changes.PasswordHash ?? "") is { IsUsable: false })
         {
-            yield return "no password matches the password_hash, as in RabbitMQ: its length or its hashing_algorithm is wrong";
+            yield return "the user cannot log in with a password (as in RabbitMQ): the password_hash has the wrong length, "
+                + "or the hashing_algorithm is wrong";
         }
 
         if (tags.Except([.. UserRules.RoleTags, UserRules.Impersonator, UserRules.Policymaker]).ToArray() is [_, ..] idle)

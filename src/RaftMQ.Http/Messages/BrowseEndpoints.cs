@@ -91,7 +91,7 @@ internal static class BrowseEndpoints
         string? search, string? after)
     {
         MessageCursor? cursor = after is null ? null : MessageCursor.Parse(after) ?? throw FieldRule.Refused(
-            "after", Reason.BadValue, "this is no cursor", "use \"next\" of the previous page, such as ready-0-3.0.17");
+            "after", Reason.BadValue, "the cursor is not valid", "use \"next\" of the previous page, such as ready-0-3.0.17");
         PeekedPage page = await (search is null
             ? session.Browsing.PeekAsync(name, wanted, cursor, limit)
             : session.Browsing.SearchAsync(name, wanted, cursor, search, limit));
@@ -109,7 +109,7 @@ internal static class BrowseEndpoints
     }
 
     private static MessageHandle Parse(string handle) => MessageHandle.Parse(handle) ?? throw FieldRule.Refused(
-        "handle", Reason.BadValue, "this is no handle of a message", "a peek shows the handle beside the id, such as 3.0.17");
+        "handle", Reason.BadValue, "the message handle is not valid", "a peek shows the handle beside the id, such as 3.0.17");
 
     private static MessageJson Show(PeekedMessage peeked, int maxBodyBytes, LogCalendar calendar)
     {

@@ -154,7 +154,8 @@ internal readonly struct NewMessages(HttpRequest http, BrokerSession session, Ut
     }
 
     private static byte[] Decode(Utf8String base64) => JsonText.FromBase64(base64.Bytes)
-        ?? throw Refused("bodyBase64", "the field \"bodyBase64\" is not Base64", "send the body as RFC 4648, section 4, says");
+        ?? throw Refused("bodyBase64", "the field \"bodyBase64\" is not Base64",
+            "encode the body as standard Base64 (RFC 4648, section 4)");
 
     private static ProblemException Refused(string field, string what, string advice) =>
         FieldRule.Refused(field, Reason.BadValue, what, advice);

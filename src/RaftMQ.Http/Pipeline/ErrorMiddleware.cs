@@ -36,7 +36,8 @@ internal sealed partial class ErrorMiddleware(HttpService service, ILogger logge
         {
             int rate = service.Connections.Options.MinDataBytesPerSecond;
             Refuse(context, wrong.StatusCode == StatusCodes.Status408RequestTimeout
-                ? new Problem(Reason.RequestTimeout, $"fewer than {rate} bytes a second (http.minDataBytesPerSecond)")
+                ? new Problem(Reason.RequestTimeout,
+                    $"the client sent fewer than {rate} bytes a second (http.minDataBytesPerSecond)")
                 : new Problem(Reason.BadRequest, wrong.Message.TrimEnd('.')));
         }
         catch (IOException wrong) when (wrong.InnerException is OverflowException)
@@ -86,8 +87,8 @@ internal sealed partial class ErrorMiddleware(HttpService service, ILogger logge
 
     /// <summary>Returns the error for a request whose path exists only for other methods.</summary>
     public static Problem MethodNotAllowed(HttpContext context) => Problem.Of(
-        Reason.MethodNotAllowed, $"{TargetOf(context)} does not know {Shown(context.Request.Method)}",
-        $"it knows {context.Response.Headers.Allow}");
+        Reason.MethodNotAllowed, $"{TargetOf(context)} does not support {Shown(context.Request.Method)}",
+        $"it supports {context.Response.Headers.Allow}");
 
     /// <summary>Closes a remote connection after a request without a login, so that strangers cannot occupy a node.</summary>
     private static void CloseIfAnonymous(HttpContext context)

@@ -22,7 +22,8 @@ internal static class OtherSites
         // its user agent. PowerShell and other programs have only "Mozilla".
         if (headers.UserAgent.ToString().Contains("Gecko", StringComparison.Ordinal) && !headers.ContainsKey("Sec-Fetch-Site"))
         {
-            throw new ProblemException(new Problem(Reason.CrossSite, "without TLS, a browser does not name the site")
+            throw new ProblemException(new Problem(Reason.CrossSite,
+                "without TLS, a browser does not send Sec-Fetch-Site, so the request may come from another site")
             {
                 Advice = "send the request from a program, or use TLS or localhost",
             });

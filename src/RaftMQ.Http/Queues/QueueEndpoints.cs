@@ -38,7 +38,8 @@ internal static class QueueEndpoints
     {
         if (!string.IsNullOrEmpty(after) && (sort, order) != ("name", "asc"))
         {
-            throw FieldRule.Refused("after", Reason.BadValue, "\"after\" works only in the order of the names", "use \"offset\"");
+            throw FieldRule.Refused("after", Reason.BadValue,
+                "\"after\" works only when the list is sorted by name, ascending", "use \"offset\"");
         }
 
         var query = new PageQuery(limit)

@@ -39,7 +39,8 @@ internal static class SettingValues
         QueueType? type = values.Remove(Type, out JsonNode? name) ? QueueDeclaration.TypeNamed((string?)name) : null;
         bool? isStream = values.Remove(Stream, out JsonNode? flag) ? (bool?)flag : null;
         return (isStream, type) is (false, null or QueueType.Stream) or (true, QueueType.Classic or QueueType.Quorum)
-            ? throw Refused(Stream, $"this value of {Stream} does not decide the type", $"send only the field {Type}")
+            ? throw Refused(Stream,
+                $"this value of {Stream} contradicts the field {Type}, or leaves the type open", $"send only the field {Type}")
             : isStream == true ? QueueType.Stream : type;
     }
 

@@ -74,7 +74,7 @@ internal static class StreamEndpoints
         BrokerSession session, string queue, string reader, JsonBody<StoreOffsetRequest> body, IdempotencyKey key)
     {
         StreamPosition position = StreamPosition.Parse($"{body.Value.Offset}") ?? throw FieldRule.Refused(
-            "offset", Reason.BadValue, "the field \"offset\" names no place in a stream",
+            "offset", Reason.BadValue, "the field \"offset\" is not a valid stream position",
             "use \"next\" of the last read, or an offset from 0");
         await session.Streams.StoreOffsetAsync(
             session.QueueNamed(queue), NameOf(reader), position.Offset, position.StreamId, key.Text);
@@ -99,7 +99,7 @@ internal static class StreamEndpoints
         (null, long timeMs) => StreamStart.AtTime(timeMs),
         (string text, null) when StreamPosition.Parse(text) is { } position => StreamStart.AtOffset(position.Offset),
         (string text, null) => StreamStart.Parse(text) ?? throw FieldRule.Refused(
-            "from", Reason.BadValue, "the field \"from\" names no place in a stream",
+            "from", Reason.BadValue, "the field \"from\" is not a valid stream position",
             "use first, last, next, an offset from 0, or an interval such as 90s, 15m, 1h or 7D"),
         _ => throw FieldRule.Refused("fromMs", Reason.BadValue, "there are both from and fromMs", "send one of them"),
     };

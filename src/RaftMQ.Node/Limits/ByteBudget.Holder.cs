@@ -64,8 +64,8 @@ public sealed partial class ByteBudget
 
         /// <summary>Why the connection is refused or evicted, for its client and for the log.</summary>
         public string Shortage => _isShed || _budget.IsUnderPressure || MustNotGrow ? "this node is low on memory"
-            : $"the connections of this {(_tenant.User is null ? "vhost" : "user")} hold their share of "
-                + $"{_budget.Limit} bytes (budgets.clientBytes)";
+            : $"the connections of this {(_tenant.User is null ? "vhost" : "user")} have used up their share of {_budget.Limit} "
+                + "bytes (budgets.clientBytes)";
 
         /// <summary>The tenant's time on the thread pool; null after an eviction.</summary>
         public TimeSlices? Time => Account?.Time;

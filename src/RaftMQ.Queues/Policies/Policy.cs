@@ -146,7 +146,7 @@ public sealed record Policy(uint VirtualHost, Utf8Text Name, Utf8Text Pattern, l
             }
             else
             {
-                error = $"no policy for these queues can give {row.Name} this value; leave it out, or set it on each queue";
+                error = $"a policy for these queues cannot set {row.Name} to this value; leave it out, or set it on each queue";
                 return null;
             }
         }

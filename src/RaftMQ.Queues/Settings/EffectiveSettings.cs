@@ -179,7 +179,8 @@ public sealed class EffectiveSettings
         if (minMs is null || Values.DelayedReturns is DelayedReturns.AllButDisconnects or DelayedReturns.Disabled)
         {
             bool isIdle = (minMs ?? maxMs) is not null && Values.DelayedReturns != DelayedReturns.Disabled;
-            _ignored.AddRange(isIdle ? ["delayed-retry-min or -max (they need a type and a minimum)"] : []);
+            _ignored.AddRange(
+                isIdle ? ["delayed-retry-min or delayed-retry-max (delays need delayed-retry-type and delayed-retry-min)"] : []);
             return;
         }
 

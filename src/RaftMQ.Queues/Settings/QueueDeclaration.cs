@@ -158,8 +158,9 @@ public sealed class QueueDeclaration(QueueType type, FieldTable arguments, bool 
         {
             (not KeyUse.Argument, _, _) => null,
             (_, Targets.Stream, _) => "it is for streams, so leave it out",
-            (_, _, QueueType.Stream) => "a stream does not have it; x-max-age and x-max-length-bytes limit a stream",
-            _ => $"only a {(type == QueueType.Quorum ? "classic" : "quorum")} queue has it",
+            (_, _, QueueType.Stream) =>
+                "streams do not support this argument; limit a stream with x-max-age or x-max-length-bytes",
+            _ => $"only a {(type == QueueType.Quorum ? "classic" : "quorum")} queue supports this argument",
         };
     }
 

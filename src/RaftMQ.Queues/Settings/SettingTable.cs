@@ -83,7 +83,7 @@ public static class SettingTable
         {
             Help = "The delay after the first failure. 0 means no delay after any failure.",
             Needs = (
-                "a maxRetryDelayMs that is not lower, and delayedReturns other than disabled",
+                "a maxRetryDelayMs that is at least as high, and delayedReturns other than disabled",
                 s => s.RetryDelayMs > (s.DelayedReturns == DelayedReturns.Disabled ? 0 : s.MaxRetryDelayMs)),
             Keys = [new("retry-delay", Own, Number(0, Time.Max))],
         },
@@ -177,7 +177,8 @@ public static class SettingTable
         },
         new(QueueSetting.IsolatePoison, Bit, s => s.IsolatePoison ? 1 : 0, (s, v) => s with { IsolatePoison = v == 1 })
         {
-            Help = "From half of the failure limit on, a message is delivered alone, so it cannot make others fail.",
+            Help =
+                "A message that has reached half of maxFailures is delivered alone, so that it cannot make other messages fail.",
             Needs = ("maxFailures", s => s is { IsolatePoison: true, MaxFailures: 0 }),
             Keys = [new("isolate-poison", Own, Flag)],
         },
@@ -228,7 +229,8 @@ public static class SettingTable
         new(QueueSetting.DelayedReturns, new(0, 4), s => (long)s.DelayedReturns,
             (s, v) => s with { DelayedReturns = (DelayedReturns)v! })
         {
-            Help = "Which returns wait for the retry delay. returned means basic.nack, and failed means all other returns.",
+            Help = "Which returned messages wait for the retry delay. The value returned means those of a basic.nack, "
+                + "and the value failed means all others.",
             Words = ["all-but-disconnects", "disabled", "all", "failed", "returned"],
             Needs = ("a retry delay", s => s is { DelayedReturns: >= DelayedReturns.All, RetryDelayMs: 0 }),
             Merge = SettingMerge.PolicyInQuorumQueue,

@@ -43,7 +43,7 @@ public readonly record struct Heap(long Bytes)
         }
 
         string largest = limits.MaxMemoryBytes > stateBytes && limits.MaxMemoryBytes < EngineLimits.Highest
-            ? $". Later entries may grow them to {Needs(limits.MaxMemoryBytes)}"
+            ? $". Later log entries may make the queues grow to {Needs(limits.MaxMemoryBytes)}"
             : "";
         throw new StorageRefusedException(
             $"this process has too little memory, a heap of {Bytes / Mebibyte} MiB: the queues take {Needs(stateBytes)}"

@@ -27,8 +27,10 @@ public static class DamagedFolder
     /// <exception cref="IOException">The disk failed. The next start continues.</exception>
     public static string? SetAside(IFileSystem files, NodeId node, ReplicaOptions options, WalOptions sizes, string damage)
     {
-        string? reason = options.Members.Count < MinMembers ? "without this node there is no majority that could add it again"
-            : options.Bootstrap == BootstrapPolicy.Majority ? "nodes with empty folders may create a new cluster"
+        string? reason = options.Members.Count < MinMembers
+            ? "the cluster is too small: the other nodes are not a majority, so they could not add this node again"
+            : options.Bootstrap == BootstrapPolicy.Majority
+            ? "with raftmq classroom, a majority of nodes with empty folders could create a second cluster"
             : ValidateOwner(files, node)
             ?? (HasSpace(files, sizes) ? null : "the disk has no space for a new log beside the damaged files");
         if (reason is not null)

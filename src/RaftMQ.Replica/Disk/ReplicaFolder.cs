@@ -172,7 +172,7 @@ public sealed record ReplicaFolder(
         if (identity.ValidateLog(cluster) is { } problem)
         {
             throw new StorageDamagedException(
-                $"the data folder {files.Description} does not fit together: {problem}");
+                $"the data folder {files.Description} is inconsistent: {problem}");
         }
 
         if (cluster.IsSet && !identity.Cluster.IsSet)

@@ -21,6 +21,6 @@ public sealed record SnapshotNotStored(LogIndex Last, NodeId From, string Reason
     /// <summary>Returns advice for an operator, for the case that a disk has no space for the snapshot.</summary>
     /// <param name="node">The name of the node with the full disk in the text, for example "this node".</param>
     public static string NoSpaceAdvice(string node) =>
-        $"the snapshot needs space beside the current data of {node}: free space, remove most messages, "
+        $"the snapshot needs space beside the current data of {node}: free some disk space, remove most messages, "
         + $"or stop {node} and empty its data folder (docs/operations/full-disks.md)";
 }

@@ -24,7 +24,7 @@ public sealed partial class WriteAheadLog
         if (missing is not null || error is not null)
         {
             string what = missing ?? $"{SnapshotName.Of(start.Index.Value)}: {error}";
-            throw new StorageDamagedException($"the data folder {_files.Description} does not fit together: {what}");
+            throw new StorageDamagedException($"the data folder {_files.Description} is inconsistent: {what}");
         }
 
         return recovered with

@@ -80,11 +80,11 @@ internal static class HandshakeRules
         (reason, byPeer) switch
         {
             (RefusalReason.ClusterVersion, _) when !Understands(mine, theirs.Cluster) =>
-                $"its cluster is at version {theirs.Cluster}, and this program understands {mine.Understands}; "
-                + $"run a raftmq that supports version {theirs.Cluster} on this node",
+                $"its cluster is at version {theirs.Cluster}, and this program supports {mine.Understands}; "
+                + $"run a release of raftmq that supports version {theirs.Cluster} on this node",
             (RefusalReason.ClusterVersion, _) =>
-                $"this cluster is at version {mine.Cluster}, and its program understands {theirs.Understands}; "
-                + $"run a raftmq that supports version {mine.Cluster} on it",
+                $"this cluster is at version {mine.Cluster}, and the peer's program supports {theirs.Understands}; "
+                + $"run a release of raftmq that supports version {mine.Cluster} on the peer",
             (RefusalReason.Version, _) =>
                 $"the nodes use different versions of the peer protocol, this program version {Preamble.Version}; "
                 + "run the same version of raftmq on both",
@@ -102,8 +102,8 @@ internal static class HandshakeRules
                 "the nodes belong to different clusters; after raftmq recover or restore, stop all nodes of the old cluster; "
                 + "otherwise correct the peer addresses, or start the node that you do not need with an empty data folder",
             (RefusalReason.OtherIncarnation, _) =>
-                "another process with the same node id but other data is connected; "
-                + "if it has ended, this is noticed within seconds; otherwise stop one of them",
+                "another process with the same node id but other data is connected; if that process has ended, "
+                + "wait a few seconds; otherwise stop one of the two processes",
             (RefusalReason.IdentityChanged, _) => "a node's identity has just changed; the next attempt uses the new one",
             _ => "this version does not know the reason; run the same version of raftmq on both",
         };

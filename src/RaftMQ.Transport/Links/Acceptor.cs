@@ -92,7 +92,7 @@ internal sealed class Acceptor(LinkContext context)
 
         if (hello.Type != FrameType.Hello)
         {
-            throw new PeerProtocolException("a welcome instead of a hello");
+            throw new PeerProtocolException("a handshake response instead of a handshake request");
         }
 
         return await RespondAsync(connection, self, hello).ConfigureAwait(false);
@@ -233,8 +233,9 @@ internal sealed class Acceptor(LinkContext context)
 
     private void CloseForNewer(PeerConnection connection)
     {
-        string reason = $"it is the oldest of {context.Options.MaxHalfOpenConnections} connections that have not completed "
-            + "the handshake, and another one has come";
+        string reason =
+            $"it is the oldest of {context.Options.MaxHalfOpenConnections} connections that have not completed the handshake, "
+            + "and a new connection needs its place";
         LogInvalidConnection(connection.Remote, reason);
         connection.Close(reason);
     }

@@ -21,7 +21,7 @@ internal sealed class ConnectionWatchdog(PeerTimeouts timeouts)
     {
         foreach (PeerConnection connection in _connections.Keys)
         {
-            connection.Close("the node stops");
+            connection.Close("this node is stopping");
         }
     }
 

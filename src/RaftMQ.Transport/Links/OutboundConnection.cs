@@ -46,7 +46,7 @@ internal sealed class OutboundConnection(
             RefusedBy = await Connection.ReadHandshakeMessageAsync().ConfigureAwait(false);
             if (RefusedBy is { Type: not FrameType.Refusal })
             {
-                throw new PeerProtocolException("a second welcome");
+                throw new PeerProtocolException("a second handshake response");
             }
         }
         catch (PeerProtocolException error)

@@ -255,7 +255,7 @@ public sealed class FrameworkFeatureTests
         await Should.ThrowAsync<Exception>(() => CommitAsync(3));
 
         channel.CloseReason!.ReplyText.ShouldBe(
-            "PRECONDITION_FAILED - the transaction is too large; nothing was done: its messages may have 200000 bytes; "
+            "PRECONDITION_FAILED - the transaction is too large; nothing was done: its messages may have at most 200000 bytes; "
             + "commit earlier");
     }
 

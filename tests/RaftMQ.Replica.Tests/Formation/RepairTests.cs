@@ -188,7 +188,7 @@ public sealed class RepairTests
         cluster.StartAndElect();
         cluster[1].Kill();
 
-        cluster[1].SetAside()!.ShouldContain("no majority");
+        cluster[1].SetAside()!.ShouldContain("not a majority");
 
         IsUntouched(cluster[1]).ShouldBeTrue();
     }
@@ -202,7 +202,7 @@ public sealed class RepairTests
         node.Kill();
 
         SetAside(node, id: 2, BootstrapPolicy.AllMembers)!.ShouldContain("belongs to another node");
-        SetAside(node, id: 1, BootstrapPolicy.Majority)!.ShouldContain("create a new cluster");
+        SetAside(node, id: 1, BootstrapPolicy.Majority)!.ShouldContain("create a second cluster");
         node.Disk.FlipBit("identity", 20, 1);
         node.SetAside()!.ShouldContain("its owner is unknown");
         IsUntouched(node).ShouldBeTrue();

@@ -35,12 +35,12 @@ public sealed class ClusterVersionHandshakeTests
         {
             await member.Log.UntilLine(
                 "refused a connection from 2/66 at",
-                "this cluster is at version 2, and its program understands version 1",
-                "run a raftmq that supports version 2 on it");
+                "this cluster is at version 2, and the peer's program supports version 1",
+                "run a release of raftmq that supports version 2 on the peer");
             await tooOld.Log.UntilLine(
                 "node 1 at",
-                "refused this node: its cluster is at version 2, and this program understands version 1",
-                "run a raftmq that supports version 2 on this node");
+                "refused this node: its cluster is at version 2, and this program supports version 1",
+                "run a release of raftmq that supports version 2 on this node");
             member.Events.Of<RecordedEvents.Up>().ShouldBeEmpty();
             tooOld.Events.Of<RecordedEvents.Up>().ShouldBeEmpty();
         }

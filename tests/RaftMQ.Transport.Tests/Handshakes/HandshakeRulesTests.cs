@@ -61,17 +61,20 @@ public sealed class HandshakeRulesTests
     [InlineData(1, 0, 1, 0, RefusalReason.None, null)]
     [InlineData(
         2, 2, 1, 1, RefusalReason.ClusterVersion,
-        "this cluster is at version 2, and its program understands version 1; run a raftmq that supports version 2 on it")]
+        "this cluster is at version 2, and the peer's program supports version 1; "
+        + "run a release of raftmq that supports version 2 on the peer")]
     [InlineData(
         2, 2, 1, 0, RefusalReason.ClusterVersion,
-        "this cluster is at version 2, and its program understands version 1; run a raftmq that supports version 2 on it")]
+        "this cluster is at version 2, and the peer's program supports version 1; "
+        + "run a release of raftmq that supports version 2 on the peer")]
     [InlineData(
         1, 1, 3, 3, RefusalReason.ClusterVersion,
-        "its cluster is at version 3, and this program understands version 1; run a raftmq that supports version 3 on this node")]
+        "its cluster is at version 3, and this program supports version 1; "
+        + "run a release of raftmq that supports version 3 on this node")]
     [InlineData(
         2, 0, 3, 3, RefusalReason.ClusterVersion,
-        "its cluster is at version 3, and this program understands versions 1 to 2; "
-        + "run a raftmq that supports version 3 on this node")]
+        "its cluster is at version 3, and this program supports versions 1 to 2; "
+        + "run a release of raftmq that supports version 3 on this node")]
     internal void Cluster_versions_are_compared(
         int newest, int cluster, int theirNewest, int theirCluster, RefusalReason reason, string? advice)
     {

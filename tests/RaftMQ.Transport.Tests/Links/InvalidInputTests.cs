@@ -28,7 +28,11 @@ public sealed class InvalidInputTests
             [.. Start(), .. Frames.Of(Two.Cluster, new StatusReport(Two.Server, One.Server, 1))],
             "instead of a handshake"
         },
-        { "a welcome", HandshakeMessage.Welcome(Two, Frames.Version1).Encode(withPreamble: true), "instead of a hello" },
+        {
+            "a welcome",
+            HandshakeMessage.Welcome(Two, Frames.Version1).Encode(withPreamble: true),
+            "instead of a handshake request"
+        },
         {
             "a hello without a server id",
             Frames.Hello(new ServerIdentity(Two.Cluster, new ServerId(new NodeId(2), 0)), One.Server),

@@ -45,7 +45,9 @@ internal sealed class AccountReader(ImportPlan plan, string? rabbitVersion)
         {
             changes = changes with { Password = null, PasswordHash = RabbitMqHash.OfPassword(password, former).Stored };
             plan.Notes.Warn(
-                item, $"the file has more than {MaxStrongHashes} clear passwords, so the strong hash is made at the first login");
+                item,
+                $"the file has more than {MaxStrongHashes} clear-text passwords, so this password gets a fast hash now, "
+                + "and a strong hash at the user's first login");
         }
 
         bool isOwn = item.Name == Session.Caller.Login.User && (former is not null || IsBuiltInGuest(item.Name));

@@ -43,7 +43,9 @@ internal sealed class DefinitionExport(HttpContext context, Definitions definiti
     {
         foreach (string[] names in accounts?.Users.Where(UserRoutes.HasOwnHash).Select(user => user.Name).Chunk(10) ?? [])
         {
-            ManagementResponse.Warn(context, $"no password in RabbitMQ, which cannot read the hash: {string.Join(", ", names)}");
+            ManagementResponse.Warn(context,
+                "these users will have no password in RabbitMQ, which cannot read their password hashes: "
+                + string.Join(", ", names));
         }
 
         await using Utf8JsonWriter writer = ManagementResponse.Begin(context);

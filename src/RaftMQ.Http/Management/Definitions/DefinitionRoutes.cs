@@ -139,7 +139,8 @@ internal static class DefinitionRoutes
             }
         }
 
-        throw ImportPlan.Invalid("the form has no field file", "send the definitions in it, or as the body");
+        throw ImportPlan.Invalid(
+            "the form has no field named file", "send the definitions in that field, or as the request body");
 
         static bool NamesFile(ReadOnlySpan<byte> headers) =>
             headers.IndexOf(" name=\"file\""u8) >= 0 || headers.IndexOf(" name=file;"u8) >= 0

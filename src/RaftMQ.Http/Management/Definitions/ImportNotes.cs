@@ -55,7 +55,7 @@ internal sealed class ImportNotes(ImportOptions options)
     {
         foreach (((string kind, string text), int count) in _equalWarnings.Where(each => each.Value > MaxEqualWarnings))
         {
-            Add(_warnings, new ImportNote(kind, "", $"the same for {count - MaxEqualWarnings} more: {text}"));
+            Add(_warnings, new ImportNote(kind, "", $"the same warning for {count - MaxEqualWarnings} more items: {text}"));
         }
 
         return new ImportReport(!HasProblems, options.DryRun, _counts, _problems, _skipped, _warnings, _omitted);

@@ -180,7 +180,7 @@ internal sealed class ImportPlan(BrokerSession session, ImportState state, Manag
             ForEach("vhosts", "vhost", _hostFields, ReadHost, isInHost: false);
             if (file.Text(DefinitionExport.FormatField) == DefinitionExport.SingleHostFormat)
             {
-                throw Invalid("it is the export of a single vhost", "name the target with --vhost, or in the path");
+                throw Invalid("the file is the export of a single vhost", "name the target with --vhost, or in the path");
             }
         }
         else if (file.HasContent("metadata"))

@@ -49,7 +49,7 @@ internal sealed class PolicyReader(ImportPlan plan)
         }
         else
         {
-            plan.Notes.Unsupported(item, $"the component {component} is not supported; keep it on a RabbitMQ, or remove it");
+            plan.Notes.Unsupported(item, $"the component {component} is not supported; keep it on a RabbitMQ node, or remove it");
         }
     }
 

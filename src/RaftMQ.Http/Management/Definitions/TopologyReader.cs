@@ -173,7 +173,7 @@ internal sealed class TopologyReader
         return !fields.Flag(DefinitionExport.Presets) ? declaration
             : DifferenceOf(withPresets, declaration) is null ? withPresets
             : throw ImportPlan.Invalid(
-                $"a queue with {DefinitionExport.Presets} is durable, and has no argument but its type",
+                $"a queue with {DefinitionExport.Presets} must be durable, and may have no argument except its type",
                 $"use {QueueJson.Overrides} for its settings");
     }
 

@@ -18,7 +18,7 @@ internal sealed record IdempotencyKey(string? Text)
         int wrong = text.AsSpan().IndexOfAnyExceptInRange('!', '~');
         string? fault = text switch
         {
-            _ when values.Count != 1 => $"the header stands {values.Count} times",
+            _ when values.Count != 1 => $"the header appears {values.Count} times",
             { Length: 0 or > FieldBounds.MaxTextBytes } => $"it has {text.Length} characters",
             _ when wrong >= 0 => $"it holds {(text[wrong] == ' ' ? "a space" : $"U+{(int)text[wrong]:X4}")}",
             _ => null,

@@ -54,7 +54,7 @@ internal sealed class QueryCheck
         {
             FieldRule rule = Array.Find(rules, rule => rule.Name == name) ?? throw FieldRule.Refused(
                 name, Reason.UnknownField, $"there is no parameter \"{name}\"",
-                rules.Length == 0 ? "this request has none"
+                rules.Length == 0 ? "this request takes no parameters"
                     : $"the parameters are {string.Join(", ", rules.Select(each => each.Name))}");
             if (values.Count != 1)
             {

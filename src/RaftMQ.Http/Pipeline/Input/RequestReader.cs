@@ -151,5 +151,5 @@ internal sealed class RequestReader(long clientBytes)
 
     private static ProblemException TooLarge(int maxBytes) => new(new Problem(
         Reason.BodyTooLarge,
-        $"at most {maxBytes} bytes are accepted (as many as a message of limits.maxMessageBytes may need)"));
+        $"at most {maxBytes} bytes are accepted (enough for the largest message that limits.maxMessageBytes allows)"));
 }

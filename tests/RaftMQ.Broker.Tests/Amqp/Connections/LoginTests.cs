@@ -129,8 +129,10 @@ public sealed class LoginTests
 
         await Task.WhenAll(Enumerable.Range(0, 25).Select(_ => leaked[0].CreateChannelAsync()));
 
-        (await RefusalAsync(cluster.LogInAsync("leaking"))).ShouldContain("user 'leaking' has its share of the 20 connections");
-        (await RefusalAsync(leaked[0].CreateChannelAsync())).ShouldContain("user 'leaking' has its share of the 30 channels");
+        (await RefusalAsync(cluster.LogInAsync("leaking")))
+            .ShouldContain("user 'leaking' has used up its share of the 20 connections");
+        (await RefusalAsync(leaked[0].CreateChannelAsync()))
+            .ShouldContain("user 'leaking' has used up its share of the 30 channels");
 
         // The first connection has ended, and no longer counts against the limits.
         await TestCluster.EventuallyAsync(() => Record.ExceptionAsync(async () =>

@@ -22,7 +22,8 @@ public sealed class DelayedMessageCommandTests : ServiceCommandTestBase
         JsonElement received = (await Api.Post("/v1/queues/later/receive", """{"maxMessages":9,"waitMs":30000}""")).Json;
         received.GetProperty("messages").EnumerateArray().Select(each => $"{each.GetProperty("body")}").ShouldBe(["third"]);
         (await OutputAsync("exchange show later")).ShouldContain("delayed\ttrue\nmessages\t1\n");
-        (await RunAsync($"message send later {rows[3][0]}")).Error.ShouldContain("look at the exchange again");
+        (await RunAsync($"message send later {rows[3][0]}")).Error
+            .ShouldContain("list the delayed messages of the exchange again");
     }
 
     [Fact]

@@ -18,7 +18,7 @@ public sealed class MessageCommandTests : ServiceCommandTestBase
             .ShouldStartWith("paused (warning): deliveries are paused, with 3 messages waiting\n  to deliver");
         (await OutputAsync("peek jobs")).ShouldContain("\n1.0.1\t");
         await OutputAsync("message move jobs 1.0.1 later");
-        (await RunAsync("message redrive jobs 1.0.2")).Error.ShouldContain("not parked");
+        (await RunAsync("message redrive jobs 1.0.2")).Error.ShouldContain("neither parked");
         await OutputAsync("message delete jobs 1.0.2");
         await OutputAsync("queue resume jobs");
 

@@ -61,7 +61,7 @@ public sealed class ClusterChangeTests
         """{"client": "10.0.0.4:8080", "peer": "10.0.0.4:8080"}""",
         400,
         "bad-member",
-        "cannot be both addresses")]
+        "cannot be both the client address and the peer address")]
     [InlineData(
         "PUT",
         Path,

@@ -136,7 +136,7 @@ public sealed class StandbyTests : IAsyncLifetime
         HttpResponseMessage response = await _http.PutAsJsonAsync(new Uri(_cluster.Urls[0], "/v1/cluster/members/4"), request);
 
         response.StatusCode.ShouldBe(HttpStatusCode.BadRequest);
-        (await response.Content.ReadAsStringAsync()).ShouldContain("a standby replaces no member");
+        (await response.Content.ReadAsStringAsync()).ShouldContain("a standby cannot replace a member");
     }
 
     private Task<string> GetAsync(int node, string path) => _http.GetStringAsync(new Uri(_cluster.Urls[node - 1], path));

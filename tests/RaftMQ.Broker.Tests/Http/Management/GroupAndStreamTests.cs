@@ -78,7 +78,8 @@ public sealed class GroupAndStreamTests : IAsyncLifetime
     [Fact]
     public async Task A_policy_for_streams_that_cannot_apply_gets_a_warning() =>
         (await _service.Put("/api/policies/%2F/p", """{"pattern":"","apply-to":"streams","definition":{"message-ttl":1}}"""))
-            .Header("RaftMQ-Warning").ShouldBe("policy 'p': does not apply to streams, which lack a key");
+            .Header("RaftMQ-Warning")
+            .ShouldBe("policy 'p': does not apply to streams, because they do not support one of its keys");
 
     [Fact]
     public async Task Blocked_messages_count_as_ready()

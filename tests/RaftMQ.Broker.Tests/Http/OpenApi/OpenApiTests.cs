@@ -198,7 +198,7 @@ public sealed class OpenApiTests : IAsyncLifetime
     {
         string names = string.Join(", ", parameters.Select(Name));
         refusal.Detail.ShouldEndWith(
-            names.Length == 0 ? "This request has none." : $"The parameters are {names}.", Case.Sensitive);
+            names.Length == 0 ? "This request takes no parameters." : $"The parameters are {names}.", Case.Sensitive);
     }
 
     private static void ShouldHaveRange(JsonElement schema, ValueRange range) =>

@@ -154,7 +154,8 @@ public sealed class OpenIdLoginTests : IAsyncLifetime
         await using IConnection client = await Cluster.LogInAsync("", Token("ada", groups: "shop-team"));
         await client.UpdateSecretAsync(Token("ada", minutes: 20, groups: "shop-team"), "it expires");
         (await Should.ThrowAsync<OperationInterruptedException>(
-            client.UpdateSecretAsync(Token("bob", groups: "shop-team"), "no"))).Message.ShouldContain("another user or person");
+            client.UpdateSecretAsync(Token("bob", groups: "shop-team"), "no"))).Message
+                .ShouldContain("another user, or to another person");
     }
 
     [Fact]

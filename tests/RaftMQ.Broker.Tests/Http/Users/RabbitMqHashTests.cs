@@ -96,7 +96,7 @@ public sealed class RabbitMqHashTests : IAsyncLifetime
     {
         Reply reply = await PutAsync(new { password_hash = hash, hashing_algorithm = algorithm });
 
-        reply.Header("RaftMQ-Warning")!.ShouldContain("no password matches");
+        reply.Header("RaftMQ-Warning")!.ShouldContain("the password_hash has the wrong length");
         (await StatusAsync(Secret)).ShouldBe(401);
         (await _node.As("admin").Get("/api/users/app")).Body.ShouldContain(hash);
     }

@@ -78,7 +78,7 @@ public sealed class VirtualHostTests
     [Theory]
     [InlineData("/v1/queues/jobs?vhost=none", "no-such-vhost", "\"none\". Create it with PUT /v1/vhosts/none.")]
     [InlineData("/v1/queues/jobs?vhost=%2F&vhost=%2F", "bad-value", "The parameter \"vhost\" is there 2 times. Send it once.")]
-    [InlineData("/v1/vhosts?vhost=%2F", "unknown-field", "There is no parameter \"vhost\". This request has none.")]
+    [InlineData("/v1/vhosts?vhost=%2F", "unknown-field", "There is no parameter \"vhost\". This request takes no parameters.")]
     public async Task An_invalid_virtual_host_is_refused(string path, string reason, string detail)
     {
         await using Service service = await Service.StartAsync();

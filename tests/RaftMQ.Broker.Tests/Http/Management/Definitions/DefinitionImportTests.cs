@@ -319,7 +319,7 @@ public sealed class DefinitionImportTests : IAsyncLifetime
 
         (report.Problems.Count, report.Omitted, report.Warnings.Count).ShouldBe((ImportReport.MaxNotes, 5, 11));
         report.Problems[0].Name.ShouldBe("?" + new string('x', 599));
-        report.Warnings[^1].Text.ShouldStartWith("the same for 5 more");
+        report.Warnings[^1].Text.ShouldStartWith("the same warning for 5 more items");
     }
 
     [Fact]
