@@ -3,7 +3,8 @@ namespace RaftMQ.Cli;
 /// <summary>The shared parts of commands that send requests to a node.</summary>
 internal static class ApiCommand
 {
-    private const string UsualHost = "Virtual host. [default: the virtual host of the context or the container, or /]";
+    private const string UsualHost =
+        "Virtual host. [default: the virtual host of the context, or the default virtual host of the container, or /]";
 
     /// <summary>
     /// Adds the shared options, and sets the action of the command. The exit code is 0 unless the action throws.

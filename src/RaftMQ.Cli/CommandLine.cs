@@ -183,7 +183,7 @@ internal static class CommandLine
         string? unknown = UnknownOption(parsed) ?? parsed.UnmatchedTokens.FirstOrDefault();
         string wrong = Missing(parsed).ToArray() switch
         {
-            _ when Empty(parsed) is { } empty => $"{empty} is empty: was a variable not set?",
+            _ when Empty(parsed) is { } empty => $"{empty} is empty; if you used a shell variable, check that it is set",
             _ when unknown is not null => Unknown(command, name, unknown),
             _ when command.Action is null && command.Subcommands.Count > 0 =>
                 $"a command is missing: {Plural.List(command.Subcommands.Select(each => each.Name), "or")}",
@@ -213,7 +213,7 @@ internal static class CommandLine
         {
             string taken = command.Arguments.Count == 0 ? "options"
                 : Plural.List(command.Arguments.Select(argument => argument.Name), "and");
-            return $"`{name}` takes {taken} and no more, not \"{unknown}\"";
+            return $"`{name}` takes only {taken}; \"{unknown}\" is an extra argument";
         }
 
         // A command may lack its group, as in "raftmq purge".

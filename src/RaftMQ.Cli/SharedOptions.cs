@@ -14,7 +14,7 @@ internal static class SharedOptions
             string text = result.Tokens[0].Value;
             if (text is not ("text" or "json"))
             {
-                result.AddError($"--log-format is text or json, not \"{text}\"");
+                result.AddError($"--log-format must be text or json, not \"{text}\"");
             }
 
             return text == "json" ? Server.Logging.LogFormat.Json : Server.Logging.LogFormat.Text;
@@ -33,7 +33,7 @@ internal static class SharedOptions
             }
             catch (FormatException)
             {
-                result.AddError($"--log-level is {Logs.LevelNames}, not \"{result.Tokens[0].Value}\"");
+                result.AddError($"--log-level must be {Logs.LevelNames}, not \"{result.Tokens[0].Value}\"");
                 return null;
             }
         },
@@ -51,7 +51,8 @@ internal static class SharedOptions
 
     /// <summary><c>--wait</c>, in seconds.</summary>
     public static Option<int> Wait() => Duration(
-        "--wait", "How long to wait until the change is complete. The cluster completes it in any case.", Quantity.SecondMs,
+        "--wait", "How long to wait until the change is complete. After this time, "
+        + "the change continues in the background.", Quantity.SecondMs,
         (0, 86_400), usual: 600);
 
     /// <summary>Creates an option whose value is a duration, counted in a unit.</summary>
@@ -75,8 +76,8 @@ internal static class SharedOptions
                     return (int)(ms / unitMs);
                 }
 
-                result.AddError($"{name} is a duration from {TextOf(range.Min)} to {TextOf(range.Max)} in steps of {TextOf(1)}, "
-                    + $"such as {TextOf(usual)}, not \"{text}\"");
+                result.AddError($"{name} must be a duration from {TextOf(range.Min)} to {TextOf(range.Max)} in steps of "
+                    + $"{TextOf(1)}, such as {TextOf(usual)}, not \"{text}\"");
                 return 0;
             },
         };
@@ -91,7 +92,7 @@ internal static class SharedOptions
     {
         Description = description,
         HelpName = help,
-        CustomParser = result => WholeNumber(result, 1, max, $"{name} is a number from 1 to {max}"),
+        CustomParser = result => WholeNumber(result, 1, max, $"{name} must be a number from 1 to {max}"),
     };
 
     /// <summary><c>--url URL</c>, which may be repeated.</summary>
@@ -109,14 +110,14 @@ internal static class SharedOptions
     public static Argument<uint> Node(string name, string description) => new(name)
     {
         Description = description,
-        CustomParser = result => WholeNumber(result, 1u, uint.MaxValue, $"{name} is the number of a node, 1 or more"),
+        CustomParser = result => WholeNumber(result, 1u, uint.MaxValue, $"{name} must be the id of a node, 1 or more"),
     };
 
     public static Option<uint?> OtherNode(string name, string description) => new(name)
     {
         Description = description,
         HelpName = "NODE",
-        CustomParser = result => WholeNumber(result, 1u, uint.MaxValue, $"{name} is the number of a node, 1 or more"),
+        CustomParser = result => WholeNumber(result, 1u, uint.MaxValue, $"{name} must be the id of a node, 1 or more"),
     };
 
     /// <summary>Requires two different addresses that others can reach.</summary>
@@ -127,7 +128,7 @@ internal static class SharedOptions
         {
             if (Settings.ClientAddress(client) == Settings.PeerAddress(peer))
             {
-                throw new FormatException($"{client} cannot be both addresses, --client and --peer");
+                throw new FormatException($"{client} is given for both --client and --peer; use two different addresses");
             }
         }
         catch (FormatException wrong)

@@ -95,7 +95,7 @@ internal record ApiReply(ReplyKind Kind, JsonElement Json, string Problem = "")
 
         // The management API, whose errors have no type, uses the same code for a missing virtual host.
         string problem = code == Reason.NotFound.Token && error!.Type != ""
-            ? $"{node} does not support this command; a newer program may"
+            ? $"{node} does not support this command; upgrade the node to a newer version of raftmq"
             : ErrorText.Of(error) ?? $"{node} responded {(int)status} without a reason; is it the client address of a node?";
         return new ApiReply(kind, json, problem) { Status = status, Error = error };
     }

@@ -28,6 +28,6 @@ internal sealed record ApiRequest(HttpMethod Method, string Path, ReadOnlyMemory
     /// <exception cref="CommandFailedException">The name would change the path (RFC 3986, section 5.2.4).</exception>
     public static string Segment(string name) => name is "." or ".."
         ? throw new CommandFailedException(
-            ExitCode.Configuration, $"the name \"{name}\" is not allowed, because it has a meaning of its own in a path")
+            ExitCode.Configuration, $"the name \"{name}\" is not allowed, because it has a special meaning in a URL path")
         : Uri.EscapeDataString(name);
 }

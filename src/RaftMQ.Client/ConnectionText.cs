@@ -32,7 +32,7 @@ internal static class ConnectionText
         // it closes the connection.
         string cause = url.Scheme == Uri.UriSchemeHttp ? "if the node uses TLS, write https://; otherwise, "
             : credentials.Certificate is null ? ""
-            : "the node does that if the client certificate is expired or from another authority; otherwise, ";
+            : "a node closes the connection if the client certificate is expired or from another authority; otherwise, ";
         return $"the connection ended without a response; {cause}{Question}";
     }
 }

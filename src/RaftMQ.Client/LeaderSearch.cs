@@ -71,7 +71,7 @@ internal sealed class LeaderSearch(ApiClient api, IReadOnlyList<Uri> nodes, Acti
             }
 
             string who = url == follower?.Leader ? $"says that node {follower.Report.Leader} leads, which"
-                : "does not lead, and another";
+                : "is not the leader, and another node";
             Awaited = follower is null ? null : $"node {follower.Report.Node} {who} does not respond at {AuthorityOf(url)}";
 
             // A leader that is still named after a timeout is probably slow, because the others would replace a failed leader.

@@ -83,7 +83,8 @@ public sealed class EmbeddedNode
     {
         if (_broker.Nodes.Count == 1)
         {
-            throw new InvalidOperationException("a single node has no other nodes to lose; start the broker with Nodes = 3");
+            throw new InvalidOperationException("a single node cannot be disconnected from other nodes; "
+                + "start the broker with Nodes = 3");
         }
 
         _isCutOff = true;

@@ -137,7 +137,7 @@ public sealed class DevCommandTests : IDisposable
             () =>
             {
                 Signals.Int(dev.Process);
-                return dev.Output.Contains("asked again: killing the other nodes", StringComparison.Ordinal);
+                return dev.Output.Contains("second request to stop: killing the remaining nodes", StringComparison.Ordinal);
             },
             () => dev.Output);
 
@@ -177,7 +177,8 @@ public sealed class DevCommandTests : IDisposable
         RaftMqProcess sameFolder = _run.Start("dev", "--port", DevProcess.Text(FreePorts.TakeInARow(3)), "--data", _run.Folder);
         (await sameFolder.ExitAsync()).ShouldBe(3);
         sameFolder.Output.Trim().ShouldBe(
-            $"raftmq: another `raftmq dev` runs on the folder {_run.Folder}; stop that one, or name another folder with --data");
+            $"raftmq: another `raftmq dev` runs on the folder {_run.Folder}; stop that process, "
+            + "or name another folder with --data");
 
         string other = Directory.CreateTempSubdirectory("raftmq-dev-").FullName;
         RaftMqProcess samePort = _run.Start("dev", "--port", DevProcess.Text(_run.Port), "--data", other);
@@ -203,7 +204,7 @@ public sealed class DevCommandTests : IDisposable
         five.Output.ShouldContain("has 3 nodes, not 5");
         RaftMqProcess elsewhere = _run.Start("dev", "--port", DevProcess.Text(FreePorts.TakeInARow(3)), "--data", _run.Folder);
         (await elsewhere.ExitAsync()).ShouldBe(2);
-        elsewhere.Output.ShouldContain($"has its clients from port {_run.Port} on");
+        elsewhere.Output.ShouldContain($"was created with the first client port {_run.Port},");
     }
 
     public void Dispose() => _run.Dispose();

@@ -77,7 +77,7 @@ public sealed class DevMembershipChangeTests : IDisposable
             "--url", _run[1].Url.ToString()];
         await Eventually.TrueAsync(
             async () =>
-                (await _run.RunAsync(add)).Output.Contains("node 4 is not there yet", StringComparison.Ordinal), () =>
+                (await _run.RunAsync(add)).Output.Contains("node 4 has not connected yet", StringComparison.Ordinal), () =>
                     dev.Output);
         (await SucceedAsync("add")).ShouldContain("done; members: 1, 2, 3, 4; ");
         await UntilMemberAsync(4, dev);
@@ -108,7 +108,8 @@ public sealed class DevMembershipChangeTests : IDisposable
         await File.WriteAllTextAsync(path, before, TestContext.Current.CancellationToken);
 
         await Eventually.TrueAsync(
-            () => dev.Output.Contains("it was not let go with `raftmq dev remove`", StringComparison.Ordinal), () => dev.Output);
+            () => dev.Output.Contains("the node was not removed with `raftmq dev remove`", StringComparison.Ordinal),
+            () => dev.Output);
         Directory.Exists(_run.FolderOf(4)).ShouldBeTrue();
     }
 
@@ -119,19 +120,19 @@ public sealed class DevMembershipChangeTests : IDisposable
         await RefusedAsync(6, $"raftmq: no `raftmq dev` runs on the folder {_run.Folder}; start it first", "remove", "1");
         RaftMqProcess dev = await _run.StartAsync();
         await RefusedAsync(
-            2, "raftmq: NODE is the number of a node, 1 or more, not \"x\"; see `raftmq dev remove --help`", "remove", "x");
+            2, "raftmq: NODE must be the id of a node, 1 or more, not \"x\"; see `raftmq dev remove --help`", "remove", "x");
         string[] add =
             ["cluster", "add", "5", "--client", "127.0.0.1:1", "--peer", "127.0.0.1:2", "--wait", "0", "--url",
             _run[1].Url.ToString()];
         await Eventually.TrueAsync(
             async () =>
-                (await _run.RunAsync(add)).Output.Contains("node 5 is not there yet", StringComparison.Ordinal), () =>
+                (await _run.RunAsync(add)).Output.Contains("node 5 has not connected yet", StringComparison.Ordinal), () =>
                     dev.Output);
         await RefusedAsync(
-            2, $"raftmq: `raftmq dev` runs no node 5 in {_run.Folder}, but the nodes 1, 2, 3; `raftmq cluster remove 5`",
+            2, $"raftmq: `raftmq dev` runs no node 5 in {_run.Folder}; it runs the nodes 1, 2, 3; `raftmq cluster remove 5`",
             "remove", "5");
         await RefusedAsync(
-            2, "raftmq: --wait is a duration from 0 to 1d in steps of 1s, such as 10m, not \"-1\"", "add", "--wait", "-1");
+            2, "raftmq: --wait must be a duration from 0 to 1d in steps of 1s, such as 10m, not \"-1\"", "add", "--wait", "-1");
         Signals.Term(dev.Process);
         await dev.ExitAsync();
         await RefusedAsync(6, $"raftmq: no `raftmq dev` runs on the folder {_run.Folder}; start it first", "remove", "1");

@@ -32,7 +32,8 @@ public sealed class FormationTests
         await Eventually.TrueAsync(
             () => new[] { 2, 3 }.All(id => cluster.Process(id).Output.Contains("waiting for node 1 (", StringComparison.Ordinal)),
             cluster.Outputs);
-        cluster.Process(2).Output.ShouldContain("correct members in the configuration file of every node and restart them");
+        cluster.Process(2).Output.ShouldContain(
+            "correct the setting members in the configuration file of every node and restart them");
 
         foreach (int id in new[] { 2, 3 })
         {

@@ -97,11 +97,11 @@ public sealed class MajorityLostTests
         // files set aside.
         File.WriteAllText(Path.Combine(data, "damaged"), "a byte is wrong");
         File.WriteAllText(Path.Combine(data, "aside.identity"), "older");
-        await RefusesAsync(recover, data, "its node ended while it set the files aside");
+        await RefusesAsync(recover, data, "its node stopped in the middle of renaming the damaged files");
         File.Move(Path.Combine(data, "damaged"), Path.Combine(data, "setting-aside"));
         File.Delete(Path.Combine(data, "aside.identity"));
         File.Move(Path.Combine(data, names[0]), Path.Combine(data, "aside." + names[0]));
-        await RefusesAsync(recover, data, "its node ended while it set the files aside");
+        await RefusesAsync(recover, data, "its node stopped in the middle of renaming the damaged files");
         Array.ForEach(names[1..], name => File.Move(Path.Combine(data, name), Path.Combine(data, "aside." + name)));
         File.Move(Path.Combine(data, "setting-aside"), Path.Combine(data, "aside.damaged"));
         await RefusesAsync(recover, data, "contains only files that were set aside");

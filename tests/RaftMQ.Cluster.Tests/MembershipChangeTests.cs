@@ -114,14 +114,15 @@ public sealed class MembershipChangeTests
         (string[] Arguments, int ExitCode, string Line)[] wrong =
         [
             (["add", "0", "--client", "a:1", "--peer", "b:2"], 2,
-                "raftmq: NODE is the number of a node, 1 or more, not \"0\"; see `raftmq cluster add --help`"),
+                "raftmq: NODE must be the id of a node, 1 or more, not \"0\"; see `raftmq cluster add --help`"),
             (["add", "2", "--client", "a", "--peer", "b:2"], 2, "raftmq: --client: \"a\" has no port; write it as host:port"),
             (["add", "2", "--client", "a:1", "--peer", "a:1"], 2,
-            "raftmq: a:1 cannot be both addresses"),
+            "raftmq: a:1 is given for both --client and --peer"),
             (["add", "2", "--client", "a:1", "--peer", "b:2", "--wait", "x"], 2,
-            "raftmq: --wait is a duration from 0 to 1d in steps of 1s, such as 10m, not \"x\"; see `raftmq cluster add --help`"),
+            "raftmq: --wait must be a duration from 0 to 1d in steps of 1s, such as 10m, not \"x\"; "
+            + "see `raftmq cluster add --help`"),
             (["transfer", "two"], 2,
-            "raftmq: NODE is the number of a node, 1 or more, not \"two\"; see `raftmq cluster transfer --help`"),
+            "raftmq: NODE must be the id of a node, 1 or more, not \"two\"; see `raftmq cluster transfer --help`"),
             (["replace", "7", "2", "--client", "a:1", "--peer", "a:2"], 6, Refused + "node 7 is not a voter of this cluster"),
             (["transfer", "9"], 6, Refused + "node 9 is not a voter of this cluster"),
             (["transfer"], 6, Refused + "there is no other voter"),

@@ -93,7 +93,7 @@ internal static class BackupCommand
             throw new CommandFailedException(
                 ExitCode.Configuration,
                 $"{part} exists: another backup to {path} is running or was interrupted; wait for it, delete {part}, or give "
-                + "this one another name");
+                + "this backup another name");
         }
         catch (IOException failure)
         {

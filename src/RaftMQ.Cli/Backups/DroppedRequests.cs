@@ -57,7 +57,7 @@ internal sealed class DroppedRequests
     {
         if (results.IsSkipped)
         {
-            return "its run has ended or was never opened";
+            return "the cluster does not know the node process that sent it, or that process has ended";
         }
 
         RequestResult result = results.Requests[request.Place];

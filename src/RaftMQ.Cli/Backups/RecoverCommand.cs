@@ -16,7 +16,7 @@ internal static class RecoverCommand
     {
         var folder = new Argument<string>("DIR")
         {
-            Description = "Data folder of a remaining node, which is stopped. It is not changed.",
+            Description = "Data folder of a surviving node. Stop the node first. The folder is only read.",
         };
         Option<string> data = NewDataFolder.Option();
         Option<string> client = SharedOptions.Client("New address of the node for clients. [default: as before]");
@@ -40,7 +40,7 @@ internal static class RecoverCommand
         };
         var command = new CommandWithExample(
             "recover",
-            "Make a new cluster from one data folder, after a majority of the folders is lost or a log entry has failed.",
+            "Make a new cluster from one data folder, if most nodes have lost their data or a log entry cannot be applied.",
             "raftmq recover node2/data --data node2/recovered")
         {
             folder, data, client, peer, skip, stopBefore, confirm,
@@ -176,14 +176,14 @@ internal static class RecoverCommand
     {
         if (DataFolder.IsBeingDiscarded(files))
         {
-            throw Refused($"{path} contains no usable data: its node was deleting it when it ended");
+            throw Refused($"{path} contains no usable data: its node stopped in the middle of deleting the data");
         }
 
         if (DataFolder.IsBeingSetAside(files))
         {
             throw Refused(
-                $"{path} is damaged, and its node ended while it set the files aside; nothing was changed: copy the folder, "
-                + "restore the file names in the copy "
+                $"{path} is damaged, and its node stopped in the middle of renaming the damaged files; nothing was changed: "
+                + "copy the folder, restore the file names in the copy "
                 + "(docs/reference/damage-and-repair.md tells which), and recover from the copy");
         }
     }
@@ -208,9 +208,9 @@ internal static class RecoverCommand
         if (before is null && (client is null || peer is null))
         {
             throw Refused(
-                $"{path}: by entry {configuration.Index} node {node} is not a member: it was removed, or not added yet; "
-                + "nothing was written: use the folder of a member, or a backup (raftmq restore); if there is no other folder, "
-                    + "set the new addresses with --client and --peer");
+                $"{path}: according to log entry {configuration.Index}, node {node} is not a member: it was removed, "
+                + "or not added yet; nothing was written: use the folder of a member, or a backup (raftmq restore); "
+                    + "if there is no other folder, set the new addresses with --client and --peer");
         }
 
         return new Member(node, 0, peer ?? before!.PeerAddress, client ?? before!.ClientAddress);

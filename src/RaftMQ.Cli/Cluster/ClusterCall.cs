@@ -57,7 +57,9 @@ internal sealed class ClusterCall : IDisposable
         try
         {
             ClusterReport report = await Api.GetClusterAsync(limit.Token);
-            while ((pending(report) ?? (report.LeadingMember is null ? "done, and the members elect a leader" : null)) is { } now)
+            while ((pending(report)
+                ?? (report.LeadingMember is null ? "the change is complete; waiting for the election of a leader" : null))
+                is { } now)
             {
                 known = ClusterText.WithMissing(now, report);
                 if (known != reported && deadline.Clock.GetElapsedTime(reportedAt) >= ProgressInterval)
@@ -78,8 +80,8 @@ internal sealed class ClusterCall : IDisposable
             string revert = undo is null ? "" : $"; to revert it: {undo}";
             throw new CommandFailedException(
                 ExitCode.ClusterRefused,
-                $"not done after {deadline.Seconds} s: {known}; the cluster continues, and you can repeat the command to wait "
-                + $"again{revert}");
+                $"not done after {deadline.Seconds} s: {known}; the change continues in the background, "
+                + $"and you can repeat the command to wait again{revert}");
         }
     }
 

@@ -6,7 +6,7 @@ namespace RaftMQ.Cli.Cluster;
 /// </summary>
 internal static class ClusterCommand
 {
-    private const string HowToStart = "start it, the first time with an empty folder and --join";
+    private const string HowToStart = "start it (a new node needs an empty data folder and --join)";
 
     public static Command Build() => new CommandWithExample(
         "cluster", "Show or change the members of a running cluster.",
@@ -32,7 +32,7 @@ internal static class ClusterCommand
         Option<string> client = Client();
         Option<string> peer = Peer();
         Option<int> wait = SharedOptions.Wait();
-        Argument<uint> node = SharedOptions.Node("NODE", "Number of the new node.");
+        Argument<uint> node = SharedOptions.Node("NODE", "Id of the new node.");
         var standby = new Option<bool>("--standby")
         {
             Description = "The node only receives the log, for disaster recovery. It does not vote, and serves no clients.",
@@ -100,7 +100,7 @@ internal static class ClusterCommand
         Option<string> peer = Peer();
         Option<int> wait = SharedOptions.Wait();
         Argument<uint> old = SharedOptions.Node("OLD", "The node to remove.");
-        Argument<uint> node = SharedOptions.Node("NEW", "Number of the new node.");
+        Argument<uint> node = SharedOptions.Node("NEW", "Id of the new node.");
         var command = new CommandWithExample(
             "replace", "Replace a node by a new one, when the new one has received all data.",
             "raftmq cluster replace 2 4 --client 127.0.0.1:8084 --peer 127.0.0.1:7004") { old, node, client, peer, wait };
@@ -130,7 +130,7 @@ internal static class ClusterCommand
         Option<string> peer = Peer();
         Argument<uint> node = SharedOptions.Node("NODE", "The node whose addresses change.");
         var command = new CommandWithExample(
-            "move", "Change the addresses of a node. They are valid from its next start.",
+            "move", "Change the addresses of a node. The new addresses apply when the node restarts.",
             "raftmq cluster move 2 --client 127.0.0.1:9082 --peer 127.0.0.1:9002") { node, client, peer };
         return command.RunsOnCluster(async call =>
         {
@@ -146,7 +146,7 @@ internal static class ClusterCommand
 
     private static Command Transfer()
     {
-        Argument<uint> node = SharedOptions.Node("NODE", "The new leader. Without it, the voter with the longest log.");
+        Argument<uint> node = SharedOptions.Node("NODE", "The new leader. [default: the voter with the longest log]");
         node.Arity = ArgumentArity.ZeroOrOne;
         var command = new CommandWithExample(
             "transfer", "Transfer leadership to another node.", "raftmq cluster transfer 2") { node };
@@ -181,8 +181,9 @@ internal static class ClusterCommand
 
     private static Task WarnOfCertificateAsync(Uri url, uint removed) => url.Scheme != Uri.UriSchemeHttps ? Task.CompletedTask
         : CommandConsole.Error.WriteLineAsync(
-            $"the certificate of node {removed} still gives full control; if others can get its key, replace the authority, "
-            + "beginning with raftmq secure authority add (docs/operations/secure-a-cluster.md#replace-the-authority)");
+            $"the certificate of node {removed} still gives full control; if others can get its key, "
+            + "replace the certificate authority, beginning with raftmq secure authority add "
+            + "(docs/operations/secure-a-cluster.md#replace-the-authority)");
 
     private static AddMemberRequest MemberOf(ParseResult arguments, Option<string> client, Option<string> peer)
     {

@@ -20,7 +20,7 @@ internal static class ClusterText
         if (report.Leader != report.Node)
         {
             text.AppendLine(
-                $"as node {report.Node} reports it, which is not the leader{(unreached is null ? "" : $": {unreached}")}");
+                $"reported by node {report.Node}, which is not the leader{(unreached is null ? "" : $": {unreached}")}");
         }
 
         if (report.Problem is { } problem)
@@ -88,13 +88,13 @@ internal static class ClusterText
         {
             null => $"node {node} is not a member yet",
             { Suffrage: ClusterMember.Learner } member when ClusterProblems.StateOf(member, report) == MemberState.Disconnected =>
-                $"node {node} has no link with node {report.Node} any more: see that it runs, and that peers reach it at "
-                    + $"{member.Peer}",
+                $"node {node} is no longer connected to node {report.Node}: check that it runs, "
+                    + $"and that the other nodes can reach it at {member.Peer}",
             { } member when ClusterProblems.StateOf(member, report) == MemberState.Absent =>
-                $"node {node} is not there yet: {howToStart}, so that peers reach it at {member.Peer}; "
-                    + $"if it runs, or another cluster's node is there, the log of node {report.Node} says why it has no link",
+                $"node {node} has not connected yet: {howToStart}; the other nodes must reach it at {member.Peer}; "
+                    + $"if a node already runs at that address, the log of node {report.Node} says why there is no connection",
             { Suffrage: ClusterMember.Learner, SilentMs: { } silentMs } and not { Standby: true, SilentMs: < CaughtUpLagMs } =>
-                $"node {node} {ClusterProblems.Silence(silentMs)}: see that it runs",
+                $"node {node} {ClusterProblems.Silence(silentMs)}: check that it runs",
             { Standby: true, MatchIndex: not null, SnapshotBytes: null, LagMs: <= CaughtUpLagMs } => null,
             { Suffrage: ClusterMember.Learner } member =>
                 $"node {node} {string.Join("; ", ClusterProblems.Progress(member, report))}",
@@ -139,7 +139,8 @@ internal static class ClusterText
                 && ClusterProblems.StateOf(member, before) is MemberState.Disconnected or MemberState.Silent)
             .Select(member => member.Node)];
         return down.Length == 0 || down.Contains(leaves) || !Has(before, leaves) ? null
-            : $"warning: node {leaves} is running; the node that does not respond is {down[0]}, and it stays a member";
+            : $"warning: node {leaves} is running, but node {down[0]} does not respond and stays a member; "
+                + "check that you have named the right node";
     }
 
     private static string NameOf(ClusterMember member) => member.Standby ? $"{member.Node} (standby)" : $"{member.Node}";

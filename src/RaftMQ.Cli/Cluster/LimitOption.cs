@@ -74,8 +74,8 @@ internal static class LimitOption
             long? value = quantity.Parse(written);
             if (equals <= 0 || (value is null && !(allowsNone && (written is Field.None or ShownSetting.Unlimited))))
             {
-                result.AddError(equals <= 0 ? $"{Name}: \"{text}\" is not a limit and its new value; write it as {example}"
-                    : $"{Name}: {name} is {quantity.Rule}{(allowsNone ? ", or unlimited" : "")}, not \"{written}\"");
+                result.AddError(equals <= 0 ? $"{Name}: \"{text}\" is not of the form NAME=VALUE; write it as {example}"
+                    : $"{Name}: {name} must be {quantity.Rule}{(allowsNone ? ", or unlimited" : "")}, not \"{written}\"");
                 return null;
             }
 

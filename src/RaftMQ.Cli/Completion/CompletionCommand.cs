@@ -79,7 +79,7 @@ internal static class CompletionCommand
         {
             string name = arguments.GetRequiredValue(shell);
             string script = Scripts.GetValueOrDefault(name == "pwsh" ? "powershell" : name)
-                ?? throw new CommandFailedException(ExitCode.Configuration, $"SHELL is {shells}, not \"{name}\"");
+                ?? throw new CommandFailedException(ExitCode.Configuration, $"SHELL must be {shells}, not \"{name}\"");
             CommandConsole.Out.Write(script.ReplaceLineEndings("\n") + "\n");
         });
         return command;

@@ -20,7 +20,7 @@ internal sealed record Connection(Uri[] Nodes, ClientCredentials Credentials, st
     public static void AddOptionsTo(Command command)
     {
         command.Add(SharedOptions.Urls(
-            $"Client address of any node (or {ClientVariables.Url}). Repeat it to name nodes for a fail-over. "
+            $"Client address of any node (or {ClientVariables.Url}). Repeat the option to name more nodes for failover. "
             + $"[default: the context's addresses, or {DefaultUrl}]"));
         command.Add(SharedOptions.Text(
             "--context", "CONTEXT",
@@ -30,17 +30,18 @@ internal sealed record Connection(Uri[] Nodes, ClientCredentials Credentials, st
             $"Log in as this user (or {ClientVariables.User}). For a token, set {ClientVariables.Token} instead."));
         command.Add(SharedOptions.Text(
             PasswordFile, "FILE",
-            "A file with the password for the login in its first line. "
+            "Read the login password from the first line of this file. "
             + $"[default: {ClientVariables.Password}, or the command asks]"));
         command.Add(SharedOptions.Text(
             "--ca", "FILE", $"Trust only the certificate authorities in this file (or {ClientVariables.Authorities})."));
         command.Add(SharedOptions.Text(
             "--certificate", "DIR",
             $"Log in with tls.crt and tls.key in this folder (or {ClientVariables.Certificate}). "
-            + "Its ca.crt is the default of --ca."));
+            + "Without --ca, the ca.crt in this folder is trusted."));
         command.Add(new Option<bool>("--allow-insecure")
         {
-            Description = $"Send passwords and tokens to other machines in clear text (or {ClientVariables.AllowInsecure}=true).",
+            Description =
+                $"Allow sending passwords and tokens to other machines in clear text (or {ClientVariables.AllowInsecure}=true).",
         });
     }
 
@@ -97,7 +98,7 @@ internal sealed record Connection(Uri[] Nodes, ClientCredentials Credentials, st
     {
         "true" => true,
         "false" or null => false,
-        var other => throw Wrong($"{name} is true or false, not \"{other}\""),
+        var other => throw Wrong($"{name} must be true or false, not \"{other}\""),
     };
 
     /// <param name="report">Receives a line for the user when a request is retried or a node is skipped.</param>
@@ -173,7 +174,7 @@ internal sealed record Connection(Uri[] Nodes, ClientCredentials Credentials, st
         }
 
         user ??= (context is null ? ClientVariables.Read(ClientVariables.User) : context.User)
-            ?? throw Wrong($"{PasswordFile} is for the login, and no user is named; give --user NAME");
+            ?? throw Wrong($"{PasswordFile} needs the name of the user who logs in; give --user NAME");
         StoredContext? stored = context?.User == user ? context : null;
         return (file ?? stored?.PasswordFile) is { } path
             ? ClientVariables.PasswordLoginOf(user, () => SecretFile.FirstLineOf(path, PasswordFile))

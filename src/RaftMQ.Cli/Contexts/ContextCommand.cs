@@ -18,7 +18,7 @@ internal static class ContextCommand
     private static Command Add()
     {
         var name = new Argument<string>("NAME") { Description = "Name of the context." };
-        Option<Uri[]> urls = SharedOptions.Urls("Client address of any node. Repeat it to name nodes for a fail-over.");
+        Option<Uri[]> urls = SharedOptions.Urls("Client address of any node. Repeat the option to name more nodes for failover.");
         urls.Required = true;
         var command = new CommandWithExample(
             "add", "Add or replace a context.",
@@ -33,7 +33,10 @@ internal static class ContextCommand
             new Option<bool>("--token-stdin") { Description = "Read a token from standard input and store it." },
             SharedOptions.Text("--ca", "FILE", "Trust only the certificate authorities in this file."),
             SharedOptions.Text("--certificate", "DIR", "Log in with tls.crt and tls.key in this folder, and trust its ca.crt."),
-            new Option<bool>("--allow-insecure") { Description = "Send passwords and tokens to other machines in clear text." },
+            new Option<bool>("--allow-insecure")
+            {
+                Description = "Allow sending passwords and tokens to other machines in clear text.",
+            },
         };
         return command.Prints(arguments =>
         {
@@ -41,7 +44,8 @@ internal static class ContextCommand
             if (added == Field.None || added.Length > MaxNameCharacters
                 || !added.All(each => char.IsLetterOrDigit(each) || each is '-' or '_' or '.'))
             {
-                throw Wrong($"NAME has up to {MaxNameCharacters} letters, digits, dots, - and _, and is not \"{Field.None}\"");
+                throw Wrong($"NAME may have up to {MaxNameCharacters} letters, digits, dots, - and _, "
+                    + $"and must not be \"{Field.None}\"");
             }
 
             StoredContext context = ContextOf(arguments, arguments.GetRequiredValue(urls));

@@ -40,7 +40,7 @@ internal static class DefinitionsCommand
             if (users.Length > 0)
             {
                 await CommandConsole.Error.WriteLineAsync(
-                    "warning: RabbitMQ cannot read the hashes of these users, so they would have no password there: "
+                    "warning: RabbitMQ cannot read the password hashes of these users, so they would have no password there: "
                     + string.Join(", ", users));
             }
         }, OneHost);
@@ -48,7 +48,10 @@ internal static class DefinitionsCommand
 
     private static Command Import()
     {
-        var file = new Argument<string>("FILE") { Description = "A file of RabbitMQ or RaftMQ, or - for standard input." };
+        var file = new Argument<string>("FILE")
+        {
+            Description = "A definitions file that RabbitMQ or RaftMQ has exported, or - for standard input.",
+        };
         var dryRun = new Option<bool>("--dry-run") { Description = "Check the file and print the report, but change nothing." };
         var skip = new Option<bool>("--skip-unsupported")
         {

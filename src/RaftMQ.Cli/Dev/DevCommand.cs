@@ -18,19 +18,19 @@ internal static class DevCommand
             "PORT", DevPlan.LargestPort);
         Option<int?> amqpPort = SharedOptions.Number(
             "--amqp-port",
-            "AMQP port of the first node. The others use the next ones, or any if those are in use. "
+            "AMQP port of the first node. The other nodes use the next ports. If a port is in use, a free port is chosen. "
                 + $"[default: {DevPlan.UsualAmqpPort}]",
             "PORT", DevPlan.LargestPort);
         Option<int?> managementPort = SharedOptions.Number(
             "--management-port",
-            "Port of the first node for RabbitMQ's management API. The others use the next ones, or any if those are in use. "
-                + $"[default: {DevPlan.UsualManagementPort}]",
+            "Port of the first node for RabbitMQ's management API. The other nodes use the next ports. If a port is in use, "
+                + $"a free port is chosen. [default: {DevPlan.UsualManagementPort}]",
             "PORT", DevPlan.LargestPort);
         Option<string> data = Data();
         Option<LogLevel?> logLevel = SharedOptions.LogLevel();
 
         var command = new CommandWithExample(
-            "dev", "Run a cluster on this machine, a new one or the existing one.",
+            "dev", "Run a cluster on this machine. If the data folder already has a cluster, that cluster starts again.",
             "raftmq dev\nraftmq dev --nodes 5 --port 9000 --data /tmp/five\nraftmq dev add")
         {
             nodes, port, amqpPort, managementPort, data, logLevel,
@@ -72,7 +72,7 @@ internal static class DevCommand
         {
             throw new CommandFailedException(
                 ExitCode.Configuration,
-                $"--port is 1 to {DevPlan.LargestPort - count + 1}, so that {count} nodes have a port each, not {port}");
+                $"--port must be 1 to {DevPlan.LargestPort - count + 1}, so that {count} nodes have a port each, not {port}");
         }
 
         OutputQueue.ReplaceStandardError(OnSeparateLine);
@@ -82,7 +82,7 @@ internal static class DevCommand
         if (last is not null)
         {
             RequireSameOptions(last, nodes, port, folder.Path);
-            last.RequireFreePorts("stop that one, or begin a new cluster with --port and another folder (--data)");
+            last.RequireFreePorts("stop that process, or begin a new cluster with --port and another folder (--data)");
         }
 
         DevPlan plan = (last ?? DevPlan.Create(port ?? DefaultPort, count)).WithRabbitPorts(amqpPort, managementPort);
@@ -118,8 +118,8 @@ internal static class DevCommand
         {
             throw new CommandFailedException(
                 ExitCode.Configuration,
-                $"the cluster in {folder} has its clients from port {last.FirstClientPort} on, not {first}; leave --port out, "
-                + "or begin a new one in another folder with --data");
+                $"the cluster in {folder} was created with the first client port {last.FirstClientPort}, not {first}; "
+                + "leave --port out, or begin a new one in another folder with --data");
         }
     }
 }

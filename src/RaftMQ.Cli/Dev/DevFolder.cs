@@ -47,7 +47,7 @@ internal sealed class DevFolder : IDisposable
         {
             throw new CommandFailedException(
                 ExitCode.DataRefused,
-                $"another `raftmq dev` runs on the folder {path}; stop that one, or name another folder with --data");
+                $"another `raftmq dev` runs on the folder {path}; stop that process, or name another folder with --data");
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
@@ -177,7 +177,7 @@ internal sealed class DevFolder : IDisposable
         if (!File.Exists(RemovalMarkOf(node)))
         {
             // A user may have changed the plan by hand. A manual change must not delete the data of a voter.
-            return "the plan no longer names it, but it was not let go with `raftmq dev remove`";
+            return "dev.json no longer lists the node, but the node was not removed with `raftmq dev remove`";
         }
 
         try

@@ -28,7 +28,7 @@ internal sealed record DevPlan([property: JsonPropertyName("clientPort")] int Fi
     {
         var plan = new DevPlan(
             firstClientPort, [.. Enumerable.Range(1, nodes).Select(id => new DevNode(id, 0, Joins: false))]);
-        plan.RequireFreePorts($"choose others with --port (it needs {nodes} in a row), or stop that one");
+        plan.RequireFreePorts($"choose other ports with --port (the cluster needs {nodes} in a row), or stop that process");
         foreach (DevNode node in plan.Nodes)
         {
             plan = plan.With(node with { PeerPort = plan.ChoosePeerPort(node.Id) });

@@ -51,7 +51,7 @@ internal static class DevPlanFile
             && numbers.Zip(numbers.Skip(1)).All(pair => pair.First < pair.Second);
         bool arePorts = plan.FirstClientPort >= 1 && areNumbers && plan.FirstClientPort <= DevPlan.LargestPort - numbers[^1] + 1
             && plan.Nodes.All(node => node.PeerPort is >= 1 and <= DevPlan.LargestPort);
-        return arePorts ? null : "its nodes are not numbers in ascending order with a port each";
+        return arePorts ? null : "its nodes must have ascending ids, and each node needs a port";
     }
 
     /// <summary>

@@ -18,7 +18,7 @@ internal static class DevRemoveCommand
     {
         Option<string> data = DevCommand.Data();
         Option<int> wait = SharedOptions.Wait();
-        Argument<uint> node = SharedOptions.Node("NODE", "The node to remove. Without it, the one with the highest number.");
+        Argument<uint> node = SharedOptions.Node("NODE", "The node to remove. [default: the node with the highest id]");
         node.Arity = ArgumentArity.ZeroOrOne;
         var command = new CommandWithExample(
             "remove", "Remove a node from the running cluster, and delete its data.", "raftmq dev remove\nraftmq dev remove 2")
@@ -44,7 +44,7 @@ internal static class DevRemoveCommand
         {
             throw new CommandFailedException(
                 ExitCode.Configuration,
-                $"`raftmq dev` runs no node {node} in {folder.Path}, but the nodes "
+                $"`raftmq dev` runs no node {node} in {folder.Path}; it runs the nodes "
                 + $"{string.Join(", ", plan.Nodes.Select(known => known.Id))}; "
                 + $"`raftmq cluster remove {node}` removes nodes that run elsewhere");
         }

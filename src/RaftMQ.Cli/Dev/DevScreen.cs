@@ -87,7 +87,7 @@ internal sealed class DevScreen(TextWriter output, bool isTerminal)
     public void Stopping() => Line("stopping all nodes");
 
     /// <summary>Reports that the remaining nodes are being killed, because the user has asked a second time to stop.</summary>
-    public void KillingNodes() => Line("asked again: killing the other nodes");
+    public void KillingNodes() => Line("second request to stop: killing the remaining nodes");
 
     public void Stopped(int killed) =>
         Line(killed == 0 ? "all nodes have stopped" : $"all nodes have stopped, {killed} of them killed");

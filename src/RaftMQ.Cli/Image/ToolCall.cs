@@ -33,7 +33,7 @@ internal sealed record ToolCall(string Program, string Command, string[] Argumen
         "infinity" or "-1" => TimeSpan.FromSeconds(LongestTimeoutSeconds),
         var text when int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out int seconds) && seconds > 0 =>
             TimeSpan.FromSeconds(Math.Min(seconds, LongestTimeoutSeconds)),
-        var text => throw Wrong($"--timeout is a number of seconds, 1 or more, not \"{text}\""),
+        var text => throw Wrong($"--timeout must be a number of seconds, 1 or more, not \"{text}\""),
     };
 
     /// <param name="words">The name of the program, and its arguments.</param>

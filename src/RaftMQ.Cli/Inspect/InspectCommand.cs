@@ -74,7 +74,7 @@ internal static class InspectCommand
 
         using IDisposable taken = files.TryLock() ?? throw new CommandFailedException(
             ExitCode.DataRefused,
-            $"the data folder {fullPath} is in use by another process; stop that one, or inspect a copy of the folder");
+            $"the data folder {fullPath} is in use by another process; stop that process, or inspect a copy of the folder");
         using Stream output = CommandConsole.OpenStandardOutput();
         using var text = new StreamWriter(output, bufferSize: OutputBufferBytes);
 
@@ -114,7 +114,7 @@ internal static class InspectCommand
     private static CommandFailedException NoDataFolder(string path)
     {
         string below = Path.Combine(path, "data");
-        string advice = Directory.Exists(below) ? $"try {below}" : "DIR is what \"dataFolder\" is in the node's configuration";
+        string advice = Directory.Exists(below) ? $"try {below}" : "DIR must be the \"dataFolder\" of the node's configuration";
         return new CommandFailedException(
             ExitCode.Configuration, $"{path} is not a data folder: it holds neither an identity nor a log; {advice}");
     }

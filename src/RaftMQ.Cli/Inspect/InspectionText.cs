@@ -18,8 +18,8 @@ internal sealed class InspectionText(TextWriter output)
         else if (folder.IsBeingSetAside)
         {
             output.WriteLine(
-                "  The damaged files were being set aside; the next start completes this, and the node returns as a new "
-                + "incarnation.");
+                "  The damaged files were being set aside; the next start completes this, and the node rejoins with "
+                + "an empty folder.");
         }
         else
         {
@@ -53,7 +53,8 @@ internal sealed class InspectionText(TextWriter output)
         {
             string? problem = folder.Log.Membership is { } membership
                 ? ClusterVersions.OfThisProgram.Validate(membership.Version) : null;
-            return problem is null ? "sound: a node starts with this folder" : $"sound, but not for this program: {problem}";
+            return problem is null ? "sound: a node starts with this folder"
+                : $"sound, but this version of raftmq cannot use it: {problem}";
         }
 
         string what = folder.Starts ? "a node starts with this folder, and needs a repair when it reads a damaged body"
@@ -95,8 +96,8 @@ internal sealed class InspectionText(TextWriter output)
         yield return ["end", log switch
         {
             { IsWhole: false } =>
-                $"damaged; all of the above is up to there, and {Plural.Of(log.EntriesAfterDamage, "entry", "entries")} can be "
-                + "read after it",
+                "damaged; the values above describe the log before the damage, "
+                + $"and {Plural.Of(log.EntriesAfterDamage, "entry", "entries")} can be read after it",
             { EndsWithMark: true } => "marked as synced: the log was idle",
             _ => "not marked as synced: the log was in use",
         }];

@@ -21,7 +21,8 @@ internal static class MessageCommand
             OfAnyPlace("delete", "Delete a message for good.", async (call, place, handle) =>
                 call.Print(await call.Api.DeleteMessageAsync(place, handle, call.Cancellation), "deleted")),
             move,
-            Of("redrive", "Make a parked message ready again, or end the delay of a retry.", "", async (call, queue, handle) =>
+            Of("redrive", "Make a message ready again now, if it is parked (set aside after failures) or waits for a retry.",
+                "", async (call, queue, handle) =>
                 call.Print(await call.Api.RedriveMessageAsync(queue, handle, call.Cancellation), "ready again")),
             Send(),
         };

@@ -20,7 +20,8 @@ internal static class PeekCommand
         Argument<string> queue = ApiCommand.Queue();
         var state = new Option<string>("--state")
         {
-            Description = "Which messages. Blocked messages wait for the blocking messages of their groups.",
+            Description = "Show the messages in this state. A blocked message waits for an earlier, "
+                + "blocking message of its group.",
             HelpName = string.Join('|', States),
             DefaultValueFactory = _ => "ready",
         };
@@ -28,18 +29,19 @@ internal static class PeekCommand
         {
             if (result.Tokens is [{ Value: not Held and var text }] && !States.Contains(text))
             {
-                result.AddError($"--state is {Plural.List(States, "or")}, not \"{text}\"");
+                result.AddError($"--state must be {Plural.List(States, "or")}, not \"{text}\"");
             }
         });
         Option<int?> most = SharedOptions.Number("--max", "The maximum number of messages. [default: 10]", "N", 100);
         var search = new Option<string>("--search")
         {
-            Description = "Only messages with this text in the body, or in a header as NAME=VALUE. Examines up to 5,000.",
+            Description = "Only messages with this text in the body, or in a header as NAME=VALUE. "
+                + "At most 5,000 messages are searched.",
             HelpName = "TEXT",
         };
         var after = new Option<string>("--after")
         {
-            Description = "Show the next page. The previous page has printed the cursor.",
+            Description = "Show the next page. Give the cursor that was printed below the previous page.",
             HelpName = "CURSOR",
         };
         Option<bool> isExchange = MessageCommand.ExchangeOption();

@@ -3,7 +3,7 @@ namespace RaftMQ.Cli.Messages;
 /// <summary>Where messages come from: the command line, a file, or standard input.</summary>
 internal sealed class PublishInput
 {
-    private readonly Option<string> _file = new("--file") { Description = "Read this file.", HelpName = "FILE" };
+    private readonly Option<string> _file = new("--file") { Description = "Read the message from this file.", HelpName = "FILE" };
     private readonly Option<bool> _lines = new("--lines") { Description = "Publish each line as a message." };
 
     public void AddTo(Command command)

@@ -44,7 +44,7 @@ internal sealed class PublishTarget
         string? second = arguments.GetValue(_body);
         if (arguments.GetValue(_exchange) is not { } exchange)
         {
-            string queue = first ?? throw Wrong("QUEUE is missing, or --exchange");
+            string queue = first ?? throw Wrong("QUEUE is missing; name a queue, or use --exchange");
             return arguments.GetValue(_routingKey) is null
                 ? (Destination.Queue(queue), second)
                 : throw Wrong("--routing-key needs --exchange");

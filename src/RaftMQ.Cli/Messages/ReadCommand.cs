@@ -50,8 +50,8 @@ internal static class ReadCommand
         return isTime ? new ReadStreamRequest(FromMs: Math.Max(0, time.ToUnixTimeMilliseconds()))
             : throw new CommandFailedException(
                 ExitCode.Configuration,
-                $"--from: \"{text}\" is no place in a stream; use first, last, next, an offset, an interval (90s, 15m, 1h, 7d) "
-                + "or a time (2026-12-24T18:00Z)");
+                $"--from: \"{text}\" is not a position in a stream; use first, last, next, an offset, an interval (90s, 15m, 1h, "
+                + "7d) or a time (2026-12-24T18:00Z)");
     }
 
     private static async Task PrintAsync(StreamPrinter printer, ReadStreamRequest start, long max)

@@ -17,7 +17,8 @@ internal static class ReceiveCommand
             if (call.Get(follow) && call.Get(keep))
             {
                 throw new CommandFailedException(
-                    ExitCode.Configuration, "--keep would return the messages to --follow again and again; omit one of them");
+                    ExitCode.Configuration, "with --keep, --follow would receive the same messages again and again; "
+                        + "omit one of them");
             }
 
             var output = MessageOutput.OfProcess(call.IsJson);
@@ -45,7 +46,7 @@ internal static class ReceiveCommand
             if (receiver.Late > 0)
             {
                 await CommandConsole.Error.WriteLineAsync(
-                    $"{Plural.Of(receiver.Late, "message")} written too late: somebody else gets them, too");
+                    $"{Plural.Of(receiver.Late, "message")} written but not acked in time: expect a second delivery");
             }
         });
     }

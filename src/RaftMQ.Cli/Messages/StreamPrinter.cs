@@ -40,7 +40,8 @@ internal sealed class StreamPrinter(ApiClient api, string queue, MessageOutput o
     private async Task<StreamPosition> WriteAsync(ApiReply<ReadStreamResponse> reply, string? reader, CancellationToken stop)
     {
         ReadStreamResponse page = reply.Value;
-        StreamPosition next = StreamPosition.Parse(page.Next) ?? throw new JsonException("\"next\" is no position in a stream");
+        StreamPosition next = StreamPosition.Parse(page.Next)
+            ?? throw new JsonException("\"next\" is not a position in a stream");
         next = page.Messages is [var first, ..] ? next with { Offset = first.Offset } : next;
         if (page.Skipped > 0)
         {

@@ -106,7 +106,7 @@ internal sealed class BrokerAddress
         {
             [] => null,
             [var only] => only,
-            _ => throw Wrong($"the URLs of {option} have different {what}; write one in the first URL only"),
+            _ => throw Wrong($"the URLs of {option} have different {what}; give the value only in the first URL"),
         };
 
     private static CommandFailedException Wrong(string why) => new(ExitCode.Configuration, why);

@@ -26,7 +26,8 @@ internal sealed class DefinitionCopy(RemoteBroker source, RemoteBroker target, M
         string[] items = [.. ListsOf(document).SelectMany(list => list.Items.Select(item => list.Name + item!.ToJsonString()))];
         notes.AddRange(Items(document, "exchanges").Where(IsHashExchange).Select(exchange => new ImportNote(
             "exchange", $"{exchange["name"]}",
-            "may hash a key to another queue at the target; to keep the order, empty its queues before the publishers change",
+            "may hash a key to another queue at the target; to keep the order, "
+            + "empty its queues before the publishers switch to the target",
             $"{exchange["vhost"]}")));
         notes.AddRange(await KeepUsersOfTargetAsync(document, cancellation));
         notes.AddRange(KeepOwnPermissions(document));
@@ -181,7 +182,8 @@ internal sealed class DefinitionCopy(RemoteBroker source, RemoteBroker target, M
         [
             .. ListsOf(document).SelectMany(list => Items(document, list.Name).Where(item => Restricts(list.Name, item)))
                 .Select(item => new ImportNote(
-                    "permission", target.Address.User, "is not copied, as it would restrict this command", $"{item["vhost"]}")),
+                    "permission", target.Address.User, "is not copied, "
+                    + "because it could keep this command from publishing at the target", $"{item["vhost"]}")),
         ];
         Keep(document, (list, item) => !Restricts(list, item));
         return notes;

@@ -7,7 +7,8 @@ internal sealed class MigrateCommand
     private readonly Option<bool> _json = SharedOptions.Json();
     private readonly Option<string> _host = new("--vhost")
     {
-        Description = "Only this virtual host, with the users that have permissions in it. [default: that of the URL, or all]",
+        Description = "Only this virtual host, with the users that have permissions in it. [default: "
+            + "the virtual host in the URL, or all]",
         HelpName = "NAME",
     };
 
@@ -15,7 +16,8 @@ internal sealed class MigrateCommand
         new("--queue") { Description = "Only this queue. Can be repeated.", HelpName = "NAME" };
     private readonly Option<bool> _dryRun = new("--dry-run")
     {
-        Description = "Report what would be refused, differ or stay behind, and change nothing.",
+        Description = "Change nothing. Report what the target would refuse, what differs there, "
+            + "and what would stay at the source.",
     };
 
     private readonly Option<bool> _skip = new("--skip-unsupported")
@@ -27,7 +29,7 @@ internal sealed class MigrateCommand
         new("--follow") { Description = "Go on moving new messages and queues, until Ctrl-C." };
     private readonly Option<bool> _allowInsecure = new("--allow-insecure")
     {
-        Description = $"Send passwords to other machines in clear text (or {ClientVariables.AllowInsecure}=true).",
+        Description = $"Allow sending passwords to other machines in clear text (or {ClientVariables.AllowInsecure}=true).",
     };
 
     public static Command Build()
@@ -115,7 +117,7 @@ internal sealed class MigrateCommand
         public Option<string[]> Urls { get; } = new(name)
         {
             Description = $"{product}, as amqp[s]://user:password@host:5672/vhost or http[s]://user:password@host:15672. "
-                + "Repeat it to name the other port, or further nodes.",
+                + "Repeat the option to give both the AMQP and the management URL, or to name more nodes.",
             HelpName = "URL",
             Required = true,
         };

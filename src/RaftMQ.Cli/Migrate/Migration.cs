@@ -91,7 +91,7 @@ internal sealed class Migration(RemoteBroker source, RemoteBroker target, Migrat
         {
             throw new CommandFailedException(ExitCode.Configuration, target.IsRaftMq
                 ? "--from and --to are the same cluster; name two different ones"
-                : $"--to: {target.HttpUrl} is {target.Product}, and the target must be RaftMQ; are --from and --to exchanged?");
+                : $"--to: {target.HttpUrl} is {target.Product}, and the target must be RaftMQ; are --from and --to swapped?");
         }
 
         output.Connected(source, target);
@@ -129,7 +129,8 @@ internal sealed class Migration(RemoteBroker source, RemoteBroker target, Migrat
             "x-expires deletes the queue at the target with its messages, unless a client uses it in time");
         WarnOf(
             queues.Where(queue => queue.DeliveryLimit < 10),
-            "the delivery limit is low, and a kill of this command counts as a delivery of the messages on their way");
+            "the delivery limit is low, and if this command is killed, "
+            + "the source counts one delivery for each message in transit");
     }
 
     private void WarnOf(IEnumerable<ListedQueue> queues, string text)
@@ -260,11 +261,11 @@ internal sealed class Migration(RemoteBroker source, RemoteBroker target, Migrat
     {
         WarnOf(
             _current.Where(move => move.UsesExchange).Select(move => move.Queue),
-            $"messages have kept their routing key, and show the exchange {TargetQueue.ExchangePrefix}QUEUE; a consumer that "
-            + "publishes retries there needs the write permission for it");
+            $"to keep their routing keys, messages were moved through the exchange {TargetQueue.ExchangePrefix}QUEUE; "
+            + "a consumer that publishes retries to the exchange of a message needs the write permission for that exchange");
         WarnOf(
             _current.Where(move => move is { Deduplicates: true, Moved: > 0 }).Select(move => move.Queue),
-            "the target drops a moved message if it has seen its deduplication id within the window");
+            "the target drops a moved message whose deduplication id it has already seen within the deduplication window");
         List<LeftMessages> left =
         [
             .. _current.Where(move => move.HasVanished).Select(move => new LeftMessages(

@@ -198,7 +198,8 @@ internal sealed class QueueMove(MoveContext context, ListedQueue queue, string t
             if (_returns >= MaxSourceFailures)
             {
                 HasGivenUp = true;
-                _failure = $"the source has taken waiting messages back {_returns} times, and its delivery limit may drop them"
+                _failure = $"the source has requeued unmoved messages {_returns} times, "
+                    + "and more attempts could exceed its delivery limit and drop them"
                     + (_whyKept is null ? "" : $"; {_whyKept}");
                 return;
             }
@@ -354,7 +355,8 @@ internal sealed class QueueMove(MoveContext context, ListedQueue queue, string t
         bool isDuplicate = Deduplicates && headers.TryGetValue("x-deduplication-header", out object? id)
             && !_deduplicationIds.Add(id is byte[] text ? Convert.ToBase64String(text) : $"{id}");
         return isDuplicate
-            ? "messages have the same deduplication id, and the target would drop one; repeat the command after its window"
+            ? "messages have the same deduplication id, and the target would drop one; "
+                + "repeat the command after the deduplication window has passed"
             : null;
     }
 

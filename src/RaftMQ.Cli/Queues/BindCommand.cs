@@ -3,7 +3,8 @@ namespace RaftMQ.Cli.Queues;
 /// <summary><c>raftmq bind</c> and <c>unbind</c>. A binding routes messages from an exchange to a queue.</summary>
 internal static class BindCommand
 {
-    public static Command Bind() => Build("bind", "Send messages of an exchange to a queue.", AddAsync);
+    public static Command Bind() =>
+        Build("bind", "Bind a queue to an exchange, so that the exchange routes messages to the queue.", AddAsync);
 
     public static Command Unbind() => Build("unbind", "Remove a binding. Give the same arguments as for bind.", RemoveAsync);
 
@@ -11,7 +12,11 @@ internal static class BindCommand
     {
         Argument<string> exchange = ApiCommand.Exchange();
         var target = new Argument<string>("QUEUE") { Description = "The queue, or the exchange with --to-exchange." };
-        var key = new Option<string>("--routing-key") { Description = "Routing key, pattern or weight.", HelpName = "KEY" };
+        var key = new Option<string>("--routing-key")
+        {
+            Description = "The routing key. For a topic exchange, give a pattern. For a consistent-hash exchange, give a weight.",
+            HelpName = "KEY",
+        };
         Option<JsonObject> headers = HeaderOption.Build("A header that messages must have. Can be given several times.");
         var match = new Option<string>("--match")
         {

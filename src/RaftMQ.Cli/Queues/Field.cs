@@ -48,7 +48,7 @@ internal sealed class Field
             };
             if (rule is not null)
             {
-                given.AddError($"{given.IdentifierToken?.Value} is {rule}, not \"{text}\"");
+                given.AddError($"{given.IdentifierToken?.Value} must be {rule}, not \"{text}\"");
             }
         });
         return new Field(name, option, given => NumberOf(given) ?? (mayBeNone ? null : 0));

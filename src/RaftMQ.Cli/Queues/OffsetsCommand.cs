@@ -36,7 +36,8 @@ internal static class OffsetsCommand
         {
             if (StreamPosition.Parse(call.Get(offset)) is not { } position)
             {
-                throw new CommandFailedException(ExitCode.Configuration, $"OFFSET is a whole number, not \"{call.Get(offset)}\"");
+                throw new CommandFailedException(
+                    ExitCode.Configuration, $"OFFSET must be a whole number, not \"{call.Get(offset)}\"");
             }
 
             call.Print(await call.Api.StoreOffsetAsync(call.Get(queue), call.Get(reader), position, call.Cancellation), "set");

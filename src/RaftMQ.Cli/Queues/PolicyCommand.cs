@@ -16,7 +16,8 @@ internal static class PolicyCommand
         Argument<string> policy = Policy();
         Field[] match =
         [
-            Field.Text("pattern", "A regular expression for the names. Without ^ and $, it matches a part of a name.", "PATTERN"),
+            Field.Text(
+                "pattern", "A regular expression for the queue names. Without ^ and $, it matches a part of a name.", "PATTERN"),
             Field.Text(
                 "applyTo", "The queue types that the policy applies to. [default: queues]",
                 "queues|classic_queues|quorum_queues|streams"),

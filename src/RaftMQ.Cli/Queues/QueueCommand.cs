@@ -174,10 +174,11 @@ internal static class QueueCommand
         Argument<string> queue = ApiCommand.Queue();
         var toSource = new Option<bool>("--to-source")
         {
-            Description = "Instead, send the dead letters in this queue back to the queues that gave them up.",
+            Description = "Treat QUEUE as a dead-letter queue: send its dead letters back to the queues that they came from.",
         };
         var command = new CommandWithExample(
-            "redrive", "Make the parked messages ready again, with 0 failures.", "raftmq queue redrive jobs") { queue, toSource };
+            "redrive", "Make the parked messages (set aside after failures) ready again, and reset their failure counts.",
+            "raftmq queue redrive jobs") { queue, toSource };
         return command.Runs(async call =>
         {
             ApiReply<MessageCountResponse> reply =

@@ -21,11 +21,13 @@ internal static class RequestFields
             .Select(row => FieldOf(row, showsDefaults ? $"{row.Help} [default: {ShownSetting.DefaultOf(row)}]" : row.Help)),
         Field.Text(
             "deadLetterQueue", "The queue for messages that have failed too often, were rejected or have expired. "
-            + "The three dead-letter options are one setting: those that you omit are cleared."
+            + "The dead-letter queue, exchange and routing key are one setting: if you give one, those that you omit are cleared."
             + (showsDefaults ? " [default: none]" : ""), "QUEUE", mayBeNone: true),
-        Field.Text("deadLetterExchange", "The exchange for these messages, instead of a queue.", "EXCHANGE", mayBeNone: true),
         Field.Text(
-            "deadLetterRoutingKey", "Their routing key; name the exchange, too. Without it, they keep their own.", "KEY",
+            "deadLetterExchange", "The exchange for dead letters, instead of a dead-letter queue.", "EXCHANGE", mayBeNone: true),
+        Field.Text(
+            "deadLetterRoutingKey", "The routing key for dead letters. It needs --dead-letter-exchange. By default, "
+            + "a dead letter keeps its routing key.", "KEY",
             mayBeNone: true),
     ];
 
@@ -35,7 +37,7 @@ internal static class RequestFields
         Field.Text("hashHeader", "For consistent-hash: hash this header instead of the routing key.", "NAME"),
         Field.Text("hashProperty", "For consistent-hash: hash this property.", "message_id|correlation_id|timestamp"),
         Field.Text("alternateExchange", "The exchange for messages that no binding matches.", "EXCHANGE"),
-        Field.Flag("autoDelete", "Delete the exchange after its last binding."),
+        Field.Flag("autoDelete", "Delete the exchange when its last binding is removed."),
         Field.Flag("internal", "Accept messages from other exchanges only."),
         Field.Flag("delayed", "Hold messages with a delay, and route them when they are due."),
     ];
@@ -45,14 +47,14 @@ internal static class RequestFields
     [
         Field.Number("priority", "Messages with a higher priority are received first. [default: 0]"),
         Field.Number("delayMs", "Delay before delivery. [default: 0]"),
-        Field.Number("timeToLiveMs", "Remove it after this time. [default: the queue's time to live]"),
-        Field.Text("group", "Its group, in a queue with --max-per-group.", "NAME"),
+        Field.Number("timeToLiveMs", "The message expires after this time. [default: the queue's time to live]"),
+        Field.Text("group", "The group of the message, in a queue with --max-per-group.", "NAME"),
         Field.Text("deduplicationId", "Store only one message with this id.", "ID"),
-        Field.Text("contentType", "Its media type.", "TYPE"),
-        Field.Text("messageId", "An id for the consumer.", "ID"),
-        Field.Text("correlationId", "The id of the request that it replies to.", "ID"),
+        Field.Text("contentType", "The media type of the body, such as application/json.", "TYPE"),
+        Field.Text("messageId", "Your own id of the message. Consumers can read it.", "ID"),
+        Field.Text("correlationId", "The id of the request that this message replies to.", "ID"),
         Field.Text("replyTo", "The queue for a reply.", "QUEUE"),
-        Field.Text("type", "Its kind, for the consumer.", "NAME"),
+        Field.Text("type", "Your own name for the type of the message. Consumers can read it.", "NAME"),
     ];
 
     public static void AddTo(this Field[] fields, Command command)

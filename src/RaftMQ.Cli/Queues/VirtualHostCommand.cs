@@ -19,7 +19,7 @@ internal static class VirtualHostCommand
         Argument<string> host = Host();
         var type = new Option<string>("--default-queue-type")
         {
-            Description = "The type of the queues that are created without one. It also changes an existing virtual host.",
+            Description = "The default type of new queues. If the virtual host exists, its default type is changed.",
             HelpName = RequestFields.QueueTypes,
         };
         var command = new CommandWithExample("create", "Create a virtual host, unless it exists.", "raftmq vhost create test")

@@ -6,9 +6,9 @@ namespace RaftMQ.Cli.Secure;
 /// </summary>
 internal static class AuthorityCommand
 {
-    public static Command Build() => new("authority", "Replace the authority while the cluster runs.")
+    public static Command Build() => new("authority", "Replace the certificate authority (CA) while the cluster runs.")
     {
-        Step("add", "Create a new authority. It signs from now on, and the old one stays trusted.", Add),
+        Step("add", "Create a new authority. It signs all new certificates, and the old authority stays trusted.", Add),
         Step("remove-old", "Trust only the new authority. All certificates must have been renewed.", RemoveOld),
     };
 

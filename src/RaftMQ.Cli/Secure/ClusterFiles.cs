@@ -11,7 +11,7 @@ internal static class ClusterFiles
 
     /// <summary>The condition of <see cref="CanConfigure"/>, for users.</summary>
     public static readonly string Requirement =
-        $"that needs at most {Membership.MaxVoters} nodes, whose first names are no wildcards";
+        $"it is written only for up to {Membership.MaxVoters} nodes, and only if no node has a wildcard as its first host name";
 
     /// <summary>Whether the hosts can be the addresses of one cluster. Otherwise they get only certificates.</summary>
     public static bool CanConfigure(string[] hosts) => hosts.Length <= Membership.MaxVoters && hosts.All(IsAddress);
@@ -73,8 +73,8 @@ internal static class ClusterFiles
         if (nodes.Length > 2 && nodes.All(node => node == removed || node.IsOfStandby))
         {
             throw new TlsFolderException(
-                $"{host} is the last voter, and there are several standbys; first name the one that you have recovered: "
-                + "raftmq secure node HOST --role voter");
+                $"{host} is the last voter, and there are several standbys; "
+                + "first mark the standby that you have recovered as a voter: raftmq secure node HOST --role voter");
         }
 
         string kept = Path.Combine(secrets.AuthorityFolder, $"removed-{removed.Configuration.NodeId}");

@@ -31,7 +31,7 @@ internal static class InitCommand
             HelpName = "FILE",
         };
         var command = new CommandWithExample(
-            "init", "Create an authority, a folder for each node, and the password and certificate of admin.",
+            "init", "Create a certificate authority (CA), a folder for each node, and the password and certificate of admin.",
             "raftmq secure init mq1.example.com,10.0.0.11 mq2.example.com,10.0.0.12 mq3.example.com,10.0.0.13")
         {
             nodes, secrets, days, passwordFile, json,
@@ -65,7 +65,7 @@ internal static class InitCommand
             _ when Path.Exists(path) =>
                 $"{path} exists, and its keys are never replaced; add a node with `raftmq secure node`, or use --secrets DIR",
             _ when twice is not null =>
-                $"two nodes have the first name {twice}; give each its own, for example node1 node2 node3",
+                $"two nodes have {twice} as their first host name; give each node a different one, for example node1 node2 node3",
             null when CommandConsole.IsOutputRedirected =>
                 "the password of admin is shown only on a terminal, and the output is redirected; use --password-file FILE",
             { } file when Path.Exists(file) => $"{file} exists, and is never replaced; name a new file with --password-file",

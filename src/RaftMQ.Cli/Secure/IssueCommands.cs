@@ -10,11 +10,13 @@ internal static class IssueCommands
     {
         var role = new Option<string>("--role")
         {
-            Description = "A standby is left out of the files of the other nodes. [default: as before, or voter for a new node]",
+            Description = "Whether the node is a voter or a standby. The node.json of the other nodes does not list a standby. "
+                + "[default: as before, or voter for a new node]",
         }.AcceptOnlyFromAmong(ClusterMember.Voter, OverviewNode.StandbyRole);
         return Build(
             new CommandWithExample(
-                "node", "Create the folder of a new node, or renew the certificate of a node. A renewed one keeps its names.",
+                "node", "Create the folder of a new node, or renew the certificate of a node. "
+                + "A renewed certificate keeps its host names.",
                 "raftmq secure node mq4.example.com,10.0.0.14") { role },
             new Argument<string>("NODE") { Description = SecureCommand.NodeHelp },
             (secrets, node, days, arguments) => IssueNode(secrets, node, days, arguments.GetValue(role)));
@@ -56,7 +58,8 @@ internal static class IssueCommands
             $"{folder}: {ValidUntil(certificate)} for {string.Join(", ", CertificateAuthority.HostsOf(certificate))}; "
             + (added is null ? "copy its files to the node, which needs no restart"
                 : $"install it on the new machine, then: raftmq cluster add {added.Id} --client {added.Client} "
-                    + $"--peer {added.Peer} " + (isStandby ? "--standby" : $"(or replace OLD {added.Id})")));
+                    + $"--peer {added.Peer} "
+                    + (isStandby ? "--standby" : $"(to replace node OLD: replace OLD {added.Id} instead of add {added.Id})")));
     }
 
     private static void IssueClient(SecretsFolder secrets, string user, int days)
@@ -67,8 +70,9 @@ internal static class IssueCommands
         {
             throw new CommandFailedException(
                 ExitCode.Configuration,
-                isName ? $"{CertificateLogin.NodeName} is the name of all nodes; name a user, or use `raftmq secure node`"
-                : $"NAME has at most {MaxNameLength} letters, digits and . _ - @, and begins with a letter or digit");
+                isName ? $"{CertificateLogin.NodeName} is reserved for the certificates of nodes; name a user, "
+                    + "or use `raftmq secure node`"
+                : $"NAME may have at most {MaxNameLength} letters, digits and . _ - @, and must begin with a letter or digit");
         }
 
         CertificateAuthority authority = ValidAuthorityOf(secrets);

@@ -63,7 +63,7 @@ internal sealed class NodeInstallation(string root, string? program, Action<stri
 
         return $"node {node.Configuration.NodeId} " + (installed is null
             ? $"is installed in {Folder}, and starts; its log: journalctl -u raftmq"
-            : $"has the certificates and members of {source}, and keeps its program and its other settings");
+            : $"now has the certificates and the member list from {source}; its program and its other settings are unchanged");
     }
 
     private IEnumerable<string> Problems(NodeFile node, NodeFile? installed, bool moves)
@@ -72,7 +72,8 @@ internal sealed class NodeInstallation(string root, string? program, Action<stri
         if (used.Configuration.NodeId != node.Configuration.NodeId)
         {
             yield return $"this machine is node {used.Configuration.NodeId}, and {node.Folder} is for node "
-                + $"{node.Configuration.NodeId}; name its own folder, or first stop its node and delete {Folder} and its data";
+                + $"{node.Configuration.NodeId}; name the folder of the installed node, "
+                + $"or first stop that node and delete {Folder} and the node's data";
         }
 
         if (installed is null && IPAddress.TryParse(node.Configuration.ClientListen.Host, out IPAddress? address)
@@ -85,8 +86,9 @@ internal sealed class NodeInstallation(string root, string? program, Action<stri
         // While an authority is replaced, the old and the new files always have one authority in common.
         if (AuthoritiesIn(TlsPath) is [_, ..] trusted && !trusted.Intersect(AuthoritiesIn(node.Folder)).Any())
         {
-            yield return $"{node.Folder} has another authority than this node, so it seems to be of another cluster; "
-                + $"if it is the right one, first delete {Path.Combine(TlsPath, TlsFiles.AuthoritiesFile)}";
+            yield return $"{node.Folder} has a different certificate authority than this node, "
+                + $"so it seems to belong to another cluster; if it is the right folder, "
+                + $"first delete {Path.Combine(TlsPath, TlsFiles.AuthoritiesFile)}";
         }
 
         string? tls = used.Configuration.TlsFolder;
@@ -109,7 +111,8 @@ internal sealed class NodeInstallation(string root, string? program, Action<stri
 
         if (program is null)
         {
-            yield return "this raftmq is not the single file, which a service needs; get that file (docs/tutorials/install.md)";
+            yield return "a service needs the single-file build of raftmq, and this program is another build; "
+                + "get the single file (docs/tutorials/install.md)";
         }
     }
 

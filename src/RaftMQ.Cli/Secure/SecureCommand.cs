@@ -10,7 +10,8 @@ internal static class SecureCommand
 
     /// <summary>The description of an argument that names a node.</summary>
     public const string NodeHelp =
-        "The host names and addresses of a node, separated by commas. The first one is its address, and names its folder.";
+        "The host names and addresses of a node, separated by commas. The first one becomes the address of the node and the name "
+        + "of its folder.";
 
     private const int MaxHosts = 64;
     private const int MaxHostLength = 253;
@@ -22,7 +23,7 @@ internal static class SecureCommand
 
     public static Option<string> Secrets() => new("--secrets")
     {
-        Description = "The folder with the authority and all certificates.",
+        Description = "The folder with the certificate authority and all certificates.",
         HelpName = "DIR",
         DefaultValueFactory = _ => "secrets",
     };
@@ -72,17 +73,22 @@ internal static class SecureCommand
     private static CommandWithExample BuildRemove()
     {
         Option<string> secrets = Secrets();
-        var node = new Argument<string>("NODE") { Description = "The first name of the node." };
+        var node = new Argument<string>("NODE")
+        {
+            Description = "The first host name of the node, which is also the name of its folder.",
+        };
         var command = new CommandWithExample(
-            "remove", "Set the folder of a node aside, and remove it from the other files. The cluster does not change.",
+            "remove", "Move the folder of a node aside, and remove the node from the other nodes' files. "
+            + "The running cluster does not change.",
             "raftmq secure remove 10.0.0.13") { node, secrets };
         command.SetAction(arguments => RunAsync(arguments.GetRequiredValue(secrets), () =>
         {
             var folder = new SecretsFolder(arguments.GetRequiredValue(secrets));
             string host = HostsOf(arguments.GetRequiredValue(node)) is [var only] ? only
-                : throw new CommandFailedException(ExitCode.Configuration, "name one node, and only by its first name");
+                : throw new CommandFailedException(ExitCode.Configuration, "name one node, and give only its first host name");
             string kept = ClusterFiles.Remove(folder, host);
-            CommandConsole.Out.WriteLine($"{host} is removed from {folder.Root}; the cluster changes only with raftmq cluster");
+            CommandConsole.Out.WriteLine($"{host} is removed from {folder.Root}; the running cluster is not changed; "
+                + "to remove the node there, use raftmq cluster remove");
             CommandConsole.Out.WriteLine($"to undo this: mv {kept} {folder.NodeFolder(host)} && raftmq secure node {host}");
         }));
         return command;

@@ -33,7 +33,8 @@ internal static class ClassroomCommand
         Option<bool> allowInsecure = SharedOptions.AllowInsecure();
 
         var command = new CommandWithExample(
-            "classroom", "Run one node as the course assignment demands.", "raftmq classroom config.json 0")
+            "classroom", "Run one node for a course's Raft assignment, with the assignment's configuration file and REST API.",
+            "raftmq classroom config.json 0")
         {
             config, index, logFormat, allowInsecure,
         };

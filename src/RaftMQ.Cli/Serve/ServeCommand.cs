@@ -8,7 +8,8 @@ internal static partial class ServeCommand
     {
         var config = new Option<string>("--config")
         {
-            Description = "The configuration file of the node (JSON). Without it, the node has defaults and RAFTMQ_ variables.",
+            Description = "The configuration file of the node (JSON). Without it, "
+                + "the node uses defaults and the RAFTMQ_ environment variables.",
             HelpName = "FILE",
         };
         var join = new Option<string>("--join")

@@ -154,7 +154,7 @@ internal static class UserCommand
         {
             if (result.Tokens is [{ Value: var text }] && !Roles.Contains(text))
             {
-                result.AddError($"--role is {Plural.List(Roles, "or")}, not \"{text}\"");
+                result.AddError($"--role must be {Plural.List(Roles, "or")}, not \"{text}\"");
             }
         });
         command.Add(role);

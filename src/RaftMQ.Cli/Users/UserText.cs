@@ -63,14 +63,14 @@ internal static class UserText
     {
         if (generated is not null)
         {
-            CommandConsole.Error.WriteLine("this password may be in force, and is shown only now:");
+            CommandConsole.Error.WriteLine("the cluster may have stored this new password; it is shown only now:");
             call.Print(new JsonObject { ["password"] = generated }, generated);
         }
     }
 
     public static void PrintDeleted(ApiCall call, ApiReply reply, string done)
     {
-        reply.Required("it may have been done; look at the list");
+        reply.Required("the removal may have succeeded; check with raftmq user list or raftmq token list");
         call.Print(reply, done);
     }
 }

@@ -15,7 +15,8 @@ internal static class ConnectionCommand
     {
         var search = new Option<string>("--search")
         {
-            Description = "Show only those with this text in id, address, name, user, person or virtual host.",
+            Description = "Show only connections with this text in their id, address, name, user, "
+                + "single sign-on name or virtual host.",
             HelpName = "TEXT",
         };
         var command = new CommandWithExample("list", "List up to 1,000 connections.", "raftmq connection list") { search };
@@ -45,7 +46,7 @@ internal static class ConnectionCommand
     {
         var search = new Option<string>("--search")
         {
-            Description = "Show only those with this text in reason, code, user, virtual host or client.",
+            Description = "Show only errors with this text in their reason, code, user, virtual host or client.",
             HelpName = "TEXT",
         };
         var command = new CommandWithExample(
@@ -96,7 +97,7 @@ internal static class ConnectionCommand
             HelpName = "NUMBER",
         };
         var command = new CommandWithExample(
-            "close", "Close a connection. Its unacked messages return, and its exclusive queues are deleted.",
+            "close", "Close a connection. Its unacked messages are requeued, and its exclusive queues are deleted.",
             "raftmq connection close 2-17-1798001703800") { id, channel, reason };
         return command.RunsOnCluster(async call => call.Print(
             await call.Api.CloseConnectionAsync(call.Get(id), call.Get(channel), call.Get(reason), call.Cancellation),

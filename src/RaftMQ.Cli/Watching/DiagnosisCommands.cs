@@ -82,7 +82,8 @@ internal static class DiagnosisCommands
 
     private static IEnumerable<string> Findings(QueueDiagnosis diagnosis) => diagnosis.Findings
         .SelectMany(finding => finding.Advice is null ? [LineOf(finding)] : (string[])[LineOf(finding), $"  {finding.Advice}"])
-        .Concat(diagnosis.IdleArguments is { } idle ? [$"these have no effect here: {string.Join(", ", idle)}"] : []);
+        .Concat(diagnosis.IdleArguments is { } idle
+            ? [$"these arguments of the queue have no effect: {string.Join(", ", idle)}"] : []);
 
     /// <summary>The facts that need requests of their own. A monitor may not read messages, and gets the others.</summary>
     private static async Task<IEnumerable<string>> DetailsAsync(ApiCall call, QueueResponse info)

@@ -10,9 +10,12 @@ internal static class TopCommand
 
     public static Command Build()
     {
-        var once = new Option<bool>("--once") { Description = "Print it once. This is the default without a terminal." };
+        var once = new Option<bool>("--once")
+        {
+            Description = "Print the overview once, and exit. This is the default without a terminal.",
+        };
         var command = new CommandWithExample(
-            "top", "Show what is wrong, the nodes, and the messages, each second. Ctrl-C ends it.",
+            "top", "Show the problems, the nodes and the message counts, refreshed every second until Ctrl-C.",
             "raftmq top --url http://127.0.0.1:8080 --url http://127.0.0.1:8081") { once };
         return command.RunsOnCluster(async call =>
         {

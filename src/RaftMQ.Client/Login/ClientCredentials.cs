@@ -46,8 +46,8 @@ internal sealed class ClientCredentials
         {
             throw new CommandFailedException(
                 ExitCode.Configuration,
-                $"{url.GetLeftPart(UriPartial.Authority)} is not asked, because a password or a token would cross the network in "
-                + "clear text; write https://, or add --allow-insecure");
+                $"{url.GetLeftPart(UriPartial.Authority)} was not contacted, "
+                + "because a password or a token would cross the network in clear text; write https://, or add --allow-insecure");
         }
     }
 

@@ -59,7 +59,7 @@ internal static class ClientVariables
         null => ClientCredentials.None.ConnectTimeout,
         var text when Quantity.Duration.Parse(text, Quantity.SecondMs) is >= 1_000 and <= 50_000 and { } ms =>
             TimeSpan.FromMilliseconds(ms),
-        var text => throw Invalid($"{ConnectTimeout} is 1 to 50 seconds, not \"{text}\""),
+        var text => throw Invalid($"{ConnectTimeout} must be 1 to 50 seconds, not \"{text}\""),
     };
 
     /// <summary>Returns the Authorization header for the user or the token in the environment; null if neither is set.</summary>
@@ -77,7 +77,7 @@ internal static class ClientVariables
     public static AuthenticationHeaderValue TokenLoginOf(string token, string source) =>
         token.Length > 0 && token.All(character => character is > ' ' and <= '~')
             ? new AuthenticationHeaderValue("Bearer", token)
-            : throw Invalid($"{source} has characters that no token has; set it to the token alone");
+            : throw Invalid($"{source} has characters that are not valid in a token; set it to the token alone");
 
     /// <summary>Returns the Authorization header for a user who logs in with a password.</summary>
     /// <param name="readPassword">By default the password comes from the environment, or else from the terminal.</param>
@@ -86,7 +86,7 @@ internal static class ClientVariables
     {
         if (user.Contains(':'))
         {
-            throw Invalid($"the name of a user has no colon; give the name alone, and the password in {Password}");
+            throw Invalid($"a user name must not contain a colon; give the name alone, and the password in {Password}");
         }
 
         string password = readPassword?.Invoke() ?? Read(Password) ?? PasswordPrompt.Ask($"password of {user}: ")

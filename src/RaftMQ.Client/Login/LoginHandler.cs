@@ -92,7 +92,8 @@ internal sealed class LoginHandler(ClientCredentials credentials, string scheme,
         {
             return ProblemResponse.Of(
                 Reason.TooManyFailedLogins,
-                $"{node} blocks this login, because too many have failed; check the password or the token, and wait {wait}");
+                $"{node} blocks this login, because too many logins have failed; check the password or the token, "
+                + $"and wait {wait}");
         }
 
         return code == Reason.NotPermitted.Token

@@ -73,7 +73,8 @@ internal sealed record ClassroomConfiguration(IReadOnlyList<ClassroomAddress> Ad
         return Uri.CheckHostName(host) != UriHostNameType.Unknown
             ? host
             : throw new ConfigurationException(
-                place, $"\"{text}\" is not an address; write it as 127.0.0.1 or http://127.0.0.1, the port beside it");
+                place, $"\"{text}\" is not an address; write it as 127.0.0.1 or http://127.0.0.1, "
+                    + "and give the port in the key \"port\"");
     }
 
     private static int? ReadPort(JsonElement element, string place, string key)

@@ -51,7 +51,8 @@ internal static class ConfigurationRules
             MemberAddresses member = configuration.Members[i];
             string place = $"{Settings.Members}[{i}]";
             int first = configuration.Members.ToList().FindIndex(other => other.Id == member.Id);
-            Require(first == i, $"{place}.node", $"{member.Id} is also the number of members[{first}]; every node has its own");
+            Require(first == i, $"{place}.node", $"{member.Id} is also the number of members[{first}]; "
+                + "every node needs its own id");
             RequireUnused(used, $"{place}.client", member.Client);
             RequireUnused(used, $"{place}.peer", member.Peer);
         }
@@ -100,11 +101,13 @@ internal static class ConfigurationRules
         Require(
             timeouts.MaxElectionMs >= timeouts.ElectionMs,
             "timeouts.maxElectionMs",
-            $"{timeouts.MaxElectionMs} is less than timeouts.electionMs, {timeouts.ElectionMs}, from which it adapts upwards");
+            $"{timeouts.MaxElectionMs} is less than timeouts.electionMs, {timeouts.ElectionMs}, "
+            + "which is the shortest election timeout");
         Require(
             timeouts.RequestMs >= timeouts.LeaderWaitMs,
             "timeouts.requestMs",
-            $"{timeouts.RequestMs} is less than timeouts.leaderWaitMs, {timeouts.LeaderWaitMs}, which is a part of it");
+            $"{timeouts.RequestMs} is less than timeouts.leaderWaitMs, {timeouts.LeaderWaitMs}; "
+            + "the time for a request includes the wait for a leader");
         Require(
             timeouts.CutOffMs >= timeouts.ShortestCutOffMs,
             "timeouts.cutOffMs",
@@ -114,7 +117,7 @@ internal static class ConfigurationRules
             timeouts.LostNodeMs > timeouts.CutOffMs,
             "timeouts.lostNodeMs",
             $"{timeouts.LostNodeMs} is not more than timeouts.cutOffMs, {timeouts.CutOffMs}; "
-            + "a node must close its connections before others get its consumers' messages");
+            + "a node must close its connections before the cluster requeues the unacked messages of its consumers");
     }
 
     private static void CheckSizes(ServeConfiguration configuration)

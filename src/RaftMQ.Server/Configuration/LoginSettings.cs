@@ -44,7 +44,8 @@ internal static class LoginSettings
     private static string IssuerOf(string text) =>
         Uri.TryCreate(text, UriKind.Absolute, out Uri? url) && (url.Scheme == "https" || (url.Scheme == "http" && url.IsLoopback))
             ? text
-            : throw new FormatException($"\"{text}\" is not an https:// address; write the issuer as its tokens name it");
+            : throw new FormatException($"\"{text}\" is not an https:// address; "
+                + "write the issuer exactly as in the claim iss of its tokens");
 
     private static UserOfGroup[] GroupsOf(string text)
     {
@@ -55,7 +56,7 @@ internal static class LoginSettings
         }
 
         return pairs.GroupBy(pair => pair.Group).FirstOrDefault(same => same.Count() > 1) is { } repeated
-            ? throw new FormatException($"it names the group \"{repeated.Key}\" twice; a group has the rights of one user")
+            ? throw new FormatException($"it names the group \"{repeated.Key}\" twice; map each group to only one user")
             : pairs;
 
         static UserOfGroup PairOf(string pair) =>

@@ -61,7 +61,7 @@ internal static class MembersReader
         if (text.Split('=') is not [var number, var addresses]
             || !uint.TryParse(number, NumberStyles.None, CultureInfo.InvariantCulture, out uint id) || id == 0)
         {
-            throw new FormatException($"\"{text}\" does not begin with the id of a node, 1 or more, and =; {Syntax}");
+            throw new FormatException($"\"{text}\" does not begin with ID=, where ID is a node id of 1 or more; {Syntax}");
         }
 
         (string client, string peer) = addresses.Split('/') switch

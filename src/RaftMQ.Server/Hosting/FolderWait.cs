@@ -42,7 +42,7 @@ internal static partial class FolderWait
     [LoggerMessage(
         Level = LogLevel.Warning, EventName = "WaitingForFolder",
         Message =
-        "not started yet, waiting: the data folder {Folder} is in use by another process; stop that one, or name another "
+        "not started yet, waiting: the data folder {Folder} is in use by another process; stop that process, or name another "
         + "folder (\"dataFolder\")")]
     private static partial void LogWaiting(ILogger logger, string folder);
 }

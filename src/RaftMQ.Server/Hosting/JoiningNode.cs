@@ -88,8 +88,8 @@ internal sealed partial class JoiningNode(Uri url, ILogger logger, StopSignal st
             throw new CommandFailedException(
                 ExitCode.DataRefused,
                 $"the data folder {plan.DataFolder} belongs to cluster {mine}, and {url.GetLeftPart(UriPartial.Authority)} to "
-                + $"cluster {report.Cluster}; to join that one, start with an empty folder; "
-                + "to go on with this one, start without --join and the key \"join\"");
+                + $"cluster {report.Cluster}; to join the other cluster, start with an empty folder; "
+                + "to stay in the folder's cluster, start without --join and the key \"join\"");
         }
 
         return report.Members.Any(member => member.Node == plan.Node.Node.Value) ? Among(plan, report) : plan;
@@ -175,7 +175,7 @@ internal sealed partial class JoiningNode(Uri url, ILogger logger, StopSignal st
         }
         catch (Exception odd) when (odd is FormatException or OverflowException or ArgumentException)
         {
-            return (null, $"it names a cluster or members that cannot be: {odd.Message}");
+            return (null, $"its response has an invalid cluster id or invalid members: {odd.Message}");
         }
     }
 

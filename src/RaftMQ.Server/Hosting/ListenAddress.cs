@@ -12,7 +12,8 @@ internal static class ListenAddress
 {
     /// <summary>The advice in the error message when <c>raftmq serve</c> refuses to listen in clear text.</summary>
     public const string ServeAdvice =
-        "create certificates with `raftmq secure init` and set tls.folder, or accept that with `raftmq serve --allow-insecure`";
+        "create certificates with `raftmq secure init` and set tls.folder, "
+        + "or allow clear text with `raftmq serve --allow-insecure`";
 
     private static readonly TimeSpan ResolveTimeout = TimeSpan.FromSeconds(5);
 
@@ -51,7 +52,7 @@ internal static class ListenAddress
             : throw new CommandFailedException(
                 ExitCode.Configuration,
                 $"{place}: other machines can reach {address}, and it is not encrypted; "
-                + (advice ?? "listen on 127.0.0.1, or accept that with --allow-insecure"));
+                + (advice ?? "listen on 127.0.0.1, or allow clear text with --allow-insecure"));
     }
 
     public static bool IsName(string host) =>
@@ -109,7 +110,7 @@ internal static class ListenAddress
         if (taken)
         {
             return StartRetry.Unavailable(
-                $"port {endPoint.Port} of {endPoint.Address} is in use by another process; stop that one", key);
+                $"port {endPoint.Port} of {endPoint.Address} is in use by another process; stop that process", key);
         }
 
         if (error == SocketError.AddressNotAvailable)

@@ -228,6 +228,7 @@ internal sealed partial class NodeHost : IAsyncDisposable
         }
     }
 
-    [LoggerMessage(Level = LogLevel.Error, EventName = "SampleFailed", Message = "internal error in a sample of the rates")]
+    [LoggerMessage(
+        Level = LogLevel.Error, EventName = "SampleFailed", Message = "internal error while measuring the message rates")]
     private static partial void LogSampleFailed(ILogger logger, Exception error);
 }

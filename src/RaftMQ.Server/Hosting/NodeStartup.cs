@@ -182,7 +182,8 @@ internal sealed partial class NodeStartup(NodePlan plan, ILogger logger) : IDisp
 
     [LoggerMessage(
         Level = LogLevel.Information, EventName = "FirstUserNotApplied",
-        Message = "not applied, because the cluster has had users before this start: {Names}; change users with `raftmq user`")]
+        Message = "these settings for the first user are ignored, because the cluster has had users before this start: {Names}; "
+            + "change users with `raftmq user`")]
     private static partial void LogNotApplied(ILogger logger, string names);
 
     [LoggerMessage(

@@ -35,7 +35,8 @@ internal sealed record ServeAddresses(IReadOnlyList<Listener> Listeners, IPEndPo
             return found with
             {
                 Warning = $"{widened.Host} is a loopback address on this machine, which others cannot reach: "
-                    + "listening at all addresses instead; \"clientListen\" and \"peerListen\" choose one",
+                    + "listening at all addresses instead; to listen at only one address, "
+                    + "set \"clientListen\" and \"peerListen\"",
             };
         }
 
@@ -48,8 +49,8 @@ internal sealed record ServeAddresses(IReadOnlyList<Listener> Listeners, IPEndPo
         }
 
         string? warning = isUnreachable
-            ? $"members on other machines cannot reach {peers}, where this node listens for them, unless a proxy passes them on; "
-                + "\"peerListen\" chooses another address"
+            ? $"members on other machines cannot reach {peers}, where this node listens for them, "
+                + "unless a proxy forwards their connections; set \"peerListen\" to listen at another address"
             : null;
         return found with { Warning = warning };
 

@@ -41,7 +41,7 @@ internal sealed partial class StopSignal
 
         if (supervised)
         {
-            var gone = new StopRequest("the supervisor stops, or is gone", HandsOver: false);
+            var gone = new StopRequest("the parent process (raftmq dev) is stopping or has ended", HandsOver: false);
             SupervisedProcess.OnSupervisorGone(() => signal.Request(gone));
         }
         else

@@ -22,8 +22,8 @@ internal static partial class ReplicaLogLines
 
     [LoggerMessage(
         LogLevel.Warning,
-        "the clocks of most nodes have changed by {Seconds:+0.0;-0.0} s; dates follow them, and delays, leases and times to live "
-        + "keep their length; if nobody has corrected the clocks, check their synchronisation")]
+        "the clocks of most nodes have changed by {Seconds:+0.0;-0.0} s; timestamps follow the new time, but delays, "
+        + "leases and times to live keep their length; if nobody has corrected the clocks, check their synchronisation")]
     public static partial void ClocksChanged(ILogger logger, double seconds);
 
     [LoggerMessage(
@@ -47,7 +47,7 @@ internal static partial class ReplicaLogLines
     [LoggerMessage(
         LogLevel.Information,
         "waiting for {Missing}: a new cluster is created only when all members are reachable; if the cluster is new and a "
-        + "member never comes, correct members in the configuration file of every node and restart them")]
+        + "member never comes, correct the setting members in the configuration file of every node and restart them")]
     public static partial void WaitingForMembers(ILogger logger, string missing);
 
     [LoggerMessage(LogLevel.Information, "all members are reachable: waiting for node {Creator} to create the cluster")]
@@ -68,14 +68,14 @@ internal static partial class ReplicaLogLines
 
     [LoggerMessage(
         LogLevel.Warning,
-        "refused to join cluster {Refused}: this node belongs to cluster {Cluster}; if that cluster is lost, empty the "
-        + "data folder")]
+        "refused to join cluster {Refused}: this node belongs to cluster {Cluster}; if this node's cluster is lost for good, "
+        + "empty the data folder")]
     public static partial void JoinRefused(ILogger logger, ClusterId refused, ClusterId cluster);
 
     [LoggerMessage(
         LogLevel.Warning,
-        "this node created a cluster and has lost its log; empty the data folder, so that the node returns as a new "
-        + "incarnation")]
+        "this node created a cluster and has lost its log; empty the data folder, so that the node can rejoin and receive "
+        + "the data again")]
     public static partial void CreatorLostLog(ILogger logger);
 
     [LoggerMessage(LogLevel.Warning, "leaving cluster {Cluster}: a majority of the members does not belong to it; {Lost}")]
@@ -108,13 +108,13 @@ internal static partial class ReplicaLogLines
     [LoggerMessage(
         LogLevel.Warning,
         "the configuration of this node lists standby {Node}, and a repair would count it as a voter; "
-        + "check the key members, and remove the standby there")]
+        + "check the setting members, and remove the standby there")]
     public static partial void StandbyConfigured(ILogger logger, NodeId node);
 
     [LoggerMessage(
         LogLevel.Warning,
-        "this standby hears no leader, so its data gets old; check the link and the voters, and that it is still a member "
-        + "(docs/operations/disaster-recovery.md)")]
+        "this standby has no contact with a leader, so its data falls behind; check the network and the voters, "
+        + "and that the standby is still a member (docs/operations/disaster-recovery.md)")]
     public static partial void StandbyContactChanged(ILogger logger);
 
     [LoggerMessage(LogLevel.Information, "{Change}: proposed as entry {Entry}")]
@@ -137,7 +137,7 @@ internal static partial class ReplicaLogLines
 
     [LoggerMessage(
         LogLevel.Warning,
-        "this node is not ready, because node {Node} sends an entry that it cannot store: {Reason}; if no node was "
+        "this node is not ready, because node {Node} sends an entry that this node cannot store: {Reason}; if no node was "
         + "upgraded, check that node and who can reach the peer port")]
     public static partial void VersionRefused(ILogger logger, NodeId node, string reason);
 
@@ -174,12 +174,12 @@ internal static partial class ReplicaLogLines
     [LoggerMessage(LogLevel.Warning, "node {Node} responds again, after {Seconds} s")]
     public static partial void PeerReachable(ILogger logger, NodeId node, string seconds);
 
-    [LoggerMessage(LogLevel.Warning, "a leader hears this node again; it accepts AMQP connections")]
+    [LoggerMessage(LogLevel.Warning, "this node has contact with a leader again, and accepts AMQP connections")]
     public static partial void NodeHeardAgain(ILogger logger);
 
     [LoggerMessage(
         LogLevel.Warning,
-        "this node is cut off: no leader confirms that it hears this node; it closes its AMQP connections and refuses new "
+        "this node is cut off: no leader acknowledges its messages; the node closes its AMQP connections and refuses new "
         + "ones; check the network and the other nodes")]
     public static partial void NodeCutOff(ILogger logger);
 
@@ -191,8 +191,8 @@ internal static partial class ReplicaLogLines
 
     [LoggerMessage(
         LogLevel.Warning,
-        "the committed entry {Entry} is wrong: {Reason}; another node is faulty, or a stranger uses the peer port; check "
-        + "the other nodes and who can reach that port")]
+        "the committed entry {Entry} is wrong: {Reason}; another node is faulty, or an unauthorized program uses the peer port; "
+        + "check the other nodes and who can reach that port")]
     public static partial void InvalidEntryApplied(ILogger logger, LogIndex entry, string reason);
 
     [LoggerMessage(
@@ -213,7 +213,8 @@ internal static partial class ReplicaLogLines
     [LoggerMessage(
         LogLevel.Warning,
         "node {Node} connects to this node, and this node cannot connect to it: neither at {Configured}, its configured "
-        + "address, nor at {Known}, its address in the cluster; correct its configuration file and restart it")]
+        + "address, nor at {Known}, its address in the cluster; correct the configuration file of that node, "
+        + "and restart that node")]
     public static partial void MemberAddressWrong(ILogger logger, NodeId node, string configured, string known);
 
     [LoggerMessage(LogLevel.Warning, "{Text}")]
@@ -240,7 +241,7 @@ internal static partial class ReplicaLogLines
         [LoggerMessage(LogLevel.Information, "joined cluster {Cluster}, created by node {Creator}")]
         public static partial void ClusterJoined(ILogger logger, ClusterId cluster, NodeId creator);
 
-        [LoggerMessage(LogLevel.Information, "this standby hears a leader again")]
+        [LoggerMessage(LogLevel.Information, "this standby has contact with a leader again")]
         public static partial void StandbyContactChanged(ILogger logger);
 
         [LoggerMessage(LogLevel.Information, "caught up and voters from now on: {Nodes}")]
@@ -248,13 +249,14 @@ internal static partial class ReplicaLogLines
 
         [LoggerMessage(
             LogLevel.Warning,
-            "node {Node} has not responded for {Seconds} s: its data folder is an older copy; its log says what to do")]
+            "node {Node} has not responded for {Seconds} s: it runs with an outdated copy of its data folder; "
+            + "check the log output of that node, which says what to do")]
         public static partial void PeerUnreachable(ILogger logger, NodeId node, string seconds);
 
         [LoggerMessage(
             LogLevel.Warning,
-            "node {Node} ({Peer}) is not a member of the cluster; if the configuration file names it, replace members "
-            + "there by those that raftmq cluster status shows")]
+            "node {Node} ({Peer}) is not a member of the cluster; if the configuration file names it, set members "
+            + "there to the members that raftmq cluster status shows")]
         public static partial void ConfiguredAddressDiffers(ILogger logger, NodeId node, string peer);
     }
 }

@@ -100,7 +100,8 @@ internal sealed partial class OpenIdProvider : IOpenIdProvider
     {
         if (ValuesOf(_settings.UserClaim) is not [{ Length: > 0 and <= MaxNameCharacters } name])
         {
-            return Refused($"needs one text of 1 to {MaxNameCharacters} characters in its claim \"{_settings.UserClaim}\"");
+            return Refused($"needs exactly one string of 1 to {MaxNameCharacters} characters in its claim "
+                + $"\"{_settings.UserClaim}\"");
         }
 
         var login = new Login(name, LoginMethod.OpenId) { ExpiresAt = new DateTimeOffset(token.ValidTo, TimeSpan.Zero) };

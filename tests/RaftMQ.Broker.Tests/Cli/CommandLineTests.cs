@@ -43,8 +43,8 @@ public sealed class CommandLineTests
         "`raftmq publish` does not know \"--priorty\" (did you mean \"--priority\"?)")]
     [InlineData("publish jobs --priorty",
         "`raftmq publish` does not know \"--priorty\" (did you mean \"--priority\"?)")]
-    [InlineData("dev --log-level loud", "--log-level is debug, info, warning, error, critical or none, not \"loud\"")]
-    [InlineData("serve --config a --log-format xml", "--log-format is text or json, not \"xml\"")]
+    [InlineData("dev --log-level loud", "--log-level must be debug, info, warning, error, critical or none, not \"loud\"")]
+    [InlineData("serve --config a --log-format xml", "--log-format must be text or json, not \"xml\"")]
     [InlineData("serve --config @missing.json", "@missing.json: there is no such file")]
     [InlineData("classroom", "CONFIG")]
     [InlineData("classroom config.json", "INDEX")]
@@ -53,11 +53,11 @@ public sealed class CommandLineTests
     [InlineData("inspect", "DIR")]
     [InlineData(
         "inspect data --entries x..", "--entries takes an index or a range of them, such as 7, 5..9, 5.. or ..9, not \"x..\"")]
-    [InlineData("dev --nodes x", "--nodes is a number from 1 to 9, not \"x\"")]
-    [InlineData("dev --nodes 10", "--nodes is a number from 1 to 9, not \"10\"")]
-    [InlineData("dev --port 0", "--port is a number from 1 to 65535, not \"0\"")]
-    [InlineData("dev --port 65535", "--port is 1 to 65533, so that 3 nodes have a port each, not 65535")]
-    [InlineData("restore file --data new --node x", "--node is a number from 1 to 2147483647, not \"x\"")]
+    [InlineData("dev --nodes x", "--nodes must be a number from 1 to 9, not \"x\"")]
+    [InlineData("dev --nodes 10", "--nodes must be a number from 1 to 9, not \"10\"")]
+    [InlineData("dev --port 0", "--port must be a number from 1 to 65535, not \"0\"")]
+    [InlineData("dev --port 65535", "--port must be 1 to 65533, so that 3 nodes have a port each, not 65535")]
+    [InlineData("restore file --data new --node x", "--node must be a number from 1 to 2147483647, not \"x\"")]
     [InlineData(
         "restore file --data new --client http://a:1",
         "--client: \"http://a:1\" is a URL; write it as host:port, without http://")]
@@ -68,45 +68,47 @@ public sealed class CommandLineTests
         "a command is missing: status, add, promote, remove, replace, move, transfer or limits; see `raftmq cluster --help`")]
     [InlineData(
         "cluster limits --set maxQueues",
-        "--set: \"maxQueues\" is not a limit and its new value; write it as maxMessageBytes=2MiB")]
+        "--set: \"maxQueues\" is not of the form NAME=VALUE; write it as maxMessageBytes=2MiB")]
     [InlineData("cluster limits --set maxQueues=1 --set limits.maxQueues=2", "--set names maxQueues twice")]
     [InlineData("cluster add", "NODE, --client and --peer are missing; see `raftmq cluster add --help`")]
     [InlineData("cluster replace 3 --peer a:1", "NEW and --client are missing")]
-    [InlineData("cluster add 4 5 --client a:1 --peer a:2", "`raftmq cluster add` takes NODE and no more, not \"5\"")]
-    [InlineData("cluster replace 3 4 5", "`raftmq cluster replace` takes OLD and NEW and no more, not \"5\"")]
-    [InlineData("dev remove 2 3", "`raftmq dev remove` takes NODE and no more, not \"3\"")]
-    [InlineData("dev add 2", "`raftmq dev add` takes options and no more, not \"2\"")]
+    [InlineData("cluster add 4 5 --client a:1 --peer a:2", "`raftmq cluster add` takes only NODE; \"5\" is an extra argument")]
+    [InlineData("cluster replace 3 4 5", "`raftmq cluster replace` takes only OLD and NEW; \"5\" is an extra argument")]
+    [InlineData("dev remove 2 3", "`raftmq dev remove` takes only NODE; \"3\" is an extra argument")]
+    [InlineData("dev add 2", "`raftmq dev add` takes only options; \"2\" is an extra argument")]
     [InlineData(
         "recover old --data old/new",
         "the folder old/new is inside the old folder, old, which must not change; name a folder outside of it")]
-    [InlineData("restore file --data new --node 1 --client a:1 --peer a:1", "a:1 cannot be both addresses")]
+    [InlineData("restore file --data new --node 1 --client a:1 --peer a:1", "a:1 is given for both --client and --peer")]
     [InlineData("queue set jobs", "no setting is given, for example --max-failures 5; see `raftmq queue set --help`")]
-    [InlineData("queue create jobs --max-failures x", "--max-failures is a whole number, or unlimited, not \"x\"")]
-    [InlineData("queue create jobs --max-messages x", "--max-messages is a whole number, or unlimited, not \"x\"")]
-    [InlineData("queue create jobs --max-failures none", "--max-failures is a whole number, or unlimited, not \"none\"")]
-    [InlineData("queue create jobs --max-failures 5s", "--max-failures is a whole number")]
-    [InlineData("queue create jobs --time-to-live 60", "--time-to-live is a duration such as 500ms, 90s")]
-    [InlineData("queue create jobs --time-to-live-ms 2GiB", "--time-to-live-ms is a duration such as")]
-    [InlineData("queue set jobs --retry-delay 11y", "--retry-delay is at most 3650d, not \"11y\"")]
-    [InlineData("policy set p --pattern . --max-bytes 2G", "--max-bytes is a size such as")]
-    [InlineData("vhost limits test --set maxBytes=7d", "--set: maxBytes is a size such as")]
-    [InlineData("cluster remove 2 --wait 2d", "--wait is a duration from 0 to 1d in steps of 1s, such as 10m, not \"2d\"")]
-    [InlineData("secure client anna --days 12h", "--days is a duration from 1d to 3650d in steps of 1d")]
+    [InlineData("queue create jobs --max-failures x", "--max-failures must be a whole number, or unlimited, not \"x\"")]
+    [InlineData("queue create jobs --max-messages x", "--max-messages must be a whole number, or unlimited, not \"x\"")]
+    [InlineData("queue create jobs --max-failures none", "--max-failures must be a whole number, or unlimited, not \"none\"")]
+    [InlineData("queue create jobs --max-failures 5s", "--max-failures must be a whole number")]
+    [InlineData("queue create jobs --time-to-live 60", "--time-to-live must be a duration such as 500ms, 90s")]
+    [InlineData("queue create jobs --time-to-live-ms 2GiB", "--time-to-live-ms must be a duration such as")]
+    [InlineData("queue set jobs --retry-delay 11y", "--retry-delay must be at most 3650d, not \"11y\"")]
+    [InlineData("policy set p --pattern . --max-bytes 2G", "--max-bytes must be a size such as")]
+    [InlineData("vhost limits test --set maxBytes=7d", "--set: maxBytes must be a size such as")]
+    [InlineData("cluster remove 2 --wait 2d", "--wait must be a duration from 0 to 1d in steps of 1s, such as 10m, not \"2d\"")]
+    [InlineData("secure client anna --days 12h", "--days must be a duration from 1d to 3650d in steps of 1d")]
     [InlineData("queue unset jobs max-mesages", "(did you mean \"max-messages\"?)")]
     [InlineData("queue lsit", "(did you mean \"list\"?)")]
     [InlineData("queue set jobs --max-failure=5", "(did you mean \"--max-failures\"?)")]
     [InlineData("purge jobs", "(did you mean `raftmq queue purge`?)")]
     [InlineData("help queeu", "(did you mean \"queue\"?)")]
-    [InlineData("peek jobs --state gone", "--state is ready, unacked, delayed, blocked, blocking or parked, not \"gone\"")]
-    [InlineData("completion csh", "SHELL is bash, zsh, fish or powershell, not \"csh\"")]
-    [InlineData("publish", "QUEUE is missing, or --exchange")]
+    [InlineData("peek jobs --state gone", "--state must be ready, unacked, delayed, blocked, blocking or parked, not \"gone\"")]
+    [InlineData("completion csh", "SHELL must be bash, zsh, fish or powershell, not \"csh\"")]
+    [InlineData("publish", "QUEUE is missing; name a queue, or use --exchange")]
     [InlineData("publish jobs x --routing-key a", "--routing-key needs --exchange")]
     [InlineData("publish jobs x --exchange a", "a message goes to a queue or to --exchange, not to both: \"jobs\" and \"a\"")]
     [InlineData("publish jobs x --file a", "the message is given twice, as BODY and with --file; omit one")]
     [InlineData("publish jobs --file missing.txt", "--file: Could not find file")]
     [InlineData("publish jobs x --header a", "--header: \"a\" is not a header; write it as format=pdf")]
     [InlineData("publish jobs x --header a=1 --header a=2", "--header names a twice")]
-    [InlineData("receive jobs --follow --keep", "--keep would return the messages to --follow again and again; omit one of them")]
+    [InlineData(
+        "receive jobs --follow --keep",
+        "with --keep, --follow would receive the same messages again and again; omit one of them")]
     public async Task An_invalid_command_line_prints_one_line_and_ends_with_code_2(string arguments, string word)
     {
         (int code, string output, string error) = await Commands.RunAsync(
@@ -136,7 +138,8 @@ public sealed class CommandLineTests
         (int code, string output, string error) = await Commands.RunAsync(arguments);
 
         (code, output).ShouldBe((2, ""));
-        error.ShouldStartWith($"raftmq: {what} is empty: was a variable not set?; see `raftmq {arguments[0]}");
+        error.ShouldStartWith($"raftmq: {what} is empty; if you used a shell variable, check that it is set; "
+            + $"see `raftmq {arguments[0]}");
         error.TrimEnd('\n').ShouldNotContain("\n");
     }
 
@@ -190,7 +193,7 @@ public sealed class CommandLineTests
         (int code, _, string error) = await Shell.RunAsync("serve", "--config", file.Path, "--supervised");
 
         code.ShouldBe(4);
-        error.ShouldBe($"raftmq: port {port} of 127.0.0.1 is in use by another process; stop that one\n");
+        error.ShouldBe($"raftmq: port {port} of 127.0.0.1 is in use by another process; stop that process\n");
         Directory.Exists(Path.Combine(file.Folder, "data")).ShouldBeFalse();
     }
 

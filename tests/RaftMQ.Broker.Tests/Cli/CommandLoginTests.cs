@@ -64,16 +64,16 @@ public sealed class CommandLoginTests
     }
 
     [Theory]
-    [InlineData("", "user add shop --password-file file", "--password-file is for the login, and no user is named")]
+    [InlineData("", "user add shop --password-file file", "--password-file needs the name of the user who logs in")]
     [InlineData("", "top --user anna --password-file .", "name a file that this user can read")]
     [InlineData("", "top --user anna --password-file /dev/null", "the first line of /dev/null is empty")]
     [InlineData("", "top --user anna --password-file /dev/zero", "the first line of /dev/zero is too long")]
     [InlineData("", "vhost list --user anna", "standard input is not a terminal; set RAFTMQ_PASSWORD")]
-    [InlineData("", "vhost list --user anna:secret", "the name of a user has no colon")]
+    [InlineData("", "vhost list --user anna:secret", "a user name must not contain a colon")]
     [InlineData("RAFTMQ_USER=anna RAFTMQ_TOKEN=secret", "vhost list", "are both set; unset one")]
     [InlineData("RAFTMQ_PASSWORD=secret", "vhost list", "RAFTMQ_PASSWORD is set, but no user")]
-    [InlineData("RAFTMQ_TOKEN=created\nsecret", "vhost list", "has characters that no token has")]
-    [InlineData("RAFTMQ_ALLOW_INSECURE=yes", "vhost list", "RAFTMQ_ALLOW_INSECURE is true or false")]
+    [InlineData("RAFTMQ_TOKEN=created\nsecret", "vhost list", "has characters that are not valid in a token")]
+    [InlineData("RAFTMQ_ALLOW_INSECURE=yes", "vhost list", "RAFTMQ_ALLOW_INSECURE must be true or false")]
     [InlineData("", "vhost list --url https://anna:secret@127.0.0.1:1", "must not contain a user or a password")]
     [InlineData("", "cluster status --url anna:secret@127.0.0.1:1", "must not contain a user or a password")]
     [InlineData("", "backup x --url http://anna:secret/@127.0.0.1:1", "must not contain a user or a password")]
@@ -148,7 +148,7 @@ public sealed class CommandLoginTests
 
         (_, string output, string error) = await Commands.RunWithAsync([Token], "cluster", "status", "--url", follower.Url);
 
-        output.ShouldContain("http://192.0.2.1:1 is not asked", customMessage: error);
+        output.ShouldContain("http://192.0.2.1:1 was not contacted", customMessage: error);
     }
 
     [Fact]

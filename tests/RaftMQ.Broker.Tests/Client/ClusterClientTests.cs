@@ -115,7 +115,7 @@ public sealed class ClusterClientTests : IAsyncLifetime
             when: () => _one.Node.Changes.Count >= (isSilent ? 1 : 2));
 
         message.ShouldBe($"timed out after 30 s; the change may not have started: {last}");
-        _heard.ShouldBe(isSilent ? [] : [$"{last} ; repeating it for 30 s at most"]);
+        _heard.ShouldBe(isSilent ? [] : [$"{last} ; retrying for up to 30 s"]);
         RetriesShouldHavePaused();
     }
 
@@ -133,7 +133,7 @@ public sealed class ClusterClientTests : IAsyncLifetime
         Say(_two, node: 2, leader: 2);
         await watching;
 
-        _heard.ShouldBe(["done, and the members elect a leader"]);
+        _heard.ShouldBe(["the change is complete; waiting for the election of a leader"]);
         System.Text.Encoding.UTF8.GetString(output.ToArray()).ShouldStartWith("done; members: 1, 2");
     }
 
@@ -241,13 +241,13 @@ public sealed class ClusterClientTests : IAsyncLifetime
         (await TimeOutAsync(deadline => cluster.Api.GetClusterAsync(deadline, Cancelled), when: () => true))
             .ShouldBe("no node reported the members within 30 s; nothing was requested");
         (await TimeOutAsync(deadline => cluster.UntilAsync(_ => null, deadline, Cancelled), when: () => true)).ShouldBe(
-            "not done after 30 s: no node has reported the members; the cluster continues, and you can repeat the "
-            + "command to wait again");
+            "not done after 30 s: no node has reported the members; the change continues in the background, "
+            + "and you can repeat the command to wait again");
     }
 
     [Theory]
     [InlineData(2u, "node 1 says that node 2 leads, which does not respond at http://")]
-    [InlineData(null, "node 1 does not lead, and another does not respond at http://")]
+    [InlineData(null, "node 1 is not the leader, and another node does not respond at http://")]
     public async Task Silent_nodes_are_named_when_another_node_responded(uint? leader, string who)
     {
         using Socket silent = ListenInSilence();
@@ -259,7 +259,8 @@ public sealed class ClusterClientTests : IAsyncLifetime
         (await FailureOfAsync((cluster, deadline) => cluster.Api.RemoveMemberAsync(3, deadline, Cancelled)))
             .ShouldBe($"timed out after 30 s; the change may not have started: {known}; repeat the command to try again");
         (await FailureOfAsync((cluster, deadline) => cluster.UntilAsync(_ => null, deadline, Cancelled)))
-            .ShouldBe($"not done after 30 s: {known}; the cluster continues, and you can repeat the command to wait again");
+            .ShouldBe($"not done after 30 s: {known}; the change continues in the background, "
+                + "and you can repeat the command to wait again");
 
         async Task<string> FailureOfAsync(Func<ClusterCall, Deadline, Task> call)
         {
@@ -280,8 +281,8 @@ public sealed class ClusterClientTests : IAsyncLifetime
             when: () => reports > 0);
 
         message.ShouldBe(
-            "not done after 30 s: node 4 is not there yet; the cluster continues, and you can repeat the command to wait "
-            + "again; to revert it: raftmq cluster remove 4");
+            "not done after 30 s: node 4 is not there yet; the change continues in the background, "
+            + "and you can repeat the command to wait again; to revert it: raftmq cluster remove 4");
 
         string Pending(ClusterReport report)
         {

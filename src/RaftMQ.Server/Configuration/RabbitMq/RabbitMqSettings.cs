@@ -168,7 +168,8 @@ internal sealed partial class RabbitMqSettings(RabbitMqKeys keys, ICollection<st
             if (all.Length > 0 && same.Length == 0)
             {
                 throw new ConfigurationException(
-                    key, $"{why}, which RabbitMQ's configuration forbids; remove these keys, or add {ours[0]} to them");
+                    key, $"{why}, but your RabbitMQ configuration does not allow such logins; remove these keys, "
+                        + $"or add {ours[0]} to them");
             }
 
             Array.ForEach(same, each => keys.Take(each));

@@ -34,7 +34,7 @@ public sealed class BackupCommandTests : IDisposable
         code.ShouldBe(2);
         error.ShouldBe(
             $"raftmq: {PartPath} exists: another backup to {BackupPath} is running or was interrupted; wait for it, delete "
-            + $"{PartPath}, or give this one another name\n");
+            + $"{PartPath}, or give this backup another name\n");
         (await File.ReadAllTextAsync(PartPath, Cancelled)).ShouldBe("precious");
     }
 

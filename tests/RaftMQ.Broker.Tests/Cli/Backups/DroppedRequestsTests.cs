@@ -44,7 +44,8 @@ public sealed class DroppedRequestsTests
             "  entries 3 to 4: 2 x publish \"orders\" by user \"alice\": no-route",
             "  entry 4: 1 x receive \"orders\" by user \"bob\": no-such-queue",
             "  entry 4: 1 x settle by user \"bob\": a receipt does not match",
-            "  entry 5: 1 x publish \"orders\" by user \"carol\": its run has ended or was never opened",
+            "  entry 5: 1 x publish \"orders\" by user \"carol\": the cluster does not know the node process that sent it, "
+            + "or that process has ended",
         ]);
     }
 

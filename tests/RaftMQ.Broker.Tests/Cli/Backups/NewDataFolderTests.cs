@@ -85,7 +85,7 @@ public sealed class NewDataFolderTests : IDisposable
         _old.LetGo();
 
         await RefusedAsync(
-            3, $"raftmq: {_old.Path}: by entry 5 node 1 is not a member: it was removed, or not added yet",
+            3, $"raftmq: {_old.Path}: according to log entry 5, node 1 is not a member: it was removed, or not added yet",
             "recover", _old.Path, "--data", New, "--confirm", "00000000");
 
         Directory.GetFileSystemEntries(_folder).ShouldBeEmpty();

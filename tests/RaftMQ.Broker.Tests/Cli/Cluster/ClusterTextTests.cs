@@ -45,7 +45,7 @@ public sealed class ClusterTextTests
 
         ClusterText.Table(uninitialised).Split(Environment.NewLine)
             .ShouldBe(
-                ["cluster not created yet, term 0, no leader", "as node 2 reports it, which is not the leader",
+                ["cluster not created yet, term 0, no leader", "reported by node 2, which is not the leader",
                 .. last is null ? Array.Empty<string>() : [last]]);
         ClusterText.WithMissing("no leader at the moment", uninitialised).ShouldBe("no leader at the moment");
     }
@@ -145,13 +145,13 @@ public sealed class ClusterTextTests
             "3     voter     c:1                    p:1  has not responded for 0.3 s, 345 entries behind",
             "4     learner   c:1                    p:1  has not responded for 5.0 s",
         ]);
-        ClusterText.Arrival(report, 4, "start it").ShouldBe("node 4 has not responded for 5.0 s: see that it runs");
+        ClusterText.Arrival(report, 4, "start it").ShouldBe("node 4 has not responded for 5.0 s: check that it runs");
     }
 
     [Theory]
     [InlineData(1, null, null)]
-    [InlineData(2, null, "as node 2 reports it, which is not the leader")]
-    [InlineData(2, "cannot connect to c:1: why", "as node 2 reports it, which is not the leader: cannot connect to c:1: why")]
+    [InlineData(2, null, "reported by node 2, which is not the leader")]
+    [InlineData(2, "cannot connect to c:1: why", "reported by node 2, which is not the leader: cannot connect to c:1: why")]
     public void A_report_of_a_follower_names_its_author(uint reports, string? unreached, string? line)
     {
         string[] lines = ClusterText.Table(ReportOf(1, [1, 1, 1]) with { Node = reports }, unreached).Split(Environment.NewLine);
@@ -192,13 +192,14 @@ public sealed class ClusterTextTests
     [Theory]
     [InlineData(
         0, null, null,
-        "node 3 is not there yet: start it, so that peers reach it at p:1; if it runs, or another cluster's node is there, the "
-        + "log of node 1 says why it has no link", "not there yet")]
+        "node 3 has not connected yet: start it; the other nodes must reach it at p:1; if a node already runs at that address, "
+        + "the log of node 1 says why there is no connection", "not there yet")]
     [InlineData(1, null, null, "node 3 receives the log: 0 of 2,345 entries", "receives the log: 0 of 2,345 entries")]
     [InlineData(1, 1_000, null, "node 3 receives the log: 1,000 of 2,345 entries", "receives the log: 1,000 of 2,345 entries")]
     [InlineData(1, null, 5_500_000, "node 3 receives a snapshot: 5 MiB so far", "receives a snapshot: 5 MiB so far")]
     [InlineData(
-        0, 1_000, null, "node 3 has no link with node 1 any more: see that it runs, and that peers reach it at p:1",
+        0, 1_000, null, "node 3 is no longer connected to node 1: check that it runs, "
+            + "and that the other nodes can reach it at p:1",
         "no link with node 1, 1,345 entries behind")]
     public void A_new_member_is_shown_with_the_progress_of_its_snapshot(
         int linked, int? match, int? snapshotBytes, string arrival, string note)
@@ -286,7 +287,7 @@ public sealed class ClusterTextTests
             Members = [.. before.Members.Select(each => each.Node == 2 ? each with { NewestClusterVersion = null } : each)],
         };
 
-        ClusterText.OtherIsDown(before, 3)!.ShouldContain("does not respond is 2");
+        ClusterText.OtherIsDown(before, 3)!.ShouldContain("but node 2 does not respond");
         ClusterText.OtherIsDown(before, 2).ShouldBeNull();
     }
 

@@ -124,7 +124,7 @@ public sealed class RabbitToolsTests : IDisposable
     [InlineData("rabbitmq-diagnostics -n rabbit@192.0.2.1 ping", "is not this container")]
     [InlineData("rabbitmq-diagnostics ping --fast", "does not know the option --fast")]
     [InlineData("rabbitmq-diagnostics ping check_alarms", "does not take the argument")]
-    [InlineData("rabbitmq-diagnostics ping -t soon", "--timeout is a number")]
+    [InlineData("rabbitmq-diagnostics ping -t soon", "--timeout must be a number")]
     [InlineData("rabbitmq-diagnostics ping -n", "the value of --node is missing")]
     [InlineData("rabbitmqctl -p shop list_queues name", "use `raftmq queue list`")]
     [InlineData("rabbitmqctl add_user anna secret", "use `raftmq user add`")]

@@ -37,7 +37,7 @@ public sealed class InspectCommandTests : IDisposable
 
         (code, error).ShouldBe((0, ""));
         output.ShouldEndWith(
-            "\nsound, but not for this program: the cluster is at version 65535, and this program understands "
+            "\nsound, but this version of raftmq cannot use it: the cluster is at version 65535, and this program understands "
             + $"{Consensus.ClusterVersions.OfThisProgram}: run a newer raftmq on this node\n");
     }
 
@@ -122,8 +122,8 @@ public sealed class InspectCommandTests : IDisposable
         using IDisposable taken = new PhysicalFileSystem(_folder.Path).TryLock().ShouldNotBeNull();
 
         (await NodeFolder.Inspect(_folder.Path)).ShouldBe(
-            (3, "", $"raftmq: the data folder {_folder.Path} is in use by another process; stop that one, or inspect a copy of "
-            + "the folder\n"));
+            (3, "", $"raftmq: the data folder {_folder.Path} is in use by another process; stop that process, "
+            + "or inspect a copy of the folder\n"));
         (int code, string output, string error) = await NodeFolder.Inspect(_folder.Path, "--json");
         (code, output).ShouldBe((3, ""));
         error.ShouldContain("\"code\":\"data-refused\"");

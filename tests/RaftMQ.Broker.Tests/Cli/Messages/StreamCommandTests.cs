@@ -105,7 +105,7 @@ public sealed class StreamCommandTests : ServiceCommandTestBase
     [Theory]
     [InlineData("receive log", 6, "with raftmq read log\n")]
     [InlineData("queue offsets delete log nobody", 6, "raftmq queue offsets list log")]
-    [InlineData("read log --from yesterday", 2, "is no place in a stream")]
+    [InlineData("read log --from yesterday", 2, "is not a position in a stream")]
     [InlineData("queue set log --stream", 2, "--stream")]
     [InlineData("policy set all --pattern * --stream", 2, "--stream")]
     [InlineData("queue create other --stream --max-per-group 1", 6, "maxPerGroup")]

@@ -110,7 +110,7 @@ public sealed class QueueCommandTests
             .On("POST /v1/queues/jobs/redrive", """{"messages":1}""");
 
         (await api.RunAsync("queue", "redrive", "jobs"))
-            .ShouldBe((0, "1 message ready again\n", "no leader ; repeating it for 30 s at most\n"));
+            .ShouldBe((0, "1 message ready again\n", "no leader ; retrying for up to 30 s\n"));
     }
 
     [Fact]
@@ -142,7 +142,7 @@ public sealed class QueueCommandTests
         using var api = new FakeApi();
 
         (await api.RunAsync(command, "delete", name, "--yes")).ShouldBe(
-            (2, "", $"raftmq: the name \"{name}\" is not allowed, because it has a meaning of its own in a path\n"));
+            (2, "", $"raftmq: the name \"{name}\" is not allowed, because it has a special meaning in a URL path\n"));
         api.Requests.ShouldBeEmpty();
     }
 
@@ -152,7 +152,8 @@ public sealed class QueueCommandTests
         using var api = new FakeApi();
 
         (await api.RunAsync("policy", "list")).ShouldBe(
-            (6, "", $"raftmq: {api.Url.TrimEnd('/')} does not support this command; a newer program may\n"));
+            (6, "", $"raftmq: {api.Url.TrimEnd('/')} does not support this command; "
+                + "upgrade the node to a newer version of raftmq\n"));
     }
 
     [Fact]

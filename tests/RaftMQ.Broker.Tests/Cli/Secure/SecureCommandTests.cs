@@ -165,7 +165,7 @@ public sealed class SecureCommandTests : IDisposable
     [InlineData("init mq1:8080", "is not a host name or IP address")]
     [InlineData("init 1 2 3", "is not a host name or IP address")]
     [InlineData("init ../x", "is not a host name or IP address")]
-    [InlineData("init mq1 MQ1", "two nodes have the first name mq1")]
+    [InlineData("init mq1 MQ1", "two nodes have mq1 as their first host name")]
     [InlineData("init authority", "has another purpose")]
     [InlineData("init mq1", "is shown only on a terminal")]
     [InlineData("init mq1 --json", "is shown only on a terminal")]
@@ -173,8 +173,8 @@ public sealed class SecureCommandTests : IDisposable
     [InlineData("init mq1 --password-file /no/such/folder", "/no/such/folder cannot be written")]
     [InlineData("remove mq1,mq2", "name one node")]
     [InlineData("node mq1", "authority/ca.key is missing")]
-    [InlineData("client raftmq-node", "is the name of all nodes")]
-    [InlineData("client ../x", "begins with a letter or digit")]
+    [InlineData("client raftmq-node", "is reserved for the certificates of nodes")]
+    [InlineData("client ../x", "must begin with a letter or digit")]
     public async Task A_wrong_command_writes_nothing(string arguments, string problem)
     {
         Assert.SkipWhen(OperatingSystem.IsWindows() && arguments.Contains("/dev/"), "Windows has no /dev");

@@ -54,13 +54,13 @@ public sealed class UserCommandTests
     [InlineData("user add shop --all --read x", 2, "--all and --read exclude each other")]
     [InlineData("user add shop --vhost test", 2, "--vhost permits nothing by itself")]
     [InlineData("user add shop --vhost test --all", 6, "raftmq vhost create test")]
-    [InlineData("user add shop --role root", 2, "--role is none, monitor, operator or admin")]
+    [InlineData("user add shop --role root", 2, "--role must be none, monitor, operator or admin")]
     [InlineData("user add anna", 6, "the user anna exists")]
     [InlineData("user set shop", 2, "no change is given")]
     [InlineData("user set shop --all --password-stdin", 2, "one line of 8 to 256 characters")]
     [InlineData("user set shop --new-password --no-password", 2, "exclude each other")]
     [InlineData("user set shop --revoke --all", 2, "--revoke removes all patterns")]
-    [InlineData("token create shop --expires 90", 2, "--expires is a duration from")]
+    [InlineData("token create shop --expires 90", 2, "--expires must be a duration from")]
     [InlineData("token create shop --expires 3651d", 2, "from 1s to 3650d")]
     [InlineData("token revoke rmq_secret", 2, "not the token itself")]
     public async Task A_wrong_command_changes_nothing(string command, int expected, string words)
@@ -131,7 +131,7 @@ public sealed class UserCommandTests
         (int code, string output, string error) = await api.RunAsync("user", "set", "shop", "--new-password");
 
         code.ShouldBe(7);
-        error.ShouldContain("this password may be in force");
+        error.ShouldContain("the cluster may have stored this new password");
         api.Requests.Last().ShouldBe($$"""PATCH {{Path}} {"password":"{{output.TrimEnd()}}"}""");
     }
 

@@ -53,7 +53,7 @@ public sealed class DiagnosisCommandsTests : ServiceCommandTestBase
         Api.Login = "guest:guest";
         await Api.Put("/api/queues/%2F/jobs", """{"durable":true,"arguments":{"x-retyr":1}}""");
 
-        (await OutputAsync("queue explain jobs")).ShouldEndWith("these have no effect here: x-retyr\n");
+        (await OutputAsync("queue explain jobs")).ShouldEndWith("these arguments of the queue have no effect: x-retyr\n");
     }
 
     [Fact]

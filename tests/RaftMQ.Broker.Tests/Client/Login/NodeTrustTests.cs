@@ -80,7 +80,7 @@ public sealed class NodeTrustTests : IDisposable
 
     [Theory]
     [InlineData("HTTP/1.1 401 Unauthorized\r\nContent-Length: 0\r\n\r\n", "refuses the client certificate of \"anna\"")]
-    [InlineData("", "the node does that if the client certificate is expired or from another authority")]
+    [InlineData("", "a node closes the connection if the client certificate is expired or from another authority")]
     public async Task A_refused_client_certificate_is_named(string response, string words)
     {
         X509Certificate2 own = Issue(Authority, isServer: false);

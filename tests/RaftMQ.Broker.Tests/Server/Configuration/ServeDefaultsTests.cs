@@ -55,7 +55,7 @@ public sealed class ServeDefaultsTests : IDisposable
 
     [Theory]
     [InlineData("", "0 members are listed")]
-    [InlineData("a,b", "\"a\" does not begin with the id of a node")]
+    [InlineData("a,b", "\"a\" does not begin with ID=, where ID is a node id")]
     [InlineData("1=a:8080", "\"1=a:8080\" has neither a host alone nor two addresses")]
     [InlineData("1=a,2=b:1/b", "node 2: \"b\" has no port")]
     public void A_wrong_list_of_members_is_explained(string members, string message) =>

@@ -36,7 +36,7 @@ public sealed class NodeStartupTests : IDisposable
 
         await using RunningNode second = await StartAsync("RABBITMQ_DEFAULT_PASS=guest");
 
-        await second.Log.UntilLine("not applied", "RABBITMQ_DEFAULT_PASS");
+        await second.Log.UntilLine("settings for the first user are ignored", "RABBITMQ_DEFAULT_PASS");
         (await second.SendAsync(HttpMethod.Get, "/v1/whoami", "guest:guest")).ShouldBe(HttpStatusCode.Unauthorized);
     }
 
