@@ -101,7 +101,7 @@ internal sealed partial class OpenIdProvider : IOpenIdProvider
         string userClaim = _settings.UserClaim ?? "sub";
         if (ValuesOf(userClaim) is not [{ Length: > 0 and <= MaxNameCharacters } name])
         {
-            return Refused($"needs one text of 1 to {MaxNameCharacters} characters in its claim \"{userClaim}\"");
+            return Refused($"needs exactly one string of 1 to {MaxNameCharacters} characters in its claim \"{userClaim}\"");
         }
 
         var login = new Login(name, LoginMethod.OpenId) { ExpiresAt = new DateTimeOffset(token.ValidTo, TimeSpan.Zero) };
