@@ -59,8 +59,8 @@ public sealed class MessageSession(BrokerSession session)
     /// idempotency key, the messages stay reserved for the client's retry instead.
     /// </summary>
     /// <param name="send">
-    /// Sends the messages to the client. Must not keep them. A <see cref="ConnectedSession"/> gets only the deliveries: its
-    /// protocol loads, sends and settles them like those of a consumer.
+    /// Sends the messages to the client, and throws only if the client cannot have got them all. Must not keep them. A
+    /// <see cref="ConnectedSession"/> gets only the deliveries: its protocol loads, sends and settles them as for a consumer.
     /// </param>
     public async Task ReceiveAsync(QueueName queue, ReceiveOptions options, Func<ReceiveResult, Task> send, string? key = null)
     {
@@ -297,8 +297,8 @@ public sealed class MessageSession(BrokerSession session)
             MessageSpans.RecordDeliveries(queue, received.Messages, session.Connection.Protocol);
             await send();
 
-            // A write to a closed connection does not fail, so check for a disconnect.
-            if (!options.SettlesBeforeSending && !session.Aborted.IsCancellationRequested)
+            // Do not check for a disconnect here: the client may have read the messages, and then closed its connection.
+            if (!options.SettlesBeforeSending)
             {
                 lastOutcome = options.SettleWith;
             }

@@ -35,7 +35,7 @@ internal static class CourseResponse
         body.Write(MessageBegin);
         await JsonResponse.WriteTextAsync(context, message);
         body.Write(MessageEnd);
-        await body.FlushAsync(context.RequestAborted);
+        await JsonResponse.EndAsync(context);
     }
 
     /// <summary><c>{"success":true,"topics":[…]}</c></summary>

@@ -41,7 +41,7 @@ internal static class MessageWriter
         }
 
         body.Write(end);
-        await body.FlushAsync(context.RequestAborted);
+        await JsonResponse.EndAsync(context);
     }
 
     /// <summary>

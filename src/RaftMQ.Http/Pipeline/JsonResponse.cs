@@ -81,6 +81,18 @@ internal static class JsonResponse
             await context.Response.BodyWriter.WriteAsync(bytes[..PieceBytes], context.RequestAborted);
         }
 
-        await context.Response.BodyWriter.WriteAsync(bytes, context.RequestAborted);
+        context.Response.BodyWriter.Write(bytes.Span);
+        await EndAsync(context);
+    }
+
+    /// <summary>
+    /// Flushes the last bytes of a response. It throws only before they leave, because a client may close its connection as soon
+    /// as it has read them.
+    /// </summary>
+    /// <exception cref="OperationCanceledException">The client has disconnected, and has not got the whole response.</exception>
+    public static async ValueTask EndAsync(HttpContext context)
+    {
+        context.RequestAborted.ThrowIfCancellationRequested();
+        await context.Response.BodyWriter.FlushAsync(CancellationToken.None);
     }
 }

@@ -314,6 +314,35 @@ public sealed class StandbyTests
         found.LastDateMs.ShouldBeInRange(dateMs - 100, dateMs + 100);
     }
 
+    [Fact]
+    public void The_folder_of_a_standby_recovers_a_transaction_wholly_or_not_at_all()
+    {
+        Start();
+        _cluster.Do(Leader.Id, Ask.Create("invoices"));
+        Publish(2);
+        MoveOne();
+        _cluster.Isolate(4);
+        MoveOne();
+        Standby.Kill();
+
+        using ReplicaFolder folder = ReplicaFolder.Open(Standby.Disk, Four, TestNode.WalOptions, _cluster.DrawId, null);
+        QueueEngine found = MinorityRecovery.Read(folder, null)!.Machine;
+
+        (CountOf(found, "orders"), CountOf(found, "invoices")).ShouldBe((1, 1));
+        (CountOf(Leader.Replica.Machine, "orders"), CountOf(Leader.Replica.Machine, "invoices")).ShouldBe((0, 2));
+
+        void MoveOne()
+        {
+            Settle accept = _cluster.Do(Leader.Id, Ask.Pop("orders")).ToSettle(SettleOutcome.Accept);
+            var invoice = new Publish(MessageContent.For(QueueName.Of("invoices"), new byte[1]));
+            _cluster.Do(Leader.Id, QueueRequest.Of(new Transaction([accept], [invoice])));
+            _cluster.Pass(10);
+        }
+
+        static long CountOf(QueueEngine engine, string name) =>
+            engine.FindQueue(QueueName.Of(name)) is { } queue ? queue.Ready + queue.Held : -1;
+    }
+
     private void Start(Func<ReplicaOptions, ReplicaOptions>? configure = null)
     {
         _cluster = new TestCluster(seed: 67, nodes: 4, configure, initialMembers: 3);

@@ -1,4 +1,6 @@
 using System.Text.Json;
+using RaftMQ.Broker;
+using RaftMQ.Queues;
 using RaftMQ.Testing.Http;
 
 namespace RaftMQ.Http.Tests.Messages;
@@ -77,6 +79,26 @@ public sealed class DeliveryInFlightTests : IDisposable
         (await service.Send(new HttpMethod(method), path, body, cancellation: _limit.Token)).Status.ShouldBe(200);
 
         await UntilAsync(async () => (await service.Get(Jobs)).Json.GetProperty("accepted").GetInt32() == 1);
+    }
+
+    [Theory]
+    [InlineData(SettleOutcome.Accept, "accepted")]
+    [InlineData(null, "held")]
+    public async Task A_message_does_not_return_if_its_client_disconnects_right_after_the_response(
+        SettleOutcome? outcome, string state)
+    {
+        await using Service service = await Service.StartAsync();
+        await service.Put(Jobs);
+        await service.Post(Jobs + "/messages", """{"body":"m"}""");
+        using var client = new CancellationTokenSource();
+        (BrokerSession session, _) = await service.Broker.BeginSetupAsync(client.Token);
+
+        await session.Messages.ReceiveAsync(
+            QueueName.Of("jobs"), new ReceiveOptions(MaxMessages: 1) { SettleWith = outcome, LeaseMs = 60_000 },
+            send: _ => client.CancelAsync());
+
+        (await service.Get(Jobs)).Json.GetProperty("ready").GetInt32().ShouldBe(0);
+        await UntilAsync(async () => (await service.Get(Jobs)).Json.GetProperty(state).GetInt32() == 1);
     }
 
     public void Dispose() => _limit.Dispose();

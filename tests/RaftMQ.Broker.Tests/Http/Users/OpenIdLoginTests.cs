@@ -88,6 +88,7 @@ public sealed class OpenIdLoginTests : IAsyncLifetime
             (Token(minutes: -1), "has expired"),
             (Token(minutes: -60), "has expired"),
             (Token(minutes: null), "no expiry time"),
+            (Token(minutes: 120, validInMinutes: 60), "not valid yet"),
             (Token(key: 1), "no valid signature"),
             ($"{parts[0]}.{Token(user: "admin").Split('.')[1]}.{parts[2]}", "no valid signature"),
             ($"{Encode(new { alg = "none" })}.{parts[1]}.", "no valid signature"),
@@ -275,7 +276,7 @@ public sealed class OpenIdLoginTests : IAsyncLifetime
 
     private string Token(
         string user = "ada", string audience = "raftmq", string? issuer = null, int? minutes = 10, int key = 0,
-        object? groups = null)
+        object? groups = null, int validInMinutes = -120)
     {
         Dictionary<string, object?> claims = new()
         {
@@ -283,6 +284,7 @@ public sealed class OpenIdLoginTests : IAsyncLifetime
             ["aud"] = audience,
             ["sub"] = user,
             ["exp"] = minutes is null ? null : DateTimeOffset.UtcNow.AddMinutes(minutes.Value).ToUnixTimeSeconds(),
+            ["nbf"] = DateTimeOffset.UtcNow.AddMinutes(validInMinutes).ToUnixTimeSeconds(),
             ["groups"] = groups,
         };
         string signed = Encode(new { alg = "RS256", kid = $"{key}" }) + "."
