@@ -184,7 +184,7 @@ internal sealed partial class ApiClient(IReadOnlyList<Uri> nodes, ClientCredenti
             followsUnknown |= reply.Kind == ReplyKind.Unknown;
             if (attempts == 1)
             {
-                report($"{reply.Problem} ; retrying for up to {seconds} s");
+                report($"{reply.Problem} (retrying for up to {seconds} s)");
             }
 
             if (attempts % attemptsInARow == 0)

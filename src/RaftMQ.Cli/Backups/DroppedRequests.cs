@@ -67,7 +67,7 @@ internal sealed class DroppedRequests
             _ when result.IsDuplicate => null,
             OperationKind.Publish when result.Published.QueueCount == 0 => "no-route",
             OperationKind.Settle when results.Settled.Take(result.Settled.Receipts).Any(each => each != SettleResult.Done) =>
-                "a receipt does not match",
+                "it acks or returns a message that the client does not hold",
             _ => null,
         };
     }

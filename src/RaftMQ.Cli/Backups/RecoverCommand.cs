@@ -241,7 +241,7 @@ internal static class RecoverCommand
     {
         ulong first = cuts.Skip.Append(cuts.StopBefore ?? ulong.MaxValue).Min();
         string risk = cuts.Skip.Count == 0 ? $"""
-            - Stopping is safe only if no node has applied entry {first}. Otherwise confirmed messages may be lost.
+            - Using --stop-before is safe only if no node has applied entry {first}. Otherwise confirmed messages may be lost.
             """ : $"""
             - Skipping is safe only if no node has applied entry {first}. Otherwise confirmed messages may be lost,
               and later requests may act on other messages, queues or virtual hosts than their clients meant.

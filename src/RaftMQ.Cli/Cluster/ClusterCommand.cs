@@ -38,7 +38,7 @@ internal static class ClusterCommand
             Description = "The node only receives the log, for disaster recovery. It does not vote, and serves no clients.",
         };
         var command = new CommandWithExample(
-            "add", "Add a node. It becomes a voter when it has received all data.",
+            "add", "Add a node. Without --standby, it becomes a voter when it has received all data.",
             "raftmq cluster add 4 --client 127.0.0.1:8084 --peer 127.0.0.1:7004") { node, client, peer, standby, wait };
         return command.RunsOnCluster(async call =>
         {

@@ -109,7 +109,8 @@ internal static class InspectCommand
         : IndexRange.TryParse(text, out IndexRange range) ? range
         : throw new CommandFailedException(
             ExitCode.Configuration,
-            $"--entries takes an index or a range of them, such as 7, 5..9, 5.. or ..9, not \"{text}\"; DIR comes before it");
+            $"--entries takes an index or a range of them, such as 7, 5..9, 5.. or ..9, not \"{text}\"; "
+            + "if that is the data folder, write it before --entries");
 
     private static CommandFailedException NoDataFolder(string path)
     {

@@ -85,7 +85,7 @@ internal sealed class InspectionText(TextWriter output)
         yield return ["written", $"{string.Join(", ", kinds)}; {Number(written.PayloadBytes)} bytes of payload"];
         yield return [
             "truncated", log.Truncations == 0 ? "none"
-            : $"{Number(log.TruncatedEntries)} of these, {Plural.Of(log.Truncations, "time")}"];
+            : $"{Number(log.TruncatedEntries)} of the written entries, in {Plural.Of(log.Truncations, "truncation")}"];
         yield return [
             "last stamp", log.Last.Index == LogIndex.Zero && log.BeginsAfter == LogIndex.Zero ? "none"
             : EntryText.TimeOf(log.LastTime)];

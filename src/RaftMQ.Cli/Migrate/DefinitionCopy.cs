@@ -26,7 +26,7 @@ internal sealed class DefinitionCopy(RemoteBroker source, RemoteBroker target, M
         string[] items = [.. ListsOf(document).SelectMany(list => list.Items.Select(item => list.Name + item!.ToJsonString()))];
         notes.AddRange(Items(document, "exchanges").Where(IsHashExchange).Select(exchange => new ImportNote(
             "exchange", $"{exchange["name"]}",
-            "may hash a key to another queue at the target; to keep the order, "
+            "may route a key to a different queue at the target than at the source; to keep the message order, "
             + "empty its queues before the publishers switch to the target",
             $"{exchange["vhost"]}")));
         notes.AddRange(await KeepUsersOfTargetAsync(document, cancellation));

@@ -129,8 +129,8 @@ internal sealed class Migration(RemoteBroker source, RemoteBroker target, Migrat
             "x-expires deletes the queue at the target with its messages, unless a client uses it in time");
         WarnOf(
             queues.Where(queue => queue.DeliveryLimit < 10),
-            "the delivery limit is low, and if this command is killed, "
-            + "the source counts one delivery for each message in transit");
+            "the delivery limit is low; if this command is killed, each message in transit uses up one delivery at the source, "
+            + "and a message over the limit is dropped or dead-lettered");
     }
 
     private void WarnOf(IEnumerable<ListedQueue> queues, string text)
@@ -262,7 +262,8 @@ internal sealed class Migration(RemoteBroker source, RemoteBroker target, Migrat
         WarnOf(
             _current.Where(move => move.UsesExchange).Select(move => move.Queue),
             $"to keep their routing keys, messages were moved through the exchange {TargetQueue.ExchangePrefix}QUEUE; "
-            + "a consumer that publishes retries to the exchange of a message needs the write permission for that exchange");
+            + "if a consumer retries a message by publishing it to the exchange that it came from, "
+            + "that consumer needs the write permission for this exchange");
         WarnOf(
             _current.Where(move => move is { Deduplicates: true, Moved: > 0 }).Select(move => move.Queue),
             "the target drops a moved message whose deduplication id it has already seen within the deduplication window");
@@ -284,7 +285,8 @@ internal sealed class Migration(RemoteBroker source, RemoteBroker target, Migrat
         }
         catch (CommandFailedException failure)
         {
-            left.Add(new(options.VirtualHost, null, "unknown", null, $"the source cannot be counted: {failure.Message}"));
+            left.Add(new(
+                options.VirtualHost, null, "unknown", null, $"cannot count the messages at the source: {failure.Message}"));
         }
 
         MovedMessages[] moved =

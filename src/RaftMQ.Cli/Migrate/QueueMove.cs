@@ -134,7 +134,7 @@ internal sealed class QueueMove(MoveContext context, ListedQueue queue, string t
 
             if (await ReadTargetAsync() && _capacity.Messages < counts.MessageCount)
             {
-                _failure = $"its queue at the target has space for only {_capacity.Messages} more";
+                _failure = $"the queue at the target has space for only {_capacity.Messages} more of the messages";
             }
             else if (queue.Bytes / Math.Max(1, queue.Messages ?? 1) > context.MaxMessageBytes)
             {
@@ -176,7 +176,7 @@ internal sealed class QueueMove(MoveContext context, ListedQueue queue, string t
 
         if ($"{state["type"]}" == "stream")
         {
-            _failure = "its queue at the target is a stream, whose consumers would skip the messages; delete that stream";
+            _failure = "the queue at the target is a stream, whose consumers would skip the messages; delete that stream";
             return false;
         }
 
@@ -290,7 +290,7 @@ internal sealed class QueueMove(MoveContext context, ListedQueue queue, string t
         }
     }
 
-    private static string Full() => "its queue at the target is full; consume there, or raise its limit";
+    private static string Full() => "the queue at the target is full; consume there, or raise its limit";
 
     /// <returns>Whether more messages may follow.</returns>
     private async Task<bool> SendAsync(SourceQueue source, TargetQueue target, UnackedMessage message)
@@ -387,7 +387,7 @@ internal sealed class QueueMove(MoveContext context, ListedQueue queue, string t
             {
                 throw new CommandFailedException(
                     ExitCode.ClusterRefused,
-                    $"the target confirms nothing{(context.Target.Blocked is { } why ? $": {why}" : "")}");
+                    $"the target does not confirm the published messages{(context.Target.Blocked is { } why ? $": {why}" : "")}");
             }
         }
     }

@@ -59,7 +59,9 @@ internal static class IssueCommands
             + (added is null ? "copy its files to the node, which needs no restart"
                 : $"install it on the new machine, then: raftmq cluster add {added.Id} --client {added.Client} "
                     + $"--peer {added.Peer} "
-                    + (isStandby ? "--standby" : $"(to replace node OLD: replace OLD {added.Id} instead of add {added.Id})")));
+                    + (isStandby ? "--standby"
+                        : "(if it replaces the node with the id OLD, "
+                            + $"use `replace OLD {added.Id}` instead of `add {added.Id}`)")));
     }
 
     private static void IssueClient(SecretsFolder secrets, string user, int days)

@@ -106,7 +106,8 @@ internal sealed class NodeInstallation(string root, string? program, Action<stri
 
         if (moves && Directory.Exists(Path.Combine(node.Folder, "..", SecretsFolder.Authority)))
         {
-            yield return $"{node.Folder} is the original, which `raftmq secure` still needs; leave out --move";
+            yield return $"{node.Folder} is the original in the secrets folder, which `raftmq secure` still needs; "
+                + "leave out --move, which would delete its files";
         }
 
         if (program is null)

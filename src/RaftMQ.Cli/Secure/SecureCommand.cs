@@ -43,7 +43,8 @@ internal static class SecureCommand
             _ when Array.Find(hosts, host => !IsHost(host)) is { } wrong =>
                 $"\"{wrong}\" is not a host name or IP address; write a node as mq1.example.com,10.0.0.11, without a port",
             [SecretsFolder.Authority or SecretsFolder.Clients, ..] =>
-                $"the folder \"{hosts[0]}\" has another purpose; put another name of that node first",
+                $"the first host name becomes the name of the node's folder, but the folder \"{hosts[0]}\" has another purpose; "
+                + "put another host name of the node first",
             _ => null,
         };
         return problem is null ? hosts : throw new CommandFailedException(ExitCode.Configuration, problem);

@@ -88,7 +88,7 @@ internal static class ConnectionCommand
     {
         var id = new Argument<string>("ID")
         {
-            Description = "Id from raftmq connection list, or session from raftmq queue consumers.",
+            Description = "An id from `raftmq connection list`, or a value of the column session in `raftmq queue consumers`.",
         };
         var reason = new Option<string>("--reason") { Description = "What the client is told.", HelpName = "TEXT" };
         var channel = new Option<ushort?>("--channel")

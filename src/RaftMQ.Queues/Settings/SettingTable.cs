@@ -71,7 +71,8 @@ public static class SettingTable
     [
         new(QueueSetting.MaxFailures, new(0, Message.MaxFailures), s => s.MaxFailures, (s, v) => s with { MaxFailures = (int)v! })
         {
-            Help = "A message that has failed this often is parked, or becomes a dead letter. 0 means unlimited.",
+            Help = "A message that has failed this often becomes a dead letter. Without a dead-letter target, it is parked "
+                + "(set aside in the queue). 0 means unlimited.",
             Merge = SettingMerge.LowerAboveZero,
             Keys =
             [
@@ -171,7 +172,8 @@ public static class SettingTable
         new(QueueSetting.CountedFailures, Bit, s => (long)s.CountedFailures,
             (s, v) => s with { CountedFailures = (FailureCounting)v! })
         {
-            Help = "Whether a basic.nack counts as a failure, as a closed channel does. A release over HTTP never counts.",
+            Help = "Whether a basic.nack counts as a failure of the message. Closing the channel without an ack counts with "
+                + "both values. A release over HTTP never counts.",
             Words = ["all-returns", "all-but-nacks"],
             Keys = [new("counted-failures", Own, Words("all-returns", "all-but-nacks"))],
         },
@@ -229,8 +231,8 @@ public static class SettingTable
         new(QueueSetting.DelayedReturns, new(0, 4), s => (long)s.DelayedReturns,
             (s, v) => s with { DelayedReturns = (DelayedReturns)v! })
         {
-            Help = "Which returned messages wait for the retry delay. The value returned means those of a basic.nack, "
-                + "and the value failed means all others.",
+            Help = "Which returned messages wait for the retry delay. With 'returned', only messages that were requeued "
+                + "by a basic.nack wait. With 'failed', only messages that came back in another way wait.",
             Words = ["all-but-disconnects", "disabled", "all", "failed", "returned"],
             Needs = ("a retry delay", s => s is { DelayedReturns: >= DelayedReturns.All, RetryDelayMs: 0 }),
             Merge = SettingMerge.PolicyInQuorumQueue,

@@ -124,5 +124,5 @@ internal sealed record StartDefinitions
             UnauthorizedAccessException => $"the user {Environment.UserName} needs the permission to read them",
             _ => failure.Message.TrimEnd('.'),
         }
-        + $"; {Setting.VariableOf(PathKey)} names another place, or \"{Settings.Off}\"");
+        + $"; set {Setting.VariableOf(PathKey)} to another path, or to \"{Settings.Off}\" to import nothing");
 }

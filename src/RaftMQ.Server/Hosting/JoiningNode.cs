@@ -233,7 +233,8 @@ internal sealed partial class JoiningNode(Uri url, ILogger logger, StopSignal st
 
     [LoggerMessage(
         Level = LogLevel.Warning, EventName = "JoinDamaged",
-        Message = "the node knows no other members, and tries the repair again when its join address responds: {Why}")]
+        Message = "this node needs a repair, but knows no other member to get the data from; "
+        + "it tries again when the node at its join address responds: {Why}")]
     private static partial void LogDamaged(ILogger logger, string why);
 
     [LoggerMessage(
@@ -252,7 +253,7 @@ internal sealed partial class JoiningNode(Uri url, ILogger logger, StopSignal st
     [LoggerMessage(
         Level = LogLevel.Information, EventName = "JoinUnknown",
         Message =
-        "waiting until this node is added to cluster {Cluster} of nodes {Nodes}: {Command} (to replace another node: replace "
-        + "OLD {Node} instead of add {Node}; for a standby: add --standby)")]
+        "waiting until this node is added to cluster {Cluster} of nodes {Nodes}: {Command} (if this node replaces the node "
+        + "with the id OLD, use `replace OLD {Node}` instead of `add {Node}`; for a standby, append --standby)")]
     private static partial void LogUnknown(ILogger logger, string cluster, string nodes, string command, NodeId node);
 }

@@ -98,7 +98,7 @@ internal static partial class NodeProcess
     }
 
     private static CommandFailedException Failed(NodeEnd end) => end.FailedEntry is { } failure
-        ? FailedEntries.Report(failure, $"if the node ends at this entry again after a restart, follow {FailedEntries.Guide}")
+        ? FailedEntries.Report(failure, $"if the node fails at this entry again after a restart, follow {FailedEntries.Guide}")
         : new(ExitCodeOf(end.Reason), end.Message) { Data = { [nameof(NodeEnd.LacksMembers)] = end.LacksMembers } };
 
     private static ExitCode ExitCodeOf(NodeEndReason reason) => reason switch

@@ -122,7 +122,7 @@ internal static partial class ReplicaLogLines
     [LoggerMessage(LogLevel.Information, "{Change}: proposed as entry {Entry}")]
     public static partial void ChangeProposed(ILogger logger, ClusterChange change, LogPosition entry);
 
-    [LoggerMessage(LogLevel.Information, "caught up and voters from now on: {Nodes}; they replace {Replaced}")]
+    [LoggerMessage(LogLevel.Information, "these nodes have caught up and are voters now: {Nodes}; they replace {Replaced}")]
     public static partial void VotersPromoted(ILogger logger, string nodes, string replaced);
 
     [LoggerMessage(
@@ -143,7 +143,7 @@ internal static partial class ReplicaLogLines
         + "upgraded, check that node and who can reach the peer port")]
     public static partial void VersionRefused(ILogger logger, NodeId node, string reason);
 
-    [LoggerMessage(LogLevel.Error, "a read failed with an internal error, and so did its request; please report it")]
+    [LoggerMessage(LogLevel.Error, "a request has failed because of an internal error during a read; please report it")]
     public static partial void ReadFailed(ILogger logger, Exception error);
 
     [LoggerMessage(LogLevel.Information, "{Disk} has space again: publishes are accepted")]
@@ -246,7 +246,7 @@ internal static partial class ReplicaLogLines
         [LoggerMessage(LogLevel.Information, "this standby has contact with a leader again")]
         public static partial void StandbyContactChanged(ILogger logger);
 
-        [LoggerMessage(LogLevel.Information, "caught up and voters from now on: {Nodes}")]
+        [LoggerMessage(LogLevel.Information, "these nodes have caught up and are voters now: {Nodes}")]
         public static partial void VotersPromoted(ILogger logger, string nodes);
 
         [LoggerMessage(

@@ -115,7 +115,7 @@ public sealed class ClusterClientTests : IAsyncLifetime
             when: () => _one.Node.Changes.Count >= (isSilent ? 1 : 2));
 
         message.ShouldBe($"timed out after 30 s; the change may not have started: {last}");
-        _heard.ShouldBe(isSilent ? [] : [$"{last} ; retrying for up to 30 s"]);
+        _heard.ShouldBe(isSilent ? [] : [$"{last} (retrying for up to 30 s)"]);
         RetriesShouldHavePaused();
     }
 

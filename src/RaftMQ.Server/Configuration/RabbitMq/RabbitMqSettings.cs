@@ -232,7 +232,9 @@ internal sealed partial class RabbitMqSettings(RabbitMqKeys keys, ICollection<st
         HostPort client = address with { Port = ListenerKind.Client.ExamplePort };
         if (!isClientOpen && !ServeDefaults.IsWildcard(address.Host))
         {
-            warnings.Add($"SECURITY: {group}.ip does not restrict clientListen, which serves the management API, too");
+            warnings.Add(
+                $"SECURITY: {group}.ip does not restrict clientListen: the client port also serves the management API, "
+                + "so check that clientListen is not open to more machines than you want");
         }
 
         configuration = isClientOpen && !ServeDefaults.IsWildcard(address.Host)

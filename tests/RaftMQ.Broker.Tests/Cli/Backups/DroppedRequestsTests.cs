@@ -43,7 +43,7 @@ public sealed class DroppedRequestsTests
             "Kept, but without effect, perhaps because of a dropped request: 5 requests.",
             "  entries 3 to 4: 2 x publish \"orders\" by user \"alice\": no-route",
             "  entry 4: 1 x receive \"orders\" by user \"bob\": no-such-queue",
-            "  entry 4: 1 x settle by user \"bob\": a receipt does not match",
+            "  entry 4: 1 x settle by user \"bob\": it acks or returns a message that the client does not hold",
             "  entry 5: 1 x publish \"orders\" by user \"carol\": the cluster does not know the node process that sent it, "
             + "or that process has ended",
         ]);

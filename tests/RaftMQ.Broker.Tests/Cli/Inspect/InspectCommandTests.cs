@@ -20,7 +20,7 @@ public sealed class InspectCommandTests : IDisposable
         output.ShouldContain(
             "\n  cluster      000000000000000000000000000000c1\n  node         1\n  incarnation  0000000000000007\n");
         output.ShouldContain("\n  entries     4: 1@1 to 4@1\n  written     1 bootstrap, 0 no-ops, 4 commands, 0 memberships; ");
-        output.ShouldContain("\n  truncated   1 of these, 1 time\n");
+        output.ShouldContain("\n  truncated   1 of the written entries, in 1 truncation\n");
         output.ShouldContain("\n  1     voter     0000000000000007  127.0.0.1:7001  127.0.0.1:8081\n");
         output.ShouldContain("\n  0000000001.wal  1         0000000000000005  ");
         output.ShouldContain("65,536  1 to 4\n");

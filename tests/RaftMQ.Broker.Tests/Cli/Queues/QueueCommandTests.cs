@@ -110,7 +110,7 @@ public sealed class QueueCommandTests
             .On("POST /v1/queues/jobs/redrive", """{"messages":1}""");
 
         (await api.RunAsync("queue", "redrive", "jobs"))
-            .ShouldBe((0, "1 message ready again\n", "no leader ; retrying for up to 30 s\n"));
+            .ShouldBe((0, "1 message ready again\n", "no leader (retrying for up to 30 s)\n"));
     }
 
     [Fact]
