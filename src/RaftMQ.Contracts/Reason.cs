@@ -283,7 +283,7 @@ public sealed record Reason(string Token, int Status, string Title, string Advic
 
     /// <summary>The request has timed out. It may have been executed, or may still be executed later.</summary>
     public static readonly Reason OutcomeUnknown = Add(
-        "outcome-unknown", 504, "no result in time; the request may have been executed, or may still be",
+        "outcome-unknown", 504, "the request timed out; it may have been executed, or may still be executed later",
         "send it again with the same Idempotency-Key; without a key it may be done twice");
 
     /// <summary>The id or an address of a member is invalid.</summary>

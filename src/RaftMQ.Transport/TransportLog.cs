@@ -39,7 +39,7 @@ internal static partial class TransportLog
     public static partial void AcceptFailed(this ILogger logger, string reason);
 
     [LoggerMessage(12, LogLevel.Error,
-        "dropped a message ({Type}) to {Server}: it exceeds the limit of {Limit} bytes; raise MaxFrameBytes on all nodes")]
+        "dropped a message ({Type}) to {Server}: it exceeds the limit of {Limit} bytes; an internal error, please report it")]
     public static partial void MessageTooLarge(this ILogger logger, FrameType type, ServerId server, int limit);
 
     [LoggerMessage(13, LogLevel.Information, "the connection {Direction} {Server} ended: {Reason}")]

@@ -310,7 +310,7 @@ internal sealed class AmqpChannel
         if (!await _publishes.Publisher.FlushAsync())
         {
             throw Connection.Memory.IsEvicted ? Refusals.Of(Connection.Memory)
-                : new OperationCanceledException("the client has disconnected during a pause");
+                : new OperationCanceledException("the client has disconnected while its publishes were paused");
         }
 
         await Settlements.Returned;

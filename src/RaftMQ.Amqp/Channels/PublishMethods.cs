@@ -356,7 +356,8 @@ internal sealed class PublishMethods : IPublishListener
     {
         if (part.Length > _size - _received)
         {
-            throw new AmqpException(ReplyCode.FrameError, $"a body is longer than the {_size} bytes of its header");
+            throw new AmqpException(ReplyCode.FrameError,
+                $"a message body is longer than the {_size} bytes that its content header announced");
         }
 
         if (part.Length == _size)

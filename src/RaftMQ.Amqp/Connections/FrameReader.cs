@@ -300,7 +300,7 @@ internal sealed class FrameReader(PipeReader input, AmqpConnection connection)
             if (!await connection.Session.RenewLoginAsync(secret))
             {
                 throw new AmqpException(ReplyCode.NotAllowed,
-                    "the new secret belongs to another user, or to another person who shares this user");
+                    "the new secret belongs to another user, or to another person who logs in as the same user");
             }
         }
         catch (ProblemException refused)

@@ -50,7 +50,7 @@ internal static class Refusals
         [Reason.Standby] = "this node is a standby; connect to another node",
         [Reason.NotLeader] = "the node cannot do this now; try again",
         [Reason.Stopping] = Stopping,
-        [Reason.OutcomeUnknown] = "no result in time; the last method may have been executed",
+        [Reason.OutcomeUnknown] = "timed out; the last method may have been executed",
         [Reason.Overloaded] = "the node is overloaded; try again",
         [Reason.DiskFull] = DiskFull,
         [Reason.NodesFull] = DiskFull,

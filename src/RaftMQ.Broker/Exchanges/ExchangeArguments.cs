@@ -26,7 +26,8 @@ public static class ExchangeArguments
         var settings = new ExchangeSettings(
             Enum.GetValues<ExchangeType>().Cast<ExchangeType?>().FirstOrDefault(each => NameOf(each!.Value) == routing)
                 ?? throw (type == Delayed
-                    ? QueueArguments.Refused($"invalid arg '{DelayedType}'", "set it to the type that routes, such as direct")
+                    ? QueueArguments.Refused($"invalid arg '{DelayedType}'",
+                        "set it to the exchange type that routes the messages after their delay, such as direct or topic")
                     : QueueArguments.Refused($"unknown exchange type '{type}'", TypeAdvice)));
         RequireHashKey(settings.Type == ExchangeType.ConsistentHash ? arguments : default);
         QueueArguments.RequireSize(arguments, ExchangeSettings.MaxArgumentBytes, "the exchange");

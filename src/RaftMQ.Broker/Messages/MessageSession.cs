@@ -326,7 +326,8 @@ public sealed class MessageSession(BrokerSession session)
     {
         byte[]? own = key is null || place == 0 ? key : [.. key, .. Encoding.ASCII.GetBytes($" {place}")];
         return own is not { Length: > Request.MaxKeyBytes } ? own
-            : throw new ProblemException(new Problem(Reason.BadIdempotencyKey, "it is too long for a list of messages"));
+            : throw new ProblemException(new Problem(Reason.BadIdempotencyKey,
+                "the key is too long for a list of messages, because the position of each message is appended to the key"));
     }
 
     private Explain OfTarget(NewMessage message) => (in result) =>

@@ -48,7 +48,8 @@ public sealed record StreamArguments
         return new StreamArguments
         {
             Start = QueueArguments.Find(arguments, Offset) is not { } offset ? default : StartOf(offset)
-                ?? throw Invalid(Offset, "use first, last, next, an interval such as 1h, or the type integer or timestamp"),
+                ?? throw Invalid(Offset,
+                    "use first, last, next, an interval such as 1h, an offset as an integer, or an AMQP timestamp"),
             Values = QueueArguments.Find(arguments, Filter) is not { } filter ? null : ValuesOf(filter)
                 ?? throw Invalid(Filter, $"use a text, or a list of 1 to {MaxFilterValues} texts"),
             MatchesUnfiltered = IsOn(MatchUnfiltered),

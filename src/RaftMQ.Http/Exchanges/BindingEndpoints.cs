@@ -100,7 +100,8 @@ internal static class BindingEndpoints
     {
         if (request.Headers is not { } json)
         {
-            return request.Match is null ? default : throw Refused("match", "match needs headers", "send both, or a routingKey");
+            return request.Match is null ? default
+                : throw Refused("match", "match needs headers", "add the field headers, or leave out the field match");
         }
 
         FieldTable headers = HeaderTable.Read(json, JsonBody.ExampleOf<CreateBindingRequest>());

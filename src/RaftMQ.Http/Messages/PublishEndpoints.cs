@@ -84,7 +84,7 @@ internal static class PublishEndpoints
             {
                 throw FieldRule.Refused(
                     null, Reason.UnknownField, $"\"{field.Name}\" conflicts with \"messages\"",
-                    "give it to each message of the list");
+                    "move this field into each message of the list");
             }
         }
 

@@ -96,6 +96,6 @@ internal static class RoutePaths
         }
 
         return Utf8.IsValid(bytes[..length]) ? Encoding.UTF8.GetString(bytes[..length])
-            : throw new ProblemException(QueueNames.Refused("percent-decoded it is not UTF-8"));
+            : throw new ProblemException(QueueNames.Refused("it is not UTF-8 after percent-decoding"));
     }
 }

@@ -40,7 +40,8 @@ internal static class SettingValues
         bool? isStream = values.Remove(Stream, out JsonNode? flag) ? (bool?)flag : null;
         return (isStream, type) is (false, null or QueueType.Stream) or (true, QueueType.Classic or QueueType.Quorum)
             ? throw Refused(Stream,
-                $"this value of {Stream} contradicts the field {Type}, or leaves the type open", $"send only the field {Type}")
+                $"the field {Stream} contradicts the field {Type}, or is false while {Type} is missing",
+                $"send only the field {Type}")
             : isStream == true ? QueueType.Stream : type;
     }
 

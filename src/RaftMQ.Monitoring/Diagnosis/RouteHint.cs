@@ -42,7 +42,7 @@ internal sealed class RouteHint(string exchange, ExchangeType? type, string rout
             + $"unknown, because a node remembers only headers of up to {Drop.MaxHeaderBytes} bytes",
         ExchangeType.Headers => $"the headers match no binding of \"{exchange}\"{ClosestHeaders}",
         ExchangeType.Direct or ExchangeType.Topic => $"\"{routingKey}\" matches nothing{(Closest is null ? Keys : Question)}",
-        _ => $"no binding of \"{exchange}\" has led to a queue",
+        _ => $"the bindings of \"{exchange}\" did not route the message to any queue",
     };
 
     private string Question => Closest is null ? "" : $"; did you mean \"{Closest}\"?";

@@ -168,7 +168,7 @@ internal static class Sentences
         _ when q.Queue.RepeatedMessage?.Message.Failures > 0 => "",
         { CountedFailures: FailureCounting.AllButNacks } =>
             "; this queue does not count basic.nack as a failure (to count it, set counted-failures to all-returns)",
-        _ => "; the outcome release does not count as a failure, so let the consumer use the outcome fail",
+        _ => "; a released message does not count as failed, so let the consumer send the outcome fail instead of release",
     };
 
     /// <summary>Assumes that the growth and the average size of a message stay as they are.</summary>

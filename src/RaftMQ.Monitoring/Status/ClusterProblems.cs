@@ -67,7 +67,7 @@ public static class ClusterProblems
             MemberState.Absent when !member.Standby => ["not there yet"],
             MemberState.Standby when member.SnapshotBytes is not null => [.. Progress(member, report), lag ?? ""],
             MemberState.Absent or MemberState.Disconnected => [$"no link with node {report.Node}{andLag}"],
-            MemberState.OlderCopy => ["takes no part: its data folder is an older copy; its log says what to do"],
+            MemberState.OlderCopy => ["takes no part in the cluster: its data folder is an older copy; its log says what to do"],
             MemberState.Silent => [Silence(member.SilentMs!.Value) + andLag],
             MemberState.CatchingUp => Progress(member, report),
             _ => new[] { lag, Fullness(member) }.OfType<string>(),
@@ -127,7 +127,7 @@ public static class ClusterProblems
         ];
         return report.ClusterVersion is null || newest <= report.ClusterVersion ? null
             : waitsFor.Length == 0 ? $"version {newest} will be activated soon: every member supports it"
-            : $"version {newest} waits for {string.Join("; for ", waitsFor)}";
+            : $"the upgrade to version {newest} waits for {string.Join("; for ", waitsFor)}";
     }
 
     /// <summary>

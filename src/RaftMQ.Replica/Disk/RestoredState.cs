@@ -109,7 +109,7 @@ public sealed record RestoredState(QueueEngine Machine, SnapshotMetadata Metadat
             EntryKind kind = isFirst ? EntryKind.Bootstrap : EntryKind.Membership;
             if (entry.Index <= before || entry.Index > metadata.Last.Index || entry.Kind != kind)
             {
-                throw new FormatException("the snapshot has other configurations than the first and the last of the cluster");
+                throw new FormatException("a cluster configuration in the snapshot has the wrong index or entry type");
             }
 
             before = entry.Index;

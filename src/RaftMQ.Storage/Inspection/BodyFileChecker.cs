@@ -35,8 +35,9 @@ internal sealed class BodyFileChecker(LogIndex first, LogIndex last, bool isCopy
         string? error = record.Type switch
         {
             _ when _isMarked => "a record follows the mark at the end of the file",
-            not (RecordType.Part or RecordType.SyncedMark) when isCopy => "a copy contains only parts of entries",
-            RecordType.Part when !isCopy => "a former segment contains only whole entries",
+            not (RecordType.Part or RecordType.SyncedMark) when isCopy =>
+                "this file is a copy of entry parts, but has another kind of record",
+            RecordType.Part when !isCopy => "this file is a former log segment, but has only a part of an entry",
             RecordType.Entry or RecordType.Part => AddEntry(record),
             _ => null,
         };

@@ -185,7 +185,7 @@ public sealed class SnapshotSink : IDisposable
         _bodyBytes += WriteAheadLog.SpaceFor(part.Length);
         _lastBody = part;
         Bodies.Add(part.Entry, part.Offset, part.Length);
-        Require(Bodies.Last == part, "its message bodies are divided differently");
+        Require(Bodies.Last == part, "its message bodies are not split into parts as this node expects");
     }
 
     private void FinishBodies()

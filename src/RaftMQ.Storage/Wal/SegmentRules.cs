@@ -75,7 +75,7 @@ internal static class SegmentRules
 
         if (reader.ProvesThatDataIsMissing(out int proof))
         {
-            return new Flaw(reader.End, $"a durable record is damaged: the record at offset {proof} was written after it");
+            return new Flaw(reader.End, $"a durable record is damaged: a later write at offset {proof} proves it was synced");
         }
 
         return null;

@@ -89,7 +89,7 @@ public sealed class NodeFailureTests(Chromium chromium) : IDisposable
 
         await tab.ActAsync("Transfer leadership to node 2", "Node 2 takes over");
         await Expect(tab.Card("Members")).ToContainTextAsync("node 2 leads");
-        await tab.ActAsync("Add node", "Node 5 is a learner", NewNode(5));
+        await tab.ActAsync("Add node", "Node 5 is copying the log", NewNode(5));
         await Expect(tab.Row("learner")).ToContainTextAsync("Node 5");
         await tab.ActAsync("Remove node 5", "being removed", ("Type node 5 to confirm", "node 5"));
         await Expect(members).ToHaveCountAsync(3);
@@ -110,7 +110,7 @@ public sealed class NodeFailureTests(Chromium chromium) : IDisposable
 
         await Expect(tab.Row("standby").Locator("[data-title=Lag]")).ToHaveTextAsync(new Regex(@"^\d\.\d s$"));
         await tab.SaveScreenshotAsync("standby");
-        await tab.ActAsync("Promote node 4", "Node 4 is a learner");
+        await tab.ActAsync("Promote node 4", "Node 4 is copying the log");
 
         await Expect(tab.Row("Node 4").Filter(new() { HasText = "follower" })).Not.ToContainTextAsync("learner");
         await Expect(tab.Row("standby")).ToHaveCountAsync(0);

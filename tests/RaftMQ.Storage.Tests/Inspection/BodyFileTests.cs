@@ -174,7 +174,8 @@ public sealed class BodyFileTests
         WriteCopy(folder, RecordFiles.Hard(1), Part(10), Entry(11), RecordFiles.Mark(), Part(12));
 
         folder.Inspect().Findings.Select(finding => finding.What).ShouldBe([
-            "a copy contains only parts of entries", "a copy contains only parts of entries",
+            "this file is a copy of entry parts, but has another kind of record",
+            "this file is a copy of entry parts, but has another kind of record",
             "a record follows the mark at the end of the file"]);
     }
 
@@ -183,7 +184,8 @@ public sealed class BodyFileTests
     {
         Folder folder = Folder.Long();
         WriteSegment(folder, RecordFiles.Hard(1), Entry(21), Entry(22), Part(23), Entry(23));
-        folder.Inspect().Findings.ShouldHaveSingleItem().What.ShouldBe("a former segment contains only whole entries");
+        folder.Inspect().Findings.ShouldHaveSingleItem().What
+            .ShouldBe("this file is a former log segment, but has only a part of an entry");
 
         var disk = new SimulatedDisk(1);
         RecordFiles.Write(

@@ -33,7 +33,7 @@ internal sealed class ImportLimits(ImportState state, ImportNotes notes)
     {
         if (_reported.Add((item.Host, text)))
         {
-            notes.RefuseForNow(item, $"with this {item.Kind} and those after it, {text}");
+            notes.RefuseForNow(item, $"this {item.Kind} and the following ones do not fit: {text}");
         }
     }
 

@@ -155,7 +155,7 @@ internal sealed class TopologyReader
         {
             // RabbitMQ accepts such a file, and creates everything but this queue.
             string kind = QueueDeclaration.NameOf(declaration.Type);
-            Notes.Skip(item, $"a {kind} queue must be durable and not auto-delete, so RabbitMQ leaves it out, too");
+            Notes.Skip(item, $"not imported, because a {kind} queue must be durable and not auto-delete, as in RabbitMQ");
             return null;
         }
 
@@ -180,7 +180,7 @@ internal sealed class TopologyReader
     private static string? DifferenceOf(QueueDeclaration current, QueueDeclaration wanted) => current.Difference(wanted) switch
     {
         var (name, received, present) => $"{name} is {present}, not {received}",
-        _ when wanted.HasPresets && !current.HasPresets => "it has no presets",
+        _ when wanted.HasPresets && !current.HasPresets => $"it was created without the flag {DefinitionExport.Presets}",
         _ => AreEqual(current.Arguments, wanted.Arguments) ? null : "it has other arguments",
     };
 

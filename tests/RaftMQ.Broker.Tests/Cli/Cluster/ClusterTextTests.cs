@@ -11,10 +11,10 @@ public sealed class ClusterTextTests
     [InlineData(2, new[] { 2, 2, 2 }, "3     follower")]
     [InlineData(2, new[] { 2, 2, 0 }, "3     voter")]
     [InlineData(1, new[] { 2, 2, 2 }, "version 2 will be activated soon: every member supports it")]
-    [InlineData(1, new[] { 2, 1, 2 }, "version 2 waits for node 2, whose program supports 1")]
+    [InlineData(1, new[] { 2, 1, 2 }, "the upgrade to version 2 waits for node 2, whose program supports 1")]
     [InlineData(
         1, new[] { 1, 3, 0 },
-        "version 3 waits for node 1, whose program supports 1; for node 3, which has no link with node 1")]
+        "the upgrade to version 3 waits for node 1, whose program supports 1; for node 3, which has no link with node 1")]
     public void The_last_line_names_the_node_that_delays_the_cluster_version(int version, int[] newest, string last)
     {
         string[] lines = ClusterText.Table(ReportOf(version, newest)).Split(Environment.NewLine);
@@ -274,7 +274,7 @@ public sealed class ClusterTextTests
         ClusterMember copy = report.Members[1] with { OlderCopy = true, SilentMs = 5_000 };
 
         ClusterText.Table(report with { Members = [report.Members[0], copy, report.Members[2]] }).ShouldContain(
-            "takes no part: its data folder is an older copy");
+            "takes no part in the cluster: its data folder is an older copy");
         ClusterText.Table(report with { Problem = "this is what to do" }).ShouldContain("this is what to do");
     }
 

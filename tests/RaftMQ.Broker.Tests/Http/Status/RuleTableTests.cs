@@ -50,7 +50,8 @@ public sealed class RuleTableTests : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData("release", "; the outcome release does not count as a failure, so let the consumer use the outcome fail")]
+    [InlineData("release",
+        "; a released message does not count as failed, so let the consumer send the outcome fail instead of release")]
     [InlineData("fail", "")]
     public async Task Only_returns_that_are_not_counted_get_the_advice_to_count_them(string outcome, string advice)
     {

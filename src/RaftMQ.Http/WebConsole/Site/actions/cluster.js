@@ -16,7 +16,7 @@ export const addMember = () => defineAction({
     fields: NEW_NODE,
     request: ({ node = 'NODE', ...body }) => api('PUT /v1/cluster/members/{node}', { node }, body),
     command: ({ node = 'NODE', ...addresses }) => raftmq('cluster add', [node], addresses),
-    done: (_, { node }) => `Node ${node} is a learner until it has caught up.`,
+    done: (_, { node }) => `Node ${node} is copying the log. It becomes a voter when it has caught up.`,
 });
 
 /** @param {number} node */
@@ -24,13 +24,13 @@ export const promoteMember = node => defineAction({
     title: `Promote standby ${node}`,
     verb: 'Promote',
     text: 'The standby becomes a voter when it has caught up. '
-        + 'Publisher confirms may then be slower, because they may have to wait for the site of this node.',
+        + 'Publisher confirms may then be slower, because they may have to wait for this node, which may be far away.',
     fields: /** @type {const} */ ([
         { id: 'replaces', label: 'Id of the voter to replace (optional)', kind: 'number', isWide: true },
     ]),
     request: body => api('POST /v1/cluster/members/{node}/promote', { node }, body),
     command: options => raftmq('cluster promote', [node], options),
-    done: () => `Node ${node} is a learner until it has caught up.`,
+    done: () => `Node ${node} is copying the log. It becomes a voter when it has caught up.`,
 });
 
 /** @param {number} old */

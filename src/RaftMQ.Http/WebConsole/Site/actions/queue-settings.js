@@ -22,7 +22,7 @@ const LABELS = {
     maxPerGroup: 'Limit per group',
     maxParked: 'Limit of parked messages',
     isolatePoison: 'Retry poison messages alone',
-    allOrNone: 'If full, no other queue gets the message',
+    allOrNone: 'If this queue refuses a message, no other queue gets it',
     delayedReturns: 'Retry delay applies to',
     reject: 'Refuse new messages',
     'drop-oldest': 'Drop or dead-letter the oldest',

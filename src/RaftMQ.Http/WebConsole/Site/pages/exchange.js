@@ -69,7 +69,7 @@ function Routing({ exchange, counts, rates }) {
     const purpose = exchange === DEFAULT_EXCHANGE ? 'The routing key of a message is the name of its queue. ' : '';
     return html`
         <${Card} title="Where the messages went"
-            hint="${purpose}Only messages that were published to this exchange count. A restart may reset the counts.">
+            hint="${purpose}This counts only messages published directly to this exchange. A restart may reset the counts.">
             <${Facts} facts=${[
                 ['Published', html`<strong>${figure('published')}</strong>`],
                 ['Routed to a queue', figure('routed')],

@@ -32,7 +32,7 @@ const MEANINGS = /** @satisfies {{[Name in LimitName | `${string}.${string}`]?: 
     maxOffsets: 'Stored offsets',
     maxConnections: 'AMQP connections',
     maxChannels: 'AMQP channels',
-    maxWorkPerRequest: 'Routing and storing work of one request, in steps',
+    maxWorkPerRequest: 'Steps that one request may take to route and store messages',
     'budgets.memoryBytes': 'Memory for queues',
     'budgets.diskBytes': 'Data folder',
     'budgets.maxRequests': 'Requests in progress',
