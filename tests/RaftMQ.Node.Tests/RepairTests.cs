@@ -55,7 +55,11 @@ public sealed class RepairTests
         uint id = cluster.Ids.First(each => each != leader);
         Member standby = new(new NodeId(id), 0, $"peer{id}:1", $"client{id}:1", IsStandby: true);
         await cluster[leader].SubmitAsync(Ask.Declare("orders"), Never);
-        await cluster[leader].SubmitAsync(Ask.Publish("orders", new byte[1]), Never);
+        for (int i = 0; i < 40; i++)
+        {
+            await cluster[leader].SubmitAsync(Ask.Publish("orders", new byte[60_000]), Never);
+        }
+
         await cluster[leader].ChangeAsync(new MemberRemoval(standby.Node), Never);
         await NodeCluster.EventuallyAsync(() => cluster[leader].Status.Membership!.Members.Count == 1);
         await cluster[leader].ChangeAsync(new MemberAddition(standby), Never);
@@ -64,7 +68,7 @@ public sealed class RepairTests
 
         cluster.Disk(id).FlipBit(Segment, FirstRecord + 8, 1);
 
-        await NodeCluster.EventuallyAsync(() => cluster[id].Status is { Phase: NodePhase.Standby, MessageCount: 1 } repaired
+        await NodeCluster.EventuallyAsync(() => cluster[id].Status is { Phase: NodePhase.Standby, MessageCount: 40 } repaired
             && repaired.Identity.Server != before);
     }
 

@@ -1,6 +1,7 @@
 using RaftMQ.Consensus;
 using RaftMQ.Consensus.Messages;
 using RaftMQ.Queues;
+using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Replica.Disk;
 using RaftMQ.Replica.Events;
