@@ -33,7 +33,19 @@ public sealed class LoopNetwork(ConcurrentDictionary<NodeId, LoopNetwork> all) :
         }
     }
 
-    public void Identify(ServerIdentity self) => _self = self;
+    /// <summary>A new incarnation connects again, as with the real transport.</summary>
+    public void Identify(ServerIdentity self)
+    {
+        lock (Gate)
+        {
+            (ServerId before, _self) = (_self.Server, self);
+            if (before != self.Server)
+            {
+                all.Values.Where(other => other != this).ToList().ForEach(other => other._events!.OnLinkDown(before));
+                Start(self, _versions, _events!);
+            }
+        }
+    }
 
     public void SetVersions(SpokenVersions versions) => _versions = versions;
 
