@@ -25,7 +25,8 @@ public sealed record NodeReport
     public required string Incarnation { get; init; }
 
     /// <summary>
-    /// The phase of the node: recovering, uninitialised, awaiting-promotion, member, removed, older-copy, stopping or stopped.
+    /// The phase of the node: recovering, uninitialised, awaiting-promotion, member, standby, removed, older-copy, stopping or
+    /// stopped.
     /// </summary>
     public required string Phase { get; init; }
 
