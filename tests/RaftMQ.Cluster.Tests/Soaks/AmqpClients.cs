@@ -114,7 +114,7 @@ internal sealed class AmqpClients(AmqpConnections connections) : IDisposable
             using var patience = new CancellationTokenSource(AmqpConnections.Patience);
             await Task.WhenAll(Enumerable.Range(0, MessagesPerBatch).Select(async place =>
             {
-                int delayMs = place % 5 == 0 ? 1 + Random.Shared.Next(MaxDelayMs) : 0;
+                int delayMs = place % 5 == 0 ? 1 + (Ledger.Confirmed % MaxDelayMs) : 0;
                 int number = Ledger.Begin(delayMs);
                 var properties = new BasicProperties { Headers = new Dictionary<string, object?> { ["x-delay"] = delayMs } };
                 await channel.BasicPublishAsync(

@@ -3,6 +3,7 @@ using RaftMQ.Consensus.Messages;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Results;
 using RaftMQ.Replica.Disk;
 using RaftMQ.Replica.Events;
 using RaftMQ.Replica.Peers;
@@ -329,14 +330,16 @@ public sealed class StandbyTests
         using ReplicaFolder folder = ReplicaFolder.Open(Standby.Disk, Four, TestNode.WalOptions, _cluster.DrawId, null);
         QueueEngine found = MinorityRecovery.Read(folder, null)!.Machine;
 
-        (CountOf(found, "orders"), CountOf(found, "invoices")).ShouldBe((1, 1));
         (CountOf(Leader.Replica.Machine, "orders"), CountOf(Leader.Replica.Machine, "invoices")).ShouldBe((0, 2));
+        (CountOf(found, "orders"), CountOf(found, "invoices")).ShouldBe((1, 1));
 
         void MoveOne()
         {
-            Settle accept = _cluster.Do(Leader.Id, Ask.Pop("orders")).ToSettle(SettleOutcome.Accept);
+            var receive = new Receive(QueueName.Of("orders"), 1, 60_000);
+            Settle accept = _cluster.Do(Leader.Id, QueueRequest.Of(receive)).ToSettle(SettleOutcome.Accept);
             var invoice = new Publish(MessageContent.For(QueueName.Of("invoices"), new byte[1]));
-            _cluster.Do(Leader.Id, QueueRequest.Of(new Transaction([accept], [invoice])));
+            OperationResult result = _cluster.Do(Leader.Id, QueueRequest.Of(new Transaction([accept], [invoice])));
+            result.Reply.Kind.ShouldBe(ResultKind.Committed);
             _cluster.Pass(10);
         }
 

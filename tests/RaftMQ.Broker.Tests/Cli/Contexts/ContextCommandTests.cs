@@ -129,7 +129,7 @@ public sealed class ContextCommandTests : IDisposable
     [InlineData("", "context use twoo", "there is no context \"twoo\" (did you mean \"two\"?)")]
     [InlineData("", "queue list --context three", "there is no context \"three\"")]
     [InlineData("RAFTMQ_CONTEXT=one RAFTMQ_URL={2}", "queue list", "are both set; unset one")]
-    [InlineData("", "context add none --url {1}", "is not \"none\"")]
+    [InlineData("", "context add none --url {1}", "must not be \"none\"")]
     [InlineData("", "context add one", "--url is missing")]
     [InlineData("", "context add one --url {1} --password-stdin", "a password needs --user")]
     [InlineData("", "context add one --url {1} --token-stdin", "standard input is empty")]

@@ -15,6 +15,6 @@ public sealed class StartDefinitionsTests
 
         failure.ExitCode.ShouldBe(ExitCode.Configuration);
         failure.Message.ShouldContain(
-            $"{definitions.Location} cannot be read: there is no such file or folder; RAFTMQ_DEFINITIONS");
+            $"{definitions.Location} cannot be read: there is no such file or folder; set RAFTMQ_DEFINITIONS");
     }
 }
