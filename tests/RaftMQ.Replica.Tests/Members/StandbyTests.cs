@@ -322,9 +322,9 @@ public sealed class StandbyTests
         Start();
         _cluster.Do(Leader.Id, Ask.Create("invoices"));
         Publish(2);
-        MoveOne();
+        MoveOne("first");
         _cluster.Isolate(4);
-        MoveOne();
+        MoveOne("second");
         Standby.Kill();
 
         using ReplicaFolder folder = ReplicaFolder.Open(Standby.Disk, Four, TestNode.WalOptions, _cluster.DrawId, null);
@@ -333,13 +333,13 @@ public sealed class StandbyTests
         (CountOf(Leader.Replica.Machine, "orders"), CountOf(Leader.Replica.Machine, "invoices")).ShouldBe((0, 2));
         (CountOf(found, "orders"), CountOf(found, "invoices")).ShouldBe((1, 1));
 
-        void MoveOne()
+        // The test node accepts received messages by itself, unless the request has a key.
+        void MoveOne(string key)
         {
-            var receive = new Receive(QueueName.Of("orders"), 1, 60_000);
-            Settle accept = _cluster.Do(Leader.Id, QueueRequest.Of(receive)).ToSettle(SettleOutcome.Accept);
+            Settle accept = _cluster.Do(Leader.Id, Ask.Pop("orders", key)).ToSettle(SettleOutcome.Accept);
             var invoice = new Publish(MessageContent.For(QueueName.Of("invoices"), new byte[1]));
             OperationResult result = _cluster.Do(Leader.Id, QueueRequest.Of(new Transaction([accept], [invoice])));
-            result.Reply.Kind.ShouldBe(ResultKind.Committed);
+            result.Reply.Refusal.ShouldBe(Refusal.None);
             _cluster.Pass(10);
         }
 
