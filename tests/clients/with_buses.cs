@@ -101,8 +101,11 @@ async Task<Func<Job, Task>> StartMassTransitAsync()
             endpoint.Handler<Job>(async job =>
             {
                 Work(job.Message);
-                await job.Publish(new Done(job.Message.Number));
-                await job.Send(new Uri("queue:transit-client"), new Reply(job.Message.Number));
+
+                // A publish can hang when the connection breaks. The endpoint would wait for it, and never consume again.
+                TimeSpan timeout = TimeSpan.FromSeconds(10);
+                await job.Publish(new Done(job.Message.Number)).WaitAsync(timeout);
+                await job.Send(new Uri("queue:transit-client"), new Reply(job.Message.Number)).WaitAsync(timeout);
             });
         });
         rabbit.ReceiveEndpoint("transit-jobs_error", endpoint =>
