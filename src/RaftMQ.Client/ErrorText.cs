@@ -30,7 +30,11 @@ internal static partial class ErrorText
     /// <summary>Formats an error as one line without control characters; null if the error has no text.</summary>
     public static string? Of(ProblemResponse? problem)
     {
-        string text = string.Join("; ", new[] { problem?.Title, problem?.Detail }.OfType<string>().Select(PartOf));
+        // Some details begin with only the name of an object. In one line, that name must come before the title.
+        Match name = LeadingName().Match(problem?.Detail ?? "");
+        string?[] parts = [problem?.Title, problem?.Detail?[name.Length..]];
+        string text = (name.Success ? $"{name.Groups[1]}: " : "")
+            + string.Join("; ", parts.OfType<string>().Where(part => part.Length > 0).Select(PartOf));
         if (problem?.Queue is { } queue)
         {
             text = text.Replace($"/{Uri.EscapeDataString(queue)}", $"/{queue}", StringComparison.Ordinal);
@@ -55,6 +59,9 @@ internal static partial class ErrorText
         // Make the first letter lower case, unless the word is in capitals, as in "GET /v1/cluster".
         return part.Length > 1 && !char.IsUpper(part[1]) ? $"{char.ToLowerInvariant(part[0])}{part.AsSpan(1)}" : part;
     }
+
+    [GeneratedRegex(@"^(""[^""]*"")(\. |\.?$)")]
+    private static partial Regex LeadingName();
 
     [GeneratedRegex(@"\?vhost=(\S+)")]
     private static partial Regex VirtualHost();

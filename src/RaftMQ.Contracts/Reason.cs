@@ -138,7 +138,7 @@ public sealed record Reason(string Token, int Status, string Title, string Advic
     /// <summary>No queue gets the message.</summary>
     public static readonly Reason NoRoute = Add(
         "no-route", 404, "the exchange cannot route the message to any queue; the message was not stored",
-        "bind a queue to the exchange, or send mustRoute false");
+        "check the routing key and the bindings of the exchange, or send mustRoute false");
 
     /// <summary>No binding has this id.</summary>
     public static readonly Reason NoSuchBinding = Add(

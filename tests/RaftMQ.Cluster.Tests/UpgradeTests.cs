@@ -89,8 +89,9 @@ public sealed class UpgradeTests
         string aside = cluster.DataOf(3) + ".kept";
         Directory.Move(cluster.DataOf(3), aside);
         RaftMqProcess empty = cluster.Start(3);
-        await Eventually.TrueAsync(
-            () => empty.Output.Contains($"refused this node: its {needs}", StringComparison.Ordinal), cluster.Outputs);
+        string refusal =
+            $"refused this node: its cluster is at version {New}, and this program supports {ClusterVersions.OfThisProgram}";
+        await Eventually.TrueAsync(() => empty.Output.Contains(refusal, StringComparison.Ordinal), cluster.Outputs);
         cluster.Kill(3);
         cluster.Wipe(3);
         Directory.Move(aside, cluster.DataOf(3));

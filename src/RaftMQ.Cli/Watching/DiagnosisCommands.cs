@@ -41,6 +41,11 @@ internal static class DiagnosisCommands
             ApiReply<DropListResponse> reply =
                 await call.Api.ListDropsAsync(call.Get(queue), call.Get(exchange), call.Cancellation);
             (IReadOnlyList<DropResponse> drops, int hidden) = reply.Value;
+            if (drops.Count + hidden == 0)
+            {
+                await RequireExistingAsync(call, call.Get(queue), call.Get(exchange));
+            }
+
             IEnumerable<string> lines = drops.SelectMany(drop => (string[])[HeadOf(drop), WhyOf(drop)])
                 .Concat(hidden == 0 ? [] : [$"you need the read permission to see {Plural.Of(hidden, "entry", "entries")} more"]);
             call.Print(reply, string.Join('\n', lines.DefaultIfEmpty("no recent drops").Select(Table.Printable)));
@@ -69,6 +74,17 @@ internal static class DiagnosisCommands
         string example = $"raftmq {target.Kind} {verb} orders {target.ExampleState}";
         return new CommandWithExample(verb, description, example) { name, state }.Runs(async call => call.Print(
             await target.SendAsync(call.Api, call.Get(name), call.Get(state), isMuted, call.Cancellation), $"{verb}d"));
+    }
+
+    /// <summary>Fails for a mistyped name, which must not look like a name without drops.</summary>
+    private static async Task RequireExistingAsync(ApiCall call, string? queue, string? exchange)
+    {
+        ApiReply? named = queue is not null ? await call.Api.GetQueueAsync(queue, call.Cancellation)
+            : exchange is not null ? await call.Api.GetExchangeAsync(exchange, call.Cancellation) : null;
+        if (named is { IsMissing: true })
+        {
+            named.Required();
+        }
     }
 
     private static string HeadOf(DropResponse drop) =>
