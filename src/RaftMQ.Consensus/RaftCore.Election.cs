@@ -209,13 +209,13 @@ public sealed partial class RaftCore
             }
 
             Term term = wouldGrant ? request.Term : CurrentTerm;
-            Reply(new RequestVoteResponse(_options.Self, request.From, term, true, wouldGrant));
+            Reply(new RequestVoteResponse(_options.Self, request.From, term, PreVote: true, Granted: wouldGrant));
             return;
         }
 
         if (isDisruptive)
         {
-            Reply(new RequestVoteResponse(_options.Self, request.From, CurrentTerm, false, false));
+            Reply(new RequestVoteResponse(_options.Self, request.From, CurrentTerm, PreVote: false, Granted: false));
             return;
         }
 
@@ -224,17 +224,19 @@ public sealed partial class RaftCore
             BecomeFollower(request.Term, leader: null);
         }
 
+        // Figure 2: at most one vote in a term, and only for a candidate whose log is at least as up to date (§5.2, §5.4.1).
         bool grants = request.Term == CurrentTerm && isUpToDate && (VotedFor is null || VotedFor == request.From);
         if (grants)
         {
             _hardStateChanged |= VotedFor is null;
             VotedFor = request.From;
             ResetElectionTimer();
-            _sendAfterPersist.Add(new RequestVoteResponse(_options.Self, request.From, CurrentTerm, false, true));
+            _sendAfterPersist.Add(
+                new RequestVoteResponse(_options.Self, request.From, CurrentTerm, PreVote: false, Granted: true));
             return;
         }
 
-        Reply(new RequestVoteResponse(_options.Self, request.From, CurrentTerm, false, false));
+        Reply(new RequestVoteResponse(_options.Self, request.From, CurrentTerm, PreVote: false, Granted: false));
     }
 
     /// <summary>

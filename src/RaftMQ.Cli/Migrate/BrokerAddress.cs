@@ -91,7 +91,8 @@ internal sealed class BrokerAddress
             && !(url.AbsolutePath + url.Fragment).Contains('@')
             ? url
             : throw Wrong($"{option} is not a URL such as amqp://user:password@host/vhost or http://user:password@host:15672; "
-                + "use no query, and percent-encode the characters @ / ? # in a password or a name");
+                + "repeat the option for each node, use no query, "
+                + "and percent-encode the characters @ / ? # in a password or a name");
 
     /// <summary>Keeps the path, because RabbitMQ may have a <c>management.path_prefix</c>.</summary>
     private static Uri ManagementUrlOf(Uri url)

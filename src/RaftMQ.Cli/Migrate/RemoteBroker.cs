@@ -81,6 +81,12 @@ internal sealed class RemoteBroker(BrokerAddress address) : IAsyncDisposable
             {
                 failures.Add(failure);
                 await CloseConnectionsAsync();
+
+                // A broker has refused the login. Do not send the password to further guessed ports.
+                if (failure.ExitCode == ExitCode.AccessRefused && address.HttpUrls.Count == 0)
+                {
+                    break;
+                }
             }
         }
 
@@ -95,7 +101,8 @@ internal sealed class RemoteBroker(BrokerAddress address) : IAsyncDisposable
         string why = (clear?.Message ?? string.Join("; ", failures.Select(failure => failure.Message).Distinct()))
             .Replace(" or RAFTMQ_CA", "", StringComparison.Ordinal)
             .Replace("--ca", $"{address.Option}-ca", StringComparison.Ordinal)
-            .Replace("or ask an administrator for a new password", "and use an administrator", StringComparison.Ordinal);
+            .Replace("or ask an administrator for a new password", "and that the user has the tag administrator",
+                StringComparison.Ordinal);
         throw new CommandFailedException(clear?.ExitCode ?? ExitCode.ClusterRefused, $"{address.Option}: {why}{advice}");
     }
 

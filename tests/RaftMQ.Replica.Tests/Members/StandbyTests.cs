@@ -200,6 +200,19 @@ public sealed class StandbyTests
     }
 
     [Fact]
+    public void A_new_leader_does_not_guess_the_lag_of_a_standby_that_has_a_link_but_does_not_respond()
+    {
+        Start();
+        _cluster.Changes = message => message.From.Node == Four ? [] : [message];
+
+        _cluster.Change(new LeadershipTransfer(null));
+        _cluster.Pass(10);
+
+        Leader.Replica.Core.Peers.ShouldContain(peer => peer.Server.Node == Four);
+        Leader.Replica.Standbys.Single().LagMs.ShouldBeNull();
+    }
+
+    [Fact]
     public void A_member_that_names_another_cluster_is_reported_for_a_minute()
     {
         Start();

@@ -9,7 +9,7 @@ export function drawStory(frame) {
     set(byId('finding'), { hidden: !failure, text: failure?.message ?? '' });
     set(byId('remark'), { text: remarkOf(frame) });
     byId('choice').value = story?.name ?? (run ? 'run' : 'free');
-    set(byId('run-choice'), { hidden: !run, text: `Simulator, seed ${run?.seed}` });
+    set(byId('run-choice'), { hidden: !run, text: run ? `Simulator, seed ${run.seed}` : '' });
     list(byId('claims'), isGuided ? story.claims : [], claim => `${claim.text} ${claim.holds}`, (parent, claim) =>
         html(parent, 'li', { class: claim.holds ? 'holds' : 'fails',
             text: (claim.holds ? '' : 'Not true: ') + claim.text }));

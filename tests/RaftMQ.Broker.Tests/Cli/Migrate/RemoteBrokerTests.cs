@@ -52,6 +52,20 @@ public sealed class RemoteBrokerTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_refused_password_is_not_sent_to_further_guessed_ports()
+    {
+        using FakeApi other = await RabbitMqApiAsync();
+        string[] urls =
+            [.. new[] { _broker.HttpUrl, other.Url }.Select(url => $"amqp://ada:wrong@127.0.0.1:{new Uri(url).Port - 10_000}")];
+        await using var broker = new RemoteBroker(BrokerAddress.Parse("--from", urls, _ => ""));
+
+        CommandFailedException failure = await Should.ThrowAsync<CommandFailedException>(broker.FindAsync(null, Cancelled));
+
+        failure.Message.ShouldContain("check both, and that the user has the tag administrator");
+        other.Requests.ShouldBeEmpty();
+    }
+
+    [Fact]
     public async Task The_cluster_name_is_enough_for_a_user_who_may_not_declare_a_queue()
     {
         using FakeApi api = await RabbitMqApiAsync();

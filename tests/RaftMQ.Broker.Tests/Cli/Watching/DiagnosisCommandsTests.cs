@@ -41,16 +41,21 @@ public sealed class DiagnosisCommandsTests : ServiceCommandTestBase
         drops.ShouldMatch(@"\n  unroutable: .* matches nothing; did you mean .*job\.new");
         drops.ShouldNotContain("\u001b");
         (await OutputAsync("drops --queue jobs")).ShouldBe("no recent drops\n");
+        await OutputAsync("exchange mute amq.topic unroutable");
+        string shown = await OutputAsync("exchange show amq.topic");
+        shown.ShouldContain("published\t1 = 0 routed + 1 unroutable + 0 returned\nmuted\tunroutable\n");
+        shown.ShouldContain("unroutable (muted): 1 message was dropped");
+    }
+
+    [Fact]
+    public async Task A_mistyped_name_is_an_error_and_not_an_empty_list_of_drops()
+    {
         (await OutputAsync("drops --exchange amq.default")).ShouldBe("no recent drops\n");
         (await RunAsync("drops --queue jbos")).Error.ShouldContain("jbos");
         (await RunAsync("drops --exchange amq.tpoic")).Error.ShouldContain("amq.tpoic");
         (await RunAsync("publish --exchange amq.topic --routing-key job.nwe m")).Error.ShouldBe(
             "raftmq: \"amq.topic\": the exchange cannot route the message to any queue; the message was not stored; "
             + "check the routing key and the bindings of the exchange\n");
-        await OutputAsync("exchange mute amq.topic unroutable");
-        string shown = await OutputAsync("exchange show amq.topic");
-        shown.ShouldContain("published\t1 = 0 routed + 1 unroutable + 0 returned\nmuted\tunroutable\n");
-        shown.ShouldContain("unroutable (muted): 1 message was dropped");
     }
 
     [Fact]
