@@ -2,6 +2,7 @@ using System.Net.Sockets;
 using RabbitMQ.Client;
 using RabbitMQ.Client.Exceptions;
 using RaftMQ.Broker.Security;
+using RaftMQ.Queues;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Users;
 
@@ -127,6 +128,8 @@ public sealed class LoginTests
             leaked.Add(await cluster.LogInAsync("leaking"));
         }
 
+        // Each login has opened and closed a channel. The node may send close-ok just before it stops counting the channel.
+        await TestCluster.EventuallyAsync(() => cluster.Clients.Counts.OfVirtualHosts(Resource.Channels).Length == 0);
         await Task.WhenAll(Enumerable.Range(0, 25).Select(_ => leaked[0].CreateChannelAsync()));
 
         (await RefusalAsync(cluster.LogInAsync("leaking")))
