@@ -11,6 +11,7 @@ public sealed class EngineSnapshot : IDisposable
     internal EngineSnapshot(EngineState state, ulong stateHash)
     {
         StateHash = stateHash;
+        Features = state.Features;
         _versions = state.Memory.Versions;
         _versions.Begin();
         _captured = new CapturedState(state);
@@ -24,6 +25,8 @@ public sealed class EngineSnapshot : IDisposable
 
     /// <summary>The hash of the state; see <see cref="QueueEngine.StateHash"/>.</summary>
     public ulong StateHash { get; }
+
+    public ClusterFeatures Features { get; }
 
     /// <summary>All messages of all queues. Their contents must stay in the log.</summary>
     public IEnumerable<Message> Messages()

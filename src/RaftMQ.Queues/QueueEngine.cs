@@ -18,6 +18,20 @@ public sealed partial class QueueEngine
 
     private QueueEngine(EngineState state) => Begin(state);
 
+    /// <summary>
+    /// The cluster version with which the next entry is applied; the newest version in a new engine. Code that applies a log sets
+    /// this property at each configuration entry.
+    /// </summary>
+    public ClusterFeatures Features
+    {
+        get => _state.Features;
+        set
+        {
+            Invariant.Require(LastIndex == 0 || value.Version >= Features.Version, "the cluster version never falls");
+            _state.Features = value;
+        }
+    }
+
     public ulong LastIndex => _state.LastIndex;
 
     /// <summary>The log time of the last entry applied, in milliseconds.</summary>
@@ -154,14 +168,16 @@ public sealed partial class QueueEngine
     /// </summary>
     /// <param name="chunks">The output of <see cref="EngineSnapshot.Encode"/>, with the same chunk boundaries.</param>
     /// <param name="stateHash">The hash that the state must have.</param>
+    /// <param name="features">The <see cref="Features"/> of the captured engine. The chunks do not contain them.</param>
     /// <param name="checkSize">A callback that gets <see cref="MemoryBytes"/> and the limits before anything is restored. The
     /// callback may throw.</param>
     /// <exception cref="FormatException">The bytes are damaged, or belong to another state.</exception>
     public static QueueEngine Restore(
-        IEnumerable<ReadOnlyMemory<byte>> chunks, ulong stateHash, Action<long, EngineLimits>? checkSize = null)
+        IEnumerable<ReadOnlyMemory<byte>> chunks, ulong stateHash, ClusterFeatures features,
+        Action<long, EngineLimits>? checkSize = null)
     {
         using IEnumerator<ReadOnlyMemory<byte>> enumerator = chunks.GetEnumerator();
-        var engine = new QueueEngine(new SnapshotDecoder(enumerator, checkSize).Decode());
+        var engine = new QueueEngine(new SnapshotDecoder(enumerator, features, checkSize).Decode());
         ulong actual = engine.ComputeStateHash();
         return actual == stateHash ? engine
             : throw new FormatException($"the snapshot of the queues has the hash {actual:x16}, not {stateHash:x16}");

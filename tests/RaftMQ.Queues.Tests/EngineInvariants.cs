@@ -50,7 +50,8 @@ internal sealed class EngineInvariants
         byte[][] chunks = Encode(engine);
         CheckUnchanged(engine, results, chunks);
         _before = chunks;
-        QueueEngine restored = QueueEngine.Restore(chunks.Select(chunk => new ReadOnlyMemory<byte>(chunk)), hash);
+        QueueEngine restored =
+            QueueEngine.Restore(chunks.Select(chunk => new ReadOnlyMemory<byte>(chunk)), hash, engine.Features);
         if (!DerivedState.Of(restored.State).SequenceEqual(DerivedState.Of(engine.State)))
         {
             DerivedState.Of(restored.State).ShouldBe(DerivedState.Of(engine.State), "Q3: a restored copy derives the same state");

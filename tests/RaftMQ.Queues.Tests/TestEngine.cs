@@ -19,7 +19,12 @@ internal sealed class TestEngine
     private QueueEngine _twin = new();
     private ulong _index;
 
-    public TestEngine() => Run = OpenRun(node: 1, former: 0);
+    /// <param name="version">The cluster version; null for the newest.</param>
+    public TestEngine(int? version = null)
+    {
+        SetVersion(version ?? ClusterFeatures.Newest.Version);
+        Run = OpenRun(node: 1, former: 0);
+    }
 
     public QueueEngine Engine { get; } = new();
 
@@ -30,6 +35,13 @@ internal sealed class TestEngine
 
     /// <summary>The run whose batches <see cref="Do"/> sends.</summary>
     public uint Run { get; set; }
+
+    /// <summary>Sets the cluster version for the following entries.</summary>
+    public void SetVersion(int version)
+    {
+        Engine.Features = new ClusterFeatures(version);
+        _twin.Features = Engine.Features;
+    }
 
     public uint OpenRun(uint node, uint former)
     {

@@ -1,9 +1,10 @@
 namespace RaftMQ.Queues.Snapshots;
 
 /// <summary>Reads what <see cref="SnapshotEncoder"/> wrote, and rebuilds the derived state.</summary>
-internal sealed class SnapshotDecoder(IEnumerator<ReadOnlyMemory<byte>> chunks, Action<long, EngineLimits>? checkSize)
+internal sealed class SnapshotDecoder(
+    IEnumerator<ReadOnlyMemory<byte>> chunks, ClusterFeatures features, Action<long, EngineLimits>? checkSize)
 {
-    private readonly EngineState _state = new();
+    private readonly EngineState _state = new() { Features = features };
     private readonly HashSet<uint> _deletedQueues = [];
     private ReadOnlyMemory<byte> _chunk;
     private int _offset;

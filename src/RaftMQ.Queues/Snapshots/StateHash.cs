@@ -32,6 +32,7 @@ internal sealed class StateHash(EngineState state)
     {
         EngineRecord.Of(state).Write(_writer);
         ulong hash = RecordHash.Take(HashSeeds.Engine, _writer) + state.Consumers.Hash + state.Accounts.Hash;
+        hash += state.Features.HashesVersion ? RecordHash.Of(HashSeeds.Version, (ulong)state.Features.Version) : 0;
         foreach (RunInfo run in state.Runs.InOrder)
         {
             RunFormat.Write(_writer, run);

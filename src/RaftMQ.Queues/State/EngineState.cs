@@ -26,6 +26,9 @@ internal sealed class EngineState
 
     public EngineLimits Limits { get; set; } = new();
 
+    /// <inheritdoc cref="QueueEngine.Features"/>
+    public ClusterFeatures Features { get; set; } = ClusterFeatures.Newest;
+
     public ulong LastIndex { get; set; }
 
     /// <summary>The log time of the last entry, in milliseconds. All rules use it as the current time.</summary>

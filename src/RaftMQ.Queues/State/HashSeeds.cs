@@ -25,6 +25,7 @@ internal static class HashSeeds
     public const int TopicPermission = 18;
     public const int Groups = 19;
     public const int Offset = 20;
+    public const int Version = 21;
 
     private const int KindBits = 8;
 

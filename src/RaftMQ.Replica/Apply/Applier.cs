@@ -133,12 +133,17 @@ internal sealed class Applier(ReplicaContext context, SnapshotScheduler snapshot
         _installed = last;
     }
 
-    /// <summary>Applies an entry. No-op and membership entries do not change the state machine.</summary>
+    /// <summary>Applies an entry. A configuration entry sets the cluster version of the state machine.</summary>
     /// <param name="isChecked">See <see cref="CommittedEntry.IsChecked"/>.</param>
     /// <returns>True if the entry contained requests. Only then are there results.</returns>
     /// <exception cref="EntryFailedException">The state machine has thrown, and must not be used any more.</exception>
     public static bool Execute(QueueEngine machine, in LogEntry entry, EngineResults results, bool isChecked = false)
     {
+        if (ClusterVersions.StatedIn(entry) is { } version)
+        {
+            machine.Features = new ClusterFeatures(version);
+        }
+
         if (RequestsOf(entry) is not { } requests)
         {
             return false;

@@ -98,8 +98,7 @@ public static class BackupRestore
     {
         VersionCheck.Require(metadata.Configurations, understands, "the backup");
         LogEntry old = metadata.Configurations[0];
-        int version = ClusterVersions.StatedIn(metadata.Configurations[^1])
-            ?? throw new FormatException("the snapshot contains no configuration of the cluster");
+        int version = RestoredState.FeaturesOf(metadata).Version;
         var bootstrap = new BootstrapEntry(
             identity.Cluster, identity.Server, new Membership([member], version), BootstrapEntry.Decode(old.Payload).Settings);
         return old with { Payload = (bootstrap with { Secret = secret }).Encode() };

@@ -71,10 +71,9 @@ public sealed record MinorityRecovery(
                 LogEntry entry = stored with { Time = Applier.TimeFor(machine, stored.Time) };
                 if (Applier.RequestsOf(entry) is not { } requests)
                 {
-                    continue;
+                    Applier.Execute(machine, entry, results);
                 }
-
-                if (cuts.Drops(requests.Index))
+                else if (cuts.Drops(requests.Index))
                 {
                     hasGap = true;
                     machine.Skip(requests);

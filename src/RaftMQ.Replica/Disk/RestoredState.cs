@@ -48,13 +48,21 @@ public sealed record RestoredState(QueueEngine Machine, SnapshotMetadata Metadat
     {
         VersionCheck.Require(metadata.Configurations, understands, $"the snapshot up to entry {metadata.Last}");
         RequireConfigurations(metadata);
-        QueueEngine machine = QueueEngine.Restore(chunks, metadata.StateHash, (heap ?? Heap.Unlimited).Require);
+        QueueEngine machine =
+            QueueEngine.Restore(chunks, metadata.StateHash, FeaturesOf(metadata), (heap ?? Heap.Unlimited).Require);
         using EngineSnapshot state = machine.Capture();
         bool matchesMetadata = state.LastIndex <= metadata.Last.Index.Value && state.LastTimeMs <= metadata.Time.Milliseconds;
         return matchesMetadata
             ? new RestoredState(machine, metadata, bytes, LiveIn(state))
             : throw new FormatException("the state in the snapshot is newer than its last entry");
     }
+
+    /// <summary>The cluster version of the state in a snapshot.</summary>
+    /// <exception cref="FormatException">The snapshot states no version.</exception>
+    internal static ClusterFeatures FeaturesOf(SnapshotMetadata metadata) =>
+        metadata.Configurations is [.., var last] && ClusterVersions.StatedIn(last) is { } version
+            ? new ClusterFeatures(version)
+            : throw new FormatException("the snapshot contains no configuration of the cluster");
 
     /// <summary>Where the payload of a message is in the log.</summary>
     internal static EntryPart PartOf(Message message) =>

@@ -64,7 +64,8 @@ public sealed class WrappingCounterTests
     private void RequireSnapshot()
     {
         using EngineSnapshot snapshot = _engine.Capture();
-        QueueEngine.Restore(snapshot.Encode(1_000), snapshot.StateHash).MessageCount.ShouldBe(_engine.MessageCount);
+        QueueEngine.Restore(snapshot.Encode(1_000), snapshot.StateHash, snapshot.Features)
+            .MessageCount.ShouldBe(_engine.MessageCount);
     }
 
     private RequestResult Do<T>(T operation)

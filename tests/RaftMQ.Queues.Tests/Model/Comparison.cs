@@ -39,6 +39,17 @@ internal sealed class Comparison
     /// </summary>
     public bool HasKeyCollision { get; private set; }
 
+    /// <summary>Sets the cluster version for the following entries.</summary>
+    public void SetVersion(int version)
+    {
+        // A pending capture must catch up with the former version.
+        Restore(chunkBytes: 100);
+        Model.Features = new ClusterFeatures(version);
+        _engine.Features = Model.Features;
+        _unpacked.Features = Model.Features;
+        _restored?.Features = Model.Features;
+    }
+
     /// <summary>Applies an entry. A batch whose number would be below 1 does not exist, and is left out.</summary>
     public ModelResults? Apply(HistoryStep step)
     {
@@ -90,7 +101,7 @@ internal sealed class Comparison
         }
 
         ReadOnlyMemory<byte>[] chunks = [.. _capture.Encode(chunkBytes).Select(chunk => (ReadOnlyMemory<byte>)chunk.ToArray())];
-        _restored = QueueEngine.Restore(chunks, _capture.StateHash);
+        _restored = QueueEngine.Restore(chunks, _capture.StateHash, _capture.Features);
         _capture.Dispose();
         _capture = null;
         foreach (CommittedEntry entry in _sinceCapture)

@@ -102,6 +102,12 @@ internal sealed class HistoryCheck(int seed)
     /// <summary>Applies a step. In some places it also captures the state, or restores what was captured.</summary>
     private ModelResults? Apply(Comparison comparison, HistoryStep step, int place)
     {
+        // A third of the histories begins with cluster version 1, and is upgraded at some step.
+        if (seed % 3 == 1 && (place == 0 || place == seed % StepsPerHistory))
+        {
+            comparison.SetVersion(place == 0 ? 1 : ClusterFeatures.Newest.Version);
+        }
+
         ModelResults? results = comparison.Apply(step);
         if (place % 15 == seed % 15)
         {

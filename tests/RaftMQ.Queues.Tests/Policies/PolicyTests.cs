@@ -198,7 +198,7 @@ public sealed class PolicyTests
         "^(x-y|xyz)"u8.CopyTo(snapshot.AsSpan(snapshot.AsSpan().IndexOf("^(a-b|amq)"u8)));
         using IEnumerator<ReadOnlyMemory<byte>> chunks = new List<ReadOnlyMemory<byte>> { snapshot }.GetEnumerator();
 
-        EngineState loaded = new SnapshotDecoder(chunks, null).Decode();
+        EngineState loaded = new SnapshotDecoder(chunks, ClusterFeatures.Newest, null).Decode();
 
         loaded.Queues.Find(QueueName.Of("a-b"))!.Settings.MaxMessages.ShouldBe(3);
         loaded.Topology.Exchanges.ShouldAllBe(exchange => exchange.Policy != null);

@@ -37,7 +37,7 @@ public sealed class AccountChangesTests
         EngineSnapshot snapshot = _engine.Engine.Capture();
         ReadOnlyMemory<byte>[] chunks = [.. snapshot.Encode(16).Select(chunk => (ReadOnlyMemory<byte>)chunk.ToArray())];
 
-        Accounts restored = QueueEngine.Restore(chunks, snapshot.StateHash).Accounts;
+        Accounts restored = QueueEngine.Restore(chunks, snapshot.StateHash, snapshot.Features).Accounts;
 
         restored.Users.ShouldBe(Accounts.Users);
         restored.Permissions.ShouldBe(Accounts.Permissions);
@@ -45,9 +45,10 @@ public sealed class AccountChangesTests
         restored.TopicPermissions.ShouldBe(Accounts.TopicPermissions);
         restored.HasTopicPermissions("ada").ShouldBeTrue();
         (restored.Version, restored.HasHadFirstAdmin, restored.HasHadGuest).ShouldBe((Accounts.Version, true, true));
-        QueueEngine.Restore(chunks, snapshot.StateHash).VirtualHosts().ShouldBe(_engine.Engine.VirtualHosts());
+        QueueEngine.Restore(chunks, snapshot.StateHash, snapshot.Features).VirtualHosts()
+            .ShouldBe(_engine.Engine.VirtualHosts());
         chunks.Sum(chunk => (long)chunk.Length).ShouldBeLessThanOrEqualTo(_engine.Engine.MaxSnapshotBytes);
-        Should.Throw<FormatException>(() => QueueEngine.Restore(chunks[..^1], snapshot.StateHash));
+        Should.Throw<FormatException>(() => QueueEngine.Restore(chunks[..^1], snapshot.StateHash, snapshot.Features));
     }
 
     [Fact]

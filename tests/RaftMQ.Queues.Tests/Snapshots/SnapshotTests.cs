@@ -38,7 +38,7 @@ public sealed class SnapshotTests
         uint queue = engine.Declare("a");
         engine.Do(new Subscribe(Name, Consumer: 1, Session: 1, Prefetch: 5) { AutoAck = true });
         using EngineSnapshot snapshot = engine.Engine.Capture();
-        QueueEngine restored = QueueEngine.Restore(snapshot.Encode(10_000), snapshot.StateHash);
+        QueueEngine restored = QueueEngine.Restore(snapshot.Encode(10_000), snapshot.StateHash, snapshot.Features);
 
         Send(restored, new EngineResults(), restored.LastRunOf(1)!.Value.LastBatch + 1, TestEngine.Message("a", "m"));
 
@@ -180,5 +180,5 @@ public sealed class SnapshotTests
     private static byte[][] Encode(EngineSnapshot snapshot) => [.. snapshot.Encode(10_000).Select(chunk => chunk.ToArray())];
 
     private static QueueEngine Restore(byte[][] chunks, ulong hash) =>
-        QueueEngine.Restore(chunks.Select(chunk => new ReadOnlyMemory<byte>(chunk)), hash);
+        QueueEngine.Restore(chunks.Select(chunk => new ReadOnlyMemory<byte>(chunk)), hash, ClusterFeatures.Newest);
 }

@@ -182,7 +182,7 @@ public sealed class DropSampleTests
 
         QueueEngine restored = QueueEngine.Restore(
             _test.Engine.Capture().Encode(1_024).Select(chunk => new ReadOnlyMemory<byte>(chunk.ToArray())),
-            _test.Engine.StateHash);
+            _test.Engine.StateHash, _test.Engine.Features);
 
         (isExchange ? restored.ViewOf(0, Utf8Text.Of(name)).Muted : restored.ViewOf(subject)!.Value.Muted).ShouldBe(0b1_0010u);
         restored.StateHash.ShouldNotBe(before);

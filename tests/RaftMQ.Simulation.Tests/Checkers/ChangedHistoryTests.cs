@@ -88,7 +88,8 @@ public sealed class ChangedHistoryTests
 
             _changes[name](operations, entries, new RandomSource(seed));
 
-            HistoryChecks.Check(new History(operations, entries), []).Finding.ShouldNotBeNull($"place {seed}");
+            HistoryChecks.Check(history with { Operations = operations, Entries = entries }, [])
+                .Finding.ShouldNotBeNull($"place {seed}");
         }
     }
 

@@ -287,7 +287,7 @@ public sealed class FaultyNode(RaftNode node, TimeProvider clock) : IQueueServic
     private Func<QueueEngine, T> OfSnapshot<T>(Func<QueueEngine, T> read) => !ReadsSnapshots ? read : state =>
     {
         using EngineSnapshot snapshot = state.Capture();
-        return read(QueueEngine.Restore(snapshot.Encode(10_000), state.StateHash));
+        return read(QueueEngine.Restore(snapshot.Encode(10_000), state.StateHash, state.Features));
     };
 
     private async Task HoldAsync(CancellationToken cancellation)

@@ -14,7 +14,7 @@ public static class HistoryChecks
     /// </param>
     /// <param name="budget">The maximum number of steps of the linearizability search, for each topic.</param>
     public static HistoryResult Check(History history, IReadOnlyList<string> topics, long budget = WglCheck.DefaultBudget) =>
-        Check(history, new Replay(history.Entries), topics, budget);
+        Check(history, new Replay(history), topics, budget);
 
     internal static HistoryResult Check(History history, Replay replay, IReadOnlyList<string> topics, long budget)
     {

@@ -20,11 +20,13 @@ internal sealed class Replay
     private readonly QueueEngine _engine = new();
     private readonly EngineResults _results = new();
 
-    public Replay(IReadOnlyList<CommittedEntry> entries)
+    public Replay(History history)
     {
-        foreach (CommittedEntry entry in entries)
+        foreach (CommittedEntry entry in history.Entries)
         {
             _entries.Add(entry.Index, entry);
+            _engine.Features = history.FeaturesAt(entry.Index);
+            Model.Features = _engine.Features;
             Apply(entry);
             if (Problem is not null || HasKeyCollision)
             {

@@ -8,7 +8,15 @@ namespace RaftMQ.Simulation.Histories;
 /// The committed entries that the queue engine applies, in order of index. The first element holds the settings from the
 /// bootstrap entry.
 /// </param>
-public sealed record History(IReadOnlyList<Operation> Operations, IReadOnlyList<CommittedEntry> Entries);
+public sealed record History(IReadOnlyList<Operation> Operations, IReadOnlyList<CommittedEntry> Entries)
+{
+    /// <summary>The committed configuration entries, in order of index. Without any, the newest version applies.</summary>
+    public IReadOnlyList<(ulong Index, ClusterFeatures Features)> Versions { get; init; } = [];
+
+    /// <summary>The cluster version with which an entry is applied.</summary>
+    public ClusterFeatures FeaturesAt(ulong index) =>
+        Versions.Count == 0 ? ClusterFeatures.Newest : Versions.Last(version => version.Index <= index).Features;
+}
 
 /// <summary>A problem that a check found.</summary>
 /// <param name="Invariant">The invariant, for example "I13".</param>

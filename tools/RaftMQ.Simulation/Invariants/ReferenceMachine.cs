@@ -24,6 +24,9 @@ internal sealed class ReferenceMachine(Findings findings, CommittedLog committed
     /// <summary>The entries that were applied, in order. The first element holds the settings from the bootstrap entry.</summary>
     public IReadOnlyList<CommittedEntry> Entries => _entries;
 
+    /// <summary>The cluster version of each configuration entry that was applied.</summary>
+    public List<(ulong Index, ClusterFeatures Features)> Versions { get; } = [];
+
     /// <summary>The state after the last applied entry.</summary>
     public QueueEngine Machine { get; } = new();
 
@@ -76,7 +79,7 @@ internal sealed class ReferenceMachine(Findings findings, CommittedLog committed
         int chunkBytes = 1 + (int)(snapshot.StateHash % 4_000);
         try
         {
-            QueueEngine restored = QueueEngine.Restore(snapshot.Encode(chunkBytes), snapshot.StateHash);
+            QueueEngine restored = QueueEngine.Restore(snapshot.Encode(chunkBytes), snapshot.StateHash, snapshot.Features);
             if (restored.ComputeStateHash() != machine.StateHash)
             {
                 findings.Report("I11", $"the state in a snapshot of server {server} at index {applied} has another hash");
@@ -115,6 +118,12 @@ internal sealed class ReferenceMachine(Findings findings, CommittedLog committed
         while (Applied < index)
         {
             LogEntry entry = committed[Applied + 1];
+            if (ClusterVersions.StatedIn(entry) is { } version)
+            {
+                Machine.Features = new ClusterFeatures(version);
+                Versions.Add((entry.Index.Value, Machine.Features));
+            }
+
             if (entry.Kind is EntryKind.Bootstrap or EntryKind.Command)
             {
                 ReadOnlyMemory<byte> payload = entry.Kind == EntryKind.Bootstrap ? BootstrapEntry.Decode(entry.Payload).Settings

@@ -97,11 +97,15 @@ internal static class StandbyRules
     {
         var machine = new QueueEngine();
         var results = new EngineResults();
-        foreach (LogEntry entry in log.Where(entry => entry.Kind is EntryKind.Bootstrap or EntryKind.Command))
+        foreach (LogEntry entry in log)
         {
-            ReadOnlyMemory<byte> payload =
-                entry.Kind == EntryKind.Bootstrap ? BootstrapEntry.Decode(entry.Payload).Settings : entry.Payload;
-            machine.Apply(new CommittedEntry(entry.Index.Value, entry.Time.Milliseconds, payload), results);
+            machine.Features = new ClusterFeatures(ClusterVersions.StatedIn(entry) ?? machine.Features.Version);
+            if (entry.Kind is EntryKind.Bootstrap or EntryKind.Command)
+            {
+                ReadOnlyMemory<byte> payload =
+                    entry.Kind == EntryKind.Bootstrap ? BootstrapEntry.Decode(entry.Payload).Settings : entry.Payload;
+                machine.Apply(new CommittedEntry(entry.Index.Value, entry.Time.Milliseconds, payload), results);
+            }
         }
 
         return machine.StateHash;

@@ -44,6 +44,8 @@ internal sealed class ModelEngine
 
     public ModelLimits Shared { get; }
 
+    public ClusterFeatures Features { get; set; } = ClusterFeatures.Newest;
+
     public EngineLimits Limits { get; private set; } = new();
 
     /// <summary>The model shares this class with the engine.</summary>

@@ -75,7 +75,10 @@ public static class SimulationRunner
     {
         Invariants.ReferenceMachine? reference = cluster.Model.Cluster?.Reference;
         reference?.CatchUp();
-        return new History(cluster.Clients.Operations, [.. reference?.Entries ?? []]);
+        return new History(cluster.Clients.Operations, [.. reference?.Entries ?? []])
+        {
+            Versions = [.. reference?.Versions ?? []],
+        };
     }
 
     private static IEnumerable<Wait> WithFaults(SimulatedCluster cluster, Plan plan, int events, int horizon)
