@@ -142,7 +142,8 @@ public sealed class NodeMonitor
             StatusReports.OfCluster(status), StatusReports.NameOf(status.Role),
             IsCurrent: Readiness.WhyNotReady(status, forwards: true, isStopping: false) is null,
             status.AcceptsPublishes, status.Gauges, Options.Replica.MemoryBudgetBytes, MeasureProcess(), AmqpConnections,
-            Version, WholeCertificateDays, LimitUse.OfNode(_broker.Clients.Counts, Node), status.DiskShare, IsShedding);
+            Version, WholeCertificateDays, LimitUse.OfNode(_broker.Clients.Counts, Node), status.DiskShare, IsShedding,
+            status.FailedSnapshotCheck);
     }
 
     /// <summary>The limits with their usage. Omits the limits whose usage only a scan could find.</summary>
@@ -192,4 +193,4 @@ public interface IHttpLoad
 internal sealed record NodeFacts(
     ClusterReport Cluster, string Role, bool IsCurrent, bool AcceptsPublishes, NodeGauges Gauges, long? MemoryBudgetBytes,
     ProcessFacts Process, int Connections, string Version, int? CertificateDaysLeft, LimitUse[]? Limits = null,
-    DiskShare? DiskShare = null, bool IsShedding = false);
+    DiskShare? DiskShare = null, bool IsShedding = false, string? FailedSnapshotCheck = null);

@@ -66,7 +66,7 @@ internal sealed class StatusPublisher(NodeId node, TimeProvider clock)
         bool isCaughtUp = phase == NodePhase.Member && replica.IsCaughtUp;
         bool isStale = phase == NodePhase.Standby && (before.Phase != phase || before.IsStaleStandby) && !replica.HasAppliedAll;
         bool hasChanged = before.IsCaughtUp != isCaughtUp || before.CommitIndex != core.CommitIndex
-            || before.IsStaleStandby != isStale
+            || before.IsStaleStandby != isStale || before.FailedSnapshotCheck != replica.FailedSnapshotCheck
             || before.AppliedIndex != replica.AppliedIndex || before.LastLog != core.Log.Last
             || before.Gauges.MemoryBytes / GaugeStepBytes != replica.Machine.MemoryBytes / GaugeStepBytes
             || before.AcceptsPublishes != core.AcceptsPublishes || before.IsClusterFull != replica.Space.IsFull
@@ -110,6 +110,7 @@ internal sealed class StatusPublisher(NodeId node, TimeProvider clock)
                 InOtherClusters = replica.InOtherClusters,
                 IsMembershipCommitted = core.IsMembershipCommitted,
                 ClusterVersion = replica.ClusterVersion,
+                FailedSnapshotCheck = replica.FailedSnapshotCheck,
                 Understands = replica.Understands,
                 UnderstoodByLinked = replica.UnderstoodByLinked,
                 ElectionTimeoutMs = replica.ElectionTimeoutMs,

@@ -14,4 +14,10 @@ public readonly record struct ClusterFeatures(int Version)
     /// applies entries with a wrong version has a different hash at once.
     /// </summary>
     public bool HashesVersion => Version >= 2;
+
+    /// <summary>
+    /// Whether an exchange loses its policy when it is deleted. In version 1, an exchange that waits for its cleanup can outlive
+    /// its policy, and a snapshot would then name a missing policy.
+    /// </summary>
+    public bool DeletedExchangesHaveNoPolicy => Version >= 2;
 }

@@ -89,6 +89,13 @@ public sealed partial class QueueEngine
         || _state.Queues.PendingCleanup.Count > 0 ? 0
         : Math.Min(_state.Queues.NextDueMs, _state.RequestKeys.NextDropMs);
 
+    /// <summary>
+    /// Whether a snapshot must wait, because a deleted exchange still has a policy that was deleted or replaced. Release 0.1.0
+    /// cannot read such a snapshot. The wait ends with the cleanup of the exchange, which takes a few entries.
+    /// </summary>
+    public bool MustDelaySnapshot => !Features.DeletedExchangesHaveNoPolicy && _state.Topology.Deleted.Any(exchange =>
+        exchange.Policy is { } policy && !ReferenceEquals(policy, FindPolicy(policy.VirtualHost, policy.Name)));
+
     internal EngineState State => _state;
 
     /// <summary>Applies the next entry of the log.</summary>
@@ -176,11 +183,13 @@ public sealed partial class QueueEngine
         IEnumerable<ReadOnlyMemory<byte>> chunks, ulong stateHash, ClusterFeatures features,
         Action<long, EngineLimits>? checkSize = null)
     {
-        using IEnumerator<ReadOnlyMemory<byte>> enumerator = chunks.GetEnumerator();
-        var engine = new QueueEngine(new SnapshotDecoder(enumerator, features, checkSize).Decode());
-        ulong actual = engine.ComputeStateHash();
-        return actual == stateHash ? engine
-            : throw new FormatException($"the snapshot of the queues has the hash {actual:x16}, not {stateHash:x16}");
+        var decoder = new SnapshotDecoder(features, isDryRun: false, checkSize);
+        foreach (ReadOnlyMemory<byte> chunk in chunks)
+        {
+            decoder.Add(chunk);
+        }
+
+        return new QueueEngine(decoder.Complete(stateHash));
     }
 
     public RunInfo? LastRunOf(uint node) => _state.Runs.FindNode(node);

@@ -164,6 +164,9 @@ public sealed class QueueReplica
     /// <inheritdoc cref="PeerLinks.InOtherClusters"/>
     public IReadOnlyDictionary<NodeId, ClusterId> InOtherClusters => _links.InOtherClusters;
 
+    /// <inheritdoc cref="SnapshotScheduler.FailedCheck"/>
+    public string? FailedSnapshotCheck => _snapshots.FailedCheck;
+
     /// <summary>The cluster's version after the last applied entry; 0 before the first entry.</summary>
     public int ClusterVersion => _version.Applied;
 

@@ -92,9 +92,10 @@ public sealed record ApplyEntriesLoadedInput(LogIndex First, ReadOnlyMemory<LogE
 public sealed record ContentsLoadedInput(IReadOnlyList<ReadOnlyMemory<byte>> Contents) : ReplicaInput;
 
 /// <summary>The reply to a <see cref="SnapshotSave"/>.</summary>
-/// <param name="Bytes">The size of the durable snapshot. 0 if the disk had no space for it, or if a snapshot from the leader was
-/// installed in the meantime.</param>
-public sealed record SnapshotSavedInput(long Bytes) : ReplicaInput;
+/// <param name="Bytes">The size of the durable snapshot. 0 if the disk had no space for it, if its check has failed, or if a
+/// snapshot from the leader was installed in the meantime.</param>
+/// <param name="FailedCheck">Why the snapshot could not have been restored; null unless its check has failed.</param>
+public sealed record SnapshotSavedInput(long Bytes, string? FailedCheck = null) : ReplicaInput;
 
 /// <summary>The disk may delete the log up to an entry, because the oldest snapshot contains these entries.</summary>
 public sealed record LogReleasedInput(LogIndex UpTo) : ReplicaInput;

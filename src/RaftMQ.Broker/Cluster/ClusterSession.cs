@@ -99,6 +99,11 @@ public sealed class ClusterSession
                 await output.WriteAsync(chunk, _session.Aborted);
             }
         }
+        catch (BackupEndedException ended) when (ended.Outcome == RequestOutcome.ReadFailed)
+        {
+            throw new ProblemException(new Problem(
+                Reason.Internal, "the snapshot for this backup could not be restored; the log of the node says why"));
+        }
         catch (BackupEndedException ended)
         {
             LimitReached limit = ended.Outcome == RequestOutcome.Overloaded ? new LimitReached(NodeLimit.Backups, 1) : default;

@@ -1,3 +1,5 @@
+using RaftMQ.Storage.Snapshots;
+
 namespace RaftMQ.Cli.Backups;
 
 /// <summary>Downloads a backup from a running node. Each part is checked when it arrives, and each wait has a timeout.</summary>
@@ -43,6 +45,10 @@ internal sealed class BackupDownload(Uri node, ClientCredentials credentials) : 
                     WithTimeoutAsync(ChunkTimeout, token => body.ReadAsync(piece, token).AsTask(), cancellation), file,
                     cancellation);
         }
+        catch (StorageRefusedException undecodable)
+        {
+            throw Refused($"sent a backup that cannot be restored: {undecodable.Message}");
+        }
         catch (FormatException wrong)
         {
             throw Refused($"sent an incomplete backup: {wrong.Message.TrimEnd('.')}");
@@ -55,7 +61,7 @@ internal sealed class BackupDownload(Uri node, ClientCredentials credentials) : 
         Func<Memory<byte>, Task<int>> readAsync, Stream file, CancellationToken cancellation)
     {
         using ProgressLine? progress = ProgressLine.OfTerminal();
-        var check = new TransferCheck();
+        var check = new TransferCheck(CheckState);
         byte[] buffer = new byte[PieceBytes];
         int head = 0;
         int count;
@@ -76,6 +82,18 @@ internal sealed class BackupDownload(Uri node, ClientCredentials credentials) : 
         }
 
         return check.IsComplete ? bytes : throw new FormatException("it ends too early");
+    }
+
+    private static IStateCheck? CheckState(SnapshotMetadata metadata)
+    {
+        IStateCheck? check = StateCheck.For(metadata);
+        if (check is null)
+        {
+            CommandConsole.Error.WriteLine(
+                "raftmq: only the checksums of this backup are verified, because the cluster is newer than this program");
+        }
+
+        return check;
     }
 
     private Task<HttpResponseMessage> GetAsync(string path, CancellationToken cancellation) =>

@@ -1,3 +1,5 @@
+using RaftMQ.Replica.Events;
+
 namespace RaftMQ.Cli.Inspect;
 
 /// <summary>
@@ -101,7 +103,7 @@ internal static class InspectCommand
     private static FolderInspection Read(IFileSystem files, ILogVisitor? visitor, bool showsProgress)
     {
         using ProgressLine? progress = showsProgress ? new ProgressLine(CommandConsole.Error, TimeProvider.System) : null;
-        return FolderInspection.Run(files, new WalOptions(), visitor, progress is null ? null : progress.Report);
+        return FolderInspection.Run(files, new WalOptions(), visitor, progress is null ? null : progress.Report, StateCheck.For);
     }
 
     private static IndexRange RangeOf(string? text) =>
@@ -122,6 +124,13 @@ internal static class InspectCommand
 
     private static CommandFailedException Damaged(string path, FolderInspection folder)
     {
+        if (folder.Findings.FirstOrDefault(finding => finding.Kind == FindingKind.UndecodableState) is { } bug)
+        {
+            return new CommandFailedException(
+                ExitCode.DataRefused,
+                $"{bug.File} in {path}: {bug.What}. Keep the folder, and report the bug ({SnapshotCheckFailed.Guide})");
+        }
+
         Finding[] damage = [.. folder.Findings.Where(finding => finding.Kind == FindingKind.Damage)];
         string places = damage.Length == 1 ? "" : $"{damage.Length} places, the first of them in ";
         return new CommandFailedException(

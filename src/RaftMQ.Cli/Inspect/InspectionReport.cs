@@ -136,8 +136,8 @@ internal sealed record OtherFileReport(string File, long Bytes, string Use)
 }
 
 /// <summary>
-/// A problem that the inspection has found. <c>Kind</c> is <c>damage</c>, <c>torn-tail</c> (harmless), or <c>ignored-damage</c>
-/// (damage in data that the node does not need to start).
+/// A problem that the inspection has found. <c>Kind</c> is <c>damage</c>, <c>torn-tail</c> (harmless), <c>ignored-damage</c>
+/// (damage in data that the node does not need to start), or <c>undecodable-state</c> (a snapshot that a bug has spoiled).
 /// </summary>
 internal sealed record FindingReport(string Kind, string File, long Offset, string What)
 {

@@ -48,6 +48,12 @@ internal sealed class InspectionText(TextWriter output)
 
     private static string Summary(FolderInspection folder)
     {
+        if (folder.Findings.Any(finding => finding.Kind == FindingKind.UndecodableState))
+        {
+            return "a snapshot cannot be restored: "
+                + (folder.Starts ? "a node starts without that snapshot" : "a node does not start with this folder");
+        }
+
         int damaged = folder.Findings.Count(finding => finding.Kind == FindingKind.Damage);
         if (damaged == 0)
         {

@@ -1,3 +1,4 @@
+using RaftMQ.Replica.Events;
 using static RaftMQ.Contracts.OverviewProblem;
 
 namespace RaftMQ.Monitoring.Status;
@@ -41,6 +42,13 @@ internal static class NodeProblems
     public static IEnumerable<OverviewProblem> OfResources(uint node, NodeFacts facts)
     {
         NodeGauges used = facts.Gauges;
+        if (facts.FailedSnapshotCheck is { } reason)
+        {
+            yield return new(
+                Critical, "snapshot-check", $"node {node} cannot compact its log, because its snapshots fail the check: {reason}",
+                $"nothing is lost, but the disk fills; report this bug ({SnapshotCheckFailed.Guide})", node);
+        }
+
         if (facts.IsShedding)
         {
             yield return new(

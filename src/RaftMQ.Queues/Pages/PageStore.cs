@@ -5,7 +5,7 @@ namespace RaftMQ.Queues.Pages;
 /// items, so small queues stay small.
 /// </summary>
 /// <param name="maxFreeItems">The maximum total capacity of the pooled leaves, in items.</param>
-internal sealed class PageStore<TKey, TValue>(CaptureVersions versions, int maxFreeItems)
+internal sealed class PageStore<TKey, TValue>(CaptureVersions versions, int maxFreeItems, bool storesItems = true)
 {
     private const int SmallestLeaf = 4;
     private const int Growth = 4;
@@ -19,6 +19,9 @@ internal sealed class PageStore<TKey, TValue>(CaptureVersions versions, int maxF
     /// </summary>
     private readonly Stack<Page<TKey, TValue>> _captured = new();
     private int _freeItems;
+
+    /// <summary>If false, a collection adds each new item to its count and its hash, and then forgets the item.</summary>
+    public bool StoresItems => storesItems;
 
     /// <summary>The number of items in all collections of this store. Only collections with a hash are counted.</summary>
     public long Items { get; private set; }

@@ -23,7 +23,7 @@ internal sealed partial class SortedPages<TKey, TValue>
     public void Add(TKey key, in TValue value)
     {
         Account(key, value, 1);
-        if (TryAppend(key, value))
+        if (!store.StoresItems || TryAppend(key, value))
         {
             return;
         }

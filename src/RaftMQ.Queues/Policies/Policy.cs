@@ -32,6 +32,7 @@ public sealed record Policy(uint VirtualHost, Utf8Text Name, Utf8Text Pattern, l
     private const int MaxDefinitionBytes = 4_096;
 
     private static readonly SearchValues<byte> Metacharacters = SearchValues.Create(@"\^$.|?*+()[{"u8);
+    private static readonly KeySettings NoKeys = KeySettings.Read(_ => null);
 
     /// <summary>Whether this is an operator policy. It applies in addition to a normal policy, and caps the limits.</summary>
     public bool IsOperator { get; init; }
@@ -84,6 +85,10 @@ public sealed record Policy(uint VirtualHost, Utf8Text Name, Utf8Text Pattern, l
         PolicyScope.Streams => Targets.Stream,
         _ => Targets.None,
     };
+
+    /// <summary>A policy of which only the name is known. The policy has no keys, and matches nothing.</summary>
+    internal static Policy Placeholder(uint virtualHost, Utf8Text name) =>
+        new(virtualHost, name, default, 0, default) { Keys = NoKeys };
 
     /// <summary>Returns this policy with its keys, after the checks that RabbitMQ makes.</summary>
     /// <param name="definition">The keys. The caller decides whether to allow <see cref="KeyUse.Removed"/> keys.</param>

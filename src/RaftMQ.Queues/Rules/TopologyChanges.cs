@@ -95,9 +95,16 @@ internal sealed class TopologyChanges(EngineState state, RequestScope scope, Que
         return new RequestResult { Declared = new(0, IsNew: false) };
     }
 
-    /// <summary>Marks the delay queue of a deleted exchange as changed, so that the queue is deleted if it is empty.</summary>
+    /// <summary>
+    /// Removes the policy from a deleted exchange. Marks its delay queue as changed, so that the queue is deleted if it is empty.
+    /// </summary>
     public void OnDeleted(Exchange exchange)
     {
+        if (state.Features.DeletedExchangesHaveNoPolicy)
+        {
+            exchange.Policy = null;
+        }
+
         if (state.Queues.Find(exchange.DelayQueue) is { } delayQueue)
         {
             scope.Change(delayQueue);

@@ -113,15 +113,15 @@ internal sealed record QueueRecord(uint Id, QueueName Name, QueueDeclaration Dec
         };
     }
 
-    public Queue Restore(EngineState state)
+    public Queue Restore(EngineState state, Policy? policy, Policy? operatorPolicy)
     {
         // Copy the name, so that it does not keep the snapshot in memory.
         QueueName name = Name with { Utf8 = Name.Utf8.ToArray() };
         var layers = new SettingLayers(Declared)
         {
             Overrides = Overrides,
-            Policy = state.Policies.Restore(name.VirtualHost, Policy, isOperator: false),
-            OperatorPolicy = state.Policies.Restore(name.VirtualHost, OperatorPolicy, isOperator: true),
+            Policy = policy,
+            OperatorPolicy = operatorPolicy,
         };
         return new Queue(state.Memory, state.VirtualHosts.FindOrDeleted(name.VirtualHost), Id, name, Owner, layers)
         {

@@ -1,244 +1,369 @@
 namespace RaftMQ.Queues.Snapshots;
 
-/// <summary>Reads what <see cref="SnapshotEncoder"/> wrote, and rebuilds the derived state.</summary>
-internal sealed class SnapshotDecoder(
-    IEnumerator<ReadOnlyMemory<byte>> chunks, ClusterFeatures features, Action<long, EngineLimits>? checkSize)
+/// <summary>
+/// Reads what <see cref="SnapshotEncoder"/> wrote, chunk by chunk, and rebuilds the derived state. A restore and a
+/// <see cref="SnapshotCheck"/> both use this class. The decoder validates references with small indexes of its own, and not with
+/// the state. So a check applies the same rules as a restore, although the check keeps almost nothing.
+/// </summary>
+/// <param name="isDryRun">Whether each record only adds to the hash and the size of the state, and is then forgotten.</param>
+internal sealed class SnapshotDecoder(ClusterFeatures features, bool isDryRun, Action<long, EngineLimits>? checkSize = null)
 {
-    private readonly EngineState _state = new() { Features = features };
-    private readonly HashSet<uint> _deletedQueues = [];
+    private readonly EngineState _state = new(storesItems: !isDryRun) { Features = features };
+    private readonly HashSet<(NameKind Kind, uint Host, KeyHash Name)> _names = [];
+    private readonly Dictionary<uint, (uint Host, ExchangeType Type)> _exchanges = new(KeyedHash.ComparerOf<uint>());
+    private readonly HashSet<uint> _queues = new(KeyedHash.ComparerOf<uint>());
+    private IEnumerator<Step>? _records;
     private ReadOnlyMemory<byte> _chunk;
     private int _offset;
 
+    /// <summary>The part of the state hash that belongs to the queues, offsets and bindings of a dry run.</summary>
+    private ulong _hashOfForgotten;
+
     private delegate T Read<T>(ref PayloadReader reader);
 
-    /// <exception cref="FormatException">The bytes are damaged.</exception>
-    public EngineState Decode()
+    /// <summary>Names are unique for each kind and virtual host.</summary>
+    private enum NameKind
     {
-        Require(
-            Next((ref PayloadReader reader) => reader.Byte()) == SnapshotEncoder.Format,
-            "its format is not known to this program");
-        EngineRecord engine = Next(EngineRecord.Read);
-        checkSize?.Invoke(engine.MemoryBytes, engine.Limits);
-        engine.Restore(_state);
-        (long runs, long hosts, long exchanges, long policies) = (NextCount(), NextCount(), NextCount(), NextCount());
-        (long consumers, long queues, long bindings) = (NextCount(), NextCount(), NextCount());
-        for (long i = 0; i < runs; i++)
-        {
-            _state.Runs.Set(Next(RunFormat.Read));
-        }
+        Policy,
+        OperatorPolicy,
+        Exchange,
+        Queue,
+        DelayQueue,
+        Binding,
+    }
 
-        for (long i = 0; i < hosts; i++)
-        {
-            (VirtualHostInfo host, uint servedLast) = Next(TopologyRecord.ReadHost);
-            _state.VirtualHosts.SetServedLast(_state.VirtualHosts.Set(host), servedLast);
-        }
+    private bool IsAtEndOfChunk => _offset == _chunk.Length;
 
-        for (long i = 0; i < policies; i++)
+    /// <summary>Decodes the next chunk. The decoder does not read the chunk after this call.</summary>
+    /// <exception cref="FormatException">The chunk is invalid.</exception>
+    public void Add(ReadOnlyMemory<byte> chunk)
+    {
+        _chunk = chunk;
+        _offset = 0;
+        while (!IsAtEndOfChunk)
         {
-            _state.Policies.Add(Next(Policy.Read));
+            Require(TryReadRecord(), "something follows its end");
         }
+    }
 
-        for (long i = 0; i < exchanges; i++)
-        {
-            Exchange exchange = Next((ref PayloadReader reader) => Exchange.Read(ref reader, _state));
-            Require(
-                _state.Topology.Find(exchange.Id) is null
-                    && (exchange.IsDeleted || _state.Topology.Find(exchange.VirtualHost, exchange.Name) is null),
-                "an exchange is there twice");
-            _state.Topology.Add(exchange);
-        }
-
-        for (long i = 0; i < consumers; i++)
-        {
-            PayloadReader reader = Begin();
-            ulong id = reader.UInt64();
-            var record = new ConsumerRecord(
-                reader.UInt64(), reader.UInt64(), reader.UInt64(), (long)reader.UInt64(), reader.UInt64(), reader.UInt64(),
-                reader.UInt64());
-            End(reader);
-            Consumer consumer = record.Restore(id);
-            Require(ConsumerRecord.Of(consumer) == record, "a consumer has unknown bits");
-            Require(_state.Consumers.Find(consumer.Id) is null, "a consumer is there twice");
-            _state.Consumers.Add(consumer);
-        }
-
-        for (long i = 0; i < queues; i++)
-        {
-            ReadQueue();
-        }
-
-        for (long i = 0; i < bindings; i++)
-        {
-            Binding? binding = Next((ref PayloadReader reader) => TopologyRecord.ReadBinding(ref reader, _state));
-            bool isNew = binding is not null && _state.Topology.Find(binding.Identity) is null;
-            Require(isNew, "a binding leads nowhere or is there twice");
-            _state.Topology.Add(binding!);
-        }
-
-        ReadKeys(_state.RequestKeys);
-        _state.Accounts = IsAtEnd() ? Accounts.Empty : ReadAccounts();
-        Require(IsAtEnd(), "something follows its end");
-        RebuildIndexes();
-        Require(_state.MemoryBytes == engine.MemoryBytes, "its size is not the one that it states");
+    /// <summary>Call after the last chunk. The result of a dry run is no usable state.</summary>
+    /// <exception cref="FormatException">The state is incomplete, or has another hash.</exception>
+    public EngineState Complete(ulong stateHash)
+    {
+        Require(!TryReadRecord(), "it ends too early");
+        ulong actual = new StateHash(_state).Update() + _hashOfForgotten;
+        Require(actual == stateHash, $"it has the hash {actual:x16}, not {stateHash:x16}");
         return _state;
     }
 
-    private void ReadQueue()
+    private bool TryReadRecord()
     {
-        Queue queue = Next(QueueRecord.Read).Restore(_state);
+        try
+        {
+            return (_records ??= Records().GetEnumerator()).MoveNext();
+        }
+        catch (SystemException failure) when (failure is not (FormatException or OutOfMemoryException))
+        {
+            // A collection of the state has refused the record, for example because of an invariant.
+            throw Invalid(failure.Message, failure);
+        }
+    }
+
+    /// <summary>Reads all records lazily. The enumeration pauses wherever the encoder may end a chunk.</summary>
+    private IEnumerable<Step> Records()
+    {
+        byte format = Next((ref PayloadReader reader) => reader.Byte());
+        Require(format == SnapshotEncoder.Format, "its format is not known to this program");
+        EngineRecord engine = Next(EngineRecord.Read);
+        checkSize?.Invoke(engine.MemoryBytes, engine.Limits);
+        engine.Restore(_state);
+        long runs = NextCount();
+        long hosts = NextCount();
+        long exchanges = NextCount();
+        long policies = NextCount();
+        long consumerCount = NextCount();
+        long queues = NextCount();
+        long bindings = NextCount();
+        yield return default;
+
+        IEnumerable<Step>[] sections =
+        [
+            Repeat(runs, () => _state.Runs.Set(Next(RunFormat.Read))),
+            Repeat(hosts, ReadHost),
+            Repeat(policies, ReadPolicy),
+            Repeat(exchanges, ReadExchange),
+            Repeat(consumerCount, ReadConsumer),
+            Queues(queues),
+            Bindings(bindings),
+            Keys(_state.RequestKeys),
+            AccountRecords(),
+        ];
+        foreach (Step step in sections.SelectMany(section => section))
+        {
+            yield return step;
+        }
+
+        Require(_state.VirtualHosts.Used(Resource.Consumers) == consumerCount, "a consumer has no queue");
+        Require(_state.MemoryBytes == engine.MemoryBytes, "its size is not the one that it states");
+    }
+
+    private void ReadHost()
+    {
+        (VirtualHostInfo host, uint servedLast) = Next(TopologyRecord.ReadHost);
+        _state.VirtualHosts.SetServedLast(_state.VirtualHosts.Set(host), servedLast);
+    }
+
+    private void ReadPolicy()
+    {
+        Policy policy = Next(Policy.Read);
+        NameKind kind = policy.IsOperator ? NameKind.OperatorPolicy : NameKind.Policy;
+        Require(TryAddName(kind, policy.VirtualHost, policy.Name), "a policy is there twice");
+        if (isDryRun)
+        {
+            _state.Policies.Count(policy, 1);
+        }
+        else
+        {
+            _state.Policies.Add(policy);
+        }
+    }
+
+    /// <summary>The policy that a queue or an exchange names; null for an empty name.</summary>
+    private Policy? PolicyOf(NameKind kind, uint host, Utf8Text name, bool mayBeMissing = false)
+    {
+        if (name.IsEmpty)
+        {
+            return null;
+        }
+
+        Require(mayBeMissing || _names.Contains((kind, host, KeyHash.Of(name.Bytes.Span))), "a policy is missing");
+        return _state.Policies.Find(host, name, kind == NameKind.OperatorPolicy) ?? Policy.Placeholder(host, name.Copy());
+    }
+
+    private void ReadExchange()
+    {
+        (Exchange exchange, Utf8Text policy) = Next((ref PayloadReader reader) => Exchange.Read(ref reader, _state));
+
+        // Release 0.1.0 wrote snapshots in which a deleted exchange names a deleted policy. The name is part of the hash.
+        exchange.Policy = PolicyOf(NameKind.Policy, exchange.VirtualHost, policy, mayBeMissing: exchange.IsDeleted);
         Require(
-            _state.Queues.Find(queue.Id) is null
-                && (queue.IsDeleted ? _deletedQueues.Add(queue.Id) : _state.Queues.Find(queue.Name) is null),
-            "a queue is there twice");
-        _state.Queues.Add(queue);
-        ReadGroupsAndOffsets(queue);
-        (long ready, long held, long origins) = (NextCount(), NextCount(), NextCount());
-        var difference = default(MessageDelta);
-        ulong before = 0;
-        for (long i = 0; i < ready; i++)
+            _exchanges.TryAdd(exchange.Id, (exchange.VirtualHost, exchange.Settings.Type))
+                && (exchange.IsDeleted || TryAddName(NameKind.Exchange, exchange.VirtualHost, exchange.Name)),
+            "an exchange is there twice");
+        if (isDryRun)
         {
-            PayloadReader reader = Begin();
-            Message message = difference.Read(ref reader, out ulong position);
-            End(reader);
-            Require(i == 0 || position > before, "a message is there twice, or out of order");
-            before = position;
-            queue.Messages.AddReady(position, message);
-            queue.Messages.CountNew(message);
+            _state.Topology.Count(exchange, 1);
         }
-
-        difference = default;
-        (ulong holder, long until) = (0, 0);
-        for (long i = 0; i < held; i++)
+        else
         {
-            PayloadReader reader = Begin();
-            Message message = difference.Read(ref reader, out ulong position);
-            holder += (ulong)reader.SignedNumber();
-            until += reader.SignedNumber();
-            End(reader);
-            Require(!queue.Messages.TryGet(position, out _), "a message is there twice");
-            Require(holder != Holder.Blocked || queue.Messages.Groups?.Find(position) is not null, "a group is missing");
-            queue.Messages.AddHeld(position, message, holder, until);
-            queue.Messages.CountNew(message);
-            if (!queue.IsDeleted && _state.Consumers.Find(holder) is { } consumer)
-            {
-                consumer.Held++;
-                consumer.ProgressAtMs = _state.NowMs;
-                consumer.HoldsAlone = message.IsAlone;
-            }
-        }
-
-        ReadOrigins(queue, origins);
-        ReadKeys(queue.Ids);
-    }
-
-    private void ReadGroupsAndOffsets(Queue queue)
-    {
-        (long members, long offsets) = (NextCount(), NextCount());
-        for (ulong position = 0; members > 0; members--)
-        {
-            PayloadReader reader = Begin();
-            position += (ulong)reader.SignedNumber();
-            var member = new GroupMember(reader.UInt64());
-            End(reader);
-            Require(queue.Messages.Groups?.Find(position) is null, "a message has two groups");
-            queue.Messages.AddGroup(position, member);
-        }
-
-        for (; offsets > 0; offsets--)
-        {
-            (Utf8Text name, long offset) = Next((ref PayloadReader reader) => (reader.Text(), reader.Number(long.MaxValue)));
-            queue.Offsets = queue.Offsets.With(queue.Id, name, offset);
+            _state.Topology.Add(exchange);
         }
     }
 
-    private void ReadOrigins(Queue queue, long count)
+    private void ReadConsumer()
     {
-        (ulong position, ulong run, Origin? origin) = (0, 0, null);
+        PayloadReader reader = Begin();
+        ulong id = reader.UInt64();
+        var record = new ConsumerRecord(
+            reader.UInt64(), reader.UInt64(), reader.UInt64(), (long)reader.UInt64(), reader.UInt64(), reader.UInt64(),
+            reader.UInt64());
+        End(reader);
+        Consumer consumer = record.Restore(id);
+        Require(ConsumerRecord.Of(consumer) == record, "a consumer has unknown bits");
+        Require(_state.Consumers.Find(consumer.Id) is null, "a consumer is there twice");
+        _state.Consumers.Add(consumer);
+    }
+
+    private IEnumerable<Step> Queues(long count)
+    {
+        ILookup<uint, Consumer> consumers =
+            _state.Consumers.Unordered.ToLookup(consumer => consumer.Queue, KeyedHash.ComparerOf<uint>());
+        var hash = new StateHash(_state);
         for (long i = 0; i < count; i++)
         {
-            PayloadReader reader = Begin();
-            position += (ulong)reader.SignedNumber();
-            int length = (int)reader.Number(int.MaxValue);
-            (run, origin) = length == 0 ? (run, origin) : (position, Origin.Read(reader.Bytes(length)));
-            End(reader);
-            Require(
-                origin is not null && queue.Messages.TryGet(position, out StoredMessage stored) && stored.Message.HasOrigin,
-                "an origin belongs to no message");
-            queue.Messages.AddOrigin(position, new OriginPages.Reference(origin!, run));
+            Queue queue = ReadQueue();
+            foreach (Step step in Contents(queue))
+            {
+                yield return step;
+            }
+
+            foreach (Consumer consumer in queue.IsDeleted ? [] : consumers[queue.Id])
+            {
+                queue.Consumers.Add(consumer);
+            }
+
+            if (isDryRun)
+            {
+                QueueTable.CountSize(queue, 1);
+                _hashOfForgotten += hash.Of(queue);
+                continue;
+            }
+
+            _state.Queues.Add(queue);
+            if (!queue.IsDeleted)
+            {
+                _state.Queues.Reindex(queue);
+            }
         }
     }
 
-    private void ReadKeys(KeyTable table)
+    private Queue ReadQueue()
     {
-        for (long generations = NextCount(); generations > 0; generations--)
+        QueueRecord record = Next(QueueRecord.Read);
+        uint host = record.Name.VirtualHost;
+        NameKind kind = record.Name.IsOfExchange ? NameKind.DelayQueue : NameKind.Queue;
+        Require(
+            _queues.Add(record.Id) && (record.IsDeleted || TryAddName(kind, host, new Utf8Text(record.Name.Utf8))),
+            "a queue is there twice");
+        Policy? policy = PolicyOf(NameKind.Policy, host, record.Policy);
+        return record.Restore(_state, policy, PolicyOf(NameKind.OperatorPolicy, host, record.OperatorPolicy));
+    }
+
+    private IEnumerable<Step> Contents(Queue queue)
+    {
+        var messages = new MessageDecoder(_state, queue);
+        long groups = NextCount();
+        long offsets = NextCount();
+        yield return default;
+        foreach (Step step in Repeat(groups, messages.ReadGroup).Concat(Repeat(offsets, () => ReadOffset(queue))))
+        {
+            yield return step;
+        }
+
+        IEnumerable<Step> ready = Repeat(NextCount(), messages.ReadReady);
+        IEnumerable<Step> held = Repeat(NextCount(), messages.ReadHeld);
+        IEnumerable<Step> origins = Repeat(NextCount(), messages.ReadOrigin);
+        yield return default;
+        foreach (Step step in ready.Concat(held).Concat(origins).Concat(Keys(queue.Ids)))
+        {
+            yield return step;
+        }
+    }
+
+    private void ReadOffset(Queue queue)
+    {
+        (Utf8Text name, long offset) = Next((ref PayloadReader reader) => (reader.Text(), reader.Number(long.MaxValue)));
+        StoredOffsets offsets = queue.Offsets.With(queue.Id, name, offset);
+        if (isDryRun)
+        {
+            queue.Host.CountSize(offsets.MemoryBytes, offsets.SnapshotBytes);
+            _hashOfForgotten += offsets.Hash;
+        }
+        else
+        {
+            queue.Offsets = offsets;
+        }
+    }
+
+    private IEnumerable<Step> Bindings(long count)
+    {
+        long lastId = -1;
+        for (long i = 0; i < count; i++)
+        {
+            BindingRecord record = Next(BindingRecord.Read);
+            bool hasTarget = record.ToExchange ? _exchanges.ContainsKey(record.Target) : _queues.Contains(record.Target);
+            Require(_exchanges.TryGetValue(record.Source, out var source) && hasTarget, "a binding leads nowhere");
+            Require(HashWeight.IsAllowed(source.Type, record.RoutingKey), "a binding has an invalid weight");
+            Utf8Text identity = record.Identity();
+            Require(record.Id > lastId && TryAddName(NameKind.Binding, source.Host, identity), "a binding is there twice");
+            lastId = record.Id;
+            if (isDryRun)
+            {
+                int bytes = Binding.MemoryBytesOf(record.RoutingKey, record.Arguments, identity.Bytes.Length);
+                _state.VirtualHosts.CountForCluster(Resource.MemoryBytes, bytes);
+                _hashOfForgotten += Topology.HashOfBinding(record.Id, identity);
+            }
+            else
+            {
+                _state.Topology.Add(record.Restore(_state));
+            }
+
+            yield return default;
+        }
+    }
+
+    private IEnumerable<Step> Keys(KeyTable table)
+    {
+        long generations = NextCount();
+        yield return default;
+        for (; generations > 0; generations--)
         {
             KeyTable.Generation generation = table.Begin(NextCount());
             long count = 0;
             for (long owners = NextCount(); owners > 0; owners--)
             {
-                (uint host, long keys) = (Next((ref PayloadReader reader) => reader.SmallNumber()), NextCount());
+                uint host = Next((ref PayloadReader reader) => reader.SmallNumber());
+                long keys = NextCount();
                 table.Count(_state.VirtualHosts.FindOrDeleted(host), keys);
                 count += keys;
             }
 
-            for (long i = 0; i < count; i++)
+            yield return default;
+            for (ulong? last = null; count > 0; count--)
             {
-                PayloadReader reader = Begin();
-                ulong place = reader.UInt64();
-                var record = new KeyRecord(reader.UInt64(), reader.UInt32(), reader.UInt32(), reader.UInt64());
-                End(reader);
-                Require(!generation.Records.TryGet(place, out _), "a key is there twice");
+                (ulong place, KeyRecord record) = Next((ref PayloadReader reader) =>
+                    (reader.UInt64(), new KeyRecord(reader.UInt64(), reader.UInt32(), reader.UInt32(), reader.UInt64())));
+                Require(last is null || place > last, "a key is there twice, or out of order");
+                last = place;
                 generation.Records.Add(place, record);
+                yield return default;
             }
         }
     }
 
-    private Accounts ReadAccounts()
+    private IEnumerable<Step> AccountRecords()
     {
+        // Only Complete asks for a record at the end of a chunk. So this state has never had an account.
+        if (IsAtEndOfChunk)
+        {
+            yield break;
+        }
+
         Accounts accounts = Accounts.Empty with
         {
             Version = NextCount(),
             HasHadFirstAdmin = Next((ref PayloadReader reader) => reader.Flag()),
             HasHadGuest = Next((ref PayloadReader reader) => reader.Flag()),
         };
-        (long users, long permissions, long topics, long tokens) = (NextCount(), NextCount(), NextCount(), NextCount());
-        for (long i = 0; i < users; i++)
+        IEnumerable<Step> users = Repeat(NextCount(), () => accounts = accounts.With(Next(User.Read)));
+        IEnumerable<Step> permissions = Repeat(NextCount(), () => accounts = accounts.With(Next(Permission.ReadFrom)));
+        IEnumerable<Step> topics = Repeat(NextCount(), () => accounts = accounts.With(Next(TopicPermission.ReadFrom)));
+        IEnumerable<Step> tokens = Repeat(NextCount(), () => accounts = accounts.With(Next(Token.Read)));
+        yield return default;
+        foreach (Step step in users.Concat(permissions).Concat(topics).Concat(tokens))
         {
-            accounts = accounts.With(Next(User.Read));
+            yield return step;
         }
 
-        for (long i = 0; i < permissions; i++)
-        {
-            accounts = accounts.With(Next(Permission.ReadFrom));
-        }
-
-        for (long i = 0; i < topics; i++)
-        {
-            accounts = accounts.With(Next(TopicPermission.ReadFrom));
-        }
-
-        for (long i = 0; i < tokens; i++)
-        {
-            accounts = accounts.With(Next(Token.Read));
-        }
-
-        return accounts;
+        _state.Accounts = accounts;
     }
 
-    private void RebuildIndexes()
+    private static IEnumerable<Step> Repeat(long count, Action readRecord)
     {
-        foreach (Consumer consumer in _state.Consumers.InOrder())
+        for (long i = 0; i < count; i++)
         {
-            Queue? queue = _state.Queues.Find(consumer.Queue);
-            Require(queue is not null, "a consumer has no queue");
-            queue!.Consumers.Add(consumer);
-        }
-
-        foreach (Queue queue in _state.Queues.InOrder)
-        {
-            _state.Queues.Reindex(queue);
+            readRecord();
+            yield return default;
         }
     }
+
+    /// <summary>Reads small records. For speed, one step reads all records that the current chunk has.</summary>
+    private IEnumerable<Step> Repeat(long count, MessageDecoder.ReadRecord readRecord)
+    {
+        while (count > 0)
+        {
+            PayloadReader reader = Begin();
+            for (; count > 0 && !IsAtEndOfChunk; count--)
+            {
+                readRecord(ref reader);
+                End(reader);
+            }
+
+            yield return default;
+        }
+    }
+
+    private bool TryAddName(NameKind kind, uint host, Utf8Text name) => _names.Add((kind, host, KeyHash.Of(name.Bytes.Span)));
 
     private long NextCount() => Next((ref PayloadReader reader) => reader.Number(long.MaxValue));
 
@@ -252,7 +377,7 @@ internal sealed class SnapshotDecoder(
 
     private PayloadReader Begin()
     {
-        Require(!IsAtEnd(), "it ends too early");
+        Require(!IsAtEndOfChunk, "it ends too early");
         return new PayloadReader(_chunk, _offset);
     }
 
@@ -262,26 +387,17 @@ internal sealed class SnapshotDecoder(
         _offset = reader.Offset;
     }
 
-    private bool IsAtEnd()
-    {
-        while (_offset == _chunk.Length)
-        {
-            if (!chunks.MoveNext())
-            {
-                return true;
-            }
-
-            (_chunk, _offset) = (chunks.Current, 0);
-        }
-
-        return false;
-    }
-
-    private static void Require(bool condition, string problem)
+    internal static void Require([DoesNotReturnIf(false)] bool condition, string problem)
     {
         if (!condition)
         {
-            throw new FormatException("the snapshot of the queues is damaged: " + problem);
+            throw Invalid(problem);
         }
     }
+
+    private static FormatException Invalid(string problem, Exception? cause = null) =>
+        new("the state of the queues is invalid: " + problem, cause);
+
+    /// <summary>Marks a place at which a chunk may end.</summary>
+    private readonly record struct Step;
 }

@@ -28,6 +28,12 @@ internal sealed class StateHash(EngineState state)
         return hash;
     }
 
+    public ulong Of(Queue queue)
+    {
+        QueueRecord.Of(queue).Write(_writer);
+        return RecordHash.Take(HashSeeds.Queue, _writer) + queue.Messages.Hash + queue.Ids.Hash + queue.Offsets.Hash;
+    }
+
     private ulong OfSmallParts()
     {
         EngineRecord.Of(state).Write(_writer);
@@ -40,11 +46,5 @@ internal sealed class StateHash(EngineState state)
         }
 
         return hash;
-    }
-
-    private ulong Of(Queue queue)
-    {
-        QueueRecord.Of(queue).Write(_writer);
-        return RecordHash.Take(HashSeeds.Queue, _writer) + queue.Messages.Hash + queue.Ids.Hash + queue.Offsets.Hash;
     }
 }

@@ -39,20 +39,32 @@ internal sealed class TopologyRecord(EngineState state)
             MutedOfDefaultExchange = reader.SmallNumber(),
         },
         reader.SmallNumber());
+}
 
-    /// <summary>Reads a binding; null if it is invalid. The source and the target must already be restored.</summary>
-    public static Binding? ReadBinding(ref PayloadReader reader, EngineState state)
+/// <summary>A <see cref="Binding"/> that names its source and its target by their ids.</summary>
+internal readonly record struct BindingRecord(
+    uint Id, uint Source, bool ToExchange, uint Target, Utf8Text RoutingKey, FieldTable Arguments)
+{
+    public static BindingRecord Read(ref PayloadReader reader) => new(
+        reader.SmallNumber(), reader.SmallNumber(), reader.Flag(), reader.SmallNumber(), reader.Text().Copy(),
+        reader.Table(int.MaxValue));
+
+    /// <inheritdoc cref="Binding.Identity"/>
+    public Utf8Text Identity()
     {
-        uint id = reader.SmallNumber();
-        Exchange? source = state.Topology.Find(reader.SmallNumber());
-        bool toExchange = reader.Flag();
-        uint target = reader.SmallNumber();
-        Utf8Text routingKey = reader.Text().Copy();
-        FieldTable arguments = reader.Table(int.MaxValue);
-        Queue? queue = toExchange ? null : state.Queues.Find(target) ?? state.Queues.FindPendingCleanup(target);
-        Exchange? exchange = toExchange ? state.Topology.Find(target) : null;
-        bool isValid = reader.IsValid && source is not null && (queue is not null || exchange is not null)
-            && HashWeight.IsAllowed(source.Settings.Type, routingKey);
-        return isValid ? new Binding(id, source!, routingKey, arguments) { Queue = queue, Exchange = exchange } : null;
+        var writer = new PayloadWriter();
+        writer.Number(Source);
+        writer.Flag(ToExchange);
+        writer.Number(Target);
+        writer.Text(RoutingKey);
+        writer.Table(Arguments);
+        return new Utf8Text(writer.Written.ToArray());
     }
+
+    /// <param name="state">The state, which already has the source and the target.</param>
+    public Binding Restore(EngineState state) => new(Id, state.Topology.Find(Source)!, RoutingKey, Arguments)
+    {
+        Queue = ToExchange ? null : state.Queues.Find(Target) ?? state.Queues.FindPendingCleanup(Target),
+        Exchange = ToExchange ? state.Topology.Find(Target) : null,
+    };
 }

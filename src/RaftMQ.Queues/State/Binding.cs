@@ -15,6 +15,8 @@ internal sealed class Binding(uint id, Exchange source, Utf8Text routingKey, Fie
     /// <summary>The target exchange; null if the target is a queue.</summary>
     public Exchange? Exchange { get; init; }
 
+    public uint TargetId => Queue?.Id ?? Exchange!.Id;
+
     public Utf8Text TargetName => Queue is null ? Exchange!.Name : new Utf8Text(Queue.Name.Utf8);
 
     public Utf8Text RoutingKey => routingKey;
@@ -31,9 +33,7 @@ internal sealed class Binding(uint id, Exchange source, Utf8Text routingKey, Fie
         {
             if (field.IsEmpty)
             {
-                var writer = new PayloadWriter();
-                WriteFields(writer);
-                field = new Utf8Text(writer.Written.ToArray());
+                field = new BindingRecord(id, source.Id, Queue is null, TargetId, routingKey, arguments).Identity();
             }
 
             return field;
@@ -62,7 +62,7 @@ internal sealed class Binding(uint id, Exchange source, Utf8Text routingKey, Fie
     public void Write(PayloadWriter writer)
     {
         writer.Number(id);
-        WriteFields(writer);
+        writer.Bytes(Identity.Bytes.Span);
     }
 
     public BindingInfo ToInfo() => new(
@@ -76,13 +76,4 @@ internal sealed class Binding(uint id, Exchange source, Utf8Text routingKey, Fie
 
     private static int WordsOf(ExchangeType source, Utf8Text routingKey) =>
         source == ExchangeType.Topic ? routingKey.Bytes.Span.Count((byte)'.') + 1 : 0;
-
-    private void WriteFields(PayloadWriter writer)
-    {
-        writer.Number(source.Id);
-        writer.Flag(Queue is null);
-        writer.Number(Queue?.Id ?? Exchange!.Id);
-        writer.Text(routingKey);
-        writer.Table(arguments);
-    }
 }

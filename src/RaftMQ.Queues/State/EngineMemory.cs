@@ -1,31 +1,34 @@
 namespace RaftMQ.Queues.State;
 
 /// <summary>The pages of all collections of an engine. At most about 4 MiB of unused pages are pooled.</summary>
-internal sealed class EngineMemory(CaptureVersions versions)
+/// <param name="storesItems">False in a <see cref="SnapshotCheck"/>, whose large collections keep only their totals.</param>
+internal sealed class EngineMemory(CaptureVersions versions, bool storesItems)
 {
     private const int MaxFreeItems = 16 * 1024;
 
     public CaptureVersions Versions { get; } = versions;
 
-    public PageStore<ulong, Message> Ready { get; } = new(versions, MaxFreeItems);
+    public PageStore<ulong, Message> Ready { get; } = new(versions, MaxFreeItems, storesItems);
 
-    public PageStore<ulong, Hold> Held { get; } = new(versions, MaxFreeItems);
+    public PageStore<ulong, Hold> Held { get; } = new(versions, MaxFreeItems, storesItems);
 
-    public PageStore<ulong, KeyRecord> RequestKeys { get; } = new(versions, MaxFreeItems);
+    public PageStore<ulong, KeyRecord> RequestKeys { get; } = new(versions, MaxFreeItems, storesItems);
 
-    public PageStore<ulong, KeyRecord> MessageIds { get; } = new(versions, MaxFreeItems);
+    public PageStore<ulong, KeyRecord> MessageIds { get; } = new(versions, MaxFreeItems, storesItems);
 
-    public PageStore<ulong, ConsumerRecord> Consumers { get; } = new(versions, MaxFreeItems / 2);
+    public PageStore<ulong, ConsumerRecord> Consumers { get; } = new(versions, MaxFreeItems / 2, storesItems);
 
     public PageStore<Pair, QueueConsumers.Member> ConsumerOrders { get; } = new(versions, MaxFreeItems / 4);
 
-    public PageStore<ulong, OriginPages.Reference> Origins { get; } = new(versions, MaxFreeItems);
+    public PageStore<ulong, OriginPages.Reference> Origins { get; } = new(versions, MaxFreeItems, storesItems);
 
-    public PageStore<ulong, GroupMember> GroupMembers { get; } = new(versions, MaxFreeItems / 4);
+    public PageStore<ulong, GroupMember> GroupMembers { get; } = new(versions, MaxFreeItems / 4, storesItems);
 
-    public PageStore<ulong, QueueGroups.ActiveCount> GroupCounts { get; } = new(versions, MaxFreeItems / 4);
+    public PageStore<ulong, QueueGroups.ActiveCount> GroupCounts { get; } = new(versions, MaxFreeItems / 4, storesItems);
 
-    public PageStore<Pair, PairSet.Nothing> Indexes { get; } = new(versions, MaxFreeItems);
+    public PageStore<Pair, PairSet.Nothing> Indexes { get; } = new(versions, MaxFreeItems, storesItems);
+
+    public PageStore<ulong, MessageDecoder.Bitmap> Bitmaps { get; } = new(versions, maxFreeItems: 0);
 
     public SharedBodies SharedBodies { get; } = new(new PageStore<Pair, SharedBodies.Copies>(versions, MaxFreeItems / 4));
 }

@@ -11,8 +11,10 @@ internal sealed class EngineState
     /// </summary>
     private const int ReserveDivisor = 16;
 
-    public EngineState()
+    /// <param name="storesItems">See <see cref="EngineMemory"/>.</param>
+    public EngineState(bool storesItems = true)
     {
+        Memory = new EngineMemory(new CaptureVersions(), storesItems);
         Queues = new QueueTable(Memory);
         Consumers = new ConsumerTable(Memory);
         RequestKeys = new KeyTable(Memory.RequestKeys, HashSeeds.Of(HashSeeds.RequestKeys, 0), Resource.IdempotencyKeys);
@@ -20,7 +22,7 @@ internal sealed class EngineState
         Policies = new PolicyTable(VirtualHosts);
     }
 
-    public EngineMemory Memory { get; } = new(new CaptureVersions());
+    public EngineMemory Memory { get; }
 
     public long MemoryBytes => VirtualHosts.Used(Resource.MemoryBytes);
 

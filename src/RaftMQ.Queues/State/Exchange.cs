@@ -73,15 +73,16 @@ internal sealed class Exchange(uint id, VirtualHostState host, Utf8Text name, Ex
         writer.Number(muted);
     }
 
-    public static Exchange Read(ref PayloadReader reader, EngineState state)
+    /// <returns>The exchange without its policy, and the name of the policy.</returns>
+    public static (Exchange Exchange, Utf8Text Policy) Read(ref PayloadReader reader, EngineState state)
     {
-        (uint id, uint hostId) = (reader.SmallNumber(), reader.SmallNumber());
-        return new(id, state.VirtualHosts.FindOrDeleted(hostId), reader.Text().Copy(), ExchangeSettings.Read(ref reader))
-        {
-            IsDeleted = reader.Flag(),
-            Policy = state.Policies.Restore(hostId, reader.Text(), isOperator: false),
-            Muted = reader.SmallNumber(),
-        };
+        uint id = reader.SmallNumber();
+        VirtualHostState host = state.VirtualHosts.FindOrDeleted(reader.SmallNumber());
+        Utf8Text name = reader.Text().Copy();
+        var exchange = new Exchange(id, host, name, ExchangeSettings.Read(ref reader)) { IsDeleted = reader.Flag() };
+        Utf8Text policy = reader.Text();
+        exchange.Muted = reader.SmallNumber();
+        return (exchange, policy);
     }
 
     public ExchangeInfo ToInfo(Queue? delayQueue) =>

@@ -31,12 +31,6 @@ internal sealed class PolicyTable(VirtualHostTable hosts)
         new Policy(virtualHost, default, default, long.MaxValue, default),
         new Policy(virtualHost, new Utf8Text((byte[])[byte.MaxValue]), default, long.MinValue, default)).Min;
 
-    /// <summary>The policy that a snapshot names for a queue or an exchange; null for an empty name.</summary>
-    /// <exception cref="FormatException">The policy does not exist.</exception>
-    public Policy? Restore(uint virtualHost, Utf8Text name, bool isOperator) => name.IsEmpty ? null
-        : Find(virtualHost, name, isOperator)
-            ?? throw new FormatException("the snapshot of the queues is damaged: a policy is missing");
-
     /// <summary>The most steps of <see cref="Work"/> that matching a name against the patterns of a virtual host takes.</summary>
     public long MaxWorkToMatch(uint virtualHost) => CandidatesOf(virtualHost, null).Sum(each => (long)each.MaxWorkToMatch);
 
@@ -116,6 +110,15 @@ internal sealed class PolicyTable(VirtualHostTable hosts)
 
     public ulong ComputeHash() => _all.Aggregate(0UL, (sum, policy) => sum + HashOf(policy));
 
+    /// <summary>Adds a policy to the hash and to the usage of its virtual host (1), or subtracts it (−1).</summary>
+    public void Count(Policy policy, int sign)
+    {
+        VirtualHostState host = hosts.FindOrDeleted(policy.VirtualHost);
+        host.Count(Resource.Policies, sign);
+        host.CountSize(sign * policy.MemoryBytes, sign * (SnapshotSize.Policy + policy.Name.Bytes.Length + policy.TextBytes));
+        Hash += (ulong)sign * HashOf(policy);
+    }
+
     private void Remove(Policy policy)
     {
         List<Policy> candidates = _candidates[(policy.VirtualHost, policy.ExactName)];
@@ -138,12 +141,4 @@ internal sealed class PolicyTable(VirtualHostTable hosts)
 
     private List<Policy> CandidatesOf(uint virtualHost, Utf8Text? exactName) =>
         _candidates.GetValueOrDefault((virtualHost, exactName)) ?? [];
-
-    private void Count(Policy policy, int sign)
-    {
-        VirtualHostState host = hosts.FindOrDeleted(policy.VirtualHost);
-        host.Count(Resource.Policies, sign);
-        host.CountSize(sign * policy.MemoryBytes, sign * (SnapshotSize.Policy + policy.Name.Bytes.Length + policy.TextBytes));
-        Hash += (ulong)sign * HashOf(policy);
-    }
 }

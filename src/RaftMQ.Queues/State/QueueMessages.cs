@@ -381,7 +381,7 @@ internal sealed class QueueMessages(EngineMemory memory, VirtualHostState host, 
     {
         _heldByQueue[holder] += sign;
         _bodyBytes[holder] += sign * (long)message.BodyLength;
-        if (holder == Holder.Blocked)
+        if (holder == Holder.Blocked && memory.Indexes.StoresItems)
         {
             Groups!.IndexBlocked(position, sign);
         }

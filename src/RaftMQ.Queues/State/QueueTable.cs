@@ -201,6 +201,17 @@ internal sealed class QueueTable(EngineMemory memory)
         + (layers.Declaration.HasPresets ? 0 : Footprint.QueueArguments + layers.Declaration.TextBytes)
         + (layers.Overrides.IsEmpty ? 0 : Footprint.QueueSettings + (layers.Overrides.Count * Footprint.QueueSetting));
 
+    /// <summary>Adds a queue without its contents to the usage of its virtual host (1), or subtracts it (−1).</summary>
+    public static void CountSize(Queue queue, int sign)
+    {
+        SettingLayers layers = queue.Layers;
+
+        // A snapshot does not name the policies of a deleted queue.
+        int policyBytes = queue.IsDeleted ? 0 : NameBytesOf(layers.Policy) + NameBytesOf(layers.OperatorPolicy);
+        int snapshotBytes = SnapshotSize.Queue + NameBytesOf(queue.Name, layers) + policyBytes;
+        queue.Host.CountSize(sign * MemoryBytesOf(queue.Name, layers), sign * snapshotBytes);
+    }
+
     private void MarkChanged(Queue queue)
     {
         queue.Captured = null;
@@ -209,16 +220,6 @@ internal sealed class QueueTable(EngineMemory memory)
             queue.IsHashed = false;
             _changed.Add(queue);
         }
-    }
-
-    private static void CountSize(Queue queue, int sign)
-    {
-        SettingLayers layers = queue.Layers;
-
-        // A snapshot does not name the policies of a deleted queue.
-        int policyBytes = queue.IsDeleted ? 0 : NameBytesOf(layers.Policy) + NameBytesOf(layers.OperatorPolicy);
-        int snapshotBytes = SnapshotSize.Queue + NameBytesOf(queue.Name, layers) + policyBytes;
-        queue.Host.CountSize(sign * MemoryBytesOf(queue.Name, layers), sign * snapshotBytes);
     }
 
     private static Resource ResourceOf(Queue queue) => queue.IsDelayQueue ? Resource.Exchanges : Resource.Queues;

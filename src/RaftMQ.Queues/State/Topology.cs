@@ -20,11 +20,6 @@ internal sealed class Topology(EngineMemory memory)
     /// <summary>The maximum size of a binding id in a snapshot, in bytes.</summary>
     private const int NumberBytes = 5;
 
-    /// <summary>
-    /// The maximum total <see cref="Footprint"/> of the bindings that one request removes. This is about 5,000 ordinary bindings.
-    /// </summary>
-    private const int RemovalBudgetBytes = 4 * 1024 * 1024;
-
     private readonly SortedDictionary<uint, Exchange> _exchanges = [];
     private readonly SortedDictionary<uint, Exchange> _deleted = [];
     private readonly Dictionary<(uint VirtualHost, Utf8Text Name), Exchange> _byName = [];
@@ -34,7 +29,16 @@ internal sealed class Topology(EngineMemory memory)
     private readonly PairSet _bindingsByHost = new(memory.Indexes);
     private long _removedBytes;
 
-    /// <summary>Called after an exchange was deleted, whatever the reason.</summary>
+    /// <summary>
+    /// The maximum total <see cref="Footprint"/> of the bindings that one request removes. This is about 5,000 ordinary bindings.
+    /// Only tests lower the budget, to at least <see cref="Footprint.Binding"/>.
+    /// </summary>
+    public int RemovalBudgetBytes { get; set; } = 4 * 1024 * 1024;
+
+    /// <summary>
+    /// Called after an exchange was deleted, whatever the reason. The callback may change the exchange, which is not part of the
+    /// hash at that moment.
+    /// </summary>
     public Action<Exchange>? OnDeleted { get; set; }
 
     /// <summary>Whether the current request may remove more bindings.</summary>
@@ -42,6 +46,9 @@ internal sealed class Topology(EngineMemory memory)
 
     /// <summary>The first deleted exchange that still has dead bindings, or null.</summary>
     public Exchange? FirstDeleted => _deleted.Count == 0 ? null : _deleted.Values.First();
+
+    /// <summary>The deleted exchanges that still have dead bindings, sorted by id.</summary>
+    public IReadOnlyCollection<Exchange> Deleted => _deleted.Values;
 
     /// <summary>All exchanges, sorted by id.</summary>
     public IReadOnlyCollection<Exchange> Exchanges => _exchanges.Values;
@@ -224,6 +231,16 @@ internal sealed class Topology(EngineMemory memory)
         return hash;
     }
 
+    /// <summary>Adds an exchange to the hash and to the usage of its virtual host (1), or subtracts it (−1).</summary>
+    public void Count(Exchange exchange, int sign)
+    {
+        exchange.Host.Count(Resource.Exchanges, IsPredefined(exchange.Name) ? 0 : sign);
+        Count(exchange.Host, HashOf(exchange, out int bytes), exchange.MemoryBytes, bytes, sign);
+    }
+
+    public static ulong HashOfBinding(uint id, Utf8Text identity) =>
+        RecordHash.OfBytes(HashSeeds.Of(HashSeeds.Binding, id), identity.Bytes.Span);
+
     private static bool IsUnused(Exchange exchange) => exchange.Settings.AutoDelete && exchange.Outgoing.Count == 0;
 
     /// <summary>
@@ -270,12 +287,6 @@ internal sealed class Topology(EngineMemory memory)
         Count(binding, -1);
     }
 
-    private void Count(Exchange exchange, int sign)
-    {
-        exchange.Host.Count(Resource.Exchanges, IsPredefined(exchange.Name) ? 0 : sign);
-        Count(exchange.Host, HashOf(exchange, out int bytes), exchange.MemoryBytes, bytes, sign);
-    }
-
     private void Count(Binding binding, int sign)
     {
         binding.Source.Host.Count(Resource.Bindings, sign * binding.Amount);
@@ -299,6 +310,5 @@ internal sealed class Topology(EngineMemory memory)
         return RecordHash.OfBytes(HashSeeds.Of(HashSeeds.Exchange, 0), writer.Written.Span);
     }
 
-    private static ulong HashOf(Binding binding) =>
-        RecordHash.OfBytes(HashSeeds.Of(HashSeeds.Binding, binding.Id), binding.Identity.Bytes.Span);
+    private static ulong HashOf(Binding binding) => HashOfBinding(binding.Id, binding.Identity);
 }

@@ -116,15 +116,15 @@ public sealed class ReplicaDisk : IDiskWorker, IDisposable
         bool hasUpkeepWork = _upkeep.HasWork;
         bool mustWait = _upkeep.MustWait(isTick);
         bool more = Log.PrepareSpares() | (hasUpkeepWork && !mustWait);
-        if (!mustWait && _upkeep.Step(SnapshotStepBytes, LogBytesPerStep) is { } savedBytes)
+        if (!mustWait && _upkeep.Step(SnapshotStepBytes, LogBytesPerStep) is { } saved)
         {
-            if (savedBytes == 0)
+            if (saved is { Bytes: 0, FailedCheck: null })
             {
                 // The snapshot did not fit on the disk. Let the next attempt use the reserve.
                 Log.UseReserve();
             }
 
-            results.Add(new SnapshotSavedInput(savedBytes));
+            results.Add(saved);
             ReportReleased(results);
         }
 

@@ -35,7 +35,7 @@ public sealed record ReplicaFolder(
     /// <param name="understands">The supported cluster versions; null for those of this program.</param>
     /// <param name="heap">The memory of the process; null for no limit.</param>
     /// <exception cref="StorageRefusedException">The folder belongs to another node, has a newer format or cluster version, or a
-    /// state that is too large.</exception>
+    /// state that is too large or cannot be decoded.</exception>
     /// <exception cref="StorageDamagedException">The files do not match each other.</exception>
     /// <exception cref="StorageFailedException">The disk failed.</exception>
     /// <exception cref="DiskFullException">There is not enough space.</exception>
@@ -97,6 +97,14 @@ public sealed record ReplicaFolder(
             {
                 Heap = heap ?? Heap.Unlimited,
             };
+        }
+        catch (StorageDamagedException) when (snapshots.Undecodable is { } reason)
+        {
+            // A repair would set the data aside. All nodes write the same state, so all nodes might do that together.
+            log.Dispose();
+            throw new StorageRefusedException(
+                $"{reason}. The node needs this snapshot, and has set nothing aside. Keep the folder, and report the bug "
+                + $"({SnapshotCheckFailed.Guide})");
         }
         catch
         {

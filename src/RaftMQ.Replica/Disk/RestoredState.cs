@@ -51,10 +51,17 @@ public sealed record RestoredState(QueueEngine Machine, SnapshotMetadata Metadat
         QueueEngine machine =
             QueueEngine.Restore(chunks, metadata.StateHash, FeaturesOf(metadata), (heap ?? Heap.Unlimited).Require);
         using EngineSnapshot state = machine.Capture();
-        bool matchesMetadata = state.LastIndex <= metadata.Last.Index.Value && state.LastTimeMs <= metadata.Time.Milliseconds;
-        return matchesMetadata
-            ? new RestoredState(machine, metadata, bytes, LiveIn(state))
-            : throw new FormatException("the state in the snapshot is newer than its last entry");
+        RequireNotNewer(metadata, state.LastIndex, state.LastTimeMs);
+        return new RestoredState(machine, metadata, bytes, LiveIn(state));
+    }
+
+    /// <exception cref="FormatException">The last entry of the state is after the last entry of the snapshot.</exception>
+    internal static void RequireNotNewer(SnapshotMetadata metadata, ulong lastIndex, long lastTimeMs)
+    {
+        if (lastIndex > metadata.Last.Index.Value || lastTimeMs > metadata.Time.Milliseconds)
+        {
+            throw new FormatException("the state in the snapshot is newer than its last entry");
+        }
     }
 
     /// <summary>The cluster version of the state in a snapshot.</summary>
@@ -76,7 +83,7 @@ public sealed record RestoredState(QueueEngine Machine, SnapshotMetadata Metadat
         foreach (Message message in state.Messages())
         {
             EntryPart part = PartOf(message);
-            if (!part.IsPossible || message.Entry > state.LastIndex)
+            if (!part.IsPossible)
             {
                 throw new FormatException($"the state contains a message that cannot be in entry {part.Entry}");
             }
@@ -108,7 +115,7 @@ public sealed record RestoredState(QueueEngine Machine, SnapshotMetadata Metadat
     /// Throws unless the configurations are the first entry of the cluster and at most one later membership. Both are decoded
     /// here, so that a format error cannot appear later.
     /// </summary>
-    private static void RequireConfigurations(SnapshotMetadata metadata)
+    internal static void RequireConfigurations(SnapshotMetadata metadata)
     {
         LogIndex before = LogIndex.Zero;
         foreach (LogEntry entry in metadata.Configurations)

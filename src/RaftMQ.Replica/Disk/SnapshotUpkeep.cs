@@ -1,8 +1,8 @@
 namespace RaftMQ.Replica.Disk;
 
 /// <summary>
-/// Writes snapshots in small steps. When a new snapshot is durable, this class frees the disk space that the oldest remaining
-/// snapshot does not need.
+/// Writes and checks snapshots in small steps. When a new snapshot has passed its check and is durable, this class frees the disk
+/// space that the oldest remaining snapshot does not need.
 /// </summary>
 internal sealed class SnapshotUpkeep
 {
@@ -64,7 +64,7 @@ internal sealed class SnapshotUpkeep
         IsSnapshotUrgent |= save.FreesSpace;
         _pacedOffset = _folder.Log.EndOffset;
         _toList = save.State.Messages().GetEnumerator();
-        Snapshots.Begin(save.Metadata, save.State.Encode(chunkBytes), save.FreesSpace);
+        Snapshots.Begin(save.Metadata, StateCheck.Checked(save.Metadata, save.State.Encode(chunkBytes)), save.FreesSpace);
     }
 
     /// <summary>
@@ -102,18 +102,18 @@ internal sealed class SnapshotUpkeep
     /// </summary>
     /// <param name="stepBytes">The number of bytes of a snapshot to write in one step.</param>
     /// <param name="logBytesPerStep">See <see cref="ReplicaDisk.LogBytesPerStep"/>.</param>
-    /// <returns>The size of the snapshot if this step completed it; 0 if the disk had no space for it; otherwise null.</returns>
-    public long? Step(int stepBytes, long logBytesPerStep)
+    /// <returns>The result of the snapshot if this step has completed or cancelled it; otherwise null.</returns>
+    public SnapshotSavedInput? Step(int stepBytes, long logBytesPerStep)
     {
-        long? savedBytes;
+        SnapshotSavedInput? saved;
         do
         {
-            savedBytes = StepOnce(stepBytes);
+            saved = StepOnce(stepBytes);
             _pacedOffset += logBytesPerStep;
         }
         while (IsSaving && _folder.Log.EndOffset - _pacedOffset > ToleratedSteps * logBytesPerStep);
 
-        return savedBytes;
+        return saved;
     }
 
     /// <summary>Returns the bodies that a snapshot refers to, or null if the snapshot was deleted.</summary>
@@ -155,7 +155,7 @@ internal sealed class SnapshotUpkeep
         Release();
     }
 
-    private long? StepOnce(int stepBytes)
+    private SnapshotSavedInput? StepOnce(int stepBytes)
     {
         // Compaction has priority. With a large backlog, snapshots follow each other without a break, and would starve it.
         bool isUrgent = IsSaving && (IsSnapshotUrgent || _folder.Log.Space != WalSpace.Ample);
@@ -192,22 +192,34 @@ internal sealed class SnapshotUpkeep
         }
     }
 
-    private long? Save(int stepBytes)
+    private SnapshotSavedInput? Save(int stepBytes)
     {
-        if (!Snapshots.Step(stepBytes, out long savedBytes))
+        SnapshotSavedInput saved;
+        try
         {
-            return null;
+            if (!Snapshots.Step(stepBytes, out long savedBytes))
+            {
+                return null;
+            }
+
+            saved = new SnapshotSavedInput(savedBytes);
+        }
+        catch (FormatException failure)
+        {
+            saved = new SnapshotSavedInput(0, failure.Message);
         }
 
         IsSnapshotUrgent = false;
-        if (savedBytes == 0)
+        if (saved.Bytes == 0)
         {
             _live.RemoveAt(_live.Count - 1);
-            return 0;
+        }
+        else
+        {
+            Release();
         }
 
-        Release();
-        return savedBytes;
+        return saved;
     }
 
     private void Release()

@@ -15,6 +15,12 @@ public sealed record DiskReserveUsed(long? BudgetBytes) : ReplicaEvent;
 /// <summary>A snapshot of the leader replaced the data of this node.</summary>
 public sealed record SnapshotInstalled(LogPosition Last, long Messages, int Queues) : ReplicaEvent;
 
+/// <summary>A new snapshot could not have been restored, so this node has discarded it. The cause is a bug.</summary>
+public sealed record SnapshotCheckFailed(LogIndex Last, string Reason) : ReplicaEvent
+{
+    public const string Guide = "docs/reference/damage-and-repair.md#a-snapshot-that-cannot-be-restored";
+}
+
 /// <summary>A snapshot of the leader could not be stored. The leader sends it again.</summary>
 public sealed record SnapshotNotStored(LogIndex Last, NodeId From, string Reason) : ReplicaEvent
 {

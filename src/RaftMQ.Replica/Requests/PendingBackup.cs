@@ -3,7 +3,7 @@ namespace RaftMQ.Replica.Requests;
 /// <summary>A piece of a backup.</summary>
 /// <param name="Outcome">
 /// Replied: there is a piece. Overloaded: another backup is in progress. NoLeader: the node belongs to no cluster yet. Stopping:
-/// the node is stopping. OutcomeUnknown: the backup was aborted.
+/// the node is stopping. OutcomeUnknown: the backup was aborted. ReadFailed: the snapshot has failed its check.
 /// </param>
 public readonly record struct BackupPiece(RequestOutcome Outcome, ReadOnlyMemory<byte> Data = default, bool IsLast = false);
 

@@ -75,6 +75,10 @@ internal sealed class BackupReader(ReplicaContext context, SnapshotScheduler sna
         {
             EndBackup(RequestOutcome.OutcomeUnknown);
         }
+        else if (WantsSnapshot && snapshots.FailedCheck is not null)
+        {
+            EndBackup(RequestOutcome.ReadFailed);
+        }
         else if (backup.Snapshot is null && snapshots.Newest.Index >= backup.From)
         {
             backup.Snapshot = snapshots.Newest;

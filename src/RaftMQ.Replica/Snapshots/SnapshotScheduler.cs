@@ -53,6 +53,9 @@ internal sealed class SnapshotScheduler(ReplicaContext context, DiskCapacity cap
 
     private const int ShortestFreeingPauseMs = 1_000;
 
+    /// <summary>The pause after a snapshot has failed its check. The state may have lost its flaw by then.</summary>
+    private const int FailedCheckPauseMs = 30_000;
+
     /// <summary>
     /// The divisor for the threshold below which the queues count as nearly empty. The threshold is the usual log size between
     /// two snapshots divided by this number: 4 MiB by default, about the size of the remaining disk reserve.
@@ -79,6 +82,9 @@ internal sealed class SnapshotScheduler(ReplicaContext context, DiskCapacity cap
     private SnapshotMark _older;
 
     public LogPosition Newest => _newest.Last;
+
+    /// <summary>Why a snapshot has failed its check; null if no check has failed since the newest snapshot.</summary>
+    public string? FailedCheck { get; private set; }
 
     /// <summary>
     /// The configuration entries that a snapshot must include, because the log may no longer have them: the first entry of the
@@ -173,6 +179,7 @@ internal sealed class SnapshotScheduler(ReplicaContext context, DiskCapacity cap
 
         // The times of the entries in a snapshot are unknown. None is older than the first entry of the cluster.
         context.EntryTimes.Add(metadata.Last.Index, Configurations is [var first, ..] ? first.Time : default);
+        FailedCheck = null;
         _lastSnapshotBytes = restored.Bytes;
         _newest = Now;
         _older = restored.BytesBelow > 0 ? _newest with { LiveBytes = restored.BytesBelow } : _newest;
@@ -216,11 +223,11 @@ internal sealed class SnapshotScheduler(ReplicaContext context, DiskCapacity cap
         }
 
         bool isDue = isWanted || MustFreeSpace || ShouldShrink || _loggedBytes - _newest.LoggedBytes >= DueBytes
-            || _newest.HoldsBack(Now, PaddingShare) >= MaxHeldBackBytes;
+            || _newest.HoldsBack(Now, PaddingShare) >= MaxHeldBackBytes || FailedCheck is not null;
         bool isNew = context.Applied.Index > Newest.Index && context.NowMs >= _noSnapshotBeforeMs && !isTruncating;
 
         // Wait for payload reads: after a new snapshot, the disk deletes the data that only the oldest snapshot needs.
-        if (isDue && isNew && !contents.IsWaitingUpTo(Newest.Index))
+        if (isDue && isNew && !contents.IsWaitingUpTo(Newest.Index) && !context.Machine.MustDelaySnapshot)
         {
             TakeSnapshot();
         }
@@ -244,6 +251,14 @@ internal sealed class SnapshotScheduler(ReplicaContext context, DiskCapacity cap
         (SnapshotMark mark, EngineSnapshot state) = _saving.Value;
         (_saving, _isSavingAwaited) = (null, false);
         state.Dispose();
+        if (saved.FailedCheck is { } reason)
+        {
+            FailedCheck = reason;
+            _noSnapshotBeforeMs = context.NowMs + FailedCheckPauseMs;
+            context.Ports.Report(new SnapshotCheckFailed(mark.Last.Index, reason));
+            return;
+        }
+
         if (saved.Bytes == 0)
         {
             // The disk had no space for the new snapshot. Retry after a pause, and if necessary drop the older snapshot to make
@@ -257,6 +272,7 @@ internal sealed class SnapshotScheduler(ReplicaContext context, DiskCapacity cap
             return;
         }
 
+        FailedCheck = null;
         _lastSnapshotBytes = saved.Bytes;
         (_older, _newest) = (_savingFreesSpace ? mark : _newest, mark);
         context.Core.OnSnapshotSaved(mark.Last);
@@ -281,7 +297,7 @@ internal sealed class SnapshotScheduler(ReplicaContext context, DiskCapacity cap
 
     private void DropOlderSnapshot()
     {
-        if (_older != _newest && !contents.IsWaitingUpTo(Newest.Index))
+        if (_older != _newest && FailedCheck is null && !contents.IsWaitingUpTo(Newest.Index))
         {
             _older = _newest;
             context.Ports.AskDisk(new OlderSnapshotDropped());

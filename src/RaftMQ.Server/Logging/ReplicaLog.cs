@@ -130,6 +130,9 @@ internal static class ReplicaLog
             case SnapshotInstalled e:
                 ReplicaLogLines.SnapshotInstalled(logger, e.Last, Contents(e.Messages, e.Queues));
                 break;
+            case SnapshotCheckFailed e:
+                ReplicaLogLines.SnapshotCheckFailed(logger, e.Last, e.Reason, SnapshotCheckFailed.Guide);
+                break;
             case SnapshotNotStored e:
                 ReplicaLogLines.SnapshotNotStored(logger, e.From, e.Last, e.Reason);
                 break;

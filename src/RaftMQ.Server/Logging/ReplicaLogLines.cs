@@ -162,6 +162,12 @@ internal static partial class ReplicaLogLines
     public static partial void SnapshotInstalled(ILogger logger, LogPosition entry, string contents);
 
     [LoggerMessage(
+        LogLevel.Error,
+        "discarded the new snapshot up to entry {Entry}, because it could not be restored: {Reason}. This node keeps its older "
+        + "snapshots and its log, so nothing is lost, but the disk fills. Report this bug ({Guide})")]
+    public static partial void SnapshotCheckFailed(ILogger logger, LogIndex entry, string reason, string guide);
+
+    [LoggerMessage(
         LogLevel.Warning,
         "the snapshot of node {Node} up to entry {Entry} could not be stored: {Reason}; the transfer starts again")]
     public static partial void SnapshotNotStored(ILogger logger, NodeId node, LogIndex entry, string reason);

@@ -11,6 +11,9 @@ public enum FindingKind
 
     /// <summary>Durable data is missing or damaged. The node does not start, or needs a repair when it reads the data.</summary>
     Damage,
+
+    /// <summary>A snapshot has the right checksums, but its state cannot be restored. The cause is a bug.</summary>
+    UndecodableState,
 }
 
 /// <summary>A damaged or unexpected place in a data folder.</summary>

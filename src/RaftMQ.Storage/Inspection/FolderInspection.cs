@@ -46,9 +46,9 @@ public sealed record FolderInspection
 
     /// <summary>
     /// Whether a node can start with this folder and finds all data that it needs. An incomplete write at the end of the log is
-    /// allowed. A damaged file that the node ignores at startup is allowed too.
+    /// allowed. A damaged file that the node ignores at startup is allowed too. A snapshot that shows a bug is not allowed.
     /// </summary>
-    public bool IsSound => Findings.All(finding => finding.Kind != FindingKind.Damage);
+    public bool IsSound => Findings.All(finding => finding.Kind is FindingKind.TornTail or FindingKind.IgnoredDamage);
 
     /// <summary>
     /// Whether a node can start with this folder. Damaged body files do not prevent a start, because they are not read at
@@ -67,10 +67,12 @@ public sealed record FolderInspection
     /// <param name="options">The options for reading. The sizes for writing are not used.</param>
     /// <param name="visitor">Receives the log record by record; may be null.</param>
     /// <param name="progress">Called from time to time while a long log is read; may be null.</param>
+    /// <param name="checkState">Null to verify only the checksums of snapshots.</param>
     /// <exception cref="StorageRefusedException">A file has a newer format.</exception>
     /// <exception cref="IOException">The files cannot be listed.</exception>
     public static FolderInspection Run(
-        IFileSystem files, WalOptions options, ILogVisitor? visitor = null, Action<RecoveryProgress>? progress = null)
+        IFileSystem files, WalOptions options, ILogVisitor? visitor = null, Action<RecoveryProgress>? progress = null,
+        StateCheckFactory? checkState = null)
     {
         IReadOnlyList<string> names = files.List();
         bool isBeingEmptied = names.Contains(DataFolder.DiscardMark);
@@ -93,7 +95,7 @@ public sealed record FolderInspection
 
         // Read all headers first, so that a newer format is noticed before the visitor gets any record.
         var reading = new ReadingProgress(progress);
-        var snapshots = new SnapshotInspection(files);
+        var snapshots = new SnapshotInspection(files, checkState);
         var log = new LogInspection(files, options, visitor, reading);
         var bodies = new BodyInspection(files, options, reading);
         snapshots.Read();

@@ -1,9 +1,7 @@
 namespace RaftMQ.Storage.Inspection;
 
-/// <summary>
-/// Reads all snapshots of a folder completely. Does not check whether the queue engine can restore its state from them.
-/// </summary>
-internal sealed class SnapshotInspection(IFileSystem files)
+/// <summary>Reads all snapshots of a folder completely, and checks their states.</summary>
+internal sealed class SnapshotInspection(IFileSystem files, StateCheckFactory? checkState)
 {
     private readonly List<InspectedSnapshot> _snapshots = [];
     private readonly List<Finding> _findings = [];
@@ -71,14 +69,21 @@ internal sealed class SnapshotInspection(IFileSystem files)
             using var reader = new SnapshotFileReader(files, name);
             Oldest = Newest is null ? null : reader.Metadata;
             ValidateConfigurations(name, reader.Metadata);
+            IStateCheck? check = checkState?.Invoke(reader.Metadata);
             foreach (ReadOnlyMemory<byte> chunk in reader.Chunks())
             {
-                Invariant.Require(chunk.Length > 0, "the reader ends at the empty chunk");
+                check?.Add(chunk);
             }
 
+            check?.Complete();
             Newest ??= reader.Metadata;
             Oldest = reader.Metadata;
             _snapshots.Insert(0, new InspectedSnapshot(name, bytes, reader.Metadata.Last, reader.Metadata.StateHash));
+        }
+        catch (FormatException error)
+        {
+            Report(FindingKind.UndecodableState, name, SnapshotRules.Undecodable(error));
+            _snapshots.Insert(0, new InspectedSnapshot(name, bytes, null, 0));
         }
         catch (Exception error) when (error is StorageDamagedException or IOException)
         {

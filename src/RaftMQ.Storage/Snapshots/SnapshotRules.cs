@@ -3,6 +3,10 @@ namespace RaftMQ.Storage.Snapshots;
 /// <summary>The rules for a log and the snapshots in the same folder (FORMAT.md), shared by recovery and inspection.</summary>
 internal static class SnapshotRules
 {
+    /// <summary>Describes a snapshot that the disk has stored faithfully, but whose state cannot be restored.</summary>
+    public static string Undecodable(FormatException failure) =>
+        $"its checksums are right, but {failure.Message}; the cause is a bug of RaftMQ, and not the disk";
+
     /// <summary>
     /// Returns an error if entries are missing before the beginning of a log, otherwise null. The oldest snapshot must cover all
     /// entries before the first entry of the log.

@@ -38,6 +38,12 @@ public sealed class SnapshotStore : IDisposable
     /// </summary>
     public bool IsAlone { get; set; }
 
+    /// <summary>
+    /// Why <see cref="Load"/> has ignored a snapshot whose checksums are right; null if there was no such snapshot. The cause is
+    /// a bug, which the other nodes probably have, too.
+    /// </summary>
+    public string? Undecodable { get; private set; }
+
     public bool Keeps(LogPosition snapshot) => _complete.Exists(kept => kept.Metadata.Last == snapshot);
 
     /// <summary>The files of the snapshots, oldest first.</summary>
@@ -86,7 +92,12 @@ public sealed class SnapshotStore : IDisposable
                 loaded ??= restore(reader.Metadata, reader.Chunks(), reader.Bytes);
                 _complete.Insert(0, (name, reader.Metadata));
             }
-            catch (Exception e) when (e is StorageDamagedException or FormatException or IOException)
+            catch (FormatException e)
+            {
+                Undecodable = $"{name} in {_files.Description}: {SnapshotRules.Undecodable(e)}";
+                damaged($"ignoring a snapshot: {Undecodable}");
+            }
+            catch (Exception e) when (e is StorageDamagedException or IOException)
             {
                 // An unreadable sector is damage too. An older snapshot may still be complete.
                 string file = e is StorageDamagedException ? string.Empty : $"{name} in {_files.Description}: ";
@@ -166,6 +177,7 @@ public sealed class SnapshotStore : IDisposable
     /// </param>
     /// <returns>Whether the snapshot is complete or cancelled.</returns>
     /// <exception cref="StorageFailedException">The disk failed.</exception>
+    /// <exception cref="FormatException">The chunks have thrown. The snapshot is cancelled, and all others stay.</exception>
     public bool Step(int stepBytes, out long savedBytes)
     {
         Invariant.Require(_pending is not null, "a snapshot is begun before it is written");
@@ -184,6 +196,11 @@ public sealed class SnapshotStore : IDisposable
             _pending.Dispose();
             _pending = null;
             return true;
+        }
+        catch (FormatException)
+        {
+            Cancel();
+            throw;
         }
         catch (DiskFullException) when (savedBytes == 0)
         {

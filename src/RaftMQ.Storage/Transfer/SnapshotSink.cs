@@ -118,9 +118,7 @@ public sealed class SnapshotSink : IDisposable
         switch (type)
         {
             case FrameType.Header:
-                bool isLong = payload.Length >= SnapshotHeader.FixedBytes && SnapshotHeader.LengthOf(payload) == payload.Length;
-                SnapshotMetadata? metadata = isLong ? SnapshotHeader.Read(payload, out _, out _) : null;
-                _metadata = _relabel(metadata ?? throw new FormatException("the snapshot has no valid header"));
+                _metadata = _relabel(TransferFrame.ReadHeader(payload));
                 _state = new SnapshotFileWriter(_files, _metadata, InstallFiles.UnfinishedState);
                 break;
             case FrameType.State:

@@ -4,14 +4,22 @@ namespace RaftMQ.Storage.Transfer;
 public sealed class TransferCheck
 {
     private readonly FrameParser _parser;
+    private readonly StateCheckFactory? _checkState;
+    private IStateCheck? _state;
     private long _bodies;
 
-    public TransferCheck() => _parser = new FrameParser(Take);
+    /// <param name="checkState">Null to verify only the checksums.</param>
+    public TransferCheck(StateCheckFactory? checkState = null)
+    {
+        _parser = new FrameParser(Take);
+        _checkState = checkState;
+    }
 
     public bool IsComplete { get; private set; }
 
     /// <summary>Adds the next piece.</summary>
     /// <exception cref="FormatException">The data is damaged.</exception>
+    /// <exception cref="StorageRefusedException">The checksums are right, but the state cannot be restored.</exception>
     public void Add(ReadOnlySpan<byte> piece)
     {
         if (IsComplete && !piece.IsEmpty)
@@ -29,11 +37,36 @@ public sealed class TransferCheck
             throw new FormatException("data follows after the end of the snapshot");
         }
 
+        CheckState(type, payload);
         _bodies += type == FrameType.EntryPart ? 1 : 0;
         if (type == FrameType.End)
         {
             bool hasAll = payload.Length == 8 && BinaryPrimitives.ReadInt64LittleEndian(payload) == _bodies;
             IsComplete = hasAll ? true : throw new FormatException("message bodies are missing");
+        }
+    }
+
+    private void CheckState(FrameType type, ReadOnlySpan<byte> payload)
+    {
+        try
+        {
+            if (type == FrameType.Header)
+            {
+                _state = _checkState?.Invoke(TransferFrame.ReadHeader(payload));
+            }
+            else if (type == FrameType.State)
+            {
+                _state?.Add(payload.ToArray());
+            }
+            else
+            {
+                _state?.Complete();
+                _state = null;
+            }
+        }
+        catch (FormatException failure)
+        {
+            throw new StorageRefusedException(SnapshotRules.Undecodable(failure));
         }
     }
 }

@@ -81,6 +81,14 @@ internal static class TransferFrame
             : throw new FormatException("a part of the snapshot is damaged");
     }
 
+    /// <exception cref="FormatException">The payload is no header of a snapshot.</exception>
+    public static SnapshotMetadata ReadHeader(ReadOnlySpan<byte> payload)
+    {
+        bool isWhole = payload.Length >= SnapshotHeader.FixedBytes && SnapshotHeader.LengthOf(payload) == payload.Length;
+        SnapshotMetadata? metadata = isWhole ? SnapshotHeader.Read(payload, out _, out _) : null;
+        return metadata ?? throw new FormatException("the snapshot has no valid header");
+    }
+
     /// <summary>Reads a part of a log entry.</summary>
     /// <exception cref="FormatException">The data is too short.</exception>
     public static EntryPart ReadEntryPart(ReadOnlySpan<byte> payload, out ReadOnlySpan<byte> content)

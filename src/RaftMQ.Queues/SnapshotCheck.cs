@@ -1,0 +1,25 @@
+namespace RaftMQ.Queues;
+
+/// <summary>
+/// A dry run of <see cref="QueueEngine.Restore"/> (docs/decisions/0069). The check decodes every record, validates the references
+/// between records, and compares the size and the hash of the state. The check keeps a few bits for each message, and about 50
+/// bytes for each queue, exchange, binding, policy and shared body. Only consumers and accounts stay in memory.
+/// </summary>
+/// <param name="stateHash">The hash that the state must have.</param>
+public sealed class SnapshotCheck(ulong stateHash, ClusterFeatures features)
+{
+    private readonly SnapshotDecoder _decoder = new(features, isDryRun: true);
+
+    /// <summary>Checks the next chunk of <see cref="EngineSnapshot.Encode"/>.</summary>
+    /// <exception cref="FormatException">A restore would fail.</exception>
+    public void Add(ReadOnlyMemory<byte> chunk) => _decoder.Add(chunk);
+
+    /// <summary>Call after the last chunk.</summary>
+    /// <returns>The index and the log time of the last entry that the state includes.</returns>
+    /// <exception cref="FormatException">A restore would fail.</exception>
+    public (ulong LastIndex, long LastTimeMs) Complete()
+    {
+        EngineState state = _decoder.Complete(stateHash);
+        return (state.LastIndex, state.NowMs);
+    }
+}
