@@ -5,7 +5,7 @@ namespace RaftMQ.Consensus;
 /// The version rises only when every member supports the new version, and new formats are used only after the version has risen.
 /// A program refuses to work in a cluster whose version it does not support.
 /// </summary>
-/// <param name="Oldest">The oldest supported version, 1 or more. New clusters start with this version.</param>
+/// <param name="Oldest">The oldest supported version, 1 or more.</param>
 /// <param name="Newest">The newest supported version, at most 65,535; 0 if the versions are unknown.</param>
 public readonly record struct ClusterVersions(int Oldest, int Newest)
 {

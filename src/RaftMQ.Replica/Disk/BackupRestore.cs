@@ -72,7 +72,15 @@ public static class BackupRestore
         SnapshotInstallation.Run(sink, log, snapshots, BodyStore.Open(files, options));
         (LogPosition last, LogTime time) = (state.Metadata.Last, state.Metadata.Time);
         var skip = new LogEntry(last.Index.Next, last.Term, EntryKind.Command, time, BatchWriter.Alone(default(SkipIds)));
-        log.Append(new WalWrite(null, null, [skip]));
+        List<LogEntry> entries = [skip];
+        if (state.Machine.Features.Version < understands.Newest)
+        {
+            // Like every new cluster, this cluster has the newest version before it serves a client.
+            byte[] raised = new Membership([member], understands.Newest).Encode();
+            entries.Add(new LogEntry(skip.Index.Next, last.Term, EntryKind.Membership, time, raised));
+        }
+
+        log.Append(new WalWrite(null, null, entries));
         log.Sync();
         IdentityFile.Write(files, identity);
         return (state, identity);

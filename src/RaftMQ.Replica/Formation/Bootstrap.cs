@@ -241,7 +241,7 @@ internal sealed class Bootstrap
     private void CreateCluster()
     {
         ReplicaOptions options = _context.Options;
-        var members = new Membership([.. options.Members.Select(WithIncarnation)], options.Understands.Oldest);
+        var members = new Membership([.. options.Members.Select(WithIncarnation)], FirstVersion());
         var first = new BootstrapEntry(
             options.FreshCluster,
             _context.Identity.Server,
@@ -260,6 +260,17 @@ internal sealed class Bootstrap
         _context.Ports.Report(new ClusterCreated(first.Cluster, reachable, members.Members.Count));
         (LogIndex index, Term term) = (BootstrapEntry.Position.Index, BootstrapEntry.Position.Term);
         Initialise(new LogEntry(index, term, EntryKind.Bootstrap, _context.Clock.Now, first.Encode()), first);
+    }
+
+    /// <summary>
+    /// The newest version that all reachable members support. An absent member must not keep a new cluster at an old version. If
+    /// that member has an older program, it is refused when it starts.
+    /// </summary>
+    private int FirstVersion()
+    {
+        ClusterVersions own = _context.Options.Understands;
+        int newest = _context.Options.Members.Min(member => _peers.UnderstoodByLinked.GetValueOrDefault(member.Node, own).Newest);
+        return Math.Clamp(newest, own.Oldest, own.Newest);
     }
 
     /// <summary>

@@ -129,7 +129,7 @@ internal sealed class VersionController(ReplicaContext context, PeerDirectory pe
     }
 
     /// <summary>
-    /// Reports the cluster version after a start and after each upgrade. The oldest supported version is not reported.
+    /// Reports the cluster version after a start and after each upgrade. The first version of a cluster is not reported.
     /// </summary>
     public void Report()
     {
@@ -137,7 +137,7 @@ internal sealed class VersionController(ReplicaContext context, PeerDirectory pe
         if (version != _reported)
         {
             _reported = version;
-            if (version > context.Options.Understands.Oldest)
+            if (version > ClusterVersions.StatedIn(snapshots.Configurations[0]))
             {
                 context.Ports.Report(new VersionChanged(version));
             }

@@ -73,20 +73,78 @@ public sealed class ClusterVersionTests
     }
 
     [Fact]
-    public void A_new_cluster_starts_at_the_oldest_version_and_is_then_raised()
+    public void The_program_supports_the_newest_version_of_the_engine() =>
+        ClusterVersions.OfThisProgram.Newest.ShouldBe(Queues.ClusterFeatures.Newest.Version);
+
+    [Theory]
+    [InlineData(1, new uint[] { 1 }, 2)]
+    [InlineData(3, new uint[] { 1, 2, 3 }, 2)]
+    [InlineData(3, new uint[] { 1, 2 }, 1)]
+    [InlineData(3, new uint[] { 2, 3 }, 1)]
+    public void A_new_cluster_starts_at_the_newest_version_that_all_members_support(int nodes, uint[] newer, int version)
     {
-        TestCluster cluster = WithNewer(seed: 1, nodes: 1, [1]);
-        cluster[1].Understands = new ClusterVersions(2, 4);
+        TestCluster cluster = WithNewer(seed: 1, nodes, newer);
+
+        cluster.StartAndElect();
+        cluster.Until(() => cluster.Running.All(node => node.Replica.ClusterVersion > 0));
+
+        AllAreAt(cluster, version);
+        cluster.Running.SelectMany(node => node.Reports).ShouldNotContain(new VersionRaiseProposed(1, 2));
+    }
+
+    [Fact]
+    public void An_absent_member_does_not_keep_a_new_cluster_at_the_old_version()
+    {
+        var cluster = new TestCluster(1, nodes: 3, options => options with { Bootstrap = BootstrapPolicy.Majority });
         cluster[1].Start();
+        cluster[2].Start();
 
-        cluster.Until(() => cluster[1].Replica.ClusterVersion == 4);
+        cluster.Until(() => cluster.Running.All(node => node.Replica.ClusterVersion > 0));
 
-        BootstrapEntry
-            .Decode(
-                cluster[1].Replica.Core.Log.TryGet(BootstrapEntry.Position.Index, out LogEntry bootstrap)
-                    ? bootstrap.Payload
-                    : default)
-            .Members.Version.ShouldBe(2);
+        AllAreAt(cluster, 2);
+    }
+
+    [Fact]
+    public void A_standby_with_the_older_program_prevents_a_version_raise()
+    {
+        TestCluster cluster = WithNewer(seed: 1, nodes: 2, [], initialMembers: 1);
+        cluster[1].Start();
+        cluster.Until(() => cluster.Leader is { Replica.Core.HasCommittedInOwnTerm: true });
+        cluster.Change(new MemberAddition(TestCluster.MemberOf(2) with { IsStandby = true }));
+        cluster[2].Start();
+
+        Upgrade(cluster[1]);
+        cluster.Pass(300);
+        AllAreAt(cluster, 1);
+
+        Upgrade(cluster[2]);
+        cluster.Until(() => cluster.Running.All(node => node.Replica.ClusterVersion == 2));
+        AllAreAt(cluster, 2);
+    }
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    public void A_recovered_cluster_has_the_newest_version_before_its_first_start(int version)
+    {
+        TestCluster cluster = WithNewer(seed: 1, nodes: 1, []);
+        TestNode node = cluster.StartAndElect();
+        if (version == 2)
+        {
+            Upgrade(node);
+        }
+
+        cluster.Until(() => node.Replica.ClusterVersion == version);
+        node.Kill();
+        using ReplicaFolder left = ReplicaFolder.Open(node.Disk, new NodeId(1), TestNode.WalOptions, cluster.DrawId, null);
+        MinorityRecovery found = MinorityRecovery.Read(left, null)!;
+        var files = new SimulatedDisk(1);
+
+        BackupRestore.Fill(files, found.Pieces, TestCluster.MemberOf(1), TestNode.WalOptions, cluster.DrawId, dateMs: 0);
+
+        found.Machine.Features.Version.ShouldBe(version);
+        using ReplicaFolder restored = ReplicaFolder.Open(files, new NodeId(1), TestNode.WalOptions, cluster.DrawId, null);
+        MinorityRecovery.Read(restored, null)!.Machine.Features.Version.ShouldBe(2);
     }
 
     [Fact]
@@ -338,16 +396,24 @@ public sealed class ClusterVersionTests
     private static TestCluster WithNewer(int seed, int nodes, uint[] newer, int? initialMembers = null)
     {
         var cluster = new TestCluster(seed, nodes, initialMembers: initialMembers);
-        foreach (uint id in newer)
+        for (uint id = 1; id <= nodes; id++)
         {
-            cluster[id].Understands = Newer;
+            cluster[id].Understands = newer.Contains(id) ? Newer : Older;
         }
 
         return cluster;
     }
 
+    private static void Upgrade(TestNode node)
+    {
+        node.Kill();
+        node.Understands = Newer;
+        node.Start();
+    }
+
     private static void AllAreAt(TestCluster cluster, int version) =>
-        cluster.Running.ShouldAllBe(node => node.Replica.ClusterVersion == version && node.Replica.VersionInForce == version);
+        cluster.Running.ShouldAllBe(node => node.Replica.ClusterVersion == version && node.Replica.VersionInForce == version
+            && node.Replica.Machine.Features.Version == version);
 
     private static bool HandsOver(TestCluster cluster)
     {

@@ -12,13 +12,13 @@ internal sealed class SimulatedProgram(SimulatedNode node, SimulatedCluster clus
     private bool _upgradeIsScheduled;
 
     /// <summary>The cluster versions that the program understands.</summary>
-    public ClusterVersions Understands { get; private set; } = Upgrades.Older;
+    public ClusterVersions Understands { get; private set; } = Upgrades.FirstProgram(cluster.Plan);
 
     /// <summary>
     /// The newest cluster version that any program of this node has ever supported. The checks need this value, because a leader
     /// may not know yet that the node was downgraded.
     /// </summary>
-    public int NewestEverUnderstood { get; private set; } = Upgrades.Older.Newest;
+    public int NewestEverUnderstood { get; private set; } = Upgrades.FirstProgram(cluster.Plan).Newest;
 
     /// <summary>Installs a program, and kills the process if the process runs another program.</summary>
     public void Replace(ClusterVersions program)

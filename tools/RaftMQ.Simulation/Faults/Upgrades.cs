@@ -14,7 +14,10 @@ internal static class Upgrades
     public static readonly ClusterVersions Older = new(1, 1);
 
     /// <summary>The versions that the newer program supports.</summary>
-    public static readonly ClusterVersions Newer = new(1, 2);
+    public static readonly ClusterVersions Newer = ClusterVersions.OfThisProgram;
+
+    /// <summary>The program with which the nodes of a simulation begin.</summary>
+    public static ClusterVersions FirstProgram(Plan plan) => plan.IsOn(FaultKind.Upgrade) ? Older : Newer;
 
     public static void Plan(SimulatedCluster cluster, Plan plan, long events)
     {

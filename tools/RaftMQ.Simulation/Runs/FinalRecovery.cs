@@ -16,7 +16,7 @@ internal static class FinalRecovery
     {
         foreach (SimulatedNode node in cluster.Nodes)
         {
-            node.Program.Install(cluster.Plan.IsOn(FaultKind.Upgrade) ? Upgrades.Newer : Upgrades.Older);
+            node.Program.Install(Upgrades.Newer);
             OpenAfterPowerLoss(cluster, node, cluster.Model.Recovery.OnStarted);
             OpenAfterPowerLoss(cluster, node, cluster.Model.Recovery.RequireWhole);
         }
