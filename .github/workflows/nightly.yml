@@ -21,11 +21,14 @@ jobs:
           - long-tests
           - mutants --jobs 2
           - chaos --minutes 30 --report TestResults/chaos.json --log TestResults/chaos.log
+          - upgrade-test
           - coverage
           - audit
     steps:
       - uses: actions/checkout@v5
         with:
+          # upgrade-test builds an earlier commit.
+          fetch-depth: 0
           persist-credentials: false
       - uses: ./.github/actions/setup
         with:

@@ -53,11 +53,7 @@ public sealed partial class ServeCluster : IDisposable
 
     public NodeClient this[int id] => Nodes[id - 1];
 
-    public IEnumerable<NodeClient> Running =>
-        Nodes.Where(node => InThisProcess.Contains(node.Id) || _processes[node.Id - 1] is { HasExited: false });
-
-    /// <summary>The ids of the nodes that run in the test process.</summary>
-    public HashSet<int> InThisProcess { get; } = [];
+    public IEnumerable<NodeClient> Running => Nodes.Where(node => _processes[node.Id - 1] is { HasExited: false });
 
     public Machine MachineOf(int id) => _machines[id - 1];
 

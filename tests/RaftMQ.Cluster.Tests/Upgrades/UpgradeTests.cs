@@ -1,0 +1,262 @@
+using System.Diagnostics;
+using System.Globalization;
+using RaftMQ.Consensus;
+
+namespace RaftMQ.Cluster.Tests.Upgrades;
+
+/// <summary>
+/// The real program of release 0.1.0 and this program in one cluster (docs/decisions/0014). <c>scripts/upgrade-test</c> builds
+/// the old program and runs these tests.
+/// </summary>
+[Collection(QuietMachine.Name)]
+public sealed class UpgradeTests : IDisposable
+{
+    private const int Voters = 3;
+    private const int Standby = 4;
+    private const int Newcomer = 5;
+
+    private static readonly string Old = Environment.GetEnvironmentVariable("UPGRADE_FROM") ?? "";
+    private static readonly string New = ProgramUnderTest.Assembly;
+    private static readonly int NewVersion = ClusterVersions.OfThisProgram.Newest;
+
+    private readonly Stopwatch _time = Stopwatch.StartNew();
+    private readonly ServeCluster _cluster;
+    private readonly Accounting _accounting;
+    private readonly RandomLoad _load;
+    private readonly StateHashes _hashes;
+    private readonly VersionCases _cases;
+
+    public UpgradeTests()
+    {
+        Assert.SkipWhen(Old.Length == 0, "needs the old program; run scripts/upgrade-test");
+        _cluster = new ServeCluster(
+            Newcomer, initialMembers: Voters, timeouts: ServeCluster.LongTimeouts, wal: new { snapshotAfterBytes = 4 << 20 },
+            machines: [.. Machine.OnLoopback(Newcomer).Select(each => each with { Amqp = FreePorts.TakeAddress() })]);
+        _accounting = new Accounting(_cluster, "load", nodes: [.. _cluster.Nodes.Take(Voters)], requestRate: new RequestRate(20));
+        int seed = int.Parse(Environment.GetEnvironmentVariable("UPGRADE_SEED") ?? "0", CultureInfo.InvariantCulture);
+        _load = new RandomLoad(_cluster, Voters, seed);
+        _hashes = new StateHashes(_cluster);
+        _cases = new VersionCases(_cluster, _hashes);
+    }
+
+    public void Dispose() => _cluster.Dispose();
+
+    [Fact(Explicit = true)]
+    public async Task A_rolling_upgrade_keeps_equal_states_and_loses_nothing()
+    {
+        await FormOldClusterAsync();
+        string state = await MixedState.CreateAsync(_cluster[1]);
+        using var stop = new CancellationTokenSource();
+        Task load = Task.WhenAll(
+            _accounting.RunAsync(2, stop.Token), _accounting.ConsumeAsync(2, stop.Token, backlog: 100),
+            _load.RunAsync(stop.Token));
+        try
+        {
+            await UpgradeVotersAsync();
+            await UpgradeStandbyAsync(state);
+        }
+        catch
+        {
+            // Different states often show first as a request that hangs. So report the cause, if it is a difference.
+            Log(_cluster.Outputs());
+            await _hashes.UntilComparedAsync();
+            throw;
+        }
+        finally
+        {
+            await stop.CancelAsync();
+            await load;
+        }
+
+        await VerifyDowngradeFailsAsync();
+        _accounting.Failures.All.ShouldBeEmpty();
+        await _accounting.VerifyAsync();
+        await _cluster.UntilEqualAsync();
+        await VerifyJoinFailsAsync();
+        Log($"none of {_accounting.Acknowledged} counted messages is lost");
+    }
+
+    [Fact(Explicit = true)]
+    public async Task A_new_cluster_with_an_old_founder_has_the_old_version()
+    {
+        await Task.WhenAll(StartAsync(1, New), StartAsync(2, New), StartAsync(3, Old));
+
+        (await _cluster[3].CreateAsync("orders")).IsDone.ShouldBeTrue();
+
+        await RequireEqualStatesAsync(version: 1);
+    }
+
+    private async Task FormOldClusterAsync()
+    {
+        await Task.WhenAll(Enumerable.Range(1, Voters).Select(id => StartAsync(id, Old)));
+        Task standby = StartAsync(Standby, Old);
+        await RunAsync(Old, ["cluster", "add", $"{Standby}", "--standby", .. _cluster.AddressesOf(Standby), .. UrlOf(1)]);
+        await standby;
+        (await _cluster[1].CreateAsync("load")).IsDone.ShouldBeTrue();
+        await _load.DeclareAsync();
+        await _cases.DeclareAsync();
+
+        // Without the beginning of the log, a leader must send a snapshot to a wiped node.
+        var client = new HostClient(_cluster, 1, "/");
+        await client.SendAsync("PUT queues/filler", new { maxMessages = 0, overflow = "drop-oldest" });
+        await Eventually.TrueAsync(
+            async () =>
+            {
+                await client.SendAsync("POST queues/filler/messages", new { body = new string('x', 500_000) });
+                return !_cluster.Running.Any(node => File.Exists(Path.Combine(_cluster.DataOf(node.Id), "0000000001.wal")));
+            },
+            () => "the nodes do not compact their logs");
+    }
+
+    private async Task UpgradeVotersAsync()
+    {
+        await _load.UntilAllFeaturesUsedAsync();
+        await RestartAsync(1, New);
+        await ExerciseAsync(leader: 2, version: 1);
+        await WipeAsync(1);
+        await ExerciseAsync(leader: 1, version: 1);
+        await WipeAsync(3);
+
+        // The old program continues with a snapshot and a log that the new program has written.
+        await RestartAsync(1, Old);
+        await RestartAsync(2, New);
+        await RestartAsync(3, New);
+        await ExerciseAsync(leader: 1, version: 1);
+        await ExerciseAsync(leader: 2, version: 1);
+        await RestartAsync(1, New);
+        await ExerciseAsync(leader: 3, version: 1);
+    }
+
+    private async Task UpgradeStandbyAsync(string state)
+    {
+        (await _cluster.OperateAsync(3, "status")).Output.ShouldContain($"waits for node {Standby}");
+        string backup = Path.Combine(_cluster.Folder, "old.backup");
+        await RunAsync(Old, ["backup", backup, .. UrlOf(Standby)]);
+        await VerifyOpensAsync("restore", backup, state);
+        await _cluster.StopAsync(Standby);
+        await VerifyOpensAsync("recover", _cluster.DataOf(Standby), state);
+        await RequireEqualStatesAsync(version: 1);
+
+        await StartAsync(Standby, New);
+        foreach (NodeClient node in _cluster.Running)
+        {
+            await Eventually.TrueAsync(
+                async () => (await node.ReportAsync())?.ClusterVersion == NewVersion, () => "the version is not raised");
+        }
+
+        // This node replays a log that has both versions.
+        await RestartAsync(1, New);
+        await ExerciseAsync(leader: 1, NewVersion);
+        await WipeAsync(2);
+    }
+
+    /// <summary>Uses all features and all rules that depend on the version, while this node leads.</summary>
+    private async Task ExerciseAsync(int leader, int version)
+    {
+        Log($"node {leader} leads with {NameOf(leader)}, at cluster version {version}");
+        await RunAsync(Old, ["cluster", "transfer", $"{leader}", .. UrlOf(leader)]);
+        await Task.WhenAll(_load.UntilAllFeaturesUsedAsync(), _cases.RunAsync(leader));
+        await RequireEqualStatesAsync(version);
+        (await _cluster.LeaderAsync()).Id.ShouldBe(leader);
+    }
+
+    private async Task RequireEqualStatesAsync(int version)
+    {
+        await _hashes.UntilComparedAsync();
+        foreach (NodeClient node in _cluster.Running)
+        {
+            (await node.ReportAsync())!.ClusterVersion.ShouldBe(version);
+        }
+    }
+
+    private async Task StartAsync(int id, string program)
+    {
+        _cluster.Install(id, program);
+        Log($"node {id} starts with {NameOf(id)}");
+        _cluster.Start(id);
+        await (id == Standby ? _cluster.UntilPhaseAsync(id, "standby") : _cluster.UntilCaughtUpAsync(id));
+    }
+
+    private async Task RestartAsync(int id, string program)
+    {
+        string incarnation = (await _cluster[id].ReportAsync())!.Incarnation;
+        await _cluster.StopAsync(id);
+        await StartAsync(id, program);
+        (await _cluster[id].ReportAsync())!.Incarnation.ShouldBe(incarnation, "the node has kept its data");
+        await _hashes.UntilComparedAsync();
+    }
+
+    private async Task WipeAsync(int id)
+    {
+        Log($"node {id} loses its folder, and needs a snapshot of the leader");
+        await _accounting.ExcludeAsync(_cluster[id]);
+        await _cluster.StopAsync(id);
+        _cluster.Wipe(id);
+        await StartAsync(id, _cluster.MachineOf(id).Program);
+        await UntilLoggedAsync(id, "installed a snapshot");
+        await _cluster.UntilPhaseAsync(id, "member");
+        _accounting.Include(_cluster[id]);
+        await _hashes.UntilComparedAsync();
+    }
+
+    /// <summary>Creates a new cluster from a backup or a folder of the old program.</summary>
+    private async Task VerifyOpensAsync(string command, string source, string state)
+    {
+        Log($"raftmq {command} reads data of the old program");
+        using var copy = new ServeCluster(1, timeouts: ServeCluster.LongTimeouts);
+        await RunAsync(New, [command, source, "--data", copy.DataOf(1), .. copy.AddressesOf(1)]);
+        NodeClient node = await copy.StartAllAsync();
+        await MixedState.ShouldBeRestoredAsync(node, state);
+        (await node.ReportAsync())!.ClusterVersion.ShouldBe(NewVersion);
+    }
+
+    /// <summary>The old program refuses the upgraded folder, and cannot join with an empty folder.</summary>
+    private async Task VerifyDowngradeFailsAsync()
+    {
+        await _cluster.StopAsync(3);
+        _cluster.Install(3, Old);
+        (await _cluster.Start(3).ExitAsync()).ShouldBe(3);
+        await UntilLoggedAsync(3, $"is at version {NewVersion}, and this program understands version 1: run a newer raftmq");
+
+        string aside = _cluster.DataOf(3) + ".kept";
+        Directory.Move(_cluster.DataOf(3), aside);
+        _cluster.Start(3);
+        await UntilLoggedAsync(3, $"refused this node: its cluster is at version {NewVersion}");
+        _cluster.Kill(3);
+        _cluster.Wipe(3);
+        Directory.Move(aside, _cluster.DataOf(3));
+        await StartAsync(3, New);
+    }
+
+    private async Task VerifyJoinFailsAsync()
+    {
+        int leader = (await _cluster.LeaderAsync()).Id;
+        _cluster.Install(Newcomer, Old);
+        _cluster.Start(Newcomer);
+        await UntilLoggedAsync(Newcomer, "does not accept this node: the cluster is at version");
+        await UntilLoggedAsync(Newcomer, $"node {leader} at", "not a member of the peer's cluster");
+
+        (int exitCode, string output) =
+            await _cluster.OperateAsync(leader, ["add", $"{Newcomer}", .. _cluster.AddressesOf(Newcomer)]);
+
+        exitCode.ShouldBe(6);
+        output.ShouldContain($"node {Newcomer} supports version 1");
+    }
+
+    private Task UntilLoggedAsync(int id, params string[] parts) => Eventually.TrueAsync(
+        () => _cluster.Process(id).Output.Split('\n')
+            .Any(line => parts.All(part => line.Contains(part, StringComparison.Ordinal))),
+        () => $"node {id} does not log \"{parts[^1]}\"\n{_cluster.Process(id).Output}");
+
+    private static async Task RunAsync(string program, string[] arguments)
+    {
+        using RaftMqProcess process = RaftMqProcess.StartProgram(program, new Dictionary<string, string>(), null, arguments);
+        (await process.ExitAsync()).ShouldBe(0, process.Output);
+    }
+
+    private string[] UrlOf(int id) => ["--url", _cluster[id].Url.ToString()];
+
+    private string NameOf(int id) => _cluster.MachineOf(id).Program == Old ? "the old program" : "the new program";
+
+    private void Log(string text) => TestContext.Current.TestOutputHelper!.WriteLine($"{_time.Elapsed:mm\\:ss} {text}");
+}

@@ -1,0 +1,156 @@
+using RabbitMQ.Client;
+
+namespace RaftMQ.Cluster.Tests.Upgrades;
+
+/// <summary>
+/// Reaches each rule that <see cref="Queues.ClusterFeatures"/> changes. If a new node used such a rule too early, its state hash
+/// would differ from the hash of an old node, or the old node could not read the log. Each case has its own virtual host.
+/// </summary>
+internal sealed class VersionCases(ServeCluster cluster, StateHashes hashes)
+{
+    private const int FullQueues = 300;
+    private const int HeadersExchanges = 10;
+
+    private static readonly string[] Targets = ["a", "b", "c", "d"];
+
+    public async Task DeclareAsync()
+    {
+        HostClient limited = await CreateHostAsync("limited");
+        await limited.SendAsync("PATCH /v1/vhosts/limited/limits", new { maxMessages = 100 });
+        await limited.SendAsync("PUT exchanges/later", new { type = "fanout", delayed = true });
+        await limited.SendAsync("PUT queues/source", new { deadLetterExchange = "amq.fanout" });
+        foreach (string queue in Targets)
+        {
+            await limited.SendAsync($"PUT queues/{queue}");
+            await limited.SendAsync("POST exchanges/later/bindings", new { queue });
+            await limited.SendAsync("POST exchanges/amq.fanout/bindings", new { queue });
+        }
+
+        HostClient full = await CreateHostAsync("full");
+        await full.SendAsync("PUT queues/source", new
+        {
+            maxMessages = 0,
+            overflow = "drop-oldest",
+            deadLetterExchange = "amq.fanout",
+            deadLetterStrategy = "at-most-once",
+        });
+        await Parallel.ForAsync(0, FullQueues + 1, new ParallelOptions { MaxDegreeOfParallelism = 20 }, async (number, _) =>
+        {
+            // Queue 0 accepts messages, so the state shows which publishes were executed.
+            string overflow = number == 0 ? "drop-oldest" : "reject";
+            await full.SendAsync($"PUT queues/{number}", new { maxMessages = 0, overflow, allOrNone = false });
+            await full.SendAsync("POST exchanges/amq.fanout/bindings", new { queue = $"{number}" });
+        });
+
+        HostClient headers = await CreateHostAsync("headers");
+        await headers.SendAsync("PUT queues/inbox");
+        for (int number = 0; number < HeadersExchanges; number++)
+        {
+            await headers.SendAsync($"PUT exchanges/{number}", new { type = "headers", delayed = true });
+            await headers.SendAsync("POST exchanges/amq.fanout/bindings", new { toExchange = $"{number}" });
+            await headers.SendAsync($"POST exchanges/{number}/bindings", new { queue = "inbox", headers = new { kind = 1 } });
+        }
+
+        await (await CreateHostAsync("cleanup")).SendAsync("PUT queues/inbox");
+    }
+
+    /// <param name="node">The node that gets the requests.</param>
+    public async Task RunAsync(int node)
+    {
+        await FanOutBeyondLimitAsync(new HostClient(cluster, node, "limited"));
+        await PublishToFullQueuesAsync(new HostClient(cluster, node, "full"));
+        await RouteCopiesByHeadersAsync(new HostClient(cluster, node, "headers"));
+        await ChangePolicyOfDeletedExchangeAsync(new HostClient(cluster, node, "cleanup"));
+    }
+
+    /// <summary>The messages are within the limit of their virtual host, but their copies are not.</summary>
+    private async Task FanOutBeyondLimitAsync(HostClient client)
+    {
+        string body = new('x', 1_000);
+        (string Source, object Message)[] ways =
+            [("exchanges/later", new { body, delayMs = 50 }), ("queues/source", new { body, timeToLiveMs = 50 })];
+        foreach ((string source, object message) in ways)
+        {
+            await client.SendAsync($"POST {source}/messages", new { messages = Enumerable.Repeat(message, 45) });
+            await UntilReadyAsync(client, Targets[0], 1);
+            await hashes.UntilComparedAsync();
+            await Eventually.TrueAsync(
+                async () =>
+                {
+                    await Task.WhenAll(Targets.Select(queue => client.SendAsync($"POST queues/{queue}/purge")));
+                    return await client.UsedAsync("maxMessages") == 0;
+                },
+                () => $"the messages of {source} are not routed");
+        }
+    }
+
+    /// <summary>The cost of refusals decides where a list of publishes ends, and where an entry is cut.</summary>
+    private async Task PublishToFullQueuesAsync(HostClient client)
+    {
+        object list = new { messages = Enumerable.Repeat(new { body = "x" }, 1_000) };
+        await client.SendAsync("POST exchanges/amq.fanout/messages", list, mayBeRefused: true);
+        await client.SendAsync("POST queues/source/messages", list);
+        await hashes.UntilComparedAsync();
+    }
+
+    /// <summary>The leader logs the headers of a due message, which has a copy in each exchange.</summary>
+    private async Task RouteCopiesByHeadersAsync(HostClient client)
+    {
+        var headers = new Dictionary<string, object> { ["x-delay"] = 50, ["kind"] = 1, ["other"] = new string('x', 10_000) };
+        await client.SendAsync("POST exchanges/amq.fanout/messages", new { body = "x", headers });
+        await UntilReadyAsync(client, "inbox", HeadersExchanges);
+        await hashes.UntilComparedAsync();
+        await client.SendAsync("POST queues/inbox/purge");
+    }
+
+    /// <summary>
+    /// A deleted exchange is in the state only until its bindings are removed. So the case is repeated with more bindings until
+    /// the hashes were compared in that time.
+    /// </summary>
+    private async Task ChangePolicyOfDeletedExchangeAsync(HostClient client)
+    {
+        // Many arguments make the removal of a binding expensive, so that the cleanup takes many entries.
+        var arguments = Enumerable.Range(0, 2_500).ToDictionary(number => $"{number:x}", object? (_) => null);
+        var definition = new Dictionary<string, string> { ["alternate-exchange"] = "amq.fanout" };
+        await using IConnection connection = await client.ConnectAsync();
+        await using IChannel channel = await connection.CreateChannelAsync();
+        bool wasPending = false;
+        for (int bindings = 200; !wasPending; bindings += 200)
+        {
+            bindings.ShouldBeLessThan(2_000, "the cleanup lasts long enough to compare the hashes");
+            await client.SendAsync("PUT /api/policies/cleanup/exact", new { pattern = "^events$", definition });
+            await channel.ExchangeDeclareAsync("events", "direct");
+            for (int number = 1; number <= bindings; number++)
+            {
+                await channel.QueueBindAsync("inbox", "events", $"{number}", arguments, noWait: number < bindings);
+            }
+
+            await channel.ExchangeDeleteAsync("events");
+            await client.SendAsync("DELETE /api/policies/cleanup/exact");
+            await hashes.UntilComparedAsync();
+            await client.SendAsync("PUT /api/policies/cleanup/prefix", new { pattern = "^ev", definition, priority = 1 });
+            await hashes.UntilComparedAsync();
+            wasPending = await client.UsedAsync("maxBindings") > 0;
+            await client.SendAsync("DELETE /api/policies/cleanup/prefix");
+            await Eventually.TrueAsync(async () => await client.UsedAsync("maxBindings") == 0, () => "the cleanup does not end");
+        }
+
+        // Release 0.1.0 cannot read a snapshot that was taken during this cleanup. A backup makes a node take a newer snapshot.
+        await hashes.UntilComparedAsync();
+        foreach (NodeClient node in cluster.Running)
+        {
+            (await node.SendAsync(HttpMethod.Get, "/v1/backup", null, null)).IsDone.ShouldBeTrue();
+        }
+    }
+
+    private static Task UntilReadyAsync(HostClient client, string queue, int messages) => Eventually.TrueAsync(
+        async () => (int)(await client.SendAsync($"GET queues/{queue}"))["ready"]! >= messages,
+        () => $"queue {queue} does not get {messages} messages");
+
+    private async Task<HostClient> CreateHostAsync(string host)
+    {
+        var client = new HostClient(cluster, 1, host);
+        await client.CreateHostAsync();
+        return client;
+    }
+}
