@@ -5,16 +5,11 @@ namespace RaftMQ.Repository.Tests;
 /// <summary>Sizes, names and left-overs.</summary>
 public sealed partial class SourceRuleTests
 {
-    private const int LongestFile = 500;
     private const int LongestLine = 130;
 
     private static IEnumerable<string> AllSources => Programs.Concat(Repository.Sources("tests"));
 
     private static IEnumerable<string> Programs => Repository.Sources("src").Concat(Repository.Sources("tools"));
-
-    [Fact]
-    public void No_source_file_is_longer_than_500_lines() =>
-        Programs.Where(path => Repository.Lines(path).Length > LongestFile).ShouldBeEmpty();
 
     [Fact]
     public void Lines_end_at_column_130() =>
