@@ -26,6 +26,11 @@ internal static class DerivedState
             };
         }
 
+        foreach (Exchange exchange in state.Topology.Exchanges)
+        {
+            yield return new { exchange.Id, exchange.Policy, exchange.Outgoing.Count };
+        }
+
         foreach (Consumer consumer in state.Consumers.InOrder())
         {
             yield return new { consumer.Id, consumer.Held, consumer.HoldsAlone, consumer.States };

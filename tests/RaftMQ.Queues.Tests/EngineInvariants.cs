@@ -29,7 +29,7 @@ internal sealed class EngineInvariants
         _publishedBefore = Published(engine);
     }
 
-    /// <returns>A restored copy of the engine, or <paramref name="twin"/>.</returns>
+    /// <returns>A restored copy of the engine.</returns>
     public QueueEngine AfterEntry(QueueEngine engine, ReadOnlyMemory<byte> payload, EngineResults results, QueueEngine twin)
     {
         ulong hash = engine.ComputeStateHash();
@@ -50,6 +50,9 @@ internal sealed class EngineInvariants
         byte[][] chunks = Encode(engine);
         CheckUnchanged(engine, results, chunks);
         _before = chunks;
+        var check = new SnapshotCheck(hash, engine.Features);
+        Array.ForEach(chunks, chunk => check.Add(chunk));
+        check.Complete();
         QueueEngine restored =
             QueueEngine.Restore(chunks.Select(chunk => new ReadOnlyMemory<byte>(chunk)), hash, engine.Features);
         if (!DerivedState.Of(restored.State).SequenceEqual(DerivedState.Of(engine.State)))
@@ -57,7 +60,7 @@ internal sealed class EngineInvariants
             DerivedState.Of(restored.State).ShouldBe(DerivedState.Of(engine.State), "Q3: a restored copy derives the same state");
         }
 
-        return engine.LastIndex % 3 == 0 ? restored : twin;
+        return restored;
     }
 
     private static byte[][] Encode(QueueEngine engine)

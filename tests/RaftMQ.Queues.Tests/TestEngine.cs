@@ -7,7 +7,7 @@ namespace RaftMQ.Queues.Tests;
 
 /// <summary>
 /// An engine with a log of its own. A second engine applies the same entries, and is replaced by a restored snapshot of the first
-/// now and then; both must give the same results. All invariants are checked after each entry.
+/// after each entry; both must give the same results. All invariants are checked after each entry.
 /// </summary>
 internal sealed class TestEngine
 {

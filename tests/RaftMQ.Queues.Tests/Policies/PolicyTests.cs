@@ -196,9 +196,13 @@ public sealed class PolicyTests
         _engine.Do(new SetPolicy(Written.Policy("max-length=3", "^(a-b|amq)")));
         byte[] snapshot = [.. _engine.Engine.Capture().Encode(10_000).SelectMany(chunk => chunk.ToArray())];
         "^(x-y|xyz)"u8.CopyTo(snapshot.AsSpan(snapshot.AsSpan().IndexOf("^(a-b|amq)"u8)));
-        using IEnumerator<ReadOnlyMemory<byte>> chunks = new List<ReadOnlyMemory<byte>> { snapshot }.GetEnumerator();
+        var decoder = new SnapshotDecoder(ClusterFeatures.Newest, isDryRun: false);
+        var changed = new TestEngine();
+        changed.Do(new SetPolicy(Written.Policy("max-length=3", "^(x-y|xyz)")));
+        ulong hash = _engine.Engine.StateHash - _engine.Engine.State.Policies.Hash + changed.Engine.State.Policies.Hash;
 
-        EngineState loaded = new SnapshotDecoder(chunks, ClusterFeatures.Newest, null).Decode();
+        decoder.Add(snapshot);
+        EngineState loaded = decoder.Complete(hash);
 
         loaded.Queues.Find(QueueName.Of("a-b"))!.Settings.MaxMessages.ShouldBe(3);
         loaded.Topology.Exchanges.ShouldAllBe(exchange => exchange.Policy != null);

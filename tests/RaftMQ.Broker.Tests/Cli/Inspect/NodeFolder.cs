@@ -76,7 +76,8 @@ internal sealed class NodeFolder : IDisposable
     /// Publishes up to entry 60 and takes two snapshots. One message of the first segment is still waiting, all messages of the
     /// second, and none of the third.
     /// </summary>
-    public void Compact()
+    /// <param name="isDecodable">False for snapshots with right checksums and an invalid state.</param>
+    public void Compact(bool isDecodable = true)
     {
         var files = new PhysicalFileSystem(Path);
         ulong ids = 5;
@@ -86,8 +87,8 @@ internal sealed class NodeFolder : IDisposable
             Append(log, null, null, index, EntryKind.Command, Requests(index, PublishOf(new byte[5_000])));
         }
 
-        SaveSnapshot(files, 40);
-        SaveSnapshot(files, 55);
+        SaveSnapshot(files, 40, isDecodable);
+        SaveSnapshot(files, 55, isDecodable);
         var live = new LiveBodies();
         foreach (ulong index in new ulong[] { 7 }.Concat(Enumerable.Range(13, 12).Select(index => (ulong)index)))
         {
@@ -181,16 +182,17 @@ internal sealed class NodeFolder : IDisposable
 
     private static Publish PublishOf(ReadOnlySpan<byte> body) => new(MessageContent.For(Orders, body.ToArray()));
 
-    private static void SaveSnapshot(PhysicalFileSystem files, ulong upTo)
+    private static void SaveSnapshot(PhysicalFileSystem files, ulong upTo, bool isDecodable = true)
     {
         var bootstrap = new LogEntry(
             new LogIndex(1), new Term(1), EntryKind.Bootstrap, new LogTime(1_700_000_000_001), FirstPayload);
         using var snapshots = SnapshotStore.Open(files);
         snapshots.Load<object>((_, chunks, _) => chunks.Count(), _ => { });
+        using EngineSnapshot state = new QueueEngine { Features = new ClusterFeatures(Members.Version) }.Capture();
+        var last = new LogPosition(new LogIndex(upTo), new Term(1));
         snapshots.Begin(
-            new SnapshotMetadata(
-                new LogPosition(new LogIndex(upTo), new Term(1)), new LogTime(1_700_000_000_000 + (long)upTo), 9, [bootstrap]),
-                [new byte[100]]);
+            new SnapshotMetadata(last, new LogTime(1_700_000_000_000 + (long)upTo), state.StateHash, [bootstrap]),
+            isDecodable ? state.Encode(1_000) : [new byte[100]]);
         snapshots.Step(stepBytes: 10_000, out _);
     }
 
