@@ -20,4 +20,19 @@ public readonly record struct ClusterFeatures(int Version)
     /// its policy, and a snapshot would then name a missing policy.
     /// </summary>
     public bool DeletedExchangesHaveNoPolicy => Version >= 2;
+
+    /// <summary>
+    /// Whether due messages may exceed the limits of messages only by a twentieth, and always leave space for other virtual
+    /// hosts. In version 1, due messages may use twice each limit, also that of the cluster.
+    /// </summary>
+    public bool LimitsDueMessages => Version >= 2;
+
+    /// <summary>The steps of <see cref="Work"/> for each queue that is checked for a message, and does not get it.</summary>
+    public int WorkOfRefusal => Version >= 2 ? Work.Refusal : 0;
+
+    /// <summary>
+    /// Whether the leader logs the routes of dead letters (<see cref="ForwardDeadLetters"/>). In version 1, the leader logs
+    /// their headers (<see cref="RouteDeadLetters"/>), again for each copy and for each retry.
+    /// </summary>
+    public bool LeaderRoutesDeadLetters => Version >= 2;
 }

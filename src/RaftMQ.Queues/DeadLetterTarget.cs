@@ -7,6 +7,11 @@ public sealed record DeadLetterTarget(Utf8Text Exchange, Utf8Text? RoutingKey)
 {
     public static DeadLetterTarget Queue(string name) => new(default, Utf8Text.Of(name));
 
+    /// <summary>A hash of a target that is the same on every node; 0 for no target.</summary>
+    public static uint Fingerprint(DeadLetterTarget? target) => target is null ? 0 : (uint)RecordHash.Of(
+        seed: 0, RecordHash.OfBytes(0, target.Exchange.Bytes.Span),
+        target.RoutingKey is { } key ? RecordHash.OfBytes(0, key.Bytes.Span) : 0);
+
     internal void Write(PayloadWriter writer)
     {
         writer.Text(Exchange);

@@ -84,6 +84,11 @@ public sealed record Drop(QueueName Source, DropReason Reason, Utf8Text RoutingK
 
     /// <summary>The length of the message in its log entry.</summary>
     internal uint Length { get; set; }
+
+    /// <summary>The hash code of <see cref="Source"/>. Long names that differ only at their end are slow to compare.</summary>
+    internal int SourceHash { get; init; }
+
+    internal bool IsOf(in QueueName source, int sourceHash) => SourceHash == sourceHash && Source == source;
 }
 
 /// <summary>Why a dead letter died, and where it should have gone.</summary>

@@ -208,8 +208,8 @@ public sealed partial class QueueEngine
     public uint? NextHostWithoutHeaders(uint after) => _state.Queues.NextHostWithoutHeaders(after);
 
     /// <summary>
-    /// The dead letters that wait for <see cref="Operations.RouteDeadLetters"/> to bring their headers, grouped by queue. Apply
-    /// no entry while you enumerate.
+    /// The dead letters that wait until the leader has read their headers, grouped by queue. Apply no
+    /// entry while you enumerate.
     /// </summary>
     /// <param name="afterQueue">The list begins after the queue with this id, so that queues take turns.</param>
     public IEnumerable<Delivery> DeadLettersWithoutHeaders(uint virtualHost, uint afterQueue)
@@ -225,6 +225,13 @@ public sealed partial class QueueEngine
             queue = _state.Queues.NextWithoutHeaders(virtualHost, queue.Id) is var next && next != first ? next : null;
         }
     }
+
+    /// <summary>
+    /// The payload of the entry with which the leader sends some of the <see cref="DeadLettersWithoutHeaders"/>. Changes nothing.
+    /// </summary>
+    public byte[] EntryToSend(IReadOnlyList<DeadLetterHeaders> letters) => Features.LeaderRoutesDeadLetters
+        ? BatchWriter.Alone(new ForwardDeadLetters(_rules.Moves.FindRoutes(letters)))
+        : BatchWriter.Alone(new RouteDeadLetters(letters));
 
     /// <summary>The runs that have not ended, one for each node at most.</summary>
     public IEnumerable<RunInfo> LiveRuns => _state.Runs.InOrder.Where(run => !run.HasEnded);

@@ -16,6 +16,9 @@ public static class Work
     /// <summary>Adding a message to one queue.</summary>
     public const int Copy = 16;
 
+    /// <summary>Checking a queue that then does not get the message, and recording why.</summary>
+    public const int Refusal = 24;
+
     /// <summary>Blocking a message of a group, activating it, or ending its activity.</summary>
     public const int Group = 16;
 

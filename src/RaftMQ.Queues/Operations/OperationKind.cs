@@ -42,6 +42,7 @@ public enum OperationKind : byte
     PauseQueue = 37,
     SkipIds = 38,
     MuteWarnings = 39,
+    ForwardDeadLetters = 40,
 }
 
 /// <summary>
@@ -111,6 +112,7 @@ internal abstract class OperationType(OperationTraits traits)
         OperationKind.PauseQueue => new Of<PauseQueue>(),
         OperationKind.SkipIds => new Of<SkipIds>(),
         OperationKind.MuteWarnings => new Of<MuteWarnings>(),
+        OperationKind.ForwardDeadLetters => new Of<ForwardDeadLetters>(),
     };
 #pragma warning restore CS8524
 

@@ -1,8 +1,8 @@
 namespace RaftMQ.Queues.Operations;
 
 /// <summary>
-/// Sends dead letters whose route depends on their headers. The engine does not keep headers in memory, so the leader reads the
-/// headers from its log and proposes them with this operation (docs/decisions/0034). The operation belongs to no run.
+/// The predecessor of <see cref="ForwardDeadLetters"/>, for cluster version 1. The leader proposes the headers of the dead
+/// letters, and each node finds their routes. The operation belongs to no run.
 /// </summary>
 /// <param name="Letters">1 to 256 dead letters, as <see cref="QueueEngine.DeadLettersWithoutHeaders"/> lists them. A dead letter
 /// that is not next in its queue is skipped, so the operation is idempotent.</param>

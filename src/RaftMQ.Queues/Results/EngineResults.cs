@@ -136,7 +136,7 @@ internal enum DeadLetterOutcome : byte
     /// </summary>
     TooManyDeaths,
 
-    /// <summary>The route depends on the headers. The dead letter waits for <see cref="Operations.RouteDeadLetters"/>.</summary>
+    /// <summary>The route depends on the headers. The dead letter waits for <see cref="ForwardDeadLetters"/>.</summary>
     NeedsHeaders,
 
     /// <summary>The virtual host or the cluster is at a limit of messages or memory. The dead letter waits.</summary>

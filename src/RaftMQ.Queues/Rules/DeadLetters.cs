@@ -53,16 +53,33 @@ internal sealed class DeadLetters(
 
     /// <summary>Sends a message to the dead-letter target of its queue. The caller must have detached the message.</summary>
     /// <param name="message">The message, with the reason of its death.</param>
-    /// <param name="properties">The properties of the message; null if they are not known.</param>
+    /// <param name="known">The result of <see cref="FindRoute"/>; null if the headers of the message are not known.</param>
     /// <returns>The outcome. If the message was not sent, nothing has changed.</returns>
-    public DeadLetterOutcome Send(Queue queue, ulong position, in Message message, ReadOnlyMemory<byte>? properties)
+    public DeadLetterOutcome Send(Queue queue, ulong position, in Message message, DeadLetterRoute? known)
     {
         scope.HasPostponed |= scope.DeadLetterWork <= 0;
-        DeadLetterOutcome outcome = scope.HasPostponed ? DeadLetterOutcome.NoWorkLeft
-            : Route(queue, queue.Messages.OriginOf(position, message), message.Reason, properties, out Origin origin)
-                ?? Move(queue, message, origin, GroupOf(queue, position));
+        DeadLetterOutcome outcome = scope.HasPostponed ? DeadLetterOutcome.NoWorkLeft : SendNow(queue, position, message, known);
         scope.Results.DeadLetters.Add(outcome);
         return outcome;
+    }
+
+    /// <summary>Finds the route of a waiting dead letter, given its properties. Changes nothing.</summary>
+    public DeadLetterRoute FindRoute(Queue queue, in StoredMessage letter, ReadOnlyMemory<byte> properties)
+    {
+        List<Queue> targets = [];
+        Route route = default;
+        Origin? before = queue.Messages.OriginOf(letter.Position, letter.Message);
+        if (before is not { RetryTarget: not 0 } && (queue.IsDelayQueue || queue.Settings.DeadLetters is not null))
+        {
+            route = router.Find(EnvelopeOf(queue, NextOrigin(queue, before, letter.Message.Reason), properties), targets);
+        }
+
+        return new DeadLetterRoute(queue.Id, letter.Position, [.. targets.Select(target => target.Id)])
+        {
+            TargetFingerprint = DeadLetterTarget.Fingerprint(queue.Settings.DeadLetters),
+            Steps = route.Steps,
+            DelayMs = route.DelayMs,
+        };
     }
 
     /// <summary>
@@ -117,26 +134,65 @@ internal sealed class DeadLetters(
 
     private static ulong? GroupOf(Queue queue, ulong position) => queue.Messages.Groups?.Find(position)?.Group;
 
+    private static Envelope EnvelopeOf(Queue queue, Origin origin, ReadOnlyMemory<byte>? properties)
+    {
+        Utf8Text exchange = queue.IsDelayQueue ? new(queue.Name.Utf8) : origin.Exchange;
+        return new(queue.Host.Id, exchange, origin.RoutingKey, properties, origin.HasMoreKeys, origin)
+        {
+            MayWait = !origin.WasDelayed,
+        };
+    }
+
+    private DeadLetterOutcome SendNow(Queue queue, ulong position, in Message message, DeadLetterRoute? known)
+    {
+        if (Route(queue, queue.Messages.OriginOf(position, message), message.Reason, known, out Origin origin) is { } obstacle)
+        {
+            return obstacle;
+        }
+
+        int routed = _targets.Count;
+        DeadLetterOutcome outcome = Move(queue, message, origin, GroupOf(queue, position));
+        int copies = outcome == DeadLetterOutcome.Sent ? _targets.Count : 0;
+        scope.Work += (long)(routed - copies) * state.Features.WorkOfRefusal;
+        return outcome;
+    }
+
+    /// <summary>The origin that a dead letter or a due message has in its targets.</summary>
+    private Origin NextOrigin(Queue queue, Origin? before, DeathReason reason) =>
+        queue.IsDelayQueue ? before! : OriginAfter(queue, before, reason, queue.Settings.DeadLetters!);
+
+    /// <summary>Sets the targets to the queues with these ids that still exist.</summary>
+    private void AddTargets(Queue source, IReadOnlyList<uint> ids)
+    {
+        foreach (uint id in ids)
+        {
+            if (state.Queues.Find(id) is { } target && target.Host == source.Host)
+            {
+                _targets.Add(target);
+            }
+        }
+    }
+
     /// <summary>Finds the target queues, with the same router that publishes use.</summary>
     /// <returns>Null if the dead letter may go to the targets, even if there are none.</returns>
-    private DeadLetterOutcome? Route(
-        Queue queue, Origin? before, DeathReason reason, ReadOnlyMemory<byte>? properties, out Origin origin)
+    private DeadLetterOutcome? Route(Queue queue, Origin? before, DeathReason reason, DeadLetterRoute? known, out Origin origin)
     {
         _targets.Clear();
         Route route = default;
         _isRetryCopy = before is { RetryTarget: not 0 };
-        origin = _isRetryCopy ? before!.WithRetryTarget(0)
-            : queue.IsDelayQueue ? before!
-            : OriginAfter(queue, before, reason, queue.Settings.DeadLetters!);
-        if (!_isRetryCopy)
+        origin = _isRetryCopy ? before!.WithRetryTarget(0) : NextOrigin(queue, before, reason);
+        if (_isRetryCopy)
         {
-            Utf8Text exchange = queue.IsDelayQueue ? new(queue.Name.Utf8) : origin.Exchange;
-            var envelope = new Envelope(queue.Host.Id, exchange, origin.RoutingKey, properties, origin.HasMoreKeys, origin);
-            route = router.Find(envelope with { MayWait = !origin.WasDelayed }, _targets);
+            AddTargets(queue, [before!.RetryTarget]);
         }
-        else if (state.Queues.Find(before!.RetryTarget) is { } target)
+        else if (known is not null)
         {
-            _targets.Add(target);
+            AddTargets(queue, known.Targets);
+            route = new Route(HasExchange: true, known.Steps, DelayMs: known.DelayMs);
+        }
+        else
+        {
+            route = router.Find(EnvelopeOf(queue, origin, properties: null), _targets);
         }
 
         // Count the cost of encoding the origin, and of comparing each death record with each target to find cycles.

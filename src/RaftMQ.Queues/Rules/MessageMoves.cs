@@ -140,7 +140,7 @@ internal sealed class MessageMoves(EngineState state, RequestScope scope, DeadLe
         }
         else
         {
-            GiveUpNow(queue, position, message.DeadOf(reason), isDiscarded, properties: null);
+            GiveUpNow(queue, position, message.DeadOf(reason), isDiscarded, route: null);
         }
     }
 
@@ -153,44 +153,72 @@ internal sealed class MessageMoves(EngineState state, RequestScope scope, DeadLe
 
     /// <summary>
     /// Tries to send a dead letter that is waiting or is due for a retry, or a due message of a delay queue. The caller passes
-    /// the properties if they are known.
+    /// the route if that depends on the headers.
     /// </summary>
-    public void SendDeadLetter(Queue queue, in StoredMessage letter, ReadOnlyMemory<byte>? properties = null)
+    public void SendDeadLetter(Queue queue, in StoredMessage letter, DeadLetterRoute? route = null)
     {
         Detach(queue, letter);
         if (queue.IsDelayQueue)
         {
-            SendDue(queue, letter, properties);
+            SendDue(queue, letter, route);
         }
         else
         {
-            GiveUpNow(queue, letter.Position, letter.Message, isDiscarded: false, properties);
+            GiveUpNow(queue, letter.Position, letter.Message, isDiscarded: false, route);
         }
     }
 
     /// <summary>
-    /// Sends dead letters that waited for their headers. The operation provides these headers. When the request has spent its
-    /// work budget, the remaining dead letters keep waiting.
+    /// Sends dead letters that waited for their routes. When the request has spent its work budget, the remaining dead letters
+    /// keep waiting.
     /// </summary>
-    public RequestResult Execute(in RouteDeadLetters route)
+    public RequestResult Execute(in ForwardDeadLetters forward)
     {
-        foreach (DeadLetterHeaders letter in route.Letters)
+        foreach (DeadLetterRoute route in forward.Routes)
         {
-            scope.Work += Work.Visit;
-
-            // In a delay queue, an older message may have become due since the headers were read. That message does not block the
-            // others, so the order is not checked.
-            if (state.Queues.Find(letter.Queue) is { NextDeadLetterMs: long.MaxValue } queue
-                && queue.Messages.TryGetFirstOf(
-                    Holder.DeadLetter, queue.IsDelayQueue ? letter.Position : 0, out StoredMessage first)
-                && first.Position == letter.Position)
+            if (FindNextWaiting(route.Queue, route.Position, out StoredMessage letter) is { } queue
+                && route.TargetFingerprint == DeadLetterTarget.Fingerprint(queue.Settings.DeadLetters))
             {
-                SendDeadLetter(queue, first, letter.Properties);
+                SendDeadLetter(queue, letter, route);
                 scope.Change(queue);
             }
         }
 
         return default;
+    }
+
+    /// <summary>Like <see cref="ForwardDeadLetters"/>, but this node finds the routes.</summary>
+    public RequestResult Execute(in RouteDeadLetters route)
+    {
+        foreach (DeadLetterHeaders headers in route.Letters)
+        {
+            if (FindNextWaiting(headers.Queue, headers.Position, out StoredMessage letter) is { } queue)
+            {
+                bool hasBudget = scope.DeadLetterWork > 0;
+                SendDeadLetter(queue, letter, hasBudget ? deadLetters.FindRoute(queue, letter, headers.Properties) : null);
+                scope.Change(queue);
+            }
+        }
+
+        return default;
+    }
+
+    /// <summary>Finds the routes of the first dead letters, as many as one request can send. Changes nothing.</summary>
+    public List<DeadLetterRoute> FindRoutes(IEnumerable<DeadLetterHeaders> letters)
+    {
+        List<DeadLetterRoute> routes = [];
+        long steps = 0;
+        foreach (DeadLetterHeaders headers in letters.TakeWhile(_ => steps <= state.Limits.DeadLetterWork))
+        {
+            if (state.Queues.Find(headers.Queue) is { } queue
+                && queue.Messages.TryGet(headers.Position, out StoredMessage letter) && letter.Holder == Holder.DeadLetter)
+            {
+                routes.Add(deadLetters.FindRoute(queue, letter, headers.Properties));
+                steps += routes[^1].Steps + ((long)routes[^1].Targets.Count * (Work.Copy + Work.Queue));
+            }
+        }
+
+        return routes;
     }
 
     /// <summary>Removes a detached message that goes nowhere, and records it in the recent drops.</summary>
@@ -224,6 +252,19 @@ internal sealed class MessageMoves(EngineState state, RequestScope scope, DeadLe
         {
             queue.Activity.Repeated = null;
         }
+    }
+
+    /// <summary>Returns the queue if the dead letter at this position waits for its route, and is next.</summary>
+    private Queue? FindNextWaiting(uint queueId, ulong position, out StoredMessage letter)
+    {
+        scope.Work += Work.Visit;
+        letter = default;
+
+        // In a delay queue, an older message may have become due since the headers were read. That message does not block the
+        // others, so the order is not checked.
+        return state.Queues.Find(queueId) is { NextDeadLetterMs: long.MaxValue } queue
+            && queue.Messages.TryGetFirstOf(Holder.DeadLetter, queue.IsDelayQueue ? position : 0, out letter)
+            && letter.Position == position ? queue : null;
     }
 
     /// <param name="cause">Why a dead letter has died.</param>
@@ -275,12 +316,12 @@ internal sealed class MessageMoves(EngineState state, RequestScope scope, DeadLe
         };
     }
 
-    private void GiveUpNow(Queue queue, ulong position, in Message message, bool isDiscarded, ReadOnlyMemory<byte>? properties)
+    private void GiveUpNow(Queue queue, ulong position, in Message message, bool isDiscarded, DeadLetterRoute? route)
     {
         DeadLetterStrategy strategy = queue.Settings.DeadLetterStrategy;
         bool mayDrop = strategy == DeadLetterStrategy.AtMostOnce && message.Reason != DeathReason.Failures;
         DeadLetterOutcome? outcome =
-            queue.Settings.DeadLetters is null ? null : deadLetters.Send(queue, position, message, properties);
+            queue.Settings.DeadLetters is null ? null : deadLetters.Send(queue, position, message, route);
         switch (outcome)
         {
             case DeadLetterOutcome.Sent:
@@ -289,11 +330,11 @@ internal sealed class MessageMoves(EngineState state, RequestScope scope, DeadLe
             case DeadLetterOutcome.NoSpace or DeadLetterOutcome.NoWorkLeft or DeadLetterOutcome.NeedsHeaders:
                 queue.AddDeadLetter(position, message, message.Reason);
                 queue.DeadLettersDueMs = outcome == DeadLetterOutcome.NeedsHeaders ? long.MaxValue
-                    : outcome == DeadLetterOutcome.NoSpace ? deadLetters.NextRetryMs(queue, properties is not null)
+                    : outcome == DeadLetterOutcome.NoSpace ? deadLetters.NextRetryMs(queue, route is not null)
                     : state.NowMs + 1;
                 break;
             case DeadLetterOutcome.Refused when strategy == DeadLetterStrategy.AtLeastOnce:
-                queue.Messages.AddHeld(position, message, Holder.Retried, deadLetters.NextRetryMs(queue, properties is not null));
+                queue.Messages.AddHeld(position, message, Holder.Retried, deadLetters.NextRetryMs(queue, route is not null));
                 break;
             case DeadLetterOutcome.Refused when mayDrop:
                 Drop(queue, position, message, DropReason.DeadLetterLost);
@@ -314,10 +355,10 @@ internal sealed class MessageMoves(EngineState state, RequestScope scope, DeadLe
     }
 
     /// <summary>Routes a detached message of a delay queue. A message that must wait blocks no other message.</summary>
-    private void SendDue(Queue queue, in StoredMessage due, ReadOnlyMemory<byte>? properties)
+    private void SendDue(Queue queue, in StoredMessage due, DeadLetterRoute? route)
     {
         (ulong position, Message message) = (due.Position, due.Message);
-        switch (deadLetters.Send(queue, position, message, properties))
+        switch (deadLetters.Send(queue, position, message, route))
         {
             case DeadLetterOutcome.Sent:
                 Remove(queue, position, message, Departure.Moved);
@@ -342,7 +383,7 @@ internal sealed class MessageMoves(EngineState state, RequestScope scope, DeadLe
                 queue.DeadLettersDueMs = long.MaxValue;
                 break;
             case DeadLetterOutcome.Refused or DeadLetterOutcome.NoSpace:
-                queue.Messages.AddHeld(position, message, Holder.Retried, deadLetters.NextRetryMs(queue, properties is not null));
+                queue.Messages.AddHeld(position, message, Holder.Retried, deadLetters.NextRetryMs(queue, route is not null));
                 break;
             case DeadLetterOutcome.TooMuchWork or DeadLetterOutcome.TooManyDeaths:
                 Park(queue, position, message);

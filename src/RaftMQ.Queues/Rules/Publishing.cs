@@ -90,14 +90,22 @@ internal sealed class Publishing(
     public RequestResult Check(in Publish publish)
     {
         RequestResult refused = Plan(publish);
-        refused = refused.Refusal == Refusal.None ? CheckQueues(publish) : refused;
         if (refused.Refusal != Refusal.None)
         {
             return refused;
         }
 
-        MemoryBytes += Space.MemoryBytesOf(_targets, _delayed ?? OriginOf(publish));
-        return space.Check(_targets, publish.Content.EncodedBytes, MemoryBytes);
+        int planned = _targets.Count;
+        refused = CheckQueues(publish);
+        if (refused.Refusal == Refusal.None)
+        {
+            MemoryBytes += Space.MemoryBytesOf(_targets, _delayed ?? OriginOf(publish));
+            refused = space.Check(_targets, publish.Content.EncodedBytes, MemoryBytes);
+        }
+
+        int copies = refused.Refusal == Refusal.None ? _targets.Count : 0;
+        scope.Work += (long)(planned - copies) * state.Features.WorkOfRefusal;
+        return refused;
     }
 
     /// <summary>Finds the queues that get the message, without checking their space.</summary>

@@ -6,6 +6,12 @@ namespace RaftMQ.Queues.Rules;
 /// </summary>
 internal sealed class Space(EngineState state)
 {
+    /// <summary>
+    /// Due messages may use a twentieth more than publishes. That is half of the tenth that <see cref="SharedLimit"/> keeps for
+    /// other virtual hosts.
+    /// </summary>
+    private const int DueHeadroomDivisor = 20;
+
     private readonly Dictionary<Queue, (long Messages, long Bytes)> _planned = [];
     private (long Messages, long Bytes) _plannedInAll;
 
@@ -89,8 +95,8 @@ internal sealed class Space(EngineState state)
     /// <param name="isDue">Whether the message comes from a delay queue.</param>
     /// <remarks>
     /// All messages could wait for space in a retry queue or in an exchange, while no consumer gets a message and frees space.
-    /// Two rules prevent this deadlock. Due messages may use twice the limit of messages. And a move to queues that have no
-    /// message for their consumers may use more of the memory reserve.
+    /// Two rules prevent this deadlock. Due messages may slightly exceed the limit of messages. And a move to queues that have
+    /// no message for their consumers may use more of the memory reserve.
     /// </remarks>
     public RequestResult CheckMove(List<Queue> queues, in Message message, Origin? origin, long idBytes = 0, bool isDue = false)
     {
@@ -98,7 +104,7 @@ internal sealed class Space(EngineState state)
         bool areIdle = (isDue || queues.Count == 1)
             && queues.TrueForAll(to => to.Messages.Count == to.Messages.DeadLetters + to.Messages.Retried + to.Messages.Parked);
         RequestResult refused = host.Info.IsDeleted ? new RequestResult { Refusal = Refusal.NoSuchVirtualHost }
-            : state.Check(host, Resource.Messages, queues.Count - 1, factor: isDue ? 2 : 1);
+            : CheckCopies(host, queues.Count - 1, isDue);
         long freed = Footprint.Message + (message.HasOrigin ? Footprint.OriginReference : 0);
         long bytes = MemoryBytesOf(queues, origin) + idBytes - freed + _plannedMemory.Added;
         return refused.Refusal != Refusal.None ? refused
@@ -135,6 +141,22 @@ internal sealed class Space(EngineState state)
 
     /// <summary>Forgets the planned memory.</summary>
     public void EndReservation() => _plannedMemory = default;
+
+    /// <summary>Checks the limits of messages for the additional copies of a message that moves.</summary>
+    private RequestResult CheckCopies(VirtualHostState host, int copies, bool isDue)
+    {
+        if (!isDue || !state.Features.LimitsDueMessages)
+        {
+            return state.Check(host, Resource.Messages, copies, factor: isDue ? 2 : 1);
+        }
+
+        // The new copies do not count for the host's own limit, so that even a small limit admits one message of any fan-out.
+        long used = host.Used(Resource.Messages);
+        bool isWithinOwnLimit = host.Info.Limits[Resource.Messages] is not { } own || used - own <= own / DueHeadroomDivisor;
+        long leftByOthers = state.Limits.MaxMessages - (state.VirtualHosts.Used(Resource.Messages) - used);
+        bool leavesSpace = used + copies <= leftByOthers - (leftByOthers / DueHeadroomDivisor);
+        return isWithinOwnLimit && leavesSpace ? default : state.Check(host, Resource.Messages, copies);
+    }
 
     private static RequestResult Full(Queue queue, Refusal refusal, QueueSetting setting) => new()
     {

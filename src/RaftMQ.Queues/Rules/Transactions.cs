@@ -6,7 +6,7 @@ internal sealed class Transactions(EngineState state, RequestScope scope, Settli
 
     public RequestResult Execute(in Transaction transaction)
     {
-        RequestResult refused = Check(transaction);
+        RequestResult refused = Check(transaction, out long plannedCopies);
         _settled.Clear();
         space.EndPlan();
         foreach (Settle settle in refused.Refusal == Refusal.None ? transaction.Settles : [])
@@ -17,6 +17,7 @@ internal sealed class Transactions(EngineState state, RequestScope scope, Settli
         space.EndReservation();
         if (refused.Refusal != Refusal.None)
         {
+            scope.Work += plannedCopies * state.Features.WorkOfRefusal;
             return refused;
         }
 
@@ -31,8 +32,9 @@ internal sealed class Transactions(EngineState state, RequestScope scope, Settli
         return new RequestResult { Committed = new(first, transaction.Publishes.Count) };
     }
 
-    private RequestResult Check(in Transaction transaction)
+    private RequestResult Check(in Transaction transaction, out long plannedCopies)
     {
+        plannedCopies = 0;
         if (transaction.Settles.Sum(each => each.Receipts.Count) > Transaction.MaxReceipts)
         {
             return new RequestResult { Refusal = Refusal.TooManyReceipts, Limit = Transaction.MaxReceipts };
@@ -57,6 +59,7 @@ internal sealed class Transactions(EngineState state, RequestScope scope, Settli
                 return refused with { RefusedOperation = place };
             }
 
+            plannedCopies += publishing.Targets.Count;
             routed += publishing.RoutedQueues;
             if (routed > Transaction.MaxRoutedMessages)
             {

@@ -55,12 +55,19 @@ internal sealed class DropSample
     /// <inheritdoc cref="QueueEngine.IdentifyDrops"/>
     public void Identify(Func<ulong, ReadOnlyMemory<byte>?> payloadOf)
     {
+        // Many queues may have dropped the same message. Its properties are read only once, because they may be large.
+        Dictionary<MessageId, MessageProperties>? known = null;
         foreach (Drop drop in _changed)
         {
             if (drop.Id is { } id && payloadOf(id.Entry) is { } payload && id.Offset + drop.Length <= payload.Length)
             {
-                MessageContent content = MessageContent.Of(payload.Slice((int)id.Offset, (int)drop.Length));
-                MessageProperties.TryRead(content.Properties, out MessageProperties properties);
+                if (!(known ??= []).TryGetValue(id, out var properties))
+                {
+                    MessageContent content = MessageContent.Of(payload.Slice((int)id.Offset, (int)drop.Length));
+                    MessageProperties.TryRead(content.Properties, out properties);
+                    known.Add(id, properties);
+                }
+
                 drop.PublishersId = properties.MessageId;
                 ReadOnlyMemory<byte> headers = properties.Headers?.Encoded ?? default;
                 drop.HasLargeHeaders = headers.Length > Drop.MaxHeaderBytes;
@@ -88,9 +95,10 @@ internal sealed class DropSample
     private Drop Add(QueueName source, DropReason reason, Utf8Text routingKey, long nowMs)
     {
         List<Drop> entries = EntriesOf(source.VirtualHost);
+        int sourceHash = source.GetHashCode();
         int place = 0;
-        while (place < entries.Count
-            && !(entries[place].Reason == reason && entries[place].Source == source && entries[place].RoutingKey == routingKey))
+        while (place < entries.Count && !(entries[place].IsOf(source, sourceHash)
+            && entries[place].Reason == reason && entries[place].RoutingKey == routingKey))
         {
             place++;
         }
@@ -103,8 +111,8 @@ internal sealed class DropSample
         }
         else
         {
-            drop = new Drop(source, reason, routingKey.Copy()) { FirstMs = nowMs };
-            MakeRoom(entries, source);
+            drop = new Drop(source, reason, routingKey.Copy()) { FirstMs = nowMs, SourceHash = sourceHash };
+            MakeRoom(entries, drop);
         }
 
         (drop.Count, drop.LastMs) = (drop.Count + 1, nowMs);
@@ -112,12 +120,17 @@ internal sealed class DropSample
         return drop;
     }
 
-    /// <summary>Removes the oldest entry of a source that has its share. In a full list, routine drops give way first.</summary>
-    private void MakeRoom(List<Drop> entries, QueueName source)
+    /// <summary>
+    /// If the source of a new entry has <see cref="MaxOfSource"/> entries, removes its oldest. In a full list, routine drops give
+    /// way first.
+    /// </summary>
+    private void MakeRoom(List<Drop> entries, Drop added)
     {
-        if (entries.Count(drop => drop.Source == source) >= MaxOfSource)
+        int ofSource = 0;
+        int oldest = entries.FindIndex(drop => drop.IsOf(added.Source, added.SourceHash) && ++ofSource == MaxOfSource);
+        if (oldest >= 0)
         {
-            entries.RemoveAt(entries.FindLastIndex(drop => drop.Source == source));
+            entries.RemoveAt(oldest);
         }
         else if (entries.Count >= Capacity)
         {

@@ -1,9 +1,9 @@
 namespace RaftMQ.Replica.Batches;
 
 /// <summary>
-/// Reads the headers of dead letters that are routed by their headers. The leader puts the headers into its next
-/// <see cref="RouteDeadLetters"/> entry. This is necessary because applying an entry never reads the disk, and the state would be
-/// many times larger if it held all headers (docs/decisions/0034).
+/// Reads the headers of dead letters that are routed by their headers. The leader puts the routes into its next
+/// <see cref="ForwardDeadLetters"/> entry. This is necessary because applying an entry never reads the disk, and the state would
+/// be many times larger if it held all headers (docs/decisions/0034).
 /// </summary>
 internal sealed class DeadLetterHeaderSource(ReplicaContext context, ContentLoader contents, DiskCapacity capacity)
     : IContentRequest
@@ -48,8 +48,8 @@ internal sealed class DeadLetterHeaderSource(ReplicaContext context, ContentLoad
         }
 
         (_loaded, _lastEntryMs) = (null, context.NowMs);
-        return BatchWriter.Alone(new RouteDeadLetters(Array.ConvertAll(
-            letters, each => new DeadLetterHeaders(each.Delivery.Queue, each.Delivery.Position, each.Content.Properties))));
+        return context.Machine.EntryToSend(Array.ConvertAll(
+            letters, each => new DeadLetterHeaders(each.Delivery.Queue, each.Delivery.Position, each.Content.Properties)));
     }
 
     /// <summary>Called when the disk has read the dead letters in <see cref="Received"/>.</summary>

@@ -97,6 +97,7 @@ public sealed class ReleasedEntryTests
         new PauseQueue(Jobs, IsPaused: true),
         new MuteWarnings(Jobs with { IsOfExchange = true }, 1 << 14, IsMuted: true),
         default(SkipIds),
+        new ForwardDeadLetters([new(Queue: 2, Position: 3, Targets: [4, 5]) { TargetFingerprint = 6, Steps = 7, DelayMs = 8 }]),
     ];
 
     /// <summary>Enumerations whose numbers are stored, or sent to other nodes.</summary>

@@ -1,3 +1,4 @@
+using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Operations;
 
 namespace RaftMQ.Queues.Tests.Model;
@@ -27,6 +28,7 @@ internal sealed class HistoryCheck(int seed)
             {
                 i.ShouldBeLessThan(MaxStepsToTheEnd, "what is due comes to an end");
                 Steps.Add(i < StepsPerHistory ? history.Next(IsTimeDue(comparison)) : HistoryStep.Alone(default(AdvanceTime)));
+                Steps[i] = i % 2 == 0 ? Steps[i] : AsLeaderWouldPropose(Steps[i], comparison.Engine);
                 reached.Count(Apply(comparison, Steps[i], i), comparison);
             }
 
@@ -60,6 +62,19 @@ internal sealed class HistoryCheck(int seed)
             }
         }
         while (Requests < before);
+    }
+
+    /// <summary>Replaces the headers of dead letters by their routes, if the cluster version allows that.</summary>
+    private static HistoryStep AsLeaderWouldPropose(HistoryStep step, QueueEngine engine) =>
+        step.Run == 0 && OperationIn(HistoryStep.Pack(new BatchWriter(), step.Requests, 0, 0)) is RouteDeadLetters route
+            ? HistoryStep.Alone(OperationIn(engine.EntryToSend(route.Letters)))
+            : step;
+
+    private static IOperation OperationIn(byte[] entry)
+    {
+        Batch.Enumerator requests = Batch.RequestsOf(entry);
+        requests.MoveNext().ShouldBeTrue();
+        return requests.Current.ReadOperation();
     }
 
     private static bool IsTimeDue(Comparison comparison) => comparison.Engine.NextAdvanceMs <= comparison.NowMs;

@@ -57,6 +57,7 @@ internal sealed class Reached
         "parks a dead letter: no queue", "parks a dead letter: a cycle", "parks a dead letter: a full queue",
         "parks a dead letter: too much work", "postpones a dead letter: no space", "postpones a dead letter: no work left",
         "postpones a dead letter: no headers", "RouteDeadLetters sends a dead letter", "drops a parked message",
+        "ForwardDeadLetters sends a dead letter", "ForwardDeadLetters routes a due message: Sent",
         "drops a dead letter: no queue", "drops a dead letter: a cycle", "drops a dead letter: a full queue",
         "keeps a dead letter: no queue", "keeps a dead letter: a full queue", "keeps a copy for a full queue",
         "makes a dead letter of a refused message", "past a full queue",

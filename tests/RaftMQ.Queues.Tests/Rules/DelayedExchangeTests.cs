@@ -1,5 +1,6 @@
 using System.Text;
 using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Properties;
 using RaftMQ.Queues.Results;
@@ -102,15 +103,46 @@ public sealed class DelayedExchangeTests
         _test.Do(new ChangeVirtualHostLimits(0, ResourceLimits.None.With(Resource.Messages, 20)));
         Enumerable.Range(0, 20).ToList().ForEach(number => Publish($"{number}", 100));
 
-        for (int second = 0; second < 5; second++)
+        for (int second = 0; second < 15; second++)
         {
             _test.Wait(1_000);
-            _test.Engine.MessageCount.ShouldBeLessThanOrEqualTo(41, "due messages may use twice the limit");
+            _test.Engine.MessageCount.ShouldBeLessThanOrEqualTo(21 + 2, "a twentieth more, and the copies of one message");
             _test.Do(new PurgeQueue(QueueName.Of("work")));
             _test.Do(new PurgeQueue(QueueName.Of("other")));
         }
 
         (_test.Queue("work").Counters[Departure.Purged], BodiesIn("latest"), Waiting).ShouldBe((20, "18 19", 0));
+    }
+
+    /// <summary>The tenant fills its share with waiting messages. It still gets all of them once it consumes.</summary>
+    [Theory]
+    [InlineData(2, null)]
+    [InlineData(4, 100L)]
+    [InlineData(10, null)]
+    [InlineData(30, 150L)]
+    public void Due_messages_leave_space_for_other_virtual_hosts(int queues, long? ownLimit)
+    {
+        uint other = _test.Do(new CreateVirtualHost(Utf8Text.Of("other"))).Declared.Id;
+        _test.Do(new DeclareQueue(QueueName.Of("q", other), QueueSettings.Default));
+        _test.Do(new ChangeLimits(new LimitChanges().Set(EngineLimit.MaxMessages, 200)));
+        _test.Do(new ChangeVirtualHostLimits(0, ResourceLimits.None.With(Resource.Messages, ownLimit ?? 1_000)));
+        string[] names = [.. Enumerable.Range(0, queues).Select(number => $"{number}")];
+        Array.ForEach(names, name => Subscribe(name));
+        _test.DoTogether([.. Enumerable.Repeat(Request.Encode(Message("m", 100)), 200)]);
+        long published = Waiting;
+
+        _test.Wait(100);
+
+        _test.DoTogether([.. Enumerable.Repeat(Request.Encode(TestEngine.Message("q", "m") with { VirtualHost = other }), 9)]);
+        _test.Results.Requests.ShouldAllBe(result => result.Refusal == Refusal.None);
+        _test.Do(new PurgeQueue(QueueName.Of("q", other)));
+        for (int second = 0; second < published && Waiting > 0; second++)
+        {
+            _test.DoTogether([.. names.Select(name => Request.Encode(new PurgeQueue(QueueName.Of(name))))]);
+            _test.Wait(1_000);
+        }
+
+        _test.Queue("0").Counters.Published.ShouldBe(published);
     }
 
     [Fact]
@@ -233,11 +265,11 @@ public sealed class DelayedExchangeTests
     private void Publish(string body, long delayMs, string exchange = "later") =>
         _test.Do(Message(body, delayMs, exchange)).Refusal.ShouldBe(Refusal.None);
 
-    private void BringHeaders(long delayMs) => _test.Apply(BatchWriter.Alone(new RouteDeadLetters(
+    private void BringHeaders(long delayMs) => _test.Apply(_test.Engine.EntryToSend(
     [
         .. _test.Engine.DeadLettersWithoutHeaders(0, 0)
             .Select(letter => new DeadLetterHeaders(letter.Queue, letter.Position, Message("", delayMs).Content.Properties)),
-    ])));
+    ]));
 
     private void Declare(string exchange, ExchangeSettings settings) =>
         _test.Do(new DeclareExchange(0, Utf8Text.Of(exchange), settings)).Refusal.ShouldBe(Refusal.None);

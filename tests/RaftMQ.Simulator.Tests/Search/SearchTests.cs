@@ -10,7 +10,7 @@ public sealed class SearchTests : IDisposable
     [CiFact]
     public async Task A_short_search_finds_no_ratio_of_bytes_above_two()
     {
-        (int exitCode, string output) = await RunAsync("--seed 1 --sequences 200 --ratios heap disk reserve".Split(' '));
+        (int exitCode, string output) = await RunAsync("--seed 1 --sequences 200 --ratios heap disk reserve log".Split(' '));
 
         exitCode.ShouldBe(0, output);
         output.ShouldContain("200 sequences");

@@ -21,6 +21,9 @@ internal sealed class ModelDeadLetters(ModelEngine engine)
     /// <summary>Whether a dead letter was postponed, because the work budget was used up.</summary>
     public bool HasPostponed { get; set; }
 
+    /// <summary>The route that the leader has found for the current dead letter; null if the model finds the route.</summary>
+    public (ModelQueue[] Queues, long DelayMs)? GivenRoute { get; private set; }
+
     /// <param name="queue">The queue that dead-letters the message.</param>
     /// <param name="isDiscarded">Whether the message is removed if the queue has no dead-letter target.</param>
     /// <param name="isRetry">Whether the dead letter was postponed before.</param>
@@ -57,6 +60,23 @@ internal sealed class ModelDeadLetters(ModelEngine engine)
         {
             queue.LeaveGroup(message);
         }
+    }
+
+    public RequestResult Do(ForwardDeadLetters forward)
+    {
+        foreach (DeadLetterRoute route in forward.Routes)
+        {
+            if (engine.Queues.Find(each => each.Id == route.Queue) is { } source
+                && route.TargetFingerprint == DeadLetterTarget.Fingerprint(source.Settings.DeadLetters))
+            {
+                IEnumerable<ModelQueue> ofHost = engine.Queues.Where(each => each.Name.VirtualHost == source.Name.VirtualHost);
+                GivenRoute = ([.. ofHost.Where(each => route.Targets.Contains(each.Id))], route.DelayMs);
+                Do(new RouteDeadLetters([new DeadLetterHeaders(route.Queue, route.Position, default)]));
+                GivenRoute = null;
+            }
+        }
+
+        return default;
     }
 
     public RequestResult Do(RouteDeadLetters route)
@@ -182,6 +202,8 @@ internal sealed class ModelDeadLetters(ModelEngine engine)
         long? delayMs = origin.WasDelayed ? null : DelayHeader.DelayMsIn(own);
         (ModelQueue[] queues, bool hasReadHeaders) = engine.Exchanges.Route(
             queue.Name.VirtualHost, to.Exchange, keys, ModelDelays.HeadersOf(origin, own), properties ?? default, delayMs);
+        queues = GivenRoute?.Queues ?? queues;
+        delayMs = GivenRoute?.DelayMs ?? delayMs;
         bool hasExchange = to.Exchange.IsEmpty || engine.Exchanges.Find(queue.Name.VirtualHost, to.Exchange) is not null;
         return origin.Deaths.Count > MaxDeaths ? TooManyDeaths
             : properties is null && (hasReadHeaders || (hasExchange && origin.HasMoreKeys)) ? NoHeaders
@@ -277,8 +299,7 @@ internal sealed class ModelDeadLetters(ModelEngine engine)
     /// </summary>
     public string? SharedObstacle(ModelQueue from, int copies, DeadLetterOutcome outcome) =>
         !engine.Exchanges.HasVirtualHost(from.Name.VirtualHost) ? "a deleted virtual host"
-        : engine.Shared.Check(from.Name.VirtualHost, Resource.Messages, copies - 1, factor: from.Name.IsOfExchange ? 2 : 1)
-            .Refusal != Refusal.None ? NoSpace
+        : !engine.Shared.AdmitsCopies(from.Name.VirtualHost, copies - 1, isDue: from.Name.IsOfExchange) ? NoSpace
         : outcome == DeadLetterOutcome.NoSpace && engine.HasMemoryLimit ? NoSpace
         : null;
 

@@ -90,6 +90,7 @@ internal sealed class ModelDelays(ModelEngine engine)
         Utf8Text[] keys = ModelPatterns.RoutingKeys(origin.RoutingKey, origin.HasMoreKeys ? own : default);
         (ModelQueue[] routed, bool hasReadHeaders) =
             engine.Exchanges.Route(host, exchange, keys, HeadersOf(origin, own), properties ?? default);
+        routed = engine.DeadLetters.GivenRoute?.Queues ?? routed;
         bool readsKeys = origin.HasMoreKeys && engine.Exchanges.Find(host, exchange) is not null;
         return properties is null && (hasReadHeaders || readsKeys) ? DeadLetterOutcome.NeedsHeaders
             : routed.Length == 0 ? DeadLetterOutcome.Unroutable

@@ -173,6 +173,7 @@ internal sealed class ModelEngine
         EndRun end => _runs.Do(end),
         AdvanceTime advance => _time.Advance(advance),
         RouteDeadLetters route => DeadLetters.Do(route),
+        ForwardDeadLetters forward => DeadLetters.Do(forward),
         ChangeLimits change => Do(change),
         _ => throw new ArgumentOutOfRangeException(nameof(operation), operation, "the model does not know it"),
     };

@@ -51,6 +51,20 @@ internal sealed class ModelLimits(ModelEngine engine)
             : default;
     }
 
+    /// <summary>Whether a message that moves may get additional copies.</summary>
+    public bool AdmitsCopies(uint virtualHost, int copies, bool isDue)
+    {
+        if (copies == 0 || !isDue || !engine.Features.LimitsDueMessages)
+        {
+            return Check(virtualHost, Resource.Messages, copies, factor: isDue ? 2 : 1).Refusal == Refusal.None;
+        }
+
+        long own = Messages.Count(each => each.VirtualHost == virtualHost);
+        long left = engine.Limits.MaxMessages - Messages.Count(each => each.VirtualHost != virtualHost);
+        long? ownLimit = engine.Exchanges.VirtualHosts.Find(host => host.Id == virtualHost).Limits[Resource.Messages];
+        return !(own > ownLimit * 1.05m) && own + copies <= Math.Ceiling(left * 0.95m);
+    }
+
     public RequestResult CheckConsumer(uint virtualHost, ulong user)
     {
         RequestResult refused = Check(virtualHost, Resource.Consumers, 1);

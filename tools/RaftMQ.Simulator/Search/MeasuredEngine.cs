@@ -15,11 +15,15 @@ internal sealed class MeasuredEngine
     /// <summary>The rest of a sequence is left out after these steps of <see cref="Work"/>.</summary>
     private const long MaxWork = 2_000_000;
 
+    private const long MaxSentBytes = 256 * 1024 * 1024;
     private const int RequestsPerEntry = 256;
     private const uint Run = 1;
 
     private readonly EngineResults _results = new();
     private readonly BatchWriter _writer = new() { MaxBytes = int.MaxValue };
+
+    /// <summary>The entries of the tenant by their index. The leader reads headers from them.</summary>
+    private readonly Dictionary<ulong, byte[]> _log = [];
     private long _nowMs = 1_700_000_000_000;
 
     public MeasuredEngine()
@@ -37,9 +41,15 @@ internal sealed class MeasuredEngine
 
     public TimeSpan ProcessorTime { get; private set; }
 
-    public bool IsSpent => CountedSteps >= MaxWork;
+    /// <summary>The bytes that the tenant has sent.</summary>
+    public long SentBytes { get; private set; }
 
-    /// <summary>Applies requests until a whole entry is refused, and then everything that is due.</summary>
+    /// <summary>The bytes of the entries that the leader has proposed by itself.</summary>
+    public long LeaderBytes { get; private set; }
+
+    public bool IsSpent => CountedSteps >= MaxWork || SentBytes >= MaxSentBytes;
+
+    /// <summary>Applies requests, also refused ones, and after each entry everything that is due.</summary>
     public void Send(IEnumerable<byte[]> requests)
     {
         foreach (byte[][] batch in requests.Chunk(RequestsPerEntry))
@@ -48,10 +58,13 @@ internal sealed class MeasuredEngine
             for (int done = 0; done < batch.Length && !IsSpent; done += _results.Requests.Count)
             {
                 Array.ForEach(batch[done..], request => _writer.TryAdd(request));
-                Apply(_writer.Complete(Run, Engine.FindRun(Run)!.Value.LastBatch + 1));
+                byte[] entry = _writer.Complete(Run, Engine.FindRun(Run)!.Value.LastBatch + 1);
+                _log.Add(Engine.LastIndex + 1, entry);
+                SentBytes += entry.Length;
+                Apply(entry);
             }
 
-            if (IsSpent || _results.Requests.All(result => result.Refusal != Refusal.None))
+            if (IsSpent)
             {
                 break;
             }
@@ -65,6 +78,7 @@ internal sealed class MeasuredEngine
         _nowMs += milliseconds;
         while (!IsSpent && NextEntryOfLeader() is { } entry)
         {
+            LeaderBytes += entry.Length;
             Apply(entry);
         }
     }
@@ -77,8 +91,12 @@ internal sealed class MeasuredEngine
         }
 
         IEnumerable<Delivery> letters = Engine.DeadLettersWithoutHeaders(host, 0).Take(RouteDeadLetters.MaxLetters);
-        return BatchWriter.Alone(
-            new RouteDeadLetters([.. letters.Select(letter => new DeadLetterHeaders(letter.Queue, letter.Position, default))]));
+        DeadLetterHeaders[] headers = [.. letters.Select(letter => new DeadLetterHeaders(
+            letter.Queue, letter.Position, MessageContent.Of(_log[letter.Message.Entry], letter.Message).Properties))];
+        TimeSpan before = Environment.CpuUsage.TotalTime;
+        byte[] entry = Engine.EntryToSend(headers);
+        ProcessorTime += Environment.CpuUsage.TotalTime - before;
+        return entry;
     }
 
     private void Apply(byte[] payload)
@@ -87,6 +105,7 @@ internal sealed class MeasuredEngine
         var entry = new CommittedEntry(Engine.LastIndex + 1, ++_nowMs, payload) { IsChecked = Batch.TryRead(payload, out _) };
         TimeSpan before = Environment.CpuUsage.TotalTime;
         Engine.Apply(entry, _results);
+        Engine.IdentifyDrops(index => _log.GetValueOrDefault(index));
         ProcessorTime += Environment.CpuUsage.TotalTime - before;
         CountedSteps += _results.Work;
         Deliveries.AddRange(_results.Deliveries);

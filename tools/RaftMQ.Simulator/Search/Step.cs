@@ -156,4 +156,10 @@ internal enum Features
     /// <summary>Routing keys have many words, and policies have regular expressions.</summary>
     Patterns = 1 << 10,
     LengthLimit = 1 << 11,
+
+    /// <summary>Queues are full from the beginning. A message goes on to the other queues if one refuses it.</summary>
+    Refusals = 1 << 12,
+
+    /// <summary>Messages have a large header, and a headers exchange in front of a family asks for this header.</summary>
+    LargeHeaders = 1 << 13,
 }

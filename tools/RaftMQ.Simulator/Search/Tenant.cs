@@ -35,7 +35,8 @@ internal sealed class Tenant
         Family family = _families[step.Family];
         if (family.Queues.Count == 0 && step.Kind != StepKind.DeclareQueues)
         {
-            Execute(step with { Kind = StepKind.DeclareQueues, Count = 1, Features = step.Features & ~Features.LengthLimit });
+            Features withoutLimits = step.Features & ~(Features.LengthLimit | Features.Refusals);
+            Execute(step with { Kind = StepKind.DeclareQueues, Count = 1, Features = withoutLimits });
         }
 
         if (step.Kind == StepKind.Wait)
@@ -92,7 +93,7 @@ internal sealed class Tenant
             TimeToLiveMs = step.Has(Features.TimeToLive) ? HourMs : null,
             MaxPerGroup = step.Has(Features.Groups) ? step.Width : 0,
             DeduplicationWindowMs = step.Has(Features.Deduplication) ? HourMs : 0,
-            MaxMessages = step.Has(Features.LengthLimit) ? step.Width : null,
+            MaxMessages = step.Has(Features.Refusals) ? 0 : step.Has(Features.LengthLimit) ? step.Width : null,
             Overflow = Pick<QueueOverflow>(step.Variant / 3),
             DeadLetterStrategy = Pick<DeadLetterStrategy>(step.Variant / 9),
             DeadLetters = step.Has(Features.DeadLetters) ? new(_families[(step.Family + 1) % Step.Families].Entry, null) : null,
@@ -122,7 +123,11 @@ internal sealed class Tenant
     {
         // The key matches all messages in a topic exchange, and is a weight in a consistent-hash exchange.
         var routingKey = Utf8Text.Of(Pick<ExchangeType>(step.Variant) == ExchangeType.Topic ? "#" : "1");
-        var bind = new Bind(VirtualHost, name, family.Entry, routingKey) { ToExchange = true };
+        var bind = new Bind(VirtualHost, name, family.Entry, routingKey)
+        {
+            ToExchange = true,
+            Arguments = step.Has(Features.LargeHeaders) ? FieldTable.Of([new("large", null)]) : default,
+        };
         family.Entry = name;
         return [DeclareExchange(step, name), bind];
     }
@@ -173,7 +178,9 @@ internal sealed class Tenant
 
     private static IEnumerable<IOperation> Publish(Step step, Family family, int first)
     {
-        FieldTable fields = FieldsOf(step);
+        FieldTable fields = step.Has(Features.LargeHeaders)
+            ? FieldTable.Join([.. FieldsOf(step), .. FieldTable.Of([new("large", new string('x', 16 * step.Width))])])
+            : FieldsOf(step);
         byte[] properties = fields.IsEmpty ? [] : new MessageProperties { Headers = fields }.Encode();
         bool hasDistinctKeys = step.Has(Features.DistinctRoutingKeys);
         IEnumerable<Publish> publishes = step.Keys(step.Count).Select(key => new Publish(
@@ -183,6 +190,7 @@ internal sealed class Tenant
             })
         {
             VirtualHost = VirtualHost,
+            MayBePartial = step.Has(Features.Refusals) && !step.Has(Features.Transactions),
             DelayMs = step.Has(Features.Delay) ? HourMs + (key * 1_000L) : 0,
             Priority = step.Has(Features.Priority) ? (byte)key : null,
             TimeToLiveMs = step.Has(Features.TimeToLive) ? HourMs + (key * 1_000L) : null,

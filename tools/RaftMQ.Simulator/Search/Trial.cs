@@ -16,6 +16,9 @@ internal enum Ratio
     /// <summary>The disk that is reserved for a snapshot, for each counted byte of memory, which apply limits.</summary>
     Reserve,
 
+    /// <summary>The bytes of the leader's own entries, for each byte that the tenant has sent and each counted step.</summary>
+    Log,
+
     /// <summary>The processor time for each counted step of 50 ns, in the worst part of the sequence.</summary>
     Time,
 }
@@ -41,7 +44,7 @@ internal sealed record Trial(IReadOnlyList<Step> Steps, Step MainStep, bool IsSu
     public static Trial Of(IReadOnlyList<Step> steps)
     {
         long before = LiveBytes();
-        QueueEngine engine = Execute(steps, out double time, out Step mainStep);
+        QueueEngine engine = Execute(steps, out double time, out double log, out Step mainStep);
         long snapshotBytes = SnapshotBytesOf(engine);
         long heapBytes = LiveBytes() - before;
 
@@ -55,6 +58,7 @@ internal sealed record Trial(IReadOnlyList<Step> Steps, Step MainStep, bool IsSu
             [Ratio.Heap] = Math.Round(heapBytes / (memoryBytes + FreeMemoryBytes), 2),
             [Ratio.Disk] = Math.Round(diskBytes / (DiskShare.UsedBy(engine, Tenant.VirtualHost) + FreeDiskBytes), 2),
             [Ratio.Reserve] = Math.Round(reserveBytes / (memoryBytes + FreeDiskBytes), 2),
+            [Ratio.Log] = Math.Round(log, 2),
             [Ratio.Time] = Math.Round(time, 2),
         });
     }
@@ -64,7 +68,7 @@ internal sealed record Trial(IReadOnlyList<Step> Steps, Step MainStep, bool IsSu
 
     /// <summary>Not inlined, so that only the engine is alive afterwards.</summary>
     [MethodImpl(MethodImplOptions.NoInlining)]
-    private static QueueEngine Execute(IReadOnlyList<Step> steps, out double timeRatio, out Step mainStep)
+    private static QueueEngine Execute(IReadOnlyList<Step> steps, out double timeRatio, out double logRatio, out Step mainStep)
     {
         var engine = new MeasuredEngine();
         var tenant = new Tenant(engine);
@@ -79,6 +83,7 @@ internal sealed record Trial(IReadOnlyList<Step> Steps, Step MainStep, bool IsSu
             timeRatio = Math.Max(timeRatio, (engine.ProcessorTime - time).TotalNanoseconds / countedNs);
         }
 
+        logRatio = engine.LeaderBytes / (engine.SentBytes + engine.CountedSteps + FreeDiskBytes);
         return engine.Engine;
     }
 
