@@ -101,8 +101,8 @@ public sealed class ClusterSession
         }
         catch (BackupEndedException ended) when (ended.Outcome == RequestOutcome.ReadFailed)
         {
-            throw new ProblemException(new Problem(
-                Reason.Internal, "the snapshot for this backup could not be restored; the log of the node says why"));
+            throw new ProblemException(Problem.Of(
+                Reason.Internal, "the snapshot for this backup could not be restored", "the log of the node says why"));
         }
         catch (BackupEndedException ended)
         {
