@@ -91,7 +91,7 @@ public sealed partial class QueueEngine
 
     /// <summary>
     /// Whether a snapshot must wait, because a deleted exchange still has a policy that was deleted or replaced. Release 0.1.0
-    /// cannot read such a snapshot. The wait ends with the cleanup of the exchange, which takes a few entries.
+    /// cannot read such a snapshot. The wait ends with the cleanup of the exchange.
     /// </summary>
     public bool MustDelaySnapshot => !Features.DeletedExchangesHaveNoPolicy && _state.Topology.Deleted.Any(exchange =>
         exchange.Policy is { } policy && !ReferenceEquals(policy, FindPolicy(policy.VirtualHost, policy.Name)));

@@ -7,7 +7,7 @@ namespace RaftMQ.Replica;
 /// entry with many dead letters the timer pauses.
 /// </summary>
 /// <param name="headers">
-/// Supplies the entries that carry the headers of dead letters. The timer alternates between these entries and the entries that
+/// Supplies the entries that carry the routes of dead letters. The timer alternates between these entries and the entries that
 /// advance the time.
 /// </param>
 internal sealed class LogTimer(ReplicaContext context, ClockSync clocks, DeadLetterHeaderSource headers)

@@ -41,7 +41,7 @@ internal static class DerivedState
         yield return new
         {
             state.VirtualHosts.SnapshotBytes,
-            OfHosts = string.Join(',', state.VirtualHosts.States.Select(host => host.SnapshotBytes)),
+            OfHosts = string.Join(',', state.VirtualHosts.States.Select(host => (host.SnapshotBytes, host.InDelayQueues))),
         };
         foreach (Resource resource in ResourceRow.OfEngine.Select(row => row.Resource))
         {

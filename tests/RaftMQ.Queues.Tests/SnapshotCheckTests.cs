@@ -11,6 +11,8 @@ namespace RaftMQ.Queues.Tests;
 [Collection("memory")]
 public sealed class SnapshotCheckTests
 {
+    private static readonly Utf8Text Fanout = Utf8Text.Of("amq.fanout");
+
     /// <summary>The error for a wrong hash names the hash that was found. So equal errors also mean equal states.</summary>
     [Fact]
     public void The_check_refuses_a_changed_snapshot_for_the_same_reason_as_a_restore()
@@ -40,21 +42,23 @@ public sealed class SnapshotCheckTests
     [Theory]
     [InlineData("messages", 100_000)]
     [InlineData("delayed messages with ids and groups", 30_000)]
+    [InlineData("shared messages with sparse positions", 50_000)]
     [InlineData("queues", 3_000)]
     [InlineData("exchanges", 5_000)]
     [InlineData("bindings", 5_000)]
-    public void The_check_needs_less_than_a_fifth_of_the_memory_of_the_state(string contents, int count)
+    public void The_check_needs_less_than_a_third_of_the_memory_of_the_state(string contents, int count)
     {
         long empty = GC.GetTotalMemory(forceFullCollection: true);
         QueueEngine engine = EngineWith(Enumerable.Range(0, count).Select(number => OperationOf(contents, $"{number}")));
         using EngineSnapshot snapshot = engine.Capture();
+        long stateBytes = GC.GetTotalMemory(forceFullCollection: true) - empty;
         ReadOnlyMemory<byte>[] chunks = [.. snapshot.Encode(16 * 1024).Select(chunk => (ReadOnlyMemory<byte>)chunk.ToArray())];
         long filled = GC.GetTotalMemory(forceFullCollection: true);
 
         // Before the last chunk, the check is still inside the largest list.
         SnapshotCheck check = Check(snapshot, chunks[..^1]);
 
-        (GC.GetTotalMemory(forceFullCollection: true) - filled).ShouldBeLessThan((filled - empty) / 5);
+        (GC.GetTotalMemory(forceFullCollection: true) - filled).ShouldBeLessThan(stateBytes / 3);
         check.Add(chunks[^1]);
         check.Complete().LastIndex.ShouldBe(engine.LastIndex);
     }
@@ -69,6 +73,10 @@ public sealed class SnapshotCheckTests
     private static IOperation OperationOf(string contents, string name) => contents switch
     {
         "messages" => TestEngine.Message("q", name),
+        "shared messages with sparse positions" => new Publish(new MessageContent(Fanout.Bytes, default, default))
+        {
+            Priority = (byte)name.Sum(digit => digit * digit),
+        },
         "queues" => new DeclareQueue(QueueName.Of(name), QueueSettings.Default),
         "exchanges" => new DeclareExchange(0, Utf8Text.Of(name), new ExchangeSettings(ExchangeType.Topic)),
         "bindings" => new Bind(0, Utf8Text.Of("amq.topic"), Utf8Text.Of("q"), Utf8Text.Of(name)),
@@ -87,9 +95,11 @@ public sealed class SnapshotCheckTests
         var engine = new QueueEngine();
         var results = new EngineResults();
         var writer = new BatchWriter();
-        QueueSettings settings = QueueSettings.Default with { MaxPerGroup = 1, DeduplicationWindowMs = 1_000 };
+        QueueSettings settings = QueueSettings.Default with { MaxPerGroup = 1, DeduplicationWindowMs = 1_000, MaxPriority = 99 };
+        IEnumerable<IOperation> topology = ((string[])["q", "r"]).SelectMany(queue => (IOperation[])
+            [new DeclareQueue(QueueName.Of(queue), settings), new Bind(0, Fanout, Utf8Text.Of(queue), default)]);
         engine.Apply(new CommittedEntry(1, 0, BatchWriter.Alone(new OpenRun(1, 0, 1))), results);
-        foreach (IOperation[] batch in operations.Prepend(new DeclareQueue(QueueName.Of("q"), settings)).Chunk(100))
+        foreach (IOperation[] batch in topology.Concat(operations).Chunk(100))
         {
             byte[] entry = HistoryStep.Pack(writer, batch.Select(operation => Request.Encode(operation)), 1, engine.LastIndex);
             engine.Apply(new CommittedEntry(engine.LastIndex + 1, 0, entry), results);

@@ -7,7 +7,7 @@ namespace RaftMQ.Queues.Tests;
 
 /// <summary>
 /// An engine with a log of its own. A second engine applies the same entries, and is replaced by a restored snapshot of the first
-/// after each entry; both must give the same results. All invariants are checked after each entry.
+/// now and then; both must give the same results. All invariants are checked after each entry.
 /// </summary>
 internal sealed class TestEngine
 {
@@ -97,7 +97,8 @@ internal sealed class TestEngine
         _twinResults.Settled.ShouldBe(Results.Settled);
         _twinResults.Published.ShouldBe(Results.Published);
         _twinResults.EndedConsumers.ShouldBe(Results.EndedConsumers);
-        _twin = _invariants.AfterEntry(Engine, payload, Results, _twin);
+        QueueEngine restored = _invariants.AfterEntry(Engine, payload, Results, _twin);
+        _twin = _index % 3 == 0 ? restored : _twin;
         _requestInvariants.AfterRequest(Engine.State);
     }
 

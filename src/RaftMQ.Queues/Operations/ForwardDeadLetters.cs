@@ -41,7 +41,8 @@ public readonly record struct ForwardDeadLetters(IReadOnlyList<DeadLetterRoute> 
 }
 
 /// <summary>The route of a dead letter that waits in a queue.</summary>
-/// <param name="Targets">The ids of the queues on the route, ascending. Queues that were deleted meanwhile are ignored.</param>
+/// <param name="Targets">The ids of the queues on the route, ascending. If one of these queues was deleted meanwhile, the dead
+/// letter waits for a new route.</param>
 public sealed record DeadLetterRoute(uint Queue, ulong Position, IReadOnlyList<uint> Targets)
 {
     /// <summary>
@@ -55,6 +56,9 @@ public sealed record DeadLetterRoute(uint Queue, ulong Position, IReadOnlyList<u
 
     /// <summary>How long the delay queues on the route hold the message; 0 if the route has none.</summary>
     public long DelayMs { get; init; }
+
+    /// <summary>The work of finding the route, and of sending the dead letter along it.</summary>
+    internal long StepsWithCopies => Steps + ((long)Targets.Count * (Work.Copy + Work.Queue));
 
     internal void Write(PayloadWriter writer)
     {

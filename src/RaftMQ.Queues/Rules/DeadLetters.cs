@@ -161,18 +161,6 @@ internal sealed class DeadLetters(
     private Origin NextOrigin(Queue queue, Origin? before, DeathReason reason) =>
         queue.IsDelayQueue ? before! : OriginAfter(queue, before, reason, queue.Settings.DeadLetters!);
 
-    /// <summary>Sets the targets to the queues with these ids that still exist.</summary>
-    private void AddTargets(Queue source, IReadOnlyList<uint> ids)
-    {
-        foreach (uint id in ids)
-        {
-            if (state.Queues.Find(id) is { } target && target.Host == source.Host)
-            {
-                _targets.Add(target);
-            }
-        }
-    }
-
     /// <summary>Finds the target queues, with the same router that publishes use.</summary>
     /// <returns>Null if the dead letter may go to the targets, even if there are none.</returns>
     private DeadLetterOutcome? Route(Queue queue, Origin? before, DeathReason reason, DeadLetterRoute? known, out Origin origin)
@@ -183,11 +171,14 @@ internal sealed class DeadLetters(
         origin = _isRetryCopy ? before!.WithRetryTarget(0) : NextOrigin(queue, before, reason);
         if (_isRetryCopy)
         {
-            AddTargets(queue, [before!.RetryTarget]);
+            if (state.Queues.Find(before!.RetryTarget) is { } target)
+            {
+                _targets.Add(target);
+            }
         }
         else if (known is not null)
         {
-            AddTargets(queue, known.Targets);
+            _targets.AddRange(known.Targets.Select(id => state.Queues.Find(id)!));
             route = new Route(HasExchange: true, known.Steps, DelayMs: known.DelayMs);
         }
         else

@@ -176,12 +176,19 @@ internal sealed class MessageMoves(EngineState state, RequestScope scope, DeadLe
     {
         foreach (DeadLetterRoute route in forward.Routes)
         {
-            if (FindNextWaiting(route.Queue, route.Position, out StoredMessage letter) is { } queue
-                && route.TargetFingerprint == DeadLetterTarget.Fingerprint(queue.Settings.DeadLetters))
+            Queue? queue = FindNextWaiting(route.Queue, route.Position, out StoredMessage letter);
+
+            // The leader has read the whole message and has searched for its route, also if the route is out of date now.
+            scope.Work += letter.Message.Length / Work.BytesPerStep;
+            if (queue is null || route.TargetFingerprint != DeadLetterTarget.Fingerprint(queue.Settings.DeadLetters)
+                || route.Targets.Any(id => state.Queues.Find(id)?.Host != queue.Host))
             {
-                SendDeadLetter(queue, letter, route);
-                scope.Change(queue);
+                scope.Work += route.StepsWithCopies;
+                continue;
             }
+
+            SendDeadLetter(queue, letter, route);
+            scope.Change(queue);
         }
 
         return default;
@@ -214,7 +221,7 @@ internal sealed class MessageMoves(EngineState state, RequestScope scope, DeadLe
                 && queue.Messages.TryGet(headers.Position, out StoredMessage letter) && letter.Holder == Holder.DeadLetter)
             {
                 routes.Add(deadLetters.FindRoute(queue, letter, headers.Properties));
-                steps += routes[^1].Steps + ((long)routes[^1].Targets.Count * (Work.Copy + Work.Queue));
+                steps += routes[^1].StepsWithCopies;
             }
         }
 

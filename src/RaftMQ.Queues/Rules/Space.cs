@@ -104,7 +104,7 @@ internal sealed class Space(EngineState state)
         bool areIdle = (isDue || queues.Count == 1)
             && queues.TrueForAll(to => to.Messages.Count == to.Messages.DeadLetters + to.Messages.Retried + to.Messages.Parked);
         RequestResult refused = host.Info.IsDeleted ? new RequestResult { Refusal = Refusal.NoSuchVirtualHost }
-            : CheckCopies(host, queues.Count - 1, isDue);
+            : CheckCopies(host, queues, isDue);
         long freed = Footprint.Message + (message.HasOrigin ? Footprint.OriginReference : 0);
         long bytes = MemoryBytesOf(queues, origin) + idBytes - freed + _plannedMemory.Added;
         return refused.Refusal != Refusal.None ? refused
@@ -143,19 +143,27 @@ internal sealed class Space(EngineState state)
     public void EndReservation() => _plannedMemory = default;
 
     /// <summary>Checks the limits of messages for the additional copies of a message that moves.</summary>
-    private RequestResult CheckCopies(VirtualHostState host, int copies, bool isDue)
+    private RequestResult CheckCopies(VirtualHostState host, List<Queue> queues, bool isDue)
     {
+        int copies = queues.Count - 1;
         if (!isDue || !state.Features.LimitsDueMessages)
         {
             return state.Check(host, Resource.Messages, copies, factor: isDue ? 2 : 1);
         }
 
-        // The new copies do not count for the host's own limit, so that even a small limit admits one message of any fan-out.
         long used = host.Used(Resource.Messages);
-        bool isWithinOwnLimit = host.Info.Limits[Resource.Messages] is not { } own || used - own <= own / DueHeadroomDivisor;
-        long leftByOthers = state.Limits.MaxMessages - (state.VirtualHosts.Used(Resource.Messages) - used);
-        bool leavesSpace = used + copies <= leftByOthers - (leftByOthers / DueHeadroomDivisor);
-        return isWithinOwnLimit && leavesSpace ? default : state.Check(host, Resource.Messages, copies);
+        long ownLimit = host.Info.Limits[Resource.Messages] ?? long.MaxValue;
+        long free = state.Limits.MaxMessages - state.VirtualHosts.Used(Resource.Messages);
+
+        // The new copies do not count for the host's own limit, so that even a small limit admits one message of any fan-out.
+        bool hasHeadroom = used - ownLimit <= ownLimit / DueHeadroomDivisor
+            && free - copies >= (used + free) / DueHeadroomDivisor;
+
+        // A host can be far above a limit: the limit was lowered, or other hosts have grown. Its consumers must still get
+        // messages, because only they can free space. Copies for full queues stay in the delay queue, so they would not help.
+        bool consumersStarve = used - host.InDelayQueues <= Math.Min(ownLimit, free) / DueHeadroomDivisor
+            && copies <= SharedLimit.ShareOf(free, usedByOthers: 0) && !queues.Exists(queue => queue.IsDelayQueue);
+        return hasHeadroom || consumersStarve ? default : state.Check(host, Resource.Messages, copies);
     }
 
     private static RequestResult Full(Queue queue, Refusal refusal, QueueSetting setting) => new()

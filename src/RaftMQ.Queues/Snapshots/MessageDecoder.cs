@@ -68,7 +68,7 @@ internal sealed class MessageDecoder(EngineState state, Queue queue)
     private Message ReadMessage(ref MessageDelta delta, ref PayloadReader reader, out ulong position)
     {
         Message message = delta.Read(ref reader, out position);
-        Require(reader.IsValid && message.Entry <= state.LastIndex, "a message is in no applied entry");
+        Require(reader.IsValid && message.Entry > 0 && message.Entry <= state.LastIndex, "a message is in no applied entry");
         Require(_all.TryAdd(position), "a message is there twice");
         if (message.HasOrigin)
         {

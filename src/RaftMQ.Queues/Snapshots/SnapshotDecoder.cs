@@ -313,7 +313,7 @@ internal sealed class SnapshotDecoder(ClusterFeatures features, bool isDryRun, A
 
     private IEnumerable<Step> AccountRecords()
     {
-        // Only Complete asks for a record at the end of a chunk. So this state has never had an account.
+        // The accounts are optional. Add reads only while its chunk has bytes, so here the whole snapshot has ended.
         if (IsAtEndOfChunk)
         {
             yield break;

@@ -109,7 +109,7 @@ internal sealed class Queue(
     /// <inheritdoc cref="QueueStatistics.HasIgnoredOptions"/>
     public bool HasIgnoredOptions { get; set; }
 
-    public QueueMessages Messages { get; } = new(memory, host, id);
+    public QueueMessages Messages { get; } = new(memory, host, id, name.IsOfExchange);
 
     public QueueConsumers Consumers { get; } = new(memory, host);
 

@@ -4,7 +4,7 @@ namespace RaftMQ.Queues.State;
 /// The messages of a queue. Each message is either ready or held, and keeps its position in both states. The indexes by deadline
 /// and by holder are derived from the held messages.
 /// </summary>
-internal sealed class QueueMessages(EngineMemory memory, VirtualHostState host, uint queue)
+internal sealed class QueueMessages(EngineMemory memory, VirtualHostState host, uint queue, bool isDelayQueue)
 {
     /// <summary>The maximum number of groups that a list of blocking messages compares.</summary>
     private const int MaxListedGroups = 2_000;
@@ -173,6 +173,7 @@ internal sealed class QueueMessages(EngineMemory memory, VirtualHostState host, 
     {
         Invariant.Require(Shared == 0, "shared bodies are released one by one");
         host.Count(Resource.Messages, -Count);
+        host.InDelayQueues -= isDelayQueue ? Count : 0;
         host.Count(Resource.Bytes, -Bytes);
         host.CountSize(-BytesOf(_counted), -(_counted * SnapshotSize.Message) - (_held.Count * SnapshotSize.Hold));
         _ready.Clear();
@@ -364,6 +365,7 @@ internal sealed class QueueMessages(EngineMemory memory, VirtualHostState host, 
     private void CountInHost(in Message message, int sign)
     {
         host.Count(Resource.Messages, sign);
+        host.InDelayQueues += isDelayQueue ? sign : 0;
         host.CountSize(BytesOf(_counted + sign) - BytesOf(_counted), sign * SnapshotSize.Message);
         _counted += sign;
         Shared += message.IsShared ? sign : 0;

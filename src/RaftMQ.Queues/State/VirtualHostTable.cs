@@ -142,6 +142,9 @@ internal sealed class VirtualHostState(VirtualHostInfo info, VirtualHostTable cl
     /// <summary>Pairs of due time and queue id, for the queues of this virtual host; derived.</summary>
     public PairSet? Due { get; set; }
 
+    /// <summary>How many of the messages wait in delayed exchanges.</summary>
+    public long InDelayQueues { get; set; }
+
     /// <summary>The <see cref="SnapshotSize"/> of all contents.</summary>
     public long SnapshotBytes { get; private set; }
 

@@ -34,12 +34,30 @@ public sealed class StateCheck : IStateCheck
     internal static IEnumerable<ReadOnlyMemory<byte>> Checked(SnapshotMetadata metadata, IEnumerable<ReadOnlyMemory<byte>> chunks)
     {
         var check = new StateCheck(metadata);
-        foreach (ReadOnlyMemory<byte> chunk in chunks)
+        using IEnumerator<ReadOnlyMemory<byte>> encoder = chunks.GetEnumerator();
+        while (check.TryAddNext(encoder))
         {
-            check.Add(chunk);
-            yield return chunk;
+            yield return encoder.Current;
         }
+    }
 
-        check.Complete();
+    /// <summary>A bug of the encoder must not end the node either, because it would end all nodes.</summary>
+    private bool TryAddNext(IEnumerator<ReadOnlyMemory<byte>> encoder)
+    {
+        try
+        {
+            if (!encoder.MoveNext())
+            {
+                Complete();
+                return false;
+            }
+
+            Add(encoder.Current);
+            return true;
+        }
+        catch (SystemException failure) when (failure is not FormatException)
+        {
+            throw new FormatException($"the state could not be encoded and checked: {failure.Message}", failure);
+        }
     }
 }

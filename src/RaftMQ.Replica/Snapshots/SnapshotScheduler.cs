@@ -168,6 +168,9 @@ internal sealed class SnapshotScheduler(ReplicaContext context, DiskCapacity cap
         && _older.HoldsBack(Now) >= Math.Max(context.Options.SnapshotLogBytes / SmallStateShare, StateBytes + SomePagesBytes)
         && context.Core.Leader is not null && context.Core.Peers.All(peer => peer.MatchIndex >= context.Applied.Index);
 
+    /// <summary>A tenant can prolong this wait. So the wait ends when the disk becomes short.</summary>
+    private bool WaitsForCleanup => context.Machine.MustDelaySnapshot && !MustFreeSpace;
+
     private bool IsOnlyVoter => context.Core.Membership is { Voters.Count: 1 };
 
     /// <summary>Continues from a snapshot: at a start, or after a snapshot from the leader was installed.</summary>
@@ -227,7 +230,7 @@ internal sealed class SnapshotScheduler(ReplicaContext context, DiskCapacity cap
         bool isNew = context.Applied.Index > Newest.Index && context.NowMs >= _noSnapshotBeforeMs && !isTruncating;
 
         // Wait for payload reads: after a new snapshot, the disk deletes the data that only the oldest snapshot needs.
-        if (isDue && isNew && !contents.IsWaitingUpTo(Newest.Index) && !context.Machine.MustDelaySnapshot)
+        if (isDue && isNew && !contents.IsWaitingUpTo(Newest.Index) && !WaitsForCleanup)
         {
             TakeSnapshot();
         }

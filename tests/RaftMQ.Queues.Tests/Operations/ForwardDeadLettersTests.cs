@@ -47,14 +47,17 @@ public sealed class ForwardDeadLettersTests
     }
 
     [Fact]
-    public void A_queue_that_was_deleted_after_the_proposal_is_left_out()
+    public void A_route_to_a_queue_that_was_replaced_after_the_proposal_is_paid_for_and_found_again()
     {
         byte[] entry = EntryOfLeader();
+        _test.Do(new Bind(0, Utf8Text.Of("amq.headers"), Utf8Text.Of("other"), default));
         _test.Do(new DeleteQueue(QueueName.Of("first")));
 
         _test.Apply(entry);
+        _test.Results.Work.ShouldBeGreaterThan(Copies * 2 * (Work.Copy + Work.Queue));
+        _test.Apply(EntryOfLeader());
 
-        (_test.Queue("second").Ready, _test.Engine.MessageCount).ShouldBe((Copies, Copies));
+        (_test.Queue("second").Ready, _test.Queue("other").Ready).ShouldBe((Copies, Copies));
     }
 
     [Fact]

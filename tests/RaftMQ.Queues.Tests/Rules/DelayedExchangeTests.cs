@@ -114,7 +114,10 @@ public sealed class DelayedExchangeTests
         (_test.Queue("work").Counters[Departure.Purged], BodiesIn("latest"), Waiting).ShouldBe((20, "18 19", 0));
     }
 
-    /// <summary>The tenant fills its share with waiting messages. It still gets all of them once it consumes.</summary>
+    /// <summary>
+    /// The tenant fills its share with waiting messages. Its consumers get all of them, although the other host then grows, and
+    /// the limit of the tenant is halved.
+    /// </summary>
     [Theory]
     [InlineData(2, null)]
     [InlineData(4, 100L)]
@@ -135,7 +138,7 @@ public sealed class DelayedExchangeTests
 
         _test.DoTogether([.. Enumerable.Repeat(Request.Encode(TestEngine.Message("q", "m") with { VirtualHost = other }), 9)]);
         _test.Results.Requests.ShouldAllBe(result => result.Refusal == Refusal.None);
-        _test.Do(new PurgeQueue(QueueName.Of("q", other)));
+        _test.Do(new ChangeVirtualHostLimits(0, ResourceLimits.None.With(Resource.Messages, ownLimit / 2 ?? 1_000)));
         for (int second = 0; second < published && Waiting > 0; second++)
         {
             _test.DoTogether([.. names.Select(name => Request.Encode(new PurgeQueue(QueueName.Of(name))))]);

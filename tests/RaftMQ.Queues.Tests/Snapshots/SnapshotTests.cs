@@ -23,7 +23,7 @@ public sealed class SnapshotTests
             engine.Subscribe(queue, consumer: id, prefetch: 5);
         }
 
-        // Every entry is followed by a restore, and the copy must give the same deliveries.
+        // Every third entry is followed by a restore, and the copy must give the same deliveries.
         for (int step = 0; step < 10; step++)
         {
             engine.Apply(BatchWriter.Alone(default(AdvanceTime)));

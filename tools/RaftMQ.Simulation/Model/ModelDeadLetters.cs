@@ -66,11 +66,11 @@ internal sealed class ModelDeadLetters(ModelEngine engine)
     {
         foreach (DeadLetterRoute route in forward.Routes)
         {
-            if (engine.Queues.Find(each => each.Id == route.Queue) is { } source
+            ModelQueue[] targets = [.. engine.Queues.Where(each => route.Targets.Contains(each.Id))];
+            if (engine.Queues.Find(each => each.Id == route.Queue) is { } source && targets.Length == route.Targets.Count
                 && route.TargetFingerprint == DeadLetterTarget.Fingerprint(source.Settings.DeadLetters))
             {
-                IEnumerable<ModelQueue> ofHost = engine.Queues.Where(each => each.Name.VirtualHost == source.Name.VirtualHost);
-                GivenRoute = ([.. ofHost.Where(each => route.Targets.Contains(each.Id))], route.DelayMs);
+                GivenRoute = (targets, route.DelayMs);
                 Do(new RouteDeadLetters([new DeadLetterHeaders(route.Queue, route.Position, default)]));
                 GivenRoute = null;
             }
@@ -297,9 +297,9 @@ internal sealed class ModelDeadLetters(ModelEngine engine)
     /// <summary>
     /// Why the shared limits forbid replacing a message with <paramref name="copies"/> copies; null if they allow it.
     /// </summary>
-    public string? SharedObstacle(ModelQueue from, int copies, DeadLetterOutcome outcome) =>
+    public string? SharedObstacle(ModelQueue from, int copies, DeadLetterOutcome outcome, bool hasFullTarget = false) =>
         !engine.Exchanges.HasVirtualHost(from.Name.VirtualHost) ? "a deleted virtual host"
-        : !engine.Shared.AdmitsCopies(from.Name.VirtualHost, copies - 1, isDue: from.Name.IsOfExchange) ? NoSpace
+        : !engine.Shared.AdmitsCopies(from.Name.VirtualHost, copies - 1, isDue: from.Name.IsOfExchange, hasFullTarget) ? NoSpace
         : outcome == DeadLetterOutcome.NoSpace && engine.HasMemoryLimit ? NoSpace
         : null;
 

@@ -52,7 +52,7 @@ internal sealed class ModelLimits(ModelEngine engine)
     }
 
     /// <summary>Whether a message that moves may get additional copies.</summary>
-    public bool AdmitsCopies(uint virtualHost, int copies, bool isDue)
+    public bool AdmitsCopies(uint virtualHost, int copies, bool isDue, bool hasFullTarget)
     {
         if (copies == 0 || !isDue || !engine.Features.LimitsDueMessages)
         {
@@ -62,7 +62,12 @@ internal sealed class ModelLimits(ModelEngine engine)
         long own = Messages.Count(each => each.VirtualHost == virtualHost);
         long left = engine.Limits.MaxMessages - Messages.Count(each => each.VirtualHost != virtualHost);
         long? ownLimit = engine.Exchanges.VirtualHosts.Find(host => host.Id == virtualHost).Limits[Resource.Messages];
-        return !(own > ownLimit * 1.05m) && own + copies <= Math.Ceiling(left * 0.95m);
+        long inQueues = engine.Queues.SelectMany(queue => queue.Messages, (queue, _) => queue.Name)
+            .Concat(engine.QueueChanges.Remains.Select(each => each.Queue.Name))
+            .Count(name => name.VirtualHost == virtualHost && !name.IsOfExchange);
+        bool hasFewInQueues = !(20 * inQueues > ownLimit) && 20 * inQueues <= left - own;
+        return (!(own > ownLimit * 1.05m) && own + copies <= Math.Ceiling(left * 0.95m))
+            || (hasFewInQueues && !hasFullTarget && copies <= NineTenths(left - own));
     }
 
     public RequestResult CheckConsumer(uint virtualHost, ulong user)
