@@ -19,6 +19,9 @@ internal sealed partial class OpenIdProvider : IOpenIdProvider
     /// <summary>Any client can name an unknown key, so this limits the requests to the provider.</summary>
     private static readonly TimeSpan _minFetchInterval = TimeSpan.FromSeconds(1);
 
+    /// <summary>The values of the header <c>typ</c> that providers give to access tokens (RFC 8725, section 3.11).</summary>
+    private static readonly string[] _accessTokenTypes = ["jwt", "at+jwt", "bearer", "jose", "jws"];
+
     private static readonly HttpClient _http = new(new SocketsHttpHandler { PooledConnectionLifetime = _keyLifetime })
     {
         Timeout = TimeSpan.FromSeconds(4),
@@ -96,8 +99,52 @@ internal sealed partial class OpenIdProvider : IOpenIdProvider
 
     private static OpenIdResult Refused(string why) => new(null, $"the JWT {why}");
 
+    /// <summary>
+    /// Reads one entry of a key set, and ignores a malformed entry (RFC 7517, section 5). The library would refuse the whole set,
+    /// and the node would keep keys that the provider has withdrawn.
+    /// </summary>
+    private static IList<SecurityKey> SigningKeysOf(JsonElement key)
+    {
+        try
+        {
+            return new JsonWebKeySet { Keys = { new JsonWebKey(key.GetRawText()) } }.GetSigningKeys();
+        }
+        catch (ArgumentException)
+        {
+            return [];
+        }
+    }
+
+    /// <summary>A provider signs other tokens with the same keys. The library checks neither the type nor <c>crit</c>.</summary>
+    /// <returns>Null for an access token that this node understands.</returns>
+    private static string? WhyUnusable(JsonWebToken token)
+    {
+        JsonElement header = JsonElement.Parse(Base64UrlEncoder.DecodeBytes(token.EncodedHeader));
+        if (header.TryGetProperty("crit", out _))
+        {
+            // This node knows no extension (RFC 7515, section 4.1.11).
+            return "needs an extension that RaftMQ does not support (header \"crit\")";
+        }
+
+        if (header.TryGetProperty("typ", out JsonElement type) && !_accessTokenTypes.Contains(
+            $"{type}".Replace("application/", "", StringComparison.OrdinalIgnoreCase), StringComparer.OrdinalIgnoreCase))
+        {
+            return "is not an access token (header \"typ\")";
+        }
+
+        // A logout token may have no type, but it has events (RFC 8417). Keycloak and Cognito name the type in a claim.
+        string? claim = token.Claims.FirstOrDefault(each => each is { Type: "events", ValueType: JsonClaimValueTypes.Json }
+            or { Type: "typ", Value: "ID" or "Logout" or "Refresh" or "Offline" } or { Type: "token_use", Value: "id" })?.Type;
+        return claim is null ? null : $"is not an access token (claim \"{claim}\")";
+    }
+
     private OpenIdResult LoginOf(JsonWebToken token)
     {
+        if (WhyUnusable(token) is { } why)
+        {
+            return Refused(why);
+        }
+
         string userClaim = _settings.UserClaim ?? "sub";
         if (ValuesOf(userClaim) is not [{ Length: > 0 and <= MaxNameCharacters } name])
         {
@@ -119,7 +166,7 @@ internal sealed partial class OpenIdProvider : IOpenIdProvider
         string[] ValuesOf(string type) => [.. token.Claims.Where(each => each.Type == type).Select(each => each.Value)];
     }
 
-    /// <returns>Null if the node has no keys.</returns>
+    /// <returns>Null if no fetch has succeeded yet.</returns>
     private async Task<TokenValidationResult?> ValidateAsync(string token) => _known is { } known
         ? await _tokens.ValidateTokenAsync(token, new TokenValidationParameters
         {
@@ -157,14 +204,20 @@ internal sealed partial class OpenIdProvider : IOpenIdProvider
         try
         {
             var documents = new HttpDocumentRetriever(_http) { RequireHttps = !_issuer.IsLoopback };
-            OpenIdConnectConfiguration fetched =
-                await OpenIdConnectConfigurationRetriever.GetAsync(address, documents, CancellationToken.None);
+            var fetched = new OpenIdConnectConfiguration(await documents.GetDocumentAsync(address, CancellationToken.None));
+            string keySet = fetched.JwksUri is [_, ..] url ? await documents.GetDocumentAsync(url, CancellationToken.None) : "{}";
+            if (JsonElement.Parse(keySet).TryGetProperty("keys", out JsonElement keys) && keys.ValueKind == JsonValueKind.Array)
+            {
+                keys.EnumerateArray().SelectMany(SigningKeysOf).ToList().ForEach(fetched.SigningKeys.Add);
+            }
 
             // The issuers must be equal (OpenID Connect Discovery 1.0, section 4.3).
-            problem = fetched.Issuer?.TrimEnd('/') != issuer ? $"the document names the issuer \"{fetched.Issuer}\""
-                : fetched.SigningKeys.Count == 0 ? "the provider lists no signing key"
-                : null;
+            problem = fetched.Issuer?.TrimEnd('/') != issuer ? $"the document names the issuer \"{fetched.Issuer}\"" : null;
             _known = problem is null ? fetched : _known;
+            if (problem is null && fetched.SigningKeys.Count == 0 && _warnings.TryTake(out _))
+            {
+                LogNoKeys(_logger, address);
+            }
         }
         catch (Exception failure) when (failure is not OutOfMemoryException)
         {
@@ -182,4 +235,10 @@ internal sealed partial class OpenIdProvider : IOpenIdProvider
         Message = "cannot fetch the keys of the OpenID Connect provider from {Address}; keys that this node already has stay "
             + "valid; check oidc.issuer: {Reason}")]
     private static partial void LogFetchFailed(ILogger logger, string address, string reason);
+
+    [LoggerMessage(
+        Level = LogLevel.Warning, EventName = "OpenIdProviderWithoutKeys",
+        Message = "the OpenID Connect provider at {Address} lists no usable signing key, so all its tokens are refused; add an "
+            + "RSA or EC signing key at the provider")]
+    private static partial void LogNoKeys(ILogger logger, string address);
 }

@@ -30,6 +30,7 @@ public sealed class OpenIdLoginTests : IAsyncLifetime
     private int[] _published = [0];
     private bool _isDown;
     private string? _otherIssuer;
+    private string? _otherKeys;
     private int _fetches;
 
     private string Issuer => _provider.Urls.First();
@@ -49,7 +50,7 @@ public sealed class OpenIdLoginTests : IAsyncLifetime
             return _isDown ? Results.NotFound()
                 : Results.Json(new { issuer, jwks_uri = Issuer + "/keys", token_endpoint = "https://tokens.example/t" });
         });
-        _provider.MapGet("/keys", () => Results.Json(new { keys = _published.Select(PublicKeyOf) }));
+        _provider.MapGet("/keys", () => _otherKeys ?? JsonSerializer.Serialize(new { keys = _published.Select(PublicKeyOf) }));
         await _provider.StartAsync();
     }
 
@@ -199,18 +200,67 @@ public sealed class OpenIdLoginTests : IAsyncLifetime
 
     [Theory]
     [InlineData("is down")]
-    [InlineData("has no keys")]
     [InlineData("names another issuer")]
     public async Task A_node_keeps_its_keys_while_the_provider(string fault)
     {
         await StartAsync();
         await WhoAmI(Token());
 
-        (_isDown, _published) = (fault == "is down", fault == "has no keys" ? [] : [1]);
+        (_isDown, _published) = (fault == "is down", [1]);
         _otherIssuer = fault == "names another issuer" ? "https://other.example" : null;
 
         (await WhoAmI(Token(key: 1, issuer: _otherIssuer))).Status.ShouldBe(401);
         (await WhoAmI(Token())).Status.ShouldBe(200);
+    }
+
+    [Theory]
+    [InlineData("""{"keys":[]}""")]
+    [InlineData("""{"keys":null}""")]
+    [InlineData("""{"keys":[null,{"kty":"RSA","n":1}]}""")]
+    [InlineData("{}")]
+    [InlineData("""{"keys":[{"kty":"RSA","use":"enc","n":"AQAB","e":"AQAB"},{"kty":"new"},{"kty":"RSA","kid":"0"}]}""")]
+    public async Task A_provider_without_a_usable_key_has_withdrawn_all_keys(string keys)
+    {
+        await StartAsync();
+        (await WhoAmI(Token())).Status.ShouldBe(200);
+
+        _otherKeys = keys;
+
+        (await StatusAsync(key: 1)).ShouldBe(401);
+        (await StatusAsync(key: 0)).ShouldBe(401);
+        _otherKeys = null;
+        (await StatusAsync(key: 0)).ShouldBe(200);
+
+        async Task<int> StatusAsync(int key) =>
+            (await _keyClock.AdvanceUntilAsync(WhoAmI(Token(key: key)), TimeSpan.FromSeconds(1))).Status;
+    }
+
+    [Fact]
+    public async Task Only_access_tokens_without_critical_extensions_log_in()
+    {
+        await StartAsync();
+        foreach (string type in "JWT jwt at+jwt at+JWT application/at+jwt application/jwt Bearer JOSE".Split(' '))
+        {
+            string token = Token(header: $$"""{"typ":"{{type}}","x":1}""", moreClaims: """{"typ":"Bearer","events":["read"]}""");
+            (await WhoAmI(token)).Status.ShouldBe(200, type);
+        }
+
+        string[] headers =
+        [
+            """{"typ":"logout+jwt"}""", """{"typ":"application/Logout+JWT"}""", """{"typ":"secevent+jwt"}""",
+            """{"typ":"id_token+jwt"}""", """{"typ":["logout+jwt"]}""", """{"crit":["x"],"x":1}""", """{"crit":"x"}""",
+            """{"crit":[]}""",
+        ];
+        string[] claims = ["""{"events":{"logout":{}}}""", """{"typ":"ID"}""", """{"token_use":"id"}"""];
+        foreach (string header in headers)
+        {
+            (await WhoAmI(Token(header: header))).Status.ShouldBe(401, header);
+        }
+
+        foreach (string claim in claims)
+        {
+            (await WhoAmI(Token(moreClaims: claim))).Detail.ShouldContain("not an access token");
+        }
     }
 
     [Fact]
@@ -261,6 +311,9 @@ public sealed class OpenIdLoginTests : IAsyncLifetime
 
     private static string Encode(object value) => Base64Url.EncodeToString(JsonSerializer.SerializeToUtf8Bytes(value));
 
+    private static string EncodeWith(string json, IEnumerable<KeyValuePair<string, object?>> fields) =>
+        Encode(fields.Concat(JsonSerializer.Deserialize<Dictionary<string, object?>>(json)!).ToDictionary());
+
     private async Task StartAsync(UserOfGroup[]? groups = null, Func<OpenIdSettings, OpenIdSettings>? change = null)
     {
         var settings = new OpenIdSettings { Issuer = Issuer, Audience = "raftmq", Groups = groups ?? [] };
@@ -276,7 +329,7 @@ public sealed class OpenIdLoginTests : IAsyncLifetime
 
     private string Token(
         string user = "ada", string audience = "raftmq", string? issuer = null, int? minutes = 10, int key = 0,
-        object? groups = null, int validInMinutes = -120)
+        object? groups = null, int validInMinutes = -120, string header = "{}", string moreClaims = "{}")
     {
         Dictionary<string, object?> claims = new()
         {
@@ -287,8 +340,8 @@ public sealed class OpenIdLoginTests : IAsyncLifetime
             ["nbf"] = DateTimeOffset.UtcNow.AddMinutes(validInMinutes).ToUnixTimeSeconds(),
             ["groups"] = groups,
         };
-        string signed = Encode(new { alg = "RS256", kid = $"{key}" }) + "."
-            + Encode(claims.Where(claim => claim.Value is not null).ToDictionary());
+        string signed = EncodeWith(header, [new("alg", "RS256"), new("kid", $"{key}")]) + "."
+            + EncodeWith(moreClaims, claims.Where(claim => claim.Value is not null));
         byte[] signature =
             _keys[key].SignData(Encoding.ASCII.GetBytes(signed), HashAlgorithmName.SHA256, RSASignaturePadding.Pkcs1);
         return $"{signed}.{Base64Url.EncodeToString(signature)}";
