@@ -3,7 +3,7 @@ namespace RaftMQ.Broker;
 /// <summary>
 /// Looks at messages without receiving them, and changes single messages. Each method needs the read permission. The engine
 /// refuses changes in an exclusive queue, and only its user and administrators may look at its messages. A name with
-/// <see cref="QueueName.IsOfExchange"/> stands for the messages that wait in a delayed exchange.
+/// <see cref="QueueName.IsOfExchange"/> stands for the messages that wait in a delayed exchange. Topic permissions apply to them.
 /// </summary>
 public sealed class BrowsingSession(BrokerSession session)
 {
@@ -17,6 +17,12 @@ public sealed class BrowsingSession(BrokerSession session)
     /// <param name="after">The cursor of the previous page; null for the first page.</param>
     public async Task<PeekedPage> PeekAsync(QueueName queue, MessageState state, MessageCursor? after, int maxMessages)
     {
+        if (await HasTopicPermissionAsync(queue))
+        {
+            // Every message has the empty text. The search fills the page with the messages that the user may read.
+            return await SearchAsync(queue, state, after, "", maxMessages) with { Searched = null };
+        }
+
         (StoredMessage[] Messages, bool HasMore) page = ([], false);
         (QueueInfo info, PeekedMessage[] messages) = await LoadAsync(
             queue, engine => (page = FirstOf(engine.Messages(queue, state, after), maxMessages, MaxPeekBytes)).Messages,
@@ -26,12 +32,12 @@ public sealed class BrowsingSession(BrokerSession session)
     }
 
     /// <summary>Reads one message, in any state.</summary>
-    /// <exception cref="ProblemException">The queue does not have the message.</exception>
+    /// <exception cref="ProblemException">The queue does not have the message, or access is denied.</exception>
     public async Task<PeekedMessage> PeekAsync(QueueName queue, MessageHandle handle)
     {
         if (await LoadAsync(queue, engine => engine.FindMessage(queue, handle) is { } stored ? [stored] : []) is (_, [var found]))
         {
-            return found;
+            return await HasTopicPermissionAsync(queue) ? RequireTopic(Access.Read, queue, found) : found;
         }
 
         throw queue.IsOfExchange ? new ProblemException(NoSuchWaitingMessage)
@@ -50,6 +56,8 @@ public sealed class BrowsingSession(BrokerSession session)
         QueueInfo info = RequireBrowsable(queue, seen);
         RequireSameList(info, state, after);
         (List<PeekedMessage> found, int searched, long bytes) = ([], 0, 0);
+        bool checksTopics = await HasTopicPermissionAsync(queue);
+        int hidden = 0;
         for (int next = 0; UpTo(MaxPeekBytes, all.Skip(next)) is [_, ..] page; next += page.Length)
         {
             (_, PeekedMessage[] loaded) = await LoadAsync(
@@ -58,6 +66,15 @@ public sealed class BrowsingSession(BrokerSession session)
                 state == MessageState.Blocking);
             foreach (PeekedMessage message in loaded)
             {
+                await TimeSlices.YieldAsync();
+
+                // This check comes first. Otherwise the counts would reveal whether a hidden message has the text.
+                if (checksTopics && !session.Caller.MayUseTopic(Access.Read, queue, message.RoutingKey))
+                {
+                    hidden++;
+                    continue;
+                }
+
                 searched++;
                 if (message.Has(text))
                 {
@@ -74,15 +91,29 @@ public sealed class BrowsingSession(BrokerSession session)
 
         // The cursor is made from the message as it was chosen. Since then, a consumer may have received it.
         PeekedPage EndingAt(int last) =>
-            new(found, hasMore || last < all.Length - 1 ? CursorAfter(info, state, all[last]) : null, searched);
+            new(found, hasMore || last < all.Length - 1 ? CursorAfter(info, state, all[last]) : null, searched, hidden);
     }
 
     /// <summary>Deletes, redrives or moves one message. A move also needs the permission to publish to its target.</summary>
     public async Task ChangeAsync(
-        QueueName queue, MessageHandle handle, MessageAction action, string? key, Utf8Text target = default) =>
+        QueueName queue, MessageHandle handle, MessageAction action, string? key, Utf8Text target = default)
+    {
+        // A retry finds no message any more. The engine responds to it from the idempotency key, and executes nothing.
+        byte[] storedKey = session.StoredKeyOf(key);
+        if (await HasTopicPermissionAsync(queue)
+            && !await session.ReadAsync(state => state.FindMessage(queue, handle) is null && state.HasRequestKey(storedKey)))
+        {
+            PeekedMessage readable = await PeekAsync(queue, handle);
+            if (action == MessageAction.Redrive)
+            {
+                RequireTopic(Access.Write, queue, readable);
+            }
+        }
+
         await session.ExecuteAsync(
             new ChangeMessage(queue, handle, action, target),
             queue.IsOfExchange ? OfDelayQueue(queue) : session.Usual($"{queue}"), key);
+    }
 
     private static Problem NoSuchWaitingMessage =>
         new(Reason.NoSuchMessage) { Advice = "its delay may have ended; list the delayed messages of the exchange again" };
@@ -140,6 +171,18 @@ public sealed class BrowsingSession(BrokerSession session)
     private static StoredMessage[] UpTo(long bytes, IEnumerable<StoredMessage> messages) =>
         [.. messages.TakeWhile((stored, place) => (bytes -= stored.Message.Length) >= 0 || place == 0)];
 
+    /// <summary>Whether a topic permission limits the user in a delayed exchange. It stays in force after a deletion.</summary>
+    private async ValueTask<bool> HasTopicPermissionAsync(QueueName queue) => queue.IsOfExchange && await session.ReadAsync(
+        state => state.Accounts.FindTopicPermission(session.Caller.Login.User, queue.VirtualHost, $"{queue}") is not null
+            && state.FindExchange(queue.VirtualHost, new(queue.Utf8)) is null or { Settings.Type: ExchangeType.Topic });
+
+    /// <summary>The refusal does not quote the routing key, because the key is a part of the message.</summary>
+    private PeekedMessage RequireTopic(Access access, QueueName exchange, PeekedMessage message) =>
+        session.Caller.MayUseTopic(access, exchange, message.RoutingKey) ? message : throw new ProblemException(Problem.Of(
+            Reason.NotPermitted,
+            $"\"{session.Caller.Login.User}\" may not {(access == Access.Read ? "read" : "write")} the topic of this message",
+            $"ask an administrator to change the topic permission for the exchange \"{exchange}\""));
+
     /// <param name="info">The queue in the same read as its messages, because its name may soon belong to another queue.</param>
     private QueueInfo RequireBrowsable(QueueName queue, QueueInfo? info) => info switch
     {
@@ -182,7 +225,8 @@ public sealed class BrowsingSession(BrokerSession session)
 
 /// <param name="Next">Where the next page begins; null on the last page.</param>
 /// <param name="Searched">How many messages a search has examined.</param>
-public sealed record PeekedPage(IReadOnlyList<PeekedMessage> Messages, MessageCursor? Next, int? Searched = null);
+/// <param name="Hidden">How many messages were skipped because of a topic permission.</param>
+public sealed record PeekedPage(IReadOnlyList<PeekedMessage> Messages, MessageCursor? Next, int? Searched = null, int Hidden = 0);
 
 /// <param name="Group">The name of the message's group; null if the queue keeps no group for the message.</param>
 /// <param name="Why">Why the message is parked; for <see cref="MessageState.Blocking"/>, why it blocks its group. In an
@@ -191,6 +235,8 @@ public readonly record struct PeekedMessage(ReceivedMessage Message, StoredMessa
 {
     /// <summary>Names the message in a request that changes it.</summary>
     public MessageHandle Handle => new(Message.Delivery.Queue, Stored.Position);
+
+    internal Utf8Text RoutingKey => Message.Delivery.Origin?.RoutingKey ?? new(Message.Content.RoutingKey);
 
     /// <summary>
     /// Whether a text is in the body, the message id, the correlation id, or a header that is written as <c>name=value</c>.

@@ -90,7 +90,7 @@ public sealed class Caller
 
         ReadOnlyMemory<byte> permitted = (name.IsEmpty ? Utf8Text.Of(ExchangeResponse.DefaultName) : name).Bytes;
         return Current is { } rights && rights.Missing(Access.Read, "exchange", host, permitted) is null
-            && rights.MissingTopic(Access.Read, host, name, drop.RoutingKey) is null;
+            && MayUseTopic(Access.Read, drop.Source, drop.RoutingKey);
     }
 
     public bool MayConfigureExchange(uint virtualHost, Utf8Text name) =>
@@ -125,6 +125,10 @@ public sealed class Caller
     /// exchange can be declared again as a topic exchange.
     /// </summary>
     internal bool MayAlways(IOperation operation) => Current is { } rights && operation.MissingPermission(rights) is null;
+
+    /// <summary>Whether the topic permission for an exchange allows a routing key, whatever type the exchange has.</summary>
+    internal bool MayUseTopic(Access access, QueueName exchange, Utf8Text routingKey) =>
+        Current is { } rights && rights.MissingTopic(access, exchange.VirtualHost, new(exchange.Utf8), routingKey) is null;
 
     private User? StoredIn(Accounts accounts) => Login.IsBuiltIn(accounts) ? null : accounts.FindUser(Login.User);
 

@@ -76,6 +76,11 @@ internal static class PeekCommand
                 CommandConsole.Error.WriteLine($"searched the {which} {Plural.Of(searched, $"{wanted} message")}");
             }
 
+            if (reply.Value.Hidden is { } hidden)
+            {
+                CommandConsole.Error.WriteLine($"your topic permission hides {Plural.Of(hidden, "message")}");
+            }
+
             if (call.IsJson)
             {
                 foreach (JsonElement message in reply.Items("messages"))
@@ -87,7 +92,8 @@ internal static class PeekCommand
             {
                 call.Print(
                     reply, TableOf(messages, call.Get(isExchange)),
-                    $"no {(call.Get(search) is null ? wanted : "matching")} messages");
+                    $"no {(call.Get(search) is null ? wanted : "matching")} messages"
+                        + (reply.Value.Hidden is null ? "" : " that you may read"));
             }
 
             if (reply.Value.Next is { } next)

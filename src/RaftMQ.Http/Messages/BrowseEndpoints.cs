@@ -98,6 +98,7 @@ internal static class BrowseEndpoints
         await MessageWriter.SendAsync(
             context, [.. page.Messages.Select(each => Show(each, maxBodyBytes, session.Calendar))],
             (page.Searched is null ? "" : $",\"searched\":{page.Searched}")
+                + (page.Hidden == 0 ? "" : $",\"hidden\":{page.Hidden}")
                 + (page.Next is null ? "" : $",\"next\":\"{page.Next}\""));
     }
 

@@ -19,6 +19,7 @@ public readonly record struct ChangeMessage(
     string? IOperation.QueueText => Queue.ToString();
 
     string? IOperation.MissingPermission(IRights rights) => rights.MissingOnQueue(Access.Read, Queue)
+        ?? (Queue.IsOfExchange ? rights.MissingOnQueue(Access.Configure, Queue) : null)
         ?? Action switch
         {
             MessageAction.Move => rights.MissingToPublish(Queue.VirtualHost, default, Target),

@@ -1,3 +1,4 @@
+using System.Text.RegularExpressions;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Routing;
@@ -15,6 +16,13 @@ internal static class Routes
     /// <summary>The methods and paths of the management API.</summary>
     public static IReadOnlyList<(string Method, string Path)> Management { get; } =
         Find(RaftMQ.Http.Management.ManagementApi.Map);
+
+    /// <summary>The paths of a route, with all combinations of the values of its parameters.</summary>
+    public static IEnumerable<string> PathsOf(string route, Func<string, string[]> valuesOf) =>
+        Regex.Match(route, @"\{(\w+)\}") is { Success: true } parameter
+            ? valuesOf(parameter.Groups[1].Value).SelectMany(
+                value => PathsOf(route.Replace(parameter.Value, Uri.EscapeDataString(value), StringComparison.Ordinal), valuesOf))
+            : [route];
 
     private static (string Method, string Path)[] Find(Action<IEndpointRouteBuilder> map)
     {

@@ -77,6 +77,17 @@ public sealed class DelayedMessageCommandTests : ServiceCommandTestBase
         (await Api.Put("/api/exchanges/%2F/later", """{"type":"x-delayed-message"}""")).Body.ShouldContain("x-delayed-type");
     }
 
+    [Fact]
+    public async Task A_peek_says_how_many_messages_a_topic_permission_hides()
+    {
+        Api.Login = "guest:guest";
+        await OutputAsync("exchange create later --type topic --delayed");
+        await Api.Post("/v1/exchanges/later/messages", """{"body":"m","delayMs":9000000,"routingKey":"bob"}""");
+        await Api.Put("/api/topic-permissions/%2F/guest", """{"exchange":"later","write":"","read":"^alice"}""");
+
+        (await RunAsync("peek later --exchange")).Error.ShouldContain("your topic permission hides 1 message");
+    }
+
     private async Task ShouldReportAsync(string problem)
     {
         Api.Cluster.Clock.Advance(TimeSpan.FromSeconds(2));

@@ -162,12 +162,12 @@ internal static class ExpectedAccess
             POST /v1/queues/{queue}/messages/{handle}/redrive
             GET /v1/exchanges/{exchange}/messages
             GET /v1/exchanges/{exchange}/messages/{handle}
-            DELETE /v1/exchanges/{exchange}/messages/{handle}
             POST /api/queues/{vhost}/{queue}/get | {"count": 1}
             DELETE /api/queues/{vhost}/{queue}/contents
             """),
         ($"all {Admins}", """
             POST /v1/queues/{queue}/messages/{handle}/move | {"queue": "jobs"}
+            DELETE /v1/exchanges/{exchange}/messages/{handle}
             POST /v1/exchanges/{exchange}/messages/{handle}/send
             POST /v1/exchanges/{exchange}/bindings | {"queue": "jobs", "routingKey": "new"}
             DELETE /v1/bindings/{binding}

@@ -74,15 +74,17 @@ function usePeek(place, name, state) {
  * @param {{peek: ReturnType<typeof usePeek>, empty: string}} props
  */
 function PeekedMessages({ peek: { place, name, search, list, pages, page, lines }, empty }) {
-    const { messages = [], searched } = list.resource.data ?? {};
+    const { messages = [], searched, hidden } = list.resource.data ?? {};
     const status = searched == null ? `Page ${page}`
         : `Searched the ${page === 1 ? 'first' : 'next'} ${count(searched, 'message')}`;
     const notFound = pages.Next ? `None of these messages has "${search}". Press Next to search further.`
         : `No ${page === 1 ? '' : 'further '}message has "${search}".`;
     const nothing = page === 1 ? empty : 'The messages of this page are no longer there.';
+    const note = hidden ? `Your topic permission hides ${count(hidden, 'message')}.` : '';
+    const noneShown = hidden ? 'This page has no message that you may read.' : nothing;
     return html`
         <${MessageList} place=${place} name=${name} list=${list} messages=${messages} pages=${pages} status=${status}
-            empty=${search ? notFound : nothing} />
+            note=${note} empty=${search ? notFound : noneShown} />
         <div class="card-end"><${CommandLine} lines=${lines} /></div>`;
 }
 
