@@ -95,18 +95,21 @@ public sealed class DiagnosisSession
     public async Task<DropListResponse> ListDropsAsync(uint virtualHost, QueueName? source)
     {
         await _session.RequireVisibleAsync(virtualHost);
-        SampledDrop[] all = await _session.ScanAsync(
-            state =>
-            {
-                Observation moment = _monitor.Observe(state);
-                return state.DropsOf(virtualHost).Where(drop => source is null || drop.Source == source)
-                    .Select(drop => new SampledDrop(drop, moment.HintFor(drop), IsIntended(moment, drop), state.Calendar))
-                    .ToArray();
-            },
-            isLarge: false);
-        DropResponse[] visible =
-            [.. all.Where(each => Caller.MayRead(each.Drop)).OrderBy(each => each.IsIntended).Select(each => each.ToResponse())];
-        return new DropListResponse(visible, all.Length - visible.Length);
+        SampledDrop[] all = await _session.ScanAsync(state =>
+        {
+            Observation moment = _monitor.Observe(state);
+            return state.DropsOf(virtualHost).Where(drop => source is null || drop.Source == source)
+                .Select(drop => new SampledDrop(drop, moment.HintFor(drop), IsIntended(moment, drop), state.Calendar))
+                .ToArray();
+        });
+        List<DropResponse> visible = [];
+        foreach (SampledDrop drop in all.Where(each => Caller.MayRead(each.Drop)).OrderBy(each => each.IsIntended))
+        {
+            visible.Add(drop.ToResponse());
+            await TimeSlices.YieldAsync();
+        }
+
+        return new DropListResponse(visible, all.Length - visible.Count);
     }
 
     private static bool IsIntended(Observation moment, Drop drop) => drop.Source switch

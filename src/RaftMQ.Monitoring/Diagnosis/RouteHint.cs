@@ -13,6 +13,9 @@ internal sealed class RouteHint(string exchange, ExchangeType? type, string rout
 {
     private const int MaxListed = 3;
 
+    /// <summary>The value of a header may have 16 KB in a binding, and six times as much in JSON.</summary>
+    private const int MaxQuotedBytes = 100;
+
     private readonly Lazy<(string? Closest, bool Matches)> _search = new(() => type switch
     {
         null => (Spelling.Closest(exchange, choices.Select(name => $"{name}")), false),
@@ -62,7 +65,12 @@ internal sealed class RouteHint(string exchange, ExchangeType? type, string rout
     {
         get
         {
-            Field[] sent = [.. Headers ?? default];
+            Dictionary<Utf8Text, Field> sent = [];
+            foreach (Field header in Headers ?? default)
+            {
+                sent.TryAdd(new(header.Name), header);
+            }
+
             Field[]? closest = Headers is null ? null : choices
                 .Select(arguments => HeadersPattern.ConditionsOf(new(arguments.Bytes)).Where(IsUnmet).ToArray())
                 .MinBy(unmet => (unmet.Length, unmet.Count(DiffersInText)));
@@ -81,9 +89,7 @@ internal sealed class RouteHint(string exchange, ExchangeType? type, string rout
                 _ => "this header with different contents",
             };
 
-            Field? HeaderFor(Field condition) =>
-                Array.FindIndex(sent, each => each.Name.Span.SequenceEqual(condition.Name.Span)) is >= 0 and var at
-                    ? sent[at] : null;
+            Field? HeaderFor(Field condition) => sent.TryGetValue(new(condition.Name), out Field found) ? found : null;
 
             bool IsUnmet(Field condition) => HeaderFor(condition) is not { } header || !HeadersPattern.IsMet(condition, header);
 
@@ -95,6 +101,8 @@ internal sealed class RouteHint(string exchange, ExchangeType? type, string rout
     /// <summary>Texts are in quotes, so that 12 and "12" differ.</summary>
     private static string TextOf(Field field) => field.Type switch
     {
+        'S' when field.Value.Length > MaxQuotedBytes =>
+            $"\"{new Utf8Text(field.Value[..MaxQuotedBytes]).ToString().TrimEnd('\uFFFD')}…\"",
         'S' => $"\"{new Utf8Text(field.Value)}\"",
         'V' => "null",
         'x' => "a byte array",

@@ -5,6 +5,7 @@ using RaftMQ.Broker.Security;
 using RaftMQ.Http.Tests.Management.Statistics;
 using RaftMQ.Monitoring.Diagnosis;
 using RaftMQ.Queues;
+using RaftMQ.Queues.Properties;
 using RaftMQ.Testing.Http;
 
 namespace RaftMQ.Http.Tests.Status;
@@ -25,6 +26,21 @@ public sealed class DropTests
     public void The_closest_binding_is_found_also_through_wildcards(string key, string bindings, string? closest) =>
         new RouteHint("x", RaftMQ.Queues.ExchangeType.Topic, key, [.. bindings.Split(' ').Select(Utf8Text.Of)]).Closest
             .ShouldBe(closest);
+
+    [Theory]
+    [InlineData(33, "")]
+    [InlineData(5_000, "…")]
+    public void A_hint_quotes_only_the_beginning_of_a_long_value(int characters, string end)
+    {
+        FieldTable binding = FieldTable.Of([new("wanted", new string('€', characters))]);
+
+        var hint = new RouteHint("x", RaftMQ.Queues.ExchangeType.Headers, "", [new(binding.Encoded)])
+        {
+            Headers = FieldTable.Of([new("other", "")]),
+        };
+
+        hint.Text.ShouldContain($"wanted = \"{new string('€', 33)}{end}\",");
+    }
 
     [Fact]
     public async Task A_typo_in_a_routing_key_is_counted_sampled_and_reported_by_every_node()
