@@ -165,6 +165,12 @@ public interface IClientConnection
     /// </summary>
     Task ReserveResponseAsync() => Task.CompletedTask;
 
+    /// <summary>Counts memory that the current response keeps until it is sent, such as one row of a list.</summary>
+    /// <exception cref="ProblemException">The client has used up its share of the memory.</exception>
+    void PayForResponse(long bytes)
+    {
+    }
+
     /// <summary>
     /// Describes the current request for the audit log, in the protocol's terms: for HTTP, the method and the path. The session
     /// calls this when it changes the cluster, writes a backup, or closes a connection.

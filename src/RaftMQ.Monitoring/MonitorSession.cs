@@ -69,7 +69,13 @@ public sealed class MonitorSession
         (await _monitor.Poll.GetAsync(TimeSpan.Zero, Aborted)).WhyQuorumCritical();
 
     /// <summary>The part of the overview that the client may see. The overview is at most about a second old.</summary>
-    public async Task<Overview> GetOverviewAsync() => (await _monitor.Overviews.GetAsync()).For(Caller);
+    public async Task<Overview> GetOverviewAsync()
+    {
+        Overview overview = (await _monitor.Overviews.GetAsync()).For(Caller);
+        _session.Connection.PayForResponse(
+            overview.Problems.Concat(overview.Notices).Sum(each => sizeof(char) * (each.Text.Length + each.Advice.Length)));
+        return overview;
+    }
 
     /// <summary>
     /// Lists an alarm for each virtual host that has used up its share of a shared limit. Includes only the virtual hosts that
@@ -95,25 +101,20 @@ public sealed class MonitorSession
     }
 
     /// <summary>Writes the metrics of single queues, in the text format of Prometheus. Needs the role monitor.</summary>
-    /// <param name="beginResponse">Returns the writer of the response. Called once the memory for the response is
-    /// reserved.</param>
-    public async Task WriteQueueMetricsAsync(QueueSelection selection, Func<PipeWriter> beginResponse)
+    public async Task WriteQueueMetricsAsync(QueueSelection selection, PipeWriter output)
     {
         NodeMetrics metrics = await RequireMetricsAsync();
-        await _session.Connection.ReserveResponseAsync();
-        await metrics.WriteAsync(selection, beginResponse(), Aborted);
+        await metrics.WriteAsync(selection, output, _session.Connection);
     }
 
     /// <summary>Writes metrics with the names of RabbitMQ for each queue. Needs the role monitor.</summary>
     /// <param name="isDetailed">False for RabbitMQ's <c>/metrics/per-object</c>, true for its <c>/metrics/detailed</c>.</param>
     /// <param name="virtualHosts">The names of virtual hosts; empty for all.</param>
-    /// <param name="beginResponse">As for <see cref="WriteQueueMetricsAsync"/>.</param>
-    public async Task WriteRabbitMqMetricsAsync(bool isDetailed, string[] virtualHosts, Func<PipeWriter> beginResponse)
+    public async Task WriteRabbitMqMetricsAsync(bool isDetailed, string[] virtualHosts, PipeWriter output)
     {
         RabbitMqMetrics metrics = (await RequireMetricsAsync()).RabbitMq ?? throw new ProblemException(
             Problem.Of(Reason.NotFound, "this node has no metrics with the names of RabbitMQ", "set metrics.rabbitmq to true"));
-        await _session.Connection.ReserveResponseAsync();
-        await metrics.WriteQueuesAsync(isDetailed, new QueueSelection([], virtualHosts), beginResponse(), Aborted);
+        await metrics.WriteQueuesAsync(isDetailed, new QueueSelection([], virtualHosts), output, _session.Connection);
     }
 
     private async ValueTask<NodeMetrics> RequireMetricsAsync()

@@ -293,14 +293,26 @@ public class BrokerSession
         }
 
         List<T> found = [];
+        Dictionary<uint, bool> visible = [];
         await ScanInStepsAsync(all, Add, isLarge);
-        HashSet<uint> visible = [.. found.Select(virtualHostOf).Distinct().Where(id => id == virtualHost || Caller.MaySee(id))];
-        return [.. found.Where(item => visible.Contains(virtualHostOf(item)))];
+        return [.. found];
 
         void Add(T item)
         {
-            if ((virtualHost is null || virtualHostOf(item) == virtualHost) && (filter?.Invoke(item) ?? true))
+            uint host = virtualHostOf(item);
+            if (!visible.TryGetValue(host, out bool isVisible))
             {
+                isVisible = virtualHost is null ? Caller.MaySee(host) : host == virtualHost;
+                visible.Add(host, isVisible);
+            }
+
+            if (isVisible && (filter?.Invoke(item) ?? true))
+            {
+                if (isLarge)
+                {
+                    Connection.PayForResponse(BytesOfRow(item));
+                }
+
                 found.Add(item);
             }
         }
@@ -341,6 +353,17 @@ public class BrokerSession
     /// </summary>
     private protected virtual bool WasCheckedBefore(in QueueRequest request) => request.ListCount > 0
         || request.Kind is OperationKind.Settle or OperationKind.SetPrefetch or OperationKind.Cancel or OperationKind.EndSession;
+
+    /// <summary>
+    /// The memory of a row with its places in the arrays of a list. A row only refers to the names and arguments in the state,
+    /// so its size is fixed. <c>LargeStateTests</c> compares these sizes with the heap.
+    /// </summary>
+    private static int BytesOfRow<T>(T row) => row switch
+    {
+        QueueWithStatistics => 640,
+        QueueInfo => 320,
+        _ => 160,
+    };
 }
 
 /// <summary>Turns a refusal into a problem whose text suits the operation. Returns null if there is no refusal.</summary>

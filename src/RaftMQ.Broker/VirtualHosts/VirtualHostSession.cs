@@ -97,19 +97,18 @@ public sealed class VirtualHostSession(BrokerSession session)
     /// <summary>Everything that is declared in a virtual host. Null means all visible virtual hosts.</summary>
     public async Task<Definitions> ExportDefinitionsAsync(uint? virtualHost)
     {
-        List<object> items = [];
-        await session.ScanInStepsAsync(DeclaredIn, items.Add);
-        Definitions all = DefinitionsOf(items);
-        VirtualHostInfo[] hosts = Array.FindAll(
-            all.VirtualHosts,
-            host => !host.IsDeleted && host.Id == (virtualHost ?? host.Id) && session.Caller.MaySee(host.Id));
-        HashSet<uint> ids = [.. hosts.Select(host => host.Id)];
-        return new Definitions(
-            hosts,
-            Array.FindAll(all.Policies, policy => ids.Contains(policy.VirtualHost)),
-            Array.FindAll(all.Queues, queue => ids.Contains(queue.Name.VirtualHost)),
-            Array.FindAll(all.Exchanges, exchange => ids.Contains(exchange.VirtualHost)),
-            Array.FindAll(all.Bindings, binding => ids.Contains(binding.VirtualHost)));
+        Definitions all = DefinitionsOf([.. await session.ListAsync(virtualHost, DeclaredIn, HostOf)]);
+        return all with { VirtualHosts = Array.FindAll(all.VirtualHosts, host => !host.IsDeleted) };
+
+        static uint HostOf(object item) => item switch
+        {
+            VirtualHostInfo host => host.Id,
+            Policy policy => policy.VirtualHost,
+            QueueInfo queue => queue.Name.VirtualHost,
+            ExchangeInfo exchange => exchange.VirtualHost,
+            BindingInfo binding => binding.VirtualHost,
+            _ => throw new UnreachableException($"{item.GetType()} is not a definition."),
+        };
     }
 
     /// <summary>Everything that an import validates a file against. Needs the role admin.</summary>

@@ -55,4 +55,4 @@ public sealed record PolicyResponse
 }
 
 /// <summary>All policies of a virtual host.</summary>
-public sealed record PolicyListResponse(IReadOnlyList<PolicyResponse> Policies);
+public sealed record PolicyListResponse(IEnumerable<PolicyResponse> Policies);

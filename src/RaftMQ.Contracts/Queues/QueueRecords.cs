@@ -125,7 +125,7 @@ public sealed record QueueDiagnosis(
 /// <param name="Next">The value of the parameter "after" for the next page; null on the last page.</param>
 /// <param name="Total">How many queues match the search.</param>
 public sealed record QueueListResponse(
-    IReadOnlyList<QueueResponse> Queues, [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] string? Next, int Total);
+    IEnumerable<QueueResponse> Queues, [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] string? Next, int Total);
 
 /// <summary>The queue exists with the requested settings.</summary>
 /// <param name="Created">False if the queue existed before.</param>

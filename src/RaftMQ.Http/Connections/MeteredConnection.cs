@@ -37,6 +37,7 @@ public sealed class MeteredConnection : IDisposable
     // The fields below belong to the current request.
     private PipeReader? _unmeteredBody;
     private Task? _lease;
+    private long _responseBytes;
     private long _requestBytes;
     private long _incomingBytes;
     private long _settlingBytes;
@@ -51,6 +52,8 @@ public sealed class MeteredConnection : IDisposable
     }
 
     internal ByteBudget.Holder Memory { get; }
+
+    private long LeaseBytes => Math.Min(Memory.Budget.Limit / 5, MaxListBytes);
 
     /// <summary>The first middleware of a listener.</summary>
     public static async Task HandleAsync(HttpContext context, RequestDelegate next)
@@ -94,7 +97,10 @@ public sealed class MeteredConnection : IDisposable
     internal void Admit(HttpContext context, Caller caller)
     {
         string user = caller.Login.User;
-        if (caller.Role != UserRole.Admin && !_ticket.TryAssign(user, out int own))
+
+        // On the metrics port nobody has logged in. So when that port is full, a new scrape replaces an unread one.
+        bool hasLoggedIn = caller.Login.Method != LoginMethod.MetricsPort;
+        if (hasLoggedIn && caller.Role != UserRole.Admin && !_ticket.TryAssign(user, out int own))
         {
             throw Closing(Overloaded($"{user} has {own} connections, and so has used up its share of http.maxConnections"));
         }
@@ -104,7 +110,11 @@ public sealed class MeteredConnection : IDisposable
             throw Closing(Overloaded(Memory.Shortage));
         }
 
-        _anonymous.Dispose();
+        if (hasLoggedIn)
+        {
+            _anonymous.Dispose();
+        }
+
         Memory.Time?.Enter();
 
         // Only during the request: a client whose idle connection is closed loses nothing.
@@ -149,20 +159,32 @@ public sealed class MeteredConnection : IDisposable
 
     /// <summary>
     /// Waits for the memory of a response whose size grows with the state, such as a list. Its size is not known before it is
-    /// read, so each such response leases the same amount: a user can have at least two. Idempotent and thread-safe.
+    /// read, so each such response leases the same amount in advance: a user can have at least two. A response that needs more
+    /// pays the rest with <see cref="PayForResponse"/>. Idempotent and thread-safe.
     /// </summary>
     internal async Task ReserveListAsync(CancellationToken aborted)
     {
         Task lease;
         lock (_gate)
         {
-            lease = _lease ??= Memory.LeaseAsync(Math.Min(Memory.Budget.Limit / 5, MaxListBytes));
+            lease = _lease ??= Memory.LeaseAsync(LeaseBytes);
         }
 
         await lease.WaitAsync(aborted);
         if (Memory.IsEvicted)
         {
             throw new OperationCanceledException(aborted);
+        }
+    }
+
+    /// <summary>Counts what a response keeps, and reserves the part that its lease does not cover. Thread-safe.</summary>
+    /// <exception cref="ProblemException">The user has its share of the memory.</exception>
+    internal void PayForResponse(long bytes)
+    {
+        lock (_gate)
+        {
+            _responseBytes += bytes;
+            Reserve(Math.Clamp(_responseBytes - (_lease is null ? 0 : LeaseBytes), 0, bytes));
         }
     }
 
@@ -183,6 +205,7 @@ public sealed class MeteredConnection : IDisposable
         Memory.Add(-_incomingBytes, MemoryUse.Incoming);
         Memory.Add(-_settlingBytes, MemoryUse.Settling);
         Memory.IsEssential = false;
+        _responseBytes = 0;
         (_unmeteredBody, _lease, _requestBytes, _incomingBytes, _settlingBytes) = (null, null, 0, 0, 0);
     }
 

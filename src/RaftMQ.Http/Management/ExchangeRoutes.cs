@@ -44,7 +44,7 @@ internal static class ExchangeRoutes
         await ManagementResponse.SendAsync(
             context,
             all.Concat(hosts.Keys.Select(Default)).OrderBy(exchange => hosts[exchange.VirtualHost], StringComparer.Ordinal)
-                .ThenBy(exchange => exchange.Name.ToString(), StringComparer.Ordinal),
+                .ThenBy(exchange => exchange.Name.Bytes, ListQuery.ByBytes),
             exchange => exchange.Name.ToString(),
             exchange => addStatistics(Describe(exchange, hosts[exchange.VirtualHost]), exchange));
     }

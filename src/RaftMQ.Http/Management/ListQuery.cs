@@ -16,6 +16,9 @@ internal sealed class ListQuery
     /// </summary>
     private const int MaxSortCharacters = 255;
 
+    /// <summary>The memory of a sort key without its text.</summary>
+    private const int BytesPerSortKey = 48;
+
     private readonly string _name;
     private readonly bool _isPattern;
     private readonly string[] _sort;
@@ -35,6 +38,10 @@ internal sealed class ListQuery
         _columns = columns.Length <= MaxColumns ? [.. columns.Distinct().Select(column => column.Split('.'))]
             : throw Refused("columns", $"name at most {MaxColumns}");
     }
+
+    /// <summary>The order of names by their bytes. Unlike strings, these keys need no copies of the names.</summary>
+    public static Comparer<ReadOnlyMemory<byte>> ByBytes { get; } =
+        Comparer<ReadOnlyMemory<byte>>.Create((left, right) => left.Span.SequenceCompareTo(right.Span));
 
     public bool IsPaged { get; }
 
@@ -59,11 +66,19 @@ internal sealed class ListQuery
     }
 
     /// <summary>Puts items into the order that the client wants.</summary>
-    public T[] Sort<T>(T[] items, Func<T, JsonObject> toJson)
+    public async Task<T[]> SortAsync<T>(HttpContext context, T[] items, Func<T, JsonObject> toJson)
     {
         if (_sort.Length > 0)
         {
-            SortKey[] keys = [.. items.Select(item => KeyOf(Find(toJson(item), _sort)))];
+            var keys = new SortKey[items.Length];
+            for (int i = 0; i < items.Length; i++)
+            {
+                keys[i] = KeyOf(Find(toJson(items[i]), _sort));
+                ApiRequest.Of(context).PayForResponse(BytesPerSortKey + (sizeof(char) * (keys[i].Text?.Length ?? 0)));
+                context.RequestAborted.ThrowIfCancellationRequested();
+                await TimeSlices.YieldAsync();
+            }
+
             Array.Sort(keys, items, Comparer<SortKey>.Create(Compare));
         }
 

@@ -56,7 +56,7 @@ internal static class ManagementResponse
         var query = ListQuery.Read(context.Request);
         Func<string, bool> matches = await query.ReadFilterAsync(context);
         T[] all = [.. items];
-        T[] found = query.Sort([.. all.Where(item => matches(nameOf(item)))], toJson);
+        T[] found = await query.SortAsync(context, [.. all.Where(item => matches(nameOf(item)))], toJson);
         T[] page = query.PageOf(found);
         await using Utf8JsonWriter writer = Begin(context);
         if (query.IsPaged)
@@ -128,6 +128,9 @@ internal static class ManagementResponse
         long sent = 0;
         foreach (JsonObject item in items)
         {
+            // With the parameter "columns", thousands of large items may pass between two flushes.
+            context.RequestAborted.ThrowIfCancellationRequested();
+            await TimeSlices.YieldAsync();
             item.WriteTo(writer);
             if (writer.BytesCommitted + writer.BytesPending - sent > PieceBytes)
             {

@@ -29,7 +29,7 @@ internal static class QueueRoutes
         await ManagementResponse.SendAsync(
             context,
             all.OrderBy(each => each.Host, StringComparer.Ordinal)
-                .ThenBy(each => $"{each.Item.Queue.Name}", StringComparer.Ordinal),
+                .ThenBy(each => each.Item.Queue.Name.Utf8, ListQuery.ByBytes),
             each => $"{each.Item.Queue.Name}",
             each => StatisticsJson.AddQueue(Describe(context, each.Item, each.Host), each.Item, history, query));
     }

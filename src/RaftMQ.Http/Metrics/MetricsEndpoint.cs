@@ -53,7 +53,7 @@ internal static class MetricsEndpoint
         response.Headers.CacheControl = "no-store";
         if (context.Request.Query.Count > 0)
         {
-            await monitor.WriteQueueMetricsAsync(new QueueSelection(queue ?? [], vhost ?? []), () => response.BodyWriter);
+            await monitor.WriteQueueMetricsAsync(new QueueSelection(queue ?? [], vhost ?? []), response.BodyWriter);
             return;
         }
 
@@ -66,12 +66,10 @@ internal static class MetricsEndpoint
     private static Task WriteForRabbitMqAsync(HttpContext context, bool isDetailed)
     {
         RequireKnown(context.Request.Query, "family", "vhost");
-        return context.Monitor().WriteRabbitMqMetricsAsync(isDetailed, [.. context.Request.Query["vhost"].OfType<string>()], () =>
-        {
-            context.Response.ContentType = PrometheusType;
-            context.Response.Headers.CacheControl = "no-store";
-            return context.Response.BodyWriter;
-        });
+        context.Response.ContentType = PrometheusType;
+        context.Response.Headers.CacheControl = "no-store";
+        return context.Monitor().WriteRabbitMqMetricsAsync(
+            isDetailed, [.. context.Request.Query["vhost"].OfType<string>()], context.Response.BodyWriter);
     }
 
     private static void RequireKnown(IQueryCollection query, params string[] known)

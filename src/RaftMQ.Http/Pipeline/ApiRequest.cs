@@ -38,6 +38,8 @@ internal sealed class ApiRequest : IClientConnection
 
     public Task ReserveResponseAsync() => MeteredConnection.Of(_context).ReserveListAsync(Aborted);
 
+    public void PayForResponse(long bytes) => MeteredConnection.Of(_context).PayForResponse(bytes);
+
     /// <summary>
     /// Returns the method and the path of the request. The query is omitted, because a client might put a secret there.
     /// </summary>

@@ -16,7 +16,7 @@ internal static class PolicyEndpoints
     internal static async Task<Ok<PolicyListResponse>> ListPoliciesAsync(BrokerSession session)
     {
         Policy[] policies = await session.Policies.ListAsync(session.VirtualHost.Id);
-        return TypedResults.Ok(new PolicyListResponse([.. policies.Where(policy => !policy.IsOperator).Select(ResponseOf)]));
+        return TypedResults.Ok(new PolicyListResponse(policies.Where(policy => !policy.IsOperator).Select(ResponseOf)));
     }
 
     /// <summary>Create or replace a policy.</summary>

@@ -53,7 +53,7 @@ internal static class QueueEndpoints
         IEnumerable<QueueResponse> queues = !diagnose ? page.Items.Select(ResponseOf)
             : (await monitor.Diagnosis.DiagnoseAsync(page.Items.Select(queue => queue.Name)))
                 .Select(each => ResponseOf(each.Queue) with { Diagnosis = each.Diagnosis });
-        return TypedResults.Ok(new QueueListResponse([.. queues], page.Next, page.Total));
+        return TypedResults.Ok(new QueueListResponse(queues, page.Next, page.Total));
     }
 
     /// <summary>Create a queue with the presets, or confirm that it exists with the settings that the body names.</summary>

@@ -20,7 +20,7 @@ public sealed class ClientsSession
     {
         await Caller.RequireAsync(UserRole.Monitor, Aborted);
         await _session.Connection.ReserveResponseAsync();
-        return await AskNodesAsync(all => all.ListAsync(query));
+        return await AskNodesAsync(all => all.ListAsync(query, _session.Connection));
     }
 
     /// <inheritdoc cref="ClusterErrors.ListAsync"/>
@@ -34,7 +34,8 @@ public sealed class ClientsSession
     public async Task<ClientList> ListConsumerDetailsAsync(uint? virtualHost)
     {
         uint[] hosts = await _session.ListAsync(virtualHost, state => state.VirtualHosts().Select(host => host.Id), id => id);
-        return await AskNodesAsync(all => all.ListAsync(new ClientQuery(ClientDepth.Consumers) { VirtualHosts = hosts }));
+        var query = new ClientQuery(ClientDepth.Consumers) { VirtualHosts = hosts };
+        return await AskNodesAsync(all => all.ListAsync(query, _session.Connection));
     }
 
     /// <summary>
@@ -51,7 +52,7 @@ public sealed class ClientsSession
 
         uint[] nodes = queue.Consumers > FewConsumers ? await _session.ScanAsync(NodesOf) : await _session.ReadAsync(NodesOf);
         var query = new ClientQuery(ClientDepth.Consumers) { VirtualHosts = [queue.Name.VirtualHost], Queue = $"{queue.Name}" };
-        return await AskNodesAsync(all => all.ListAsync(query, nodes));
+        return await AskNodesAsync(all => all.ListAsync(query, _session.Connection, nodes));
 
         uint[] NodesOf(QueueEngine state) =>
         [

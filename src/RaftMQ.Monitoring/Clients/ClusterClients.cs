@@ -29,8 +29,9 @@ internal sealed class ClusterClients(MessageBroker broker, NodeClients own)
         return await ask(this);
     }
 
+    /// <param name="payer">The client that pays for the memory of the list.</param>
     /// <param name="nodes">The nodes to ask; null for all.</param>
-    public async Task<ClientList> ListAsync(ClientQuery query, IEnumerable<uint>? nodes = null)
+    public async Task<ClientList> ListAsync(ClientQuery query, IClientConnection payer, IEnumerable<uint>? nodes = null)
     {
         long began = broker.Clock.GetTimestamp();
         long bytes = 0;
@@ -48,6 +49,7 @@ internal sealed class ClusterClients(MessageBroker broker, NodeClients own)
             int? total = null;
             while ((await _page.CallAsync(node, request, _timeout)).Value is { } page)
             {
+                payer.PayForResponse(page.Bytes);
                 found.AddRange(page.Connections);
                 total ??= page.Total;
                 request = new(query, page.Next, Rank: found.Count);

@@ -6,6 +6,12 @@ public sealed class DiagnosisSession
     private const int MaxNamedConsumers = 100;
     private const int OutlinePoints = 30;
 
+    /// <summary>A hint may compare thousands of names, so only the first queues of a page get hints.</summary>
+    private const int MaxQueuesWithHints = 100;
+
+    /// <summary>The memory of an examined queue or exchange, without its texts.</summary>
+    private const int BytesPerSubject = 2_048;
+
     private static readonly Dictionary<string, Func<Facts, long>> _sortKeys = new()
     {
         ["state"] = RuleTable.RankOf,
@@ -63,7 +69,8 @@ public sealed class DiagnosisSession
             Observation moment = _monitor.Observe(state);
             return Array.ConvertAll(visible, queue => Examine(moment, queue));
         });
-        return found.OfType<Examined>().Select(each => each.For(Caller, []));
+        PayFor(found.Select(each => each?.Reports ?? []));
+        return found.OfType<Examined>().Select((each, place) => each.For(Caller, [], withHints: place < MaxQueuesWithHints));
     }
 
     /// <summary>Adds the counts, the rates and the findings to exchanges of one virtual host.</summary>
@@ -77,6 +84,7 @@ public sealed class DiagnosisSession
                 return exchanges.Select(exchange => Examine(moment, virtualHost, exchange)).ToArray();
             },
             isLarge: false);
+        PayFor(found.Select(each => each.Reports));
         return Array.ConvertAll(
             found, each => each.Exchange with { Findings = Array.ConvertAll(each.Reports, report => report.For(Caller, [])) });
     }
@@ -111,6 +119,9 @@ public sealed class DiagnosisSession
 
         return new DropListResponse(visible, all.Length - visible.Count);
     }
+
+    private void PayFor(IEnumerable<Report[]> subjects) =>
+        _session.Connection.PayForResponse(subjects.Sum(reports => BytesPerSubject + reports.Sum(report => report.Bytes)));
 
     private static bool IsIntended(Observation moment, Drop drop) => drop.Source switch
     {
@@ -174,9 +185,9 @@ public sealed class DiagnosisSession
     private sealed record Examined(
         QueueInfo Info, Report[] Reports, string[] Muted, QueueStatistics Statistics, Trend Trend, long? OldestAgeMs)
     {
-        public (QueueInfo, QueueDiagnosis) For(Caller caller, IEnumerable<ListedConsumer> consumers)
+        public (QueueInfo, QueueDiagnosis) For(Caller caller, IEnumerable<ListedConsumer> consumers, bool withHints = true)
         {
-            FindingResponse[] findings = Array.ConvertAll(Reports, report => report.For(caller, consumers));
+            FindingResponse[] findings = Array.ConvertAll(Reports, report => report.For(caller, consumers, withHints));
             string[] idle =
             [
                 .. new EffectiveSettings(Info.Layers).Idle,

@@ -88,15 +88,18 @@ internal sealed class Report
 
     public long Weight { get; }
 
+    /// <summary>The memory of the texts. An advice repeats names, which grow when they are quoted for a shell.</summary>
+    public int Bytes => sizeof(char) * (_text.Length + (_advice?.Length ?? 0));
+
     /// <summary>Whether <see cref="For"/> can use the names of the consumers.</summary>
     public bool WantsConsumers => _consumer is not null || Verdict is { Rule.NamesConsumers: true, Severity: > Severity.Normal };
 
     /// <param name="consumers">Some consumers of the queue, with their names. May be empty.</param>
-    public FindingResponse For(Caller caller, IEnumerable<ListedConsumer> consumers)
+    public FindingResponse For(Caller caller, IEnumerable<ListedConsumer> consumers, bool withHint = true)
     {
         ListedConsumer[] named = !WantsConsumers ? []
             : [.. consumers.Where(each => _consumer is null ? each.Consumer.Held > 0 : each.Consumer.Id == _consumer)];
-        string details = _hint is not null && (_drop is null || caller.MayRead(_drop)) ? _hint.Text
+        string details = withHint && _hint is not null && (_drop is null || caller.MayRead(_drop)) ? _hint.Text
             : string.Join(", ", named.Take(MaxNamedConsumers)
                 .Select(each => $"{each.Client ?? each.Session} has {each.Consumer.Held:N0} unacked")
                 .Concat(named.Length > MaxNamedConsumers ? ["…"] : []));

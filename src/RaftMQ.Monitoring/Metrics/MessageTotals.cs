@@ -9,7 +9,12 @@ internal sealed class MessageTotals(IQueueService queues, Func<QueueEngine, Obse
     private const int FreshMs = 1_000;
 
     private readonly LocalReads _reads = new(queues, TimeSpan.FromSeconds(1));
+
+    /// <summary>Scrapes of one kind read one after another. Many reads at once would all miss their timeout.</summary>
+    private readonly FairSemaphore _turns = new(permits: 2, permitsOfUser: 1);
+
     private volatile Reading? _last;
+    private long _begunRefreshes;
 
     /// <summary>The result of the last <see cref="RefreshAsync"/>.</summary>
     public Reading? Latest => _last;
@@ -19,8 +24,11 @@ internal sealed class MessageTotals(IQueueService queues, Func<QueueEngine, Obse
     /// time, because old messages would look like new traffic while the node replays its log.
     /// </summary>
     /// <inheritdoc cref="LocalReads.ReadInStepsAsync" path="/param"/>
-    public async Task<bool> ReadInStepsAsync<T>(Func<QueueEngine, IEnumerable<T>> items, Action<T> use) =>
-        queues.Status.BehindMs is not null && await _reads.ReadInStepsAsync(items, use) == true;
+    public async Task<bool> ReadInStepsAsync<T>(Func<QueueEngine, IEnumerable<T>> items, Action<T> use, CancellationToken aborted)
+    {
+        using IDisposable turn = await _turns.TakeAsync(nameof(ReadInStepsAsync), aborted);
+        return queues.Status.BehindMs is not null && await _reads.ReadInStepsAsync(items, use) == true;
+    }
 
     public void AddTo(Meter meter)
     {
@@ -55,6 +63,15 @@ internal sealed class MessageTotals(IQueueService queues, Func<QueueEngine, Obse
     /// <summary>Reads the totals, so that the next collection need not wait for them.</summary>
     public async Task RefreshAsync()
     {
+        long begunBefore = Volatile.Read(ref _begunRefreshes);
+        using IDisposable turn = await _turns.TakeAsync(nameof(RefreshAsync), CancellationToken.None);
+        if (_begunRefreshes != begunBefore)
+        {
+            // Another caller has read the totals since this call began.
+            return;
+        }
+
+        _begunRefreshes++;
         QueueSurvey? survey =
             queues.Status.BehindMs is null ? null : (await QueueSurvey.ReadAsync(_reads, observe, withTexts: false)).Survey;
         Reading? reading = survey is null ? null : (await _reads.ReadAsync(state => Reading.Of(survey, state)))?.Value;

@@ -32,8 +32,8 @@ internal sealed class NodeMetrics : IDisposable
     }
 
     /// <exception cref="ProblemException">The queues cannot be read now.</exception>
-    public Task WriteAsync(QueueSelection selection, PipeWriter output, CancellationToken cancellation) =>
-        QueueMetrics.WriteAsync(_totals, selection, output, cancellation);
+    public Task WriteAsync(QueueSelection selection, PipeWriter output, IClientConnection client) =>
+        QueueMetrics.WriteAsync(_totals, selection, output, client);
 
     public void Dispose()
     {

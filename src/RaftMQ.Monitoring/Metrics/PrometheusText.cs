@@ -16,6 +16,11 @@ internal static class PrometheusText
 
     public static string Escaped(string value) => value.Replace("\\", "\\\\").Replace("\"", "\\\"").Replace("\n", "\\n");
 
+    /// <summary>Returns the same memory if the value needs no change.</summary>
+    public static ReadOnlyMemory<byte> Escaped(ReadOnlyMemory<byte> value) =>
+        System.Text.Unicode.Utf8.IsValid(value.Span) && !value.Span.ContainsAny("\\\"\n"u8) ? value
+            : Encoding.UTF8.GetBytes(Escaped(Encoding.UTF8.GetString(value.Span)));
+
     public static void WriteHead(IBufferWriter<byte> output, string name, string type, string? help) =>
         Encoding.UTF8.GetBytes($"# HELP {name} {help}\n# TYPE {name} {type}\n", output);
 
@@ -26,13 +31,16 @@ internal static class PrometheusText
         Encoding.UTF8.GetBytes($"{series} {number}\n", output);
     }
 
-    /// <summary>Writes a sample without an allocation. The name of the series is given in two parts.</summary>
-    public static void WriteSample(IBufferWriter<byte> output, ReadOnlySpan<byte> begin, ReadOnlySpan<byte> end, long value)
+    /// <summary>Writes a sample without an allocation. The name of the series is given in parts.</summary>
+    public static void WriteSample(IBufferWriter<byte> output, ReadOnlySpan<ReadOnlyMemory<byte>> series, long value)
     {
-        int length = begin.Length + end.Length;
-        Span<byte> line = output.GetSpan(length + MaxValueBytes);
-        begin.CopyTo(line);
-        end.CopyTo(line[begin.Length..]);
+        foreach (ReadOnlyMemory<byte> part in series)
+        {
+            output.Write(part.Span);
+        }
+
+        Span<byte> line = output.GetSpan(MaxValueBytes);
+        int length = 0;
         line[length++] = (byte)' ';
         value.TryFormat(line[length..], out int digits, provider: CultureInfo.InvariantCulture);
         line[length + digits] = (byte)'\n';

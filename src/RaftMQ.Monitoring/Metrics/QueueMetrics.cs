@@ -1,44 +1,43 @@
 namespace RaftMQ.Monitoring.Metrics;
 
-/// <summary>Writes the metrics of single queues. They have no instruments, so they cost nothing until requested.</summary>
+/// <summary>
+/// Writes the metrics of single queues. They have no instruments, so they cost nothing until requested. A response keeps one row
+/// for each queue, and nothing for a reader. It takes no lease: all clients of the metrics port are one tenant, so a scrape would
+/// wait behind the unread scrapes of others.
+/// </summary>
 internal static class QueueMetrics
 {
     /// <summary>The size of one chunk of the response. The whole response may have many megabytes.</summary>
-    private const int ChunkBytes = 64 * 1024;
+    private const int ChunkBytes = 16 * 1024;
+
+    /// <summary>The memory of a <see cref="Row"/>, without an escaped name.</summary>
+    private const int BytesPerRow = 320;
 
     private const string QueueLabel = "messaging_destination_name";
+    private const string LagName = "raftmq_queue_reader_lag";
+
+    private static readonly byte[] _beforeLag = Encoding.UTF8.GetBytes(LagName + "{");
+    private static readonly byte[] _beforeReader = [.. "\",reader=\""u8];
+    private static readonly byte[] _end = [.. "\"}"u8];
 
     public static async Task WriteAsync(
-        MessageTotals source, QueueSelection selection, PipeWriter output, CancellationToken cancellation)
+        MessageTotals source, QueueSelection selection, PipeWriter output, IClientConnection client)
     {
         IEnumerable<(string, MessageMetric)> metrics = MessageMetric.All.Select(
             metric => (PrometheusText.NameOf($"raftmq.queue.{metric.Name}", metric.Unit, metric.IsCounter), metric));
-        State state = await ReadAsync(source);
-        await WriteAsync(state.Select(state.Queues, selection, QueueLabel), metrics, output, cancellation);
-
-        // A reader is written like a queue with a further label, whose ready messages are the lag.
-        var lag = new MessageMetric("", "", "Messages that a named reader has not read", new MessageMetric.Value(c => c.Ready));
-        await WriteAsync(
-            state.Select(state.Readers, selection, QueueLabel), [("raftmq_queue_reader_lag", lag)], output, cancellation);
+        List<Row> queues = await ReadAsync(source, selection, QueueLabel, client);
+        await WriteCountsAsync(queues, metrics, output, client.Aborted);
+        await WriteLagsAsync(queues, output, client.Aborted);
     }
 
     /// <param name="metrics">Each metric with its name in Prometheus.</param>
     public static async Task WriteAsync(
         MessageTotals source, QueueSelection selection, string label, IEnumerable<(string, MessageMetric)> metrics,
-        PipeWriter output, CancellationToken cancellation)
-    {
-        State state = await ReadAsync(source);
-        await WriteAsync(state.Select(state.Queues, selection, label), metrics, output, cancellation);
-    }
+        PipeWriter output, IClientConnection client) =>
+        await WriteCountsAsync(await ReadAsync(source, selection, label, client), metrics, output, client.Aborted);
 
-    /// <summary>The readers that have stored an offset in a stream; none for another queue.</summary>
-    public static (Utf8Text Name, long Lag)[] ReadersOf(QueueEngine engine, QueueView queue) =>
-        queue.Settings.IsStream && engine.FindStream(queue.Id) is { } stream
-            ? [.. stream.StoredOffsets.Select(reader => (reader.Key, stream.LagOf(reader.Value)))] : [];
-
-    private static async Task WriteAsync(
-        (byte[] Labels, MessageCounts Counts)[] selected, IEnumerable<(string, MessageMetric)> metrics, PipeWriter output,
-        CancellationToken cancellation)
+    private static async Task WriteCountsAsync(
+        List<Row> queues, IEnumerable<(string, MessageMetric)> metrics, PipeWriter output, CancellationToken cancellation)
     {
         var chunk = new ArrayBufferWriter<byte>();
         foreach ((string name, MessageMetric metric) in metrics)
@@ -48,11 +47,10 @@ internal static class QueueMetrics
             {
                 string own = value.Tags.Length == 0 ? "" : PrometheusText.LabelsOf(value.Tags) + ",";
                 byte[] begin = Encoding.UTF8.GetBytes($"{name}{{{own}");
-                for (int next = 0; next < selected.Length;)
+                foreach (Row queue in queues.Where(each => !(metric.IsRare || value.IsRare) || value.Of(each.Counts) != 0))
                 {
-                    next = Fill(chunk, begin, value, metric.IsRare || value.IsRare, selected, next);
-                    await output.WriteAsync(chunk.WrittenMemory, cancellation);
-                    chunk.ResetWrittenCount();
+                    PrometheusText.WriteSample(chunk, [begin, queue.BeforeName, queue.Name, _end], value.Of(queue.Counts));
+                    await SendIfFullAsync(chunk, output, cancellation);
                 }
             }
         }
@@ -60,65 +58,74 @@ internal static class QueueMetrics
         await output.WriteAsync(chunk.WrittenMemory, cancellation);
     }
 
-    /// <summary>Writes one sample for each queue, until the chunk is full.</summary>
-    /// <returns>The index of the first queue that is not written yet.</returns>
-    private static int Fill(
-        ArrayBufferWriter<byte> chunk, byte[] begin, MessageMetric.Value value, bool omitsZero,
-        (byte[] Labels, MessageCounts Counts)[] queues, int next)
+    private static async Task WriteLagsAsync(List<Row> queues, PipeWriter output, CancellationToken cancellation)
     {
-        for (; next < queues.Length && chunk.WrittenCount < ChunkBytes; next++)
+        var chunk = new ArrayBufferWriter<byte>();
+        PrometheusText.WriteHead(chunk, LagName, "gauge", "Messages that a named reader has not read");
+        foreach (Row queue in queues)
         {
-            long number = value.Of(queues[next].Counts);
-            if (number != 0 || !omitsZero)
+            foreach ((Utf8Text reader, long lag) in queue.Lags)
             {
-                PrometheusText.WriteSample(chunk, begin, queues[next].Labels, number);
+                ReadOnlyMemory<byte> name = PrometheusText.Escaped(reader.Bytes);
+                PrometheusText.WriteSample(chunk, [_beforeLag, queue.BeforeName, queue.Name, _beforeReader, name, _end], lag);
+                await SendIfFullAsync(chunk, output, cancellation);
             }
         }
 
-        return next;
+        await output.WriteAsync(chunk.WrittenMemory, cancellation);
+    }
+
+    private static async ValueTask SendIfFullAsync(ArrayBufferWriter<byte> chunk, PipeWriter output, CancellationToken aborted)
+    {
+        if (chunk.WrittenCount >= ChunkBytes)
+        {
+            await output.WriteAsync(chunk.WrittenMemory, aborted);
+            chunk.ResetWrittenCount();
+        }
     }
 
     /// <summary>Only copies the counts on the replica's thread. Filtering and formatting there would delay commits.</summary>
-    private static async Task<State> ReadAsync(MessageTotals source)
+    private static async Task<List<Row>> ReadAsync(
+        MessageTotals source, QueueSelection selection, string label, IClientConnection client)
     {
-        var state = new State([], [], []);
-        return await source.ReadInStepsAsync(SeriesOf, each => (each.Reader is null ? state.Queues : state.Readers).Add(each))
-            ? state : throw new ProblemException(new Problem(Reason.NotReady));
+        List<Row> rows = [];
+        VirtualHostList? hosts = null;
+        Dictionary<uint, byte[]>? labels = null;
+        return await source.ReadInStepsAsync(QueuesOf, Add, client.Aborted) ? rows
+            : throw new ProblemException(new Problem(Reason.NotReady));
 
-        IEnumerable<Series> SeriesOf(QueueEngine engine)
+        IEnumerable<(QueueName, MessageCounts, IEnumerable<(Utf8Text, long)>)> QueuesOf(QueueEngine engine)
         {
-            state.Hosts.AddRange(engine.VirtualHosts());
-            foreach (QueueView queue in engine.QueueViews().Where(queue => queue.IsVisible))
+            hosts = engine.VirtualHosts();
+            return engine.QueueViews().Where(queue => queue.IsVisible)
+                .Select(queue => (queue.Name, queue.Counts, engine.FindStream(queue.Id) is { } stream ? LagsOf(stream) : []));
+        }
+
+        void Add((QueueName Name, MessageCounts Counts, IEnumerable<(Utf8Text, long)> Lags) queue)
+        {
+            labels ??= hosts!.Where(host => selection.HasHost($"{host.Name}")).ToDictionary(
+                host => host.Id,
+                host => Encoding.UTF8.GetBytes($"vhost=\"{PrometheusText.Escaped($"{host.Name}")}\",{label}=\""));
+            if (labels.TryGetValue(queue.Name.VirtualHost, out byte[]? beforeName) && selection.HasQueue(queue.Name))
             {
-                (Utf8Text Name, long Lag)[] readers = ReadersOf(engine, queue);
-                yield return new(queue.Name, queue.Counts);
-                foreach ((Utf8Text name, long lag) in readers)
-                {
-                    yield return new(queue.Name, new() { Ready = lag }, name);
-                }
+                ReadOnlyMemory<byte> name = PrometheusText.Escaped(queue.Name.Utf8);
+                client.PayForResponse(BytesPerRow + (name.Equals(queue.Name.Utf8) ? 0 : name.Length));
+                rows.Add(new Row(beforeName, name, queue.Counts, queue.Lags));
             }
         }
     }
 
-    private readonly record struct Series(QueueName Queue, MessageCounts Counts, Utf8Text? Reader = null);
-
-    private sealed record State(List<Series> Queues, List<Series> Readers, List<VirtualHostInfo> Hosts)
+    /// <summary>The offsets and the gaps are immutable, so any thread may enumerate the result later.</summary>
+    private static IEnumerable<(Utf8Text, long)> LagsOf(StreamView stream)
     {
-        public (byte[] Labels, MessageCounts Counts)[] Select(IEnumerable<Series> all, QueueSelection selection, string label)
-        {
-            Dictionary<uint, string> hosts = Hosts.Where(host => selection.HasHost(host.Name.ToString()))
-                .ToDictionary(host => host.Id, host => PrometheusText.Escaped(host.Name.ToString()));
-            return
-            [
-                .. from series in all
-                   where hosts.ContainsKey(series.Queue.VirtualHost) && selection.HasQueue(series.Queue)
-                   let queue = $"{label}=\"{PrometheusText.Escaped($"{series.Queue}")}\""
-                   let reader = series.Reader is { } name ? $",reader=\"{PrometheusText.Escaped($"{name}")}\"" : ""
-                   let labels = $"vhost=\"{hosts[series.Queue.VirtualHost]}\",{queue}{reader}}}"
-                   select (Encoding.UTF8.GetBytes(labels), series.Counts),
-            ];
-        }
+        OffsetGaps gaps = stream.Gaps;
+        long end = stream.NextOffset;
+        return stream.StoredOffsets.Select(reader => (reader.Key, gaps.CountBetween(reader.Value, end)));
     }
+
+    /// <param name="BeforeName">The labels up to the name of the queue. The queues of a virtual host share this array.</param>
+    private sealed record Row(
+        byte[] BeforeName, ReadOnlyMemory<byte> Name, MessageCounts Counts, IEnumerable<(Utf8Text Reader, long Lag)> Lags);
 }
 
 /// <summary>The queues whose metrics a client asks for. An empty list selects everything.</summary>

@@ -32,7 +32,7 @@ internal sealed class RabbitMqMetrics(MessageTotals totals, NodeMonitor monitor,
     /// <summary>Writes what RabbitMQ's <c>/metrics/per-object</c> or <c>/metrics/detailed</c> has.</summary>
     /// <exception cref="ProblemException">This node leads, and cannot read its queues now.</exception>
     public async Task WriteQueuesAsync(
-        bool isDetailed, QueueSelection selection, PipeWriter output, CancellationToken cancellation)
+        bool isDetailed, QueueSelection selection, PipeWriter output, IClientConnection client)
     {
         var head = new ArrayBufferWriter<byte>();
         if (isDetailed)
@@ -50,10 +50,10 @@ internal sealed class RabbitMqMetrics(MessageTotals totals, NodeMonitor monitor,
             string prefix = isDetailed ? "rabbitmq_detailed_" : "rabbitmq_";
             IEnumerable<(string, MessageMetric)> metrics = _ofQueue.Select(
                 gauge => (prefix + gauge.Name, new MessageMetric(gauge.Name, "", gauge.Help, new MessageMetric.Value(gauge.Of))));
-            await QueueMetrics.WriteAsync(totals, selection, "queue", metrics, output, cancellation);
+            await QueueMetrics.WriteAsync(totals, selection, "queue", metrics, output, client);
         }
 
-        await output.WriteAsync(head.WrittenMemory, cancellation);
+        await output.WriteAsync(head.WrittenMemory, client.Aborted);
     }
 
     /// <summary>Writes a metric with one series. A name that ends with <c>_total</c> is a counter.</summary>

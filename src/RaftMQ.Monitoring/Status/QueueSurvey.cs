@@ -145,9 +145,9 @@ internal sealed record QueueSurvey(Dictionary<uint, HostSurvey> Hosts, LimitUse[
         if (queue.IsVisible)
         {
             host.Judge(new(moment, queue), withTexts);
-            foreach ((_, long lag) in QueueMetrics.ReadersOf(moment.Engine, queue))
+            if (queue.Settings.IsStream && moment.Engine.FindStream(queue.Id) is { StoredOffsets.Count: > 0 } stream)
             {
-                StreamLag = Math.Max(StreamLag, lag);
+                StreamLag = Math.Max(StreamLag, stream.LagOf(stream.StoredOffsets.Values.Min()));
             }
         }
     }

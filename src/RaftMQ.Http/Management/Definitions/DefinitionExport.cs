@@ -75,6 +75,9 @@ internal sealed class DefinitionExport(HttpContext context, Definitions definiti
         described.Where(field => _definitionFields.Contains(field.Key))
             .Select(field => KeyValuePair.Create(field.Key, field.Value?.DeepClone())));
 
+    private static bool HasKeyOfRabbitMq(Policy policy) =>
+        ((List<Field>)[.. policy.Definition]).Exists(key => !_keysThatRabbitMqRefuses.Contains($"{new Utf8Text(key.Name)}"));
+
     private static JsonObject KeysOfRabbitMq(Policy policy)
     {
         JsonObject keys = FieldJson.ToNode(policy.Definition);
@@ -130,7 +133,7 @@ internal sealed class DefinitionExport(HttpContext context, Definitions definiti
         // An exclusive queue ends with its connection, so neither the queue nor its bindings are definitions.
         HashSet<QueueName> exclusive = [.. definitions.Queues.Where(queue => queue.Owner != 0).Select(queue => queue.Name)];
         ILookup<string, Policy> policies = definitions.Policies.ToLookup(policy =>
-            KeysOfRabbitMq(policy).Count == 0 ? OwnPolicies : policy.IsOperator ? "parameters" : "policies");
+            !HasKeyOfRabbitMq(policy) ? OwnPolicies : policy.IsOperator ? "parameters" : "policies");
         IEnumerable<VirtualHostInfo> limited = definitions.VirtualHosts.Where(host => host.Limits.Resources.Any());
         return
         [

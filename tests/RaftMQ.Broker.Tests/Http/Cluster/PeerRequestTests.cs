@@ -69,8 +69,8 @@ public sealed class PeerRequestTests
         };
         ClusterClients clients = nodes.Follower.Monitor.Clients;
 
-        Task<ClientList>[] lists = [.. Enumerable.Range(0, 20).Select(_ =>
-            clients.InTurnAsync("anna", all => all.ListAsync(new(ClientDepth.Summaries)), CancellationToken.None))];
+        Task<ClientList>[] lists = [.. Enumerable.Range(0, 20).Select(_ => clients.InTurnAsync(
+            "anna", all => all.ListAsync(new(ClientDepth.Summaries), new PlainConnection(default)), CancellationToken.None))];
 
         asked.ShouldBe(16);
         response.SetResult(null);
