@@ -171,10 +171,12 @@ public sealed class BrowsingSession(BrokerSession session)
     private static StoredMessage[] UpTo(long bytes, IEnumerable<StoredMessage> messages) =>
         [.. messages.TakeWhile((stored, place) => (bytes -= stored.Message.Length) >= 0 || place == 0)];
 
-    /// <summary>Whether a topic permission limits the user in a delayed exchange. It stays in force after a deletion.</summary>
+    /// <summary>
+    /// Whether a topic permission limits the user in a delayed exchange. The type of the exchange does not matter, because the
+    /// messages may come from an earlier topic exchange with this name.
+    /// </summary>
     private async ValueTask<bool> HasTopicPermissionAsync(QueueName queue) => queue.IsOfExchange && await session.ReadAsync(
-        state => state.Accounts.FindTopicPermission(session.Caller.Login.User, queue.VirtualHost, $"{queue}") is not null
-            && state.FindExchange(queue.VirtualHost, new(queue.Utf8)) is null or { Settings.Type: ExchangeType.Topic });
+        state => state.Accounts.FindTopicPermission(session.Caller.Login.User, queue.VirtualHost, $"{queue}") is not null);
 
     /// <summary>The refusal does not quote the routing key, because the key is a part of the message.</summary>
     private PeekedMessage RequireTopic(Access access, QueueName exchange, PeekedMessage message) =>

@@ -98,7 +98,7 @@ public sealed class MeteredConnection : IDisposable
     {
         string user = caller.Login.User;
 
-        // On the metrics port nobody has logged in. So when that port is full, a new scrape replaces an unread one.
+        // On the metrics port nobody has logged in. So when that port is full, a new connection replaces the oldest.
         bool hasLoggedIn = caller.Login.Method != LoginMethod.MetricsPort;
         if (hasLoggedIn && caller.Role != UserRole.Admin && !_ticket.TryAssign(user, out int own))
         {
@@ -132,8 +132,9 @@ public sealed class MeteredConnection : IDisposable
     }
 
     /// <summary>Reserves memory until the handler has ended.</summary>
+    /// <param name="maxEssentialBytes">Up to this total, an essential request gets memory also while the node is short.</param>
     /// <exception cref="ProblemException">The user has its share of the memory.</exception>
-    internal void Reserve(long bytes)
+    internal void Reserve(long bytes, long maxEssentialBytes = MaxEssentialBytes)
     {
         _requestBytes += bytes;
         long due = _requestBytes - _incomingBytes - _settlingBytes;
@@ -142,7 +143,7 @@ public sealed class MeteredConnection : IDisposable
             return;
         }
 
-        if (Memory.IsEssential && _requestBytes <= MaxEssentialBytes
+        if (Memory.IsEssential && _requestBytes <= maxEssentialBytes
             && Memory.TryReserve(due, MemoryUse.Settling, _settlingBytes))
         {
             _settlingBytes += due;
@@ -184,7 +185,15 @@ public sealed class MeteredConnection : IDisposable
         lock (_gate)
         {
             _responseBytes += bytes;
-            Reserve(Math.Clamp(_responseBytes - (_lease is null ? 0 : LeaseBytes), 0, bytes));
+            if (_lease is null)
+            {
+                // A scrape has no lease, because it must not wait. One scrape gets through even while the node is short.
+                Reserve(bytes, maxEssentialBytes: long.MaxValue);
+                return;
+            }
+
+            // A list must not use the memory that is guaranteed for the acknowledgements of its user.
+            Reserve(Math.Clamp(_responseBytes - LeaseBytes, 0, bytes), maxEssentialBytes: 0);
         }
     }
 

@@ -11,7 +11,7 @@ internal sealed class MessageTotals(IQueueService queues, Func<QueueEngine, Obse
     private readonly LocalReads _reads = new(queues, TimeSpan.FromSeconds(1));
 
     /// <summary>Scrapes of one kind read one after another. Many reads at once would all miss their timeout.</summary>
-    private readonly FairSemaphore _turns = new(permits: 2, permitsOfUser: 1);
+    private readonly FairSemaphore _readers = new(permits: 2, permitsOfUser: 1);
 
     private volatile Reading? _last;
     private long _begunRefreshes;
@@ -26,7 +26,7 @@ internal sealed class MessageTotals(IQueueService queues, Func<QueueEngine, Obse
     /// <inheritdoc cref="LocalReads.ReadInStepsAsync" path="/param"/>
     public async Task<bool> ReadInStepsAsync<T>(Func<QueueEngine, IEnumerable<T>> items, Action<T> use, CancellationToken aborted)
     {
-        using IDisposable turn = await _turns.TakeAsync(nameof(ReadInStepsAsync), aborted);
+        using IDisposable permit = await _readers.TakeAsync(nameof(ReadInStepsAsync), aborted);
         return queues.Status.BehindMs is not null && await _reads.ReadInStepsAsync(items, use) == true;
     }
 
@@ -64,7 +64,7 @@ internal sealed class MessageTotals(IQueueService queues, Func<QueueEngine, Obse
     public async Task RefreshAsync()
     {
         long begunBefore = Volatile.Read(ref _begunRefreshes);
-        using IDisposable turn = await _turns.TakeAsync(nameof(RefreshAsync), CancellationToken.None);
+        using IDisposable permit = await _readers.TakeAsync(nameof(RefreshAsync), CancellationToken.None);
         if (_begunRefreshes != begunBefore)
         {
             // Another caller has read the totals since this call began.

@@ -132,9 +132,10 @@ internal sealed partial class OpenIdProvider : IOpenIdProvider
             return "is not an access token (header \"typ\")";
         }
 
-        // A logout token may have no type, but it has events (RFC 8417). Keycloak and Cognito name the type in a claim.
+        // A logout token may have no type, but it has events (RFC 8417). Keycloak names the type in a claim. ID tokens pass,
+        // because some providers name the audience only in them.
         string? claim = token.Claims.FirstOrDefault(each => each is { Type: "events", ValueType: JsonClaimValueTypes.Json }
-            or { Type: "typ", Value: "ID" or "Logout" or "Refresh" or "Offline" } or { Type: "token_use", Value: "id" })?.Type;
+            or { Type: "typ", Value: "Logout" or "Refresh" or "Offline" })?.Type;
         return claim is null ? null : $"is not an access token (claim \"{claim}\")";
     }
 
@@ -205,8 +206,15 @@ internal sealed partial class OpenIdProvider : IOpenIdProvider
         {
             var documents = new HttpDocumentRetriever(_http) { RequireHttps = !_issuer.IsLoopback };
             var fetched = new OpenIdConnectConfiguration(await documents.GetDocumentAsync(address, CancellationToken.None));
-            string keySet = fetched.JwksUri is [_, ..] url ? await documents.GetDocumentAsync(url, CancellationToken.None) : "{}";
-            if (JsonElement.Parse(keySet).TryGetProperty("keys", out JsonElement keys) && keys.ValueKind == JsonValueKind.Array)
+            string keysUrl = fetched.JwksUri ?? throw new IOException("the document has no jwks_uri");
+            JsonElement keySet = JsonElement.Parse(await documents.GetDocumentAsync(keysUrl, CancellationToken.None));
+            if (!keySet.TryGetProperty("keys", out JsonElement keys) && keySet.GetPropertyCount() > 0)
+            {
+                // This is probably an error message, which withdraws no key.
+                throw new IOException($"{keysUrl} is no key set");
+            }
+
+            if (keys.ValueKind == JsonValueKind.Array)
             {
                 keys.EnumerateArray().SelectMany(SigningKeysOf).ToList().ForEach(fetched.SigningKeys.Add);
             }

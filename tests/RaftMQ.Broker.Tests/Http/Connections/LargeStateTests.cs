@@ -98,6 +98,21 @@ public sealed class LargeStateTests(LargeState state) : IClassFixture<LargeState
     }
 
     [CiFact]
+    public async Task Prometheus_gets_all_queues_while_the_node_is_low_on_memory()
+    {
+        Service node = await state.GetAsync();
+        await using ClientListener port = await ListenAsync(node, HttpApi.UseOnlyMetrics);
+        await TestCluster.EventuallyAsync(() => node.Broker.Memory.UsedBytes == 0);
+        node.Broker.Memory.IsUnderPressure = true;
+
+        string status = await BeginReadingAsync(port, "/metrics?queue=*");
+
+        node.Broker.Memory.IsUnderPressure = false;
+        _unread.ForEach(client => client.Dispose());
+        status.ShouldBe("200");
+    }
+
+    [CiFact]
     public async Task Unread_scrapes_of_many_queues_stay_within_the_budget_and_give_way()
     {
         Service node = await state.GetAsync();
@@ -170,7 +185,7 @@ public sealed class LargeStateTests(LargeState state) : IClassFixture<LargeState
         (long, long) result = default;
         _onFirstByte = () => result = (measure() - before, node.Broker.Memory.UsedBytes);
         using HttpResponseMessage response = await _http.GetAsync(url, HttpCompletionOption.ResponseHeadersRead);
-        ((int)response.StatusCode).ShouldNotBeOneOf([401, 429, 500], url);
+        ((int)response.StatusCode).ShouldNotBeOneOf([401, 403, 429, 500], url);
         return result;
     }
 
@@ -232,6 +247,7 @@ public sealed class LargeState : IAsyncDisposable
         "exchange" or "source" => [NameOf("exchange", 0)],
         "policy" or "reader" => [NameOf(parameter, 0)],
         "kind" => ["q"],
+        "user" => ["guest"],
         _ => ["1"],
     };
 

@@ -11,6 +11,7 @@ namespace RaftMQ.Http.Tests.Pipeline;
 public sealed class UnreadableMessageTests : IAsyncLifetime
 {
     private const string Marker = "zebra";
+    private const string MarkerInBase64 = "emVicm";
     private const string Waiting = "/v1/exchanges/later/messages";
 
     private static readonly string[] _queries =
@@ -93,7 +94,7 @@ public sealed class UnreadableMessageTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_topic_permission_outlasts_its_exchange_but_has_no_effect_on_another_type()
+    public async Task A_topic_permission_outlasts_its_exchange_also_if_the_successor_has_another_type()
     {
         string path = $"{Waiting}/{(await DelayAsync("bob"))[0]}";
         await PermitTopicsAsync("later", "", "");
@@ -102,7 +103,7 @@ public sealed class UnreadableMessageTests : IAsyncLifetime
         (await Alice.Get(path)).Status.ShouldBe(403);
 
         await CreateAsync("/v1/exchanges/later", """{"type":"direct","delayed":true}""");
-        (await Alice.Get(path)).Status.ShouldBe(200);
+        (await Alice.Get(path)).Status.ShouldBe(403);
     }
 
     /// <summary>Routes that remove messages come last, so that the other routes find something.</summary>
@@ -117,7 +118,8 @@ public sealed class UnreadableMessageTests : IAsyncLifetime
             string[] queries = method == "GET" && route.StartsWith("/v1/", StringComparison.Ordinal) ? _queries : [""];
             foreach (string target in Routes.PathsOf(route, ValuesOf).SelectMany(path => queries.Select(query => path + query)))
             {
-                if ((await TextOfAsync(method, target, body)).Contains(Marker, StringComparison.Ordinal))
+                string text = await TextOfAsync(method, target, body);
+                if (text.Contains(Marker, StringComparison.Ordinal) || text.Contains(MarkerInBase64, StringComparison.Ordinal))
                 {
                     found.Add(route);
                 }

@@ -200,6 +200,7 @@ public sealed class OpenIdLoginTests : IAsyncLifetime
 
     [Theory]
     [InlineData("is down")]
+    [InlineData("sends an error as its keys")]
     [InlineData("names another issuer")]
     public async Task A_node_keeps_its_keys_while_the_provider(string fault)
     {
@@ -207,6 +208,7 @@ public sealed class OpenIdLoginTests : IAsyncLifetime
         await WhoAmI(Token());
 
         (_isDown, _published) = (fault == "is down", [1]);
+        _otherKeys = fault == "sends an error as its keys" ? """{"error":"busy"}""" : null;
         _otherIssuer = fault == "names another issuer" ? "https://other.example" : null;
 
         (await WhoAmI(Token(key: 1, issuer: _otherIssuer))).Status.ShouldBe(401);
@@ -251,7 +253,7 @@ public sealed class OpenIdLoginTests : IAsyncLifetime
             """{"typ":"id_token+jwt"}""", """{"typ":["logout+jwt"]}""", """{"crit":["x"],"x":1}""", """{"crit":"x"}""",
             """{"crit":[]}""",
         ];
-        string[] claims = ["""{"events":{"logout":{}}}""", """{"typ":"ID"}""", """{"token_use":"id"}"""];
+        string[] claims = ["""{"events":{"logout":{}}}""", """{"typ":"Logout"}""", """{"typ":"Refresh"}"""];
         foreach (string header in headers)
         {
             (await WhoAmI(Token(header: header))).Status.ShouldBe(401, header);
