@@ -48,7 +48,7 @@ internal sealed class RandomLoad(ServeCluster cluster, int nodes, int seed)
         }
 
         await client.SendAsync("POST exchanges/amq.headers/bindings", new { queue = "dead", headers = new { kind = 1 } });
-        await client.SendAsync("POST exchanges/amq.fanout/bindings", new { queue = "log" });
+        await client.SendAsync("POST exchanges/amq.fanout/bindings", new { queue = "short" });
     }
 
     public async Task RunAsync(CancellationToken stop)

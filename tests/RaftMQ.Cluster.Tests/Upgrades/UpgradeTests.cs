@@ -31,6 +31,7 @@ public sealed class UpgradeTests : IDisposable
         Assert.SkipWhen(Old.Length == 0, "needs the old program; run scripts/upgrade-test");
         _cluster = new ServeCluster(
             Newcomer, initialMembers: Voters, timeouts: ServeCluster.LongTimeouts, wal: new { snapshotAfterBytes = 4 << 20 },
+            limits: new { idempotencyKeyWindowMs = 3_600_000 },
             machines: [.. Machine.OnLoopback(Newcomer).Select(each => each with { Amqp = FreePorts.TakeAddress() })]);
         _accounting = new Accounting(_cluster, "load", nodes: [.. _cluster.Nodes.Take(Voters)], requestRate: new RequestRate(20));
         int seed = int.Parse(Environment.GetEnvironmentVariable("UPGRADE_SEED") ?? "0", CultureInfo.InvariantCulture);
@@ -55,19 +56,19 @@ public sealed class UpgradeTests : IDisposable
             await UpgradeVotersAsync();
             await UpgradeStandbyAsync(state);
         }
-        catch
+        catch (Exception failure)
         {
             // Different states often show first as a request that hangs. So report the cause, if it is a difference.
-            Log(_cluster.Outputs());
+            Log($"{_cluster.Outputs()}\n{failure}");
             await _hashes.UntilComparedAsync();
             throw;
         }
         finally
         {
             await stop.CancelAsync();
-            await load;
         }
 
+        await load;
         await VerifyDowngradeFailsAsync();
         _accounting.Failures.All.ShouldBeEmpty();
         await _accounting.VerifyAsync();
@@ -132,9 +133,10 @@ public sealed class UpgradeTests : IDisposable
         (await _cluster.OperateAsync(3, "status")).Output.ShouldContain($"waits for node {Standby}");
         string backup = Path.Combine(_cluster.Folder, "old.backup");
         await RunAsync(Old, ["backup", backup, .. UrlOf(Standby)]);
-        await VerifyOpensAsync("restore", backup, state);
+        await VerifyOpensAsync(["restore", backup], id: 1, state);
         await _cluster.StopAsync(Standby);
-        await VerifyOpensAsync("recover", _cluster.DataOf(Standby), state);
+        string digits = (await _cluster[1].ReportAsync())!.Cluster[..8];
+        await VerifyOpensAsync(["recover", _cluster.DataOf(Standby), "--confirm", digits], Standby, state);
         await RequireEqualStatesAsync(version: 1);
 
         await StartAsync(Standby, New);
@@ -154,10 +156,16 @@ public sealed class UpgradeTests : IDisposable
     private async Task ExerciseAsync(int leader, int version)
     {
         Log($"node {leader} leads with {NameOf(leader)}, at cluster version {version}");
-        await RunAsync(Old, ["cluster", "transfer", $"{leader}", .. UrlOf(leader)]);
-        await Task.WhenAll(_load.UntilAllFeaturesUsedAsync(), _cases.RunAsync(leader));
-        await RequireEqualStatesAsync(version);
-        (await _cluster.LeaderAsync()).Id.ShouldBe(leader);
+        int attempts = 0;
+        do
+        {
+            // A pause of a busy machine can cause an election. Then the phase has not tested this leader.
+            (++attempts).ShouldBeLessThanOrEqualTo(3, $"node {leader} stays the leader");
+            await RunAsync(Old, ["cluster", "transfer", $"{leader}", .. UrlOf(leader)]);
+            await Task.WhenAll(_load.UntilAllFeaturesUsedAsync(), _cases.RunAsync(leader));
+            await RequireEqualStatesAsync(version);
+        }
+        while ((await _cluster.LeaderAsync()).Id != leader);
     }
 
     private async Task RequireEqualStatesAsync(int version)
@@ -200,14 +208,16 @@ public sealed class UpgradeTests : IDisposable
     }
 
     /// <summary>Creates a new cluster from a backup or a folder of the old program.</summary>
-    private async Task VerifyOpensAsync(string command, string source, string state)
+    private async Task VerifyOpensAsync(string[] command, int id, string state)
     {
-        Log($"raftmq {command} reads data of the old program");
-        using var copy = new ServeCluster(1, timeouts: ServeCluster.LongTimeouts);
-        await RunAsync(New, [command, source, "--data", copy.DataOf(1), .. copy.AddressesOf(1)]);
-        NodeClient node = await copy.StartAllAsync();
-        await MixedState.ShouldBeRestoredAsync(node, state);
-        (await node.ReportAsync())!.ClusterVersion.ShouldBe(NewVersion);
+        Log($"raftmq {command[0]} reads data of the old program");
+        using var copy = new ServeCluster(id, timeouts: ServeCluster.LongTimeouts);
+        copy.WriteConfiguration(id, id, members: id);
+        await RunAsync(New, [.. command, "--data", copy.DataOf(id), .. copy.AddressesOf(id)]);
+        copy.Start(id);
+        await copy.UntilCaughtUpAsync(id);
+        await MixedState.ShouldBeRestoredAsync(copy[id], state);
+        (await copy[id].ReportAsync())!.ClusterVersion.ShouldBe(NewVersion);
     }
 
     /// <summary>The old program refuses the upgraded folder, and cannot join with an empty folder.</summary>

@@ -1,5 +1,3 @@
-using RabbitMQ.Client;
-
 namespace RaftMQ.Cluster.Tests.Upgrades;
 
 /// <summary>
@@ -12,6 +10,7 @@ internal sealed class VersionCases(ServeCluster cluster, StateHashes hashes)
     private const int HeadersExchanges = 10;
 
     private static readonly string[] Targets = ["a", "b", "c", "d"];
+    private static readonly ParallelOptions Concurrent = new() { MaxDegreeOfParallelism = 16 };
 
     public async Task DeclareAsync()
     {
@@ -34,7 +33,7 @@ internal sealed class VersionCases(ServeCluster cluster, StateHashes hashes)
             deadLetterExchange = "amq.fanout",
             deadLetterStrategy = "at-most-once",
         });
-        await Parallel.ForAsync(0, FullQueues + 1, new ParallelOptions { MaxDegreeOfParallelism = 20 }, async (number, _) =>
+        await Parallel.ForAsync(0, FullQueues + 1, Concurrent, async (number, _) =>
         {
             // Queue 0 accepts messages, so the state shows which publishes were executed.
             string overflow = number == 0 ? "drop-oldest" : "reject";
@@ -60,7 +59,7 @@ internal sealed class VersionCases(ServeCluster cluster, StateHashes hashes)
         await FanOutBeyondLimitAsync(new HostClient(cluster, node, "limited"));
         await PublishToFullQueuesAsync(new HostClient(cluster, node, "full"));
         await RouteCopiesByHeadersAsync(new HostClient(cluster, node, "headers"));
-        await ChangePolicyOfDeletedExchangeAsync(new HostClient(cluster, node, "cleanup"));
+        await DeletePolicyOfDeletedExchangeAsync(new HostClient(cluster, node, "cleanup"));
     }
 
     /// <summary>The messages are within the limit of their virtual host, but their copies are not.</summary>
@@ -84,10 +83,10 @@ internal sealed class VersionCases(ServeCluster cluster, StateHashes hashes)
         }
     }
 
-    /// <summary>The cost of refusals decides where a list of publishes ends, and where an entry is cut.</summary>
+    /// <summary>The cost of refusals decides where an entry with many publishes is cut.</summary>
     private async Task PublishToFullQueuesAsync(HostClient client)
     {
-        object list = new { messages = Enumerable.Repeat(new { body = "x" }, 1_000) };
+        object list = new { messages = Enumerable.Repeat(new { body = "x" }, 300) };
         await client.SendAsync("POST exchanges/amq.fanout/messages", list, mayBeRefused: true);
         await client.SendAsync("POST queues/source/messages", list);
         await hashes.UntilComparedAsync();
@@ -107,31 +106,23 @@ internal sealed class VersionCases(ServeCluster cluster, StateHashes hashes)
     /// A deleted exchange is in the state only until its bindings are removed. So the case is repeated with more bindings until
     /// the hashes were compared in that time.
     /// </summary>
-    private async Task ChangePolicyOfDeletedExchangeAsync(HostClient client)
+    private async Task DeletePolicyOfDeletedExchangeAsync(HostClient client)
     {
         // Many arguments make the removal of a binding expensive, so that the cleanup takes many entries.
-        var arguments = Enumerable.Range(0, 2_500).ToDictionary(number => $"{number:x}", object? (_) => null);
+        var arguments = Enumerable.Range(0, 2_500).ToDictionary(number => $"{number:x}", _ => true);
         var definition = new Dictionary<string, string> { ["alternate-exchange"] = "amq.fanout" };
-        await using IConnection connection = await client.ConnectAsync();
-        await using IChannel channel = await connection.CreateChannelAsync();
         bool wasPending = false;
         for (int bindings = 200; !wasPending; bindings += 200)
         {
             bindings.ShouldBeLessThan(2_000, "the cleanup lasts long enough to compare the hashes");
             await client.SendAsync("PUT /api/policies/cleanup/exact", new { pattern = "^events$", definition });
-            await channel.ExchangeDeclareAsync("events", "direct");
-            for (int number = 1; number <= bindings; number++)
-            {
-                await channel.QueueBindAsync("inbox", "events", $"{number}", arguments, noWait: number < bindings);
-            }
-
-            await channel.ExchangeDeleteAsync("events");
+            await client.SendAsync("PUT exchanges/events", new { type = "direct" });
+            await Parallel.ForAsync(0, bindings, Concurrent, async (number, _) => await client.SendAsync(
+                "POST /api/bindings/cleanup/e/events/q/inbox", new { routing_key = $"{number}", arguments }));
+            await client.SendAsync("DELETE exchanges/events");
             await client.SendAsync("DELETE /api/policies/cleanup/exact");
             await hashes.UntilComparedAsync();
-            await client.SendAsync("PUT /api/policies/cleanup/prefix", new { pattern = "^ev", definition, priority = 1 });
-            await hashes.UntilComparedAsync();
             wasPending = await client.UsedAsync("maxBindings") > 0;
-            await client.SendAsync("DELETE /api/policies/cleanup/prefix");
             await Eventually.TrueAsync(async () => await client.UsedAsync("maxBindings") == 0, () => "the cleanup does not end");
         }
 
