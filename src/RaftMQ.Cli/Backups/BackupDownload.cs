@@ -6,7 +6,6 @@ namespace RaftMQ.Cli.Backups;
 internal sealed class BackupDownload(Uri node, ClientCredentials credentials) : IDisposable
 {
     private const int PieceBytes = 256 * 1024;
-    private const int MaxResponseCharacters = 500;
 
     /// <summary>
     /// The timeout for the next piece of the backup. The node may pause, for example while it takes a snapshot. The node's own
@@ -32,9 +31,7 @@ internal sealed class BackupDownload(Uri node, ClientCredentials credentials) : 
         if (response.StatusCode != HttpStatusCode.OK)
         {
             string text = await WithTimeoutAsync(ChunkTimeout, response.Content.ReadAsStringAsync, cancellation);
-            throw Refused(
-                $"responded {(int)response.StatusCode}: "
-                + $"{EntryText.Printable(text[..Math.Min(text.Length, MaxResponseCharacters)])}");
+            throw Refused($"responded {(int)response.StatusCode}: {ErrorIn(response, text)}");
         }
 
         await using Stream body = await response.Content.ReadAsStreamAsync(cancellation);
@@ -82,6 +79,21 @@ internal sealed class BackupDownload(Uri node, ClientCredentials credentials) : 
         }
 
         return check.IsComplete ? bytes : throw new FormatException("it ends too early");
+    }
+
+    /// <summary>The error of a node, or the beginning of any other response.</summary>
+    private static string ErrorIn(HttpResponseMessage response, string text)
+    {
+        try
+        {
+            return ApiJson.ErrorOf(response, JsonElement.Parse(text)) is { } problem
+                ? Table.Printable($"{problem.Title}. {problem.Detail}".TrimEnd('.'))
+                : EntryText.Printable(text);
+        }
+        catch (JsonException)
+        {
+            return EntryText.Printable(text);
+        }
     }
 
     private static IStateCheck? CheckState(SnapshotMetadata metadata)
