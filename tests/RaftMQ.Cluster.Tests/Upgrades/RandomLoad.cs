@@ -27,7 +27,8 @@ internal sealed class RandomLoad(ServeCluster cluster, int nodes, int seed)
         ("short", new { maxMessages = 5, overflow = "drop-oldest", deadLetterQueue = "dead" }),
     ];
 
-    private readonly Random _random = new(seed);
+    /// <summary>Each step has its own random numbers, so a step that fails early does not change later steps.</summary>
+    private Random _random = new(seed);
 
     /// <summary>The steps that must still succeed, each with its last error.</summary>
     private readonly ConcurrentDictionary<string, string> _missing = [];
@@ -35,7 +36,7 @@ internal sealed class RandomLoad(ServeCluster cluster, int nodes, int seed)
     private Func<HostClient, Task>[] Steps =>
     [
         RouteAsync, SettleAsync, TransactAsync, ReadStreamAsync, MaintainQueueAsync, ChangeMessagesAsync, ChangePoliciesAsync,
-        ChangeAccountsAsync, ConsumeOverAmqpAsync, TransactOverAmqpAsync,
+        ChangeAccountsAsync, ConsumeOverAmqpAsync, TransactOverAmqpAsync, ChangeDelayedMessagesAsync,
     ];
 
     public async Task DeclareAsync()
@@ -54,13 +55,15 @@ internal sealed class RandomLoad(ServeCluster cluster, int nodes, int seed)
     public async Task RunAsync(CancellationToken stop)
     {
         var rate = new RequestRate(4);
+        var order = new Random(seed);
         while (!stop.IsCancellationRequested)
         {
             Func<HostClient, Task>[] steps = Steps;
-            _random.Shuffle(steps);
+            order.Shuffle(steps);
             foreach (Func<HostClient, Task> step in steps.TakeWhile(_ => !stop.IsCancellationRequested))
             {
                 await rate.WaitForTurnAsync();
+                _random = new Random(order.Next());
                 await TryAsync(step);
             }
         }
@@ -161,6 +164,16 @@ internal sealed class RandomLoad(ServeCluster cluster, int nodes, int seed)
         await client.SendAsync("DELETE queues/edited");
     }
 
+    private static async Task ChangeDelayedMessagesAsync(HostClient client)
+    {
+        const string Messages = "exchanges/edited/messages";
+        await client.SendAsync("PUT exchanges/edited", new { type = "topic", delayed = true, alternateExchange = "amq.fanout" });
+        await client.SendAsync($"POST {Messages}", new { messages = Enumerable.Repeat(new { body = "x", delayMs = 60_000 }, 2) });
+        JsonNode found = (await client.SendAsync($"GET {Messages}"))["messages"]!;
+        await client.SendAsync($"POST {Messages}/{found[0]!["handle"]}/send");
+        await client.SendAsync($"DELETE {Messages}/{found[1]!["handle"]}");
+    }
+
     private async Task ChangePoliciesAsync(HostClient client)
     {
         object policy = new { pattern = Pick("^g", "^retries$", "e"), settings = new { timeToLiveMs = Pick(5_000, 60_000) } };
@@ -185,6 +198,7 @@ internal sealed class RandomLoad(ServeCluster cluster, int nodes, int seed)
         JsonNode token = await client.SendAsync("POST /v1/tokens", new { user = name });
         await client.SendAsync($"DELETE /v1/tokens/{token["id"]}");
         await client.SendAsync("PATCH /v1/cluster/limits", new { maxQueues = _random.Next(20_000, 30_000) });
+        await client.SendAsync($"DELETE /api/{Pick("permissions", "topic-permissions")}/{name}/{name}");
         await client.SendAsync($"DELETE /v1/{Pick("users", "vhosts")}/{name}");
     }
 

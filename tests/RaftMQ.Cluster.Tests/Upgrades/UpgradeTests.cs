@@ -139,17 +139,22 @@ public sealed class UpgradeTests : IDisposable
         await VerifyOpensAsync(["recover", _cluster.DataOf(Standby), "--confirm", digits], Standby, state);
         await RequireEqualStatesAsync(version: 1);
 
+        await _cases.RaiseWithDueMessagesAsync(node: 1, UpgradeLastMemberAsync);
+
+        // Unless it has just taken a snapshot, this node replays a log that has both versions.
+        await RestartAsync(1, New);
+        await ExerciseAsync(leader: 1, NewVersion);
+        await WipeAsync(2);
+    }
+
+    private async Task UpgradeLastMemberAsync()
+    {
         await StartAsync(Standby, New);
         foreach (NodeClient node in _cluster.Running)
         {
             await Eventually.TrueAsync(
                 async () => (await node.ReportAsync())?.ClusterVersion == NewVersion, () => "the version is not raised");
         }
-
-        // This node replays a log that has both versions.
-        await RestartAsync(1, New);
-        await ExerciseAsync(leader: 1, NewVersion);
-        await WipeAsync(2);
     }
 
     /// <summary>Uses all features and all rules that depend on the version, while this node leads.</summary>

@@ -62,6 +62,17 @@ internal sealed class VersionCases(ServeCluster cluster, StateHashes hashes)
         await DeletePolicyOfDeletedExchangeAsync(new HostClient(cluster, node, "cleanup"));
     }
 
+    /// <summary>Raises the version while due messages wait, and their virtual host is far above its limit.</summary>
+    public async Task RaiseWithDueMessagesAsync(int node, Func<Task> raise)
+    {
+        var client = new HostClient(cluster, node, "limited");
+        object list = new { messages = Enumerable.Repeat(new { body = "x", delayMs = 500 }, 60) };
+        await client.SendAsync("POST exchanges/later/messages", list);
+        await UntilReadyAsync(client, Targets[0], 40);
+        await raise();
+        await DrainAsync(client);
+    }
+
     /// <summary>The messages are within the limit of their virtual host, but their copies are not.</summary>
     private async Task FanOutBeyondLimitAsync(HostClient client)
     {
@@ -73,15 +84,17 @@ internal sealed class VersionCases(ServeCluster cluster, StateHashes hashes)
             await client.SendAsync($"POST {source}/messages", new { messages = Enumerable.Repeat(message, 45) });
             await UntilReadyAsync(client, Targets[0], 1);
             await hashes.UntilComparedAsync();
-            await Eventually.TrueAsync(
-                async () =>
-                {
-                    await Task.WhenAll(Targets.Select(queue => client.SendAsync($"POST queues/{queue}/purge")));
-                    return await client.UsedAsync("maxMessages") == 0;
-                },
-                () => $"the messages of {source} are not routed");
+            await DrainAsync(client);
         }
     }
+
+    private static Task DrainAsync(HostClient client) => Eventually.TrueAsync(
+        async () =>
+        {
+            await Task.WhenAll(Targets.Select(queue => client.SendAsync($"POST queues/{queue}/purge")));
+            return await client.UsedAsync("maxMessages") == 0;
+        },
+        () => "the waiting messages are not routed");
 
     /// <summary>The cost of refusals decides where an entry with many publishes is cut.</summary>
     private async Task PublishToFullQueuesAsync(HostClient client)
@@ -121,18 +134,23 @@ internal sealed class VersionCases(ServeCluster cluster, StateHashes hashes)
                 "POST /api/bindings/cleanup/e/events/q/inbox", new { routing_key = $"{number}", arguments }));
             await client.SendAsync("DELETE exchanges/events");
             await client.SendAsync("DELETE /api/policies/cleanup/exact");
+            Task snapshots = TakeSnapshotsAsync(ofNewProgram: true);
             await hashes.UntilComparedAsync();
             wasPending = await client.UsedAsync("maxBindings") > 0;
             await Eventually.TrueAsync(async () => await client.UsedAsync("maxBindings") == 0, () => "the cleanup does not end");
+            await snapshots;
         }
 
-        // Release 0.1.0 cannot read a snapshot that was taken during this cleanup. A backup makes a node take a newer snapshot.
+        // Release 0.1.0 cannot read a snapshot that was taken during this cleanup. So its nodes need a newer snapshot. A node of
+        // the new program must have delayed its snapshot, because that node may go back.
         await hashes.UntilComparedAsync();
-        foreach (NodeClient node in cluster.Running)
-        {
-            (await node.SendAsync(HttpMethod.Get, "/v1/backup", null, null)).IsDone.ShouldBeTrue();
-        }
+        await TakeSnapshotsAsync(ofNewProgram: false);
     }
+
+    /// <summary>A backup makes a node take a snapshot.</summary>
+    private Task TakeSnapshotsAsync(bool ofNewProgram) => Task.WhenAll(cluster.Running
+        .Where(node => ofNewProgram == (cluster.MachineOf(node.Id).Program == ProgramUnderTest.Assembly))
+        .Select(async node => (await node.SendAsync(HttpMethod.Get, "/v1/backup", null, null)).IsDone.ShouldBeTrue()));
 
     private static Task UntilReadyAsync(HostClient client, string queue, int messages) => Eventually.TrueAsync(
         async () => (int)(await client.SendAsync($"GET queues/{queue}"))["ready"]! >= messages,
