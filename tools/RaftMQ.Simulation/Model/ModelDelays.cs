@@ -111,7 +111,7 @@ internal sealed class ModelDelays(ModelEngine engine)
 
         // The model does not know when the engine evicts ids; see ModelKeys.
         bool lacksIds = ofEngine == DeadLetterOutcome.NoSpace && open.Any(to => ModelPublishing.Deduplicates(to, publish));
-        if (lacksIds || engine.DeadLetters.SharedObstacle(from, open.Length, ofEngine, hasFullTarget: owed.Length > 0) is not null)
+        if (lacksIds || engine.DeadLetters.SharedObstacle(from, open.Length, ofEngine, owed.Length > 0) is not null)
         {
             return DeadLetterOutcome.NoSpace;
         }
