@@ -153,6 +153,11 @@ internal sealed class SimulatedPorts(SimulatedProcess process, SimulatedCluster 
         {
             cluster.Findings.Report("I22", $"a read on node {_node.Id} has thrown {failed.Error}");
         }
+        else if (happened is SnapshotCheckFailed check)
+        {
+            // The node survives such a bug, so no other rule would notice it.
+            cluster.Findings.Report("I11", $"a snapshot of node {_node.Id} has failed its check: {check.Reason}");
+        }
         else if (happened is VersionRefused refused)
         {
             OnVersionRefused(refused.Reason);
