@@ -8,7 +8,6 @@ using RaftMQ.Replica.Disk;
 using RaftMQ.Replica.Peers;
 using RaftMQ.Replica.Requests;
 using RaftMQ.Simulation.Disk;
-using RaftMQ.Storage.Snapshots;
 using RaftMQ.Storage.Wal;
 
 namespace RaftMQ.Replica.Tests.Capacity;
@@ -337,7 +336,7 @@ public sealed class FullDiskTests
         disk.Do([new LogWrite(2, new WalWrite(null, null, [EntryAt(1)]), null)], inputs);
 
         inputs.Clear();
-        disk.Do([SaveAt(1)], inputs);
+        disk.Do([EmptySnapshot.At(1)], inputs);
         while (!inputs.OfType<SnapshotSavedInput>().Any())
         {
             disk.WorkInBackground(isTick: false, inputs);
@@ -371,7 +370,7 @@ public sealed class FullDiskTests
     {
         var inputs = new List<ReplicaInput>();
         (SimulatedDisk files, ReplicaFolder folder, DiskWorkers disk) = Open(inputs);
-        disk.Do([.. WritesAt(1, 20), SaveAt(20)], inputs);
+        disk.Do([.. WritesAt(1, 20), EmptySnapshot.At(20)], inputs);
         while (disk.WorkInBackground(isTick: false, inputs))
         {
         }
@@ -381,17 +380,10 @@ public sealed class FullDiskTests
 
         files.CapacityBytes = files.UsedBytes;
         inputs.Clear();
-        disk.Do([.. WritesAt(21, 60), SaveAt(80)], inputs);
+        disk.Do([.. WritesAt(21, 60), EmptySnapshot.At(80)], inputs);
         folder.Log.LastIndex.Value.ShouldBeLessThan(80UL);
 
         inputs.OfType<SnapshotSavedInput>().ShouldHaveSingleItem().Bytes.ShouldBe(0);
-    }
-
-    private static SnapshotSave SaveAt(int index)
-    {
-        var last = new LogPosition(new LogIndex((ulong)index), new Term(1));
-        var metadata = new SnapshotMetadata(last, new LogTime(index), 0, [EntryAt(1)]);
-        return new SnapshotSave(metadata, new QueueEngine().Capture(), FreesSpace: false);
     }
 
     /// <summary>Opens a folder whose log has one write and no entry.</summary>

@@ -545,9 +545,7 @@ public sealed class SnapshotTests
 
     private static void Save(SnapshotUpkeep upkeep, int index)
     {
-        var bootstrap = new LogEntry(new LogIndex(1), new Term(1), EntryKind.Bootstrap, new LogTime(1), new byte[10]);
-        var metadata = new SnapshotMetadata(PositionOf(index), new LogTime(index), 0, [bootstrap]);
-        upkeep.Begin(new SnapshotSave(metadata, new QueueEngine().Capture(), FreesSpace: false), 1_000);
+        upkeep.Begin(EmptySnapshot.At(index), 1_000);
         while (upkeep.Step(1_000, logBytesPerStep: 512 * 1024) is null)
         {
         }
