@@ -193,8 +193,13 @@ public sealed class UpgradeTests : IDisposable
     private async Task RestartAsync(int id, string program)
     {
         string incarnation = (await _cluster[id].ReportAsync())!.Incarnation;
+
+        // As behind a load balancer, the counted clients leave first. They pause longer than the 100 ms in which a node announces
+        // its stop, so a request could meet the close of an idle connection (RFC 9112, section 9.5).
+        await _accounting.ExcludeAsync(_cluster[id]);
         await _cluster.StopAsync(id);
         await StartAsync(id, program);
+        _accounting.Include(_cluster[id]);
         (await _cluster[id].ReportAsync())!.Incarnation.ShouldBe(incarnation, "the node has kept its data");
         await _hashes.UntilComparedAsync();
     }
