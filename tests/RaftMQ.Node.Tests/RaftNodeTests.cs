@@ -199,6 +199,7 @@ public sealed class RaftNodeTests
             Replica = options.Replica with { LeaderWaitMilliseconds = 200 },
         });
         RaftNode alone = cluster.Start(2);
+        await Eventually.TrueAsync(() => alone.Status.Phase != NodePhase.Recovering, () => "the node does not start");
 
         (await ReadAsync(alone, "orders")).Outcome.ShouldBe(RequestOutcome.NoLeader);
         await alone.StopAsync(handOver: false);
