@@ -9,7 +9,7 @@ using Xunit.v3;
 
 /// <summary>
 /// How thorough the tests are. <c>dotnet test</c> is quick. With FULL_TESTS=true it also runs the tests with
-/// <see cref="CiFactAttribute"/>, and tries all cases. A class that uses this one needs <see cref="SampledAttribute"/>.
+/// <see cref="SlowFactAttribute"/>, and tries all cases. A class that uses this one needs <see cref="SampledAttribute"/>.
 /// </summary>
 internal static class Effort
 {
@@ -48,18 +48,18 @@ internal sealed class SampledAttribute : Attribute, ITraitAttribute
 }
 
 /// <summary>A long test that the gate runs, with <c>scripts/long-tests --ci</c>. <c>dotnet test</c> does not run it.</summary>
-internal sealed class CiFactAttribute : FactAttribute, ITraitAttribute
+internal sealed class SlowFactAttribute : FactAttribute, ITraitAttribute
 {
-    public CiFactAttribute([CallerFilePath] string? sourceFilePath = null, [CallerLineNumber] int sourceLineNumber = -1)
+    public SlowFactAttribute([CallerFilePath] string? sourceFilePath = null, [CallerLineNumber] int sourceLineNumber = -1)
         : base(sourceFilePath, sourceLineNumber) => (Explicit, Skip) = (!Effort.IsFull, Needs.OfLongTests);
 
     public IReadOnlyCollection<KeyValuePair<string, string>> GetTraits() => Effort.Traits;
 }
 
-/// <inheritdoc cref="CiFactAttribute"/>
-internal sealed class CiTheoryAttribute : TheoryAttribute, ITraitAttribute
+/// <inheritdoc cref="SlowFactAttribute"/>
+internal sealed class SlowTheoryAttribute : TheoryAttribute, ITraitAttribute
 {
-    public CiTheoryAttribute([CallerFilePath] string? sourceFilePath = null, [CallerLineNumber] int sourceLineNumber = -1)
+    public SlowTheoryAttribute([CallerFilePath] string? sourceFilePath = null, [CallerLineNumber] int sourceLineNumber = -1)
         : base(sourceFilePath, sourceLineNumber) => (Explicit, Skip) = (!Effort.IsFull, Needs.OfLongTests);
 
     public IReadOnlyCollection<KeyValuePair<string, string>> GetTraits() => Effort.Traits;

@@ -103,7 +103,7 @@ public sealed record QueueOverview(string Queue, string Vhost, long TimeMs, Over
 
 /// <summary>The event <c>end</c> of the event stream.</summary>
 /// <param name="Reason">stopping, not-authenticated or not-permitted.</param>
-public sealed record StreamEnd(string Reason);
+public sealed record SseEndEvent(string Reason);
 
 /// <summary>The node's samples of the last hour, the oldest first.</summary>
 /// <param name="Overview">The sums over the virtual hosts that the user may see.</param>
@@ -121,7 +121,7 @@ public sealed record StateTotals(long Ready, long Held, long Delayed, long Block
 /// <summary>Source-generated JSON for the overview and its events.</summary>
 [JsonSerializable(typeof(Overview))]
 [JsonSerializable(typeof(QueueOverview))]
-[JsonSerializable(typeof(StreamEnd))]
+[JsonSerializable(typeof(SseEndEvent))]
 [JsonSerializable(typeof(OverviewHistory))]
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, RespectNullableAnnotations = true)]
 public sealed partial class OverviewJson : JsonSerializerContext;

@@ -192,7 +192,7 @@ public sealed partial class QueueEngine
         return new QueueEngine(decoder.Complete(stateHash));
     }
 
-    public RunInfo? LastRunOf(uint node) => _state.Runs.FindNode(node);
+    public NodeRunInfo? LastRunOf(uint node) => _state.Runs.FindNode(node);
 
     /// <summary>
     /// Whether the queue with this id has dead letters that will be sent soon. These dead letters wait only for their headers or
@@ -234,9 +234,9 @@ public sealed partial class QueueEngine
         : BatchWriter.Alone(new RouteDeadLetters(letters));
 
     /// <summary>The runs that have not ended, one for each node at most.</summary>
-    public IEnumerable<RunInfo> LiveRuns => _state.Runs.InOrder.Where(run => !run.HasEnded);
+    public IEnumerable<NodeRunInfo> LiveRuns => _state.Runs.InOrder.Where(run => !run.HasEnded);
 
-    public RunInfo? FindRun(uint id) => _state.Runs.FindRun(id);
+    public NodeRunInfo? FindRun(uint id) => _state.Runs.FindRun(id);
 
     public QueueInfo? FindQueue(QueueName name) => _state.Queues.Find(name)?.ToInfo();
 

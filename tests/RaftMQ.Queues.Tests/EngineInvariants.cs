@@ -17,14 +17,14 @@ internal sealed class EngineInvariants
 
     /// <summary>The snapshot after the previous entry.</summary>
     private byte[][]? _before;
-    private EngineRecord? _recordBefore;
-    private RunInfo[] _runsBefore = [];
+    private SnapshotScalars? _recordBefore;
+    private NodeRunInfo[] _runsBefore = [];
     private long _publishedBefore;
 
     public void BeforeEntry(QueueEngine engine)
     {
         _before ??= Encode(engine);
-        _recordBefore = EngineRecord.Of(engine.State);
+        _recordBefore = SnapshotScalars.Of(engine.State);
         _runsBefore = [.. engine.State.Runs.InOrder];
         _publishedBefore = Published(engine);
     }
@@ -207,7 +207,7 @@ internal sealed class EngineInvariants
         bool hasNewEpoch = results.Requests.Any(result => result is { LacksSpace: true, NextEpoch: not 0 });
         if (results.IsSkipped || (!hasNewEpoch && results.Requests.All(result => result.Refusal != Refusal.None)))
         {
-            EngineRecord record = EngineRecord.Of(engine.State);
+            SnapshotScalars record = SnapshotScalars.Of(engine.State);
             record.ShouldBe(_recordBefore! with { LastIndex = record.LastIndex, NowMs = record.NowMs, LogHash = record.LogHash });
 
             // The records of the engine and of the runs come first. A run counts a batch also if all its requests are refused.
@@ -220,9 +220,9 @@ internal sealed class EngineInvariants
 
     private void CheckRuns(QueueEngine engine, EngineResults results)
     {
-        foreach (RunInfo before in _runsBefore)
+        foreach (NodeRunInfo before in _runsBefore)
         {
-            RunInfo now = engine.LastRunOf(before.Node).ShouldNotBeNull();
+            NodeRunInfo now = engine.LastRunOf(before.Node).ShouldNotBeNull();
             if (now.Id == before.Id)
             {
                 (now.LastBatch - before.LastBatch).ShouldBeLessThanOrEqualTo(

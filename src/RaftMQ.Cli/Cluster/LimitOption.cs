@@ -38,7 +38,7 @@ internal static class LimitOption
                 Quantity quantity = Quantity.Of(limit.Name);
                 table.Add(
                     limit.Name, quantity.RoundedTextOf(limit.Used),
-                    limit.Limit is { } max ? quantity.TextOf(max) : ShownSetting.Unlimited,
+                    limit.Limit is { } max ? quantity.TextOf(max) : SettingFormatter.Unlimited,
                     limit.Share is { } share ? quantity.RoundedTextOf(share) : Field.None);
             }
 
@@ -72,7 +72,7 @@ internal static class LimitOption
             name = name.StartsWith(Settings.LimitPrefix, StringComparison.Ordinal) ? name[Settings.LimitPrefix.Length..] : name;
             Quantity quantity = Quantity.Of(name);
             long? value = quantity.Parse(written);
-            if (equals <= 0 || (value is null && !(allowsNone && (written is Field.None or ShownSetting.Unlimited))))
+            if (equals <= 0 || (value is null && !(allowsNone && (written is Field.None or SettingFormatter.Unlimited))))
             {
                 result.AddError(equals <= 0 ? $"{Name}: \"{text}\" is not of the form NAME=VALUE; write it as {example}"
                     : $"{Name}: {name} must be {quantity.Rule}{(allowsNone ? ", or unlimited" : "")}, not \"{written}\"");

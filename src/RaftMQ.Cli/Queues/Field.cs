@@ -24,7 +24,7 @@ internal sealed class Field
     {
         Quantity quantity = Quantity.Of(name);
         bool isDuration = quantity == Quantity.Duration;
-        string? word = isLimit ? ShownSetting.Unlimited : mayBeNone ? None : null;
+        string? word = isLimit ? SettingFormatter.Unlimited : mayBeNone ? None : null;
         Option<string> option = SharedOptions.Text(
             OptionNameOf(isDuration ? name[..^2] : name), word is null ? quantity.Placeholder : $"{quantity.Placeholder}|{word}",
             description);
@@ -79,7 +79,7 @@ internal sealed class Field
     {
         "held" => "unacked",
         "accepted" => "acked",
-        [.. var start, 'M', 's'] when ShownSetting.RowOf(field) is not null => JsonNamingPolicy.KebabCaseLower.ConvertName(start),
+        [.. var start, 'M', 's'] when SettingFormatter.RowOf(field) is not null => JsonNamingPolicy.KebabCaseLower.ConvertName(start),
         _ => JsonNamingPolicy.KebabCaseLower.ConvertName(field),
     };
 

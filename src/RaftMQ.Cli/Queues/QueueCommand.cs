@@ -137,7 +137,7 @@ internal static class QueueCommand
             ApiReply<ChangeQueueResponse> reply = await call.Api.ChangeQueueAsync(call.Get(queue), changes, call.Cancellation);
             call.Print(reply, reply.Value.Capped is not { } capped ? "changed" : "stored, but an operator policy keeps "
                 + string.Join(
-                    ", ", capped.Select(each => $"{Field.TitleOf(each.Key)} at {ShownSetting.Of(each.Key, each.Value)}")));
+                    ", ", capped.Select(each => $"{Field.TitleOf(each.Key)} at {SettingFormatter.Of(each.Key, each.Value)}")));
         });
     }
 

@@ -18,7 +18,7 @@ internal static class RequestFields
     public static Field[] QueueSettings(bool showsDefaults = false) =>
     [
         .. SettingTable.Rows.Where(row => row.Setting != QueueSetting.DeadLetters)
-            .Select(row => FieldOf(row, showsDefaults ? $"{row.Help} [default: {ShownSetting.DefaultOf(row)}]" : row.Help)),
+            .Select(row => FieldOf(row, showsDefaults ? $"{row.Help} [default: {SettingFormatter.DefaultOf(row)}]" : row.Help)),
         Field.Text(
             "deadLetterQueue", "The queue for messages that have failed too often, were rejected or have expired. "
             + "The dead-letter queue, exchange and routing key are one setting: if you give one, those that you omit are cleared."

@@ -48,8 +48,8 @@ internal static class Rows
 
     private static string TextOf(string field, JsonElement value) => value.ValueKind switch
     {
-        JsonValueKind.Null when ShownSetting.RowOf(field) is { } row => ShownSetting.Of(row, null),
-        JsonValueKind.Number when ShownSetting.RowOf(field) is { } row => ShownSetting.Of(row, value.GetInt64()),
+        JsonValueKind.Null when SettingFormatter.RowOf(field) is { } row => SettingFormatter.Of(row, null),
+        JsonValueKind.Number when SettingFormatter.RowOf(field) is { } row => SettingFormatter.Of(row, value.GetInt64()),
         JsonValueKind.Null => Field.None,
         JsonValueKind.String => value.GetString()!,
         _ => value.GetRawText(),

@@ -149,7 +149,7 @@ internal static class DiagnosisCommands
             ("operator-policy", $"the operator policy {info.OperatorPolicy} sets"),
         ]
         let values = info.Diagnosis!.Origins!.Where(each => each.Value == layer.Origin)
-            .Select(each => $"{Field.TitleOf(each.Key)} {ShownSetting.Of(each.Key, info.Settings.GetValueOrDefault(each.Key))}")
+            .Select(each => $"{Field.TitleOf(each.Key)} {SettingFormatter.Of(each.Key, info.Settings.GetValueOrDefault(each.Key))}")
         where values.Any()
         select $"{layer.Who}: {string.Join(", ", values)}";
 }

@@ -30,10 +30,10 @@ internal static class RouteConventions
     /// cause. <c>GET</c>, <c>HEAD</c> and <c>DELETE</c> are always essential. All other routes respond with 429 then.
     /// </summary>
     public static T Essential<T>(this T route)
-        where T : IEndpointConventionBuilder => route.WithMetadata(new EssentialRoute());
+        where T : IEndpointConventionBuilder => route.WithMetadata(new EssentialRouteMetadata());
 
     public static bool IsEssential(HttpContext context) => context.Request.Method is "GET" or "HEAD" or "DELETE"
-        || context.GetEndpoint()?.Metadata.GetMetadata<EssentialRoute>() is not null;
+        || context.GetEndpoint()?.Metadata.GetMetadata<EssentialRouteMetadata>() is not null;
 
     /// <summary>Lets a <c>GET</c> route serve <c>HEAD</c>, too. Use this method only for a route that changes nothing.</summary>
     public static T AndHead<T>(this T route)
@@ -80,5 +80,5 @@ internal static class RouteConventions
     public static IReadOnlyList<string> MethodsOf(Endpoint endpoint) =>
         endpoint.Metadata.GetMetadata<IHttpMethodMetadata>()?.HttpMethods ?? [];
 
-    private sealed class EssentialRoute;
+    private sealed class EssentialRouteMetadata;
 }

@@ -54,4 +54,4 @@ internal static class OverviewEndpoints
 }
 
 /// <summary>The data of each server-sent event, by the name of the event. The stream never contains this object.</summary>
-internal sealed record OverviewEvents(OverviewHistory History, Overview Overview, QueueOverview Queue, StreamEnd End);
+internal sealed record OverviewEvents(OverviewHistory History, Overview Overview, QueueOverview Queue, SseEndEvent End);

@@ -58,7 +58,7 @@ public sealed class ClientsSession
         [
             .. state.ConsumersOf(queue.Name).Where(consumer => consumer.IsSubscribed)
                 .Select(consumer => Holder.RunOf(consumer.Id)).Distinct()
-                .Select(state.FindRun).OfType<RunInfo>().Select(run => run.Node).Order(),
+                .Select(state.FindRun).OfType<NodeRunInfo>().Select(run => run.Node).Order(),
         ];
     }
 

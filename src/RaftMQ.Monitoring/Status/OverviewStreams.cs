@@ -100,7 +100,7 @@ internal sealed class OverviewStreams(IQueueService queues, NodeMonitor monitor,
             }
         }
 
-        yield return new(new StreamEnd(end.Token), "end");
+        yield return new(new SseEndEvent(end.Token), "end");
     }
 
     private Reason? WhyEnded(Caller caller, WatchedQueue? queue) => caller switch

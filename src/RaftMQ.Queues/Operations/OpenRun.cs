@@ -7,7 +7,7 @@ namespace RaftMQ.Queues.Operations;
 /// <param name="Nonce">A value that the process chose, to recognise its own run.</param>
 public readonly record struct OpenRun(uint Node, uint Former, ulong Nonce) : IOperation<OpenRun>, IAdminOperation
 {
-    /// <inheritdoc cref="RunInfo.LostAfterMs"/>
+    /// <inheritdoc cref="NodeRunInfo.LostAfterMs"/>
     public uint LostAfterMs { get; init; }
 
     public OperationKind Kind => OperationKind.OpenRun;

@@ -10,7 +10,7 @@ internal sealed class Runs(EngineState state, RequestScope scope, Subscribing su
         }
 
         Execute(new EndRun(open.Former));
-        var run = new RunInfo(open.Node, state.Runs.NextId++, open.Nonce, LastBatch: 0, HasEnded: false);
+        var run = new NodeRunInfo(open.Node, state.Runs.NextId++, open.Nonce, LastBatch: 0, HasEnded: false);
         state.Runs.Set(run with { LostAfterMs = open.LostAfterMs });
         return new RequestResult { RunOpened = new(run.Id) };
     }

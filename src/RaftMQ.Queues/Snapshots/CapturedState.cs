@@ -5,7 +5,7 @@ internal sealed class CapturedState
 {
     public CapturedState(EngineState state)
     {
-        Engine = EngineRecord.Of(state);
+        Engine = SnapshotScalars.Of(state);
         Runs = [.. state.Runs.InOrder];
         Consumers = state.Consumers.Capture();
 
@@ -17,9 +17,9 @@ internal sealed class CapturedState
         Accounts = state.Accounts;
     }
 
-    public EngineRecord Engine { get; }
+    public SnapshotScalars Engine { get; }
 
-    public RunInfo[] Runs { get; }
+    public NodeRunInfo[] Runs { get; }
 
     public CapturedPages<ulong, ConsumerRecord> Consumers { get; }
 

@@ -2,7 +2,7 @@ namespace RaftMQ.Queues.Snapshots;
 
 internal static class RunFormat
 {
-    public static void Write(PayloadWriter writer, RunInfo run)
+    public static void Write(PayloadWriter writer, NodeRunInfo run)
     {
         writer.Number(run.Node);
         writer.Number(run.Id);
@@ -12,7 +12,7 @@ internal static class RunFormat
         writer.Number(run.LostAfterMs);
     }
 
-    public static RunInfo Read(ref PayloadReader reader) =>
+    public static NodeRunInfo Read(ref PayloadReader reader) =>
         new(reader.SmallNumber(), reader.SmallNumber(), reader.UInt64(), reader.UInt64(), reader.Flag())
         {
             LostAfterMs = reader.SmallNumber(),

@@ -74,7 +74,7 @@ internal sealed class SnapshotDecoder(ClusterFeatures features, bool isDryRun, A
     {
         byte format = Next((ref PayloadReader reader) => reader.Byte());
         Require(format == SnapshotEncoder.Format, "its format is not known to this program");
-        EngineRecord engine = Next(EngineRecord.Read);
+        SnapshotScalars engine = Next(SnapshotScalars.Read);
         checkSize?.Invoke(engine.MemoryBytes, engine.Limits);
         engine.Restore(_state);
         long runs = NextCount();

@@ -44,7 +44,7 @@ internal sealed class SnapshotEncoder(CapturedState state, int chunkBytes)
         _writer.Number(state.Queues.Length);
         _writer.Number(topology.Bindings.Length);
         yield return default;
-        foreach (RunInfo run in state.Runs)
+        foreach (NodeRunInfo run in state.Runs)
         {
             RunFormat.Write(_writer, run);
             yield return default;

@@ -36,10 +36,10 @@ internal sealed class StateHash(EngineState state)
 
     private ulong OfSmallParts()
     {
-        EngineRecord.Of(state).Write(_writer);
+        SnapshotScalars.Of(state).Write(_writer);
         ulong hash = RecordHash.Take(HashSeeds.Engine, _writer) + state.Consumers.Hash + state.Accounts.Hash;
         hash += state.Features.HashesVersion ? RecordHash.Of(HashSeeds.Version, (ulong)state.Features.Version) : 0;
-        foreach (RunInfo run in state.Runs.InOrder)
+        foreach (NodeRunInfo run in state.Runs.InOrder)
         {
             RunFormat.Write(_writer, run);
             hash += RecordHash.Take(HashSeeds.Run, _writer);

@@ -3,7 +3,7 @@ namespace RaftMQ.Queues.State;
 /// <summary>The last run of each node that has ever been in the cluster.</summary>
 internal sealed class RunTable
 {
-    private readonly List<RunInfo> _runs = [];
+    private readonly List<NodeRunInfo> _runs = [];
 
     public uint NextId { get; set; } = 1;
 
@@ -11,13 +11,13 @@ internal sealed class RunTable
     /// The last run of each node. The list is in the order in which the nodes first opened a run; a node's later run replaces its
     /// earlier run at the same index.
     /// </summary>
-    public IReadOnlyList<RunInfo> InOrder => _runs;
+    public IReadOnlyList<NodeRunInfo> InOrder => _runs;
 
-    public RunInfo? FindNode(uint node) => At(_runs.FindIndex(run => run.Node == node));
+    public NodeRunInfo? FindNode(uint node) => At(_runs.FindIndex(run => run.Node == node));
 
-    public RunInfo? FindRun(uint id) => At(IndexOf(id));
+    public NodeRunInfo? FindRun(uint id) => At(IndexOf(id));
 
-    public void Set(RunInfo run)
+    public void Set(NodeRunInfo run)
     {
         int index = _runs.FindIndex(existing => existing.Node == run.Node);
         if (index < 0)
@@ -60,5 +60,5 @@ internal sealed class RunTable
         return -1;
     }
 
-    private RunInfo? At(int index) => index < 0 ? null : _runs[index];
+    private NodeRunInfo? At(int index) => index < 0 ? null : _runs[index];
 }

@@ -79,7 +79,7 @@ internal sealed class BatchIntake(ReplicaContext context, DiskCapacity capacity)
     private bool TryAppend(ServerId from, ReadOnlyMemory<byte> entry)
     {
         (uint id, ulong batch) = Batch.ReadHeader(entry.Span);
-        RunInfo? run = id == 0 ? null : context.Machine.FindRun(id);
+        NodeRunInfo? run = id == 0 ? null : context.Machine.FindRun(id);
         bool isNext = id == 0 || (run?.Node == from.Node.Value && _order.IsNext(run, batch));
         if (!isNext)
         {

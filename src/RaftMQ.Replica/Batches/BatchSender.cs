@@ -168,7 +168,7 @@ internal sealed class BatchSender
         return lost;
     }
 
-    private RunInfo? OwnRun => _context.Machine.LastRunOf(_context.Identity.Server.Node.Value);
+    private NodeRunInfo? OwnRun => _context.Machine.LastRunOf(_context.Identity.Server.Node.Value);
 
     /// <summary>
     /// Whether the run of this node's previous process is still open. After a quick restart, it is possible that no other node

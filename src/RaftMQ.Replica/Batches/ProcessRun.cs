@@ -20,7 +20,7 @@ internal sealed class ProcessRun(uint node, ulong nonce)
 
     /// <summary>Updates the run from the state, after entries were applied.</summary>
     /// <param name="last">The last run of this node, or null if it never had one.</param>
-    public void Update(RunInfo? last)
+    public void Update(NodeRunInfo? last)
     {
         bool isOwn = last?.Nonce == nonce;
         IsReplaced |= !isOwn && _lastOwn != 0 && last?.Id > _lastOwn;
@@ -33,5 +33,5 @@ internal sealed class ProcessRun(uint node, ulong nonce)
     /// meantime, so it is safe to send it again.
     /// </summary>
     /// <param name="last">The last run of this node, or null if it never had one.</param>
-    public OpenRun Proposal(RunInfo? last) => new(node, last?.Id ?? 0, nonce);
+    public OpenRun Proposal(NodeRunInfo? last) => new(node, last?.Id ?? 0, nonce);
 }

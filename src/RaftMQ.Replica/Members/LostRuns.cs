@@ -36,7 +36,7 @@ internal sealed class LostRuns(ReplicaContext context, PeerDirectory peers)
         }
 
         uint suspect = 0;
-        foreach (RunInfo run in context.Machine.LiveRuns)
+        foreach (NodeRunInfo run in context.Machine.LiveRuns)
         {
             var node = new NodeId(run.Node);
             if (node != context.Identity.Server.Node)
@@ -53,7 +53,7 @@ internal sealed class LostRuns(ReplicaContext context, PeerDirectory peers)
     /// Whether the node of a run has been silent for its whole timeout. A new leader restarts the timeout, because the previous
     /// leader may have sent the node a confirmation just before the election. A removed node counts as silent.
     /// </summary>
-    private bool IsSilent(RunInfo run)
+    private bool IsSilent(NodeRunInfo run)
     {
         if (!_known.TryGetValue(run.Node, out (uint Run, long SinceMs) known) || known.Run != run.Id)
         {
@@ -75,7 +75,7 @@ internal sealed class LostRuns(ReplicaContext context, PeerDirectory peers)
     private bool HasMajoritySeenEnd(NodeId node) =>
         Quorum.IsMajority(context.Core.Membership!, server => server == context.Identity.Server || Contacts.SawEnd(server, node));
 
-    private void EndIf(RunInfo run, bool isLost)
+    private void EndIf(NodeRunInfo run, bool isLost)
     {
         if (isLost && !context.IsInFlight(_proposed) && context.MayPropose)
         {

@@ -20,7 +20,7 @@ public sealed class BudgetTests
 
     private static readonly object FrequentSnapshots = new { snapshotAfterBytes = 1024 * 1024 };
 
-    [CiTheory]
+    [SlowTheory]
     [InlineData(1)]
     [InlineData(3)]
     public async Task An_exhausted_disk_budget_refuses_publishes_until_messages_are_consumed(int nodes)
@@ -80,7 +80,7 @@ public sealed class BudgetTests
         ServeCluster.FolderBytesOf(unbounded.DataOf(1)).ShouldBeLessThanOrEqualTo(DiskBudget);
     }
 
-    [CiFact]
+    [SlowFact]
     public async Task An_exhausted_memory_budget_refuses_publishes_but_not_pops()
     {
         const int MemoryBudget = 4 * 1024 * 1024;

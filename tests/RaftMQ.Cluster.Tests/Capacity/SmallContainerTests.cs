@@ -21,7 +21,7 @@ public sealed class SmallContainerTests
         ["RAFTMQ_TIMEOUTS_REQUEST_MS"] = "5000",
     };
 
-    [CiFact]
+    [SlowFact]
     public async Task A_burst_of_large_messages_does_not_end_a_node()
     {
         Machine[] machines = [.. Machine.OnLoopback(Nodes).Select(machine => machine with { Environment = SmallMemory })];
@@ -42,7 +42,7 @@ public sealed class SmallContainerTests
         await Eventually.TrueAsync(async () => (await leader.PublishAsync("orders", "after it")).IsDone, cluster.Outputs);
     }
 
-    [CiFact]
+    [SlowFact]
     public async Task Clients_that_do_not_read_large_messages_do_not_end_a_node()
     {
         const int Clients = 40;
@@ -74,7 +74,7 @@ public sealed class SmallContainerTests
         await Eventually.TrueAsync(async () => (await node.PopAsync("orders")).IsDone, cluster.Outputs);
     }
 
-    [CiFact]
+    [SlowFact]
     public async Task Clients_that_pipeline_large_requests_do_not_end_a_node()
     {
         Machine[] machines = [.. Machine.OnLoopback(Nodes).Select(machine => machine with { Environment = SmallMemory })];
@@ -89,7 +89,7 @@ public sealed class SmallContainerTests
         statuses.ShouldAllBe(status => status == 503, cluster.Outputs());
     }
 
-    [CiFact]
+    [SlowFact]
     public async Task A_node_whose_budget_is_far_above_its_heap_sheds_load_and_recovers()
     {
         Dictionary<string, string> wrongBudget = new()
@@ -130,7 +130,7 @@ public sealed class SmallContainerTests
     }
 
     /// <summary>The default number of connections assumes that they are idle. Here all of them fill their buffers.</summary>
-    [CiFact]
+    [SlowFact]
     public async Task As_many_busy_TLS_clients_as_the_default_allows_do_not_end_a_node()
     {
         const long HeapBytes = 192 << 20;

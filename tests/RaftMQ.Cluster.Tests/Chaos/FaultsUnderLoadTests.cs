@@ -16,7 +16,7 @@ public sealed class FaultsUnderLoadTests : IDisposable
     private TestBed? _testBed;
     private long _began;
 
-    [CiFact]
+    [SlowFact]
     public async Task Every_kind_of_fault_loses_no_message()
     {
         if (ChaosSettings.PlanFile is { } file)

@@ -39,7 +39,7 @@ public sealed class PlanTests
             ["pause", "disk-stall", "isolate", "block-outgoing", "block-incoming", "stall-outgoing", "disconnect-all", "pause"]);
     }
 
-    [CiTheory]
+    [SlowTheory]
     [InlineData(3)]
     [InlineData(5)]
     public void Membership_changes_overlap_only_faults_of_a_single_node(int nodes)
@@ -52,7 +52,7 @@ public sealed class PlanTests
         Plan.Short().Episodes.SelectMany(PartnersOfMembershipChanges).ShouldContain(fault => fault.StopsANode);
     }
 
-    [CiTheory]
+    [SlowTheory]
     [InlineData(3)]
     [InlineData(5)]
     public void Only_a_minority_loses_its_data_at_the_same_time(int nodes)

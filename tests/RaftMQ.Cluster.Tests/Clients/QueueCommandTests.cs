@@ -6,7 +6,7 @@ public sealed class QueueCommandTests
     private const string Titles =
         "queue\ttype\tready\tunacked\tdelayed\tparked\tconsumers\tpublished/s\tacked/s\toldest\tstate\n";
 
-    [CiFact]
+    [SlowFact]
     public async Task Messages_can_be_handled_with_commands_only()
     {
         using var cluster = new ServeCluster(1);
@@ -40,7 +40,7 @@ public sealed class QueueCommandTests
         (await RunAsync(node, "queue", "list")).ShouldBe((0, ""));
     }
 
-    [CiFact]
+    [SlowFact]
     public async Task A_receiver_that_is_stopped_loses_no_message()
     {
         using var cluster = new ServeCluster(1);

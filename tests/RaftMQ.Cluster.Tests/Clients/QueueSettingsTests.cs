@@ -6,7 +6,7 @@ namespace RaftMQ.Cluster.Tests;
 /// <summary>The settings of a queue on a real cluster, and after a restart of all nodes.</summary>
 public sealed class QueueSettingsTests
 {
-    [CiFact]
+    [SlowFact]
     public async Task Settings_apply_on_every_node_and_survive_a_restart()
     {
         using var cluster = new ServeCluster(3);

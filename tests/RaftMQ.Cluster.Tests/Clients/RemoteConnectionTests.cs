@@ -11,7 +11,7 @@ public sealed class RemoteConnectionTests
 {
     private static CancellationToken Cancellation => TestContext.Current.CancellationToken;
 
-    [CiFact]
+    [SlowFact]
     public async Task One_node_shows_the_whole_cluster_also_when_the_others_die()
     {
         int[] ports = FreePorts.Take(9);

@@ -24,7 +24,7 @@ public sealed class ClassroomTests : IDisposable
     public Task A_leader_is_elected_in_time_with_any_other_number_of_nodes(int count, bool ownPeerPorts) =>
         A_leader_is_elected_within_two_seconds_after_the_last_node_listens(count, ownPeerPorts);
 
-    [CiTheory]
+    [SlowTheory]
     [InlineData(1, true)]
     [InlineData(3, true)]
     [InlineData(3, false)]
@@ -44,7 +44,7 @@ public sealed class ClassroomTests : IDisposable
         (await AskTheLeaderAsync(leader => leader.CreateAsync("orders"))).Response.Status.ShouldBe(HttpStatusCode.Created);
     }
 
-    [CiFact]
+    [SlowFact]
     public async Task Followers_refuse_requests_and_name_the_leader()
     {
         await StartAllAsync(3);
@@ -65,7 +65,7 @@ public sealed class ClassroomTests : IDisposable
         }
     }
 
-    [CiFact]
+    [SlowFact]
     public async Task The_state_survives_a_kill_but_not_a_regular_stop()
     {
         await StartAllAsync(3);

@@ -44,7 +44,7 @@ public sealed class CourseContractTests
         await cluster.UntilEqualAsync();
     }
 
-    [CiFact]
+    [SlowFact]
     public async Task Messages_keep_their_order_and_invalid_requests_change_nothing()
     {
         using var cluster = new ServeCluster(3, timeouts: ServeCluster.LongTimeouts);
@@ -66,7 +66,7 @@ public sealed class CourseContractTests
         (await leader.PopAsync("orders")).Reason.ShouldBe("empty");
     }
 
-    [CiFact]
+    [SlowFact]
     public async Task Leader_and_follower_refuse_every_invalid_request_without_a_log_entry()
     {
         using var cluster = new ServeCluster(
@@ -88,7 +88,7 @@ public sealed class CourseContractTests
         (after.LastLogIndex - before.LastLogIndex).ShouldBeLessThanOrEqualTo(after.Term - before.Term, cluster.Outputs());
     }
 
-    [CiFact]
+    [SlowFact]
     public async Task A_retry_with_a_key_returns_the_first_result_after_a_leader_change()
     {
         using var cluster = new ServeCluster(3);

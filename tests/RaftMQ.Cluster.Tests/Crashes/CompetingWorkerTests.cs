@@ -15,7 +15,7 @@ public sealed class CompetingWorkerTests
     private const int Jobs = 300;
     private const int Kills = 4;
 
-    [CiFact]
+    [SlowFact]
     public async Task A_message_whose_consumer_dies_goes_to_another()
     {
         using var cluster = new ServeCluster(3);
@@ -33,7 +33,7 @@ public sealed class CompetingWorkerTests
         (await SettleAsync(follower, again.Receipt)).ShouldBe(["done"]);
     }
 
-    [CiFact]
+    [SlowFact]
     public async Task A_waiting_receive_outlives_its_leader()
     {
         using var cluster = new ServeCluster(3);
@@ -53,7 +53,7 @@ public sealed class CompetingWorkerTests
         (await waiting).Single().Body.ShouldBe("late", cluster.Outputs());
     }
 
-    [CiFact]
+    [SlowFact]
     public async Task Nothing_is_lost_while_nodes_and_consumers_die()
     {
         using var cluster = new ServeCluster(3);

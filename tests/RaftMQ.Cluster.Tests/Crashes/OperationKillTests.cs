@@ -18,7 +18,7 @@ public sealed class OperationKillTests
 
     private readonly ConcurrentDictionary<int, bool> _published = [];
 
-    [CiFact]
+    [SlowFact]
     public Task Each_operation_takes_effect_once_although_leaders_are_killed() => RunAsync(kills: 3);
 
     [Fact(Explicit = true)]

@@ -10,7 +10,7 @@ public sealed class DevCommandTests : IDisposable
 {
     private readonly DevProcess _run = new();
 
-    [CiFact]
+    [SlowFact]
     public async Task The_piped_output_is_plain_text_with_nodes_and_example_commands()
     {
         RaftMqProcess dev = await _run.StartAsync();
@@ -24,7 +24,7 @@ public sealed class DevCommandTests : IDisposable
         (await second.CreateAsync("orders")).IsDone.ShouldBeTrue();
     }
 
-    [CiFact]
+    [SlowFact]
     public async Task A_taken_AMQP_port_is_named_and_another_one_is_used()
     {
         int port = FreePorts.TakeInARow(2);
@@ -42,7 +42,7 @@ public sealed class DevCommandTests : IDisposable
         dev.Output.ShouldContain($"amqp://127.0.0.1:{chosen.Groups[1].Value}");
     }
 
-    [CiFact]
+    [SlowFact]
     public async Task A_killed_node_is_restarted_and_a_suspended_node_is_reported()
     {
         RaftMqProcess dev = await _run.StartAsync();
@@ -64,7 +64,7 @@ public sealed class DevCommandTests : IDisposable
             Eventually.TrueAsync(() => dev.Output.Contains(text, StringComparison.Ordinal), () => dev.Output);
     }
 
-    [CiFact]
+    [SlowFact]
     public async Task Nodes_are_restarted_and_stopped_when_nobody_reads_the_output()
     {
         using Process dev = RaftMqProcess.StartUnread(
@@ -83,7 +83,7 @@ public sealed class DevCommandTests : IDisposable
         dev.ExitCode.ShouldBe(0);
     }
 
-    [CiFact]
+    [SlowFact]
     public async Task All_nodes_end_when_the_supervisor_is_killed()
     {
         RaftMqProcess dev = await _run.StartAsync();
@@ -96,7 +96,7 @@ public sealed class DevCommandTests : IDisposable
                 "orphans: " + string.Join(", ", nodes.Where(pid => !DevProcess.HasEnded(pid))));
     }
 
-    [CiFact]
+    [SlowFact]
     public async Task A_signal_to_the_supervisor_stops_all_nodes_and_keeps_their_data()
     {
         RaftMqProcess dev = await _run.StartAsync();
@@ -115,7 +115,7 @@ public sealed class DevCommandTests : IDisposable
         (await _run[3].TopicsAsync()).Body.ShouldContain("orders");
     }
 
-    [CiFact]
+    [SlowFact]
     public async Task A_second_interrupt_does_not_wait_for_a_suspended_node()
     {
         RaftMqProcess dev = await _run.StartAsync();
@@ -147,7 +147,7 @@ public sealed class DevCommandTests : IDisposable
         first.HasExited.ShouldBeTrue();
     }
 
-    [CiFact]
+    [SlowFact]
     public async Task A_node_that_cannot_recover_alone_is_not_restarted()
     {
         RaftMqProcess dev = await _run.StartAsync();
@@ -169,7 +169,7 @@ public sealed class DevCommandTests : IDisposable
         await Eventually.TrueAsync(async () => await _run[3].ReportAsync() is { Phase: "member" }, () => again.Output);
     }
 
-    [CiFact]
+    [SlowFact]
     public async Task A_second_supervisor_on_the_same_folder_or_port_is_refused()
     {
         await _run.StartAsync();
@@ -190,7 +190,7 @@ public sealed class DevCommandTests : IDisposable
         (await _run[1].CreateAsync("orders")).IsDone.ShouldBeTrue();
     }
 
-    [CiFact]
+    [SlowFact]
     public async Task Different_options_for_an_existing_folder_are_refused()
     {
         RaftMqProcess dev = await _run.StartAsync();

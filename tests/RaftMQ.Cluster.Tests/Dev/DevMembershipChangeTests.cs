@@ -113,7 +113,7 @@ public sealed class DevMembershipChangeTests : IDisposable
         Directory.Exists(_run.FolderOf(4)).ShouldBeTrue();
     }
 
-    [CiFact]
+    [SlowFact]
     public async Task Invalid_input_and_a_stopped_cluster_are_reported_in_one_line()
     {
         await RefusedAsync(6, $"raftmq: no `raftmq dev` runs on the folder {_run.Folder}; start it first", "add");

@@ -10,7 +10,7 @@ public sealed class BackupTests : IDisposable
 
     private string BackupPath => Path.Combine(_folder, "orders.backup");
 
-    [CiFact]
+    [SlowFact]
     public async Task A_backup_under_load_restores_every_waiting_message()
     {
         using var cluster = new ServeCluster(
@@ -78,7 +78,7 @@ public sealed class BackupTests : IDisposable
         (await restored[2].PopAsync("orders")).Message.ShouldBe("even more");
     }
 
-    [CiFact]
+    [SlowFact]
     public async Task An_incomplete_backup_is_refused_and_leaves_no_files()
     {
         using var cluster = new ServeCluster(1);

@@ -10,7 +10,7 @@ public sealed partial class FailedEntryTests
     private const int EntryFailed = 8;
     private const string Purge = "purge-queue \"orders\" by user \"alice\"";
 
-    [CiFact]
+    [SlowFact]
     public async Task An_entry_that_ends_the_nodes_is_named_and_the_cluster_continues_without_it()
     {
         using var program = new BuggyProgram();
@@ -56,7 +56,7 @@ public sealed partial class FailedEntryTests
     /// <summary>
     /// A program without the bug writes the log, so that the entries after the failing entry are certain to exist.
     /// </summary>
-    [CiFact]
+    [SlowFact]
     public async Task A_recovery_skips_entries_or_stops_before_one_also_if_they_run_out_of_memory()
     {
         using var program = new BuggyProgram(runsOutOfMemory: true);

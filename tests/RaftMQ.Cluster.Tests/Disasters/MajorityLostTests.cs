@@ -3,7 +3,7 @@ namespace RaftMQ.Cluster.Tests;
 /// <summary>Two of three folders are lost permanently. <c>raftmq recover</c> creates a new cluster from the third one.</summary>
 public sealed class MajorityLostTests
 {
-    [CiFact]
+    [SlowFact]
     public async Task A_single_remaining_folder_becomes_a_new_cluster_with_all_its_messages()
     {
         using var cluster = new ServeCluster(
@@ -62,7 +62,7 @@ public sealed class MajorityLostTests
         (await node.PublishAsync("orders", "more")).IsDone.ShouldBeTrue();
     }
 
-    [CiFact]
+    [SlowFact]
     public async Task Recovery_refuses_folders_that_do_not_belong_to_a_member()
     {
         using var cluster = new ServeCluster(1);

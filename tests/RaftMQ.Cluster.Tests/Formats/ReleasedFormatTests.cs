@@ -21,7 +21,7 @@ public sealed class ReleasedFormatTests : IDisposable
 
     public void Dispose() => _cluster.Dispose();
 
-    [CiTheory]
+    [SlowTheory]
     [MemberData(nameof(Versions))]
     public async Task A_node_continues_with_the_folder_of_a_release(string version)
     {
@@ -35,11 +35,11 @@ public sealed class ReleasedFormatTests : IDisposable
         (await ReceiveAsync("orders")).ShouldBe("new");
     }
 
-    [CiTheory]
+    [SlowTheory]
     [MemberData(nameof(Versions))]
     public Task The_backup_of_a_release_is_restored(string version) => RestoreAsync(version, "plain.backup");
 
-    [CiTheory]
+    [SlowTheory]
     [MemberData(nameof(Versions))]
     public async Task The_encrypted_backup_of_a_release_is_restored(string version)
     {

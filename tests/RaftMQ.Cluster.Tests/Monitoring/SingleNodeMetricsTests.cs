@@ -5,7 +5,7 @@ namespace RaftMQ.Cluster.Tests.Monitoring;
 /// <summary>The metrics of single nodes with different settings.</summary>
 public sealed class SingleNodeMetricsTests
 {
-    [CiFact]
+    [SlowFact]
     public async Task A_node_without_a_leader_responds_and_has_not_loaded_OpenTelemetry()
     {
         using var cluster = new ServeCluster(3);
@@ -21,7 +21,7 @@ public sealed class SingleNodeMetricsTests
         mapped.ShouldNotContain("OpenTelemetry");
     }
 
-    [CiFact]
+    [SlowFact]
     public async Task The_default_protocol_is_gRPC()
     {
         await using var collector = new OtlpReceiver(isGrpc: true);
@@ -35,7 +35,7 @@ public sealed class SingleNodeMetricsTests
         collector.Metrics["raftmq.messages"]["service.name"].ShouldBe("raftmq");
     }
 
-    [CiFact]
+    [SlowFact]
     public async Task A_node_reports_a_missing_collector_and_stops_in_order()
     {
         using ServeCluster cluster = OneNode(
@@ -47,7 +47,7 @@ public sealed class SingleNodeMetricsTests
         await cluster.StopAsync(1);
     }
 
-    [CiFact]
+    [SlowFact]
     public async Task The_metrics_can_be_turned_off()
     {
         using ServeCluster cluster = OneNode(("RAFTMQ_METRICS_ENABLED", "false"));

@@ -9,7 +9,7 @@ public sealed partial class TelemetryTests
     /// <summary>Prometheus adds these labels itself.</summary>
     private static readonly string[] _targetLabels = ["job", "instance"];
 
-    [CiFact]
+    [SlowFact]
     public async Task The_table_of_metrics_is_generated()
     {
         string[] lines = await AllLinesAsync();
@@ -33,7 +33,7 @@ public sealed partial class TelemetryTests
         }
     }
 
-    [CiFact]
+    [SlowFact]
     public async Task The_dashboard_and_the_alert_rules_use_only_series_that_exist()
     {
         string[] lines = await AllLinesAsync();
@@ -67,7 +67,7 @@ public sealed partial class TelemetryTests
         }
     }
 
-    [CiFact]
+    [SlowFact]
     public async Task The_leader_measures_every_stage()
     {
         ILookup<string, (string Name, string Value)> labels = LabelsOf(await AllLinesAsync());

@@ -13,7 +13,7 @@ public sealed partial class TelemetryTests(MonitoredCluster cluster) : IClassFix
 
     private static CancellationToken Stop => TestContext.Current.CancellationToken;
 
-    [CiFact]
+    [SlowFact]
     public async Task A_trace_leads_from_an_HTTP_publisher_to_an_AMQP_consumer_on_another_node()
     {
         string trace = new('a', 32);
@@ -43,7 +43,7 @@ public sealed partial class TelemetryTests(MonitoredCluster cluster) : IClassFix
         (await SpanAsync(trace, "deliver to-amqp")).Parent.ShouldBe(Publisher);
     }
 
-    [CiFact]
+    [SlowFact]
     public async Task A_trace_leads_from_an_AMQP_publisher_to_an_HTTP_worker_and_to_basic_get()
     {
         string[] traces = [new('b', 32), new('c', 32)];
@@ -65,7 +65,7 @@ public sealed partial class TelemetryTests(MonitoredCluster cluster) : IClassFix
         (await SpanAsync(traces[1], "deliver from-amqp")).Attributes["network.protocol.name"].ShouldBe("amqp");
     }
 
-    [CiFact]
+    [SlowFact]
     public async Task The_collector_gets_the_metrics()
     {
         await PublishOnLeaderAsync("exported");
@@ -78,7 +78,7 @@ public sealed partial class TelemetryTests(MonitoredCluster cluster) : IClassFix
         }
     }
 
-    [CiFact]
+    [SlowFact]
     public async Task Refusals_and_failed_logins_are_counted()
     {
         await cluster.SendAsync(3, HttpMethod.Put, "/v1/queues/small", """{"maxMessages":1}""");
@@ -110,7 +110,7 @@ public sealed partial class TelemetryTests(MonitoredCluster cluster) : IClassFix
         (await cluster.ValueAsync(3, "raftmq_logins_failed_total")).ShouldBeInRange(1, logins);
     }
 
-    [CiFact]
+    [SlowFact]
     public async Task Snapshots_and_changes_of_the_leader_are_counted()
     {
         int leader = await PublishOnLeaderAsync("large", new string('m', 600_000), times: 4);

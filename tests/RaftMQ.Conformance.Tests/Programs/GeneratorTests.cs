@@ -37,7 +37,7 @@ public sealed class GeneratorTests
             .ShouldBeGreaterThan(190);
     }
 
-    [CiFact]
+    [SlowFact]
     public void Programs_use_every_setting_in_every_place_where_it_is_valid()
     {
         HashSet<string> used =

@@ -143,7 +143,7 @@ public sealed class CommandLineTests
         error.TrimEnd('\n').ShouldNotContain("\n");
     }
 
-    [CiTheory]
+    [SlowTheory]
     [InlineData("-1")]
     [InlineData("2")]
     public async Task An_index_outside_the_list_is_refused(string index)
@@ -156,7 +156,7 @@ public sealed class CommandLineTests
         error.ShouldBe($"raftmq: INDEX {index} is not a place in the list of addresses; it has 2, from 0 to 1\n");
     }
 
-    [CiTheory]
+    [SlowTheory]
     [InlineData("0.0.0.0:8080", "127.0.0.1:7001", "the client address: other machines can reach 0.0.0.0:8080")]
     [InlineData("127.0.0.1:8080", "[::]:7001", "the peer address: other machines can reach [::]:7001")]
     public async Task A_public_address_is_used_only_on_request(string client, string peer, string word)
@@ -176,7 +176,7 @@ public sealed class CommandLineTests
         Directory.Exists(Path.Combine(file.Folder, "data")).ShouldBeFalse();
     }
 
-    [CiTheory]
+    [SlowTheory]
     [InlineData(true)]
     [InlineData(false)]
     public async Task A_supervised_node_ends_at_a_port_in_use_before_it_opens_its_folder(bool client)
@@ -197,7 +197,7 @@ public sealed class CommandLineTests
         Directory.Exists(Path.Combine(file.Folder, "data")).ShouldBeFalse();
     }
 
-    [CiFact]
+    [SlowFact]
     public async Task A_development_cluster_creates_no_folder_when_its_port_is_in_use()
     {
         using var taken = new TcpListener(IPAddress.Loopback, 0);

@@ -75,7 +75,7 @@ public sealed class ClusterClientTests : IAsyncLifetime
         _one.Node.Changes.Count.ShouldBe(1);
     }
 
-    [CiFact]
+    [SlowFact]
     public async Task An_unreachable_leader_is_named_in_the_error()
     {
         Say(_one, node: 1, leader: 2, addressOfTwo: Nowhere);
@@ -200,7 +200,7 @@ public sealed class ClusterClientTests : IAsyncLifetime
     /// A machine with a suspended process accepts connections and does not respond. With a full backlog or without power, it does
     /// not even accept them.
     /// </summary>
-    [CiTheory]
+    [SlowTheory]
     [InlineData(false, "the request to URL has failed: no response within 4 s; name another")]
     [InlineData(true, "cannot connect to URL: it accepts no connection within 2 s; name another")]
     public async Task A_silent_node_ends_the_command_only_after_the_long_timeout(bool isFull, string words)
@@ -218,7 +218,7 @@ public sealed class ClusterClientTests : IAsyncLifetime
         failure.Message.ShouldBe(words.Replace("URL", $"http://{silent.LocalEndPoint}", StringComparison.Ordinal));
     }
 
-    [CiFact]
+    [SlowFact]
     public async Task A_silent_leader_is_skipped_once_and_awaited_if_a_follower_still_names_it()
     {
         using Socket silent = ListenInSilence();

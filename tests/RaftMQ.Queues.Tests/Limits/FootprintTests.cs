@@ -22,7 +22,7 @@ public sealed class FootprintTests
 
     public FootprintTests() => _engine.Apply(new CommittedEntry(1, 1_000_000, BatchWriter.Alone(new OpenRun(1, 0, 1))), _results);
 
-    [CiTheory]
+    [SlowTheory]
     [InlineData(1, 200_000, 0, 0, 0)]
     [InlineData(1, 100_000, 100_000, 0, 0)]
     [InlineData(9_000, 9_000, 0, 0, 0)]
@@ -42,7 +42,7 @@ public sealed class FootprintTests
         _engine.MemoryBytes.ShouldBeInRange(taken, 7 * taken / 2);
     }
 
-    [CiTheory]
+    [SlowTheory]
     [InlineData(1)]
     [InlineData(100)]
     [InlineData(20_000)]
@@ -62,7 +62,7 @@ public sealed class FootprintTests
     }
 
     /// <summary>Each step fills other paged collections, with keys in the order that the client chooses.</summary>
-    [CiTheory]
+    [SlowTheory]
     [MemberData(nameof(SortedPagesTests.Orders), MemberType = typeof(SortedPagesTests))]
     public void The_estimate_holds_for_keys_in_any_order_and_after_sparse_removals(KeyOrder order)
     {
@@ -113,7 +113,7 @@ public sealed class FootprintTests
             PagesInspection.CollectionsIn(_engine).ShouldAllBe(pages => pages.Leaves <= 2 + (pages.Items / 51), what);
     }
 
-    [CiTheory]
+    [SlowTheory]
     [InlineData("amq.topic", 2, 0)]
     [InlineData("amq.topic", 250, 0)]
     [InlineData("amq.headers", 0, 300)]

@@ -39,7 +39,7 @@ public sealed class WorkTests
         }
     }
 
-    [CiTheory]
+    [SlowTheory]
     [InlineData("queue")]
     [InlineData("exchange")]
     [InlineData("last queue of an auto-delete exchange")]

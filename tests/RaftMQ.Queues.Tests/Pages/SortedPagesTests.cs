@@ -98,7 +98,7 @@ public sealed class SortedPagesTests
         pages.LeafSizes().Average().ShouldBeGreaterThan(24);
     }
 
-    [CiTheory]
+    [SlowTheory]
     [MemberData(nameof(Orders))]
     public void Pages_stay_four_fifths_full_in_any_order_of_inserts_and_removals(KeyOrder order)
     {

@@ -137,7 +137,7 @@ public sealed class PolicyTests
                 .Published.QueueCount;
     }
 
-    [CiFact]
+    [SlowFact]
     public void A_costly_pattern_for_many_queues_is_refused_and_changes_nothing()
     {
         for (int i = 0; i < 200; i++)
@@ -152,7 +152,7 @@ public sealed class PolicyTests
         _engine.Do(new SetPolicy(Written.Policy("max-length=3", "^a+"))).Refusal.ShouldBe(Refusal.None);
     }
 
-    [CiFact]
+    [SlowFact]
     public void Ordinary_policies_can_be_set_and_deleted_with_the_most_queues()
     {
         (var engine, var results, ulong index) = (new QueueEngine(), new EngineResults(), 1);
@@ -208,7 +208,7 @@ public sealed class PolicyTests
         loaded.Topology.Exchanges.ShouldAllBe(exchange => exchange.Policy != null);
     }
 
-    [CiFact]
+    [SlowFact]
     public void The_patterns_of_a_virtual_host_stay_cheap_enough_for_any_new_name()
     {
         Refusal[] refusals = [.. Enumerable.Range(0, 40)

@@ -88,7 +88,7 @@ public sealed class AccountChangesTests
         Accounts.Tokens.Select(token => token.User).ShouldBe(["bob"]);
     }
 
-    [CiFact]
+    [SlowFact]
     public void Expired_tokens_are_removed_only_when_their_space_is_needed()
     {
         _engine.Do(new ChangeLimits(new LimitChanges().Set(EngineLimit.MaxWorkPerEntry, 10_000_000)));

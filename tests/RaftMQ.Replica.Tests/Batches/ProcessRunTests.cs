@@ -14,7 +14,7 @@ public sealed class ProcessRunTests
     [Fact]
     public void A_process_replaces_the_run_of_the_process_before_it()
     {
-        RunInfo former = Run(id: 4, nonce: 11);
+        NodeRunInfo former = Run(id: 4, nonce: 11);
         _run.Update(former);
         _run.Id.ShouldBe(0U);
         _run.Proposal(former).ShouldBe(new OpenRun(Node, Former: 4, Nonce: 77));
@@ -28,7 +28,7 @@ public sealed class ProcessRunTests
     public void A_process_whose_run_was_ended_asks_for_another_one()
     {
         _run.Update(Run(id: 9, nonce: 77));
-        RunInfo ended = Run(id: 9, nonce: 77) with { HasEnded = true };
+        NodeRunInfo ended = Run(id: 9, nonce: 77) with { HasEnded = true };
         _run.Update(ended);
 
         _run.Id.ShouldBe(0U);
@@ -46,5 +46,5 @@ public sealed class ProcessRunTests
         _run.IsReplaced.ShouldBeTrue();
     }
 
-    private static RunInfo Run(uint id, ulong nonce) => new(Node, id, nonce, LastBatch: 0, HasEnded: false);
+    private static NodeRunInfo Run(uint id, ulong nonce) => new(Node, id, nonce, LastBatch: 0, HasEnded: false);
 }

@@ -93,7 +93,7 @@ public sealed class DiskBudgetTests
             .ShouldBe(new DiskSpaceInput(WalSpace.Ample, freeBytes, BudgetBytes: null), "free space is counted in segments");
     }
 
-    [CiFact]
+    [SlowFact]
     public void A_folder_above_a_lowered_budget_is_freed_by_consuming()
     {
         const int Messages = 8_000;
@@ -130,7 +130,7 @@ public sealed class DiskBudgetTests
         }
     }
 
-    [CiTheory]
+    [SlowTheory]
     [InlineData(12, false)]
     [InlineData(12, true)]
     [InlineData(20, false)]
@@ -159,7 +159,7 @@ public sealed class DiskBudgetTests
         cluster.Until(() => IsDone(cluster, PublishOrder));
     }
 
-    [CiTheory]
+    [SlowTheory]
     [InlineData(100, false)]
     [InlineData(1_500, false)]
     [InlineData(1_500, true)]

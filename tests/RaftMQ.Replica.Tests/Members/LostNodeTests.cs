@@ -61,7 +61,7 @@ public sealed class LostNodeTests
     public void A_node_that_only_loses_its_link_keeps_its_run()
     {
         TestNode node = _cluster.Follower;
-        RunInfo run = RunOf(node);
+        NodeRunInfo run = RunOf(node);
 
         _cluster.Leader!.LoseLink(node);
         _cluster.Cut(_cluster.Leader!.Id, node.Id);
@@ -76,7 +76,7 @@ public sealed class LostNodeTests
     public void A_live_process_whose_run_was_ended_opens_a_new_run_and_executes_its_requests_once()
     {
         TestNode node = _cluster.Follower;
-        RunInfo run = RunOf(node);
+        NodeRunInfo run = RunOf(node);
         PendingOperation[] publishes = [.. Enumerable.Range(0, 5).Select(_ => node.Submit(Ask.Publish("orders", "m"u8)))];
 
         foreach (TestNode other in _cluster.Nodes.Where(other => other != node))
@@ -96,7 +96,7 @@ public sealed class LostNodeTests
     public void After_an_unnoticed_restart_the_new_process_ends_the_previous_run()
     {
         TestNode node = _cluster.Follower;
-        RunInfo run = RunOf(node);
+        NodeRunInfo run = RunOf(node);
 
         node.Kill(isNoticed: false);
         node.Start();
@@ -117,5 +117,5 @@ public sealed class LostNodeTests
         (_cluster.NowMs - since).ShouldBeInRange(LostMs - 100, LostMs + 500);
     }
 
-    private RunInfo RunOf(TestNode node) => _cluster.Leader!.Replica.Machine.LastRunOf(node.Id)!.Value;
+    private NodeRunInfo RunOf(TestNode node) => _cluster.Leader!.Replica.Machine.LastRunOf(node.Id)!.Value;
 }

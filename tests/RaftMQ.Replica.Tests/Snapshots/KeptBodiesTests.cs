@@ -21,7 +21,7 @@ public sealed class KeptBodiesTests
     private const int Missed = 10;
     private const int BacklogBytes = Backlog * BodyBytes;
 
-    [CiFact]
+    [SlowFact]
     public void A_follower_receives_only_what_it_missed_and_its_last_segment()
     {
         TestCluster cluster = WithOneAway(out TestNode away);
@@ -53,7 +53,7 @@ public sealed class KeptBodiesTests
         RequireMessages(cluster, away, 0, Backlog + Missed);
     }
 
-    [CiTheory]
+    [SlowTheory]
     [InlineData(false)]
     [InlineData(true)]
     public void A_follower_needs_no_space_for_a_second_copy(bool isBudget)
@@ -116,7 +116,7 @@ public sealed class KeptBodiesTests
         RequireMessages(cluster, deposed, 0, Backlog + Missed);
     }
 
-    [CiFact]
+    [SlowFact]
     public void Damage_in_a_kept_file_is_found_and_the_repair_copies_all_bodies()
     {
         TestCluster cluster = WithOneAway(out TestNode away);
@@ -158,7 +158,7 @@ public sealed class KeptBodiesTests
         pieces[2].Data.Length.ShouldBeGreaterThan(BacklogBytes);
     }
 
-    [CiTheory]
+    [SlowTheory]
     [InlineData(true)]
     [InlineData(false)]
     public void A_crash_at_any_operation_leaves_the_old_state_or_the_new_state_with_all_bodies(bool losesPower)

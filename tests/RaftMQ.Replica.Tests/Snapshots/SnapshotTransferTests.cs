@@ -23,7 +23,7 @@ public sealed class SnapshotTransferTests
 {
     private const uint Behind = 3;
 
-    [CiTheory]
+    [SlowTheory]
     [InlineData(1, 1024 * 1024)]
     [InlineData(2, 100)]
     [InlineData(3, 7)]

@@ -21,7 +21,7 @@ public sealed class DeterminismTests
         second.Reached.ShouldBe(first.Reached);
     }
 
-    [CiFact]
+    [SlowFact]
     public void The_hash_does_not_depend_on_whether_the_trace_is_printed()
     {
         ulong unread = SimulationRunner.Make(new SimulationOptions { Seed = 5, Events = 3_000 }).TraceHash;
@@ -29,7 +29,7 @@ public sealed class DeterminismTests
         Traced(5).Result.TraceHash.ShouldBe(unread);
     }
 
-    [CiFact]
+    [SlowFact]
     public void Another_seed_gives_another_run()
     {
         ulong[] hashes =
@@ -53,7 +53,7 @@ public sealed class DeterminismTests
         Shape(FaultKind.Crash, FaultKind.Loss).ShouldBe(Shape());
     }
 
-    [CiTheory]
+    [SlowTheory]
     [InlineData(6ul)]
     [InlineData(11ul)]
     [InlineData(12ul)]

@@ -28,7 +28,7 @@ public sealed class ReplacementUnderKillsTests
         where !(leaderLeaves && role == Role.Leaves)
         select (role, leaderLeaves));
 
-    [CiTheory]
+    [SlowTheory]
     [MemberData(nameof(Victims))]
     public void The_other_nodes_continue_and_the_change_is_completed(Role victim, bool leaderLeaves)
     {

@@ -7,7 +7,7 @@ public sealed class SingleFaultTests
 {
     public static TheoryData<FaultKind> Kinds => [.. Enum.GetValues<FaultKind>()];
 
-    [CiTheory]
+    [SlowTheory]
     [MemberData(nameof(Kinds))]
     public void A_run_with_one_kind_of_fault_succeeds(FaultKind kind)
     {
@@ -21,7 +21,7 @@ public sealed class SingleFaultTests
         }
     }
 
-    [CiTheory]
+    [SlowTheory]
     [InlineData(Profile.Any)]
     [InlineData(Profile.Formation)]
     [InlineData(Profile.Disks)]

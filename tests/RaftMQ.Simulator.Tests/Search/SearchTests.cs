@@ -7,7 +7,7 @@ public sealed class SearchTests : IDisposable
 {
     private readonly string _path = Path.GetTempFileName();
 
-    [CiFact]
+    [SlowFact]
     public async Task A_short_search_finds_no_ratio_of_bytes_above_two()
     {
         (int exitCode, string output) = await RunAsync("--seed 1 --sequences 200 --ratios heap disk reserve log".Split(' '));
@@ -16,7 +16,7 @@ public sealed class SearchTests : IDisposable
         output.ShouldContain("200 sequences");
     }
 
-    [CiFact]
+    [SlowFact]
     public async Task Sequences_that_once_exceeded_their_estimates_stay_within_them()
     {
         (int exitCode, string output) = await RunAsync("--replay", Path.Combine(AppContext.BaseDirectory, "Search", "found.txt"));

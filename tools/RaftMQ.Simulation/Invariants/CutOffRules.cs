@@ -17,7 +17,7 @@ internal sealed class CutOffRules(SimulatedCluster cluster)
     /// Called when a leader has appended an entry that ends a run. Remembers the entry if the process of the run still serves
     /// clients.
     /// </summary>
-    public void OnProposed(LogPosition entry, RunInfo run)
+    public void OnProposed(LogPosition entry, NodeRunInfo run)
     {
         cluster.Findings.Checks++;
         SimulatedNode node = cluster.Nodes[(int)run.Node];

@@ -55,7 +55,7 @@ internal sealed class ModelEngine
     public List<ModelQueue> Queues { get; } = [];
 
     /// <summary>The last run of each node.</summary>
-    public List<RunInfo> Runs => _runs.All;
+    public List<NodeRunInfo> Runs => _runs.All;
 
     public ModelResults Results { get; private set; } = new();
 

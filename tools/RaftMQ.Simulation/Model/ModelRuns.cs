@@ -11,7 +11,7 @@ internal sealed class ModelRuns(ModelEngine engine)
     private uint _lastRun;
 
     /// <summary>The last run of each node.</summary>
-    public List<RunInfo> All { get; } = [];
+    public List<NodeRunInfo> All { get; } = [];
 
     /// <summary>
     /// Advances a live run to this batch. Returns false if the run is not live, or the batch is not its next batch.
@@ -46,7 +46,7 @@ internal sealed class ModelRuns(ModelEngine engine)
 
         Do(new EndRun(open.Former));
         All.RemoveAll(run => run.Node == open.Node);
-        All.Add(new RunInfo(open.Node, ++_lastRun, open.Nonce, 0, HasEnded: false) { LostAfterMs = open.LostAfterMs });
+        All.Add(new NodeRunInfo(open.Node, ++_lastRun, open.Nonce, 0, HasEnded: false) { LostAfterMs = open.LostAfterMs });
         return new RequestResult { RunOpened = new(_lastRun) };
     }
 

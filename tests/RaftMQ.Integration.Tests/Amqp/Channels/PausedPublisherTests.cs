@@ -193,7 +193,7 @@ public sealed class PausedPublisherTests : ChannelTest
             cluster.Node.ReadAsync(state => state.Used(0, Resource.Messages), default).AsTask().Result.Value == 200);
     }
 
-    [CiFact]
+    [SlowFact]
     public async Task Messages_that_began_on_many_channels_before_the_pause_do_not_pass_its_buffer()
     {
         await DeclareAsync("a");
@@ -220,7 +220,7 @@ public sealed class PausedPublisherTests : ChannelTest
         await WhenReadyAsync("a", channels.Length);
     }
 
-    [CiFact]
+    [SlowFact]
     public async Task A_node_at_its_request_limit_slows_a_publisher_down_and_keeps_its_order()
     {
         await using TestCluster cluster = await TestCluster.StartAsync(configure: options => options with { MaxRequests = 3 });

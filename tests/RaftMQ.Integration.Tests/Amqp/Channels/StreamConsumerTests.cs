@@ -32,7 +32,7 @@ public sealed class StreamConsumerTests : ChannelTest
         Delivered.ShouldBe(Enumerable.Range(first, 10 - first).Select(offset => $"c:{offset}"));
     }
 
-    [CiTheory]
+    [SlowTheory]
     [InlineData(true)]
     [InlineData(false)]
     public async Task A_replay_without_a_prefetch_has_all_offsets_and_needs_only_the_entry_of_its_subscription(bool autoAck)

@@ -100,7 +100,7 @@ public sealed class ConnectionMemoryTests
         }
     }
 
-    [CiFact]
+    [SlowFact]
     public async Task A_client_that_collects_tags_of_deleted_queues_is_evicted_and_its_messages_return()
     {
         await using TestCluster cluster = await StartAsync();

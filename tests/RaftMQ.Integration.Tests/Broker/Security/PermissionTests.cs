@@ -134,7 +134,7 @@ public sealed class PermissionTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_waiting_read_of_a_stream_ends_with_its_right()
+    public async Task A_waiting_read_of_a_stream_ends_when_its_permission_is_revoked()
     {
         await Admin.Put("/v1/queues/shop.events", """{"type": "stream"}""");
         Task<Reply> waiting = Shop.Post("/v1/queues/shop.events/read", """{"waitMs": 60000}""");

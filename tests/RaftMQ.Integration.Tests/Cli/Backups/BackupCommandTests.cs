@@ -52,7 +52,7 @@ public sealed class BackupCommandTests : IDisposable
         }
     }
 
-    [CiFact]
+    [SlowFact]
     public async Task An_interrupted_backup_leaves_no_file()
     {
         Task responding = RespondAsync(
@@ -68,7 +68,7 @@ public sealed class BackupCommandTests : IDisposable
         Directory.GetFiles(_folder).ShouldBeEmpty();
     }
 
-    [CiFact]
+    [SlowFact]
     public async Task A_backup_from_a_silent_node_fails_and_names_the_node()
     {
         (int code, _, string error) =

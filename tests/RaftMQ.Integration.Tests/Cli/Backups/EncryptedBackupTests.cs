@@ -10,7 +10,7 @@ public sealed class EncryptedBackupTests : NodeProcessTestBase
     private const string Passphrase = "grüne Äpfel im Mai";
     private const string Message = "the secret order";
 
-    [CiFact]
+    [SlowFact]
     public async Task An_encrypted_backup_is_restored_only_with_its_passphrase_and_only_if_it_is_intact()
     {
         ConfigurationFile file = ServeFile();
@@ -58,7 +58,7 @@ public sealed class EncryptedBackupTests : NodeProcessTestBase
         }
     }
 
-    [CiTheory]
+    [SlowTheory]
     [InlineData(null, "--encrypt", 2, "a passphrase is needed, and there is no terminal")]
     [InlineData("eleven char", "--encrypt", 2, "the passphrase is too short")]
     [InlineData("a passphrase of\ntwo lines", "--encrypt", 2, "use one line of UTF-8 text")]

@@ -45,7 +45,7 @@ public sealed class StreamCommandTests : ServiceCommandTestBase
         (await Api.Get("/v1/queues/log/offsets")).Json.GetProperty("total").GetInt32().ShouldBe(0);
     }
 
-    [CiFact]
+    [SlowFact]
     public async Task The_offset_does_not_pass_a_message_that_was_not_written()
     {
         await FillAsync(3);

@@ -351,7 +351,7 @@ public sealed class MigrationTests : IAsyncLifetime
         (await _source.CountAsync("jobs", "ready"), await _target.CountAsync("jobs", "ready")).ShouldBe((3, null));
     }
 
-    [CiFact]
+    [SlowFact]
     public async Task Following_moves_a_new_queue_and_stops_without_duplicates()
     {
         await _source.FillAsync("first", ["a"]);

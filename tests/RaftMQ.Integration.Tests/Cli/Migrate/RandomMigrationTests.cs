@@ -10,7 +10,7 @@ public sealed class RandomMigrationTests
 
     public static TheoryData<int> Seeds => [.. Enumerable.Range(1, 6)];
 
-    [CiTheory]
+    [SlowTheory]
     [MemberData(nameof(Seeds))]
     public async Task Each_message_arrives_in_order_and_each_duplicate_is_reported(int seed)
     {

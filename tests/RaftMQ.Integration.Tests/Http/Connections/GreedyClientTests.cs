@@ -25,7 +25,7 @@ public sealed class GreedyClientTests : IAsyncDisposable
 
     private long UsedBytes => _node.Access.Memory.UsedBytes;
 
-    [CiTheory]
+    [SlowTheory]
     [InlineData("/api/bindings/%2F")]
     [InlineData("/api/definitions/%2F")]
     [InlineData("/v1/bindings")]
@@ -44,7 +44,7 @@ public sealed class GreedyClientTests : IAsyncDisposable
         (await own).Status.ShouldBe(200);
     }
 
-    [CiTheory]
+    [SlowTheory]
     [InlineData("eve")]
     [InlineData("admin")]
     public async Task A_client_that_does_not_read_gives_way_to_a_waiting_list(string waiting)

@@ -13,7 +13,7 @@ public sealed class HealthRoutesTests
 
     /// <param name="members">For each node: voter, learner, incoming or outgoing, by its first letter.</param>
     /// <param name="critical">For each node that is up: whether the cluster needs it.</param>
-    [CiTheory]
+    [SlowTheory]
     [InlineData("v", 0, "-")]
     [InlineData("vv", 0, "xx")]
     [InlineData("vl", 0, "x-")]

@@ -123,7 +123,7 @@ public sealed class ManagementApiTests
         reply.Json.EnumerateArray().Select(message => message.GetProperty("message_count").GetInt32()).ShouldBe([3, 2]);
     }
 
-    [CiFact]
+    [SlowFact]
     public async Task A_get_returns_as_many_messages_as_it_asks_for_or_is_refused()
     {
         await using Service service = await StartAsync(Service.SmallLimits with { MaxMessages = 2_000 });
@@ -163,7 +163,7 @@ public sealed class ManagementApiTests
         (await service.Get("/api/queues?page=9")).Status.ShouldBe(400);
     }
 
-    [CiTheory]
+    [SlowTheory]
     [InlineData("(a|a?)+[^a-z0-9]", 1, "more than 250 ms")]
     [InlineData("^.*a.*a.*a[^a-z0-9]", 500, "more than 250 ms")]
     [InlineData("(.{0,30}a.{0,30}){30}x", 1, "not allowed")]

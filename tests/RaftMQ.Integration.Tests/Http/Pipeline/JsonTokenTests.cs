@@ -7,7 +7,7 @@ namespace RaftMQ.Http.Tests.Pipeline;
 /// <summary>A body of many tiny JSON values cannot use up the memory of a node.</summary>
 public sealed class JsonTokenTests
 {
-    [CiTheory]
+    [SlowTheory]
     [InlineData("/v1/queues/jobs/receive", HttpLimits.MaxJsonTokens)]
     [InlineData("/api/queues/%2F/jobs/get", HttpLimits.MaxJsonTokens)]
     [InlineData("/api/definitions", HttpLimits.MaxDefinitionTokens)]

@@ -128,7 +128,7 @@ public sealed class NameEncodingTests
         body.RootElement.GetProperty("message").GetString().ShouldBe(message);
     }
 
-    [CiTheory]
+    [SlowTheory]
     [InlineData(0)]
     [InlineData(1)]
     [InlineData(4_000)]

@@ -84,7 +84,7 @@ public sealed partial class RoutePermissionTests
             .Message.ShouldContain("GET /v1/new");
     }
 
-    [CiTheory]
+    [SlowTheory]
     [MemberData(nameof(Groups))]
     public async Task Each_gets_the_expected_response_and_a_refusal_changes_nothing(string group)
     {

@@ -44,7 +44,7 @@ public sealed partial class TenantSweepTests : IAsyncLifetime
 
     /// <param name="host">Whose virtual host the requests name.</param>
     /// <param name="things">Whose queues, users, connections and so on the requests name.</param>
-    [CiTheory]
+    [SlowTheory]
     [InlineData(Own, Other)]
     [InlineData(Other, Own)]
     [InlineData(Other, Other)]
@@ -52,7 +52,7 @@ public sealed partial class TenantSweepTests : IAsyncLifetime
         ShouldNotLeak(await SweepAsync($"{Own}-user", host, things), successes: 20);
 
     /// <summary>Shows that the sweep would see a leak.</summary>
-    [CiFact]
+    [SlowFact]
     public async Task An_administrator_sees_the_names_of_the_other_tenant_in_many_responses() =>
         (await SweepAsync("admin", Own, Own)).Count(each => each.Text.Contains(Other, StringComparison.Ordinal))
             .ShouldBeGreaterThan(15);

@@ -45,7 +45,7 @@ public sealed class UnreadableMessageTests : IAsyncLifetime
         (await RoutesWithMarkerAsync()).ShouldBeEmpty();
     }
 
-    [CiFact]
+    [SlowFact]
     public async Task A_user_that_may_read_sees_the_marker()
     {
         await PermitTopicsAsync("later", ".*", Marker);

@@ -188,7 +188,7 @@ public sealed class UserTests : IAsyncLifetime
         await log.UntilLine("(48 similar lines were left out");
     }
 
-    [CiFact]
+    [SlowFact]
     public void A_hash_has_the_current_strength_and_fits_only_its_password()
     {
         string hash = PasswordHash.Of("password 1");

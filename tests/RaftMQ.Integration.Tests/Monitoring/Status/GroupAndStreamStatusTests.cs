@@ -91,7 +91,7 @@ public sealed class GroupAndStreamStatusTests : IAsyncLifetime
         ]);
     }
 
-    [CiFact]
+    [SlowFact]
     public async Task Only_a_large_growing_stream_needs_retention()
     {
         await FillAsync("finished", Unlimited, 10_000);

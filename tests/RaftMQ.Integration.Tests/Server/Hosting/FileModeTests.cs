@@ -13,7 +13,7 @@ public sealed class FileModeTests : NodeProcessTestBase
     private const UnixFileMode OfFiles = UnixFileMode.UserRead | UnixFileMode.UserWrite;
     private const UnixFileMode OfFolders = OfFiles | UnixFileMode.UserExecute;
 
-    [CiFact]
+    [SlowFact]
     public async Task Every_file_and_folder_is_for_its_owner_only_even_with_umask_000()
     {
         ConfigurationFile classroom = FileOf($$"""{"addresses":[{"ip":"http://127.0.0.1/","port":{{ClientPort}}}]}""");
@@ -38,7 +38,7 @@ public sealed class FileModeTests : NodeProcessTestBase
         Directory.GetDirectories(root, "raftmq-classroom-*").ShouldHaveSingleItem();
     }
 
-    [CiTheory]
+    [SlowTheory]
     [InlineData(OfFolders, false)]
     [InlineData(OfFolders | UnixFileMode.GroupRead, true)]
     [InlineData(OfFolders | UnixFileMode.OtherExecute, true)]

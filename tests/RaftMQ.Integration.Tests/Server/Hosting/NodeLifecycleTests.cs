@@ -10,7 +10,7 @@ namespace RaftMQ.Server.Tests.Hosting;
 /// <summary>One real node in a separate process: its start, its data and its end.</summary>
 public sealed class NodeLifecycleTests : NodeProcessTestBase
 {
-    [CiFact]
+    [SlowFact]
     public async Task A_single_node_keeps_its_messages_after_a_regular_stop()
     {
         ConfigurationFile file = ServeFile();
@@ -29,7 +29,7 @@ public sealed class NodeLifecycleTests : NodeProcessTestBase
         reference.StatusCode.ShouldBe(System.Net.HttpStatusCode.NotFound, "only raftmq dev has this page");
     }
 
-    [CiFact]
+    [SlowFact]
     public async Task A_node_waits_while_another_process_uses_its_folder()
     {
         ConfigurationFile file = ServeFile();
@@ -48,7 +48,7 @@ public sealed class NodeLifecycleTests : NodeProcessTestBase
         await UntilSaid(second, "leader of term ");
     }
 
-    [CiFact]
+    [SlowFact]
     public async Task A_folder_of_another_cluster_is_refused_and_both_clusters_are_named()
     {
         ConfigurationFile file = ServeFile();
@@ -69,7 +69,7 @@ public sealed class NodeLifecycleTests : NodeProcessTestBase
                 + $"http://{other.Address} to cluster ");
     }
 
-    [CiFact]
+    [SlowFact]
     public async Task A_supervised_node_ignores_interrupts_and_ends_with_its_supervisor()
     {
         Process node = Start("serve", "--config", ServeFile().Path, "--supervised");
@@ -83,7 +83,7 @@ public sealed class NodeLifecycleTests : NodeProcessTestBase
         (await EndOf(node)).ShouldBe(0);
     }
 
-    [CiFact]
+    [SlowFact]
     public async Task A_node_ends_when_nobody_reads_its_output()
     {
         // Standard error is a pipe that is already full.
@@ -93,7 +93,7 @@ public sealed class NodeLifecycleTests : NodeProcessTestBase
         (await EndOf(node)).ShouldBe(2);
     }
 
-    [CiFact]
+    [SlowFact]
     public async Task A_crashing_node_ends_when_nobody_reads_its_output()
     {
         ConfigurationFile file = ServeFile();
@@ -111,7 +111,7 @@ public sealed class NodeLifecycleTests : NodeProcessTestBase
         (await EndOf(node)).ShouldBe(1);
     }
 
-    [CiFact]
+    [SlowFact]
     public async Task Only_the_owner_can_read_the_files_of_a_node()
     {
         ConfigurationFile file = ServeFile();
@@ -130,7 +130,7 @@ public sealed class NodeLifecycleTests : NodeProcessTestBase
         written.ShouldAllBe(path => OperatingSystem.IsWindows() || File.GetUnixFileMode(path) == OwnerOnly);
     }
 
-    [CiFact]
+    [SlowFact]
     public async Task A_classroom_node_keeps_its_state_after_a_kill_and_deletes_it_at_a_regular_stop()
     {
         ConfigurationFile file = FileOf($$"""{"addresses":[{"ip":"http://127.0.0.1/","port":{{ClientPort}}}]}""");

@@ -9,7 +9,7 @@ namespace RaftMQ.Server.Tests.Hosting;
 /// <summary>How a node reacts to signals from users, shells and service managers.</summary>
 public sealed class NodeSignalTests : NodeProcessTestBase
 {
-    [CiFact]
+    [SlowFact]
     public async Task A_hangup_signal_is_ignored_and_logged()
     {
         Process node = Start("serve", "--config", ServeFile().Path);
@@ -23,7 +23,7 @@ public sealed class NodeSignalTests : NodeProcessTestBase
         (await EndOf(node)).ShouldBe(0);
     }
 
-    [CiTheory]
+    [SlowTheory]
     [InlineData("QUIT")]
     [InlineData("USR1")]
     public async Task Every_other_terminating_signal_stops_the_node_regularly(string signal)
@@ -37,7 +37,7 @@ public sealed class NodeSignalTests : NodeProcessTestBase
         (await EndOf(node)).ShouldBe(0);
     }
 
-    [CiFact]
+    [SlowFact]
     public async Task A_node_whose_terminal_is_closed_stops()
     {
         Assert.SkipUnless(
@@ -54,7 +54,7 @@ public sealed class NodeSignalTests : NodeProcessTestBase
         await node.WaitForExitAsync(Cancelled).WaitAsync(TimeSpan.FromSeconds(60), Cancelled);
     }
 
-    [CiFact]
+    [SlowFact]
     public async Task A_node_in_the_background_ignores_interrupts()
     {
         // A shell without job control starts background commands with SIGINT ignored (POSIX, "Asynchronous Lists").

@@ -23,7 +23,7 @@ public sealed class NodeStartupTests : IDisposable
 
     public void Dispose() => _root.Dispose();
 
-    [CiFact]
+    [SlowFact]
     public async Task A_deleted_guest_does_not_come_back_and_later_variables_are_not_applied()
     {
         await using (RunningNode first = await StartAsync())
@@ -40,7 +40,7 @@ public sealed class NodeStartupTests : IDisposable
         (await second.SendAsync(HttpMethod.Get, "/v1/whoami", "guest:guest")).ShouldBe(HttpStatusCode.Unauthorized);
     }
 
-    [CiFact]
+    [SlowFact]
     public async Task A_client_that_comes_early_finds_the_user_and_the_last_queue_of_the_definitions()
     {
         IEnumerable<string> queues = Enumerable.Range(1, 1_000).Select(i => $$"""{"vhost":"/","name":"q{{i}}","durable":true}""");
@@ -59,7 +59,7 @@ public sealed class NodeStartupTests : IDisposable
         (await node.SendAsync(HttpMethod.Get, "/v1/whoami", "guest:guest")).ShouldBe(HttpStatusCode.Unauthorized);
     }
 
-    [CiFact]
+    [SlowFact]
     public async Task The_node_is_not_ready_before_its_definitions_are_imported()
     {
         IEnumerable<string> users = Enumerable.Range(1, 100).Select(i => $$"""{"name":"u{{i}}","password":"password"}""");
@@ -73,7 +73,7 @@ public sealed class NodeStartupTests : IDisposable
         node.Log.Lines.ShouldContain(line => line.Contains("d.json is imported"));
     }
 
-    [CiFact]
+    [SlowFact]
     public async Task Refused_definitions_end_the_start_with_all_problems()
     {
         _root.Write("d.json", """{"queues": [{"vhost": "one", "name": "a"}, {"vhost": "two", "name": "b"}]}""");
@@ -87,7 +87,7 @@ public sealed class NodeStartupTests : IDisposable
         node.Log.Lines.ShouldNotContain(line => line.Contains(Complete));
     }
 
-    [CiFact]
+    [SlowFact]
     public async Task A_client_that_has_reached_a_limit_cannot_keep_the_node_from_starting()
     {
         await using (RunningNode first = await StartAsync())
@@ -104,7 +104,7 @@ public sealed class NodeStartupTests : IDisposable
         await second.Log.UntilLine(Complete);
     }
 
-    [CiFact]
+    [SlowFact]
     public async Task A_client_that_has_deleted_the_queue_of_a_binding_cannot_keep_the_node_from_starting()
     {
         _root.Write("d.json", """
@@ -116,7 +116,7 @@ public sealed class NodeStartupTests : IDisposable
         await node.Log.UntilLine(Complete);
     }
 
-    [CiFact]
+    [SlowFact]
     public async Task Three_nodes_that_start_at_once_create_the_first_user_once()
     {
         string[] members = [.. Enumerable.Range(1, 3).Select(MemberOf)];
@@ -133,7 +133,7 @@ public sealed class NodeStartupTests : IDisposable
         (await three.SendAsync(HttpMethod.Put, "/api/queues/v/q", "shop:guest", "{}")).ShouldBe(HttpStatusCode.Created);
     }
 
-    [CiFact]
+    [SlowFact]
     public async Task A_first_user_without_its_permission_is_completed_at_the_next_start()
     {
         // This is the state that a node leaves if it is killed between the two steps.
@@ -149,7 +149,7 @@ public sealed class NodeStartupTests : IDisposable
         (await second.SendAsync(HttpMethod.Get, "/api/permissions/%2F/ada", "ada:a")).ShouldBe(HttpStatusCode.OK);
     }
 
-    [CiFact]
+    [SlowFact]
     public async Task Definitions_replace_a_lost_password_and_keep_the_permissions()
     {
         await using (RunningNode first = await StartAsync("RABBITMQ_DEFAULT_USER=shop", "RABBITMQ_DEFAULT_PASS=lost"))
@@ -165,7 +165,7 @@ public sealed class NodeStartupTests : IDisposable
         (await second.SendAsync(HttpMethod.Get, "/v1/whoami", "shop:lost")).ShouldBe(HttpStatusCode.Unauthorized);
     }
 
-    [CiTheory]
+    [SlowTheory]
     [InlineData("restore")]
     [InlineData("recover")]
     public async Task A_restored_folder_starts_beside_other_members_only_after_it_has_run_alone(string command)

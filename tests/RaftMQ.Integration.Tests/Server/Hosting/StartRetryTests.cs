@@ -8,7 +8,7 @@ namespace RaftMQ.Server.Tests.Hosting;
 /// <summary>A node whose addresses or certificates cannot be used when it starts, for example after a reboot.</summary>
 public sealed class StartRetryTests : NodeProcessTestBase
 {
-    [CiFact]
+    [SlowFact]
     public async Task A_node_waits_for_a_client_port_in_use()
     {
         using var other = new TcpListener(IPAddress.Loopback, ClientPort);
@@ -23,7 +23,7 @@ public sealed class StartRetryTests : NodeProcessTestBase
         await UntilLeader();
     }
 
-    [CiFact]
+    [SlowFact]
     public async Task A_node_waits_for_a_peer_port_used_by_an_outgoing_connection()
     {
         using var far = new TcpListener(IPAddress.Loopback, 0);
@@ -45,7 +45,7 @@ public sealed class StartRetryTests : NodeProcessTestBase
         await UntilLeader();
     }
 
-    [CiFact]
+    [SlowFact]
     public async Task A_node_waits_for_a_clock_that_is_behind_its_certificate_until_it_is_stopped()
     {
         ConfigurationFile file = ServeFile();
@@ -59,7 +59,7 @@ public sealed class StartRetryTests : NodeProcessTestBase
         (await EndOf(node)).ShouldBe(0);
     }
 
-    [CiTheory]
+    [SlowTheory]
     [InlineData("192.0.2.1", "no network interface of this machine has 192.0.2.1")]
     [InlineData("unknown.invalid", "the name unknown.invalid is not known")]
     public async Task A_node_waits_for_an_address_that_the_machine_does_not_have_yet(string host, string reason)

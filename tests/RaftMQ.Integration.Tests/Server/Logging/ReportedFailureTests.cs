@@ -6,7 +6,7 @@ namespace RaftMQ.Server.Tests.Logging;
 /// <summary>What a node writes about failures on other threads.</summary>
 public sealed class ReportedFailureTests : NodeProcessTestBase
 {
-    [CiFact]
+    [SlowFact]
     public async Task A_failed_export_is_logged_without_the_address_of_the_collector()
     {
         Process node = StartProgram(
@@ -16,7 +16,7 @@ public sealed class ReportedFailureTests : NodeProcessTestBase
         (await UntilSaid(node, "an OTLP export has failed")).ShouldNotContain("/secret");
     }
 
-    [CiFact]
+    [SlowFact]
     public async Task An_unhandled_exception_is_reported_as_an_internal_error()
     {
         ConfigurationFile file = ServeFile();

@@ -1,7 +1,7 @@
 namespace RaftMQ.Cli.Secure;
 
 /// <summary><c>raftmq secure node</c> and <c>raftmq secure client</c>: create or renew one certificate.</summary>
-internal static class IssueCommands
+internal static class CertificateCommands
 {
     /// <summary>The maximum length of a certificate's common name (RFC 5280, appendix A).</summary>
     private const int MaxNameLength = 64;

@@ -1,7 +1,7 @@
 namespace RaftMQ.Cli.Queues;
 
 /// <summary>Writes the settings of a queue for people. The option of a setting accepts each of these texts.</summary>
-internal static class ShownSetting
+internal static class SettingFormatter
 {
     public const string Unlimited = "unlimited";
 

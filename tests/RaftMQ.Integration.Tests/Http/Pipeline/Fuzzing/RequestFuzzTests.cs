@@ -9,7 +9,7 @@ namespace RaftMQ.Http.Tests.Pipeline.Changed;
 /// All routes get requests with a changed request line, header, credential or body. None may cause an internal error, hang, or
 /// take much memory.
 /// </summary>
-public sealed partial class ChangedRequestTests
+public sealed partial class RequestFuzzTests
 {
     private const int MaxAllocatedBytes = 16 * 1024 * 1024;
     private const int InputsPerNode = 20_000;
@@ -52,7 +52,7 @@ public sealed partial class ChangedRequestTests
     private string _receipt = "";
     private long _maxAllocated;
 
-    [CiFact]
+    [SlowFact]
     public Task No_request_causes_an_internal_error() => SendAsync(inputs: 4_000, seed: 1);
 
     [Fact(Explicit = true)]
@@ -61,7 +61,7 @@ public sealed partial class ChangedRequestTests
         int inputs = int.Parse(Environment.GetEnvironmentVariable("RAFTMQ_INPUTS") ?? "10000000", CultureInfo.InvariantCulture);
         int parts = Environment.ProcessorCount;
         return Task.WhenAll(Enumerable.Range(0, parts).Select(
-            _ => Task.Run(() => new ChangedRequestTests().SendAsync((inputs + parts - 1) / parts, Random.Shared.Next()))));
+            _ => Task.Run(() => new RequestFuzzTests().SendAsync((inputs + parts - 1) / parts, Random.Shared.Next()))));
     }
 
     [Theory]

@@ -11,7 +11,7 @@ using RaftMQ.Testing.Processes;
 namespace RaftMQ.Server.Tests.Security;
 
 /// <summary>A real node gets changed first messages of TLS on its three ports.</summary>
-public sealed class ChangedClientHelloTests : NodeProcessTestBase
+public sealed class ClientHelloFuzzTests : NodeProcessTestBase
 {
     private const byte HandshakeRecord = 22;
     private const int RecordHeaderBytes = 5;
@@ -25,7 +25,7 @@ public sealed class ChangedClientHelloTests : NodeProcessTestBase
 
     private int[] Ports => [ClientPort, _amqpPort, PeerPort];
 
-    [CiFact]
+    [SlowFact]
     public Task Each_connection_is_closed_and_the_node_continues() => SendAsync(inputs: 300, seed: 1);
 
     [Fact(Explicit = true)]

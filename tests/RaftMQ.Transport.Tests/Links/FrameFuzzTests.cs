@@ -15,7 +15,7 @@ namespace RaftMQ.Transport.Tests.Links;
 /// The code that accepts peers gets connections with a changed preamble, handshake or frame. The links do not dial, because a
 /// changed handshake may name any address.
 /// </summary>
-public sealed class ChangedFrameTests
+public sealed class FrameFuzzTests
 {
     private const int MaxAllocatedBytes = 256 * 1024;
 

@@ -6,7 +6,7 @@ using RaftMQ.Queues.Properties;
 namespace RaftMQ.Amqp.Tests.Wire;
 
 /// <summary>The decoder of frames gets valid frames with errors in them, and random bytes.</summary>
-public sealed class ChangedFrameTests
+public sealed class FrameFuzzTests
 {
     private const int MaxFrameBytes = 4_096;
     private const int MaxAllocatedBytes = 256 * 1024;
@@ -19,7 +19,7 @@ public sealed class ChangedFrameTests
 
     private readonly byte[] _valid = ValidFrames();
 
-    [CiFact]
+    [SlowFact]
     public void Each_input_is_read_or_refused_and_takes_little_memory() => Decode(inputs: 50_000, seed: 1);
 
     [Fact(Explicit = true)]

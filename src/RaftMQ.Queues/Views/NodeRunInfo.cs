@@ -5,7 +5,7 @@ namespace RaftMQ.Queues;
 /// <param name="Nonce">A value that the process chose, to recognise its own run.</param>
 /// <param name="LastBatch">The number of the last batch that was applied; 0 if none was.</param>
 /// <param name="HasEnded">Whether the run has ended, so that its later batches are skipped.</param>
-public readonly record struct RunInfo(uint Node, uint Id, ulong Nonce, ulong LastBatch, bool HasEnded)
+public readonly record struct NodeRunInfo(uint Node, uint Id, ulong Nonce, ulong LastBatch, bool HasEnded)
 {
     /// <summary>
     /// The timeout of the run, in milliseconds. The leader ends the run when it has not heard from the node for this time. The

@@ -1,7 +1,7 @@
 namespace RaftMQ.Queues.Snapshots;
 
 /// <summary>The scalars of <see cref="EngineState"/>.</summary>
-internal sealed record EngineRecord(ulong LastIndex, long NowMs, ulong LogHash, EngineLimits Limits, QueueCounters Deleted)
+internal sealed record SnapshotScalars(ulong LastIndex, long NowMs, ulong LogHash, EngineLimits Limits, QueueCounters Deleted)
 {
     /// <summary>
     /// The size of the state in memory, in bytes. The size could be derived, but it is stored so that a node can check it before
@@ -23,7 +23,7 @@ internal sealed record EngineRecord(ulong LastIndex, long NowMs, ulong LogHash, 
 
     public uint NextBinding { get; private init; }
 
-    public static EngineRecord Of(EngineState state) =>
+    public static SnapshotScalars Of(EngineState state) =>
         new(state.LastIndex, state.NowMs, state.LogHash, state.Limits, state.Deleted)
         {
             MemoryBytes = state.MemoryBytes,
@@ -53,7 +53,7 @@ internal sealed record EngineRecord(ulong LastIndex, long NowMs, ulong LogHash, 
         writer.Number(NextBinding);
     }
 
-    public static EngineRecord Read(ref PayloadReader reader) =>
+    public static SnapshotScalars Read(ref PayloadReader reader) =>
         new(
             reader.UInt64(),
             reader.Number(long.MaxValue),
