@@ -52,10 +52,10 @@ public sealed partial class MessageBroker
     public EngineLimits Limits => Node.Status.Limits ?? Configuration.Replica.Limits;
 
     /// <summary>
-    /// The latest period in which this node could serve clients, because leaders kept confirming contact with it; null before the
-    /// first period.
+    /// The latest permit with which this node could serve clients, because leaders kept confirming contact with it; null before the
+    /// first permit.
     /// </summary>
-    public ConnectionLease? Serving => Node.Status.Serving;
+    public ServingPermit? Permit => Node.Status.Permit;
 
     public string Version { get; init; } = "0.0.0";
 
@@ -99,7 +99,7 @@ public sealed partial class MessageBroker
 
     /// <summary>Whether a linearizable read succeeds, so that a login can be checked. False if the node is cut off.</summary>
     public async Task<bool> ReachesLeaderAsync() =>
-        (await Node.ReadAsync(static _ => true, Serving?.Ended ?? default)).Outcome == RequestOutcome.Replied;
+        (await Node.ReadAsync(static _ => true, Permit?.Ended ?? default)).Outcome == RequestOutcome.Replied;
 
     /// <summary>Authenticates a client. The session begins in the default virtual host.</summary>
     /// <exception cref="ProblemException">The login is refused, or cannot be verified now.</exception>

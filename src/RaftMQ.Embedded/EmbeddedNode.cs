@@ -113,7 +113,7 @@ public sealed class EmbeddedNode
     /// <summary>Whether the node serves clients under a leader.</summary>
     internal async Task<bool> ServesAsync(EmbeddedNode leader)
     {
-        if (Host is not { Broker: MessageBroker broker, Node.Status: { Serving.HasEnded: false } status }
+        if (Host is not { Broker: MessageBroker broker, Node.Status: { Permit.HasEnded: false } status }
             || status.Leader?.Value != leader.Id || broker.WhyNotReady() is not null)
         {
             return false;

@@ -105,7 +105,7 @@ public sealed class NodeMonitor
 
     /// <summary>The ports that accept connections now. The AMQP ports are closed while the node serves no clients.</summary>
     public IEnumerable<OpenPort> OpenPorts() =>
-        Status.Serving?.HasEnded == true || IsStopping ? Ports.Where(port => port.Use != PortUse.Amqp) : Ports;
+        Status.Permit?.HasEnded == true || IsStopping ? Ports.Where(port => port.Use != PortUse.Amqp) : Ports;
 
     /// <summary>Call this on the replica's thread.</summary>
     internal Observation Observe(QueueEngine state) => new(state, Status.LogTimeMs, History.View(), _broker.StreamGaps);

@@ -81,10 +81,10 @@ public sealed record NodeStatus
     public bool IsCaughtUp { get; init; }
 
     /// <summary>
-    /// The latest period in which the node may serve client connections. If this period has ended, the node is cut off from the
+    /// The latest permit with which the node may serve client connections. If this permit has ended, the node is cut off from the
     /// cluster.
     /// </summary>
-    public ConnectionLease? Serving { get; init; }
+    public ServingPermit? Permit { get; init; }
 
     /// <summary>The clock of the node, from which <see cref="BehindMs"/> and <see cref="LogTimeMs"/> come.</summary>
     public TimeProvider Clock { private get; init; } = TimeProvider.System;

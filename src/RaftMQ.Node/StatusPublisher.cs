@@ -15,7 +15,7 @@ internal sealed class StatusPublisher(NodeId node, TimeProvider clock)
     private NodeStatus _status = new()
     {
         Identity = new ServerIdentity(ClusterId.None, new ServerId(node, 0)),
-        Serving = new ConnectionLease(clock),
+        Permit = new ServingPermit(clock),
         Clock = clock,
     };
 
@@ -25,8 +25,8 @@ internal sealed class StatusPublisher(NodeId node, TimeProvider clock)
     /// <summary>Completes after the first turn of a replica, or when the node has ended before any turn.</summary>
     public Task Recovered => _recovered.Task;
 
-    /// <summary>Closes the connections of the current serving period.</summary>
-    public void EndServing() => Current.Serving!.End();
+    /// <summary>Closes the connections of the current serving permit.</summary>
+    public void EndServing() => Current.Permit!.End();
 
     public void OnStopped() =>
         Publish(Current with { Phase = NodePhase.Stopped, Role = Role.Follower, Leader = null, IsCaughtUp = false });
@@ -59,9 +59,9 @@ internal sealed class StatusPublisher(NodeId node, TimeProvider clock)
             _ => NodePhase.AwaitingPromotion,
         };
         NodeStatus before = Current;
-        ConnectionLease serving = before.Serving!.Continue(replica.ServesUntilMs);
+        ServingPermit permit = before.Permit!.Continue(replica.ServesUntilMs);
         bool isNews = before.Phase != phase || before.Role != core.Role || before.Term != core.CurrentTerm
-            || before.Leader != replica.Leader || before.Identity != replica.Identity || before.Serving != serving;
+            || before.Leader != replica.Leader || before.Identity != replica.Identity || before.Permit != permit;
         FollowerProgress[] followers = core.Role == Role.Leader ? FollowersOf(replica) : [];
         bool isCaughtUp = phase == NodePhase.Member && replica.IsCaughtUp;
         bool isStale = phase == NodePhase.Standby && (before.Phase != phase || before.IsStaleStandby) && !replica.HasAppliedAll;
@@ -98,7 +98,7 @@ internal sealed class StatusPublisher(NodeId node, TimeProvider clock)
                 AppliedIndex = replica.AppliedIndex,
                 IsCaughtUp = isCaughtUp,
                 IsStaleStandby = isStale,
-                Serving = serving,
+                Permit = permit,
                 CaughtUpAtMs = before.IsCaughtUp ? clock.NowMs() : before.CaughtUpAtMs,
                 LogTimeOffsetMs = isCaughtUp ? replica.Now.Milliseconds - clock.NowMs() : null,
                 Calendar = replica.Machine.Calendar,

@@ -291,7 +291,7 @@ internal sealed class PublishMethods : IPublishListener
             EndUpload();
             await Publisher.WaitAsync();
 
-            // The lease itself may be what stops the tenant, so the next attempt must not follow at once.
+            // The grant itself may be what stops the tenant, so the next attempt must not follow at once.
             await connection.Session.WaitUnreadAsync(Task.Delay(RetryInterval, connection.Clock));
             _upload = await connection.BeginUploadAsync(bytes);
         }

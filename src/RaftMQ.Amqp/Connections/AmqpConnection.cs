@@ -461,7 +461,7 @@ internal sealed class AmqpConnection : IConnectedClient, IDisposable
             // The client has disconnected.
         }
 
-        // Free an incomplete frame now. Its lease has ended, and the end of the session takes a commit.
+        // Free an incomplete frame now. Its grant has ended, and the end of the session takes a commit.
         await input.CompleteAsync();
     }
 

@@ -29,7 +29,7 @@ internal sealed class FrameReader(PipeReader input, AmqpConnection connection)
     /// <summary>The upload of a large frame that belongs to no large body.</summary>
     private Upload? _ofFrame;
 
-    /// <summary>The latest upload. No other one can have a lease.</summary>
+    /// <summary>The latest upload. No other one can have a grant.</summary>
     private Upload? _latest;
 
     /// <summary>The open channels. Thread-safe.</summary>
@@ -113,7 +113,7 @@ internal sealed class FrameReader(PipeReader input, AmqpConnection connection)
     /// <inheritdoc cref="Upload.BeginAsync" path="/exception"/>
     public async ValueTask<Upload> BeginUploadAsync(long bytes)
     {
-        // Nothing that is collected may wait for this lease, and the lease must not wait for the window.
+        // Nothing that is collected may wait for this grant, and the grant must not wait for the window.
         await SendCollectedAsync();
         _latest = null;
         return _latest = await Upload.BeginAsync(connection, bytes);
@@ -152,7 +152,7 @@ internal sealed class FrameReader(PipeReader input, AmqpConnection connection)
         for (bool isCompleted = false; rest.GoesOn && !isCompleted;)
         {
             _isWaiting = true;
-            ReadResult read = await (_latest is { IsLease: true } ? _latest.ReadAsync(input, rest.Bytes) : input.ReadAsync());
+            ReadResult read = await (_latest is { IsGrant: true } ? _latest.ReadAsync(input, rest.Bytes) : input.ReadAsync());
             _isWaiting = false;
             _reads++;
             (long readBytes, isCompleted) = (read.Buffer.Length, read.IsCompleted);
@@ -208,7 +208,7 @@ internal sealed class FrameReader(PipeReader input, AmqpConnection connection)
         if (!step.IsCompleted)
         {
             Count(bytes);
-            if (_memory.BlockedSince != 0 && _latest is { IsLease: true })
+            if (_memory.BlockedSince != 0 && _latest is { IsGrant: true })
             {
                 await _latest.WaitForClientAsync(step);
             }
@@ -343,7 +343,7 @@ internal sealed class FrameReader(PipeReader input, AmqpConnection connection)
     /// </summary>
     private async Task OnReadAsync()
     {
-        await (_latest is { IsLease: true } ? _latest.WaitForClusterAsync(SendCollectedAsync()) : SendCollectedAsync());
+        await (_latest is { IsGrant: true } ? _latest.WaitForClusterAsync(SendCollectedAsync()) : SendCollectedAsync());
         _used.Clear();
         _used.Capacity = Math.Min(_used.Capacity, KeptCapacity);
         if (Interlocked.Exchange(ref _toClose, null) is { } reasons)

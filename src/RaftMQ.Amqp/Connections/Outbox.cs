@@ -58,7 +58,7 @@ internal sealed class Outbox(ByteBudget.Holder memory)
     private int _unflushedBytes;
     private (long Replies, long Messages, long Payloads) _sentBytes;
     private long _turnBegan;
-    private bool _hasLease;
+    private bool _hasGrant;
 
     /// <summary>The time of the client's tenant; null during the handshake.</summary>
     public TimeSlices? Time { get; set; }
@@ -136,7 +136,7 @@ internal sealed class Outbox(ByteBudget.Holder memory)
             Wake(ref _work);
         }
 
-        memory.CancelLease();
+        memory.CancelGrant();
     }
 
     /// <summary>Writes to the socket until <see cref="Complete"/>.</summary>
@@ -166,7 +166,7 @@ internal sealed class Outbox(ByteBudget.Holder memory)
                     }
                 }
 
-                EndLease();
+                EndGrant();
                 await FlushAsync(output, abort);
                 OnAllWritten();
             }
@@ -180,7 +180,7 @@ internal sealed class Outbox(ByteBudget.Holder memory)
                 Wake(ref _space);
             }
 
-            EndLease();
+            EndGrant();
         }
     }
 
@@ -248,18 +248,18 @@ internal sealed class Outbox(ByteBudget.Holder memory)
     /// <summary>Loads the payload of the next message, and of as many later messages as the memory allows.</summary>
     private async Task LoadAsync(Func<List<ConsumerMessage>, Task> load)
     {
-        EndLease();
+        EndGrant();
         List<ConsumerMessage> missing = [.. _taken.Skip(_next).OfType<ConsumerMessage>().Where(message => message.MustLoad)];
-        _hasLease = true;
-        if (missing.Count > 0 && !memory.TryAdd(missing.Sum(message => message.BytesToLoad), MemoryUse.Leased))
+        _hasGrant = true;
+        if (missing.Count > 0 && !memory.TryAdd(missing.Sum(message => message.BytesToLoad), MemoryUse.Granted))
         {
-            // Memory is scarce. Load small messages without a lease, so that they do not wait behind the large messages of other
+            // Memory is scarce. Load small messages without a grant, so that they do not wait behind the large messages of other
             // connections.
             long bytes = 0;
             missing = [.. missing.TakeWhile((message, at) => (bytes += message.BytesToLoad) <= ByteBudget.SmallBytes || at == 0)];
             if (missing[0].BytesToLoad > ByteBudget.SmallBytes)
             {
-                await memory.LeaseAsync(missing[0].BytesToLoad);
+                await memory.WaitForGrantAsync(missing[0].BytesToLoad);
             }
         }
 
@@ -379,23 +379,23 @@ internal sealed class Outbox(ByteBudget.Holder memory)
     {
         lock (_gate)
         {
-            if (_payloadBytes > 0 || _hasLease)
+            if (_payloadBytes > 0 || _hasGrant)
             {
                 _sentBytes.Payloads += _taken.Concat(_payloadBytes > 0 ? _waiting : []).OfType<ConsumerMessage>()
                     .Sum(message => (long)message.DropPayload());
             }
         }
 
-        EndLease();
+        EndGrant();
         FreeSent();
     }
 
-    private void EndLease()
+    private void EndGrant()
     {
-        if (_hasLease)
+        if (_hasGrant)
         {
-            _hasLease = false;
-            memory.EndLease();
+            _hasGrant = false;
+            memory.EndGrant();
         }
     }
 

@@ -20,15 +20,15 @@ internal sealed class ServingTransport(IConnectionListenerFactory transport, Mes
     public async ValueTask<IConnectionListener> BindAsync(EndPoint endpoint, CancellationToken cancellationToken = default) =>
         new Listener(await transport.BindAsync(endpoint, cancellationToken), this);
 
-    private async Task<ConnectionLease> FirstPeriodAsync(CancellationToken unbound)
+    private async Task<ServingPermit> FirstPermitAsync(CancellationToken unbound)
     {
-        ConnectionLease? period;
-        while ((period = broker.Serving) is null)
+        ServingPermit? permit;
+        while ((permit = broker.Permit) is null)
         {
             await Task.Delay(RetryInterval, broker.Clock, unbound);
         }
 
-        return period;
+        return permit;
     }
 
     /// <summary>
@@ -105,17 +105,17 @@ internal sealed class ServingTransport(IConnectionListenerFactory transport, Mes
 
         private async Task FollowNodeAsync(ServingTransport owner, CancellationToken unbound)
         {
-            ConnectionLease period = await owner.FirstPeriodAsync(unbound);
+            ServingPermit permit = await owner.FirstPermitAsync(unbound);
             while (true)
             {
-                await Task.Delay(Timeout.InfiniteTimeSpan, TimeProvider.System, period.Ended).WaitAsync(unbound)
+                await Task.Delay(Timeout.InfiniteTimeSpan, TimeProvider.System, permit.Ended).WaitAsync(unbound)
                     .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
                 unbound.ThrowIfCancellationRequested();
                 var open = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
                 _open = open.Task;
                 IConnectionListener closed = _port;
                 await closed.UnbindAsync(unbound);
-                period = await period.Next.WaitAsync(unbound);
+                permit = await permit.Next.WaitAsync(unbound);
                 _port = await owner.BindAgainAsync(EndPoint, unbound);
                 open.SetResult();
                 _ = DisposeLaterAsync(closed);

@@ -1,12 +1,12 @@
 namespace RaftMQ.Amqp.Connections;
 
 /// <summary>
-/// The memory of one large frame or body. It begins as a lease, which must give way if the client stalls. Only the reader of the
+/// The memory of one large frame or body. It begins as a grant, which must give way if the client stalls. Only the reader of the
 /// connection uses it.
 /// </summary>
 internal sealed class Upload(ByteBudget.Holder memory, long bytes)
 {
-    /// <summary>An upload makes progress with each of these bytes. A trickle must not keep its lease.</summary>
+    /// <summary>An upload makes progress with each of these bytes. A trickle must not keep its grant.</summary>
     private const int ProgressBytes = 64 * 1024;
 
     private MemoryUse _use = MemoryUse.Uploading;
@@ -21,7 +21,7 @@ internal sealed class Upload(ByteBudget.Holder memory, long bytes)
     /// </summary>
     private long _stalledSince = memory.Budget.Clock.GetTimestamp();
 
-    public bool IsLease => _use == MemoryUse.Uploading && bytes > 0;
+    public bool IsGrant => _use == MemoryUse.Uploading && bytes > 0;
 
     private TimeProvider Clock => memory.Budget.Clock;
 
@@ -32,14 +32,14 @@ internal sealed class Upload(ByteBudget.Holder memory, long bytes)
         ByteBudget.Holder memory = connection.Memory;
         memory.PartialFrameSince = 0;
         long untilMs = connection.Clock.NowMs() + connection.Options.PublishMs;
-        Task lease = memory.LeaseAsync(bytes, MemoryUse.Uploading);
-        while (!lease.IsCompleted && connection.Clock.NowMs() < untilMs && await connection.Session.WaitUnreadAsync(lease))
+        Task grant = memory.WaitForGrantAsync(bytes, MemoryUse.Uploading);
+        while (!grant.IsCompleted && connection.Clock.NowMs() < untilMs && await connection.Session.WaitUnreadAsync(grant))
         {
             // The loop condition does the waiting.
         }
 
-        // A client that has disconnected gets no lease. Only the bytes that it has sent already are still read.
-        memory.CancelLease(MemoryUse.Uploading);
+        // A client that has disconnected gets no grant. Only the bytes that it has sent already are still read.
+        memory.CancelGrant(MemoryUse.Uploading);
         bool isRefused = memory.IsEvicted || (memory.UploadBytes == 0 && connection.Clock.NowMs() >= untilMs);
         return isRefused ? throw Refusals.Of(memory) : new Upload(memory, memory.UploadBytes);
     }
@@ -78,7 +78,7 @@ internal sealed class Upload(ByteBudget.Holder memory, long bytes)
     }
 
     /// <summary>
-    /// Turns the lease into a reservation, if the share allows. A paused reader must not keep the next upload waiting: a worker's
+    /// Turns the grant into a reservation, if the share allows. A paused reader must not keep the next upload waiting: a worker's
     /// acknowledgements, which could end the pause, may be behind that upload.
     /// </summary>
     public void GiveUpLease()

@@ -15,7 +15,7 @@ internal static class Readiness
         _ when isStopping || status.Phase is NodePhase.Stopping or NodePhase.Stopped => new Problem(Reason.Stopping),
         { Phase: NodePhase.Removed or NodePhase.OlderCopy or NodePhase.Standby } or { Leader: null } =>
             Outcomes.NoLeader(status),
-        { Phase: NodePhase.Member, Serving.HasEnded: true } =>
+        { Phase: NodePhase.Member, Permit.HasEnded: true } =>
             new Problem(Reason.NoLeader, "this node is cut off: no leader has recently confirmed that it can reach this node"),
         { Role: not Role.Leader } when !forwards => new Problem(Reason.NotLeader),
         { Phase: NodePhase.Member, BehindMs: <= MaxLagMs } => null,

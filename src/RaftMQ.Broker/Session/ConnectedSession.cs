@@ -33,7 +33,7 @@ public sealed class ConnectedSession : BrokerSession, IHoldingSession
 
     private readonly PublishPause _pause;
     private readonly ITimer _loginWatch;
-    private ConnectionLease? _period;
+    private ServingPermit? _permit;
 
     /// <summary>
     /// Caches the exchanges that the client may publish to, with the routing key if that matters. The cache is cleared when
@@ -70,7 +70,7 @@ public sealed class ConnectedSession : BrokerSession, IHoldingSession
     /// Whether the node has been cut off from the leader since <see cref="CloseWhenCutOff"/> was called. If so, other clients may
     /// already have received this client's unsettled messages. Becomes true before the connection is closed.
     /// </summary>
-    public bool IsCutOff => _period is { HasEnded: true };
+    public bool IsCutOff => _permit is { HasEnded: true };
 
     /// <inheritdoc cref="PublishPause.LastUnreadMs"/>
     public long LastUnreadMs => _pause.LastUnreadMs;
@@ -81,12 +81,12 @@ public sealed class ConnectedSession : BrokerSession, IHoldingSession
 
     /// <summary>
     /// Registers a callback that closes the connection when this node is cut off, which ends the current
-    /// <see cref="ConnectionLease"/> (docs/decisions/0031).
+    /// <see cref="ServingPermit"/> (docs/decisions/0031).
     /// </summary>
     public CancellationTokenRegistration CloseWhenCutOff()
     {
-        _period = Broker.Serving!;
-        return _period.Ended.Register(() => Client.Close(SessionEnd.CutOff));
+        _permit = Broker.Permit!;
+        return _permit.Ended.Register(() => Client.Close(SessionEnd.CutOff));
     }
 
     /// <summary>

@@ -36,7 +36,7 @@ public sealed class MeteredConnection : IDisposable
 
     // The fields below belong to the current request.
     private PipeReader? _unmeteredBody;
-    private Task? _lease;
+    private Task? _grant;
     private long _responseBytes;
     private long _requestBytes;
     private long _incomingBytes;
@@ -53,7 +53,7 @@ public sealed class MeteredConnection : IDisposable
 
     internal ByteBudget.Holder Memory { get; }
 
-    private long LeaseBytes => Math.Min(Memory.Budget.Limit / 5, MaxListBytes);
+    private long GrantBytes => Math.Min(Memory.Budget.Limit / 5, MaxListBytes);
 
     /// <summary>The first middleware of a listener.</summary>
     public static async Task HandleAsync(HttpContext context, RequestDelegate next)
@@ -160,40 +160,40 @@ public sealed class MeteredConnection : IDisposable
 
     /// <summary>
     /// Waits for the memory of a response whose size grows with the state, such as a list. Its size is not known before it is
-    /// read, so each such response leases the same amount in advance: a user can have at least two. A response that needs more
+    /// read, so each such response is granted the same amount in advance: a user can have at least two. A response that needs more
     /// pays the rest with <see cref="PayForResponse"/>. Idempotent and thread-safe.
     /// </summary>
     internal async Task ReserveListAsync(CancellationToken aborted)
     {
-        Task lease;
+        Task grant;
         lock (_gate)
         {
-            lease = _lease ??= Memory.LeaseAsync(LeaseBytes);
+            grant = _grant ??= Memory.WaitForGrantAsync(GrantBytes);
         }
 
-        await lease.WaitAsync(aborted);
+        await grant.WaitAsync(aborted);
         if (Memory.IsEvicted)
         {
             throw new OperationCanceledException(aborted);
         }
     }
 
-    /// <summary>Counts what a response keeps, and reserves the part that its lease does not cover. Thread-safe.</summary>
+    /// <summary>Counts what a response keeps, and reserves the part that its grant does not cover. Thread-safe.</summary>
     /// <exception cref="ProblemException">The user has its share of the memory.</exception>
     internal void PayForResponse(long bytes)
     {
         lock (_gate)
         {
             _responseBytes += bytes;
-            if (_lease is null)
+            if (_grant is null)
             {
-                // A scrape has no lease, because it must not wait. One scrape gets through even while the node is short.
+                // A scrape has no grant, because it must not wait. One scrape gets through even while the node is short.
                 Reserve(bytes, maxEssentialBytes: long.MaxValue);
                 return;
             }
 
             // A list must not use the memory that is guaranteed for the acknowledgements of its user.
-            Reserve(Math.Clamp(_responseBytes - LeaseBytes, 0, bytes), maxEssentialBytes: 0);
+            Reserve(Math.Clamp(_responseBytes - GrantBytes, 0, bytes), maxEssentialBytes: 0);
         }
     }
 
@@ -205,17 +205,17 @@ public sealed class MeteredConnection : IDisposable
             context.Features.Set<IRequestBodyPipeFeature>(new BodyFeature(_unmeteredBody));
         }
 
-        if (_lease is not null)
+        if (_grant is not null)
         {
-            Memory.CancelLease();
-            Memory.EndLease();
+            Memory.CancelGrant();
+            Memory.EndGrant();
         }
 
         Memory.Add(-_incomingBytes, MemoryUse.Incoming);
         Memory.Add(-_settlingBytes, MemoryUse.Settling);
         Memory.IsEssential = false;
         _responseBytes = 0;
-        (_unmeteredBody, _lease, _requestBytes, _incomingBytes, _settlingBytes) = (null, null, 0, 0, 0);
+        (_unmeteredBody, _grant, _requestBytes, _incomingBytes, _settlingBytes) = (null, null, 0, 0, 0);
     }
 
     private static int BytesOf(IHeaderDictionary headers) =>
@@ -395,9 +395,9 @@ public sealed class MeteredConnection : IDisposable
             memory.Add(heldBytes);
             try
             {
-                if (connection._lease is not null)
+                if (connection._grant is not null)
                 {
-                    _waited += await memory.WaitForClientAsync(flush, MemoryUse.Leased, _waited, stalled: TimeSpan.Zero);
+                    _waited += await memory.WaitForClientAsync(flush, MemoryUse.Granted, _waited, stalled: TimeSpan.Zero);
                 }
 
                 return await flush;

@@ -2,7 +2,7 @@ namespace RaftMQ.Monitoring.Metrics;
 
 /// <summary>
 /// Writes the metrics of single queues. They have no instruments, so they cost nothing until requested. A response keeps one row
-/// for each queue, and nothing for a reader. It takes no lease: all clients of the metrics port are one tenant, so a scrape would
+/// for each queue, and nothing for a reader. It takes no grant: all clients of the metrics port are one tenant, so a scrape would
 /// wait behind the unread scrapes of others.
 /// </summary>
 internal static class QueueMetrics

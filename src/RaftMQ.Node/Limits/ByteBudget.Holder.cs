@@ -53,7 +53,7 @@ public sealed partial class ByteBudget
                 && !(Account?.Usage.WithFixed < Math.Max(_budget.NegligibleBytes, _budget._largestTenantBytes / 2)))
             || (Account?.Usage.Held > _budget.NegligibleBytes && _budget.IsHeapAlmostGone());
 
-        /// <summary>Whether the tenant uses more than half of its share, or waits for a lease. Lock-free.</summary>
+        /// <summary>Whether the tenant uses more than half of its share, or waits for a grant. Lock-free.</summary>
         public bool IsScarce => !FitsHalfShare(0);
 
         public long UploadBytes => Usage[MemoryUse.Uploading];
@@ -130,7 +130,7 @@ public sealed partial class ByteBudget
                 Count(use, bytes);
                 if (bytes < 0)
                 {
-                    _budget.GrantLeases();
+                    _budget.GrantToWaiters();
                     return;
                 }
 
@@ -146,7 +146,7 @@ public sealed partial class ByteBudget
         }
 
         /// <summary>Counts memory that the caller can do without, unless memory is scarce.</summary>
-        /// <param name="use"><see cref="MemoryUse.Buffered"/> or <see cref="MemoryUse.Leased"/>.</param>
+        /// <param name="use"><see cref="MemoryUse.Buffered"/> or <see cref="MemoryUse.Granted"/>.</param>
         public bool TryAdd(long bytes, MemoryUse use = MemoryUse.Buffered)
         {
             lock (_budget._gate)
@@ -180,11 +180,11 @@ public sealed partial class ByteBudget
         }
 
         /// <summary>
-        /// Waits for a lease. The leases of a tenant are granted in order. While <see cref="IsScarce"/> is true, the caller must
-        /// call <see cref="EndLease"/> soon. <see cref="CancelLease"/> and an eviction end the wait without a lease.
+        /// Waits for a grant. A tenant gets its grants in order. While <see cref="IsScarce"/> is true, the caller must
+        /// call <see cref="EndGrant"/> soon. <see cref="CancelGrant"/> and an eviction end the wait without a grant.
         /// </summary>
-        /// <param name="use">A holder can wait for <see cref="MemoryUse.Leased"/> and for Uploading at the same time.</param>
-        public Task LeaseAsync(long bytes, MemoryUse use = MemoryUse.Leased)
+        /// <param name="use">A holder can wait for <see cref="MemoryUse.Granted"/> and for Uploading at the same time.</param>
+        public Task WaitForGrantAsync(long bytes, MemoryUse use = MemoryUse.Granted)
         {
             lock (_budget._gate)
             {
@@ -196,16 +196,16 @@ public sealed partial class ByteBudget
                 var waiter = new Waiter(this, bytes, use);
                 WaiterOf(use) = account.LineOf(use).AddLast(waiter);
                 _budget._waitingAccounts.Add(account);
-                _budget.GrantLeases();
+                _budget.GrantToWaiters();
                 return waiter.Granted.Task;
             }
         }
 
         /// <summary>
-        /// Waits for a client whose connection holds a lease. Evicts it if it is slow while another tenant has no such lease and
+        /// Waits for a client whose connection holds a grant. Evicts it if it is slow while another tenant has no such grant and
         /// waits for one, or if it is stalled while its own tenant waits. Both mean <see cref="SlowClientTimeout"/>.
         /// </summary>
-        /// <param name="waited">How long the lease has waited for its client before.</param>
+        /// <param name="waited">How long the grant has waited for its client before.</param>
         /// <param name="stalled">The part of that time since the client's last progress.</param>
         /// <returns>The duration of this wait.</returns>
         public async Task<TimeSpan> WaitForClientAsync(Task client, MemoryUse use, TimeSpan waited, TimeSpan stalled)
@@ -228,16 +228,16 @@ public sealed partial class ByteBudget
             }
         }
 
-        public void EndLease(MemoryUse use = MemoryUse.Leased)
+        public void EndGrant(MemoryUse use = MemoryUse.Granted)
         {
             lock (_budget._gate)
             {
                 Count(use, -Usage[use]);
-                _budget.GrantLeases();
+                _budget.GrantToWaiters();
             }
         }
 
-        public void CancelLease(MemoryUse use = MemoryUse.Leased)
+        public void CancelGrant(MemoryUse use = MemoryUse.Granted)
         {
             lock (_budget._gate)
             {
@@ -245,7 +245,7 @@ public sealed partial class ByteBudget
                 {
                     line.Remove(waiter);
                     waiter.Value.Granted.SetResult();
-                    _budget.GrantLeases();
+                    _budget.GrantToWaiters();
                 }
             }
         }
@@ -255,8 +255,8 @@ public sealed partial class ByteBudget
         {
             lock (_budget._gate)
             {
-                CancelLease();
-                CancelLease(MemoryUse.Uploading);
+                CancelGrant();
+                CancelGrant(MemoryUse.Uploading);
                 _lastBytes = _onEvicted is null ? _lastBytes : Usage.WithFixed - Usage[MemoryUse.Paused];
                 foreach (MemoryUse use in MemoryUsage.Uses.Where(use => use != MemoryUse.Paused))
                 {
@@ -265,14 +265,14 @@ public sealed partial class ByteBudget
 
                 _onEvicted = null;
                 Count(MemoryUse.Paused, 0);
-                _budget.GrantLeases();
+                _budget.GrantToWaiters();
             }
         }
 
         internal void Evict(bool isShed)
         {
-            CancelLease();
-            CancelLease(MemoryUse.Uploading);
+            CancelGrant();
+            CancelGrant(MemoryUse.Uploading);
             MoveTo(null);
             _budget._evicted.Add(Usage, 1);
             (_isShed, _isEvicted) = (isShed, true);
@@ -306,13 +306,13 @@ public sealed partial class ByteBudget
                     account => account.LineOf(use).Count > 0 && (account == own ? toOwnTenant : account.Usage[use] == 0)))
                 {
                     Evict(isShed: false);
-                    _budget.GrantLeases();
+                    _budget.GrantToWaiters();
                 }
             }
         }
 
         private ref LinkedListNode<Waiter>? WaiterOf(MemoryUse use) =>
-            ref use == MemoryUse.Leased ? ref _waiter : ref _uploadWaiter;
+            ref use == MemoryUse.Granted ? ref _waiter : ref _uploadWaiter;
 
         private bool FitsHalfShare(long bytes) =>
             Account is { } account && account.Waiting.Count == 0 && _budget.FitsHalfShare(account, bytes);

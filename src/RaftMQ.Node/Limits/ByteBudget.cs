@@ -13,7 +13,7 @@ public sealed partial class ByteBudget(long limit, TimeProvider clock)
     /// <summary>How many connections a tenant may open under pressure. Consumers and operators must still get in.</summary>
     public const int MaxConnectionsUnderPressure = 32;
 
-    /// <summary>How long a slow client may keep a lease while another connection waits for one.</summary>
+    /// <summary>How long a slow client may keep a grant while another connection waits for one.</summary>
     public static readonly TimeSpan SlowClientTimeout = TimeSpan.FromSeconds(5);
 
     /// <summary>A client is stalled if the node has waited this long for it to read, or to complete a frame.</summary>
@@ -51,7 +51,7 @@ public sealed partial class ByteBudget(long limit, TimeProvider clock)
                 _pressureEpoch += value == IsUnderPressure ? 0 : 1;
                 long largest = _accounts.Values.Max(account => (long?)account.Usage.WithFixed) ?? 0;
                 _largestTenantBytes = value ? Math.Max(_largestTenantBytes, largest) : 0;
-                GrantLeases();
+                GrantToWaiters();
             }
         }
     }
@@ -72,7 +72,7 @@ public sealed partial class ByteBudget(long limit, TimeProvider clock)
     public Holder Open(int fixedBytes, Action onEvicted) => new(this, fixedBytes, onEvicted);
 
     /// <summary>
-    /// Closes the largest connections of the one tenant that holds the most, with fixed costs and leases. Choosing the tenant
+    /// Closes the largest connections of the one tenant that holds the most, with fixed costs and grants. Choosing the tenant
     /// first protects a single large connection from a neighbour with thousands of small ones.
     /// </summary>
     /// <param name="count">How many to close. At least a sixteenth of the tenant's connections is closed.</param>
@@ -91,17 +91,17 @@ public sealed partial class ByteBudget(long limit, TimeProvider clock)
         }
     }
 
-    /// <summary>Leases do not count here. They end soon, and must not cause a refusal or an eviction.</summary>
+    /// <summary>Grants do not count here. They end soon, and must not cause a refusal or an eviction.</summary>
     private long ShareOf(Account account) => SharedLimit.ShareOf(limit, _all.Held - account.Usage.Held);
 
     private bool FitsHalfShare(Account account, long bytes) => !IsUnderPressure
         && account.Usage.Total + bytes <= SharedLimit.ShareOf(limit, UsedBytes - account.Usage.Total) / 2;
 
-    /// <summary>Each tenant may have one lease of each use beyond half of its share, so that any size gets through.</summary>
-    private bool CanLease(Account account, Waiter waiter) =>
+    /// <summary>Each tenant may have one grant of each use beyond half of its share, so that any size gets through.</summary>
+    private bool CanGrant(Account account, Waiter waiter) =>
         FitsHalfShare(account, waiter.Bytes) || (account.Usage[waiter.Use] == 0 && _all[waiter.Use] < limit);
 
-    private void GrantLeases()
+    private void GrantToWaiters()
     {
         foreach (Account account in _waitingAccounts)
         {
@@ -116,7 +116,7 @@ public sealed partial class ByteBudget(long limit, TimeProvider clock)
 
     private void Grant(Account account, LinkedList<Waiter> line)
     {
-        while (line.First?.Value is { } first && CanLease(account, first))
+        while (line.First?.Value is { } first && CanGrant(account, first))
         {
             line.RemoveFirst();
             first.Holder.Count(first.Use, first.Bytes);
@@ -184,7 +184,7 @@ public sealed partial class ByteBudget(long limit, TimeProvider clock)
         /// <summary>A line of their own, because a slow upload must not delay deliveries.</summary>
         public LinkedList<Waiter> WaitingUploads { get; } = [];
 
-        public LinkedList<Waiter> LineOf(MemoryUse use) => use == MemoryUse.Leased ? Waiting : WaitingUploads;
+        public LinkedList<Waiter> LineOf(MemoryUse use) => use == MemoryUse.Granted ? Waiting : WaitingUploads;
     }
 
     internal sealed record Waiter(Holder Holder, long Bytes, MemoryUse Use)

@@ -18,7 +18,7 @@ public enum MemoryUse
     /// <summary>Transactions, request bodies, and uploads that cannot wait. Beyond the share, they are refused.</summary>
     Incoming,
 
-    /// <summary>A large frame or body while it arrives. Beyond half of the share, it waits in its socket, like a lease.</summary>
+    /// <summary>A large frame or body while it arrives. Beyond half of the share, it waits in its socket, like a grant.</summary>
     Uploading,
 
     /// <summary>
@@ -31,7 +31,7 @@ public enum MemoryUse
     Settling,
 
     /// <summary>Lent for a short time, to load payloads or to build a list. Beyond half of the share, the caller waits.</summary>
-    Leased,
+    Granted,
 
     /// <summary>
     /// The objects and socket buffers of a connection and its channels. The limits on their numbers bound this memory, so it does
@@ -51,7 +51,7 @@ internal sealed class MemoryUsage
     public long Held => this[MemoryUse.Buffered] + this[MemoryUse.Paused] + this[MemoryUse.Incoming]
         + this[MemoryUse.Uploading] + this[MemoryUse.Consuming] + this[MemoryUse.Settling];
 
-    public long Total => Held + this[MemoryUse.Leased];
+    public long Total => Held + this[MemoryUse.Granted];
 
     public long WithFixed => Total + this[MemoryUse.Fixed];
 

@@ -53,14 +53,14 @@ public sealed class ByteBudgetTests
     }
 
     [Fact]
-    public void A_lease_waits_for_its_own_virtual_host_only()
+    public void A_grant_waits_for_its_own_virtual_host_only()
     {
         ByteBudget.Holder holder = Open(1, 0);
-        holder.TryAdd(400, MemoryUse.Leased).ShouldBeTrue();
-        Task waiting = Open(1, 0).LeaseAsync(400);
+        holder.TryAdd(400, MemoryUse.Granted).ShouldBeTrue();
+        Task waiting = Open(1, 0).WaitForGrantAsync(400);
 
         (waiting.IsCompleted, holder.IsScarce).ShouldBe((false, true));
-        Open(2, 0).LeaseAsync(400).IsCompleted.ShouldBeTrue();
+        Open(2, 0).WaitForGrantAsync(400).IsCompleted.ShouldBeTrue();
 
         holder.Dispose();
         waiting.IsCompleted.ShouldBeTrue();

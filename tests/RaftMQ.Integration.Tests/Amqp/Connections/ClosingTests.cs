@@ -77,7 +77,7 @@ public sealed class ClosingTests
                 await client.SendAsync(frames.Written);
                 frames.Clear();
                 await TestCluster.EventuallyAsync(() => cluster.Node.Submitted.Contains(OperationKind.DeclareQueue));
-                cluster.Node.Status.Serving!.End();
+                cluster.Node.Status.Permit!.End();
                 break;
         }
 

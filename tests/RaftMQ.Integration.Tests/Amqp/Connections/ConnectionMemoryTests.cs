@@ -188,7 +188,7 @@ public sealed class ConnectionMemoryTests
     [InlineData((byte)FrameType.Heartbeat, 0, 10_000)]
     [InlineData((byte)FrameType.Heartbeat, 0, 300_000)]
     [InlineData((byte)FrameType.Body, 1, 300_000)]
-    public async Task Empty_frames_do_not_keep_the_lease_of_an_upload(byte type, byte channelNumber, int count)
+    public async Task Empty_frames_do_not_keep_the_grant_of_an_upload(byte type, byte channelNumber, int count)
     {
         await using TestCluster cluster = await StartAsync(frameBytes: 8_192);
         using RawConnection idle = await AnnounceBodyAsync(cluster, 300_000);
@@ -210,7 +210,7 @@ public sealed class ConnectionMemoryTests
 
     /// <summary>40,000 bytes in 5 s are too few. A flood fills the socket, so the time passes while frames are handled.</summary>
     [Fact]
-    public async Task Body_frames_of_one_byte_do_not_keep_the_lease_of_an_upload()
+    public async Task Body_frames_of_one_byte_do_not_keep_the_grant_of_an_upload()
     {
         await using TestCluster cluster = await StartAsync(frameBytes: 8_192);
         using RawConnection slow = await AnnounceBodyAsync(cluster, 300_000);
@@ -229,7 +229,7 @@ public sealed class ConnectionMemoryTests
     }
 
     [Fact]
-    public async Task A_reader_that_is_paused_gives_up_the_lease_of_its_upload()
+    public async Task A_reader_that_is_paused_gives_up_the_grant_of_its_upload()
     {
         await using TestCluster cluster = await TestCluster.StartAsync();
         ByteBudget memory = cluster.BrokerOf(1).Memory;

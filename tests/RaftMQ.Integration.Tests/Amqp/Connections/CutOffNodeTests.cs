@@ -37,7 +37,7 @@ public sealed class CutOffNodeTests
     }
 
     [Fact]
-    public async Task No_message_is_delivered_between_the_end_of_a_period_and_the_closing_of_its_connections()
+    public async Task No_message_is_delivered_between_the_end_of_a_permit_and_the_closing_of_its_connections()
     {
         await using TestCluster cluster = await TestCluster.StartAsync();
         await using IConnection connection = await cluster.ConnectAsync();
@@ -45,10 +45,10 @@ public sealed class CutOffNodeTests
         await ConsumeAsync(connection, _ => received++);
 
         // Callbacks run in reverse order. So this callback delays the closing, as a pause of the process can.
-        ConnectionLease period = cluster.Node.Status.Serving!;
+        ServingPermit permit = cluster.Node.Status.Permit!;
         var mayClose = new TaskCompletionSource();
-        await using CancellationTokenRegistration delay = period.Ended.Register(() => mayClose.Task.Wait(TestCluster.Patience));
-        period.End();
+        await using CancellationTokenRegistration delay = permit.Ended.Register(() => mayClose.Task.Wait(TestCluster.Patience));
+        permit.End();
         var publish = new Publish(MessageContent.For(QueueName.Of("a"), "one"u8.ToArray()));
         await cluster.QueuesOf(1).SubmitAsync(QueueRequest.Of(publish), null, default);
         await TestCluster.EventuallyAsync(() => received > 0 || cluster.Node.Settles > 0);

@@ -186,7 +186,7 @@ internal sealed class History(int seed, EmbeddedBroker broker, Ledger ledger) : 
             await Eventually.PauseAsync();
         }
 
-        await Eventually.TrueAsync(() => HasLimits || node.Status!.Serving!.HasEnded, () => "the node still serves");
+        await Eventually.TrueAsync(() => HasLimits || node.Status!.Permit!.HasEnded, () => "the node still serves");
     }
 
     private async Task<int> CountMessagesAsync() => (int)(await Task.WhenAll(

@@ -55,7 +55,7 @@ public sealed class GreedyClientTests : IAsyncDisposable
             await BeginReadingAsync(user, "/v1/bindings");
         }
 
-        _node.Access.Memory.BytesOf(MemoryUse.Leased).ShouldBe(FiveListsBytes);
+        _node.Access.Memory.BytesOf(MemoryUse.Granted).ShouldBe(FiveListsBytes);
         (await _node.Clock.AdvanceUntilAsync(_node.As(waiting).Get("/v1/queues"), ByteBudget.SlowClientTimeout))
             .Status.ShouldBe(200);
     }

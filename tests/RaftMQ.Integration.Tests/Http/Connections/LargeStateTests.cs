@@ -135,7 +135,7 @@ public sealed class LargeStateTests(LargeState state) : IClassFixture<LargeState
     }
 
     [SlowFact]
-    public async Task A_client_that_reads_10_kB_a_second_gets_a_list_that_is_larger_than_its_lease()
+    public async Task A_client_that_reads_10_kB_a_second_gets_a_list_that_is_larger_than_its_grant()
     {
         Service node = await state.GetAsync();
         await node.Put("/v1/users/other", """{"password":"correct horse"}""");
@@ -224,7 +224,7 @@ public sealed class LargeStateTests(LargeState state) : IClassFixture<LargeState
 
 /// <summary>
 /// A node with many objects, the longest names and the largest arguments, full of characters that JSON, Prometheus or a shell
-/// must escape. Its budget for clients is small, so that most lists exceed their lease. It is built at the first use.
+/// must escape. Its budget for clients is small, so that most lists exceed their grant. It is built at the first use.
 /// </summary>
 public sealed class LargeState : IAsyncDisposable
 {

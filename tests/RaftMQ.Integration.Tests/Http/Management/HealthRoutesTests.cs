@@ -124,9 +124,9 @@ public sealed class HealthRoutesTests
         (await node.Get(Checks + "protocol-listener/amqp091,http,mqtt")).Json.GetProperty("missing").GetRawText()
             .ShouldBe("""["amqp","mqtt"]""");
 
-        var ended = new ConnectionLease(TimeProvider.System);
+        var ended = new ServingPermit(TimeProvider.System);
         ended.End();
-        cluster.Change(1, status => status with { Serving = ended });
+        cluster.Change(1, status => status with { Permit = ended });
         (await node.Get(Checks + "port-listener/5671")).Status.ShouldBe(503, "a node that is cut off closes its AMQP port");
     }
 

@@ -60,7 +60,7 @@ public sealed class HealthCheckTests
     [Fact]
     public void A_node_that_hears_its_leader_is_not_ready_if_no_leader_hears_it()
     {
-        NodeStatus status = Serving with { Serving = new ConnectionLease(TimeProvider.System) };
+        NodeStatus status = Serving with { Permit = new ServingPermit(TimeProvider.System) };
         Readiness.WhyNotReady(status, forwards: true, isStopping: false).ShouldBeNull();
 
         status.Serving.End();
