@@ -52,8 +52,8 @@ public sealed partial class MessageBroker
     public EngineLimits Limits => Node.Status.Limits ?? Configuration.Replica.Limits;
 
     /// <summary>
-    /// The latest permit with which this node could serve clients, because leaders kept confirming contact with it; null before the
-    /// first permit.
+    /// The latest permit with which this node could serve clients, because leaders kept confirming contact with it; null before
+    /// the first permit.
     /// </summary>
     public ServingPermit? Permit => Node.Status.Permit;
 

@@ -1,4 +1,5 @@
 using System.Numerics;
+using RaftMQ.Broker.Cluster;
 
 namespace RaftMQ.Cli;
 

@@ -10,9 +10,9 @@ public static class HttpApi
     /// The route table is immutable, and its handlers find their node in the request. So all nodes of a process share one table.
     /// Building it is most of the time that an embedded node needs to start.
     /// </summary>
-    private static readonly Lazy<(RequestDelegate HandleAsync, EndpointDataSource Routes)> _routing = new(BuildRouting);
+    private static readonly Lazy<(RequestDelegate HandleAsync, EndpointDataSource Routes)> Routing = new(BuildRouting);
 
-    internal static IEnumerable<RouteEndpoint> Routes => _routing.Value.Routes.Endpoints.OfType<RouteEndpoint>();
+    internal static IEnumerable<RouteEndpoint> Routes => Routing.Value.Routes.Endpoints.OfType<RouteEndpoint>();
 
     public static IServiceCollection AddHttpApi(this IServiceCollection services) => services
         .AddRoutingCore()
@@ -29,7 +29,7 @@ public static class HttpApi
         app.Use(ConsolePages.HandleAsync);
         app.Use(OtherSites.HandleAsync);
         app.Use(CourseEndpoints.RequireExactPathAsync);
-        app.Run(_routing.Value.HandleAsync);
+        app.Run(Routing.Value.HandleAsync);
     }
 
     /// <summary>The pipeline of the metrics port, which needs no login and has no other route.</summary>
@@ -37,7 +37,7 @@ public static class HttpApi
     {
         app.Use(new ErrorMiddleware(service, logger).HandleAsync);
         app.Use(MetricsEndpoint.AdmitWithoutLoginAsync);
-        app.Run(_routing.Value.HandleAsync);
+        app.Run(Routing.Value.HandleAsync);
     }
 
     private static (RequestDelegate, EndpointDataSource) BuildRouting()

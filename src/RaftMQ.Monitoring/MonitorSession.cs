@@ -10,7 +10,7 @@ namespace RaftMQ.Monitoring;
 public sealed class MonitorSession
 {
     /// <summary>Ports rarely change, so a list of ports may be this old.</summary>
-    private static readonly TimeSpan _maxAgeOfPorts = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan MaxAgeOfPorts = TimeSpan.FromSeconds(5);
 
     private readonly BrokerSession _session;
     private readonly NodeMonitor _monitor;
@@ -53,7 +53,7 @@ public sealed class MonitorSession
     {
         uint self = _monitor.Node;
         IEnumerable<NodeState> nodes =
-            Caller.Role >= UserRole.Monitor ? (await _monitor.Poll.GetAsync(_maxAgeOfPorts, Aborted)).States : [];
+            Caller.Role >= UserRole.Monitor ? (await _monitor.Poll.GetAsync(MaxAgeOfPorts, Aborted)).States : [];
         return _monitor.OpenPorts().Select(port => (self, port)).Concat(nodes.Where(node => node.Node != self)
             .SelectMany(node => node.Process?.Ports ?? [], (node, port) => (node.Node, port)));
     }

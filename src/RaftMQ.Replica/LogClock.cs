@@ -41,5 +41,5 @@ internal sealed class LogClock
         }
     }
 
-    private static LogTime Clamped(long timeMs) => new(Math.Clamp(timeMs, 0, Queues.Message.MaxTimeMs));
+    private static LogTime Clamped(long timeMs) => new(Math.Clamp(timeMs, 0, Message.MaxTimeMs));
 }

@@ -1,6 +1,7 @@
 using RaftMQ.Queues;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
+using RaftMQ.Queues.Views;
 using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Node.Tests;

@@ -11,7 +11,7 @@ public sealed class FailedSimulationTests
 {
     private const long EventsBeforeDamage = 1_000;
 
-    private static readonly SimulationOptions _options = new() { Seed = 1, Events = 3_000, Profile = Profile.NoFaults };
+    private static readonly SimulationOptions Options = new() { Seed = 1, Events = 3_000, Profile = Profile.NoFaults };
 
     [Fact]
     public void A_run_that_fails_midway_shows_its_nodes_and_has_the_trace_hash_of_the_simulator()
@@ -93,10 +93,10 @@ public sealed class FailedSimulationTests
     /// <summary>Damages a simulation in the simulator and in the playground, and compares the results.</summary>
     private static Frame Watch(Action<SimulatedCluster> damage)
     {
-        var run = new SteppedSimulation(_options);
+        var run = new SteppedSimulation(Options);
         run.Cluster.WhenEvents(EventsBeforeDamage, () => damage(run.Cluster));
-        SimulationResult result = SimulationRunner.Finish(run, _options.Seed);
-        var session = new Session($"{_options.ToAddress()}&at=end");
+        SimulationResult result = SimulationRunner.Finish(run, Options.Seed);
+        var session = new Session($"{Options.ToAddress()}&at=end");
         session.Playback.Cluster.WhenEvents(EventsBeforeDamage, () => damage(session.Playback.Cluster));
 
         Frame frame = new Visitor(session).Frame;

@@ -1,3 +1,5 @@
+using RaftMQ.Queues.Limits;
+using RaftMQ.Queues.Messages;
 using RaftMQ.Queues.State;
 
 namespace RaftMQ.Queues.Tests;

@@ -1,8 +1,11 @@
 using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Limits;
+using RaftMQ.Queues.Messages;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
 using RaftMQ.Queues.Snapshots;
 using RaftMQ.Queues.State;
+using RaftMQ.Queues.Views;
 
 namespace RaftMQ.Queues.Tests;
 

@@ -1,7 +1,9 @@
 using System.IO.Compression;
 using System.Runtime.CompilerServices;
 using System.Security.Cryptography;
+using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Results;
+using RaftMQ.Queues.Snapshots;
 
 namespace RaftMQ.Queues.Tests;
 

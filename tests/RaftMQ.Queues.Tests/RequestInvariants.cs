@@ -1,3 +1,4 @@
+using RaftMQ.Queues.Messages;
 using RaftMQ.Queues.State;
 using RaftMQ.Simulation.Invariants;
 

@@ -1,5 +1,7 @@
 using RaftMQ.Queues;
+using RaftMQ.Queues.Messages;
 using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Settings;
 using RaftMQ.Replica.Events;
 using RaftMQ.Replica.Peers;
 using RaftMQ.Replica.Requests;

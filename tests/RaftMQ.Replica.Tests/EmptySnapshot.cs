@@ -1,5 +1,6 @@
 using RaftMQ.Consensus;
 using RaftMQ.Queues;
+using RaftMQ.Queues.Snapshots;
 using RaftMQ.Replica.Disk;
 using RaftMQ.Storage.Snapshots;
 

@@ -1,6 +1,7 @@
 using System.Reflection;
 using RaftMQ.Consensus;
 using RaftMQ.Consensus.Messages;
+using RaftMQ.Queues.Messages;
 using RaftMQ.Replica.Peers;
 
 namespace RaftMQ.Replica.Tests;
@@ -11,8 +12,8 @@ internal sealed class FieldChanges(Random random)
     /// <summary>Values at which a limit begins or a number overflows.</summary>
     private static readonly long[] Limits =
     [
-        0, -1, int.MaxValue, uint.MaxValue, Queues.Message.MaxTimeMs, (long)EntryRules.MaxSnapshotIndex,
-        (long)Queues.Message.MaxEntry, (long)(ulong.MaxValue >> 8), long.MaxValue,
+        0, -1, int.MaxValue, uint.MaxValue, Message.MaxTimeMs, (long)EntryRules.MaxSnapshotIndex,
+        (long)Message.MaxEntry, (long)(ulong.MaxValue >> 8), long.MaxValue,
     ];
 
     public static LogEntry[] EntriesOf(PeerMessage message) => message switch

@@ -1,6 +1,7 @@
 using RaftMQ.Consensus;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
 using RaftMQ.Replica.Apply;
@@ -16,22 +17,22 @@ namespace RaftMQ.Replica.Tests;
 /// <summary>The context for one part of a replica, on the only node of a cluster. Records the calls of the part.</summary>
 internal sealed class SingleNode : IReplicaPorts
 {
-    private static readonly ServerId _self = new(new NodeId(1), 1);
-    private static readonly Member _member = TestCluster.MemberOf(1) with { Incarnation = _self.Incarnation };
-    private static readonly ClusterId _cluster = new(7);
+    private static readonly ServerId Self = new(new NodeId(1), 1);
+    private static readonly Member OwnMember = TestCluster.MemberOf(1) with { Incarnation = Self.Incarnation };
+    private static readonly ClusterId Cluster = new(7);
 
     private readonly RunEntries _entries = new();
 
     public SingleNode(ReplicaOptions? options = null)
     {
-        var core = new RaftCore(new RaftOptions { Self = _self, Seed = 1 }, new RecoveredLog());
-        Context = new ReplicaContext(options ?? Options, new ServerIdentity(_cluster, _self), core, new QueueEngine(), this);
+        var core = new RaftCore(new RaftOptions { Self = Self, Seed = 1 }, new RecoveredLog());
+        Context = new ReplicaContext(options ?? Options, new ServerIdentity(Cluster, Self), core, new QueueEngine(), this);
         Context.UpdateTime(new TickInput(1_000, 1_700_000_000_000));
 
         var bootstrap = new BootstrapEntry(
-            _cluster,
-            _self,
-            new Membership([_member]),
+            Cluster,
+            Self,
+            new Membership([OwnMember]),
             BatchWriter.Alone(new ChangeLimits(new())));
         FirstEntry = new LogEntry(
             BootstrapEntry.Position.Index,
@@ -47,7 +48,7 @@ internal sealed class SingleNode : IReplicaPorts
     }
 
     public static ReplicaOptions Options { get; } =
-        new() { Members = [_member], Seed = 1, FreshCluster = _cluster, FreshSecret = default };
+        new() { Members = [OwnMember], Seed = 1, FreshCluster = Cluster, FreshSecret = default };
 
     public ReplicaContext Context { get; }
 

@@ -1,3 +1,5 @@
+using RaftMQ.Broker.Exchanges;
+
 namespace RaftMQ.Amqp.Channels;
 
 internal sealed class ExchangeMethods(AmqpChannel channel)

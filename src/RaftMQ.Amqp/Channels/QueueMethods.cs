@@ -1,5 +1,7 @@
 using System.Buffers.Text;
 using System.Security.Cryptography;
+using RaftMQ.Broker.Exchanges;
+using RaftMQ.Broker.Queues;
 
 namespace RaftMQ.Amqp.Channels;
 

@@ -1,3 +1,5 @@
+using RaftMQ.Queues.State;
+
 namespace RaftMQ.Amqp.Channels;
 
 /// <summary>

@@ -6,7 +6,7 @@ namespace RaftMQ.Amqp.Connections;
 internal sealed class ListedClient(AmqpConnection connection, Handshake handshake, ConnectionContext socket, FrameReader frames)
     : IListedClient
 {
-    private static readonly IPEndPoint _unknown = new(IPAddress.None, 0);
+    private static readonly IPEndPoint Unknown = new(IPAddress.None, 0);
 
     public string Name => field ??= $"{Remote} -> {Local}";
 
@@ -18,9 +18,9 @@ internal sealed class ListedClient(AmqpConnection connection, Handshake handshak
 
     public bool IsEncrypted { get; } = socket.Features.Get<ITlsHandshakeFeature>() is not null;
 
-    public IPEndPoint Remote { get; } = socket.RemoteEndPoint as IPEndPoint ?? _unknown;
+    public IPEndPoint Remote { get; } = socket.RemoteEndPoint as IPEndPoint ?? Unknown;
 
-    public IPEndPoint Local { get; } = socket.LocalEndPoint as IPEndPoint ?? _unknown;
+    public IPEndPoint Local { get; } = socket.LocalEndPoint as IPEndPoint ?? Unknown;
 
     public VirtualHostInfo VirtualHost => connection.Session.VirtualHost;
 

@@ -3,7 +3,7 @@ namespace RaftMQ.Amqp.Connections;
 /// <summary>Counts the messages of a connection, and measures their rates as for queues: over the last 5 to 10 seconds.</summary>
 internal sealed class Traffic(TimeProvider clock)
 {
-    private static readonly TimeSpan _interval = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(5);
 
     private long _published;
     private long _delivered;
@@ -32,7 +32,7 @@ internal sealed class Traffic(TimeProvider clock)
     /// <summary>Call this about once a second.</summary>
     public void OnTick()
     {
-        if (clock.GetElapsedTime(_latest.Timestamp) >= _interval)
+        if (clock.GetElapsedTime(_latest.Timestamp) >= Interval)
         {
             (_baseline, _latest) = (_latest, new(clock.GetTimestamp(), _published, _delivered));
         }

@@ -1,4 +1,4 @@
-namespace RaftMQ.Broker;
+namespace RaftMQ.Broker.Cluster;
 
 /// <summary>Counts the AMQP connections and channels of this node, by user and by virtual host. Thread-safe.</summary>
 public sealed class ClientCounts

@@ -1,4 +1,4 @@
-namespace RaftMQ.Broker;
+namespace RaftMQ.Broker.Cluster;
 
 /// <summary>The clients that keep a connection to this node.</summary>
 public sealed class ClientDirectory

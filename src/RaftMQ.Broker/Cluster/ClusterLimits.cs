@@ -1,4 +1,4 @@
-namespace RaftMQ.Broker;
+namespace RaftMQ.Broker.Cluster;
 
 /// <summary>The cluster limits that users may change. The engine has more limits, which are internal.</summary>
 public static class ClusterLimits

@@ -1,5 +1,3 @@
-using RaftMQ.Queues.Limits;
-
 namespace RaftMQ.Broker.Cluster;
 
 /// <summary>What a client can do with the cluster: members, leader, limits, backups, and other clients' connections.</summary>

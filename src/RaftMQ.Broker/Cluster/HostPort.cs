@@ -1,4 +1,4 @@
-namespace RaftMQ.Broker;
+namespace RaftMQ.Broker.Cluster;
 
 /// <summary>An address, written as <c>host:port</c>, or as <c>[host]:port</c> for IPv6.</summary>
 /// <param name="Host">A name or an IP address, without brackets.</param>

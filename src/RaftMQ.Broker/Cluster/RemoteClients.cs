@@ -4,9 +4,9 @@ namespace RaftMQ.Broker.Cluster;
 internal sealed class RemoteClients
 {
     /// <summary>A hanging node delays the opening of a connection or a channel by this time at most.</summary>
-    private static readonly TimeSpan _countTimeout = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan CountTimeout = TimeSpan.FromMilliseconds(500);
 
-    private static readonly TimeSpan _closeTimeout = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan CloseTimeout = TimeSpan.FromSeconds(2);
 
     private readonly PeerRpc _peers;
     private readonly PeerRpc.Method<ConnectionClose, CloseVerdict> _close;
@@ -23,7 +23,7 @@ internal sealed class RemoteClients
         PeerRpc.Method<CountRequest, CountReply> count = peers.Define<CountRequest, CountReply>(
             "count", PeerJson.Default,
             request => Task.FromResult(request.Key.User is null ? null : new CountReply(clients.Counts.OnThisNode(request.Key))));
-        clients.Counts.AskOtherNodes = async key => (await count.CallAllAsync(new(key), _countTimeout))
+        clients.Counts.AskOtherNodes = async key => (await count.CallAllAsync(new(key), CountTimeout))
             .Where(reply => reply.Node != self)
             .Aggregate(default(ClientUse), (sum, reply) => sum.Plus(reply.Value?.Use ?? default));
     }
@@ -40,7 +40,7 @@ internal sealed class RemoteClients
         // An id begins with its node. A name does not.
         bool isId = uint.TryParse(close.Id.Split('-')[0], NumberStyles.None, CultureInfo.InvariantCulture, out uint named);
         PeerReply<CloseVerdict>[] replies = await Task.WhenAll(
-            _peers.Nodes.Where(node => !isId || node == named).Select(node => _close.CallAsync(node, close, _closeTimeout)));
+            _peers.Nodes.Where(node => !isId || node == named).Select(node => _close.CallAsync(node, close, CloseTimeout)));
         if (replies.Any(reply => reply.Value?.IsClosed == true))
         {
             return;
@@ -62,7 +62,7 @@ internal sealed class RemoteClients
     }
 
     public async Task<bool> HasReplyAddressAsync(string routingKey) => ReplyAddresses.ContainsKey(routingKey)
-        || (await _findReplyAddress.CallAllAsync(new(routingKey), _countTimeout)).Any(reply => reply.Value?.Exists == true);
+        || (await _findReplyAddress.CallAllAsync(new(routingKey), CountTimeout)).Any(reply => reply.Value?.Exists == true);
 
     private static bool CloseHere(ClientDirectory clients, uint self, ConnectionClose close)
     {

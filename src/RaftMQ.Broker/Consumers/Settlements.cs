@@ -24,7 +24,7 @@ public sealed class Settlements
     /// <summary>
     /// A pool, because each object keeps up to 16 KiB, and only a few of a node's channels need one at the same time.
     /// </summary>
-    private static readonly ObjectPool<PendingSettle> _pool = ObjectPool.Create<PendingSettle>();
+    private static readonly ObjectPool<PendingSettle> Pool = ObjectPool.Create<PendingSettle>();
 
     private readonly ConnectedSession _session;
     private readonly Lock _gate = new();
@@ -76,7 +76,7 @@ public sealed class Settlements
         {
             if (!_byQueue.TryGetValue(queue, out PendingSettle? pending))
             {
-                pending = _pool.Get();
+                pending = Pool.Get();
                 _byQueue.Add(queue, pending);
             }
 
@@ -102,7 +102,7 @@ public sealed class Settlements
             foreach ((uint queue, PendingSettle pending) in _byQueue)
             {
                 Send(queue, pending, maxLingering);
-                _pool.Return(pending);
+                Pool.Return(pending);
             }
 
             _byQueue.Clear();

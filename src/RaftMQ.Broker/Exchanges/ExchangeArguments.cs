@@ -1,4 +1,4 @@
-namespace RaftMQ.Broker;
+namespace RaftMQ.Broker.Exchanges;
 
 /// <summary>The type and the arguments of an exchange, as RabbitMQ clients write them.</summary>
 public static class ExchangeArguments

@@ -1,4 +1,4 @@
-namespace RaftMQ.Broker;
+namespace RaftMQ.Broker.Exchanges;
 
 public sealed class ExchangeSession(BrokerSession session)
 {

@@ -1,4 +1,4 @@
-namespace RaftMQ.Broker;
+namespace RaftMQ.Broker.Messages;
 
 /// <summary>A message that blocks its group. Its texts have no message content, so they need no read permission.</summary>
 /// <param name="Node">The node of the consumer that holds the message; otherwise 0.</param>

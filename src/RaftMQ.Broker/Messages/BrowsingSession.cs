@@ -1,4 +1,4 @@
-namespace RaftMQ.Broker;
+namespace RaftMQ.Broker.Messages;
 
 /// <summary>
 /// Looks at messages without receiving them, and changes single messages. Each method needs the read permission. The engine

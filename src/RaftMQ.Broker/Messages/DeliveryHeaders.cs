@@ -1,4 +1,4 @@
-namespace RaftMQ.Broker;
+namespace RaftMQ.Broker.Messages;
 
 /// <summary>
 /// Builds the headers of a delivery as RabbitMQ does: adds the delivery counts and the dead-letter history (<c>x-death</c>),

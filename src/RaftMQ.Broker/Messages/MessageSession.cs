@@ -1,4 +1,4 @@
-namespace RaftMQ.Broker;
+namespace RaftMQ.Broker.Messages;
 
 /// <summary>Publishes, receives and settles messages for a client that waits for each result.</summary>
 public sealed class MessageSession(BrokerSession session)

@@ -1,4 +1,4 @@
-namespace RaftMQ.Broker;
+namespace RaftMQ.Broker.Messages;
 
 /// <summary>A message that a client publishes. The default exchange has an empty name, and routes by the queue's name.</summary>
 /// <param name="Content">Exchange, routing key, properties and body.</param>

@@ -1,4 +1,4 @@
-namespace RaftMQ.Broker;
+namespace RaftMQ.Broker.Messages;
 
 /// <summary>Reads the properties of an AMQP message that affect routing and queueing.</summary>
 public static class PropertyRules

@@ -1,4 +1,6 @@
-namespace RaftMQ.Broker;
+using RaftMQ.Queues.Policies;
+
+namespace RaftMQ.Broker.Policies;
 
 public sealed class PolicySession(BrokerSession session)
 {

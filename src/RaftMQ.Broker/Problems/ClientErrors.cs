@@ -1,6 +1,6 @@
 using Microsoft.Extensions.Logging;
 
-namespace RaftMQ.Broker;
+namespace RaftMQ.Broker.Problems;
 
 /// <summary>
 /// Logs and remembers the channels and connections that this node has closed, and the logins and requests that it has refused.
@@ -19,11 +19,11 @@ public sealed partial class ClientErrors
     private const int MaxTextCharacters = 400;
     private const int MaxNameCharacters = 100;
 
-    /// <summary>The log lines of a tenant in one <see cref="_window"/>. Each group has at most one of them.</summary>
+    /// <summary>The log lines of a tenant in one <see cref="Window"/>. Each group has at most one of them.</summary>
     private const int MaxLines = 10;
 
-    private static readonly TimeSpan _window = TimeSpan.FromSeconds(10);
-    private static readonly TimeSpan _maxAge = TimeSpan.FromHours(1);
+    private static readonly TimeSpan Window = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan MaxAge = TimeSpan.FromHours(1);
 
     private readonly Lock _gate = new();
     private readonly Dictionary<TenantKey, TenantErrors> _tenants = [];
@@ -105,7 +105,7 @@ public sealed partial class ClientErrors
         ILogger logger, LogLevel level, string kind, string protocol, string address, string clientName, string user,
         string vhost, string code, string text, long suppressed);
 
-    private bool IsRecent(Group group) => _clock.GetElapsedTime(group.Timestamp) < _maxAge;
+    private bool IsRecent(Group group) => _clock.GetElapsedTime(group.Timestamp) < MaxAge;
 
     /// <summary>The number of groups of all tenants that share <see cref="MaxGroups"/> with an error.</summary>
     private ref int GroupsLike(ClientErrorReport error) => ref error.Routine ? ref _groups.Routine : ref _groups.Other;
@@ -149,7 +149,7 @@ public sealed partial class ClientErrors
     {
         for (bool goesOn = true; goesOn;)
         {
-            await Task.Delay(_window, _clock);
+            await Task.Delay(Window, _clock);
             lock (_gate)
             {
                 foreach (TenantErrors tenant in _tenants.Values)

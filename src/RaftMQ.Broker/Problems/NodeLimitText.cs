@@ -1,4 +1,4 @@
-namespace RaftMQ.Broker;
+namespace RaftMQ.Broker.Problems;
 
 public static class NodeLimitText
 {

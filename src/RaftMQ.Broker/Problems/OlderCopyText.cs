@@ -1,4 +1,4 @@
-namespace RaftMQ.Broker;
+namespace RaftMQ.Broker.Problems;
 
 /// <summary>Explains why a node whose data folder is an older copy no longer takes part in its cluster.</summary>
 public static class OlderCopyText

@@ -1,4 +1,6 @@
-namespace RaftMQ.Broker;
+using RaftMQ.Broker.Exchanges;
+
+namespace RaftMQ.Broker.Problems;
 
 /// <summary>Maps the outcomes of the replica and the refusals of the queue engine to problems, for all protocols.</summary>
 public static class Outcomes

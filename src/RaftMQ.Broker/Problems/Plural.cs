@@ -1,4 +1,4 @@
-namespace RaftMQ.Broker;
+namespace RaftMQ.Broker.Problems;
 
 /// <summary>Formats counts and lists for messages to users.</summary>
 public static class Plural

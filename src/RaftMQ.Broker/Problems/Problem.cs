@@ -1,4 +1,4 @@
-namespace RaftMQ.Broker;
+namespace RaftMQ.Broker.Problems;
 
 /// <summary>Why a request was not executed, in words for people.</summary>
 /// <param name="What">The details of this case, for example which limit was reached; null if the reason's title is

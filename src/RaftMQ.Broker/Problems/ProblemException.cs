@@ -1,4 +1,4 @@
-namespace RaftMQ.Broker;
+namespace RaftMQ.Broker.Problems;
 
 /// <summary>Ends the handling of a request. The client gets the problem as its response.</summary>
 public sealed class ProblemException(Problem problem) : Exception(problem.Text)

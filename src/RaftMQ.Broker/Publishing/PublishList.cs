@@ -15,9 +15,9 @@ internal sealed class PublishList(BrokerSession session, RequestClient client, u
     private const int MaxBytes = 32 * 1024;
 
     /// <summary>An encoder keeps up to 64 KiB, and only a few of a node's publishers need an encoder at the same time.</summary>
-    private static readonly ObjectPool<RequestList> _encoders = ObjectPool.Create<RequestList>();
+    private static readonly ObjectPool<RequestList> Encoders = ObjectPool.Create<RequestList>();
 
-    private RequestList? _encoder = _encoders.Get();
+    private RequestList? _encoder = Encoders.Get();
     private byte[]? _key;
     private QueueRequest _request;
     private ValueTask<OperationResult> _result;
@@ -83,7 +83,7 @@ internal sealed class PublishList(BrokerSession session, RequestClient client, u
         {
             _request = QueueRequest.Of(encoder, _key) with { Client = client, Fence = Fence, WantsEachResult = WantsEachResult };
             _encoder = null;
-            _encoders.Return(encoder);
+            Encoders.Return(encoder);
         }
 
         return ref _request;

@@ -1,4 +1,4 @@
-namespace RaftMQ.Broker;
+namespace RaftMQ.Broker.Queues;
 
 /// <summary>Reads the queue declarations of RabbitMQ clients, from AMQP or the management API.</summary>
 public static class QueueArguments

@@ -1,4 +1,4 @@
-namespace RaftMQ.Broker;
+namespace RaftMQ.Broker.Queues;
 
 public static class QueueNames
 {

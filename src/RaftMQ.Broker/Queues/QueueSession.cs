@@ -1,6 +1,4 @@
-using RaftMQ.Queues.Settings;
-
-namespace RaftMQ.Broker;
+namespace RaftMQ.Broker.Queues;
 
 public sealed class QueueSession(BrokerSession session)
 {

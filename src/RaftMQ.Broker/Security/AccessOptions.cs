@@ -26,7 +26,7 @@ public sealed record AccessOptions
     public string? FirstVirtualHost { get; init; }
 
     /// <summary>The default queue type of the virtual hosts that have none of their own.</summary>
-    public Queues.QueueType DefaultQueueType { get; init; }
+    public QueueType DefaultQueueType { get; init; }
 
     /// <summary>The stored users that may log in only from this machine.</summary>
     public IReadOnlyList<string> LoopbackUsers { get; init; } = [];

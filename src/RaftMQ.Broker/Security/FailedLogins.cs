@@ -10,7 +10,7 @@ internal sealed class FailedLogins(AccessOptions options, TimeProvider clock)
 {
     private const int MaxEntries = 100_000;
 
-    private static readonly TimeSpan _minute = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan Minute = TimeSpan.FromMinutes(1);
 
     private readonly Lock _gate = new();
     private readonly Dictionary<(IPAddress? Address, string? User), int> _failures = [];
@@ -49,7 +49,7 @@ internal sealed class FailedLogins(AccessOptions options, TimeProvider clock)
                 {
                     Limit = limit,
                     Setting = $"security.{setting}",
-                    RetryAfterSeconds = (int)Math.Ceiling((_minute - clock.GetElapsedTime(_minuteBegan)).TotalSeconds),
+                    RetryAfterSeconds = (int)Math.Ceiling((Minute - clock.GetElapsedTime(_minuteBegan)).TotalSeconds),
                 });
             }
         }
@@ -162,7 +162,7 @@ internal sealed class FailedLogins(AccessOptions options, TimeProvider clock)
     /// <summary>Resets all counts a minute after the first failure.</summary>
     private void ForgetLastMinute()
     {
-        if (_failures.Count == 0 || clock.GetElapsedTime(_minuteBegan) >= _minute)
+        if (_failures.Count == 0 || clock.GetElapsedTime(_minuteBegan) >= Minute)
         {
             _failures.Clear();
             _counted.Clear();

@@ -4,7 +4,7 @@ namespace RaftMQ.Broker.Security;
 public sealed record Login(string User, LoginMethod Method)
 {
     /// <summary>The built-in administrator that needs no setup. A stored user of the same name takes its place.</summary>
-    public static Login Guest { get; } = new(Queues.Users.User.Guest, LoginMethod.Guest);
+    public static Login Guest { get; } = new(RaftMQ.Queues.Users.User.Guest, LoginMethod.Guest);
 
     /// <summary>The login of all clients of the metrics port. Its rights are <see cref="Rights.OfMetricsPort"/>.</summary>
     internal static Login MetricsPort { get; } = new("raftmq-metrics", LoginMethod.MetricsPort);

@@ -11,7 +11,7 @@ internal sealed class LoginTokens(MessageBroker access)
 
     private const int MaxWaiting = 4;
 
-    private static readonly TimeSpan _lifetime = TimeSpan.FromHours(12);
+    private static readonly TimeSpan Lifetime = TimeSpan.FromHours(12);
 
     private readonly FairSemaphore _turns = new(permits: int.MaxValue, permitsOfUser: 1);
     private readonly Lock _gate = new();
@@ -40,7 +40,7 @@ internal sealed class LoginTokens(MessageBroker access)
             await SubmitAsync(caller, new DeleteToken(old.Id), cancellation);
         }
 
-        (Token stored, string text) = TokenText.CreateForLogin(user, access.Clock.GetUtcNow() + _lifetime, passwordVersion);
+        (Token stored, string text) = TokenText.CreateForLogin(user, access.Clock.GetUtcNow() + Lifetime, passwordVersion);
         return await SubmitAsync(caller, new AddToken(stored), CancellationToken.None) is { } refused
             ? throw new ProblemException(refused)
             : (stored, text);

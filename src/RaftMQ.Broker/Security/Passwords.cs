@@ -14,7 +14,7 @@ internal sealed class Passwords(int iterations)
     /// Allows one hash computation at a time. Client networks take turns, so an attacker delays others by only one hash. The
     /// limits of connections and of failed logins bound the waiting logins.
     /// </summary>
-    private static readonly FairSemaphore _turns = new(permits: 1, permitsOfUser: 1);
+    private static readonly FairSemaphore Turns = new(permits: 1, permitsOfUser: 1);
 
     private readonly string _nothing = PasswordHash.OfNothing(iterations);
     private readonly byte[] _salt = RandomNumberGenerator.GetBytes(SHA256.HashSizeInBytes);
@@ -44,7 +44,7 @@ internal sealed class Passwords(int iterations)
     /// <param name="hasFailed">Whether the same attempt has failed while this one has waited for its turn.</param>
     public async Task<bool> VerifyAsync(User? user, string password, string network = NoLogin, Func<bool>? hasFailed = null)
     {
-        using IDisposable turn = await _turns.TakeAsync(network, CancellationToken.None);
+        using IDisposable turn = await Turns.TakeAsync(network, CancellationToken.None);
         if (hasFailed?.Invoke() == true)
         {
             return false;
@@ -98,7 +98,7 @@ internal sealed class Passwords(int iterations)
 
     private static async Task<T> RunInTurnAsync<T>(Func<T> work, CancellationToken cancellation)
     {
-        using IDisposable turn = await _turns.TakeAsync(NoLogin, cancellation);
+        using IDisposable turn = await Turns.TakeAsync(NoLogin, cancellation);
         return await RunAsync(work);
     }
 

@@ -12,13 +12,13 @@ internal readonly record struct Rights(string User, UserRole Role, Accounts Acco
     public const string AllNames = ".*";
 
     /// <summary>The timeout of a pattern match. A match that times out denies access.</summary>
-    private static readonly TimeSpan _matchTime = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan MatchTime = TimeSpan.FromMilliseconds(250);
 
     /// <summary>Caches compiled patterns. An entry is evicted when its pattern is garbage-collected.</summary>
-    private static readonly ConditionalWeakTable<string, Regex> _compiled = [];
+    private static readonly ConditionalWeakTable<string, Regex> Compiled = [];
 
     /// <summary>Caches the patterns of topic permissions, with their variables replaced.</summary>
-    private static readonly ConditionalWeakTable<TopicPermission, TopicPermission> _expanded = [];
+    private static readonly ConditionalWeakTable<TopicPermission, TopicPermission> Expanded = [];
 
     /// <summary>A monitor without permissions. A stored user of the same name does not change these rights.</summary>
     public static Rights OfMetricsPort { get; } =
@@ -37,7 +37,7 @@ internal readonly record struct Rights(string User, UserRole Role, Accounts Acco
     public bool NeedsNoPermissions => Stored is null || UserRules.NeedsNoPermissions(Stored);
 
     /// <exception cref="ArgumentException">The pattern is not a valid regular expression.</exception>
-    public static Regex Compile(string pattern) => new(pattern, RegexOptions.CultureInvariant, _matchTime);
+    public static Regex Compile(string pattern) => new(pattern, RegexOptions.CultureInvariant, MatchTime);
 
     public string? MissingRole(UserRole role) => Role >= role ? null : $"\"{User}\" needs the role {UserRules.NameOf(role)}";
 
@@ -75,7 +75,7 @@ internal readonly record struct Rights(string User, UserRole Role, Accounts Acco
             return null;
         }
 
-        TopicPermission patterns = _expanded.GetValue(
+        TopicPermission patterns = Expanded.GetValue(
             topic, static each => each with { Write = Expand(each.Write, each), Read = Expand(each.Read, each) });
         (string verb, string pattern) = access == Access.Write ? ("write", patterns.Write) : ("read", patterns.Read);
 
@@ -102,7 +102,7 @@ internal readonly record struct Rights(string User, UserRole Role, Accounts Acco
     {
         try
         {
-            return pattern == AllNames || (pattern.Length > 0 && _compiled.GetValue(pattern, Compile).IsMatch(name));
+            return pattern == AllNames || (pattern.Length > 0 && Compiled.GetValue(pattern, Compile).IsMatch(name));
         }
         catch (Exception unusable) when (unusable is RegexMatchTimeoutException or ArgumentException)
         {

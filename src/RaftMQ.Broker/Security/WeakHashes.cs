@@ -7,7 +7,7 @@ namespace RaftMQ.Broker.Security;
 internal sealed class WeakHashes(MessageBroker broker)
 {
     /// <summary>A cluster at its memory limit refuses the longer hash. Without a pause, each request would cost a hash.</summary>
-    private static readonly TimeSpan _pauseAfterRefusal = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan PauseAfterRefusal = TimeSpan.FromMinutes(1);
 
     /// <summary>The users whose hash this node is replacing now.</summary>
     private readonly ConcurrentDictionary<string, bool> _running = [];
@@ -38,7 +38,7 @@ internal sealed class WeakHashes(MessageBroker broker)
             // The status of the node may still show the weak hash. Without this read, the next login would replace it again.
             if ((await broker.Accounts.ReadAsync(CancellationToken.None)).FindUser(user.Name)?.PasswordHash == user.PasswordHash)
             {
-                await Task.Delay(_pauseAfterRefusal, broker.Clock);
+                await Task.Delay(PauseAfterRefusal, broker.Clock);
             }
         }
         catch (ProblemException)

@@ -1,4 +1,8 @@
-namespace RaftMQ.Broker;
+using RaftMQ.Broker.Exchanges;
+using RaftMQ.Broker.Policies;
+using RaftMQ.Broker.VirtualHosts;
+
+namespace RaftMQ.Broker.Session;
 
 /// <summary>
 /// Everything that a logged-in client can do, grouped by feature: <see cref="Queues"/>, <see cref="Messages"/>, and so on. A

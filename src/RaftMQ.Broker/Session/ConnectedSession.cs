@@ -1,4 +1,4 @@
-namespace RaftMQ.Broker;
+namespace RaftMQ.Broker.Session;
 
 /// <summary>
 /// The session of a client that stays connected to one virtual host. It can also pipeline publishes, subscribe, and own queues.

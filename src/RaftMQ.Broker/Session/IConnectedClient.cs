@@ -1,4 +1,4 @@
-namespace RaftMQ.Broker;
+namespace RaftMQ.Broker.Session;
 
 /// <summary>The connection of a client that stays connected. The session calls these members from any thread.</summary>
 public interface IConnectedClient : IClientConnection

@@ -1,4 +1,4 @@
-namespace RaftMQ.Broker;
+namespace RaftMQ.Broker.Session;
 
 /// <summary>Selects one page of a list of named items. Names are compared by their UTF-8 bytes.</summary>
 /// <param name="Limit">The maximum number of items on the page; at least 1.</param>

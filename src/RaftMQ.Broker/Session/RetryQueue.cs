@@ -1,4 +1,4 @@
-namespace RaftMQ.Broker;
+namespace RaftMQ.Broker.Session;
 
 /// <summary>
 /// Repeats the requests of one session that the node could not execute, one at a time and in order. So an overloaded node gets

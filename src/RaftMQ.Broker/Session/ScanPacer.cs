@@ -1,4 +1,4 @@
-namespace RaftMQ.Broker;
+namespace RaftMQ.Broker.Session;
 
 /// <summary>
 /// Spreads scans over time. A scan is a read whose time on the replica's thread grows with the state. Users take turns, and each
@@ -14,12 +14,12 @@ internal sealed class ScanPacer
     /// <summary>
     /// The minimum pause. Timers cannot measure less, so shorter pauses are added up until they reach this value.
     /// </summary>
-    private static readonly TimeSpan _shortestPause = TimeSpan.FromMilliseconds(10);
+    private static readonly TimeSpan ShortestPause = TimeSpan.FromMilliseconds(10);
 
     /// <summary>
     /// The maximum pause. Without it, a process that was suspended during a scan would cause a very long pause.
     /// </summary>
-    private static readonly TimeSpan _longestPause = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(1);
 
     private readonly FairSemaphore _turns = new(1, 1);
 
@@ -60,9 +60,9 @@ internal sealed class ScanPacer
     private async Task PauseAndLeaveAsync(IDisposable turn, Task<TimeSpan> work)
     {
         _owedPause += await work * PausePerWork;
-        if (_owedPause >= _shortestPause)
+        if (_owedPause >= ShortestPause)
         {
-            await Task.Delay(_owedPause < _longestPause ? _owedPause : _longestPause, TimeProvider.System);
+            await Task.Delay(_owedPause < LongestPause ? _owedPause : LongestPause, TimeProvider.System);
             _owedPause = TimeSpan.Zero;
         }
 

@@ -1,4 +1,4 @@
-namespace RaftMQ.Broker;
+namespace RaftMQ.Broker.Session;
 
 /// <summary>
 /// Splits a read of many items, such as all queues, into short reads. The replica sends no heartbeat during a read, and it

@@ -11,7 +11,7 @@ internal sealed class StreamCursor(
     BrokerSession session, IConnectedClient client, uint stream, long start, Prefetch prefetch, StoreOffset? stored)
 {
     private const int MaxMessagesPerRead = 1_024;
-    private static readonly TimeSpan _storeInterval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan StoreInterval = TimeSpan.FromSeconds(1);
 
     private readonly Lock _gate = new();
     private readonly HashSet<long> _unsettled = new(KeyedHash.ComparerOf<long>());
@@ -227,7 +227,7 @@ internal sealed class StreamCursor(
 
     private async Task StoreLaterAsync()
     {
-        await Task.Delay(_storeInterval, session.Clock);
+        await Task.Delay(StoreInterval, session.Clock);
         Volatile.Write(ref _isStoreScheduled, false);
         await StoreAsync();
     }

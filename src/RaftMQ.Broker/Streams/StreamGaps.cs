@@ -6,13 +6,13 @@ internal sealed class StreamGaps(TimeProvider clock)
     private const int MaxStreams = 1_000;
     private const int KeptMs = 10 * 60_000;
 
-    private static readonly Counter<long> _skipped = Signals.Meter.CreateCounter<long>(
+    private static readonly Counter<long> Skipped = Signals.Meter.CreateCounter<long>(
         "raftmq.stream.skipped", "{message}", "Messages that left a stream before a reader of this node had read them");
 
     private readonly Dictionary<uint, (long Messages, long LastMs)> _byStream = [];
 
     /// <summary>Initializes the metric to 0, so that a monitoring system sees its first increase.</summary>
-    public static void Begin() => _skipped.Add(0);
+    public static void Begin() => Skipped.Add(0);
 
     /// <param name="messages">0 or less means no gap.</param>
     public void Record(uint stream, long messages)
@@ -22,7 +22,7 @@ internal sealed class StreamGaps(TimeProvider clock)
             return;
         }
 
-        _skipped.Add(messages);
+        Skipped.Add(messages);
         lock (_byStream)
         {
             _byStream.Remove(stream, out (long Messages, long LastMs) gap);

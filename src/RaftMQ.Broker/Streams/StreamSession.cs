@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 
-namespace RaftMQ.Broker;
+namespace RaftMQ.Broker.Streams;
 
 /// <summary>
 /// Reads streams for one client. A reader sees what its own node has applied. Applied entries are committed, so a node may be

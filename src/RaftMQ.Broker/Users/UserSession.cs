@@ -1,4 +1,6 @@
-namespace RaftMQ.Broker;
+using RaftMQ.Broker.VirtualHosts;
+
+namespace RaftMQ.Broker.Users;
 
 /// <summary>The users, their permissions and their tokens, as one client may use them.</summary>
 public sealed class UserSession(BrokerSession session)

@@ -1,4 +1,6 @@
-namespace RaftMQ.Broker;
+using RaftMQ.Queues.Policies;
+
+namespace RaftMQ.Broker.VirtualHosts;
 
 /// <summary>The virtual hosts, their limits and their definitions, as one client may use them.</summary>
 public sealed class VirtualHostSession(BrokerSession session)
@@ -95,9 +97,9 @@ public sealed class VirtualHostSession(BrokerSession session)
     }
 
     /// <summary>Everything that is declared in a virtual host. Null means all visible virtual hosts.</summary>
-    public async Task<Definitions> ExportDefinitionsAsync(uint? virtualHost)
+    public async Task<DefinitionSet> ExportDefinitionsAsync(uint? virtualHost)
     {
-        Definitions all = DefinitionsOf([.. await session.ListAsync(virtualHost, DeclaredIn, HostOf)]);
+        DefinitionSet all = DefinitionsOf([.. await session.ListAsync(virtualHost, DeclaredIn, HostOf)]);
         return all with { VirtualHosts = Array.FindAll(all.VirtualHosts, host => !host.IsDeleted) };
 
         static uint HostOf(object item) => item switch
@@ -142,7 +144,7 @@ public sealed class VirtualHostSession(BrokerSession session)
     private static IEnumerable<object> DeclaredIn(QueueEngine state) => state.VirtualHosts().Cast<object>()
         .Concat(state.Policies().ToArray()).Concat(state.Queues()).Concat(state.Exchanges()).Concat(state.Bindings());
 
-    private static Definitions DefinitionsOf(List<object> items) => new(
+    private static DefinitionSet DefinitionsOf(List<object> items) => new(
         [.. items.OfType<VirtualHostInfo>()], [.. items.OfType<Policy>()], [.. items.OfType<QueueInfo>()],
         [.. items.OfType<ExchangeInfo>()], [.. items.OfType<BindingInfo>()]);
 
@@ -171,7 +173,7 @@ public sealed record VirtualHostChanges(QueueType? DefaultQueueType = null, stri
 public readonly record struct LimitUsage(string Name, long Used, long? Limit, long? Share);
 
 /// <summary>Everything that is declared in some virtual hosts.</summary>
-public sealed record Definitions(
+public sealed record DefinitionSet(
     VirtualHostInfo[] VirtualHosts, Policy[] Policies, QueueInfo[] Queues, ExchangeInfo[] Exchanges, BindingInfo[] Bindings);
 
 /// <summary>The state of the cluster before an import.</summary>
@@ -179,5 +181,5 @@ public sealed record Definitions(
 /// <param name="Used">The amount of each resource that the cluster uses.</param>
 /// <param name="UsedByHost">The amount of each resource that each virtual host uses.</param>
 public sealed record ImportState(
-    Definitions Definitions, Accounts Accounts, EngineLimits Limits, IReadOnlyDictionary<Resource, long> Used,
+    DefinitionSet Definitions, Accounts Accounts, EngineLimits Limits, IReadOnlyDictionary<Resource, long> Used,
     IReadOnlyDictionary<(uint VirtualHost, Resource Resource), long> UsedByHost);

@@ -1,3 +1,5 @@
+using RaftMQ.Queues.Views;
+
 namespace RaftMQ.Cli.Cluster;
 
 internal static class ClusterText

@@ -1,5 +1,6 @@
 using System.IO.Compression;
 using Microsoft.AspNetCore.StaticFiles;
+using RaftMQ.Queues.Limits;
 
 namespace RaftMQ.Cli.Dev;
 

@@ -18,7 +18,7 @@ internal static class HealthChecks
     private static readonly TimeSpan CheckTimeout = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan WaitPause = TimeSpan.FromMilliseconds(100);
 
-    private static readonly Dictionary<string, Check> _checks = new()
+    private static readonly Dictionary<string, Check> Checks = new()
     {
         ["ping"] = new((_, _) => "Ping succeeded"),
         ["status"] = new((status, _) => $"{Ready(status)}\n{Ports(status)}\n{Alarms(status)}"),
@@ -44,15 +44,15 @@ internal static class HealthChecks
         ["server_version"] = new((status, _) => $"RaftMQ {status.Version}"),
     };
 
-    public static IEnumerable<string> Names => _checks.Keys;
+    public static IEnumerable<string> Names => Checks.Keys;
 
-    public static bool Has(string command) => command == "version" || _checks.ContainsKey(command);
+    public static bool Has(string command) => command == "version" || Checks.ContainsKey(command);
 
     /// <exception cref="CommandFailedException">The check has failed, or the command line is invalid.</exception>
     public static async Task<string> RunAsync(ToolCall call, Func<string, string?> variable)
     {
         call.RequireKnownOptions();
-        if (!_checks.TryGetValue(call.Command, out Check? check))
+        if (!Checks.TryGetValue(call.Command, out Check? check))
         {
             return $"RaftMQ {ProgramVersion.Number}";
         }

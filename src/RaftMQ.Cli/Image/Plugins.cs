@@ -4,7 +4,7 @@ namespace RaftMQ.Cli.Image;
 internal static class Plugins
 {
     /// <summary>The plugins whose feature is built in, each with what its user must know.</summary>
-    private static readonly Dictionary<string, string> _builtIn = new()
+    private static readonly Dictionary<string, string> BuiltIn = new()
     {
         ["rabbitmq_management"] = "the API is at /api, and the console at /console",
         ["rabbitmq_management_agent"] = "every node serves the management API",
@@ -23,11 +23,11 @@ internal static class Plugins
         call.RequireKnownOptions(
             "--offline", "--online", "--enabled", "--implicitly-enabled", "--minimal", "-e", "-E", "-m", "-v");
         string[] names = call.Arguments;
-        string[] missing = [.. names.Except(_builtIn.Keys)];
+        string[] missing = [.. names.Except(BuiltIn.Keys)];
         return call.Command switch
         {
             "list" => Describe(
-                _builtIn.Keys.Where(name => names.Length == 0 || name.Contains(names[0], StringComparison.Ordinal))),
+                BuiltIn.Keys.Where(name => names.Length == 0 || name.Contains(names[0], StringComparison.Ordinal))),
             "enable" or "set" or "is_enabled" or "disable" when names.Length == 0 =>
                 throw ToolCall.Wrong("the name of a plugin is missing"),
             "enable" or "set" or "is_enabled" => missing.Length == 0 ? Describe(names) : throw ToolCall.Wrong(
@@ -41,5 +41,5 @@ internal static class Plugins
     }
 
     private static string Describe(IEnumerable<string> names) =>
-        string.Join('\n', names.Select(name => $"{name} is built in: {_builtIn[name]}"));
+        string.Join('\n', names.Select(name => $"{name} is built in: {BuiltIn[name]}"));
 }

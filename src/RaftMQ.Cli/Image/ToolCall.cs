@@ -7,7 +7,7 @@ internal sealed record ToolCall(string Program, string Command, string[] Argumen
 {
     private const int LongestTimeoutSeconds = 86_400;
 
-    private static readonly Dictionary<string, string> _longNames = new()
+    private static readonly Dictionary<string, string> LongNames = new()
     {
         ["-n"] = "--node",
         ["-t"] = "--timeout",
@@ -20,10 +20,10 @@ internal sealed record ToolCall(string Program, string Command, string[] Argumen
         ["-?"] = "--help",
     };
 
-    private static readonly string[] _withValue =
+    private static readonly string[] WithValue =
         ["--node", "--timeout", "--erlang-cookie", "--formatter", "--vhost", "--pid", "--unit", "--address"];
 
-    private static readonly string[] _withoutValue = ["--quiet", "--silent", "--longnames", "--no-table-headers", "--verbose"];
+    private static readonly string[] WithoutValue = ["--quiet", "--silent", "--longnames", "--no-table-headers", "--verbose"];
 
     /// <summary>The value of <c>--timeout</c>; null if the option is missing.</summary>
     /// <exception cref="CommandFailedException">The value is not a number of seconds.</exception>
@@ -51,11 +51,11 @@ internal sealed record ToolCall(string Program, string Command, string[] Argumen
             }
 
             string[] parts = words[at].Split('=', 2);
-            string name = _longNames.GetValueOrDefault(parts[0], parts[0]);
+            string name = LongNames.GetValueOrDefault(parts[0], parts[0]);
             options[name] = parts switch
             {
                 [_, var value] => value,
-                _ when !_withValue.Contains(name) => "",
+                _ when !WithValue.Contains(name) => "",
                 _ => ++at < words.Length ? words[at] : throw Wrong($"the value of {name} is missing"),
             };
         }
@@ -71,7 +71,7 @@ internal sealed record ToolCall(string Program, string Command, string[] Argumen
     /// <exception cref="CommandFailedException">An option is unknown.</exception>
     public void RequireKnownOptions(params string[] others)
     {
-        if (Options.Keys.Except([.. _withValue, .. _withoutValue, .. others]).FirstOrDefault() is { } unknown)
+        if (Options.Keys.Except([.. WithValue, .. WithoutValue, .. others]).FirstOrDefault() is { } unknown)
         {
             throw Wrong($"`{Program} {Command}` does not know the option {unknown}");
         }

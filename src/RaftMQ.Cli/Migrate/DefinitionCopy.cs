@@ -6,9 +6,9 @@ namespace RaftMQ.Cli.Migrate;
 /// </summary>
 internal sealed class DefinitionCopy(RemoteBroker source, RemoteBroker target, MigrationOptions options)
 {
-    private static readonly string[] _ruleLists =
+    private static readonly string[] RuleLists =
         ["policies", "raftmq_policies", "parameters", "permissions", "topic_permissions"];
-    private static readonly string[] _ruleFields =
+    private static readonly string[] RuleFields =
         ["pattern", "apply-to", "priority", "definition", "value", "raftmq_definition", "configure", "write", "read"];
 
     private readonly HashSet<string> _copied = [];
@@ -161,13 +161,13 @@ internal sealed class DefinitionCopy(RemoteBroker source, RemoteBroker target, M
         return
         [
             .. notes,
-            .. kept.Where(rule => _ruleFields.Any(field => !JsonNode.DeepEquals(rule[field], existing[KeyOf(rule)][field])))
+            .. kept.Where(rule => RuleFields.Any(field => !JsonNode.DeepEquals(rule[field], existing[KeyOf(rule)][field])))
                 .Select(rule => new ImportNote(
                     $"{rule["component"] ?? (rule["user"] is null ? "policy" : "permission")}", $"{rule["name"] ?? rule["user"]}",
                     "differs at the target, and stays as it is there", $"{rule["vhost"]}")),
         ];
 
-        static IEnumerable<JsonObject> RulesOf(JsonObject file) => _ruleLists.SelectMany(list => Items(file, list));
+        static IEnumerable<JsonObject> RulesOf(JsonObject file) => RuleLists.SelectMany(list => Items(file, list));
 
         static (string, string, string, string?, string?) KeyOf(JsonObject rule) =>
             ($"{rule["vhost"]}", $"{rule["component"]}", $"{rule["name"]}", (string?)rule["user"], (string?)rule["exchange"]);

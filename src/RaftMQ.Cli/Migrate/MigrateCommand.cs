@@ -1,3 +1,5 @@
+using RaftMQ.Broker.VirtualHosts;
+
 namespace RaftMQ.Cli.Migrate;
 
 internal sealed class MigrateCommand

@@ -79,7 +79,8 @@ internal sealed class Field
     {
         "held" => "unacked",
         "accepted" => "acked",
-        [.. var start, 'M', 's'] when SettingFormatter.RowOf(field) is not null => JsonNamingPolicy.KebabCaseLower.ConvertName(start),
+        [.. var start, 'M', 's'] when SettingFormatter.RowOf(field) is not null =>
+            JsonNamingPolicy.KebabCaseLower.ConvertName(start),
         _ => JsonNamingPolicy.KebabCaseLower.ConvertName(field),
     };
 

@@ -1,3 +1,5 @@
+using RaftMQ.Queues.Policies;
+
 namespace RaftMQ.Cli.Queues;
 
 internal static class PolicyCommand

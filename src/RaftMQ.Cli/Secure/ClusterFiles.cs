@@ -1,3 +1,5 @@
+using RaftMQ.Broker.Cluster;
+
 namespace RaftMQ.Cli.Secure;
 
 /// <summary>

@@ -18,7 +18,8 @@ internal static class SecureCommand
 
     public static Command Build() => new("secure", "Create and renew the certificates and node folders of a cluster.")
     {
-        InitCommand.Build(), CertificateCommands.BuildNode(), BuildRemove(), CertificateCommands.BuildClient(), AuthorityCommand.Build(),
+        InitCommand.Build(), CertificateCommands.BuildNode(), BuildRemove(), CertificateCommands.BuildClient(),
+        AuthorityCommand.Build(),
     };
 
     public static Option<string> Secrets() => new("--secrets")

@@ -1,3 +1,5 @@
+using RaftMQ.Broker.Session;
+
 namespace RaftMQ.Cli.Watching;
 
 /// <summary>The commands that show the node's diagnosis and its recent drops, and that mute its warnings.</summary>
@@ -149,7 +151,8 @@ internal static class DiagnosisCommands
             ("operator-policy", $"the operator policy {info.OperatorPolicy} sets"),
         ]
         let values = info.Diagnosis!.Origins!.Where(each => each.Value == layer.Origin)
-            .Select(each => $"{Field.TitleOf(each.Key)} {SettingFormatter.Of(each.Key, info.Settings.GetValueOrDefault(each.Key))}")
+            .Select(each =>
+                $"{Field.TitleOf(each.Key)} {SettingFormatter.Of(each.Key, info.Settings.GetValueOrDefault(each.Key))}")
         where values.Any()
         select $"{layer.Who}: {string.Join(", ", values)}";
 }

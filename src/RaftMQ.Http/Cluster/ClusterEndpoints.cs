@@ -4,16 +4,16 @@ namespace RaftMQ.Http.Cluster;
 internal static class ClusterEndpoints
 {
     /// <summary>The maximum size of a request body on these routes. A member and its addresses need far less.</summary>
-    private static readonly BodyLimit _bodyLimit = new(4 * 1024);
+    private static readonly BodyLimit ChangeBodyLimit = new(4 * 1024);
 
     public static void Map(IEndpointRouteBuilder routes)
     {
-        RouteGroupBuilder state = routes.MapGroup("").WithTags("Cluster").WithMetadata(_bodyLimit);
+        RouteGroupBuilder state = routes.MapGroup("").WithTags("Cluster").WithMetadata(ChangeBodyLimit);
         state.MapGet("/v1/cluster", GetClusterAsync).AndHead().Requires(Requirement.Monitor with { NeedsNoLeader = true });
         state.MapGet("/v1/cluster/limits", GetLimits).AndHead().Requires(Requirement.User);
         state.MapPatch("/v1/cluster/limits", ChangeLimitsAsync).Requires(Requirement.Operator).Essential();
 
-        RouteGroupBuilder changes = routes.MapFeature("Cluster").WithMetadata(_bodyLimit);
+        RouteGroupBuilder changes = routes.MapFeature("Cluster").WithMetadata(ChangeBodyLimit);
         changes.MapPut("/v1/cluster/leader", TransferLeadershipAsync).Requires(Requirement.Operator).Essential();
         changes.MapPut("/v1/cluster/members/{node}", AddMemberAsync).Requires(Requirement.Admin).Essential();
         changes.MapPost("/v1/cluster/members/{node}/promote", PromoteMemberAsync).Requires(Requirement.Admin).Essential();

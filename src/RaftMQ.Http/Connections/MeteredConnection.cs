@@ -160,8 +160,8 @@ public sealed class MeteredConnection : IDisposable
 
     /// <summary>
     /// Waits for the memory of a response whose size grows with the state, such as a list. Its size is not known before it is
-    /// read, so each such response is granted the same amount in advance: a user can have at least two. A response that needs more
-    /// pays the rest with <see cref="PayForResponse"/>. Idempotent and thread-safe.
+    /// read, so each such response is granted the same amount in advance: a user can have at least two. A response that needs
+    /// more pays the rest with <see cref="PayForResponse"/>. Idempotent and thread-safe.
     /// </summary>
     internal async Task ReserveListAsync(CancellationToken aborted)
     {

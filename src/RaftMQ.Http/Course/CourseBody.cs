@@ -6,7 +6,7 @@ namespace RaftMQ.Http.Course;
 /// </summary>
 internal static class CourseBody
 {
-    private static readonly JsonReaderOptions _strict = new() { MaxDepth = HttpLimits.MaxJsonDepth };
+    private static readonly JsonReaderOptions Strict = new() { MaxDepth = HttpLimits.MaxJsonDepth };
 
     /// <returns>The topic, which is not validated yet, and the message in UTF-8. Without a message, the array is empty.</returns>
     /// <exception cref="ProblemException">The body is not an object with these fields.</exception>
@@ -44,7 +44,7 @@ internal static class CourseBody
 
     private static (string Topic, byte[] Message) ReadObject(ReadOnlySpan<byte> body, bool hasMessage, string example)
     {
-        var reader = new Utf8JsonReader(body, _strict);
+        var reader = new Utf8JsonReader(body, Strict);
         reader.Read();
         if (reader.TokenType != JsonTokenType.StartObject)
         {

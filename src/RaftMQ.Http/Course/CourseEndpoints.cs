@@ -7,7 +7,7 @@ internal static class CourseEndpoints
 {
     public const string Tag = "Course API";
 
-    private static readonly PathString[] _roots = ["/topic", "/message", "/status"];
+    private static readonly PathString[] Roots = ["/topic", "/message", "/status"];
 
     public static void Map(IEndpointRouteBuilder routes)
     {
@@ -32,7 +32,7 @@ internal static class CourseEndpoints
     public static Task RequireExactPathAsync(HttpContext context, RequestDelegate next)
     {
         PathString path = context.Request.Path;
-        foreach (PathString root in _roots)
+        foreach (PathString root in Roots)
         {
             if (path.StartsWithSegments(root)
                 && (path.Value!.EndsWith('/') || !path.StartsWithSegments(root, StringComparison.Ordinal)))

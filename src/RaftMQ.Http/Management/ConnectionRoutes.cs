@@ -31,7 +31,7 @@ internal static class ConnectionRoutes
             : throw NotFound($"no connection '{name}'", found);
     }
 
-    private static Broker.ProblemException NotFound(string what, ClientList found) =>
+    private static ProblemException NotFound(string what, ClientList found) =>
         ManagementPaths.NotFound(string.Join("; ", [what, .. found.Warnings]));
 
     private static async Task ListConnectionsAsync(HttpContext context) => await ManagementResponse.SendAsync(

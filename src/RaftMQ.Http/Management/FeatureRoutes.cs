@@ -9,21 +9,21 @@ internal static class FeatureRoutes
     private const string OfParameter = "/parameters/{component}/{vhost}/{parameter}";
 
     /// <summary>The feature flags of RabbitMQ that are reported as enabled.</summary>
-    private static readonly string[] _flags = ["quorum_queue", "stream_queue", "classic_mirrored_queue_version"];
+    private static readonly string[] Flags = ["quorum_queue", "stream_queue", "classic_mirrored_queue_version"];
 
-    private static readonly string[] _emptyLists =
+    private static readonly string[] EmptyLists =
     [
         "global-parameters", "extensions", "federation-links", "federation-links/state/down", "shovels",
         "deprecated-features", "deprecated-features/used",
     ];
 
-    private static readonly string[] _emptyListsOfHosts = ["federation-links/{vhost}", "shovels/{vhost}"];
+    private static readonly string[] EmptyListsOfHosts = ["federation-links/{vhost}", "shovels/{vhost}"];
 
     public static void Map(IEndpointRouteBuilder routes)
     {
         routes.MapRead("/auth", context => RespondAsync(context, new JsonObject { ["oauth_enabled"] = false }))
             .Requires(Requirement.User);
-        routes.MapRead("/feature-flags", context => RespondAsync(context, new JsonArray([.. _flags.Select(FlagOf)])))
+        routes.MapRead("/feature-flags", context => RespondAsync(context, new JsonArray([.. Flags.Select(FlagOf)])))
             .Requires(Requirement.User);
         routes.MapPut("/feature-flags/{flag}/enable", EnableAsync).Requires(Requirement.Admin);
         routes.MapRead("/parameters", ListParametersAsync).Requires(Requirement.User);
@@ -42,12 +42,12 @@ internal static class FeatureRoutes
             .Requires(Requirement.Operator);
         routes.MapRead("/global-parameters/{parameter}", NoGlobalParameterAsync).Requires(Requirement.User);
         routes.MapDelete("/global-parameters/{parameter}", NoGlobalParameterAsync).Requires(Requirement.Operator);
-        foreach (string path in _emptyLists)
+        foreach (string path in EmptyLists)
         {
             routes.MapRead("/" + path, ListNothingAsync).Requires(Requirement.User);
         }
 
-        foreach (string path in _emptyListsOfHosts)
+        foreach (string path in EmptyListsOfHosts)
         {
             routes.MapRead("/" + path, ListNothingAsync).Requires(Requirement.SeesVirtualHost);
         }
@@ -64,7 +64,7 @@ internal static class FeatureRoutes
     private static Task EnableAsync(HttpContext context)
     {
         string flag = context.RouteText("flag");
-        if (!_flags.Contains(flag))
+        if (!Flags.Contains(flag))
         {
             throw Refused($"the feature flag '{flag}' is unsupported", "leave it out; RaftMQ activates new features by itself");
         }

@@ -9,7 +9,7 @@ internal static class HealthRoutes
     /// The checks that only ask whether this node is ready. All queues, virtual hosts and users are in one Raft group, so they
     /// are all available on a ready node, and none is available on any other node.
     /// </summary>
-    private static readonly string[] _ofReadiness =
+    private static readonly string[] OfReadiness =
     [
         "is-in-service", "virtual-hosts", "metadata-store/initialized", "metadata-store/initialized/with-data",
         $"{WithoutLeaders}/all-vhosts", $"{WithoutLeaders}/all-vhosts/pattern/{{pattern}}", $"{WithoutLeaders}/vhost/{{vhost}}",
@@ -27,7 +27,7 @@ internal static class HealthRoutes
         Requirement anyUser = Requirement.User with { NeedsNoLeader = true };
         routes.MapRead("/healthchecks/node", Check(WhyNotReady)).Requires(anyUser);
         RouteGroupBuilder checks = routes.MapGroup("/health/checks").Requires(anyUser);
-        foreach (string check in _ofReadiness)
+        foreach (string check in OfReadiness)
         {
             checks.MapRead("/" + check, Check(WhyNotReady));
         }

@@ -15,7 +15,7 @@ internal static class LimitRoutes
     /// </summary>
     public const string OwnValue = "raftmq_value";
 
-    private static readonly Resource[] _ofRabbitMq = [Resource.Queues, Resource.Connections];
+    private static readonly Resource[] OfRabbitMq = [Resource.Queues, Resource.Connections];
 
     public static void Map(IEndpointRouteBuilder routes)
     {
@@ -44,12 +44,12 @@ internal static class LimitRoutes
     {
         var parameter = new JsonObject
         {
-            ["value"] = Describe(host.Limits, _ofRabbitMq),
+            ["value"] = Describe(host.Limits, OfRabbitMq),
             ["vhost"] = hostName,
             ["component"] = Component,
             ["name"] = "limits",
         };
-        if (Describe(host.Limits, host.Limits.Resources.Except(_ofRabbitMq)) is { Count: > 0 } own)
+        if (Describe(host.Limits, host.Limits.Resources.Except(OfRabbitMq)) is { Count: > 0 } own)
         {
             parameter[OwnValue] = own;
         }
@@ -66,7 +66,7 @@ internal static class LimitRoutes
     /// </summary>
     public static ResourceLimits ReadParameter(ManagementFields parameter)
     {
-        ResourceLimits changes = _ofRabbitMq.Aggregate(ResourceLimits.None, (all, resource) => all.With(resource, null));
+        ResourceLimits changes = OfRabbitMq.Aggregate(ResourceLimits.None, (all, resource) => all.With(resource, null));
         foreach (ManagementFields values in (ManagementFields[])[parameter.Object("value"), parameter.Object(OwnValue)])
         {
             foreach (string name in values.Names())

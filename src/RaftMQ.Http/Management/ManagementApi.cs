@@ -1,3 +1,5 @@
+using RaftMQ.Http.Management.Definitions;
+
 namespace RaftMQ.Http.Management;
 
 /// <summary>

@@ -7,7 +7,7 @@ internal static class ManagementResponse
     private const int MaxWarnings = 20;
     private const int MaxWarningLength = 400;
 
-    private static readonly JsonWriterOptions _readable = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
+    private static readonly JsonWriterOptions Readable = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
     /// <summary>Writes one object. A list that grows with the state must be streamed instead.</summary>
     public static void Write(HttpContext context, JsonNode response, int status = StatusCodes.Status200OK) =>
@@ -16,7 +16,7 @@ internal static class ManagementResponse
     public static ReadOnlySpan<byte> Encode(JsonNode response)
     {
         var body = new ArrayBufferWriter<byte>(256);
-        using (var writer = new Utf8JsonWriter(body, _readable))
+        using (var writer = new Utf8JsonWriter(body, Readable))
         {
             response.WriteTo(writer);
         }
@@ -118,7 +118,7 @@ internal static class ManagementResponse
     public static Utf8JsonWriter Begin(HttpContext context)
     {
         context.Response.ContentType = MediaType.Json;
-        return new Utf8JsonWriter(context.Response.BodyWriter, _readable);
+        return new Utf8JsonWriter(context.Response.BodyWriter, Readable);
     }
 
     /// <summary>Writes objects as fast as the client reads them. Each object is built only when it is needed.</summary>

@@ -15,7 +15,7 @@ internal sealed partial class NamePattern
     /// <summary>
     /// The time limit for filtering one list. No further match starts after this time, and a single match has the same timeout.
     /// </summary>
-    private static readonly TimeSpan _time = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan Time = TimeSpan.FromMilliseconds(250);
 
     private readonly Regex _regex;
     private long? _began;
@@ -33,7 +33,7 @@ internal sealed partial class NamePattern
 
         try
         {
-            _regex = new Regex(text, RegexOptions.IgnoreCase | RegexOptions.CultureInvariant, _time);
+            _regex = new Regex(text, RegexOptions.IgnoreCase | RegexOptions.CultureInvariant, Time);
         }
         catch (ArgumentException)
         {
@@ -47,7 +47,7 @@ internal sealed partial class NamePattern
         _began ??= TimeProvider.System.GetTimestamp();
         try
         {
-            return TimeProvider.System.GetElapsedTime(_began.Value) < _time ? _regex.IsMatch(name) : throw TooSlow();
+            return TimeProvider.System.GetElapsedTime(_began.Value) < Time ? _regex.IsMatch(name) : throw TooSlow();
         }
         catch (RegexMatchTimeoutException)
         {
@@ -62,7 +62,7 @@ internal sealed partial class NamePattern
         1.0, (product, count) => product * Math.Max(1, double.Parse(count.Groups[1].ValueSpan, CultureInfo.InvariantCulture)));
 
     private static ProblemException TooSlow() =>
-        Refused($"needs more than {_time.TotalMilliseconds} ms for this list", "use a simpler one");
+        Refused($"needs more than {Time.TotalMilliseconds} ms for this list", "use a simpler one");
 
     private static ProblemException Refused(string why, string advice) =>
         new(Problem.Of(Reason.BadValue, $"the pattern in the parameter \"name\" {why}", advice));

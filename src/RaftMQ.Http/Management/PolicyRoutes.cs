@@ -8,7 +8,7 @@ internal sealed class PolicyRoutes(bool isOperator)
     /// </summary>
     public const string OperatorComponent = "operator_policy";
 
-    private static readonly Dictionary<string, PolicyScope> _scopes = Enum.GetValues<PolicyScope>().ToDictionary(NameOf);
+    private static readonly Dictionary<string, PolicyScope> Scopes = Enum.GetValues<PolicyScope>().ToDictionary(NameOf);
 
     public void Map(IEndpointRouteBuilder routes)
     {
@@ -57,8 +57,8 @@ internal sealed class PolicyRoutes(bool isOperator)
     }
 
     /// <exception cref="ProblemException">The name is no value of <c>apply-to</c>.</exception>
-    public static PolicyScope ScopeOf(string name) => _scopes.TryGetValue(name, out PolicyScope scope) ? scope
-        : throw Refused($"apply-to '{name}' is unrecognised; use {string.Join(", ", _scopes.Keys)}");
+    public static PolicyScope ScopeOf(string name) => Scopes.TryGetValue(name, out PolicyScope scope) ? scope
+        : throw Refused($"apply-to '{name}' is unrecognised; use {string.Join(", ", Scopes.Keys)}");
 
     public static string NameOf(PolicyScope scope) => JsonNamingPolicy.SnakeCaseLower.ConvertName($"{scope}");
 

@@ -4,7 +4,7 @@ internal static class VirtualHostRoutes
 {
     private const string DefaultQueueType = "default_queue_type";
 
-    private static readonly string[] _idleFlags = ["tracing", "protected_from_deletion"];
+    private static readonly string[] IdleFlags = ["tracing", "protected_from_deletion"];
 
     public static void Map(IEndpointRouteBuilder routes)
     {
@@ -49,7 +49,7 @@ internal static class VirtualHostRoutes
 
         var changes = new VirtualHostChanges(
             ReadQueueType(fields), description, UserRoutes.JoinTags(fields.Words("tags") ?? metadata.Words("tags") ?? []));
-        foreach (string flag in _idleFlags.Where(flag => fields.Flag(flag) || metadata.Flag(flag)))
+        foreach (string flag in IdleFlags.Where(flag => fields.Flag(flag) || metadata.Flag(flag)))
         {
             warn($"{flag} has no effect");
         }

@@ -5,7 +5,7 @@ namespace RaftMQ.Http.Messages;
 /// <summary>Builds the messages to publish to one queue or one exchange from an HTTP request.</summary>
 internal readonly struct NewMessages(HttpRequest http, BrokerSession session, Utf8Text name, bool isExchange, string example)
 {
-    private static readonly string[] _notInQuery = ["body", "bodyBase64", "contentType", "headers"];
+    private static readonly string[] NotInQuery = ["body", "bodyBase64", "contentType", "headers"];
 
     /// <summary>Whether the messages do not get the trace context of the request.</summary>
     public bool OmitsTrace { get; init; }
@@ -19,7 +19,7 @@ internal readonly struct NewMessages(HttpRequest http, BrokerSession session, Ut
         where T : MessageRequest => new(
         new(() =>
         [
-            .. FieldRule.FieldsOf(typeof(T)).Where(rule => !_notInQuery.Contains(rule.Name))
+            .. FieldRule.FieldsOf(typeof(T)).Where(rule => !NotInQuery.Contains(rule.Name))
                 .Select(rule => rule with { Description = "Of a raw body." }),
         ]),
         IsRaw);

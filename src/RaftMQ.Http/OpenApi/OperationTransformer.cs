@@ -6,7 +6,7 @@ namespace RaftMQ.Http.OpenApi;
 internal sealed class OperationTransformer : IOpenApiOperationTransformer
 {
     /// <summary>The descriptions of path parameters that many routes share. The handlers' comments do not repeat them.</summary>
-    private static readonly Dictionary<string, string> _names = new()
+    private static readonly Dictionary<string, string> Names = new()
     {
         ["queue"] = "The name of the queue, 1 to 255 bytes.",
         ["exchange"] = "The name of the exchange, 1 to 255 bytes.",
@@ -47,7 +47,7 @@ internal sealed class OperationTransformer : IOpenApiOperationTransformer
         foreach (OpenApiParameter parameter in parameters.Cast<OpenApiParameter>())
         {
             parameter.Required = parameter.In == ParameterLocation.Path;
-            parameter.Description ??= _names.GetValueOrDefault(parameter.Name!);
+            parameter.Description ??= Names.GetValueOrDefault(parameter.Name!);
             ParameterInfo declared = handler.GetParameters().Single(each => each.Name == parameter.Name);
             if (declared.GetCustomAttribute<AllowedValuesAttribute>() is { } words)
             {

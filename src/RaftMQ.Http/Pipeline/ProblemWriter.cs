@@ -7,7 +7,7 @@ internal static class ProblemWriter
     public const string ProblemJson = "application/problem+json";
 
     /// <summary>The assignment defines these errors, and allows only <c>{"success":false}</c> for them.</summary>
-    private static readonly Reason[] _ofTheAssignment = [Reason.Empty, Reason.QueueExists, Reason.NoSuchQueue, Reason.NotLeader];
+    private static readonly Reason[] OfTheAssignment = [Reason.Empty, Reason.QueueExists, Reason.NoSuchQueue, Reason.NotLeader];
 
     /// <summary>
     /// Writes a complete error response. Handlers usually throw <see cref="ProblemException"/> instead of calling this.
@@ -30,7 +30,7 @@ internal static class ProblemWriter
 
     public static (byte[] Body, string MediaType) Encode(Problem problem, bool isOfTheCourse) =>
         !isOfTheCourse ? (Encode(BodyOf(problem)), ProblemJson)
-        : _ofTheAssignment.Contains(problem.Reason) ? ("""{"success":false}"""u8.ToArray(), MediaType.Json)
+        : OfTheAssignment.Contains(problem.Reason) ? ("""{"success":false}"""u8.ToArray(), MediaType.Json)
         : (Encode(new CourseErrorResponse(false, new CourseError(problem.Reason.Token, problem.Text))), MediaType.Json);
 
     /// <summary>Sets the headers that give the reason, and that tell the client where or when to retry.</summary>

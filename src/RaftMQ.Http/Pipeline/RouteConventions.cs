@@ -3,7 +3,7 @@ namespace RaftMQ.Http.Pipeline;
 /// <summary>Extension methods with which a feature declares its routes and their rules.</summary>
 internal static class RouteConventions
 {
-    private static readonly string[] _getAndHead = [HttpMethods.Get, HttpMethods.Head];
+    private static readonly string[] GetAndHead = [HttpMethods.Get, HttpMethods.Head];
 
     /// <summary>
     /// Creates the route group for a feature of <c>/v1</c>. These routes refuse query parameters that their handler does not
@@ -37,11 +37,11 @@ internal static class RouteConventions
 
     /// <summary>Lets a <c>GET</c> route serve <c>HEAD</c>, too. Use this method only for a route that changes nothing.</summary>
     public static T AndHead<T>(this T route)
-        where T : IEndpointConventionBuilder => route.WithMetadata(new HttpMethodMetadata(_getAndHead));
+        where T : IEndpointConventionBuilder => route.WithMetadata(new HttpMethodMetadata(GetAndHead));
 
     /// <summary>Maps <c>GET</c> and <c>HEAD</c> to a handler without typed parameters.</summary>
     public static IEndpointConventionBuilder MapRead(this IEndpointRouteBuilder routes, string path, RequestDelegate handler) =>
-        routes.MapMethods(path, _getAndHead, handler);
+        routes.MapMethods(path, GetAndHead, handler);
 
     /// <summary>
     /// Checks that every route has a requirement, and adds <c>OPTIONS</c> to each path. Call this after all routes are mapped.

@@ -12,9 +12,9 @@ internal static class SettingValues
     private const string Exchange = "deadLetterExchange";
     private const string RoutingKey = "deadLetterRoutingKey";
 
-    private static readonly SettingRow[] _rows = [.. SettingTable.Rows.Where(row => row.Setting != QueueSetting.DeadLetters)];
+    private static readonly SettingRow[] Rows = [.. SettingTable.Rows.Where(row => row.Setting != QueueSetting.DeadLetters)];
 
-    public static IEnumerable<string> Names => [.. _rows.Select(row => row.Name), Queue, Exchange, RoutingKey];
+    public static IEnumerable<string> Names => [.. Rows.Select(row => row.Name), Queue, Exchange, RoutingKey];
 
     public static FieldRule[] Rules() =>
     [
@@ -24,7 +24,7 @@ internal static class SettingValues
             Description = "The type of a new queue. The default is that of the virtual host.",
         },
         new(Stream, FieldKind.Flag) { Description = "Short for the type stream." },
-        .. _rows.Select(RuleOf),
+        .. Rows.Select(RuleOf),
         DeadLetterRule(Queue, "The queue that gets the dead letters."),
         DeadLetterRule(Exchange, "The exchange that gets the dead letters, instead of a queue."),
         DeadLetterRule(
@@ -47,7 +47,7 @@ internal static class SettingValues
 
     /// <exception cref="ProblemException">No setting has this name.</exception>
     public static QueueSetting SettingNamed(string name) => name is Queue or Exchange or RoutingKey ? QueueSetting.DeadLetters
-        : Array.Find(_rows, row => row.Name == name)?.Setting
+        : Array.Find(Rows, row => row.Name == name)?.Setting
             ?? throw Refused("settings", $"there is no setting \"{name}\"", $"use {string.Join(", ", Names)}");
 
     /// <param name="values">The values, already validated against the <see cref="Rules"/>.</param>
@@ -60,7 +60,7 @@ internal static class SettingValues
         }
 
         var changes = new SettingChanges();
-        foreach (SettingRow row in _rows.Where(row => values.ContainsKey(row.Name)))
+        foreach (SettingRow row in Rows.Where(row => values.ContainsKey(row.Name)))
         {
             changes.Set(row.Setting, values[row.Name] switch
             {
@@ -84,7 +84,7 @@ internal static class SettingValues
     public static QueueSettingValues Of(QueueSettings settings, Func<QueueSetting, bool> isWanted)
     {
         var values = new QueueSettingValues();
-        foreach (SettingRow row in _rows.Where(row => isWanted(row.Setting)))
+        foreach (SettingRow row in Rows.Where(row => isWanted(row.Setting)))
         {
             values[row.Name] = ValueOf(row, settings) switch
             {

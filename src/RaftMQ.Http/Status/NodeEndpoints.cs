@@ -8,7 +8,7 @@ internal static class NodeEndpoints
     /// <summary>
     /// The methods of the health routes. They include <c>OPTIONS</c>, which some load balancers use for health checks.
     /// </summary>
-    private static readonly string[] _healthMethods = [HttpMethods.Get, HttpMethods.Head, HttpMethods.Options];
+    private static readonly string[] HealthMethods = [HttpMethods.Get, HttpMethods.Head, HttpMethods.Options];
 
     public static void Map(IEndpointRouteBuilder routes)
     {
@@ -18,9 +18,9 @@ internal static class NodeEndpoints
             .Produces<NodeReport>();
         api.MapGet("/v1/backup", GetBackupAsync).Requires(Requirement.Admin with { IsServedByStandby = true })
             .Produces<Stream>(contentType: BackupType);
-        api.MapMethods("/healthz/live", _healthMethods, IsAlive).Requires(Requirement.Anyone).Produces<CourseSuccessResponse>();
-        api.MapMethods("/healthz/ready", _healthMethods, IsReady).Requires(Requirement.Anyone).Produces<CourseSuccessResponse>();
-        api.MapMethods("/healthz/standby", _healthMethods, IsStandby).Requires(Requirement.Anyone)
+        api.MapMethods("/healthz/live", HealthMethods, IsAlive).Requires(Requirement.Anyone).Produces<CourseSuccessResponse>();
+        api.MapMethods("/healthz/ready", HealthMethods, IsReady).Requires(Requirement.Anyone).Produces<CourseSuccessResponse>();
+        api.MapMethods("/healthz/standby", HealthMethods, IsStandby).Requires(Requirement.Anyone)
             .Produces<CourseSuccessResponse>();
         routes.Map("/", RespondToRootAsync).Requires(Requirement.Anyone);
     }
@@ -63,7 +63,7 @@ internal static class NodeEndpoints
     {
         if (HttpMethods.IsOptions(context.Request.Method))
         {
-            context.Response.Headers.Allow = string.Join(", ", _healthMethods);
+            context.Response.Headers.Allow = string.Join(", ", HealthMethods);
         }
     }
 

@@ -10,7 +10,7 @@ public static class ConsolePages
 
     private const string SignInPath = Path + "/sign-in.json";
 
-    private static readonly Lazy<ConsoleSite> _site = new();
+    private static readonly Lazy<ConsoleSite> Site = new();
 
     /// <summary>Serves the files of the console, and passes on all other requests.</summary>
     internal static Task HandleAsync(HttpContext context, RequestDelegate next)
@@ -31,11 +31,11 @@ public static class ConsolePages
         ConsoleSignIn? signIn = context.Service().Access.Options.OpenId?.DescribeSignIn();
         (SiteFile? file, string caching) = request.Path.Value! switch
         {
-            Path or Path + "/" => (_site.Value.Page, "no-cache"),
+            Path or Path + "/" => (Site.Value.Page, "no-cache"),
             SignInPath => (FileOf(signIn), "no-cache"),
-            var path => (_site.Value.Find(path), "public, max-age=31536000, immutable"),
+            var path => (Site.Value.Find(path), "public, max-age=31536000, immutable"),
         };
-        return file is null ? next(context) : SendAsync(context, file, caching, _site.Value.PolicyFor(signIn));
+        return file is null ? next(context) : SendAsync(context, file, caching, Site.Value.PolicyFor(signIn));
     }
 
     /// <summary>The file that <c>lib/sign-in.js</c> reads. Its fields are null if the console offers no sign-in.</summary>

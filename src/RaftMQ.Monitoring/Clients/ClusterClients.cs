@@ -4,10 +4,10 @@ namespace RaftMQ.Monitoring.Clients;
 internal sealed class ClusterClients(MessageBroker broker, NodeClients own)
 {
     /// <summary>How long a node that hangs delays a list. KEDA and Telegraf give up after three seconds.</summary>
-    private static readonly TimeSpan _timeout = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(1);
 
     /// <summary>After this time no node is asked for a further page.</summary>
-    private static readonly TimeSpan _listTimeout = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan ListTimeout = TimeSpan.FromSeconds(10);
 
     private readonly long _maxListBytes = Math.Clamp(broker.Configuration.Replica.Heap.Bytes / 16, 4 << 20, 128 << 20);
 
@@ -47,7 +47,7 @@ internal sealed class ClusterClients(MessageBroker broker, NodeClients own)
             List<ConnectionDetails> found = [];
             var request = new ClientPageRequest(query, From: null);
             int? total = null;
-            while ((await _page.CallAsync(node, request, _timeout)).Value is { } page)
+            while ((await _page.CallAsync(node, request, Timeout)).Value is { } page)
             {
                 payer.PayForResponse(page.Bytes);
                 found.AddRange(page.Connections);
@@ -59,7 +59,7 @@ internal sealed class ClusterClients(MessageBroker broker, NodeClients own)
                 }
 
                 if (query.Limit is null && (Interlocked.Add(ref bytes, page.Bytes) >= _maxListBytes
-                    || broker.Clock.GetElapsedTime(began) >= _listTimeout))
+                    || broker.Clock.GetElapsedTime(began) >= ListTimeout))
                 {
                     return new(found, [$"node {node} has more clients than fit into one list; ask for one vhost"]);
                 }
@@ -70,12 +70,12 @@ internal sealed class ClusterClients(MessageBroker broker, NodeClients own)
     }
 
     /// <inheritdoc cref="ClusterErrors.ListAsync"/>
-    public Task<ClientErrorList> ListErrorsAsync(Caller caller, string? search) => _errors.ListAsync(caller, search, _timeout);
+    public Task<ClientErrorList> ListErrorsAsync(Caller caller, string? search) => _errors.ListAsync(caller, search, Timeout);
 
     /// <summary>Adds up the connections and channels of some virtual hosts on all nodes that respond.</summary>
     public async Task<(ClientTotals Totals, string[] Warnings)> CountAsync(uint[] virtualHosts)
     {
-        PeerReply<ClientTotals>[] replies = await _totals.CallAllAsync(virtualHosts, _timeout);
+        PeerReply<ClientTotals>[] replies = await _totals.CallAllAsync(virtualHosts, Timeout);
         ClientTotals[] totals = [.. replies.Select(each => each.Value).OfType<ClientTotals>()];
         ChurnCount[] churn =
         [

@@ -16,7 +16,7 @@ internal sealed class NodeClients(IQueueService queues, ClientDirectory clients,
     private const int ChannelBytes = 150;
     private const int ConsumerBytes = 200;
 
-    private static readonly Figure[] _churn =
+    private static readonly Figure[] Churn =
         [Figure.ConnectionsOpened, Figure.ConnectionsClosed, Figure.ChannelsOpened, Figure.ChannelsClosed];
 
     private readonly LocalReads _reads = new(queues, TimeSpan.FromSeconds(0.8));
@@ -27,7 +27,7 @@ internal sealed class NodeClients(IQueueService queues, ClientDirectory clients,
         Trend trend = history.View().OfNode(clients.Counts);
         return new(
             Sum(Resource.Connections), Sum(Resource.Channels),
-            [.. _churn.Select(figure => new ChurnCount(figure, trend[figure], trend.RateOf(figure)))]);
+            [.. Churn.Select(figure => new ChurnCount(figure, trend[figure], trend.RateOf(figure)))]);
 
         long Sum(Resource resource) =>
             clients.Counts.OfVirtualHosts(resource).Where(each => hosts.Contains(each.VirtualHost)).Sum(each => each.Used);

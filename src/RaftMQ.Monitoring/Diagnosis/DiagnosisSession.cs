@@ -12,7 +12,7 @@ public sealed class DiagnosisSession
     /// <summary>The memory of an examined queue or exchange, without its texts.</summary>
     private const int BytesPerSubject = 2_048;
 
-    private static readonly Dictionary<string, Func<Facts, long>> _sortKeys = new()
+    private static readonly Dictionary<string, Func<Facts, long>> SortKeys = new()
     {
         ["state"] = RuleTable.RankOf,
         ["age"] = q => q.OldestAgeMs ?? -1,
@@ -94,7 +94,7 @@ public sealed class DiagnosisSession
     public Task<ListPage<QueueInfo>> ListQueuesAsync(uint virtualHost, PageQuery query, string sort) =>
         _session.Queues.ListAsync(virtualHost, query, sort == "name" ? null : state =>
         {
-            (Observation moment, Func<Facts, long> key) = (_monitor.Observe(state), _sortKeys[sort]);
+            (Observation moment, Func<Facts, long> key) = (_monitor.Observe(state), SortKeys[sort]);
             return queue => key(new Facts(moment, queue));
         });
 

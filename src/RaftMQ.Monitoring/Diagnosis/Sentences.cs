@@ -1,3 +1,5 @@
+using RaftMQ.Broker.Messages;
+
 namespace RaftMQ.Monitoring.Diagnosis;
 
 /// <summary>The texts of the <see cref="RuleTable"/> and of drops. Only a hint has the routing key of a message.</summary>

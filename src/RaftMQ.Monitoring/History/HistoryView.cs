@@ -6,7 +6,7 @@ namespace RaftMQ.Monitoring.History;
 public sealed class HistoryView
 {
     /// <summary>The minimum time for a rate. A rate over a shorter time would be too noisy.</summary>
-    private static readonly TimeSpan _shortestWindow = TimeSpan.FromSeconds(0.5);
+    private static readonly TimeSpan ShortestWindow = TimeSpan.FromSeconds(0.5);
 
     private readonly Samples _samples;
     private readonly TimeProvider _clock;
@@ -17,7 +17,7 @@ public sealed class HistoryView
         (_samples, _clock, _timestamp) = (samples, clock, clock.GetTimestamp());
         LogTimeToUnixMs = clock.GetUtcNow().ToUnixTimeMilliseconds() - logTimeMs;
         Baseline = Array.FindLast(samples.Moments, moment => AgeOf(moment) >= Samples.Interval)
-            ?? (samples.Moments is [var first, ..] && AgeOf(first) >= _shortestWindow ? first : null);
+            ?? (samples.Moments is [var first, ..] && AgeOf(first) >= ShortestWindow ? first : null);
     }
 
     /// <summary>

@@ -1,3 +1,5 @@
+using RaftMQ.Queues.State;
+
 namespace RaftMQ.Monitoring.History;
 
 /// <summary>
@@ -12,7 +14,7 @@ internal sealed class Sampler(IQueueService queues, ClientCounts clients, TimePr
     private const int PollMs = 50;
 
     /// <summary>The time after which a node tries again if it could not take a sample.</summary>
-    private static readonly TimeSpan _retry = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan Retry = TimeSpan.FromMilliseconds(200);
 
     private readonly LocalReads _reads = new(queues, Samples.Interval);
     private readonly CancellationTokenSource _stop = new();
@@ -81,7 +83,7 @@ internal sealed class Sampler(IQueueService queues, ClientCounts clients, TimePr
             TimeSpan pause = Samples.Interval;
             try
             {
-                pause = await SampleAsync() ? pause : _retry;
+                pause = await SampleAsync() ? pause : Retry;
             }
             catch (Exception error)
             {

@@ -23,11 +23,11 @@ internal sealed record Samples
     /// <summary>The points that a series always keeps, whatever the budget is. A rate needs no more.</summary>
     internal const int MinPoints = 3;
 
-    /// <summary>Of the samples that are older than <see cref="_fineAge"/>, one in this many is kept: one a minute.</summary>
+    /// <summary>Of the samples that are older than <see cref="FineAge"/>, one in this many is kept: one a minute.</summary>
     private const int CoarseStep = 12;
 
-    private static readonly TimeSpan _fineAge = TimeSpan.FromMinutes(10);
-    private static readonly TimeSpan _coarseAge = TimeSpan.FromMinutes(61);
+    private static readonly TimeSpan FineAge = TimeSpan.FromMinutes(10);
+    private static readonly TimeSpan CoarseAge = TimeSpan.FromMinutes(61);
 
     /// <summary>The moments of the samples, the oldest first.</summary>
     public Moment[] Moments { get; private init; } = [];
@@ -64,7 +64,7 @@ internal sealed record Samples
         return next with { OfNode = next.Thinned(next.Continued(OfNode, ofNode)) };
 
         bool IsKept(Moment moment) =>
-            clock.GetElapsedTime(moment.Timestamp, now.Timestamp) <= (moment.Number % CoarseStep == 0 ? _coarseAge : _fineAge);
+            clock.GetElapsedTime(moment.Timestamp, now.Timestamp) <= (moment.Number % CoarseStep == 0 ? CoarseAge : FineAge);
     }
 
     /// <summary>The series of a subject, with its figures at the newest moment.</summary>

@@ -1,3 +1,5 @@
+using RaftMQ.Queues.State;
+
 namespace RaftMQ.Monitoring.Metrics;
 
 /// <summary>
@@ -16,9 +18,9 @@ internal static class QueueMetrics
     private const string QueueLabel = "messaging_destination_name";
     private const string LagName = "raftmq_queue_reader_lag";
 
-    private static readonly byte[] _beforeLag = Encoding.UTF8.GetBytes(LagName + "{");
-    private static readonly byte[] _beforeReader = [.. "\",reader=\""u8];
-    private static readonly byte[] _end = [.. "\"}"u8];
+    private static readonly byte[] BeforeLag = Encoding.UTF8.GetBytes(LagName + "{");
+    private static readonly byte[] BeforeReader = [.. "\",reader=\""u8];
+    private static readonly byte[] End = [.. "\"}"u8];
 
     public static async Task WriteAsync(
         MessageTotals source, QueueSelection selection, PipeWriter output, IClientConnection client)
@@ -49,7 +51,7 @@ internal static class QueueMetrics
                 byte[] begin = Encoding.UTF8.GetBytes($"{name}{{{own}");
                 foreach (Row queue in queues.Where(each => !(metric.IsRare || value.IsRare) || value.Of(each.Counts) != 0))
                 {
-                    PrometheusText.WriteSample(chunk, [begin, queue.BeforeName, queue.Name, _end], value.Of(queue.Counts));
+                    PrometheusText.WriteSample(chunk, [begin, queue.BeforeName, queue.Name, End], value.Of(queue.Counts));
                     await SendIfFullAsync(chunk, output, cancellation);
                 }
             }
@@ -67,7 +69,7 @@ internal static class QueueMetrics
             foreach ((Utf8Text reader, long lag) in queue.Lags)
             {
                 ReadOnlyMemory<byte> name = PrometheusText.Escaped(reader.Bytes);
-                PrometheusText.WriteSample(chunk, [_beforeLag, queue.BeforeName, queue.Name, _beforeReader, name, _end], lag);
+                PrometheusText.WriteSample(chunk, [BeforeLag, queue.BeforeName, queue.Name, BeforeReader, name, End], lag);
                 await SendIfFullAsync(chunk, output, cancellation);
             }
         }

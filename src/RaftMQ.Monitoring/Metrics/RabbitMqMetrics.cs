@@ -7,7 +7,7 @@ namespace RaftMQ.Monitoring.Metrics;
 internal sealed class RabbitMqMetrics(MessageTotals totals, NodeMonitor monitor, ClientDirectory clients)
 {
     /// <summary>The gauges of a queue, without the prefix of their endpoint.</summary>
-    private static readonly (string Name, string Help, Func<MessageCounts, long> Of)[] _ofQueue =
+    private static readonly (string Name, string Help, Func<MessageCounts, long> Of)[] OfQueue =
     [
         ("queue_messages", "Ready, unacknowledged and parked messages, and waiting dead letters", counts => counts.Depth.Total),
         ("queue_messages_ready", "Messages that wait for their delivery", counts => counts.Depth.Ready),
@@ -25,7 +25,7 @@ internal sealed class RabbitMqMetrics(MessageTotals totals, NodeMonitor monitor,
         WriteNode(output, "aggregated", state);
         if (ReportsCluster && state?.Totals is { } sums)
         {
-            Array.ForEach(_ofQueue, gauge => Write(output, gauge.Name, gauge.Help, gauge.Of(sums)));
+            Array.ForEach(OfQueue, gauge => Write(output, gauge.Name, gauge.Help, gauge.Of(sums)));
         }
     }
 
@@ -48,7 +48,7 @@ internal sealed class RabbitMqMetrics(MessageTotals totals, NodeMonitor monitor,
         if (ReportsCluster)
         {
             string prefix = isDetailed ? "rabbitmq_detailed_" : "rabbitmq_";
-            IEnumerable<(string, MessageMetric)> metrics = _ofQueue.Select(
+            IEnumerable<(string, MessageMetric)> metrics = OfQueue.Select(
                 gauge => (prefix + gauge.Name, new MessageMetric(gauge.Name, "", gauge.Help, new MessageMetric.Value(gauge.Of))));
             await QueueMetrics.WriteAsync(totals, selection, "queue", metrics, output, client);
         }

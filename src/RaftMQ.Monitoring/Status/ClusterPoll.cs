@@ -6,7 +6,7 @@ namespace RaftMQ.Monitoring.Status;
 internal sealed class ClusterPoll(NodeMonitor monitor, PeerRpc peers, TimeProvider clock)
 {
     /// <summary>How long a round waits for a member that hangs or is cut off.</summary>
-    private static readonly TimeSpan _timeout = TimeSpan.FromMilliseconds(800);
+    private static readonly TimeSpan Timeout = TimeSpan.FromMilliseconds(800);
 
     private readonly PeerRpc.Method<FactsRequest, NodeFacts> _facts =
         peers.Define<FactsRequest, NodeFacts>("facts", MonitoringJson.Default, _ => Task.FromResult<NodeFacts?>(monitor.Facts()));
@@ -22,7 +22,7 @@ internal sealed class ClusterPoll(NodeMonitor monitor, PeerRpc peers, TimeProvid
         if (_latest is not { } latest || clock.GetElapsedTime(latest.Began, called) >= maxAge)
         {
             long began = clock.GetTimestamp();
-            var facts = (await _facts.CallAllAsync(new(), _timeout)).Where(reply => reply.Value is not null)
+            var facts = (await _facts.CallAllAsync(new(), Timeout)).Where(reply => reply.Value is not null)
                 .ToDictionary(reply => reply.Node, reply => reply.Value!);
             _latest = latest = (began, new ClusterSurvey(monitor.Node, facts));
         }

@@ -3,12 +3,12 @@ namespace RaftMQ.Monitoring.Status;
 /// <summary>Samples the overview at most once a second for all clients, and only on demand.</summary>
 internal sealed class OverviewSampler(IQueueService queues, ClusterPoll poll, Func<QueueEngine, Observation> observe)
 {
-    private static readonly TimeSpan _interval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
 
     /// <summary>The timeout for reading the queues. The overview must also work while the replica of this node hangs.</summary>
-    private static readonly TimeSpan _timeout = TimeSpan.FromMilliseconds(800);
+    private static readonly TimeSpan Timeout = TimeSpan.FromMilliseconds(800);
 
-    private readonly LocalReads _reads = new(queues, _timeout);
+    private readonly LocalReads _reads = new(queues, Timeout);
     private readonly Lock _gate = new();
     private Task<OverviewSample>? _latest;
 
@@ -19,7 +19,7 @@ internal sealed class OverviewSampler(IQueueService queues, ClusterPoll poll, Fu
     {
         lock (_gate)
         {
-            if (_latest is null || (_latest.IsCompleted && queues.Clock.GetElapsedTime(_latestTimestamp) >= _interval))
+            if (_latest is null || (_latest.IsCompleted && queues.Clock.GetElapsedTime(_latestTimestamp) >= Interval))
             {
                 _latestTimestamp = queues.Clock.GetTimestamp();
                 _latest = Task.Run(SampleAsync);
@@ -35,7 +35,7 @@ internal sealed class OverviewSampler(IQueueService queues, ClusterPoll poll, Fu
         OverviewSample sample;
         while ((sample = await GetAsync()) == previous)
         {
-            double waitMs = (_interval - queues.Clock.GetElapsedTime(Volatile.Read(ref _latestTimestamp))).TotalMilliseconds;
+            double waitMs = (Interval - queues.Clock.GetElapsedTime(Volatile.Read(ref _latestTimestamp))).TotalMilliseconds;
             await Task.Delay(TimeSpan.FromMilliseconds((int)Math.Max(0, waitMs) + 1), queues.Clock, cancellation);
         }
 

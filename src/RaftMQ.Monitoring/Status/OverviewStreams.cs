@@ -11,7 +11,7 @@ internal sealed class OverviewStreams(IQueueService queues, NodeMonitor monitor,
     /// <summary>This many streams are reserved for users with a role.</summary>
     private const int ReservedStreams = 16;
 
-    private static readonly TimeSpan _readTimeout = TimeSpan.FromSeconds(0.8);
+    private static readonly TimeSpan ReadTimeout = TimeSpan.FromSeconds(0.8);
 
     private readonly Lock _gate = new();
 
@@ -23,7 +23,7 @@ internal sealed class OverviewStreams(IQueueService queues, NodeMonitor monitor,
         CancellationToken cancellation)
     {
         WatchedQueue? watched = queue is null ? null
-            : new(await FindAsync(caller, queue, virtualHost, cancellation), virtualHost, new LocalReads(queues, _readTimeout),
+            : new(await FindAsync(caller, queue, virtualHost, cancellation), virtualHost, new LocalReads(queues, ReadTimeout),
                 queues.Clock);
         Admit(caller.Login.User, caller.Role >= UserRole.Monitor ? MaxStreams : MaxStreams - ReservedStreams);
         try

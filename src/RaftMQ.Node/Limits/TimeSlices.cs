@@ -20,7 +20,7 @@ public sealed class TimeSlices(Func<bool> isHeapAlmostGone)
     /// The tenant for which the current thread works. The value follows every <c>await</c>, and the runtime reports each change.
     /// So all work for a client is measured, and no method has to do that itself.
     /// </summary>
-    private static readonly AsyncLocal<TimeSlices?> _current = new(change => Charge(change.PreviousValue));
+    private static readonly AsyncLocal<TimeSlices?> Current = new(change => Charge(change.PreviousValue));
 
     [ThreadStatic]
     private static long _chargedUntil;
@@ -36,13 +36,13 @@ public sealed class TimeSlices(Func<bool> isHeapAlmostGone)
     /// </summary>
     public static Task YieldAsync()
     {
-        TimeSlices? tenant = _current.Value;
+        TimeSlices? tenant = Current.Value;
         Charge(tenant);
         return tenant?._usedTicks >= SliceTicks ? tenant.WaitForNextSliceAsync() : Task.CompletedTask;
     }
 
     /// <summary>Charges this tenant for the rest of the calling <c>async</c> method, and for the tasks that it starts.</summary>
-    public void Enter() => _current.Value = this;
+    public void Enter() => Current.Value = this;
 
     private static void Charge(TimeSlices? tenant)
     {

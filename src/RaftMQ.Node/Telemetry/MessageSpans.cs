@@ -11,15 +11,15 @@ public static class MessageSpans
 {
     private const string Destination = "messaging.destination.name";
 
-    private static readonly Stage[] _stages = Enum.GetValues<Stage>();
+    private static readonly Stage[] Stages = Enum.GetValues<Stage>();
     /// <summary>
     /// How many messages get spans. A client that samples every message must not slow down the node. With eight spans for each
     /// message, the spans of one second fit into the exporter's queue of 2,048.
     /// </summary>
     private const int MessagesPerSecond = 200;
 
-    private static readonly RateLimit _publishes = new(MessagesPerSecond, TimeSpan.FromSeconds(1), TimeProvider.System);
-    private static readonly RateLimit _deliveries = new(MessagesPerSecond, TimeSpan.FromSeconds(1), TimeProvider.System);
+    private static readonly RateLimit Publishes = new(MessagesPerSecond, TimeSpan.FromSeconds(1), TimeProvider.System);
+    private static readonly RateLimit Deliveries = new(MessagesPerSecond, TimeSpan.FromSeconds(1), TimeProvider.System);
 
     /// <summary>Records the span for a message that is sent to a client.</summary>
     public static void RecordDelivery(QueueName queue, in MessageContent content, string protocol)
@@ -29,7 +29,7 @@ public static class MessageSpans
             return;
         }
 
-        using Activity? span = Start("deliver", "receive", ActivityKind.Producer, queue.Utf8, content, _deliveries, default);
+        using Activity? span = Start("deliver", "receive", ActivityKind.Producer, queue.Utf8, content, Deliveries, default);
         span?.SetTag(Signals.Protocol, protocol);
     }
 
@@ -46,7 +46,7 @@ public static class MessageSpans
     internal static void RecordPublishes(PendingOperation operation, in PublishTimes times)
     {
         QueueRequest request = operation.Request;
-        if (!_publishes.HasMore || !TraceHeaders.MayBeSampled(request.Encoded.Span))
+        if (!Publishes.HasMore || !TraceHeaders.MayBeSampled(request.Encoded.Span))
         {
             return;
         }
@@ -70,7 +70,7 @@ public static class MessageSpans
         (long confirmed, DateTime now) = (TimeProvider.System.GetTimestamp(), TimeProvider.System.GetUtcNow().UtcDateTime);
         ReadOnlyMemory<byte> destination = content.Exchange.IsEmpty ? content.RoutingKey : content.Exchange;
         using Activity? span = Start(
-            "publish", "send", ActivityKind.Server, destination, content, _publishes, TimeOf(times.Arrived));
+            "publish", "send", ActivityKind.Server, destination, content, Publishes, TimeOf(times.Arrived));
         if (span is not { IsAllDataRequested: true })
         {
             return;
@@ -79,7 +79,7 @@ public static class MessageSpans
         span.SetTag("error.type", error is null ? null : JsonNamingPolicy.KebabCaseLower.ConvertName(error));
         span.SetStatus(error is null ? ActivityStatusCode.Unset : ActivityStatusCode.Error);
         span.SetEndTime(now);
-        foreach (Stage stage in _stages)
+        foreach (Stage stage in Stages)
         {
             if (times.Of(stage, confirmed) is var (begin, end))
             {

@@ -2,16 +2,16 @@ namespace RaftMQ.Node.Telemetry;
 
 public static class ReplicaCounters
 {
-    private static readonly Counter<long> _leaders = Signals.Meter.CreateCounter<long>(
+    private static readonly Counter<long> Leaders = Signals.Meter.CreateCounter<long>(
         "raftmq.raft.leader.changes", "{change}", "New leaders that this node has seen, with the first one");
 
-    private static readonly Counter<long> _snapshots = Signals.Meter.CreateCounter<long>(
+    private static readonly Counter<long> Snapshots = Signals.Meter.CreateCounter<long>(
         "raftmq.snapshots", "{snapshot}", "Snapshots that this node has written, installed from the leader, or failed to store");
 
     /// <summary>Initializes the counters with 0, so that a monitoring system sees their first increase.</summary>
     public static void Begin()
     {
-        _leaders.Add(0);
+        Leaders.Add(0);
         foreach (string outcome in (string[])["written", "installed", "failed"])
         {
             AddSnapshots(0, outcome);
@@ -23,7 +23,7 @@ public static class ReplicaCounters
         switch (happened)
         {
             case LeaderChanged or LeadershipGained:
-                _leaders.Add(1);
+                Leaders.Add(1);
                 break;
             case SnapshotInstalled:
                 AddSnapshots(1, "installed");
@@ -43,5 +43,5 @@ public static class ReplicaCounters
     }
 
     private static void AddSnapshots(long count, string outcome) =>
-        _snapshots.Add(count, new KeyValuePair<string, object?>("outcome", outcome));
+        Snapshots.Add(count, new KeyValuePair<string, object?>("outcome", outcome));
 }

@@ -26,7 +26,7 @@ public static class TraceHeaders
     /// <summary>The number of bytes between the name and the value of a header: the type (1) and the length (4).</summary>
     private const int BytesBeforeValue = 5;
 
-    private static readonly SearchValues<byte> _oddDigits = SearchValues.Create("13579bdf"u8);
+    private static readonly SearchValues<byte> OddDigits = SearchValues.Create("13579bdf"u8);
 
     /// <summary>The header name as AMQP encodes it: a length byte, then the name.</summary>
     private static ReadOnlySpan<byte> EncodedParent => "\vtraceparent"u8;
@@ -49,7 +49,7 @@ public static class TraceHeaders
         {
             encoded = encoded[(at + EncodedParent.Length)..];
             if (encoded.Length >= BytesBeforeValue + ParentLength
-                && _oddDigits.Contains(encoded[BytesBeforeValue + ParentLength - 1]))
+                && OddDigits.Contains(encoded[BytesBeforeValue + ParentLength - 1]))
             {
                 return true;
             }

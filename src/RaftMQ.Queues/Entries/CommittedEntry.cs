@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues;
+namespace RaftMQ.Queues.Entries;
 
 /// <summary>A committed log entry, as the engine applies it.</summary>
 /// <param name="Index">The log index; higher than the index of every entry applied before.</param>

@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues;
+namespace RaftMQ.Queues.Limits;
 
 /// <summary>
 /// What a new queue, exchange, binding or policy counts towards the limits. With these sizes, a caller can check many

@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues;
+namespace RaftMQ.Queues.Limits;
 
 /// <summary>Names one of the <see cref="EngineLimits"/>. The numbers are part of the log format.</summary>
 public enum EngineLimit : byte

@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues;
+namespace RaftMQ.Queues.Limits;
 
 /// <summary>
 /// The limits that applying an entry depends on. The limits are replicated, so they are the same on every node. Some limits count

@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues;
+namespace RaftMQ.Queues.Limits;
 
 /// <summary>
 /// How many bytes each part of the state counts towards <see cref="EngineLimits.MaxMemoryBytes"/> (docs/decisions/0030). The sum

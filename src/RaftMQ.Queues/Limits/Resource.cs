@@ -1,6 +1,6 @@
 using System.Text.Json;
 
-namespace RaftMQ.Queues;
+namespace RaftMQ.Queues.Limits;
 
 /// <summary>A resource that tenants share and that a limit applies to. The numbers are part of the log format.</summary>
 public enum Resource : byte
@@ -53,7 +53,7 @@ public enum Resource : byte
 /// <param name="IsSpace">Whether publishes need the resource, and consuming messages frees it.</param>
 public sealed record ResourceRow(Resource Resource, string Unit, EngineLimit ClusterLimit, bool IsSpace = false)
 {
-    /// <summary>All rows, in the order of <see cref="Queues.Resource"/>.</summary>
+    /// <summary>All rows, in the order of <see cref="Limits.Resource"/>.</summary>
     public static IReadOnlyList<ResourceRow> All { get; } =
     [
         new(Resource.Queues, "queues", EngineLimit.MaxQueues),

@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues;
+namespace RaftMQ.Queues.Limits;
 
 /// <summary>
 /// The limits of a virtual host or a user, or a change of these limits. In a change, null removes a limit. Immutable.

@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues;
+namespace RaftMQ.Queues.Limits;
 
 /// <summary>Whose limit a request has reached.</summary>
 public enum LimitScope : byte

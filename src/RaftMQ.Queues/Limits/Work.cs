@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues;
+namespace RaftMQ.Queues.Limits;
 
 /// <summary>
 /// The cost of applying entries, in steps (docs/decisions/0030). A step takes about 50 ns when the data is not in the processor's

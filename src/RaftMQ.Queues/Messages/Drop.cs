@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues;
+namespace RaftMQ.Queues.Messages;
 
 /// <summary>Why a message has reached no consumer.</summary>
 public enum DropReason

@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues;
+namespace RaftMQ.Queues.Messages;
 
 /// <summary>
 /// The ids that say who holds a message. The holder is a consumer, a receive request without a consumer, or the queue itself. The

@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues;
+namespace RaftMQ.Queues.Messages;
 
 /// <summary>
 /// The metadata that the engine keeps in memory for a message, in 32 bytes. Exchange, routing key, properties and body stay in

@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues;
+namespace RaftMQ.Queues.Messages;
 
 /// <summary>How a message names its group (docs/decisions/0051).</summary>
 public static class MessageGroup
@@ -6,13 +6,13 @@ public static class MessageGroup
     /// <summary>The header with the name of the group: a text of 1 to 255 bytes.</summary>
     public const string Header = "x-group-id";
 
-    private static readonly Utf8Text _header = Utf8Text.Of(Header);
+    private static readonly Utf8Text HeaderInUtf8 = Utf8Text.Of(Header);
 
     /// <summary>The name of the group, for a message that has a group: its header, or else its original routing key.</summary>
     public static Utf8Text NameOf(in MessageContent content) => new(HeaderOf(content)?.Value ?? content.RoutingKey);
 
     internal static Field? HeaderOf(in MessageContent content) =>
-        MessageProperties.FindHeader(content.Properties, _header.Bytes.Span);
+        MessageProperties.FindHeader(content.Properties, HeaderInUtf8.Bytes.Span);
 
     internal static bool IsValid(in Field header) => header is { Type: 'S' or 'x', Value.Length: > 0 and <= byte.MaxValue };
 

@@ -1,10 +1,10 @@
-namespace RaftMQ.Queues;
+namespace RaftMQ.Queues.Messages;
 
 /// <summary>
 /// Names one message in one queue. Queue ids and positions are never reused, also after a restore. So an old handle never names
 /// another message.
 /// </summary>
-/// <param name="Position">See <see cref="Queues.Position"/>.</param>
+/// <param name="Position">See <see cref="Messages.Position"/>.</param>
 public readonly record struct MessageHandle(uint QueueId, ulong Position)
 {
     /// <summary>Reads the result of <see cref="ToString"/>; null for any other text.</summary>
@@ -12,11 +12,12 @@ public readonly record struct MessageHandle(uint QueueId, ulong Position)
         && uint.TryParse(first, CultureInfo.InvariantCulture, out uint queue)
         && byte.TryParse(second, CultureInfo.InvariantCulture, out byte priority)
         && ulong.TryParse(third, CultureInfo.InvariantCulture, out ulong sequence)
-        && new MessageHandle(queue, Queues.Position.Of(priority, sequence)) is var handle && $"{handle}" == text ? handle : null;
+        && new MessageHandle(queue, Messages.Position.Of(priority, sequence)) is var handle && $"{handle}" == text
+            ? handle : null;
 
     /// <summary>The id of the queue, the priority and the sequence number, for example <c>3.0.17</c>.</summary>
     public override string ToString() =>
-        $"{QueueId}.{Queues.Position.PriorityOf(Position)}.{Queues.Position.SequenceOf(Position)}";
+        $"{QueueId}.{Messages.Position.PriorityOf(Position)}.{Messages.Position.SequenceOf(Position)}";
 }
 
 /// <summary>What <see cref="ChangeMessage"/> does. The numbers are part of the log format.</summary>

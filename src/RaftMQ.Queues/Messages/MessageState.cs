@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues;
+namespace RaftMQ.Queues.Messages;
 
 /// <summary>The state of a message, as users see it.</summary>
 public enum MessageState

@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues;
+namespace RaftMQ.Queues.Messages;
 
 /// <summary>
 /// Describes how a message came into its queue: the exchange, the routing key, and the queues that dead-lettered it. A message

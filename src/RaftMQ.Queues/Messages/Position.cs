@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues;
+namespace RaftMQ.Queues.Messages;
 
 /// <summary>
 /// The place of a message in its queue: (255 − priority) in the upper 8 bits, the sequence number in the other bits. Lower

@@ -50,13 +50,13 @@ public enum OperationKind : byte
 /// </summary>
 internal abstract class OperationType(OperationTraits traits)
 {
-    private static readonly OperationType?[] _byKind = [.. Enumerable.Range(0, byte.MaxValue + 1)
+    private static readonly OperationType?[] ByKind = [.. Enumerable.Range(0, byte.MaxValue + 1)
         .Select(number => Enum.IsDefined((OperationKind)number) ? Create((OperationKind)number) : null)];
 
     public OperationTraits Traits { get; } = traits;
 
     /// <summary>Returns the type for a kind, or null if this program does not know the kind.</summary>
-    public static OperationType? Find(OperationKind kind) => _byKind[(byte)kind];
+    public static OperationType? Find(OperationKind kind) => ByKind[(byte)kind];
 
     public static T Read<T>(ref PayloadReader reader)
         where T : struct, IOperation<T> => T.Read(ref reader);

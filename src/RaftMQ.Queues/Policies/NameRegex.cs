@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues;
+namespace RaftMQ.Queues.Policies;
 
 /// <summary>
 /// The regular expression of a policy, as a finite automaton (Thompson 1968). As in RabbitMQ, the expression matches bytes,

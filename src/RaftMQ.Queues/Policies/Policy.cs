@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues;
+namespace RaftMQ.Queues.Policies;
 
 /// <summary>RabbitMQ's <c>apply-to</c>. The numbers are part of the log format.</summary>
 public enum PolicyScope : byte

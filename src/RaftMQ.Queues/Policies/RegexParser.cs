@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues;
+namespace RaftMQ.Queues.Policies;
 
 /// <summary>
 /// Compiles the syntax of PCRE, which RabbitMQ uses, to a <see cref="NameRegex"/>. The parser refuses unknown syntax, and

@@ -3,7 +3,7 @@ namespace RaftMQ.Queues.Results;
 /// <summary>
 /// A delivery of a message. Every node computes the delivery; only the holder's node sends the message to the client.
 /// </summary>
-/// <param name="Holder">The consumer or receive request that has the message; see <see cref="Queues.Holder"/>.</param>
+/// <param name="Holder">The consumer or receive request that has the message; see <see cref="Messages.Holder"/>.</param>
 /// <param name="Message">The message after the delivery. <see cref="Message.DeliveryCount"/> is part of the receipt.</param>
 public readonly record struct Delivery(ulong Holder, uint Queue, ulong Position, Message Message)
 {

@@ -34,7 +34,7 @@ public sealed class EngineResults
     /// </summary>
     public bool IsCut { get; internal set; }
 
-    /// <summary>The steps of <see cref="Queues.Work"/> of all executed requests.</summary>
+    /// <summary>The steps of <see cref="Limits.Work"/> of all executed requests.</summary>
     public long Work { get; private set; }
 
     /// <summary>
@@ -69,7 +69,7 @@ public sealed class EngineResults
     /// <summary>A range of <see cref="Requests"/>, without a copy.</summary>
     public ReadOnlySpan<RequestResult> RequestsAt(Range places) => CollectionsMarshal.AsSpan(_requests)[places];
 
-    /// <summary>The steps of <see cref="Queues.Work"/> of a range of executed requests.</summary>
+    /// <summary>The steps of <see cref="Limits.Work"/> of a range of executed requests.</summary>
     public long WorkOf(int first, int count) =>
         count == 0 ? 0 : _workUpTo[first + count - 1] - (first == 0 ? 0 : _workUpTo[first - 1]);
 

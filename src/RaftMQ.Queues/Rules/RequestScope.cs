@@ -22,7 +22,7 @@ internal sealed class RequestScope
     /// <summary>How many messages the request added or settled. Each message raises the budget.</summary>
     public int Messages { get; set; }
 
-    /// <summary>The steps of <see cref="Queues.Work"/> that the request has taken.</summary>
+    /// <summary>The steps of <see cref="Limits.Work"/> that the request has taken.</summary>
     public long Work { get; set; }
 
     /// <summary>
@@ -39,7 +39,7 @@ internal sealed class RequestScope
     {
         (Place, Epoch, EndsSessions) = (place, epoch, false);
         Messages = 0;
-        Work = Queues.Work.Request;
+        Work = Limits.Work.Request;
         _changed.Clear();
     }
 

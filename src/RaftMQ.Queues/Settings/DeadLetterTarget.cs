@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues;
+namespace RaftMQ.Queues.Settings;
 
 /// <summary>Where a queue sends its dead letters.</summary>
 /// <param name="Exchange">The exchange that gets the dead letters; empty for the default exchange.</param>

@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues;
+namespace RaftMQ.Queues.Settings;
 
 /// <summary>The layer that has given a setting its value, from the lowest to the highest.</summary>
 public enum SettingOrigin

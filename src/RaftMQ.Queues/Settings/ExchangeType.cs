@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues;
+namespace RaftMQ.Queues.Settings;
 
 /// <summary>How an exchange matches bindings. The numbers are part of the log format.</summary>
 public enum ExchangeType : byte

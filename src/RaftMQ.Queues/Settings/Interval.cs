@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues;
+namespace RaftMQ.Queues.Settings;
 
 /// <summary>A duration as the streams of RabbitMQ write it: a number and a unit, for example <c>7D</c> or <c>90s</c>.</summary>
 public static class Interval

@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues;
+namespace RaftMQ.Queues.Settings;
 
 /// <summary>
 /// The type, the flags and the arguments with which a queue was created. They never change. Only a declaration without a
@@ -12,7 +12,7 @@ public sealed class QueueDeclaration(QueueType type, FieldTable arguments, bool 
 
     public const string TypeArgument = "x-queue-type";
 
-    private static readonly QueueDeclaration[] _withPresets = Array.ConvertAll(
+    private static readonly QueueDeclaration[] PresetsByType = Array.ConvertAll(
         Enum.GetValues<QueueType>(),
         type => new QueueDeclaration(type, FieldTable.Of([new(TypeArgument, NameOf(type))]), durable: true, autoDelete: false)
         {
@@ -49,12 +49,12 @@ public sealed class QueueDeclaration(QueueType type, FieldTable arguments, bool 
     internal int WorkToRead => Work.Definition + TextBytes;
 
     /// <summary>A durable queue with the presets, and with no argument but its type.</summary>
-    public static QueueDeclaration WithPresets(QueueType type) => _withPresets[(int)type];
+    public static QueueDeclaration WithPresets(QueueType type) => PresetsByType[(int)type];
 
     public static string NameOf(QueueType type) => $"{type}".ToLowerInvariant();
 
     /// <summary>The type with a name; null if there is none.</summary>
-    public static QueueType? TypeNamed(string? name) => Array.Find(_withPresets, each => NameOf(each.Type) == name)?.Type;
+    public static QueueType? TypeNamed(string? name) => Array.Find(PresetsByType, each => NameOf(each.Type) == name)?.Type;
 
     /// <summary>The names of the arguments that no setting of this type reads.</summary>
     public IEnumerable<string> ArgumentsWithoutEffect() => RabbitKey.Index(arguments).Keys.Except(

@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues;
+namespace RaftMQ.Queues.Settings;
 
 /// <summary>
 /// The effective settings of a queue, which the rules read. <see cref="SettingTable"/> has a row for each setting. The initial

@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues;
+namespace RaftMQ.Queues.Settings;
 
 /// <summary>The defaults and rules that a queue follows. The numbers are part of the log format.</summary>
 public enum QueueType : byte

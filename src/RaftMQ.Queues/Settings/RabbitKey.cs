@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues;
+namespace RaftMQ.Queues.Settings;
 
 /// <summary>The queue types and exchanges that a key or a policy can apply to.</summary>
 [Flags]

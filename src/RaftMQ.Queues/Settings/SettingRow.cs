@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues;
+namespace RaftMQ.Queues.Settings;
 
 /// <summary>Which value wins if an argument and a policy both set the same setting.</summary>
 public enum SettingMerge

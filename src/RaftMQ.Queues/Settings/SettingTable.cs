@@ -1,7 +1,7 @@
-using static RaftMQ.Queues.KeyUse;
-using static RaftMQ.Queues.KeyValues;
+using static RaftMQ.Queues.Settings.KeyUse;
+using static RaftMQ.Queues.Settings.KeyValues;
 
-namespace RaftMQ.Queues;
+namespace RaftMQ.Queues.Settings;
 
 
 /// <summary>Names a row of <see cref="SettingTable"/>. The numbers are part of the log format.</summary>

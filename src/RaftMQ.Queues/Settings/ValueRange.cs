@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues;
+namespace RaftMQ.Queues.Settings;
 
 /// <summary>The values that a setting or a limit may have.</summary>
 /// <param name="MayBeNull">Whether null is also allowed, which means no limit.</param>

@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues;
+namespace RaftMQ.Queues.Snapshots;
 
 /// <summary>
 /// The state of an engine at one moment. Another thread may read the snapshot while the engine applies further entries.

@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues;
+namespace RaftMQ.Queues.Snapshots;
 
 /// <summary>
 /// A dry run of <see cref="QueueEngine.Restore"/> (docs/decisions/0069). The check decodes every record, validates the references

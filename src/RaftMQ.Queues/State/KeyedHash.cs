@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues;
+namespace RaftMQ.Queues.State;
 
 /// <summary>
 /// The hash codes for tables whose keys a client chooses (docs/decisions/0055). The hash has a secret key, so a client cannot

@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues;
+namespace RaftMQ.Queues.State;
 
 /// <summary>
 /// The ranges of offsets that a stream has skipped because of a restore (<see cref="Operations.SkipIds"/>). They are needed only

@@ -68,7 +68,7 @@ internal sealed class Topology(EngineMemory memory)
     public ulong Hash { get; private set; }
 
     /// <summary>
-    /// The running total of the <see cref="Queues.Work"/> steps of all changes in this process. The total is not replicated, so
+    /// The running total of the <see cref="Limits.Work"/> steps of all changes in this process. The total is not replicated, so
     /// only the difference between two readings is meaningful.
     /// </summary>
     public long Work { get; private set; }
@@ -290,14 +290,14 @@ internal sealed class Topology(EngineMemory memory)
     private void Count(Binding binding, int sign)
     {
         binding.Source.Host.Count(Resource.Bindings, sign * binding.Amount);
-        Work += binding.Words * Queues.Work.Comparison;
+        Work += binding.Words * Limits.Work.Comparison;
         Count(binding.Source.Host, HashOf(binding), binding.MemoryBytes, NumberBytes + binding.Identity.Bytes.Length, sign);
     }
 
     private void Count(VirtualHostState host, ulong hash, int memoryBytes, int snapshotBytes, int sign)
     {
         Version++;
-        Work += Queues.Work.Definition + (snapshotBytes / Queues.Work.BytesPerStep);
+        Work += Limits.Work.Definition + (snapshotBytes / Limits.Work.BytesPerStep);
         Hash += (ulong)sign * hash;
         host.CountSize(sign * memoryBytes, sign * snapshotBytes);
     }

@@ -51,13 +51,13 @@ public enum Access
 internal static class RightsExtensions
 {
     /// <summary>The name of the default exchange in patterns.</summary>
-    private static readonly Utf8Text _defaultExchange = Utf8Text.Of("amq.default");
+    private static readonly Utf8Text DefaultExchange = Utf8Text.Of("amq.default");
 
     public static string? MissingOnQueue(this IRights rights, Access access, QueueName queue) =>
         rights.Missing(access, queue.IsOfExchange ? "exchange" : "queue", queue.VirtualHost, queue.Utf8);
 
     public static string? MissingOnExchange(this IRights rights, Access access, uint virtualHost, Utf8Text name) =>
-        rights.Missing(access, "exchange", virtualHost, (name.IsEmpty ? _defaultExchange : name).Bytes);
+        rights.Missing(access, "exchange", virtualHost, (name.IsEmpty ? DefaultExchange : name).Bytes);
 
     /// <param name="routingKey">Empty if the message may go to any queue.</param>
     public static string? MissingToPublish(this IRights rights, uint virtualHost, Utf8Text exchange, Utf8Text routingKey)

@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues;
+namespace RaftMQ.Queues.Views;
 
 /// <summary>The state of a queue at one moment.</summary>
 /// <param name="Id">The id of the queue. A queue that is deleted and declared again gets a new id.</param>

@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues;
+namespace RaftMQ.Queues.Views;
 
 /// <summary>
 /// The facts from which a queue is diagnosed. Reading them changes nothing, and a view is valid until the engine applies the next

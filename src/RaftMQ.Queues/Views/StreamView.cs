@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues;
+namespace RaftMQ.Queues.Views;
 
 /// <summary>
 /// Reads a stream, and changes nothing (docs/decisions/0052). The offset of a message is its sequence number minus one. Messages

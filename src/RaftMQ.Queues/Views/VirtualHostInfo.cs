@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues;
+namespace RaftMQ.Queues.Views;
 
 /// <summary>A virtual host. Its queues and exchanges are isolated from those of other virtual hosts.</summary>
 /// <param name="Id">0 for the default virtual host.</param>

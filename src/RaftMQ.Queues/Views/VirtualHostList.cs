@@ -1,6 +1,6 @@
 using System.Collections;
 
-namespace RaftMQ.Queues;
+namespace RaftMQ.Queues.Views;
 
 /// <summary>The virtual hosts at one moment, in the order of their creation. Immutable, so any thread may read it.</summary>
 public sealed class VirtualHostList : IReadOnlyList<VirtualHostInfo>

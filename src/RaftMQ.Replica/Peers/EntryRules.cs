@@ -10,7 +10,7 @@ internal static class EntryRules
     /// The highest index at which a received snapshot may end. Only a snapshot lets a log skip indexes. The last quarter of the
     /// indexes is left for the entries after the snapshot: at 100,000 entries a second, that lasts for 22 years.
     /// </summary>
-    public const ulong MaxSnapshotIndex = Queues.Message.MaxEntry / 4 * 3;
+    public const ulong MaxSnapshotIndex = Message.MaxEntry / 4 * 3;
 
     /// <summary>Returns the rule that one of the entries breaks, or null.</summary>
     /// <param name="entries">Entries that satisfy the <see cref="MessageRules"/>.</param>
@@ -22,7 +22,7 @@ internal static class EntryRules
         {
             if (!IsValid(entry.Time))
             {
-                return $"entry {entry.Position} has the time {entry.Time}; the latest valid time is {Queues.Message.MaxTimeMs}";
+                return $"entry {entry.Position} has the time {entry.Time}; the latest valid time is {Message.MaxTimeMs}";
             }
 
             if (!(areBatchesReadable && entry.Kind == EntryKind.Command) && !CanBeApplied(entry, understands))
@@ -52,7 +52,7 @@ internal static class EntryRules
     }
 
     /// <summary>Whether a timestamp is in the range that the queues can store.</summary>
-    public static bool IsValid(LogTime time) => time.Milliseconds is >= 0 and <= Queues.Message.MaxTimeMs;
+    public static bool IsValid(LogTime time) => time.Milliseconds is >= 0 and <= Message.MaxTimeMs;
 
     private static bool CanBeApplied(in LogEntry entry, ClusterVersions understands) => entry.Kind switch
     {

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using RaftMQ.Queues.Settings;
 
 namespace RaftMQ.Replica.Peers;
 

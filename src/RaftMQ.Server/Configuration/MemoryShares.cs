@@ -1,3 +1,4 @@
+using RaftMQ.Queues.Limits;
 using RaftMQ.Replica.Capacity;
 
 namespace RaftMQ.Server.Configuration;

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using RaftMQ.Queues.Settings;
 
 namespace RaftMQ.Server.Configuration;
 
@@ -59,7 +60,7 @@ internal sealed record ServeConfiguration : NodeSettings
     public IReadOnlyList<string>? LoopbackUsers { get; init; }
 
     /// <summary>Null unless the configuration sets it; see <see cref="AccessOptions.DefaultQueueType"/>.</summary>
-    public Queues.QueueType? DefaultQueueType { get; init; }
+    public QueueType? DefaultQueueType { get; init; }
 
     /// <summary>Whether the node creates guest/guest in a new cluster, unless variables or definitions name a user.</summary>
     public bool CreatesGuest => IsContainer && TlsFolder is null && Guest is null or GuestAccess.Stored;

@@ -1,3 +1,5 @@
+using RaftMQ.Queues.Settings;
+
 namespace RaftMQ.Server.Configuration;
 
 /// <summary>
@@ -92,7 +94,7 @@ internal static class ServeDefaults
             Access = access with
             {
                 Guest = configuration.Guest ?? usual,
-                DefaultQueueType = configuration.DefaultQueueType ?? Queues.QueueType.Classic,
+                DefaultQueueType = configuration.DefaultQueueType ?? QueueType.Classic,
                 LoopbackUsers = configuration.LoopbackUsers ?? (replacesBuiltIn ? [Login.Guest.User] : []),
             },
         };

@@ -1,3 +1,5 @@
+using RaftMQ.Queues.Settings;
+
 namespace RaftMQ.Server.Configuration;
 
 /// <summary>

@@ -1,4 +1,6 @@
+using RaftMQ.Broker.Session;
 using RaftMQ.Http.Management;
+using RaftMQ.Http.Management.Definitions;
 
 namespace RaftMQ.Server.Hosting;
 

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using RaftMQ.Broker.Session;
 
 namespace RaftMQ.Server.Hosting;
 

@@ -14,15 +14,15 @@ internal sealed partial class OpenIdProvider : IOpenIdProvider
     private const int MaxNameCharacters = 255;
 
     /// <summary>How long a key that the provider has withdrawn still works.</summary>
-    private static readonly TimeSpan _keyLifetime = TimeSpan.FromMinutes(5);
+    private static readonly TimeSpan KeyLifetime = TimeSpan.FromMinutes(5);
 
     /// <summary>Any client can name an unknown key, so this limits the requests to the provider.</summary>
-    private static readonly TimeSpan _minFetchInterval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan MinFetchInterval = TimeSpan.FromSeconds(1);
 
     /// <summary>The values of the header <c>typ</c> that providers give to access tokens (RFC 8725, section 3.11).</summary>
-    private static readonly string[] _accessTokenTypes = ["jwt", "at+jwt", "bearer", "jose", "jws"];
+    private static readonly string[] AccessTokenTypes = ["jwt", "at+jwt", "bearer", "jose", "jws"];
 
-    private static readonly HttpClient _http = new(new SocketsHttpHandler { PooledConnectionLifetime = _keyLifetime })
+    private static readonly HttpClient Http = new(new SocketsHttpHandler { PooledConnectionLifetime = KeyLifetime })
     {
         Timeout = TimeSpan.FromSeconds(4),
         MaxResponseContentBufferSize = 1 << 20,
@@ -49,7 +49,7 @@ internal sealed partial class OpenIdProvider : IOpenIdProvider
     private OpenIdProvider(OpenIdSettings settings, TimeProvider clock, ILogger logger)
     {
         (_settings, _issuer, _clock, _logger) = (settings, new Uri(settings.Issuer!), clock, logger);
-        _refresh = clock.CreateTimer(state => _ = NextFetchAsync(), null, TimeSpan.Zero, _keyLifetime);
+        _refresh = clock.CreateTimer(state => _ = NextFetchAsync(), null, TimeSpan.Zero, KeyLifetime);
     }
 
     /// <summary>
@@ -126,7 +126,7 @@ internal sealed partial class OpenIdProvider : IOpenIdProvider
             return "needs an extension that RaftMQ does not support (header \"crit\")";
         }
 
-        if (header.TryGetProperty("typ", out JsonElement type) && !_accessTokenTypes.Contains(
+        if (header.TryGetProperty("typ", out JsonElement type) && !AccessTokenTypes.Contains(
             $"{type}".Replace("application/", "", StringComparison.OrdinalIgnoreCase), StringComparer.OrdinalIgnoreCase))
         {
             return "is not an access token (header \"typ\")";
@@ -189,7 +189,7 @@ internal sealed partial class OpenIdProvider : IOpenIdProvider
                 lock (_gate)
                 {
                     fetch = Task.Run(FetchAsync);
-                    (_nextFetch, _pause) = (null, Task.WhenAll(fetch, Task.Delay(_minFetchInterval, _clock)));
+                    (_nextFetch, _pause) = (null, Task.WhenAll(fetch, Task.Delay(MinFetchInterval, _clock)));
                 }
 
                 await fetch;
@@ -204,7 +204,7 @@ internal sealed partial class OpenIdProvider : IOpenIdProvider
         string? problem;
         try
         {
-            var documents = new HttpDocumentRetriever(_http) { RequireHttps = !_issuer.IsLoopback };
+            var documents = new HttpDocumentRetriever(Http) { RequireHttps = !_issuer.IsLoopback };
             var fetched = new OpenIdConnectConfiguration(await documents.GetDocumentAsync(address, CancellationToken.None));
             string keysUrl = fetched.JwksUri ?? throw new IOException("the document has no jwks_uri");
             JsonElement keySet = JsonElement.Parse(await documents.GetDocumentAsync(keysUrl, CancellationToken.None));

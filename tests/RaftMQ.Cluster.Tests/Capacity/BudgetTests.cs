@@ -1,6 +1,7 @@
 using System.Net;
+using RaftMQ.Cluster.Tests.Support;
 
-namespace RaftMQ.Cluster.Tests;
+namespace RaftMQ.Cluster.Tests.Capacity;
 
 /// <summary>
 /// The disk and memory budgets of real nodes. A node that has used its budget refuses publishes, and accepts them again after

@@ -1,4 +1,6 @@
-namespace RaftMQ.Cluster.Tests;
+using RaftMQ.Cluster.Tests.Support;
+
+namespace RaftMQ.Cluster.Tests.Capacity;
 
 /// <summary>Nodes take snapshots and compact their logs. A node that was stopped for a long time receives a snapshot.</summary>
 [Collection(QuietMachine.Name)]

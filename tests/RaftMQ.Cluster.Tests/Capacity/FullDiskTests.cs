@@ -1,8 +1,9 @@
 using System.Collections.Concurrent;
 using System.Net;
+using RaftMQ.Cluster.Tests.Support;
 using RaftMQ.Storage.Files;
 
-namespace RaftMQ.Cluster.Tests;
+namespace RaftMQ.Cluster.Tests.Capacity;
 
 /// <summary>A node whose disk becomes full. The test mounts a file system of 192 MiB.</summary>
 [Collection(QuietMachine.Name)]

@@ -1,7 +1,8 @@
 using System.Net;
 using System.Text.Json;
+using RaftMQ.Cluster.Tests.Support;
 
-namespace RaftMQ.Cluster.Tests;
+namespace RaftMQ.Cluster.Tests.Capacity;
 
 /// <summary>The largest messages go through real processes like all others.</summary>
 [Collection(QuietMachine.Name)]

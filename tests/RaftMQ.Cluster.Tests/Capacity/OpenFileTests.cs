@@ -1,6 +1,7 @@
 using System.Net.Sockets;
+using RaftMQ.Cluster.Tests.Support;
 
-namespace RaftMQ.Cluster.Tests;
+namespace RaftMQ.Cluster.Tests.Capacity;
 
 /// <summary>A node reserves the file descriptors that it needs, however many clients connect.</summary>
 [Collection(QuietMachine.Name)]

@@ -2,9 +2,10 @@ using System.Collections.Concurrent;
 using System.Net.Sockets;
 using System.Text;
 using System.Text.Json;
+using RaftMQ.Cluster.Tests.Support;
 using RaftMQ.Server.Configuration;
 
-namespace RaftMQ.Cluster.Tests;
+namespace RaftMQ.Cluster.Tests.Capacity;
 
 /// <summary>Nodes with little memory refuse requests over their limits and continue to run.</summary>
 [Collection(QuietMachine.Name)]

@@ -1,6 +1,7 @@
 using System.Diagnostics;
+using RaftMQ.Cluster.Tests.Support;
 
-namespace RaftMQ.Cluster.Tests;
+namespace RaftMQ.Cluster.Tests.Capacity;
 
 /// <summary>
 /// File systems of 90 MiB become full under load: on all nodes, on the leader, or on a follower. The test mounts them from files.

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text.Json;
+using RaftMQ.Cluster.Tests.Support;
 
 namespace RaftMQ.Cluster.Tests.Chaos;
 

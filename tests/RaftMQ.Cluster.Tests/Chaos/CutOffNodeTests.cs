@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Net;
+using RaftMQ.Cluster.Tests.Support;
 
 namespace RaftMQ.Cluster.Tests.Chaos;
 

@@ -1,3 +1,5 @@
+using RaftMQ.Cluster.Tests.Disasters;
+
 namespace RaftMQ.Cluster.Tests.Chaos;
 
 /// <summary>Faults of disks and of the data on them.</summary>

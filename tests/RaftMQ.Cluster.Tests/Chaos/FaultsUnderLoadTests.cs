@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using RaftMQ.Cluster.Tests.Support;
 
 namespace RaftMQ.Cluster.Tests.Chaos;
 

@@ -1,4 +1,4 @@
-namespace RaftMQ.Cluster.Tests;
+namespace RaftMQ.Cluster.Tests.Clients;
 
 /// <summary>The commands for queues and messages, from the terminal to a real node.</summary>
 public sealed class QueueCommandTests

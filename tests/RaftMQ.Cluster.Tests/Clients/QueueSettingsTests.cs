@@ -1,7 +1,7 @@
 using System.Net;
 using System.Text;
 
-namespace RaftMQ.Cluster.Tests;
+namespace RaftMQ.Cluster.Tests.Clients;
 
 /// <summary>The settings of a queue on a real cluster, and after a restart of all nodes.</summary>
 public sealed class QueueSettingsTests

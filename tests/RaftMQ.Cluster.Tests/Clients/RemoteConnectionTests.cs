@@ -4,7 +4,7 @@ using RabbitMQ.Client;
 using RabbitMQ.Client.Events;
 using RaftMQ.Contracts;
 
-namespace RaftMQ.Cluster.Tests;
+namespace RaftMQ.Cluster.Tests.Clients;
 
 /// <summary>Any node can list and close the connections of the other nodes.</summary>
 public sealed class RemoteConnectionTests

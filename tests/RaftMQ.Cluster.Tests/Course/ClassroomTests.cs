@@ -3,7 +3,7 @@ using System.Globalization;
 using System.Net;
 using System.Text.Json;
 
-namespace RaftMQ.Cluster.Tests;
+namespace RaftMQ.Cluster.Tests.Course;
 
 /// <summary>Nodes that are started exactly as the course assignment describes.</summary>
 public sealed class ClassroomTests : IDisposable

@@ -1,7 +1,7 @@
 using System.Net;
 using System.Text;
 
-namespace RaftMQ.Cluster.Tests;
+namespace RaftMQ.Cluster.Tests.Course;
 
 /// <summary>The request table of the course, on the leader and on a follower of a real cluster.</summary>
 public sealed class CourseContractTests

@@ -1,8 +1,9 @@
 using System.Collections.Concurrent;
 using System.Net.Http.Json;
 using System.Text.Json;
+using RaftMQ.Cluster.Tests.Support;
 
-namespace RaftMQ.Cluster.Tests;
+namespace RaftMQ.Cluster.Tests.Crashes;
 
 /// <summary>
 /// Workers receive over <c>/v1/queues</c> from real processes. Workers and nodes die at any moment. In the end every message is

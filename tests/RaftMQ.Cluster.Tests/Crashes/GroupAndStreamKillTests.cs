@@ -5,8 +5,9 @@ using System.Text.Json;
 using System.Threading.Channels;
 using RabbitMQ.Client;
 using RabbitMQ.Client.Events;
+using RaftMQ.Cluster.Tests.Support;
 
-namespace RaftMQ.Cluster.Tests;
+namespace RaftMQ.Cluster.Tests.Crashes;
 
 /// <summary>AMQP clients of groups and of a stream, while messages are published and each node is killed in turn.</summary>
 [Collection(QuietMachine.Name)]

@@ -1,6 +1,7 @@
 using System.Diagnostics;
+using RaftMQ.Cluster.Tests.Support;
 
-namespace RaftMQ.Cluster.Tests;
+namespace RaftMQ.Cluster.Tests.Crashes;
 
 /// <summary>
 /// Processes are killed while they write a snapshot, compact the log, or receive a snapshot. The load keeps these operations

@@ -1,8 +1,9 @@
 using System.Collections.Concurrent;
 using System.Net.Http.Json;
 using System.Text.Json;
+using RaftMQ.Cluster.Tests.Support;
 
-namespace RaftMQ.Cluster.Tests;
+namespace RaftMQ.Cluster.Tests.Crashes;
 
 /// <summary>
 /// The leader is killed repeatedly while clients use every kind of operation. The clients retry each request until a node

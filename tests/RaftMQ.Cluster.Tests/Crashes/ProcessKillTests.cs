@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
+using RaftMQ.Cluster.Tests.Support;
 
-namespace RaftMQ.Cluster.Tests;
+namespace RaftMQ.Cluster.Tests.Crashes;
 
 /// <summary>
 /// Processes are killed, suspended and restarted under load. No acknowledged message may be lost or delivered twice.

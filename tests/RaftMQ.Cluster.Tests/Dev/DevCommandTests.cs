@@ -3,7 +3,7 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text.RegularExpressions;
 
-namespace RaftMQ.Cluster.Tests;
+namespace RaftMQ.Cluster.Tests.Dev;
 
 /// <summary><c>raftmq dev</c> starts a whole cluster with one command, and leaves no process running.</summary>
 public sealed class DevCommandTests : IDisposable

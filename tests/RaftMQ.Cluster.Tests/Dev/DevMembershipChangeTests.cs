@@ -1,6 +1,7 @@
 using System.Diagnostics;
+using RaftMQ.Cluster.Tests.Support;
 
-namespace RaftMQ.Cluster.Tests;
+namespace RaftMQ.Cluster.Tests.Dev;
 
 /// <summary>
 /// <c>raftmq dev add</c> and <c>raftmq dev remove</c> add and remove nodes of a cluster that runs in another terminal.

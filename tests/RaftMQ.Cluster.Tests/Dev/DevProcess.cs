@@ -2,7 +2,7 @@ using System.Diagnostics;
 using System.Globalization;
 using System.Text.RegularExpressions;
 
-namespace RaftMQ.Cluster.Tests;
+namespace RaftMQ.Cluster.Tests.Dev;
 
 /// <summary>Runs <c>raftmq dev</c> and its commands on one folder. All remaining processes are stopped at the end.</summary>
 internal sealed class DevProcess : IDisposable

@@ -1,6 +1,7 @@
 using System.Text.Json;
+using RaftMQ.Cluster.Tests.Support;
 
-namespace RaftMQ.Cluster.Tests;
+namespace RaftMQ.Cluster.Tests.Disasters;
 
 /// <summary>A backup of a running cluster, and a new cluster that is restored from it.</summary>
 [Collection(QuietMachine.Name)]

@@ -4,7 +4,7 @@ using System.Reflection.Metadata;
 using System.Reflection.Metadata.Ecma335;
 using System.Reflection.PortableExecutable;
 
-namespace RaftMQ.Cluster.Tests;
+namespace RaftMQ.Cluster.Tests.Disasters;
 
 /// <summary>
 /// A copy of the program whose state machine throws when it executes a purge. The bug is written into the compiled code of the

@@ -1,6 +1,7 @@
 using System.Diagnostics;
+using RaftMQ.Cluster.Tests.Support;
 
-namespace RaftMQ.Cluster.Tests;
+namespace RaftMQ.Cluster.Tests.Disasters;
 
 /// <summary>
 /// Two of five nodes are killed under load, and their files are damaged or truncated. The nodes must be repaired without message

@@ -2,7 +2,7 @@ using System.Net.Http.Headers;
 using System.Net.Http.Json;
 using System.Text.RegularExpressions;
 
-namespace RaftMQ.Cluster.Tests;
+namespace RaftMQ.Cluster.Tests.Disasters;
 
 /// <summary>Follows docs/operations/recover-from-a-failed-entry.md with a program that has a bug in apply.</summary>
 public sealed partial class FailedEntryTests

@@ -1,4 +1,6 @@
-namespace RaftMQ.Cluster.Tests;
+using RaftMQ.Cluster.Tests.Support;
+
+namespace RaftMQ.Cluster.Tests.Disasters;
 
 /// <summary>Two of three folders are lost permanently. <c>raftmq recover</c> creates a new cluster from the third one.</summary>
 public sealed class MajorityLostTests

@@ -1,4 +1,6 @@
-namespace RaftMQ.Cluster.Tests;
+using RaftMQ.Cluster.Tests.Support;
+
+namespace RaftMQ.Cluster.Tests.Disasters;
 
 /// <summary>The advice that <c>raftmq cluster</c> and the logs give about a cluster with problems.</summary>
 [Collection(QuietMachine.Name)]

@@ -1,4 +1,6 @@
-namespace RaftMQ.Cluster.Tests;
+using RaftMQ.Cluster.Tests.Support;
+
+namespace RaftMQ.Cluster.Tests.Disasters;
 
 /// <summary>
 /// Bytes on the disk of a real node are changed. The node reports the damage and sets its folder aside, the others restore it,

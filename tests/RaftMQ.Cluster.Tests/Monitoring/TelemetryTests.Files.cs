@@ -7,7 +7,7 @@ namespace RaftMQ.Cluster.Tests.Monitoring;
 public sealed partial class TelemetryTests
 {
     /// <summary>Prometheus adds these labels itself.</summary>
-    private static readonly string[] _targetLabels = ["job", "instance"];
+    private static readonly string[] TargetLabels = ["job", "instance"];
 
     [SlowFact]
     public async Task The_table_of_metrics_is_generated()
@@ -56,12 +56,12 @@ public sealed partial class TelemetryTests
             {
                 lines.Any(line => Selector().Match(line) is { Index: 0 } series && series.Groups[1].Value == name)
                     .ShouldBeTrue($"{name} in {expression}");
-                Filter().Matches(filter).Select(each => each.Groups[1].Value).Except(_targetLabels)
+                Filter().Matches(filter).Select(each => each.Groups[1].Value).Except(TargetLabels)
                     .Except(labels[name].Select(label => label.Name)).ShouldBeEmpty(expression);
                 Pairs(filter).Except(labels[name]).ShouldBeEmpty(expression);
             }
 
-            Grouping().Matches(expression).SelectMany(group => Words(group.Groups[1].Value)).Except(_targetLabels)
+            Grouping().Matches(expression).SelectMany(group => Words(group.Groups[1].Value)).Except(TargetLabels)
                 .Except(selectors.SelectMany(each => labels[each.Groups[1].Value]).Select(label => label.Name))
                 .ShouldBeEmpty(expression);
         }

@@ -4,7 +4,7 @@ using System.Text.Json.Nodes;
 using RabbitMQ.Client;
 using RabbitMQ.Client.Exceptions;
 
-namespace RaftMQ.Cluster.Tests;
+namespace RaftMQ.Cluster.Tests.Security;
 
 /// <summary>RabbitMQ's client over TLS, against real nodes with users.</summary>
 public sealed class SecureClientTests

@@ -3,6 +3,7 @@ using System.Text.Json.Nodes;
 using RabbitMQ.Client;
 using RabbitMQ.Client.Events;
 using RaftMQ.Cluster.Tests.Chaos;
+using RaftMQ.Cluster.Tests.Support;
 
 namespace RaftMQ.Cluster.Tests.Soaks;
 

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using RaftMQ.Cluster.Tests.Chaos;
+using RaftMQ.Cluster.Tests.Support;
 
 namespace RaftMQ.Cluster.Tests.Soaks;
 

@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using System.Globalization;
 
-namespace RaftMQ.Cluster.Tests;
+namespace RaftMQ.Cluster.Tests.Support;
 
 /// <summary>
 /// Runs clients that publish and pop, and verifies the result. Every acknowledged message must be popped exactly once, complete

@@ -1,4 +1,4 @@
-namespace RaftMQ.Cluster.Tests;
+namespace RaftMQ.Cluster.Tests.Support;
 
 /// <summary>
 /// Publishes large messages to a topic that drops its oldest ones. The log grows fast, so that snapshots, compaction and snapshot

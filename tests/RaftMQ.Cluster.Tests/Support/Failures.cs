@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using System.Globalization;
 
-namespace RaftMQ.Cluster.Tests;
+namespace RaftMQ.Cluster.Tests.Support;
 
 /// <summary>A failed request, as its client sees it.</summary>
 /// <param name="Node">The node that received the request.</param>

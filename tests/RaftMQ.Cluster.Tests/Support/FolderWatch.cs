@@ -1,4 +1,4 @@
-namespace RaftMQ.Cluster.Tests;
+namespace RaftMQ.Cluster.Tests.Support;
 
 /// <summary>Observes the disk operations of a node by the files that appear in its folder.</summary>
 internal static class FolderWatch

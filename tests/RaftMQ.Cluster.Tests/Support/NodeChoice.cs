@@ -1,4 +1,4 @@
-namespace RaftMQ.Cluster.Tests;
+namespace RaftMQ.Cluster.Tests.Support;
 
 /// <summary>
 /// Chooses the node for the next request of a client. Without a rate, each request goes to a different node. With a rate, a

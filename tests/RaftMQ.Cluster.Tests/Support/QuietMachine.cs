@@ -1,4 +1,4 @@
-namespace RaftMQ.Cluster.Tests;
+namespace RaftMQ.Cluster.Tests.Support;
 
 /// <summary>
 /// Tests that put load on a cluster, or depend on its timing. They run alone; all other tests run side by side.

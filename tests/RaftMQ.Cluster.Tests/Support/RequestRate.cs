@@ -1,6 +1,6 @@
 using System.Diagnostics;
 
-namespace RaftMQ.Cluster.Tests;
+namespace RaftMQ.Cluster.Tests.Support;
 
 /// <summary>Limits the request rate of all clients together, and measures the pauses between acknowledged publishes.</summary>
 /// <param name="requestsPerSecond">The highest number of requests that start in a second.</param>

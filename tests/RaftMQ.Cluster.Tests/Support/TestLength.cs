@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace RaftMQ.Cluster.Tests;
+namespace RaftMQ.Cluster.Tests.Support;
 
 /// <summary>
 /// The length of the tests on real disks. The default is a short form. <c>scripts/long-disk-tests</c> sets these variables for

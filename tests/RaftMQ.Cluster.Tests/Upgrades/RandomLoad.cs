@@ -4,6 +4,7 @@ using System.Text.Json.Nodes;
 using RabbitMQ.Client;
 using RabbitMQ.Client.Events;
 using RabbitMQ.Client.Exceptions;
+using RaftMQ.Cluster.Tests.Support;
 
 namespace RaftMQ.Cluster.Tests.Upgrades;
 

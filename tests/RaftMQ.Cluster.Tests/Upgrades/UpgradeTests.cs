@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
+using RaftMQ.Cluster.Tests.Support;
 using RaftMQ.Consensus;
 
 namespace RaftMQ.Cluster.Tests.Upgrades;

@@ -4,7 +4,7 @@ using RabbitMQ.Client;
 using RabbitMQ.Client.Events;
 using RabbitMQ.Client.Exceptions;
 
-namespace RaftMQ.Amqp.Tests;
+namespace RaftMQ.Integration.Tests.Amqp;
 
 /// <summary>A test with one node, and a channel of the stock client.</summary>
 public abstract class ChannelTest : IAsyncLifetime

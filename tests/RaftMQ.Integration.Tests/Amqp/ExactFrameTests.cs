@@ -2,7 +2,7 @@ using RaftMQ.Amqp.Wire;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Properties;
 
-namespace RaftMQ.Amqp.Tests;
+namespace RaftMQ.Integration.Tests.Amqp;
 
 /// <summary>Details of frames that the stock client hides.</summary>
 public sealed class ExactFrameTests

@@ -3,9 +3,10 @@ using RabbitMQ.Client.Events;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Settings;
 using RaftMQ.Replica.Requests;
 
-namespace RaftMQ.Amqp.Tests;
+namespace RaftMQ.Integration.Tests.Amqp;
 
 /// <summary>A cluster without space for messages.</summary>
 public sealed class FullDiskTests

@@ -1,14 +1,14 @@
 using RaftMQ.Amqp.Wire;
 using RaftMQ.Queues.Properties;
 
-namespace RaftMQ.Amqp.Tests;
+namespace RaftMQ.Integration.Tests.Amqp;
 
 /// <summary>Large properties need the write permission, and count as unfinished.</summary>
 public sealed class LargeHeaderTests
 {
     private const int FrameBytes = 131_072;
 
-    private static readonly MessageProperties _large = new() { Headers = FieldTable.Of([new("h", new string('x', 6_000))]) };
+    private static readonly MessageProperties Large = new() { Headers = FieldTable.Of([new("h", new string('x', 6_000))]) };
 
     [Fact]
     public async Task A_user_who_may_not_publish_is_refused_before_the_body()
@@ -52,7 +52,7 @@ public sealed class LargeHeaderTests
         {
             frames.Add(channel, AmqpMethod.ChannelOpen, "");
             frames.Add(channel, AmqpMethod.BasicPublish, (ushort)0, "", "a", (byte)0);
-            frames.Content(channel, _large.Encode(), new byte[channel == 3 ? 5_000 : 1], 4_096);
+            frames.Content(channel, Large.Encode(), new byte[channel == 3 ? 5_000 : 1], 4_096);
         }
 
         frames.Add(0, AmqpMethod.ConnectionClose, (ushort)200, "", 0u);
@@ -82,7 +82,7 @@ public sealed class LargeHeaderTests
     {
         frames.Add(channel, AmqpMethod.BasicPublish, (ushort)0, "", "a", (byte)0);
         var content = new FrameWriter();
-        content.Content(channel, _large.Encode(), new byte[1], FrameBytes);
+        content.Content(channel, Large.Encode(), new byte[1], FrameBytes);
         frames.Bytes(content.Written.Span[..^(1 + Frame.OverheadBytes)]);
     }
 }

@@ -6,7 +6,7 @@ using RaftMQ.Queues.Properties;
 using RaftMQ.Replica.Peers;
 using RaftMQ.Server.Hosting;
 
-namespace RaftMQ.Amqp.Tests;
+namespace RaftMQ.Integration.Tests.Amqp;
 
 /// <summary>
 /// What a message costs three nodes, from its publish to its acknowledgement. These counts do not depend on the speed of the

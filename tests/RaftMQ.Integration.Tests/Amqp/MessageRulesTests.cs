@@ -4,8 +4,9 @@ using RabbitMQ.Client.Exceptions;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Settings;
+using RaftMQ.Queues.Views;
 
-namespace RaftMQ.Amqp.Tests;
+namespace RaftMQ.Integration.Tests.Amqp;
 
 /// <summary>Classic and quorum queues treat their messages as RabbitMQ 4.2 does.</summary>
 public sealed class MessageRulesTests : ChannelTest

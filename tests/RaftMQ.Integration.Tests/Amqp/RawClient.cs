@@ -2,7 +2,7 @@ using System.Net.Sockets;
 using RaftMQ.Amqp.Wire;
 using RaftMQ.Queues.Properties;
 
-namespace RaftMQ.Amqp.Tests;
+namespace RaftMQ.Integration.Tests.Amqp;
 
 /// <summary>A client that sends bytes without waiting for replies.</summary>
 internal static class RawClient

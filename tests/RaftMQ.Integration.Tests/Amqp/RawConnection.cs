@@ -2,7 +2,7 @@ using System.Buffers.Binary;
 using System.Net.Sockets;
 using RaftMQ.Amqp.Wire;
 
-namespace RaftMQ.Amqp.Tests;
+namespace RaftMQ.Integration.Tests.Amqp;
 
 /// <summary>A client that stays connected, and reads only when the test says so.</summary>
 internal sealed class RawConnection(TestCluster cluster) : IDisposable

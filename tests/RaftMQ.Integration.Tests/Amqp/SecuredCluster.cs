@@ -5,7 +5,7 @@ using RaftMQ.Queues.Results;
 using RaftMQ.Queues.Users;
 using RaftMQ.Replica.Requests;
 
-namespace RaftMQ.Amqp.Tests;
+namespace RaftMQ.Integration.Tests.Amqp;
 
 /// <summary>Users for the tests of logins and permissions.</summary>
 internal static class SecuredCluster

@@ -3,7 +3,7 @@ using RabbitMQ.Client;
 using RabbitMQ.Client.Events;
 using RabbitMQ.Client.Exceptions;
 
-namespace RaftMQ.Amqp.Tests;
+namespace RaftMQ.Integration.Tests.Amqp;
 
 /// <summary>RabbitMQ.Client works with RaftMQ unchanged.</summary>
 public sealed class StockClientTests

@@ -3,11 +3,13 @@ using RabbitMQ.Client;
 using RabbitMQ.Client.Events;
 using RabbitMQ.Client.Exceptions;
 using RaftMQ.Broker;
+using RaftMQ.Broker.Cluster;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Settings;
 
-namespace RaftMQ.Amqp.Tests;
+namespace RaftMQ.Integration.Tests.Amqp;
 
 /// <summary>
 /// One virtual host or user cannot starve the others. The error texts of their limits are those of RabbitMQ 4.2.

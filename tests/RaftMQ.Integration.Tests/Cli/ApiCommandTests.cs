@@ -1,6 +1,7 @@
 using System.CommandLine;
+using RaftMQ.Cli;
 
-namespace RaftMQ.Cli.Tests;
+namespace RaftMQ.Integration.Tests.Cli;
 
 /// <summary>These tests run alone, because they change the environment of the process.</summary>
 [CollectionDefinition(nameof(ApiCommandTests), DisableParallelization = true)]

@@ -1,6 +1,6 @@
 using System.Text.Json;
 
-namespace RaftMQ.Cli.Tests;
+namespace RaftMQ.Integration.Tests.Cli;
 
 /// <summary>Errors as JSON, and suggestions for mistyped names.</summary>
 public sealed class CommandErrorTests : ServiceCommandTestBase

@@ -2,7 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using RaftMQ.Testing.Processes;
 
-namespace RaftMQ.Cli.Tests;
+namespace RaftMQ.Integration.Tests.Cli;
 
 /// <summary>The program as a user starts it: its output and its exit codes.</summary>
 public sealed class CommandLineTests

@@ -2,7 +2,7 @@ using RaftMQ.Client.Login;
 using RaftMQ.Server.Configuration;
 using RaftMQ.Testing.Processes;
 
-namespace RaftMQ.Cli.Tests;
+namespace RaftMQ.Integration.Tests.Cli;
 
 /// <summary>How commands log in with a password or a token.</summary>
 public sealed class CommandLoginTests

@@ -1,7 +1,8 @@
 using System.Text;
+using RaftMQ.Cli;
 using RaftMQ.Client.Login;
 
-namespace RaftMQ.Cli.Tests;
+namespace RaftMQ.Integration.Tests.Cli;
 
 /// <summary>Runs commands of <c>raftmq</c> in this process. A node, a signal or a pipe needs a real process instead.</summary>
 internal static class Commands

@@ -2,7 +2,7 @@ using System.Collections.Concurrent;
 using System.Net;
 using System.Text;
 
-namespace RaftMQ.Cli.Tests;
+namespace RaftMQ.Integration.Tests.Cli;
 
 /// <summary>A node that sends prepared responses and records the requests.</summary>
 internal sealed class FakeApi : IDisposable

@@ -1,7 +1,8 @@
 using RaftMQ.Queues;
+using RaftMQ.Queues.Limits;
 using RaftMQ.Testing.Http;
 
-namespace RaftMQ.Cli.Tests;
+namespace RaftMQ.Integration.Tests.Cli;
 
 /// <summary>Runs commands against the real HTTP API and queue engine.</summary>
 public abstract class ServiceCommandTestBase : IAsyncLifetime

@@ -2,7 +2,7 @@ using System.Diagnostics;
 using System.Text.Json;
 using RaftMQ.Testing.Processes;
 
-namespace RaftMQ.Cli.Tests;
+namespace RaftMQ.Integration.Tests.Cli;
 
 /// <summary>The commands at a real cluster with TLS, with each kind of login.</summary>
 public sealed class TlsLoginTests : NodeProcessTestBase

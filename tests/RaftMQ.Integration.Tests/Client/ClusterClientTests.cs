@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using RaftMQ.Cli.Cluster;
+using RaftMQ.Client;
 using RaftMQ.Client.Login;
 using RaftMQ.Consensus;
 using RaftMQ.Contracts;
@@ -8,7 +9,7 @@ using RaftMQ.Replica.Requests;
 using RaftMQ.Storage.Identity;
 using RaftMQ.Testing.Http;
 
-namespace RaftMQ.Client.Tests;
+namespace RaftMQ.Integration.Tests.Client;
 
 /// <summary>Which nodes <c>raftmq cluster</c> calls. The nodes are stubs that listen on real ports.</summary>
 public sealed class ClusterClientTests : IAsyncLifetime

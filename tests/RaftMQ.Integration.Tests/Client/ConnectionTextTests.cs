@@ -1,6 +1,7 @@
+using RaftMQ.Client;
 using RaftMQ.Client.Login;
 
-namespace RaftMQ.Client.Tests;
+namespace RaftMQ.Integration.Tests.Client;
 
 /// <summary>The reasons for a failed connection.</summary>
 public sealed class ConnectionTextTests

@@ -1,9 +1,10 @@
 using System.Collections.Concurrent;
 using Microsoft.Extensions.Time.Testing;
+using RaftMQ.Client;
 using RaftMQ.Client.Login;
 using RaftMQ.Contracts;
 
-namespace RaftMQ.Client.Tests;
+namespace RaftMQ.Integration.Tests.Client;
 
 /// <summary>The receive loop against real nodes. The fake clock moves only the timers of the client.</summary>
 public sealed class ConsumerTests : IAsyncDisposable

@@ -1,4 +1,6 @@
-namespace RaftMQ.Client.Tests;
+using RaftMQ.Client;
+
+namespace RaftMQ.Integration.Tests.Client;
 
 public sealed class QuantityTests
 {

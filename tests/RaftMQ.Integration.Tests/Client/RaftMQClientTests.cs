@@ -1,8 +1,9 @@
 using Microsoft.Extensions.DependencyInjection;
+using RaftMQ.Client;
 using RaftMQ.Client.Login;
 using RaftMQ.Contracts;
 
-namespace RaftMQ.Client.Tests;
+namespace RaftMQ.Integration.Tests.Client;
 
 public sealed class RaftMQClientTests
 {

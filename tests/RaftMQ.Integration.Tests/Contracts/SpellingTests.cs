@@ -1,6 +1,6 @@
 using RaftMQ.Contracts;
 
-namespace RaftMQ.Broker.Tests.Contracts;
+namespace RaftMQ.Integration.Tests.Contracts;
 
 public sealed class SpellingTests
 {

@@ -1,8 +1,9 @@
 using System.Text;
 using RabbitMQ.Client;
 using RaftMQ.Client;
+using RaftMQ.Embedded;
 
-namespace RaftMQ.Embedded.Tests;
+namespace RaftMQ.Integration.Tests.Embedded;
 
 internal static class Clients
 {

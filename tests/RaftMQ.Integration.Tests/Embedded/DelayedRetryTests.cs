@@ -1,7 +1,8 @@
 using System.Text;
 using RabbitMQ.Client;
+using RaftMQ.Embedded;
 
-namespace RaftMQ.Embedded.Tests;
+namespace RaftMQ.Integration.Tests.Embedded;
 
 /// <summary>The delayed retry of RabbitMQ 4.3, with the stock client.</summary>
 public sealed class DelayedRetryTests

@@ -1,8 +1,9 @@
 using System.Text;
 using RabbitMQ.Client;
 using RabbitMQ.Client.Exceptions;
+using RaftMQ.Embedded;
 
-namespace RaftMQ.Embedded.Tests;
+namespace RaftMQ.Integration.Tests.Embedded;
 
 public sealed class HashExchangeTests
 {

@@ -1,7 +1,8 @@
 using System.Net.Sockets;
 using RabbitMQ.Client;
+using RaftMQ.Embedded;
 
-namespace RaftMQ.Embedded.Tests;
+namespace RaftMQ.Integration.Tests.Embedded;
 
 /// <summary>What brokers do to their process. No other test may run meanwhile.</summary>
 [Collection(nameof(HostTests))]

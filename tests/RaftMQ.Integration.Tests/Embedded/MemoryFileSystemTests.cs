@@ -1,6 +1,7 @@
+using RaftMQ.Embedded;
 using RaftMQ.Storage.Files;
 
-namespace RaftMQ.Embedded.Tests;
+namespace RaftMQ.Integration.Tests.Embedded;
 
 public sealed class MemoryFileSystemTests
 {

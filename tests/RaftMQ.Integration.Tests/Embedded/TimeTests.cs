@@ -2,8 +2,9 @@ using System.Text.Json;
 using System.Threading.Channels;
 using RabbitMQ.Client;
 using RaftMQ.Client;
+using RaftMQ.Embedded;
 
-namespace RaftMQ.Embedded.Tests;
+namespace RaftMQ.Integration.Tests.Embedded;
 
 public sealed class TimeTests
 {

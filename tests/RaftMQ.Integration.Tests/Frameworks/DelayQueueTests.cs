@@ -2,7 +2,7 @@ using System.Text;
 using RabbitMQ.Client;
 using RabbitMQ.Client.Events;
 
-namespace RaftMQ.Frameworks.Tests;
+namespace RaftMQ.Integration.Tests.Frameworks;
 
 /// <summary>
 /// NServiceBus and Celery delay messages with 28 queues, one for each bit of the delay in seconds. The routing key has the bits.

@@ -1,7 +1,7 @@
 using EasyNetQ;
 using Microsoft.Extensions.DependencyInjection;
 
-namespace RaftMQ.Frameworks.Tests;
+namespace RaftMQ.Integration.Tests.Frameworks;
 
 /// <summary>EasyNetQ, used as in its quick start.</summary>
 public sealed class EasyNetQTests

@@ -3,7 +3,7 @@ using EasyNetQ.Management.Client;
 using EasyNetQ.Management.Client.Model;
 using RabbitMQ.Client;
 
-namespace RaftMQ.Frameworks.Tests;
+namespace RaftMQ.Integration.Tests.Frameworks;
 
 /// <summary>The management API through a client that has a type for each response.</summary>
 public sealed class ManagementClientTests

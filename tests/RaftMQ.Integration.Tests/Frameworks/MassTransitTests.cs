@@ -1,11 +1,13 @@
 using System.Collections.Concurrent;
 using MassTransit;
 using RaftMQ.Queues;
+using RaftMQ.Queues.Messages;
 using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Policies;
 using RaftMQ.Queues.Settings;
 using RaftMQ.Replica.Requests;
 
-namespace RaftMQ.Frameworks.Tests;
+namespace RaftMQ.Integration.Tests.Frameworks;
 
 /// <summary>MassTransit, with what its users usually configure.</summary>
 public sealed class MassTransitTests

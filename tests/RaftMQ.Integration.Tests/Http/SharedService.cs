@@ -1,6 +1,6 @@
 using RaftMQ.Testing.Http;
 
-namespace RaftMQ.Http.Tests;
+namespace RaftMQ.Integration.Tests.Http;
 
 /// <summary>One node for all tests of a class, if they change nothing.</summary>
 public sealed class SharedService : IAsyncLifetime

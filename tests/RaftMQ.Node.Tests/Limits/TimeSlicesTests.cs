@@ -5,7 +5,7 @@ namespace RaftMQ.Node.Tests.Limits;
 
 public sealed class TimeSlicesTests
 {
-    private static readonly TimeSpan _longerThanASlice = TimeSpan.FromMilliseconds(3);
+    private static readonly TimeSpan LongerThanASlice = TimeSpan.FromMilliseconds(3);
 
     [Fact]
     public void Work_of_no_tenant_never_waits()
@@ -92,7 +92,7 @@ public sealed class TimeSlicesTests
     private static void Work()
     {
         long began = Stopwatch.GetTimestamp();
-        while (Stopwatch.GetElapsedTime(began) < _longerThanASlice)
+        while (Stopwatch.GetElapsedTime(began) < LongerThanASlice)
         {
             Thread.SpinWait(100);
         }

@@ -1,5 +1,6 @@
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Limits;
+using RaftMQ.Queues.Messages;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
 using RaftMQ.Queues.Settings;

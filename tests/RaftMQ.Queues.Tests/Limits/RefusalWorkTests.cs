@@ -1,5 +1,8 @@
 using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Limits;
+using RaftMQ.Queues.Messages;
 using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Settings;
 
 namespace RaftMQ.Queues.Tests.Limits;
 

@@ -1,12 +1,14 @@
 using System.Text;
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Limits;
+using RaftMQ.Queues.Messages;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
+using RaftMQ.Queues.Settings;
 using RaftMQ.Queues.Tests.Settings;
 using RaftMQ.Queues.Users;
 
-namespace RaftMQ.Queues.Tests;
+namespace RaftMQ.Queues.Tests.Limits;
 
 /// <summary>Virtual hosts and users share the limits of the cluster.</summary>
 public sealed class TenantTests

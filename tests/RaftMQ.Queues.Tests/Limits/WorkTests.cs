@@ -1,9 +1,12 @@
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Limits;
+using RaftMQ.Queues.Messages;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Properties;
 using RaftMQ.Queues.Results;
+using RaftMQ.Queues.Settings;
 using RaftMQ.Queues.Tests.Settings;
+using RaftMQ.Queues.Views;
 
 namespace RaftMQ.Queues.Tests.Limits;
 

@@ -1,6 +1,9 @@
 using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Messages;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
+using RaftMQ.Queues.Settings;
+using RaftMQ.Queues.Snapshots;
 using RaftMQ.Queues.State;
 
 namespace RaftMQ.Queues.Tests.Limits;

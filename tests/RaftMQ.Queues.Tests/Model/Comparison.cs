@@ -1,5 +1,10 @@
 using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Limits;
+using RaftMQ.Queues.Messages;
+using RaftMQ.Queues.Policies;
 using RaftMQ.Queues.Results;
+using RaftMQ.Queues.Snapshots;
+using RaftMQ.Queues.Views;
 
 namespace RaftMQ.Queues.Tests.Model;
 

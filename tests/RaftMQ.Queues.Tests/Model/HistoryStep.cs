@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text;
 using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Messages;
 using RaftMQ.Queues.Operations;
 
 namespace RaftMQ.Queues.Tests.Model;

@@ -1,6 +1,7 @@
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Settings;
 
 namespace RaftMQ.Queues.Tests.Model;
 

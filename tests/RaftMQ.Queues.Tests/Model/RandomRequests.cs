@@ -1,6 +1,7 @@
 using System.Text;
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Limits;
+using RaftMQ.Queues.Messages;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Properties;
 

@@ -1,8 +1,10 @@
 using System.Text;
 using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Policies;
 using RaftMQ.Queues.Properties;
 using RaftMQ.Queues.Settings;
 using RaftMQ.Queues.Tests.Settings;
+using RaftMQ.Queues.Views;
 
 namespace RaftMQ.Queues.Tests.Model;
 

@@ -1,6 +1,8 @@
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Settings;
+using RaftMQ.Queues.Views;
 
 namespace RaftMQ.Queues.Tests.Model;
 

@@ -1,7 +1,11 @@
 using System.Collections.Concurrent;
+using RaftMQ.Queues.Limits;
+using RaftMQ.Queues.Messages;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
+using RaftMQ.Queues.Settings;
 using RaftMQ.Queues.Tests.Rules;
+using RaftMQ.Queues.Tests.Views;
 
 namespace RaftMQ.Queues.Tests.Model;
 

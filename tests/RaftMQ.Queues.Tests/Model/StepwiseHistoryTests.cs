@@ -3,6 +3,7 @@ using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Properties;
 using RaftMQ.Queues.Results;
+using RaftMQ.Queues.Settings;
 using RaftMQ.Queues.State;
 using RaftMQ.Queues.Tests.Settings;
 

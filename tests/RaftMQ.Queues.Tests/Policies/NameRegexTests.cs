@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.RegularExpressions;
+using RaftMQ.Queues.Policies;
 
 namespace RaftMQ.Queues.Tests.Policies;
 

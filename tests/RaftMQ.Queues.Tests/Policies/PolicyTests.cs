@@ -1,12 +1,14 @@
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Policies;
 using RaftMQ.Queues.Results;
+using RaftMQ.Queues.Settings;
 using RaftMQ.Queues.Snapshots;
 using RaftMQ.Queues.State;
 using RaftMQ.Queues.Tests.Settings;
-using static RaftMQ.Queues.PolicyScope;
-using static RaftMQ.Queues.QueueType;
+using static RaftMQ.Queues.Policies.PolicyScope;
+using static RaftMQ.Queues.Settings.QueueType;
 
 namespace RaftMQ.Queues.Tests.Policies;
 

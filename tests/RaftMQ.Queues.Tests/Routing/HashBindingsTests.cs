@@ -1,10 +1,13 @@
 using System.IO.Hashing;
 using CsCheck;
 using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Limits;
+using RaftMQ.Queues.Messages;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Properties;
 using RaftMQ.Queues.Results;
 using RaftMQ.Queues.Routing;
+using RaftMQ.Queues.Settings;
 
 namespace RaftMQ.Queues.Tests.Routing;
 

@@ -1,8 +1,11 @@
 using System.Text;
 using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Messages;
 using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Policies;
 using RaftMQ.Queues.Properties;
 using RaftMQ.Queues.Results;
+using RaftMQ.Queues.Settings;
 using RaftMQ.Queues.Tests.Settings;
 
 namespace RaftMQ.Queues.Tests.Routing;

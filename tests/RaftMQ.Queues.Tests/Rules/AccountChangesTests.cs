@@ -2,6 +2,7 @@ using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
+using RaftMQ.Queues.Snapshots;
 using RaftMQ.Queues.Users;
 
 namespace RaftMQ.Queues.Tests.Rules;

@@ -1,6 +1,7 @@
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Policies;
 using RaftMQ.Queues.Results;
 using RaftMQ.Queues.Settings;
 using RaftMQ.Queues.Tests.Settings;
@@ -13,10 +14,10 @@ public sealed class QueueChangesTests
     private static readonly QueueName Name = QueueName.Of("a");
     private readonly TestEngine _engine = new();
 
-    private static readonly QueueSetting[] _numbers =
+    private static readonly QueueSetting[] Numbers =
         [.. Enum.GetValues<QueueSetting>().Except([QueueSetting.None, QueueSetting.DeadLetters])];
 
-    public static TheoryData<QueueSetting> Settings => [.. _numbers];
+    public static TheoryData<QueueSetting> Settings => [.. Numbers];
 
     public static TheoryData<EngineLimit> Limits => [.. Enum.GetValues<EngineLimit>().Skip(1)];
 
@@ -26,7 +27,7 @@ public sealed class QueueChangesTests
     {
         _engine.Declare("a");
         var highest = new SettingChanges();
-        foreach (QueueSetting each in _numbers)
+        foreach (QueueSetting each in Numbers)
         {
             highest.Set(each, QueueSettings.RangeOf(each).Max);
         }
@@ -37,7 +38,7 @@ public sealed class QueueChangesTests
 
         _engine.Do(new ChangeQueue(Name, new SettingChanges().Set(setting, value))).Refusal.ShouldBe(Refusal.None);
 
-        foreach (QueueSetting each in _numbers)
+        foreach (QueueSetting each in Numbers)
         {
             _engine.Queue("a").Settings[each].ShouldBe(each == setting ? value : QueueSettings.RangeOf(each).Max);
         }

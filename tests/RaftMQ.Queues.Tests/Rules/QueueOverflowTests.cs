@@ -1,9 +1,11 @@
 using RaftMQ.Queues.Limits;
+using RaftMQ.Queues.Messages;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
 using RaftMQ.Queues.Settings;
+using RaftMQ.Queues.Views;
 
-namespace RaftMQ.Queues.Tests;
+namespace RaftMQ.Queues.Tests.Rules;
 
 /// <summary>The limits of a queue's length, and those of the cluster.</summary>
 public sealed class QueueOverflowTests

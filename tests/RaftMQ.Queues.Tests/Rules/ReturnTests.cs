@@ -1,7 +1,9 @@
+using RaftMQ.Queues.Messages;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
+using RaftMQ.Queues.Settings;
 using RaftMQ.Queues.Tests.Settings;
-using static RaftMQ.Queues.SettleOutcome;
+using static RaftMQ.Queues.Messages.SettleOutcome;
 
 namespace RaftMQ.Queues.Tests.Rules;
 

@@ -1,8 +1,10 @@
 using RaftMQ.Queues.Limits;
+using RaftMQ.Queues.Messages;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
 using RaftMQ.Queues.Settings;
 using RaftMQ.Queues.Tests.Settings;
+using RaftMQ.Queues.Views;
 
 namespace RaftMQ.Queues.Tests.Rules;
 

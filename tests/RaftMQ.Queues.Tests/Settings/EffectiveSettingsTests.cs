@@ -1,5 +1,6 @@
+using RaftMQ.Queues.Policies;
 using RaftMQ.Queues.Settings;
-using static RaftMQ.Queues.QueueType;
+using static RaftMQ.Queues.Settings.QueueType;
 
 namespace RaftMQ.Queues.Tests.Settings;
 

@@ -1,5 +1,7 @@
 using System.Globalization;
+using RaftMQ.Queues.Policies;
 using RaftMQ.Queues.Properties;
+using RaftMQ.Queues.Settings;
 
 namespace RaftMQ.Queues.Tests.Settings;
 

@@ -1,10 +1,13 @@
 using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Messages;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Properties;
 using RaftMQ.Queues.Results;
+using RaftMQ.Queues.Settings;
+using RaftMQ.Queues.Snapshots;
 using RaftMQ.Queues.Tests.Model;
 
-namespace RaftMQ.Queues.Tests;
+namespace RaftMQ.Queues.Tests.Snapshots;
 
 /// <summary>All other tests of the engine show that the check accepts each valid snapshot.</summary>
 [Sampled]

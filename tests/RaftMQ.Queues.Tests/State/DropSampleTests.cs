@@ -1,6 +1,9 @@
 using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Messages;
 using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Settings;
 using RaftMQ.Queues.State;
+using RaftMQ.Queues.Views;
 
 namespace RaftMQ.Queues.Tests.State;
 

@@ -3,9 +3,11 @@ using System.Runtime.InteropServices;
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Properties;
+using RaftMQ.Queues.Settings;
+using RaftMQ.Queues.State;
 using RaftMQ.Queues.Tests.Rules;
 
-namespace RaftMQ.Queues.Tests;
+namespace RaftMQ.Queues.Tests.State;
 
 /// <summary>A client chooses names that have the same XXH3 hash, in both its forms of 64 and 128 bits.</summary>
 public sealed class KeyedHashTests

@@ -1,4 +1,8 @@
-namespace RaftMQ.Queues.Tests;
+using RaftMQ.Queues.Messages;
+using RaftMQ.Queues.Settings;
+using RaftMQ.Queues.Views;
+
+namespace RaftMQ.Queues.Tests.Views;
 
 /// <summary>Reading messages without receiving them.</summary>
 public sealed class PeekTests

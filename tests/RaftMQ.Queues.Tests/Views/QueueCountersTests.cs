@@ -1,6 +1,8 @@
+using RaftMQ.Queues.Messages;
 using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Views;
 
-namespace RaftMQ.Queues.Tests;
+namespace RaftMQ.Queues.Tests.Views;
 
 /// <summary>The numbers that the overview and the metrics show.</summary>
 public sealed class QueueCountersTests

@@ -1,23 +1,25 @@
 using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
 using RaftMQ.Queues.Settings;
+using RaftMQ.Queues.Views;
 
-namespace RaftMQ.Queues.Tests;
+namespace RaftMQ.Queues.Tests.Views;
 
 /// <summary>Offsets, times and retention of a stream.</summary>
 public sealed class StreamViewTests
 {
-    private static readonly QueueName _name = QueueName.Of("s");
-    private static readonly QueueSettings _stream = EffectiveSettings.DefaultsOf(QueueType.Stream);
+    private static readonly QueueName Name = QueueName.Of("s");
+    private static readonly QueueSettings StreamSettings = EffectiveSettings.DefaultsOf(QueueType.Stream);
     private readonly TestEngine _engine = new();
 
-    private StreamView Stream => _engine.Engine.FindStream(_name)!.Value;
+    private StreamView Stream => _engine.Engine.FindStream(Name)!.Value;
 
     [Fact]
     public void A_time_finds_the_first_message_at_or_after_it()
     {
-        _engine.Declare("s", _stream);
+        _engine.Declare("s", StreamSettings);
         long start = _engine.Now;
         long[] times = [0, 0, 1, 4, 4, 4, 5, 9];
         foreach (long time in times)
@@ -35,7 +37,7 @@ public sealed class StreamViewTests
     [Fact]
     public void The_gaps_of_restores_are_skipped_by_reads_times_and_counts()
     {
-        _engine.Declare("s", _stream);
+        _engine.Declare("s", StreamSettings);
         List<(long Offset, long TimeMs)> published = [];
         foreach (char step in "mmRmRRmmR")
         {
@@ -57,7 +59,7 @@ public sealed class StreamViewTests
     [Fact]
     public void A_read_skips_expired_messages_before_they_are_removed_and_obeys_its_limits()
     {
-        _engine.Declare("s", _stream with { TimeToLiveMs = 30 });
+        _engine.Declare("s", StreamSettings with { TimeToLiveMs = 30 });
         for (int i = 0; i < 6; i++, _engine.Now += 10)
         {
             _engine.Publish("s", $"{i}");
@@ -72,24 +74,24 @@ public sealed class StreamViewTests
     [Fact]
     public void Offsets_continue_after_retention_and_purge_and_an_oversized_message_removes_nothing()
     {
-        _engine.Declare("s", _stream with { MaxBytes = 4 });
+        _engine.Declare("s", StreamSettings with { MaxBytes = 4 });
         Array.ForEach(["aa", "bb", "cc"], body => _engine.Publish("s", body));
 
         _engine.Publish("s", "large").Refusal.ShouldBe(Refusal.MessageTooLarge);
         (Stream.FirstOffset, Stream.NextOffset).ShouldBe((1, 3));
 
-        _engine.Do(new PurgeQueue(_name));
+        _engine.Do(new PurgeQueue(Name));
         (Stream.FirstOffset, Stream.NextOffset).ShouldBe((3, 3));
     }
 
     [Fact]
     public void The_offsets_of_a_deleted_stream_do_not_reach_a_new_stream()
     {
-        var store = new StoreOffset(_name, Utf8Text.Of("r"), 0) { QueueId = _engine.Declare("s", _stream) };
+        var store = new StoreOffset(Name, Utf8Text.Of("r"), 0) { QueueId = _engine.Declare("s", StreamSettings) };
         _engine.Do(store).Declared.IsNew.ShouldBeTrue();
 
-        _engine.Do(new DeleteQueue(_name));
-        _engine.Declare("s", _stream);
+        _engine.Do(new DeleteQueue(Name));
+        _engine.Declare("s", StreamSettings);
 
         _engine.Do(store).Refusal.ShouldBe(Refusal.NoSuchQueue);
         (Stream.StoredOffsets.Count, _engine.Engine.Used(Resource.Offsets)).ShouldBe((0, 0));
@@ -98,13 +100,13 @@ public sealed class StreamViewTests
     [Fact]
     public void A_stream_stores_only_the_overrides_that_it_has()
     {
-        _engine.Declare("s", _stream);
+        _engine.Declare("s", StreamSettings);
         SettingChanges changes = new SettingChanges().Set(QueueSetting.MaxMessages, 5).Set(QueueSetting.MaxPriority, 3)
             .SetDeadLetters(DeadLetterTarget.Queue("q"));
 
         _engine.Do(new ChangeQueue(QueueName.Of("s"), changes));
 
-        _engine.Queue("s").Settings.ShouldBe(_stream with { MaxMessages = 5 });
+        _engine.Queue("s").Settings.ShouldBe(StreamSettings with { MaxMessages = 5 });
         _engine.Queue("s").Layers.Overrides.Values.ShouldHaveSingleItem();
     }
 }

@@ -2,6 +2,7 @@ using System.Text;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Settings;
 
 namespace RaftMQ.Replica.Tests.Batches;
 

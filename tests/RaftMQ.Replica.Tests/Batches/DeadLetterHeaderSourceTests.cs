@@ -2,6 +2,7 @@ using RaftMQ.Queues;
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Properties;
+using RaftMQ.Queues.Settings;
 using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Replica.Tests.Batches;

@@ -1,5 +1,6 @@
 using RaftMQ.Queues;
 using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Views;
 using RaftMQ.Replica.Batches;
 
 namespace RaftMQ.Replica.Tests.Batches;

@@ -1,6 +1,7 @@
 using RaftMQ.Queues;
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Settings;
 using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Replica.Tests.Capacity;

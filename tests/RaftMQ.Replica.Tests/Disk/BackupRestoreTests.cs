@@ -1,6 +1,9 @@
 using RaftMQ.Consensus;
 using RaftMQ.Queues;
+using RaftMQ.Queues.Messages;
 using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Settings;
+using RaftMQ.Queues.Views;
 using RaftMQ.Replica.Disk;
 using RaftMQ.Replica.Requests;
 

@@ -1,7 +1,10 @@
 using RaftMQ.Consensus;
 using RaftMQ.Queues;
+using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Policies;
 using RaftMQ.Queues.Properties;
+using RaftMQ.Queues.Settings;
 using RaftMQ.Replica.Events;
 using RaftMQ.Replica.Requests;
 using RaftMQ.Storage;

@@ -10,8 +10,8 @@ namespace RaftMQ.Replica.Tests.Formation;
 /// <summary>When a node without data creates a cluster, and which one it may join.</summary>
 public sealed class BootstrapTests
 {
-    private static readonly ClusterId _fresh = new(50);
-    private static readonly ClusterId _existing = new(7);
+    private static readonly ClusterId Fresh = new(50);
+    private static readonly ClusterId Existing = new(7);
 
     [Fact]
     public void A_cluster_is_created_only_when_no_member_is_missing()
@@ -25,8 +25,8 @@ public sealed class BootstrapTests
 
         node.Link(IdentityOf(3));
         node.Pass(10);
-        node.Context.Identity.Cluster.ShouldBe(_fresh);
-        node.Ports.Reports[^1].ShouldBe(new ClusterCreated(_fresh, Reachable: 3, Members: 3));
+        node.Context.Identity.Cluster.ShouldBe(Fresh);
+        node.Ports.Reports[^1].ShouldBe(new ClusterCreated(Fresh, Reachable: 3, Members: 3));
     }
 
     [Fact]
@@ -46,31 +46,31 @@ public sealed class BootstrapTests
     {
         var node = new EmptyNode(1);
         node.Link(IdentityOf(2), IdentityOf(3));
-        node.Part.OnIntroduced(IdentityOf(9) with { Cluster = _existing }, isContact: true);
+        node.Part.OnIntroduced(IdentityOf(9) with { Cluster = Existing }, isContact: true);
 
         node.Pass(29_999);
         node.ShouldWait(new WaitingToJoin(ClusterId.None));
 
         node.Pass(1);
-        node.Context.Identity.Cluster.ShouldBe(_fresh);
+        node.Context.Identity.Cluster.ShouldBe(Fresh);
     }
 
     [Fact]
     public void A_node_that_must_join_a_cluster_creates_none()
     {
-        var node = new EmptyNode(1, joins: _existing);
+        var node = new EmptyNode(1, joins: Existing);
         node.Link(IdentityOf(2), IdentityOf(3));
 
         node.Pass(60_000);
 
-        node.ShouldWait(new WaitingToJoin(_existing));
+        node.ShouldWait(new WaitingToJoin(Existing));
     }
 
     [Fact]
     public void Another_member_that_must_join_a_cluster_prevents_a_new_one()
     {
         var node = new EmptyNode(1);
-        node.Link(IdentityOf(2), IdentityOf(3) with { Joins = _existing });
+        node.Link(IdentityOf(2), IdentityOf(3) with { Joins = Existing });
 
         node.Pass(60_000);
 
@@ -80,14 +80,14 @@ public sealed class BootstrapTests
     [Fact]
     public void A_node_that_must_join_a_cluster_refuses_another_one_and_reports_it_once()
     {
-        var node = new EmptyNode(2, joins: _existing);
+        var node = new EmptyNode(2, joins: Existing);
         var other = new ClusterId(99);
 
         node.Part.MayJoin(other, node.Ports.FirstEntry).ShouldBeFalse();
         node.Part.MayJoin(other, node.Ports.FirstEntry).ShouldBeFalse();
-        node.Part.MayJoin(_existing, node.Ports.FirstEntry).ShouldBeTrue();
+        node.Part.MayJoin(Existing, node.Ports.FirstEntry).ShouldBeTrue();
 
-        node.Ports.Reports.ShouldHaveSingleItem().ShouldBe(new JoinRefused(other, _existing));
+        node.Ports.Reports.ShouldHaveSingleItem().ShouldBe(new JoinRefused(other, Existing));
     }
 
     [Fact]
@@ -95,13 +95,13 @@ public sealed class BootstrapTests
     {
         var node = new EmptyNode(1);
         LogEntry later = node.Ports.Apply(Ask.Create("orders"));
-        node.Part.MayJoin(_existing, later).ShouldBeFalse();
-        node.Part.MayJoin(_existing, node.Ports.FirstEntry).ShouldBeTrue();
+        node.Part.MayJoin(Existing, later).ShouldBeFalse();
+        node.Part.MayJoin(Existing, node.Ports.FirstEntry).ShouldBeTrue();
 
         node.Link(IdentityOf(2), IdentityOf(3));
         node.Pass(10);
 
-        node.Part.MayJoin(_existing, node.Ports.FirstEntry).ShouldBeFalse();
+        node.Part.MayJoin(Existing, node.Ports.FirstEntry).ShouldBeFalse();
     }
 
     private static ServerIdentity IdentityOf(uint id) => new(ClusterId.None, new ServerId(new NodeId(id), 10 + id));
@@ -118,7 +118,7 @@ public sealed class BootstrapTests
             {
                 Members = [TestCluster.MemberOf(1), TestCluster.MemberOf(2), TestCluster.MemberOf(3)],
                 Seed = 1,
-                FreshCluster = _fresh,
+                FreshCluster = Fresh,
                 FreshSecret = default,
             };
             var log = new RecoveredLog();

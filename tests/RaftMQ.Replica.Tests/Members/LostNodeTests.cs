@@ -1,5 +1,6 @@
 using RaftMQ.Consensus;
 using RaftMQ.Queues;
+using RaftMQ.Queues.Views;
 using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Replica.Tests.Members;

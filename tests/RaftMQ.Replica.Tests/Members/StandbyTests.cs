@@ -2,6 +2,8 @@ using RaftMQ.Consensus;
 using RaftMQ.Consensus.Messages;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Limits;
+using RaftMQ.Queues.Messages;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
 using RaftMQ.Replica.Disk;

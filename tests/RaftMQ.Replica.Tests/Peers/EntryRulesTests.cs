@@ -1,6 +1,7 @@
 using RaftMQ.Consensus;
 using RaftMQ.Consensus.Messages;
 using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Messages;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Replica.Events;
 using RaftMQ.Replica.Peers;
@@ -37,7 +38,7 @@ public sealed class EntryRulesTests
 
     [Fact]
     public void A_time_that_the_queues_cannot_store_is_dropped() =>
-        ShouldBeDropped(Append(Next with { Time = new LogTime(Queues.Message.MaxTimeMs + 1) }), "latest valid time");
+        ShouldBeDropped(Append(Next with { Time = new LogTime(Message.MaxTimeMs + 1) }), "latest valid time");
 
     [Fact]
     public void A_configuration_that_fits_into_no_snapshot_is_dropped()
@@ -74,7 +75,7 @@ public sealed class EntryRulesTests
     public void A_cluster_works_at_the_latest_time()
     {
         _leader.Kill();
-        Deliver(Append(Next with { Time = new LogTime(Queues.Message.MaxTimeMs) }));
+        Deliver(Append(Next with { Time = new LogTime(Message.MaxTimeMs) }));
         _cluster.Pass(200);
 
         _cluster.Do(_follower.Id, Ask.Publish("orders", "m"u8)).Outcome.ShouldBe(RequestOutcome.Replied);

@@ -3,6 +3,7 @@ using RaftMQ.Consensus.Messages;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Settings;
 using RaftMQ.Replica.Events;
 using RaftMQ.Replica.Peers;
 using RaftMQ.Replica.Requests;

@@ -1,5 +1,6 @@
 using RaftMQ.Queues;
 using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Settings;
 using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Replica.Tests.Requests;

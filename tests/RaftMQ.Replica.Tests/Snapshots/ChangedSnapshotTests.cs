@@ -1,6 +1,8 @@
 using System.Globalization;
 using RaftMQ.Consensus;
 using RaftMQ.Consensus.Messages;
+using RaftMQ.Queues.Messages;
+using RaftMQ.Queues.Snapshots;
 using RaftMQ.Replica.Disk;
 using RaftMQ.Replica.Peers;
 using RaftMQ.Simulation.Disk;
@@ -35,7 +37,7 @@ public sealed class ChangedSnapshotTests
             if (RestoreWithRightHash(sink.Metadata!, changed) is { } restored)
             {
                 accepted++;
-                using Queues.EngineSnapshot state = restored.Machine.Capture();
+                using EngineSnapshot state = restored.Machine.Capture();
                 state.Messages().ShouldAllBe(message => message.Entry <= sink.Metadata!.Last.Index.Value);
             }
 
@@ -49,7 +51,7 @@ public sealed class ChangedSnapshotTests
     [Theory]
     [InlineData(EntryRules.MaxSnapshotIndex, true)]
     [InlineData(EntryRules.MaxSnapshotIndex + 1, false)]
-    [InlineData(Queues.Message.MaxEntry, false)]
+    [InlineData(Message.MaxEntry, false)]
     [InlineData(ulong.MaxValue >> 8, false)]
     public void A_snapshot_must_leave_indexes_for_the_entries_after_it(ulong index, bool isAccepted)
     {
@@ -75,7 +77,7 @@ public sealed class ChangedSnapshotTests
                 using var sink = new SnapshotSink(new SimulatedDisk(1), TestNode.WalOptions, () => 1);
                 sink.Take(ChangedSnapshot.Of(whole, random).Data.Span);
                 RestoredState state = RestoredState.From(sink, ClusterVersions.OfThisProgram);
-                Assert.InRange(state.Metadata.Time.Milliseconds, 0, Queues.Message.MaxTimeMs);
+                Assert.InRange(state.Metadata.Time.Milliseconds, 0, Message.MaxTimeMs);
             }
             catch (Exception refusal) when (refusal is FormatException or StorageRefusedException)
             {

@@ -7,7 +7,7 @@ namespace RaftMQ.Replica.Tests.Snapshots;
 /// <summary>How pieces of snapshots go between Raft and the disk.</summary>
 public sealed class SnapshotRelayTests
 {
-    private static readonly LogPosition _snapshot = new(new LogIndex(9), new Term(1));
+    private static readonly LogPosition Snapshot = new(new LogIndex(9), new Term(1));
 
     private readonly SingleNode _node = new();
     private readonly SnapshotRelay _relay;
@@ -35,7 +35,7 @@ public sealed class SnapshotRelayTests
     [Fact]
     public void The_disk_is_told_once_to_keep_the_snapshot_of_a_backup_and_once_to_release_it()
     {
-        foreach (LogPosition? backup in new LogPosition?[] { _snapshot, _snapshot, null, null })
+        foreach (LogPosition? backup in new LogPosition?[] { Snapshot, Snapshot, null, null })
         {
             _relay.Update(new RaftOutput(), isDiskFull: false, backup);
         }
@@ -44,5 +44,5 @@ public sealed class SnapshotRelayTests
     }
 
     private static SnapshotPiece Piece(bool isLast) =>
-        new(new ServerId(new NodeId(2), 1), new Term(1), _snapshot, 0, new byte[1], isLast);
+        new(new ServerId(new NodeId(2), 1), new Term(1), Snapshot, 0, new byte[1], isLast);
 }

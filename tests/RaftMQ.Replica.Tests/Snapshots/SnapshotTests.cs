@@ -1,6 +1,7 @@
 using System.Text;
 using RaftMQ.Consensus;
 using RaftMQ.Queues;
+using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Results;
 using RaftMQ.Replica.Disk;
 using RaftMQ.Replica.Events;

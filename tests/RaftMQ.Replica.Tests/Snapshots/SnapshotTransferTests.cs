@@ -6,6 +6,7 @@ using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
+using RaftMQ.Queues.Settings;
 using RaftMQ.Replica.Disk;
 using RaftMQ.Replica.Events;
 using RaftMQ.Replica.Peers;

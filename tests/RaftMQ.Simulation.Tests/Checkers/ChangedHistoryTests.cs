@@ -1,4 +1,5 @@
 using RaftMQ.Queues;
+using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
 using RaftMQ.Simulation.Checkers;
@@ -13,12 +14,12 @@ public sealed class ChangedHistoryTests
     private const int PlacesForEachChange = 25;
 
     /// <summary>Not every short simulation has a transaction that publishes something.</summary>
-    private static readonly Lazy<History> _history = new(() => Enumerable.Range(8, 100)
+    private static readonly Lazy<History> Original = new(() => Enumerable.Range(8, 100)
         .Select(seed => new SimulationOptions { Seed = (ulong)seed, Events = 4_000, Profile = Profile.NoFaults })
         .Select(options => SimulationRunner.HistoryOf(SimulationRunner.RunCluster(options)))
         .First(history => Transactions([.. history.Operations]).Any()));
 
-    private static readonly Dictionary<string, Action<List<Operation>, List<CommittedEntry>, RandomSource>> _changes = new()
+    private static readonly Dictionary<string, Action<List<Operation>, List<CommittedEntry>, RandomSource>> ChangesByName = new()
     {
         ["two takes exchange their messages"] = (operations, _, random) =>
         {
@@ -73,20 +74,20 @@ public sealed class ChangedHistoryTests
             entries.RemoveAt(entries.IndexOf(random.OneOf([.. entries.Where(entry => IsFollowed(entry, entries))]))),
     };
 
-    public static TheoryData<string> Changes => [.. _changes.Keys];
+    public static TheoryData<string> Changes => [.. ChangesByName.Keys];
 
     [SlowTheory]
     [MemberData(nameof(Changes))]
     public void The_order_of_the_log_shows_a_change(string name)
     {
-        History history = _history.Value;
+        History history = Original.Value;
         HistoryChecks.Check(history, []).Finding.ShouldBeNull();
         for (ulong seed = 0; seed < PlacesForEachChange; seed++)
         {
             List<Operation> operations = [.. history.Operations.Select(Copy)];
             List<CommittedEntry> entries = [.. history.Entries];
 
-            _changes[name](operations, entries, new RandomSource(seed));
+            ChangesByName[name](operations, entries, new RandomSource(seed));
 
             HistoryChecks.Check(history with { Operations = operations, Entries = entries }, [])
                 .Finding.ShouldNotBeNull($"place {seed}");

@@ -6,7 +6,7 @@ namespace RaftMQ.Simulation.Tests.Cluster;
 /// <summary>The simulated operator makes every kind of change and gets every kind of response.</summary>
 public sealed class OperatorTests
 {
-    private static readonly FaultKind[] _kinds = [FaultKind.Membership, FaultKind.Crash, FaultKind.Partition, FaultKind.Delay];
+    private static readonly FaultKind[] Kinds = [FaultKind.Membership, FaultKind.Crash, FaultKind.Partition, FaultKind.Delay];
 
     [SlowFact]
     public void Every_kind_of_change_and_every_kind_of_result_happens()
@@ -14,7 +14,7 @@ public sealed class OperatorTests
         List<string> lines = [];
         for (ulong seed = 1; seed <= 30; seed++)
         {
-            HashSet<FaultKind> without = [.. Enum.GetValues<FaultKind>().Except(_kinds)];
+            HashSet<FaultKind> without = [.. Enum.GetValues<FaultKind>().Except(Kinds)];
             SimulationRunner.Make(new SimulationOptions
             {
                 Seed = seed,

@@ -6,19 +6,19 @@ namespace RaftMQ.Testing.Http;
 /// <summary>Reads an event stream with the parser of .NET.</summary>
 internal sealed class EventReader(Stream stream) : IDisposable
 {
-    private static readonly TimeSpan _patience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
 
     private readonly IAsyncEnumerator<SseItem<string>> _events = SseParser.Create(stream).EnumerateAsync().GetAsyncEnumerator();
 
     /// <summary>Skips events until an event has this name and matches the condition.</summary>
     public Task<JsonElement> NextAsync(string name, Func<JsonElement, bool>? matches = null) =>
-        FindAsync(name, matches).WaitAsync(_patience);
+        FindAsync(name, matches).WaitAsync(Patience);
 
     /// <summary>The names of the next events.</summary>
     public async Task<List<string>> NamesAsync(int count)
     {
         var names = new List<string>();
-        while (names.Count < count && await _events.MoveNextAsync().AsTask().WaitAsync(_patience))
+        while (names.Count < count && await _events.MoveNextAsync().AsTask().WaitAsync(Patience))
         {
             names.Add(_events.Current.EventType);
         }
@@ -29,7 +29,7 @@ internal sealed class EventReader(Stream stream) : IDisposable
     public async Task ShouldEndAsync(string reason)
     {
         (await NextAsync("end")).GetProperty("reason").GetString().ShouldBe(reason);
-        (await _events.MoveNextAsync().AsTask().WaitAsync(_patience)).ShouldBeFalse();
+        (await _events.MoveNextAsync().AsTask().WaitAsync(Patience)).ShouldBeFalse();
     }
 
     public void Dispose() => stream.Dispose();

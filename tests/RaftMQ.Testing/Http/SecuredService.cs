@@ -2,10 +2,12 @@ using System.Net;
 using System.Net.Http.Headers;
 using System.Text.Json;
 using RaftMQ.Broker;
+using RaftMQ.Broker.Problems;
 using RaftMQ.Broker.Security;
 using RaftMQ.Http.Connections;
 using RaftMQ.Monitoring;
 using RaftMQ.Queues;
+using RaftMQ.Queues.Limits;
 
 namespace RaftMQ.Testing.Http;
 
@@ -84,7 +86,7 @@ internal sealed class SecuredService : IAsyncDisposable
             await Access.LogInAsync(credentials, new PlainConnection(CancellationToken.None));
             return "ok";
         }
-        catch (Broker.ProblemException refused)
+        catch (ProblemException refused)
         {
             return refused.Problem.Setting ?? refused.Problem.Reason.Token;
         }

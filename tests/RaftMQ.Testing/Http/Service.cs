@@ -8,6 +8,7 @@ using RaftMQ.Http;
 using RaftMQ.Http.Connections;
 using RaftMQ.Monitoring;
 using RaftMQ.Queues;
+using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Replica.Requests;
 using RaftMQ.Testing.InProcess;

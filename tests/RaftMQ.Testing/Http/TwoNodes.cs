@@ -1,5 +1,6 @@
 using RaftMQ.Node;
 using RaftMQ.Queues;
+using RaftMQ.Queues.Limits;
 using RaftMQ.Testing.InProcess;
 
 namespace RaftMQ.Testing.Http;

@@ -6,6 +6,7 @@ using RaftMQ.Queues;
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
+using RaftMQ.Queues.Snapshots;
 using RaftMQ.Replica.Consumers;
 using RaftMQ.Replica.Requests;
 using RaftMQ.Storage.Identity;

@@ -5,6 +5,8 @@ using Microsoft.Extensions.Logging;
 using RabbitMQ.Client;
 using RaftMQ.Amqp.Connections;
 using RaftMQ.Broker;
+using RaftMQ.Broker.Cluster;
+using RaftMQ.Broker.Problems;
 using RaftMQ.Broker.Security;
 using RaftMQ.Consensus;
 using RaftMQ.Embedded;

@@ -4,6 +4,7 @@ using RaftMQ.Queues;
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
+using RaftMQ.Queues.Settings;
 using RaftMQ.Replica;
 using RaftMQ.Replica.Requests;
 using RaftMQ.Simulation.Cluster;

@@ -3,6 +3,7 @@ using RaftMQ.Consensus;
 using RaftMQ.Playground.Controls;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Messages;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Simulation.Cluster;
 

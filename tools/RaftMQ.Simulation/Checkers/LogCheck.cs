@@ -1,4 +1,5 @@
 using RaftMQ.Queues;
+using RaftMQ.Queues.Messages;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
 using RaftMQ.Replica.Requests;

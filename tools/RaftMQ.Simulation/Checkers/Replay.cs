@@ -1,5 +1,6 @@
 using RaftMQ.Queues;
 using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Messages;
 using RaftMQ.Queues.Results;
 using RaftMQ.Simulation.Histories;
 using RaftMQ.Simulation.Model;

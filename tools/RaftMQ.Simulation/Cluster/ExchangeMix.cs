@@ -2,29 +2,30 @@ using RaftMQ.Queues;
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Properties;
+using RaftMQ.Queues.Settings;
 
 namespace RaftMQ.Simulation.Cluster;
 
 /// <summary>Chooses exchanges of all types, bindings, and publishes to exchanges.</summary>
 internal static class ExchangeMix
 {
-    private static readonly string[] _exchanges = ["amq.fanout", "amq.topic", "amq.direct", "amq.headers", "x", "y"];
-    private static readonly string[] _keys = ["a", "a.b", "b"];
-    private static readonly string[] _patterns = ["#", "a.*", "*", "a.b", "b"];
+    private static readonly string[] Exchanges = ["amq.fanout", "amq.topic", "amq.direct", "amq.headers", "x", "y"];
+    private static readonly string[] Keys = ["a", "a.b", "b"];
+    private static readonly string[] Patterns = ["#", "a.*", "*", "a.b", "b"];
 
-    private static readonly string[] _weights = ["1", "2", "5"];
+    private static readonly string[] Weights = ["1", "2", "5"];
 
-    private static readonly FieldTable[] _headers =
+    private static readonly FieldTable[] Headers =
     [
         FieldTable.Of([new("a", 1L)]),
         FieldTable.Of([new("a", 1L), new("b", "c"), new("x-delay", 300L)]),
         FieldTable.Of([new("x-match", "any"), new("a", 2L), new("b", "c")]),
     ];
 
-    public static Utf8Text DrawExchange(RandomSource random) => Utf8Text.Of(random.OneOf<string>(_exchanges));
+    public static Utf8Text DrawExchange(RandomSource random) => Utf8Text.Of(random.OneOf<string>(Exchanges));
 
     public static MessageContent DrawContent(RandomSource random, ReadOnlyMemory<byte> body) =>
-        new(DrawExchange(random).Bytes, Utf8Text.Of(random.OneOf<string>(_keys)).Bytes, body)
+        new(DrawExchange(random).Bytes, Utf8Text.Of(random.OneOf<string>(Keys)).Bytes, body)
         {
             Properties = random.Percent(50) ? new MessageProperties { Headers = DrawHeaders(random) }.Encode() : default,
         };
@@ -34,7 +35,7 @@ internal static class ExchangeMix
         Utf8Text exchange = DrawExchange(random);
 
         // Only x and y can be hash exchanges.
-        string key = random.OneOf<string>(exchange.Bytes.Length == 1 && random.Percent(60) ? _weights : _patterns);
+        string key = random.OneOf<string>(exchange.Bytes.Length == 1 && random.Percent(60) ? Weights : Patterns);
         return new Bind(queue.VirtualHost, exchange, new Utf8Text(queue.Utf8), Utf8Text.Of(key))
         {
             Arguments = exchange == Utf8Text.Of("amq.headers") || random.Percent(10) ? DrawHeaders(random) : default,
@@ -52,7 +53,7 @@ internal static class ExchangeMix
         _ => ClientRequest.Of(DrawBinding(random, queue)),
     };
 
-    private static FieldTable DrawHeaders(RandomSource random) => random.OneOf<FieldTable>(_headers);
+    private static FieldTable DrawHeaders(RandomSource random) => random.OneOf<FieldTable>(Headers);
 
     private static ExchangeSettings DrawSettings(RandomSource random) =>
         new(random.OneOf<ExchangeType>(Enum.GetValues<ExchangeType>()))

@@ -3,6 +3,7 @@ using RaftMQ.Queues;
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Properties;
+using RaftMQ.Queues.Settings;
 
 namespace RaftMQ.Simulation.Cluster;
 

@@ -2,9 +2,11 @@ using System.Globalization;
 using System.Text;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Messages;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Properties;
 using RaftMQ.Queues.Settings;
+using RaftMQ.Queues.Views;
 using RaftMQ.Replica.Requests;
 using RaftMQ.Simulation.Runs;
 
@@ -25,11 +27,11 @@ internal sealed class RequestMix(SimulatedCluster cluster, Plan plan)
     /// The names of the queues. The names share a prefix on purpose, to test that the end of a queue name is never confused with
     /// the start of a body.
     /// </summary>
-    private static readonly string[] _allQueues = [Topic, "tm", "tü", "t2"];
-    private static readonly QueueName _topic = QueueName.Of(Topic);
-    private static readonly QueueName _nowhere = QueueName.Of("nowhere");
+    private static readonly string[] AllQueues = [Topic, "tm", "tü", "t2"];
+    private static readonly QueueName TopicQueue = QueueName.Of(Topic);
+    private static readonly QueueName Nowhere = QueueName.Of("nowhere");
 
-    private readonly string[] _queues = _allQueues[..plan.Queues];
+    private readonly string[] _queues = AllQueues[..plan.Queues];
     private readonly List<ClientRequest> _keyed = [];
     private readonly HostileTopology? _hostile = DrawHostile(plan.Random.Fork(Purpose.Clients).Fork(1));
     private readonly bool _hasOperator = plan.Random.Fork(Purpose.Clients).Fork(5).Percent(10);
@@ -38,24 +40,24 @@ internal sealed class RequestMix(SimulatedCluster cluster, Plan plan)
     private int _lastKey;
 
     public TopologyMix Topology { get; } = new(
-        _allQueues[1..plan.Queues],
+        AllQueues[1..plan.Queues],
         hasCircle: plan.Random.Fork(Purpose.Clients).Percent(25),
         hasTypes: plan.Random.Fork(Purpose.Clients).Fork(2).Percent(40))
     {
         HasGroups = plan.Random.Fork(Purpose.Clients).Fork(3).Percent(25),
-        Stream = plan.Random.Fork(Purpose.Clients).Fork(4).Percent(15) ? QueueName.Of(_allQueues[1]) : null,
+        Stream = plan.Random.Fork(Purpose.Clients).Fork(4).Percent(15) ? QueueName.Of(AllQueues[1]) : null,
     };
 
     /// <summary>Factories for requests of all kinds that a working cluster can execute.</summary>
     public IReadOnlyList<Func<ClientRequest>> Probes =>
     [
-        () => ClientRequest.Of(new DeclareQueue(_topic, QueueSettings.Default) { MustBeNew = true }),
-        () => ClientRequest.Of(PublishTo(_topic, NewBody())),
-        () => ClientRequest.Of(PublishTo(_nowhere, NewBody()), NewKey()),
-        () => ClientRequest.Of(new Transaction([], [PublishTo(_nowhere, NewBody())])),
+        () => ClientRequest.Of(new DeclareQueue(TopicQueue, QueueSettings.Default) { MustBeNew = true }),
+        () => ClientRequest.Of(PublishTo(TopicQueue, NewBody())),
+        () => ClientRequest.Of(PublishTo(Nowhere, NewBody()), NewKey()),
+        () => ClientRequest.Of(new Transaction([], [PublishTo(Nowhere, NewBody())])),
         () => ClientRequest.Names,
-        () => new(Pop(_topic)),
-        () => ClientRequest.Of(new DeleteQueue(_nowhere)),
+        () => new(Pop(TopicQueue)),
+        () => ClientRequest.Of(new DeleteQueue(Nowhere)),
     ];
 
     private QueueEngine? Reference => cluster.Model.Cluster?.Reference.Machine;
@@ -70,22 +72,22 @@ internal sealed class RequestMix(SimulatedCluster cluster, Plan plan)
             return DrawHostileRequest(random, _hostile);
         }
 
-        QueueName queue = random.Below(_queues.Length) == 0 ? _topic : DrawWorkQueue(random);
+        QueueName queue = random.Below(_queues.Length) == 0 ? TopicQueue : DrawWorkQueue(random);
         int kind = random.Below(100);
         bool nothingIsThere = (Reference?.QueueCount ?? 0) < 1;
-        ReadOnlyMemory<byte> key = keyed && queue != _topic ? NewKey() : default;
+        ReadOnlyMemory<byte> key = keyed && queue != TopicQueue ? NewKey() : default;
         if ((nothingIsThere && random.Percent(50)) || kind >= 90)
         {
             return kind < 94 ? Create(DrawName(random, queue), random)
-                : queue == _topic ? ClientRequest.Names : Topology.DrawChange(random, queue, key);
+                : queue == TopicQueue ? ClientRequest.Names : Topology.DrawChange(random, queue, key);
         }
 
-        if (_hasOperator && kind >= 82 && queue != _topic)
+        if (_hasOperator && kind >= 82 && queue != TopicQueue)
         {
             return DrawIntervention(random, queue, key);
         }
 
-        if (kind < 10 && queue != _topic)
+        if (kind < 10 && queue != TopicQueue)
         {
             return ListOf(random, () => AsOfAmqp(random, DrawPublish(random, queue, NewBody())));
         }
@@ -124,7 +126,7 @@ internal sealed class RequestMix(SimulatedCluster cluster, Plan plan)
         < 15 when Reference?.FindVirtualHost(TopologyMix.Host) is { } host => QueueName.Of($"v{host.Id}", host.Id),
 
         // Sometimes choose the newest queue, because it is often the temporary queue of a session.
-        >= 90 when Reference?.State.Queues.InOrder is [.., { IsDelayQueue: false } newest] && newest.Name != _topic =>
+        >= 90 when Reference?.State.Queues.InOrder is [.., { IsDelayQueue: false } newest] && newest.Name != TopicQueue =>
             newest.Name,
         _ => QueueName.Of(_queues[1 + random.Below(_queues.Length - 1)]),
     };
@@ -273,19 +275,20 @@ internal sealed class RequestMix(SimulatedCluster cluster, Plan plan)
     }
 
     private ClientRequest Create(QueueName name, RandomSource random) => ClientRequest.Of(
-        name == _topic ? new DeclareQueue(name, QueueSettings.Default) { MustBeNew = true } : Topology.DrawQueue(random, name));
+        name == TopicQueue ? new DeclareQueue(name, QueueSettings.Default) { MustBeNew = true }
+            : Topology.DrawQueue(random, name));
 
     private Publish DrawPublish(RandomSource random, QueueName queue, string body)
     {
         Publish publish = PublishTo(queue, body);
-        if (Topology.HasGroups && queue != _topic && random.Percent(80))
+        if (Topology.HasGroups && queue != TopicQueue && random.Percent(80))
         {
             var properties = new MessageProperties { Headers = FieldTable.Of([new(MessageGroup.Header, $"{random.Below(3)}")]) };
             publish = publish with { Content = publish.Content with { Properties = properties.Encode() } };
         }
 
-        bool isForExchange = queue != _topic && random.Percent(30);
-        return queue == _topic ? publish : publish with
+        bool isForExchange = queue != TopicQueue && random.Percent(30);
+        return queue == TopicQueue ? publish : publish with
         {
             Content = isForExchange ? ExchangeMix.DrawContent(random, publish.Content.Body) : publish.Content,
             MustRoute = !isForExchange,
@@ -296,7 +299,7 @@ internal sealed class RequestMix(SimulatedCluster cluster, Plan plan)
         };
     }
 
-    private static QueueRequest DrawReceive(RandomSource random, QueueName queue, ReadOnlyMemory<byte> key) => queue == _topic
+    private static QueueRequest DrawReceive(RandomSource random, QueueName queue, ReadOnlyMemory<byte> key) => queue == TopicQueue
         ? Pop(queue)
         : QueueRequest.Of(
             new Receive(queue, (int)random.Between(1, 5), random.Between(20, random.Percent(50) ? 300 : 3_000))
@@ -315,7 +318,7 @@ internal sealed class RequestMix(SimulatedCluster cluster, Plan plan)
 
     private static QueueName DrawName(RandomSource random, QueueName queue) => random.Below(100) switch
     {
-        0 => _nowhere,
+        0 => Nowhere,
         1 => QueueName.Of(string.Empty),
         _ => queue,
     };

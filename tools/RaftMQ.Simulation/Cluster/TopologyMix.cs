@@ -1,5 +1,7 @@
 using RaftMQ.Queues;
+using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Policies;
 using RaftMQ.Queues.Properties;
 using RaftMQ.Queues.Settings;
 
@@ -16,7 +18,7 @@ internal sealed class TopologyMix(string[] queues, bool hasCircle, bool hasTypes
     /// <summary>The virtual host that clients create and delete.</summary>
     public static readonly Utf8Text Host = Utf8Text.Of("h");
 
-    private static readonly string[] _patterns = ["^tm", "ü$", "2$", "^v", "^s"];
+    private static readonly string[] Patterns = ["^tm", "ü$", "2$", "^v", "^s"];
 
     public bool HasTypes => hasTypes;
 
@@ -87,7 +89,7 @@ internal sealed class TopologyMix(string[] queues, bool hasCircle, bool hasTypes
     /// <summary>Returns a random policy, for a pattern or for the exact name of a work queue.</summary>
     private Policy DrawPolicy(RandomSource random, uint host)
     {
-        string pattern = random.Percent(70) ? random.OneOf<string>(_patterns) : $"^{random.OneOf<string>(queues)}$";
+        string pattern = random.Percent(70) ? random.OneOf<string>(Patterns) : $"^{random.OneOf<string>(queues)}$";
         var head = new Policy(host, DrawPolicyName(random), Utf8Text.Of(pattern), random.Below(2), PolicyScope.Queues);
         if (random.Percent(60))
         {

@@ -1,5 +1,6 @@
 using RaftMQ.Consensus;
 using RaftMQ.Queues;
+using RaftMQ.Queues.Messages;
 using RaftMQ.Queues.State;
 using RaftMQ.Simulation.Cluster;
 using RaftMQ.Simulation.Invariants;

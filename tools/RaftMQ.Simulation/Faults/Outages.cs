@@ -1,4 +1,5 @@
 using RaftMQ.Queues;
+using RaftMQ.Queues.Messages;
 using RaftMQ.Simulation.Cluster;
 using RaftMQ.Simulation.Runs;
 

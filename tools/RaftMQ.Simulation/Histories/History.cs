@@ -1,4 +1,6 @@
 using RaftMQ.Queues;
+using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Messages;
 
 namespace RaftMQ.Simulation.Histories;
 

@@ -1,5 +1,6 @@
 using RaftMQ.Consensus;
 using RaftMQ.Queues;
+using RaftMQ.Queues.Views;
 using RaftMQ.Simulation.Cluster;
 using RaftMQ.Simulation.Runs;
 

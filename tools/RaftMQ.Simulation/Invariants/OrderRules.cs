@@ -1,5 +1,7 @@
 using RaftMQ.Queues;
+using RaftMQ.Queues.Messages;
 using RaftMQ.Queues.State;
+using RaftMQ.Queues.Views;
 
 namespace RaftMQ.Simulation.Invariants;
 

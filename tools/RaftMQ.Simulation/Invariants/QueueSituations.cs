@@ -1,7 +1,10 @@
 using RaftMQ.Queues;
+using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
+using RaftMQ.Queues.Settings;
 using RaftMQ.Queues.State;
+using RaftMQ.Queues.Views;
 using RaftMQ.Simulation.Runs;
 
 namespace RaftMQ.Simulation.Invariants;

@@ -3,6 +3,8 @@ using RaftMQ.Queues;
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
+using RaftMQ.Queues.Snapshots;
+using RaftMQ.Queues.Views;
 using RaftMQ.Simulation.Runs;
 
 namespace RaftMQ.Simulation.Invariants;

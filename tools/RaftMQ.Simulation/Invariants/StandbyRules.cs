@@ -1,5 +1,6 @@
 using RaftMQ.Consensus;
 using RaftMQ.Queues;
+using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Results;
 using RaftMQ.Replica.Disk;
 using RaftMQ.Simulation.Cluster;

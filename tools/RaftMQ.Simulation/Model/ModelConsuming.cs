@@ -1,6 +1,8 @@
 using RaftMQ.Queues;
+using RaftMQ.Queues.Messages;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
+using RaftMQ.Queues.Settings;
 
 namespace RaftMQ.Simulation.Model;
 

@@ -3,6 +3,8 @@ using System.IO.Hashing;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Properties;
 using RaftMQ.Queues.Routing;
+using RaftMQ.Queues.Settings;
+using RaftMQ.Queues.Views;
 
 namespace RaftMQ.Simulation.Model;
 

@@ -1,4 +1,6 @@
 using RaftMQ.Queues;
+using RaftMQ.Queues.Limits;
+using RaftMQ.Queues.Messages;
 using RaftMQ.Queues.Results;
 
 namespace RaftMQ.Simulation.Model;

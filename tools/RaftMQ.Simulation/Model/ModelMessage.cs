@@ -1,6 +1,7 @@
 using RaftMQ.Queues;
+using RaftMQ.Queues.Messages;
 using RaftMQ.Queues.Results;
-using HolderKind = RaftMQ.Queues.Holder;
+using HolderKind = RaftMQ.Queues.Messages.Holder;
 
 namespace RaftMQ.Simulation.Model;
 

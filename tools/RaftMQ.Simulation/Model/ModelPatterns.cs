@@ -1,6 +1,8 @@
 using System.Text;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Properties;
+using RaftMQ.Queues.Settings;
+using RaftMQ.Queues.Views;
 
 namespace RaftMQ.Simulation.Model;
 

@@ -1,4 +1,5 @@
 using RaftMQ.Queues;
+using RaftMQ.Queues.Settings;
 
 namespace RaftMQ.Simulation.Model;
 

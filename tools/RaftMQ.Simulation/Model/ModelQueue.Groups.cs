@@ -1,4 +1,5 @@
 using RaftMQ.Queues;
+using RaftMQ.Queues.Messages;
 
 namespace RaftMQ.Simulation.Model;
 

@@ -1,6 +1,10 @@
 using System.Collections.Immutable;
 using RaftMQ.Queues;
+using RaftMQ.Queues.Messages;
 using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Policies;
+using RaftMQ.Queues.Settings;
+using RaftMQ.Queues.Views;
 
 namespace RaftMQ.Simulation.Model;
 

@@ -1,6 +1,8 @@
 using RaftMQ.Queues;
 using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Messages;
 using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Policies;
 using RaftMQ.Queues.Properties;
 using RaftMQ.Queues.Results;
 using RaftMQ.Queues.Settings;

@@ -1,5 +1,7 @@
 using System.Runtime.CompilerServices;
 using RaftMQ.Queues;
+using RaftMQ.Queues.Limits;
+using RaftMQ.Queues.Snapshots;
 using RaftMQ.Replica.Capacity;
 
 namespace RaftMQ.Simulator.Search;

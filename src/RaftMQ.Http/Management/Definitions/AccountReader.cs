@@ -1,4 +1,4 @@
-namespace RaftMQ.Http.Management;
+namespace RaftMQ.Http.Management.Definitions;
 
 /// <summary>Plans the users, permissions and topic permissions of a definitions file.</summary>
 /// <param name="rabbitVersion">The version that has exported the file, if the file names it.</param>
@@ -10,7 +10,7 @@ internal sealed class AccountReader(ImportPlan plan, string? rabbitVersion)
     /// </summary>
     public const int MaxStrongHashes = 20;
 
-    private static readonly string[] _userFields =
+    private static readonly string[] UserFields =
     [
         "name", "password", "password_hash", "hashing_algorithm", "tags", "administrator", "limits", "permissions",
         "raftmq_password_hash", UserRoutes.IsNative,
@@ -26,7 +26,7 @@ internal sealed class AccountReader(ImportPlan plan, string? rabbitVersion)
     {
         (int users, int permissions, int topics) =
             (_accounts.Users.Count(), _accounts.Permissions.Count(), _accounts.TopicPermissions.Count());
-        plan.ForEach("users", "user", _userFields, (item, fields) => ReadUser(item, fields, users), isInHost: false);
+        plan.ForEach("users", "user", UserFields, (item, fields) => ReadUser(item, fields, users), isInHost: false);
         plan.ForEach(
             "permissions", "permission", ["user", "configure", "write", "read"],
             (item, fields) => ReadPermission(item, fields, permissions), fields => fields.Required("user"));

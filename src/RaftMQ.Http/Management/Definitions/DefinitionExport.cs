@@ -1,10 +1,10 @@
-namespace RaftMQ.Http.Management;
+namespace RaftMQ.Http.Management.Definitions;
 
 /// <summary>
 /// Writes a definitions file that RabbitMQ and RaftMQ can both import. Whatever RabbitMQ would refuse is in fields named
 /// <c>raftmq_*</c>, which RabbitMQ ignores.
 /// </summary>
-internal sealed class DefinitionExport(HttpContext context, Definitions definitions, bool isWhole)
+internal sealed class DefinitionExport(HttpContext context, DefinitionSet definitions, bool isWhole)
 {
     /// <summary>The flag of a queue that has the presets.</summary>
     public const string Presets = "raftmq_presets";
@@ -21,14 +21,14 @@ internal sealed class DefinitionExport(HttpContext context, Definitions definiti
     public const string FormatField = "rabbitmq_definition_format";
     public const string SingleHostFormat = "single_virtual_host";
 
-    private static readonly string[] _keysThatRabbitMqRefuses =
+    private static readonly string[] KeysThatRabbitMqRefuses =
     [
         .. SettingTable.Rows.SelectMany(row => row.Keys).Concat(SettingTable.KeysWithoutEffect)
             .Where(key => (key.Use & (KeyUse.Extension | KeyUse.Removed)) != 0).Select(key => key.Name),
     ];
 
     /// <summary>The fields of <see cref="QueueJson"/> that describe a definition, and not its state.</summary>
-    private static readonly string[] _definitionFields =
+    private static readonly string[] DefinitionFields =
     [
         "name", "vhost", "type", "durable", "auto_delete", "internal", "arguments", "source", "destination", "destination_type",
         "routing_key",
@@ -72,16 +72,16 @@ internal sealed class DefinitionExport(HttpContext context, Definitions definiti
     }
 
     private static JsonObject WithoutState(JsonObject described) => new(
-        described.Where(field => _definitionFields.Contains(field.Key))
+        described.Where(field => DefinitionFields.Contains(field.Key))
             .Select(field => KeyValuePair.Create(field.Key, field.Value?.DeepClone())));
 
     private static bool HasKeyOfRabbitMq(Policy policy) =>
-        ((List<Field>)[.. policy.Definition]).Exists(key => !_keysThatRabbitMqRefuses.Contains($"{new Utf8Text(key.Name)}"));
+        ((List<Field>)[.. policy.Definition]).Exists(key => !KeysThatRabbitMqRefuses.Contains($"{new Utf8Text(key.Name)}"));
 
     private static JsonObject KeysOfRabbitMq(Policy policy)
     {
         JsonObject keys = FieldJson.ToNode(policy.Definition);
-        Array.ForEach(_keysThatRabbitMqRefuses, name => keys.Remove(name));
+        Array.ForEach(KeysThatRabbitMqRefuses, name => keys.Remove(name));
         return keys;
     }
 

@@ -1,4 +1,4 @@
-namespace RaftMQ.Http.Management;
+namespace RaftMQ.Http.Management.Definitions;
 
 /// <summary>Imports a definitions file of RabbitMQ or RaftMQ (<c>docs/reference/definitions.md</c>).</summary>
 public static class DefinitionImport

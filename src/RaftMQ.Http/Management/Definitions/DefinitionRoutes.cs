@@ -1,6 +1,6 @@
 using Microsoft.Net.Http.Headers;
 
-namespace RaftMQ.Http.Management;
+namespace RaftMQ.Http.Management.Definitions;
 
 /// <summary><c>/api/definitions</c>: everything that is declared, as one file (<c>docs/reference/definitions.md</c>).</summary>
 internal static class DefinitionRoutes
@@ -21,7 +21,7 @@ internal static class DefinitionRoutes
     {
         BrokerSession session = context.Session();
         bool isWhole = !context.HasHost();
-        Definitions definitions =
+        DefinitionSet definitions =
             await session.VirtualHosts.ExportDefinitionsAsync(isWhole ? null : (await context.HostAsync()).Id);
         await new DefinitionExport(context, definitions, isWhole)
             .WriteAsync(isWhole ? await session.Users.GetAccountsAsync() : null, context.Service().Version);

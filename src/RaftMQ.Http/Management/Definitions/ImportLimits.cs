@@ -1,4 +1,4 @@
-namespace RaftMQ.Http.Management;
+namespace RaftMQ.Http.Management.Definitions;
 
 /// <summary>
 /// Adds up what an import creates, and refuses the file if the engine would refuse an item because of a limit. Each limit is

@@ -1,4 +1,4 @@
-namespace RaftMQ.Http.Management;
+namespace RaftMQ.Http.Management.Definitions;
 
 /// <summary>Collects the report of an import. The report has a bounded size, whatever the file has.</summary>
 internal sealed class ImportNotes(ImportOptions options)

@@ -1,4 +1,4 @@
-namespace RaftMQ.Http.Management;
+namespace RaftMQ.Http.Management.Definitions;
 
 /// <summary>
 /// Validates a definitions file against the state of the cluster, and builds the steps that import it. Changes nothing, so a dry
@@ -10,19 +10,19 @@ internal sealed class ImportPlan(BrokerSession session, ImportState state, Manag
     private const int MinListLimit = 100_000;
 
     /// <summary>The top-level fields that say where a file comes from.</summary>
-    private static readonly string[] _origin =
+    private static readonly string[] Origin =
     [
         "rabbit_version", "rabbitmq_version", "product_name", "product_version", DefinitionExport.FormatField, "explanation",
         "original_cluster_name", "original_vhost_name",
     ];
 
-    private static readonly string[] _metadata = ["description", "tags", "default_queue_type"];
+    private static readonly string[] Metadata = ["description", "tags", "default_queue_type"];
 
-    private static readonly string[] _hostFields =
-        ["name", "metadata", "limits", "tracing", "protected_from_deletion", .. _metadata];
+    private static readonly string[] HostFields =
+        ["name", "metadata", "limits", "tracing", "protected_from_deletion", .. Metadata];
 
     /// <summary>The top-level fields that were read. Each other field with content gets a warning.</summary>
-    private readonly HashSet<string> _read = [.. _origin];
+    private readonly HashSet<string> _read = [.. Origin];
 
     private readonly Dictionary<string, PlannedHost> _hosts = state.Definitions.VirtualHosts.ToDictionary(
         host => $"{host.Name}", host => new PlannedHost($"{host.Name}", host));
@@ -177,7 +177,7 @@ internal sealed class ImportPlan(BrokerSession session, ImportState state, Manag
     {
         if (_only is null)
         {
-            ForEach("vhosts", "vhost", _hostFields, ReadHost, isInHost: false);
+            ForEach("vhosts", "vhost", HostFields, ReadHost, isInHost: false);
             if (file.Text(DefinitionExport.FormatField) == DefinitionExport.SingleHostFormat)
             {
                 throw Invalid("the file is the export of a single vhost", "name the target with --vhost, or in the path");
@@ -185,7 +185,7 @@ internal sealed class ImportPlan(BrokerSession session, ImportState state, Manag
         }
         else if (file.HasContent("metadata"))
         {
-            _read.UnionWith(["metadata", "limits", .. _metadata]);
+            _read.UnionWith(["metadata", "limits", .. Metadata]);
             ReadHost(new("vhost", _only.Name), file);
         }
     }
@@ -203,7 +203,7 @@ internal sealed class ImportPlan(BrokerSession session, ImportState state, Manag
         host.HasLimitsField = fields.HasContent("limits");
         ManagementFields metadata = fields.Object("metadata");
         VirtualHostChanges changes = VirtualHostRoutes.Read(item.Name, fields, warning => Notes.Warn(item, warning));
-        WarnOfFields(item, metadata.NamesWithContent().Except(_hostFields));
+        WarnOfFields(item, metadata.NamesWithContent().Except(HostFields));
         host.DefaultQueueType = changes.DefaultQueueType ?? host.DefaultQueueType;
         if (isNew)
         {

@@ -1,16 +1,16 @@
-namespace RaftMQ.Http.Management;
+namespace RaftMQ.Http.Management.Definitions;
 
 /// <summary>Plans the policies and the parameters of a definitions file. Limits and operator policies are parameters.</summary>
 internal sealed class PolicyReader(ImportPlan plan)
 {
     /// <summary>The policy keys of RabbitMQ's plugins for federation and sharding.</summary>
-    private static readonly string[] _pluginKeys =
+    private static readonly string[] PluginKeys =
         ["federation-upstream", "federation-upstream-set", "federation-upstream-pattern", "shards-per-node", "routing-key"];
 
-    private static readonly string[] _policyFields =
+    private static readonly string[] PolicyFields =
         ["name", "pattern", "apply-to", "definition", "priority", DefinitionExport.OwnDefinition, DefinitionExport.OperatorField];
 
-    private static readonly string[] _parameterFields =
+    private static readonly string[] ParameterFields =
         ["name", "component", "value", LimitRoutes.OwnValue, DefinitionExport.OwnDefinition];
 
     private readonly ILookup<uint, Policy> _existing = plan.State.Definitions.Policies.ToLookup(policy => policy.VirtualHost);
@@ -22,11 +22,11 @@ internal sealed class PolicyReader(ImportPlan plan)
 
     public void Read()
     {
-        plan.ForEach("parameters", "parameter", _parameterFields, ReadParameter);
+        plan.ForEach("parameters", "parameter", ParameterFields, ReadParameter);
         foreach (string list in (string[])["policies", DefinitionExport.OwnPolicies])
         {
             plan.ForEach(
-                list, "policy", _policyFields,
+                list, "policy", PolicyFields,
                 (item, fields) => ReadPolicy(item, fields, fields, fields.Flag(DefinitionExport.OperatorField)));
         }
     }
@@ -90,7 +90,7 @@ internal sealed class PolicyReader(ImportPlan plan)
         FieldTable definition = entry.HasContent(DefinitionExport.OwnDefinition) ? entry.Table(DefinitionExport.OwnDefinition)
             : fields.Table("definition");
         List<Field> keys = [.. definition];
-        string[] unsupported = [.. keys.Select(NameOf).Intersect(_pluginKeys)];
+        string[] unsupported = [.. keys.Select(NameOf).Intersect(PluginKeys)];
         if (unsupported.Length == 0)
         {
             return definition;

@@ -1,4 +1,4 @@
-namespace RaftMQ.Http.Management;
+namespace RaftMQ.Http.Management.Definitions;
 
 /// <summary>
 /// Plans the queues, exchanges and bindings of a definitions file. As in RabbitMQ, a queue or an exchange that exists stays as it
@@ -13,15 +13,15 @@ internal sealed class TopologyReader
     /// <summary>The prefix of RabbitMQ's exchanges for traces, logs and events.</summary>
     private const string OfRabbitMq = "amq.rabbitmq.";
 
-    private static readonly string[] _queueFields =
+    private static readonly string[] QueueFields =
         ["name", "durable", "auto_delete", "arguments", "type", DefinitionExport.Presets, QueueJson.Overrides];
 
-    private static readonly string[] _exchangeFields = ["name", "type", "durable", "auto_delete", "internal", "arguments"];
+    private static readonly string[] ExchangeFields = ["name", "type", "durable", "auto_delete", "internal", "arguments"];
 
-    private static readonly string[] _bindingFields =
+    private static readonly string[] BindingFields =
         ["source", "destination", "destination_type", "routing_key", "arguments", "properties_key"];
 
-    private static readonly string[] _exchangeArguments = [ExchangeArguments.Alternate, "x-delayed-type"];
+    private static readonly string[] KnownExchangeArguments = [ExchangeArguments.Alternate, "x-delayed-type"];
 
     private readonly ImportPlan _plan;
 
@@ -43,7 +43,7 @@ internal sealed class TopologyReader
     public TopologyReader(ImportPlan plan)
     {
         _plan = plan;
-        Definitions cluster = plan.State.Definitions;
+        DefinitionSet cluster = plan.State.Definitions;
         var hosts = cluster.VirtualHosts.ToDictionary(host => host.Id, host => $"{host.Name}");
         foreach (QueueInfo queue in cluster.Queues.Where(queue => hosts.ContainsKey(queue.Name.VirtualHost)))
         {
@@ -72,10 +72,10 @@ internal sealed class TopologyReader
 
     public void Read()
     {
-        _plan.ForEach("queues", Queue, _queueFields, ReadQueue);
-        _plan.ForEach("exchanges", Exchange, _exchangeFields, ReadExchange);
+        _plan.ForEach("queues", Queue, QueueFields, ReadQueue);
+        _plan.ForEach("exchanges", Exchange, ExchangeFields, ReadExchange);
         _plan.ForEach(
-            "bindings", "binding", _bindingFields, ReadBinding,
+            "bindings", "binding", BindingFields, ReadBinding,
             fields => $"{fields.Required("source")}' to '{fields.Required("destination")}");
     }
 
@@ -264,7 +264,7 @@ internal sealed class TopologyReader
             IsInternal = fields.OptionalFlag("internal") ?? false,
         };
         string[] ofType = settings.Type == ExchangeType.ConsistentHash ? [HashKey.HeaderArgument, HashKey.PropertyArgument] : [];
-        if (written.Names().Except(_exchangeArguments).Except(ofType).ToArray() is [_, ..] idle)
+        if (written.Names().Except(KnownExchangeArguments).Except(ofType).ToArray() is [_, ..] idle)
         {
             Notes.Warn(item, $"no effect: {string.Join(", ", idle)}");
         }

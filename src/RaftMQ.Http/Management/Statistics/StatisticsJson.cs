@@ -3,27 +3,27 @@ namespace RaftMQ.Http.Management.Statistics;
 /// <summary>Adds RabbitMQ's statistics to queues, exchanges, virtual hosts and the overview.</summary>
 internal static class StatisticsJson
 {
-    private static readonly (string, Figure)[] _ofDeliveries =
+    private static readonly (string, Figure)[] OfDeliveries =
     [
         ("deliver_get", Figure.Delivered), ("deliver", Figure.Pushed), ("deliver_no_ack", Figure.PushedAutoAck),
         ("get", Figure.Pulled), ("get_no_ack", Figure.PulledAutoAck), ("redeliver", Figure.Redelivered),
         ("ack", Figure.Acknowledged),
     ];
 
-    private static readonly (string, Figure)[] _ofQueue = [("publish", Figure.Enqueued), .. _ofDeliveries];
+    private static readonly (string, Figure)[] OfQueue = [("publish", Figure.Enqueued), .. OfDeliveries];
 
-    private static readonly (string, Figure)[] _ofHost =
+    private static readonly (string, Figure)[] OfHost =
     [
-        ("publish", Figure.Published), .. _ofDeliveries, ("drop_unroutable", Figure.Unroutable),
+        ("publish", Figure.Published), .. OfDeliveries, ("drop_unroutable", Figure.Unroutable),
         ("return_unroutable", Figure.Returned),
     ];
 
-    private static readonly (string, Figure)[] _ofExchange = [("publish_in", Figure.Published), ("publish_out", Figure.Enqueued)];
+    private static readonly (string, Figure)[] OfExchange = [("publish_in", Figure.Published), ("publish_out", Figure.Enqueued)];
 
-    private static readonly (string, Figure)[] _ofQueueChurn =
+    private static readonly (string, Figure)[] OfQueueChurn =
         [("queue_created", Figure.QueuesCreated), ("queue_deleted", Figure.QueuesDeleted)];
 
-    private static readonly Dictionary<Figure, string> _ofClientChurn = new()
+    private static readonly Dictionary<Figure, string> OfClientChurn = new()
     {
         [Figure.ConnectionsOpened] = "connection_created",
         [Figure.ConnectionsClosed] = "connection_closed",
@@ -63,7 +63,7 @@ internal static class StatisticsJson
         // Every message is on disk.
         json["messages_persistent"] = statistics.Messages.Total;
         json["message_bytes_persistent"] = statistics.BodyBytes.Total;
-        json["message_stats"] = query.CountersOf(trend, _ofQueue);
+        json["message_stats"] = query.CountersOf(trend, OfQueue);
         if (history.IdleSinceMs(statistics) is { } idleMs)
         {
             json["idle_since"] = DateTimeOffset.FromUnixTimeMilliseconds(idleMs)
@@ -109,7 +109,7 @@ internal static class StatisticsJson
         {
             if (byId.TryGetValue(id, out Trend? trend))
             {
-                query.AddLengths(json, trend)["message_stats"] = query.CountersOf(trend, _ofHost);
+                query.AddLengths(json, trend)["message_stats"] = query.CountersOf(trend, OfHost);
             }
 
             return json;
@@ -135,7 +135,7 @@ internal static class StatisticsJson
         {
             if (byName.TryGetValue((exchange.VirtualHost, exchange.Name), out ExchangeStatistics statistics))
             {
-                json["message_stats"] = query.CountersOf(history.Of(statistics), _ofExchange);
+                json["message_stats"] = query.CountersOf(history.Of(statistics), OfExchange);
             }
 
             return json;
@@ -165,9 +165,9 @@ internal static class StatisticsJson
         if (!query.IsDisabled)
         {
             Trend trend = history.Of(hosts.Select(host => host.Statistics));
-            json["message_stats"] = query.CountersOf(trend, _ofHost);
+            json["message_stats"] = query.CountersOf(trend, OfHost);
             json["queue_totals"] = query.AddLengths([], trend);
-            json["churn_rates"] = AddChurn(query.CountersOf(trend, _ofQueueChurn), clients.Churn);
+            json["churn_rates"] = AddChurn(query.CountersOf(trend, OfQueueChurn), clients.Churn);
         }
 
         return json;
@@ -175,12 +175,12 @@ internal static class StatisticsJson
 
     private static JsonObject AddChurn(JsonObject json, ChurnCount[] counts)
     {
-        foreach (ChurnCount churn in counts.Where(each => _ofClientChurn.ContainsKey(each.Figure)))
+        foreach (ChurnCount churn in counts.Where(each => OfClientChurn.ContainsKey(each.Figure)))
         {
-            json[_ofClientChurn[churn.Figure]] = churn.Count;
+            json[OfClientChurn[churn.Figure]] = churn.Count;
             if (churn.Rate is { } rate)
             {
-                json[_ofClientChurn[churn.Figure] + "_details"] = new JsonObject { ["rate"] = rate };
+                json[OfClientChurn[churn.Figure] + "_details"] = new JsonObject { ["rate"] = rate };
             }
         }
 

@@ -10,7 +10,7 @@ internal sealed class StatisticsQuery(IQueryCollection query)
     private const int MaxSamples = 100_000;
 
     /// <summary>RabbitMQ's names of the lengths.</summary>
-    private static readonly (string Name, Figure Figure)[] _lengths =
+    private static readonly (string Name, Figure Figure)[] Lengths =
         [("messages", Figure.Messages), ("messages_ready", Figure.Ready), ("messages_unacknowledged", Figure.Held)];
 
     private readonly SampleRange? _ofLengths = SampleRange.Read(query, "lengths");
@@ -38,7 +38,7 @@ internal sealed class StatisticsQuery(IQueryCollection query)
     }
 
     /// <summary>Adds the three lengths with their details to an object.</summary>
-    public JsonObject AddLengths(JsonObject json, Trend trend) => Add(json, trend, _lengths, _ofLengths);
+    public JsonObject AddLengths(JsonObject json, Trend trend) => Add(json, trend, Lengths, _ofLengths);
 
     /// <summary>Returns an object with counters and their details.</summary>
     public JsonObject CountersOf(Trend trend, ReadOnlySpan<(string Name, Figure Figure)> counters) =>

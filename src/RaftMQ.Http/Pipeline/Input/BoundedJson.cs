@@ -1,6 +1,6 @@
 using System.Runtime.InteropServices;
 
-namespace RaftMQ.Http.Pipeline;
+namespace RaftMQ.Http.Pipeline.Input;
 
 /// <summary>
 /// Parses the JSON of a request. A body of tiny values needs many times its size in memory, so the JSON tokens are counted before
@@ -17,7 +17,7 @@ internal static class BoundedJson
     /// <summary>The largest headers of a message fit, even if each byte is escaped.</summary>
     private const int MaxDecodedBytes = 6 * MessageContent.MaxPropertyBytes;
 
-    private static readonly JsonDocumentOptions _strict = new() { MaxDepth = HttpLimits.MaxJsonDepth };
+    private static readonly JsonDocumentOptions Strict = new() { MaxDepth = HttpLimits.MaxJsonDepth };
 
     /// <summary>Bounds the JSON of a text or a table before it is decoded, because decoding makes several copies.</summary>
     /// <exception cref="ProblemException">The value is too long.</exception>
@@ -33,7 +33,7 @@ internal static class BoundedJson
     {
         try
         {
-            return JsonElement.Parse(body, _strict);
+            return JsonElement.Parse(body, Strict);
         }
         catch (JsonException wrong)
         {

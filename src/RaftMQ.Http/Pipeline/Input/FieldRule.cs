@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using System.ComponentModel;
 
-namespace RaftMQ.Http.Pipeline;
+namespace RaftMQ.Http.Pipeline.Input;
 
 internal enum FieldKind
 {
@@ -29,7 +29,7 @@ internal enum FieldKind
 /// </summary>
 internal sealed record FieldRule(string Name, FieldKind Kind)
 {
-    private static readonly ConcurrentDictionary<Type, FieldRule[]> _fieldsOfTypes = [];
+    private static readonly ConcurrentDictionary<Type, FieldRule[]> FieldsOfTypes = [];
 
     /// <summary>The minimum value of a number, or the minimum number of elements in a list.</summary>
     public long Min { get; init; }
@@ -72,7 +72,7 @@ internal sealed record FieldRule(string Name, FieldKind Kind)
         _ => null,
     };
 
-    public static FieldRule[] FieldsOf(Type type) => _fieldsOfTypes.GetOrAdd(type, static type => FieldsOfTable(type) ??
+    public static FieldRule[] FieldsOf(Type type) => FieldsOfTypes.GetOrAdd(type, static type => FieldsOfTable(type) ??
     [
         .. HttpJson.Options.GetTypeInfo(type).Properties.Select(property =>
             Of(property.Name, property.PropertyType, property.AttributeProvider) with

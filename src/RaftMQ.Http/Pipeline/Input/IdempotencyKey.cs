@@ -1,17 +1,17 @@
-namespace RaftMQ.Http.Pipeline;
+namespace RaftMQ.Http.Pipeline.Input;
 
 /// <summary>A handler's parameter for the header <c>Idempotency-Key</c>, by which the cluster recognises a retry.</summary>
 /// <param name="Text">Null if the request has no key.</param>
 internal sealed record IdempotencyKey(string? Text)
 {
-    private static readonly IdempotencyKey _none = new(Text: null);
+    private static readonly IdempotencyKey None = new(Text: null);
 
     /// <exception cref="ProblemException">The header is malformed.</exception>
     public static ValueTask<IdempotencyKey?> BindAsync(HttpContext context)
     {
         if (!context.Request.Headers.TryGetValue(HeaderNames.IdempotencyKey, out StringValues values))
         {
-            return new(_none);
+            return new(None);
         }
 
         string text = values[0] ?? "";

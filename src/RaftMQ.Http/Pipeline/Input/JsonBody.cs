@@ -1,6 +1,6 @@
 using System.Text.Json.Serialization;
 
-namespace RaftMQ.Http.Pipeline;
+namespace RaftMQ.Http.Pipeline.Input;
 
 /// <summary>
 /// A handler's parameter for a JSON body. Unlike ASP.NET's own binding, it bounds the memory of all bodies together, and its
@@ -26,8 +26,8 @@ internal sealed record BodyLimit(int Bytes);
 /// <summary>Checks JSON against the rules of a record, and deserializes it.</summary>
 internal static class JsonBody
 {
-    private static readonly JsonElement _empty = JsonElement.Parse("{}");
-    private static readonly JsonSerializerOptions _options = new(HttpJson.Options) { Converters = { new UnpooledStrings() } };
+    private static readonly JsonElement Empty = JsonElement.Parse("{}");
+    private static readonly JsonSerializerOptions Options = new(HttpJson.Options) { Converters = { new UnpooledStrings() } };
 
     /// <summary>
     /// Returns the metadata that tells OpenAPI the type of the body. The metadata lists no media type, because with a listed type
@@ -44,7 +44,7 @@ internal static class JsonBody
         JsonElement json;
         using (RequestBody body = await RequestReader.ReadAsync(context.Request, maxBytes))
         {
-            json = body.Bytes.IsEmpty ? _empty
+            json = body.Bytes.IsEmpty ? Empty
                 : await service.Bodies.ParseAsync(context.Request, body, Example<T>.Json, service.Bodies.MaxJsonTokens);
         }
 
@@ -58,7 +58,7 @@ internal static class JsonBody
         try
         {
             new Check(example).RequireObject(json, place, FieldRule.FieldsOf(typeof(T)));
-            return json.Deserialize((JsonTypeInfo<T>)_options.GetTypeInfo(typeof(T)))!;
+            return json.Deserialize((JsonTypeInfo<T>)Options.GetTypeInfo(typeof(T)))!;
         }
         catch (Exception wrong) when (wrong is JsonException or InvalidOperationException)
         {

@@ -1,4 +1,4 @@
-namespace RaftMQ.Http.Pipeline;
+namespace RaftMQ.Http.Pipeline.Input;
 
 public static class JsonKind
 {

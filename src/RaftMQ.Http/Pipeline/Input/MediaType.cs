@@ -1,6 +1,6 @@
 using Microsoft.Net.Http.Headers;
 
-namespace RaftMQ.Http.Pipeline;
+namespace RaftMQ.Http.Pipeline.Input;
 
 /// <summary>
 /// Checks that a body is declared as JSON in UTF-8, without compression. A request without a content type is accepted, because

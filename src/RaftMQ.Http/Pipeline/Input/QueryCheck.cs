@@ -1,4 +1,4 @@
-namespace RaftMQ.Http.Pipeline;
+namespace RaftMQ.Http.Pipeline.Input;
 
 /// <summary>
 /// Endpoint metadata: checks a query against the handler's parameters and their data annotations, before ASP.NET binds them. An
@@ -7,7 +7,7 @@ namespace RaftMQ.Http.Pipeline;
 /// </summary>
 internal sealed class QueryCheck
 {
-    private static readonly string[] _flags = ["true", "false"];
+    private static readonly string[] Flags = ["true", "false"];
 
     private FieldRule[]? _ofHandler;
 
@@ -39,7 +39,7 @@ internal sealed class QueryCheck
         }
         else
         {
-            (rule.Kind == FieldKind.Flag ? rule with { Words = _flags } : rule).RequireText("parameter", text);
+            (rule.Kind == FieldKind.Flag ? rule with { Words = Flags } : rule).RequireText("parameter", text);
         }
     }
 

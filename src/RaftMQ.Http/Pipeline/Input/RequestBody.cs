@@ -1,4 +1,4 @@
-namespace RaftMQ.Http.Pipeline;
+namespace RaftMQ.Http.Pipeline.Input;
 
 /// <summary>
 /// A completely received request body. A small body in one piece stays in the buffer of the connection; all others are copied to

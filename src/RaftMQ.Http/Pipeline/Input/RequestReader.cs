@@ -1,6 +1,6 @@
 using System.Runtime.CompilerServices;
 
-namespace RaftMQ.Http.Pipeline;
+namespace RaftMQ.Http.Pipeline.Input;
 
 /// <summary>Receives and parses request bodies. <see cref="MeteredConnection"/> counts their bytes.</summary>
 /// <param name="clientBytes">The limit of the <see cref="ByteBudget"/>.</param>

@@ -1,4 +1,4 @@
-namespace RaftMQ.Http.Pipeline;
+namespace RaftMQ.Http.Pipeline.Input;
 
 /// <summary>
 /// Reads and discards the rest of a request body after the response is sent. Closing the connection while the client still sends

@@ -1,7 +1,7 @@
 using RabbitMQ.Client;
 using RabbitMQ.Client.Events;
 
-namespace RaftMQ.Amqp.Tests.Channels;
+namespace RaftMQ.Integration.Tests.Amqp.Channels;
 
 /// <summary>Which consumer gets a message, and when the message is requeued.</summary>
 public sealed class ConsumerTests : ChannelTest

@@ -1,8 +1,9 @@
 using RabbitMQ.Client;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Settings;
 
-namespace RaftMQ.Amqp.Tests.Channels;
+namespace RaftMQ.Integration.Tests.Amqp.Channels;
 
 /// <summary>
 /// What a declaration may contain, and when a redeclaration is equivalent. The codes are those of RabbitMQ 4.2.5.

@@ -2,9 +2,10 @@ using RabbitMQ.Client;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
+using RaftMQ.Queues.Settings;
 using RaftMQ.Replica.Requests;
 
-namespace RaftMQ.Amqp.Tests.Channels;
+namespace RaftMQ.Integration.Tests.Amqp.Channels;
 
 /// <summary>Queues, exchanges and bindings. The codes are those of RabbitMQ 3.10.</summary>
 public sealed class DeclarationTests : ChannelTest

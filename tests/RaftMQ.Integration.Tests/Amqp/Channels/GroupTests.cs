@@ -1,6 +1,6 @@
 using RabbitMQ.Client;
 
-namespace RaftMQ.Amqp.Tests.Channels;
+namespace RaftMQ.Integration.Tests.Amqp.Channels;
 
 /// <summary>A queue with groups, as the stock client sees it.</summary>
 public sealed class GroupTests : ChannelTest

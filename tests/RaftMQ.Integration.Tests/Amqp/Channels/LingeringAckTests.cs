@@ -2,7 +2,7 @@ using RabbitMQ.Client;
 using RabbitMQ.Client.Events;
 using RaftMQ.Amqp.Channels;
 
-namespace RaftMQ.Amqp.Tests.Channels;
+namespace RaftMQ.Integration.Tests.Amqp.Channels;
 
 /// <summary>
 /// An acknowledgement may wait for the next request, but never stalls a consumer. Here it would wait for an hour.

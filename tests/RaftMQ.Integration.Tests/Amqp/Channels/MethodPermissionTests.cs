@@ -3,17 +3,18 @@ using RabbitMQ.Client.Events;
 using RabbitMQ.Client.Exceptions;
 using RaftMQ.Amqp.Wire;
 using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Settings;
 using RaftMQ.Queues.Users;
 
-namespace RaftMQ.Amqp.Tests.Channels;
+namespace RaftMQ.Integration.Tests.Amqp.Channels;
 
 /// <summary>Every method that names a queue or an exchange, with every kind of user.</summary>
 public sealed class MethodPermissionTests
 {
-    private static readonly string[] _users = ["no-name", "monitor", "operator", "configure", "write", "read", "all", "admin"];
+    private static readonly string[] Users = ["no-name", "monitor", "operator", "configure", "write", "read", "all", "admin"];
 
     /// <summary>For each method: the user who may call it, besides "all" and "admin", and a sample call.</summary>
-    private static readonly Dictionary<AmqpMethod, (string User, Func<IChannel, Task> Call)> _methods = new()
+    private static readonly Dictionary<AmqpMethod, (string User, Func<IChannel, Task> Call)> Methods = new()
     {
         [AmqpMethod.ExchangeDeclare] = ("configure", channel => channel.ExchangeDeclareAsync("new", "direct")),
         [AmqpMethod.ExchangeDelete] = ("configure", channel => channel.ExchangeDeleteAsync("old")),
@@ -32,7 +33,7 @@ public sealed class MethodPermissionTests
     };
 
     /// <summary>These methods concern only the client's own connection and deliveries, or are sent by the server.</summary>
-    private static readonly AmqpMethod[] _withoutName =
+    private static readonly AmqpMethod[] WithoutName =
     [
         AmqpMethod.None, AmqpMethod.BasicQos, AmqpMethod.BasicCancel, AmqpMethod.BasicAck, AmqpMethod.BasicReject,
         AmqpMethod.BasicNack, AmqpMethod.BasicRecover, AmqpMethod.BasicRecoverAsync, AmqpMethod.ConfirmSelect,
@@ -41,8 +42,8 @@ public sealed class MethodPermissionTests
     ];
 
     [Fact]
-    public void The_test_knows_every_method() => _methods.Keys.ShouldBe(
-        Enum.GetValues<AmqpMethod>().Except(_withoutName)
+    public void The_test_knows_every_method() => Methods.Keys.ShouldBe(
+        Enum.GetValues<AmqpMethod>().Except(WithoutName)
             .Where(method => (uint)method >> 16 is not (10 or 20) && !$"{method}".EndsWith("Ok", StringComparison.Ordinal)),
         ignoreOrder: true);
 
@@ -50,12 +51,12 @@ public sealed class MethodPermissionTests
     public async Task Each_user_may_use_exactly_its_methods()
     {
         await using TestCluster cluster = await SecuredCluster.StartAsync();
-        await cluster.DoAsync(new DeclareQueue(Queues.QueueName.Of("jobs"), Queues.QueueSettings.Default));
-        foreach (string user in _users)
+        await cluster.DoAsync(new DeclareQueue(Queues.QueueName.Of("jobs"), QueueSettings.Default));
+        foreach (string user in Users)
         {
             await cluster.AddUserAsync(user, Pattern("configure"), Pattern("write"), Pattern("read"));
             await cluster.DoAsync(new SetUser(user) { Role = Enum.TryParse(user, true, out UserRole role) ? role : null });
-            foreach ((AmqpMethod method, (string permitted, Func<IChannel, Task> call)) in _methods)
+            foreach ((AmqpMethod method, (string permitted, Func<IChannel, Task> call)) in Methods)
             {
                 // After a refused publish the client may send its next method behind close-ok, which ends the connection.
                 await using IConnection connection = await cluster.LogInAsync(user);

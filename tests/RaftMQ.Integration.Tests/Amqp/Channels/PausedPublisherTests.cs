@@ -6,8 +6,9 @@ using RaftMQ.Amqp.Wire;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Settings;
 
-namespace RaftMQ.Amqp.Tests.Channels;
+namespace RaftMQ.Integration.Tests.Amqp.Channels;
 
 /// <summary>A full broker pauses a publisher, and neither loses nor reorders its messages.</summary>
 public sealed class PausedPublisherTests : ChannelTest

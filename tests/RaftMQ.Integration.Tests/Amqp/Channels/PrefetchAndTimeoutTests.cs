@@ -4,7 +4,7 @@ using RaftMQ.Amqp.Channels;
 using RaftMQ.Amqp.Wire;
 using RaftMQ.Queues.Properties;
 
-namespace RaftMQ.Amqp.Tests.Channels;
+namespace RaftMQ.Integration.Tests.Amqp.Channels;
 
 /// <summary>How many messages a consumer may hold, and for how long.</summary>
 public sealed class PrefetchAndTimeoutTests : ChannelTest

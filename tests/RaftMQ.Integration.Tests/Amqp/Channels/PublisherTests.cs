@@ -3,11 +3,12 @@ using RabbitMQ.Client;
 using RabbitMQ.Client.Events;
 using RaftMQ.Amqp.Wire;
 using RaftMQ.Broker;
+using RaftMQ.Broker.Cluster;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Replica.Requests;
 
-namespace RaftMQ.Amqp.Tests.Channels;
+namespace RaftMQ.Integration.Tests.Amqp.Channels;
 
 /// <summary>A publisher learns that its message was refused.</summary>
 public sealed class PublisherTests : ChannelTest

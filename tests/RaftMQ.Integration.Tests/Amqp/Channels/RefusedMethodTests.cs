@@ -1,7 +1,7 @@
 using RaftMQ.Amqp.Wire;
 using RaftMQ.Queues.Properties;
 
-namespace RaftMQ.Amqp.Tests.Channels;
+namespace RaftMQ.Integration.Tests.Amqp.Channels;
 
 /// <summary>Methods that are not allowed or not supported. The codes are RabbitMQ's.</summary>
 public sealed class RefusedMethodTests

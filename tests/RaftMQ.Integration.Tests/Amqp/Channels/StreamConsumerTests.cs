@@ -2,16 +2,17 @@ using System.Text;
 using RabbitMQ.Client;
 using RabbitMQ.Client.Events;
 using RaftMQ.Queues;
+using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Operations;
 
-namespace RaftMQ.Amqp.Tests.Channels;
+namespace RaftMQ.Integration.Tests.Amqp.Channels;
 
 /// <summary>Consumers of a stream. The body of a message is its offset.</summary>
 public sealed class StreamConsumerTests : ChannelTest
 {
-    private static readonly TimeSpan _step = TimeSpan.FromMilliseconds(100);
-    private static readonly (string, object?) _first = ("x-stream-offset", "first");
-    private static readonly (string, object?) _named = ("x-stream-automatic-offset-tracking", true);
+    private static readonly TimeSpan Step = TimeSpan.FromMilliseconds(100);
+    private static readonly (string, object?) First = ("x-stream-offset", "first");
+    private static readonly (string, object?) Named = ("x-stream-automatic-offset-tracking", true);
     private int _published;
 
     [Theory]
@@ -46,7 +47,7 @@ public sealed class StreamConsumerTests : ChannelTest
             return Task.CompletedTask;
         };
 
-        await Channel.BasicConsumeAsync("s", autoAck, "c", new[] { _first }.ToDictionary(), consumer);
+        await Channel.BasicConsumeAsync("s", autoAck, "c", new[] { First }.ToDictionary(), consumer);
         await WhenDeliveredAsync(5_000);
         await Channel.BasicAckAsync(0, multiple: true);
 
@@ -61,9 +62,9 @@ public sealed class StreamConsumerTests : ChannelTest
         await AppendAsync(5);
         await Channel.BasicQosAsync(0, 1, global: false);
         await Channel.TxSelectAsync();
-        await ConsumeAsync("s", "a", _first);
+        await ConsumeAsync("s", "a", First);
         await WhenDeliveredAsync(1);
-        await ConsumeAsync("s", "b", _first);
+        await ConsumeAsync("s", "b", First);
         await WhenDeliveredAsync(2);
 
         await Channel.BasicAckAsync(1, multiple: false);
@@ -84,7 +85,7 @@ public sealed class StreamConsumerTests : ChannelTest
         await Channel.BasicQosAsync(0, 1, global: false);
 
         await ConsumeAsync(
-            "s", "c", _first, ("x-stream-filter", (object[])["v7", "v2900"]), ("x-stream-match-unfiltered", matchesUnfiltered));
+            "s", "c", First, ("x-stream-filter", (object[])["v7", "v2900"]), ("x-stream-match-unfiltered", matchesUnfiltered));
 
         for (int tag = 1; tag <= expected.Split(' ').Length; tag++)
         {
@@ -101,17 +102,17 @@ public sealed class StreamConsumerTests : ChannelTest
     public async Task A_named_reader_continues_at_the_first_message_that_it_has_not_finished(bool requeues)
     {
         await AppendAsync(5);
-        await ConsumeAsync("s", "c", _first, _named);
+        await ConsumeAsync("s", "c", First, Named);
         await WhenDeliveredAsync(5);
         await Channel.BasicAckAsync(1, multiple: false);
-        await Cluster.Clock.AdvanceUntilAsync(() => StoredOffset() == 1, _step);
+        await Cluster.Clock.AdvanceUntilAsync(() => StoredOffset() == 1, Step);
 
         await Channel.BasicAckAsync(4, multiple: false);
         await Channel.BasicRejectAsync(2, requeue: false);
         await (requeues ? Channel.BasicRejectAsync(3, requeue: true) : ValueTask.CompletedTask);
         await Channel.CloseAsync();
         await OpenChannelAsync();
-        await ConsumeAsync("s", "c", ("x-stream-offset", "next"), _named);
+        await ConsumeAsync("s", "c", ("x-stream-offset", "next"), Named);
 
         await WhenDeliveredAsync(8);
         Delivered.Skip(5).ShouldBe(["c:2", "c:3", "c:4"]);
@@ -121,17 +122,17 @@ public sealed class StreamConsumerTests : ChannelTest
     public async Task A_late_acknowledgement_of_a_cancelled_reader_is_stored_although_the_first_attempt_fails()
     {
         await AppendAsync(5);
-        await ConsumeAsync("s", "c", _first, _named);
+        await ConsumeAsync("s", "c", First, Named);
         await WhenDeliveredAsync(5);
         await Channel.BasicCancelAsync("c");
         await ConsumeAsync("s", "other");
 
         Cluster.Node.IsRefusing = true;
         await Channel.BasicAckAsync(5, multiple: true);
-        await Cluster.Clock.AdvanceUntilAsync(() => Cluster.Node.Refused > 0, _step);
+        await Cluster.Clock.AdvanceUntilAsync(() => Cluster.Node.Refused > 0, Step);
         Cluster.Node.IsRefusing = false;
 
-        await Cluster.Clock.AdvanceUntilAsync(() => StoredOffset() == 5, _step);
+        await Cluster.Clock.AdvanceUntilAsync(() => StoredOffset() == 5, Step);
     }
 
     [Fact]
@@ -139,7 +140,7 @@ public sealed class StreamConsumerTests : ChannelTest
     {
         await AppendAsync(5);
 
-        (await RefusalAsync(ConsumeAsync("s", "c", ("x-stream-offset", 6), _named))).ShouldMatch("^406 .*0 to 5");
+        (await RefusalAsync(ConsumeAsync("s", "c", ("x-stream-offset", 6), Named))).ShouldMatch("^406 .*0 to 5");
     }
 
     [Fact]
@@ -147,7 +148,7 @@ public sealed class StreamConsumerTests : ChannelTest
     {
         await AppendAsync(5);
 
-        await ConsumeAsync("s", "c", _named);
+        await ConsumeAsync("s", "c", Named);
 
         StoredOffset().ShouldBe(5);
     }
@@ -163,7 +164,7 @@ public sealed class StreamConsumerTests : ChannelTest
         int reads = 0;
         Cluster.Node.BeforeLoad = () =>
             ++reads == 2 ? Cluster.QueuesOf(1).SubmitAsync(purge, null, default).AsTask() : Task.CompletedTask;
-        await ConsumeAsync("s", "c", _first);
+        await ConsumeAsync("s", "c", First);
 
         await WhenDeliveredAsync(2);
         Delivered.ShouldBe(["c:3", "c:4"]);
@@ -183,7 +184,7 @@ public sealed class StreamConsumerTests : ChannelTest
         }
 
         Cluster.Node.BeforeLoad = () => Task.CompletedTask;
-        await ConsumeAsync("s", "c", _first);
+        await ConsumeAsync("s", "c", First);
 
         await WhenDeliveredAsync(1);
         slow.SetResult();
@@ -197,7 +198,7 @@ public sealed class StreamConsumerTests : ChannelTest
 
         await Channel.QueueDeleteAsync("s");
         await AppendAsync(2);
-        await ConsumeAsync("s", "new", _first);
+        await ConsumeAsync("s", "new", First);
 
         await WhenDeliveredAsync(2);
         Delivered.ShouldBe(["new:0", "new:1"]);
@@ -224,7 +225,7 @@ public sealed class StreamConsumerTests : ChannelTest
         await AppendAsync(0);
         await Cluster.DoAsync(new ChangeVirtualHostLimits(0, ResourceLimits.None.With(Resource.Offsets, 0)));
 
-        (await RefusalAsync(ConsumeAsync("s", "c", _named))).ShouldMatch("^406 .*offsets");
+        (await RefusalAsync(ConsumeAsync("s", "c", Named))).ShouldMatch("^406 .*offsets");
 
         (await Channel.ConsumerCountAsync("s")).ShouldBe(0U);
     }
@@ -243,7 +244,7 @@ public sealed class StreamConsumerTests : ChannelTest
         await ConnectAsCeleryAsync();
         await AppendAsync(5);
         await Channel.BasicQosAsync(0, 1, global: false);
-        await ConsumeAsync("s", "c", _first);
+        await ConsumeAsync("s", "c", First);
         await WhenDeliveredAsync(1);
 
         await Channel.BasicQosAsync(0, 3, global: false);

@@ -1,9 +1,10 @@
 using RabbitMQ.Client;
 using RabbitMQ.Client.Exceptions;
 using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Settings;
 using RaftMQ.Queues.Users;
 
-namespace RaftMQ.Amqp.Tests.Channels;
+namespace RaftMQ.Integration.Tests.Amqp.Channels;
 
 /// <summary>The routing keys of a user. The dot in its name must not act as a wildcard.</summary>
 public sealed class TopicPermissionTests
@@ -67,11 +68,11 @@ public sealed class TopicPermissionTests
         await cluster.DoAsync(new SetTopicPermission(new TopicPermission(User, 0, "x", "^mine$", "")));
         await using IConnection connection = await cluster.LogInAsync(User);
         await using IChannel channel = await connection.CreateChannelAsync();
-        await channel.ExchangeDeclareAsync("x", ExchangeType.Direct, cancellationToken: TestContext.Current.CancellationToken);
+        await channel.ExchangeDeclareAsync("x", "direct", cancellationToken: TestContext.Current.CancellationToken);
         await PublishAsync(channel, "x", "theirs");
 
         await channel.ExchangeDeleteAsync("x", cancellationToken: TestContext.Current.CancellationToken);
-        await channel.ExchangeDeclareAsync("x", ExchangeType.Topic, cancellationToken: TestContext.Current.CancellationToken);
+        await channel.ExchangeDeclareAsync("x", "topic", cancellationToken: TestContext.Current.CancellationToken);
 
         (await RefusalOfAsync(() => PublishAsync(channel, "x", "theirs"))).ShouldStartWith("403");
     }
@@ -79,7 +80,7 @@ public sealed class TopicPermissionTests
     private static async Task<TestCluster> StartAsync()
     {
         TestCluster cluster = await SecuredCluster.StartAsync();
-        await cluster.DoAsync(new DeclareQueue(Queues.QueueName.Of("jobs"), Queues.QueueSettings.Default));
+        await cluster.DoAsync(new DeclareQueue(Queues.QueueName.Of("jobs"), QueueSettings.Default));
         await cluster.AddUserAsync(User, ".*", ".*", ".*");
         return cluster;
     }

@@ -8,7 +8,7 @@ using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Properties;
 
-namespace RaftMQ.Amqp.Tests.Connections;
+namespace RaftMQ.Integration.Tests.Amqp.Connections;
 
 /// <summary>No client can use unlimited time, memory or stack.</summary>
 public sealed class ClientLimitTests

@@ -5,8 +5,9 @@ using RaftMQ.Amqp.Wire;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Properties;
+using RaftMQ.Queues.Views;
 
-namespace RaftMQ.Amqp.Tests.Connections;
+namespace RaftMQ.Integration.Tests.Amqp.Connections;
 
 /// <summary>The end of channels and connections.</summary>
 public sealed class ClosingTests

@@ -4,12 +4,12 @@ using RabbitMQ.Client;
 using RabbitMQ.Client.Events;
 using RabbitMQ.Client.Exceptions;
 using RaftMQ.Amqp.Wire;
-using RaftMQ.Cli.Tests;
 using RaftMQ.Contracts;
+using RaftMQ.Integration.Tests.Cli;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Properties;
 
-namespace RaftMQ.Amqp.Tests.Connections;
+namespace RaftMQ.Integration.Tests.Amqp.Connections;
 
 /// <summary>What the log, the API and the command line say about the clients of AMQP.</summary>
 public sealed class ConnectionErrorsTests

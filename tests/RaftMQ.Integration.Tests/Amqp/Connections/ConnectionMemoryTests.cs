@@ -4,9 +4,10 @@ using RabbitMQ.Client;
 using RabbitMQ.Client.Events;
 using RaftMQ.Amqp.Connections;
 using RaftMQ.Amqp.Wire;
+using RaftMQ.Broker.Cluster;
 using RaftMQ.Queues.Properties;
 
-namespace RaftMQ.Amqp.Tests.Connections;
+namespace RaftMQ.Integration.Tests.Amqp.Connections;
 
 /// <summary>Clients that do not read, acknowledge or finish what they send stay within the memory for connections.</summary>
 public sealed class ConnectionMemoryTests
@@ -362,7 +363,7 @@ public sealed class ConnectionMemoryTests
         using var client = new RawConnection(cluster);
         await client.SendAsync(RawClient.WithChannel().Written);
         await client.ReadAsync(AmqpMethod.ChannelOpenOk);
-        Broker.IListedClient listed = cluster.Clients.All.Single();
+        IListedClient listed = cluster.Clients.All.Single();
 
         var close = new FrameWriter();
         close.Add(0, AmqpMethod.ConnectionClose, (ushort)200, "", (ushort)0, (ushort)0);

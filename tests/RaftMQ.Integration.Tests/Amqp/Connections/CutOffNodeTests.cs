@@ -9,7 +9,7 @@ using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Replica.Requests;
 
-namespace RaftMQ.Amqp.Tests.Connections;
+namespace RaftMQ.Integration.Tests.Amqp.Connections;
 
 /// <summary>A node that is cut off disconnects its clients (docs/decisions/0031).</summary>
 public sealed class CutOffNodeTests

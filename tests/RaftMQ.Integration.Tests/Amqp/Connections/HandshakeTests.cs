@@ -1,8 +1,9 @@
 using System.Text;
 using RaftMQ.Amqp.Wire;
+using RaftMQ.Broker;
 using RaftMQ.Queues.Properties;
 
-namespace RaftMQ.Amqp.Tests.Connections;
+namespace RaftMQ.Integration.Tests.Amqp.Connections;
 
 /// <summary>Capabilities and login.</summary>
 public sealed class HandshakeTests : ChannelTest
@@ -23,7 +24,7 @@ public sealed class HandshakeTests : ChannelTest
 
     [Theory]
     [InlineData("product", "RaftMQ")]
-    [InlineData("version", Broker.RabbitMqNames.Version)]
+    [InlineData("version", RabbitMqNames.Version)]
     [InlineData("raftmq_version", "0.1.0")]
     public void The_server_names_itself_and_the_version_of_RabbitMQ_that_it_imitates(string property, string value) =>
         Encoding.UTF8.GetString((byte[])Connection.ServerProperties![property]!).ShouldBe(value);

@@ -2,7 +2,7 @@ using RabbitMQ.Client;
 using RaftMQ.Amqp.Wire;
 using RaftMQ.Queues.Properties;
 
-namespace RaftMQ.Amqp.Tests.Connections;
+namespace RaftMQ.Integration.Tests.Amqp.Connections;
 
 /// <summary>What a client may send by mistake or on purpose.</summary>
 [Sampled]

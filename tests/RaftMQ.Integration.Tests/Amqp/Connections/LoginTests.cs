@@ -3,10 +3,11 @@ using RabbitMQ.Client;
 using RabbitMQ.Client.Exceptions;
 using RaftMQ.Broker.Security;
 using RaftMQ.Queues;
+using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Users;
 
-namespace RaftMQ.Amqp.Tests.Connections;
+namespace RaftMQ.Integration.Tests.Amqp.Connections;
 
 /// <summary>Stored users and tokens, and the end of a login.</summary>
 public sealed class LoginTests

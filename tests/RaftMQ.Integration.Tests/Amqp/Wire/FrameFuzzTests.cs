@@ -1,9 +1,11 @@
 using System.Buffers;
 using RaftMQ.Amqp.Wire;
 using RaftMQ.Queues;
+using RaftMQ.Queues.Messages;
 using RaftMQ.Queues.Properties;
+using RaftMQ.Queues.Settings;
 
-namespace RaftMQ.Amqp.Tests.Wire;
+namespace RaftMQ.Integration.Tests.Amqp.Wire;
 
 /// <summary>The decoder of frames gets valid frames with errors in them, and random bytes.</summary>
 public sealed class FrameFuzzTests

@@ -1,4 +1,4 @@
-namespace RaftMQ.Amqp.Tests.Wire;
+namespace RaftMQ.Integration.Tests.Amqp.Wire;
 
 /// <summary>The codec against a recorded conversation of pika with RabbitMQ.</summary>
 public sealed class RecordedConversationTests

@@ -8,7 +8,7 @@ using RaftMQ.Monitoring.Status;
 using RaftMQ.Replica.Requests;
 using RaftMQ.Testing.Http;
 
-namespace RaftMQ.Broker.Tests.Cluster;
+namespace RaftMQ.Integration.Tests.Broker.Cluster;
 
 /// <summary>
 /// What nodes of cluster version 1 send each other. Do not change these texts. If a test fails because of a new field, give that

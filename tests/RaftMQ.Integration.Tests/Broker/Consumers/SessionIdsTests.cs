@@ -2,7 +2,7 @@ using RabbitMQ.Client;
 using RabbitMQ.Client.Events;
 using RaftMQ.Broker.Consumers;
 
-namespace RaftMQ.Amqp.Tests.Connections;
+namespace RaftMQ.Integration.Tests.Broker.Consumers;
 
 /// <summary>The ids of sessions and consumers wrap without harm.</summary>
 public sealed class SessionIdsTests

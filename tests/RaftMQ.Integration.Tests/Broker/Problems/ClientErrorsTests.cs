@@ -1,10 +1,12 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
 using Microsoft.Extensions.Time.Testing;
+using RaftMQ.Broker.Problems;
 using RaftMQ.Contracts;
 using RaftMQ.Queues;
+using RaftMQ.Queues.Views;
 
-namespace RaftMQ.Broker.Tests.Problems;
+namespace RaftMQ.Integration.Tests.Broker.Problems;
 
 public sealed partial class ClientErrorsTests
 {

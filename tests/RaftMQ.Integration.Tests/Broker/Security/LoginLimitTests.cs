@@ -1,11 +1,12 @@
 using System.Diagnostics;
 using System.Net;
+using RaftMQ.Broker.Problems;
 using RaftMQ.Broker.Security;
 using RaftMQ.Contracts;
 using RaftMQ.Testing.Http;
 using static RaftMQ.Testing.Http.SecuredService;
 
-namespace RaftMQ.Http.Tests.Users;
+namespace RaftMQ.Integration.Tests.Broker.Security;
 
 /// <summary>Who may log in from where, and how often. The addresses are never connected to.</summary>
 public sealed class LoginLimitTests
@@ -159,7 +160,7 @@ public sealed class LoginLimitTests
         for (int i = 0; i < 10; i++)
         {
             var guess = new Credentials(IPAddress.Parse("192.0.2.1")) { User = "admin", Secret = $"guess {i}" };
-            await Should.ThrowAsync<Broker.ProblemException>(
+            await Should.ThrowAsync<ProblemException>(
                 node.Access.LogInAsync(guess, new PlainConnection(new CancellationToken(canceled: true))).AsTask());
         }
 

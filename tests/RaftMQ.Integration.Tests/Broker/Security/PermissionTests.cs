@@ -3,11 +3,12 @@ using System.Text.Json;
 using RaftMQ.Contracts;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Settings;
 using RaftMQ.Queues.Users;
 using RaftMQ.Replica.Requests;
 using RaftMQ.Testing.Http;
 
-namespace RaftMQ.Http.Tests.Users;
+namespace RaftMQ.Integration.Tests.Broker.Security;
 
 /// <summary>A user cannot reach forbidden queues through permitted queues.</summary>
 public sealed class PermissionTests : IAsyncLifetime

@@ -3,7 +3,7 @@ using RaftMQ.Http.Management;
 using RaftMQ.Queues.Users;
 using RaftMQ.Testing.Http;
 
-namespace RaftMQ.Http.Tests.Users;
+namespace RaftMQ.Integration.Tests.Broker.Security;
 
 /// <summary>Users with a password hash of RabbitMQ. RabbitMQ 4.2 accepts <see cref="Secret"/> for each hash here.</summary>
 public sealed class RabbitMqHashTests : IAsyncLifetime

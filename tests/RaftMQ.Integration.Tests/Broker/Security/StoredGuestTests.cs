@@ -3,7 +3,7 @@ using RaftMQ.Queues.Operations;
 using RaftMQ.Replica.Requests;
 using RaftMQ.Testing.Http;
 
-namespace RaftMQ.Http.Tests.Users;
+namespace RaftMQ.Integration.Tests.Broker.Security;
 
 /// <summary>A stored user guest, which takes the place of the built-in guest.</summary>
 public sealed class StoredGuestTests

@@ -4,7 +4,7 @@ using System.Net.Sockets;
 using System.Text;
 using RaftMQ.Testing.Processes;
 
-namespace RaftMQ.Cli.Tests.Backups;
+namespace RaftMQ.Integration.Tests.Cli.Backups;
 
 /// <summary>What <c>raftmq backup</c> does when it fails: its messages, its timeout, and the files it leaves.</summary>
 public sealed class BackupCommandTests : IDisposable

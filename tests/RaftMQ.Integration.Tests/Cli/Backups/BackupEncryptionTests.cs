@@ -1,6 +1,6 @@
 using RaftMQ.Cli.Backups;
 
-namespace RaftMQ.Cli.Tests.Backups;
+namespace RaftMQ.Integration.Tests.Cli.Backups;
 
 /// <summary>The OpenPGP files that are written, read and refused.</summary>
 public sealed class BackupEncryptionTests

@@ -1,31 +1,34 @@
 using RaftMQ.Cli.Backups;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Messages;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
+using RaftMQ.Queues.Settings;
 using RaftMQ.Replica.Apply;
 using RaftMQ.Server.Hosting;
 
-namespace RaftMQ.Cli.Tests.Backups;
+namespace RaftMQ.Integration.Tests.Cli.Backups;
 
 /// <summary>What the operator reads about a failed entry, and about the requests that a recovery drops.</summary>
 public sealed class DroppedRequestsTests
 {
-    private static readonly QueueName _orders = QueueName.Of("orders");
-    private static readonly Publish _publish = new(MessageContent.For(_orders, "x"u8.ToArray()));
+    private static readonly QueueName Orders = QueueName.Of("orders");
+    private static readonly Publish PublishToOrders = new(MessageContent.For(Orders, "x"u8.ToArray()));
 
     [Fact]
     public void Later_requests_that_needed_a_dropped_one_are_listed()
     {
         (var engine, var results, var list) = (new QueueEngine(), new EngineResults(), new DroppedRequests([2]));
         engine.Apply(new CommittedEntry(1, 0, BatchWriter.Alone(new OpenRun(1, 0, 7))), results);
-        CommittedEntry declaration = Entry(2, run: 1, batch: 1, ("alice", new DeclareQueue(_orders, QueueSettings.Default)));
+        CommittedEntry declaration = Entry(2, run: 1, batch: 1, ("alice", new DeclareQueue(Orders, QueueSettings.Default)));
         var settle = new Settle(1, SettleOutcome.Accept, ReceiptList.Of([new Receipt(1, 1)]));
         CommittedEntry[] later =
         [
-            Entry(3, run: 1, batch: 2, ("alice", _publish), ("bob", new DeclareQueue(QueueName.Of("b"), QueueSettings.Default))),
-            Entry(4, run: 1, batch: 3, ("alice", _publish), ("bob", new Receive(_orders, 1, 1_000)), ("bob", settle)),
-            Entry(5, run: 2, batch: 1, ("carol", _publish)),
+            Entry(3, run: 1, batch: 2, ("alice", PublishToOrders),
+                ("bob", new DeclareQueue(QueueName.Of("b"), QueueSettings.Default))),
+            Entry(4, run: 1, batch: 3, ("alice", PublishToOrders), ("bob", new Receive(Orders, 1, 1_000)), ("bob", settle)),
+            Entry(5, run: 2, batch: 1, ("carol", PublishToOrders)),
         ];
 
         engine.Skip(declaration);
@@ -54,7 +57,8 @@ public sealed class DroppedRequestsTests
     {
         var list = new DroppedRequests([]);
 
-        list.OnDropped(Entry(9, run: 1, batch: 1, [.. Enumerable.Range(0, 150).Select(i => ($"user{i}", (IOperation)_publish))]));
+        list.OnDropped(
+            Entry(9, run: 1, batch: 1, [.. Enumerable.Range(0, 150).Select(i => ($"user{i}", (IOperation)PublishToOrders))]));
 
         list.Lines().First().ShouldBe("Dropped: 150 requests.");
         list.Lines().Last().ShouldStartWith("  entry 9: 50 x other requests");
@@ -64,7 +68,8 @@ public sealed class DroppedRequestsTests
     public void The_report_names_the_failed_request_of_a_batch_and_escapes_its_names()
     {
         var purge = new PurgeQueue(QueueName.Of(new string('q', 79) + "😀"));
-        CommittedEntry entry = Entry(7, run: 1, batch: 1, ("alice", _publish), ("b\u001Bb", purge), ("carol", _publish));
+        CommittedEntry entry =
+            Entry(7, run: 1, batch: 1, ("alice", PublishToOrders), ("b\u001Bb", purge), ("carol", PublishToOrders));
 
         FailedEntries.Describe(new EntryFailedException(entry, 1, new InvalidOperationException())).ShouldBe(
             $"entry 7 cannot be applied: request 2 of 3, purge-queue \"{new string('q', 79)}\uFFFD…\" by user \"b\\u001Bb\", "

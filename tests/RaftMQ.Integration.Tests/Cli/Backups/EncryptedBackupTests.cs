@@ -2,7 +2,7 @@ using System.Diagnostics;
 using System.Text;
 using RaftMQ.Testing.Processes;
 
-namespace RaftMQ.Cli.Tests.Backups;
+namespace RaftMQ.Integration.Tests.Cli.Backups;
 
 /// <summary><c>raftmq backup --encrypt</c> and <c>raftmq restore</c> as processes.</summary>
 public sealed class EncryptedBackupTests : NodeProcessTestBase

@@ -1,9 +1,9 @@
 using RaftMQ.Cli.Backups;
-using RaftMQ.Cli.Tests.Inspect;
+using RaftMQ.Integration.Tests.Cli.Inspect;
 using RaftMQ.Storage.Files;
 using RaftMQ.Storage.Transfer;
 
-namespace RaftMQ.Cli.Tests.Backups;
+namespace RaftMQ.Integration.Tests.Cli.Backups;
 
 /// <summary>The folders that <c>raftmq restore</c> and <c>raftmq recover</c> create, and the sources that they refuse.</summary>
 public sealed class NewDataFolderTests : IDisposable

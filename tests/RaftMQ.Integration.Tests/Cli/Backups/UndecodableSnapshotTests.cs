@@ -1,9 +1,10 @@
 using System.IO.Compression;
 using System.Text.Json.Nodes;
-using RaftMQ.Cli.Tests.Inspect;
 using RaftMQ.Consensus;
 using RaftMQ.Contracts;
+using RaftMQ.Integration.Tests.Cli.Inspect;
 using RaftMQ.Queues;
+using RaftMQ.Queues.Limits;
 using RaftMQ.Replica.Disk;
 using RaftMQ.Storage.Bodies;
 using RaftMQ.Storage.Files;
@@ -12,7 +13,7 @@ using RaftMQ.Storage.Transfer;
 using RaftMQ.Storage.Wal;
 using RaftMQ.Testing.Http;
 
-namespace RaftMQ.Cli.Tests.Backups;
+namespace RaftMQ.Integration.Tests.Cli.Backups;
 
 /// <summary>What an operator sees of a snapshot whose checksums are right, and whose state a bug has spoiled.</summary>
 public sealed class UndecodableSnapshotTests : IDisposable

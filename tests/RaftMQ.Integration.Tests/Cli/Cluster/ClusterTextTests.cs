@@ -1,7 +1,7 @@
 using RaftMQ.Cli.Cluster;
 using RaftMQ.Contracts;
 
-namespace RaftMQ.Cli.Tests.Cluster;
+namespace RaftMQ.Integration.Tests.Cli.Cluster;
 
 /// <summary>The output of <c>raftmq cluster</c> about versions, delayed members and new members.</summary>
 public sealed class ClusterTextTests

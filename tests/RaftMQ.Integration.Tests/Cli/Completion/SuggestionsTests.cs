@@ -1,7 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 
-namespace RaftMQ.Cli.Tests.Completion;
+namespace RaftMQ.Integration.Tests.Cli.Completion;
 
 /// <summary>What a shell gets when the user presses Tab.</summary>
 public sealed class SuggestionsTests : ServiceCommandTestBase

@@ -1,4 +1,4 @@
-namespace RaftMQ.Cli.Tests.Contexts;
+namespace RaftMQ.Integration.Tests.Cli.Contexts;
 
 /// <summary><c>raftmq context</c>, and which address and login a command uses.</summary>
 public sealed class ContextCommandTests : IDisposable

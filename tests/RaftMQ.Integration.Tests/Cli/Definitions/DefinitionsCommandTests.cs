@@ -1,6 +1,6 @@
 using RaftMQ.Testing.Http;
 
-namespace RaftMQ.Cli.Tests.Definitions;
+namespace RaftMQ.Integration.Tests.Cli.Definitions;
 
 /// <summary><c>raftmq definitions</c>.</summary>
 public sealed class DefinitionsCommandTests : IDisposable

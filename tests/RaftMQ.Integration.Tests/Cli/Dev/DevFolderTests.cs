@@ -3,7 +3,7 @@ using System.Net.Sockets;
 using RaftMQ.Cli.Dev;
 using RaftMQ.Contracts;
 
-namespace RaftMQ.Cli.Tests.Dev;
+namespace RaftMQ.Integration.Tests.Cli.Dev;
 
 /// <summary>What <c>raftmq dev</c> stores between starts, and which ports it uses.</summary>
 public sealed class DevFolderTests : IDisposable

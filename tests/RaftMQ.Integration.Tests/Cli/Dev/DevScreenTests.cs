@@ -1,7 +1,7 @@
 using System.Text.RegularExpressions;
 using RaftMQ.Cli.Dev;
 
-namespace RaftMQ.Cli.Tests.Dev;
+namespace RaftMQ.Integration.Tests.Cli.Dev;
 
 /// <summary>The output of <c>raftmq dev</c>.</summary>
 public sealed class DevScreenTests

@@ -1,6 +1,6 @@
 using RaftMQ.Cli.Dev;
 
-namespace RaftMQ.Cli.Tests.Dev;
+namespace RaftMQ.Integration.Tests.Cli.Dev;
 
 /// <summary>Paths of programs and folders in commands for a shell.</summary>
 public sealed class PastedCommandTests

@@ -8,7 +8,7 @@ using RaftMQ.Http.Connections;
 using RaftMQ.Server.Configuration;
 using RaftMQ.Server.Hosting;
 
-namespace RaftMQ.Cli.Tests.Dev;
+namespace RaftMQ.Integration.Tests.Cli.Dev;
 
 /// <summary>The files of the playground on a node of <c>raftmq dev</c>.</summary>
 public sealed class PlaygroundPageTests

@@ -8,7 +8,7 @@ using RaftMQ.Http.Connections;
 using RaftMQ.Server.Configuration;
 using RaftMQ.Server.Hosting;
 
-namespace RaftMQ.Cli.Tests.Dev;
+namespace RaftMQ.Integration.Tests.Cli.Dev;
 
 /// <summary>The page of <c>raftmq dev</c> that shows the HTTP API.</summary>
 public sealed partial class ReferencePageTests

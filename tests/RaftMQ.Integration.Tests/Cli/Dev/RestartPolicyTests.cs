@@ -1,7 +1,7 @@
 using RaftMQ.Cli.Dev;
 using RaftMQ.Contracts;
 
-namespace RaftMQ.Cli.Tests.Dev;
+namespace RaftMQ.Integration.Tests.Cli.Dev;
 
 /// <summary>When a node that has ended is restarted.</summary>
 public sealed class RestartPolicyTests

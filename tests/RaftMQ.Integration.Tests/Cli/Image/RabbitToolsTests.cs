@@ -3,11 +3,12 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text.Json;
 using Microsoft.Extensions.Logging.Abstractions;
+using RaftMQ.Cli;
 using RaftMQ.Cli.Image;
 using RaftMQ.Contracts;
 using RaftMQ.Server.Hosting;
 
-namespace RaftMQ.Cli.Tests.Image;
+namespace RaftMQ.Integration.Tests.Cli.Image;
 
 /// <summary>RabbitMQ's programs in the image, against a real status socket with a prepared status.</summary>
 public sealed class RabbitToolsTests : IDisposable

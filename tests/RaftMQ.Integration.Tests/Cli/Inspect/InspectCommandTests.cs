@@ -1,7 +1,7 @@
 using System.Text.Json;
 using RaftMQ.Storage.Files;
 
-namespace RaftMQ.Cli.Tests.Inspect;
+namespace RaftMQ.Integration.Tests.Cli.Inspect;
 
 /// <summary>The command <c>raftmq inspect</c>, with its text output and its JSON output.</summary>
 public sealed class InspectCommandTests : IDisposable

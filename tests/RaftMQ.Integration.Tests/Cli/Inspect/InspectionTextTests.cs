@@ -5,10 +5,11 @@ using RaftMQ.Consensus;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Settings;
 using RaftMQ.Server.Logging;
 using RaftMQ.Storage.Wal;
 
-namespace RaftMQ.Cli.Tests.Inspect;
+namespace RaftMQ.Integration.Tests.Cli.Inspect;
 
 /// <summary>The texts of <c>raftmq inspect</c>: ranges, entries and progress.</summary>
 public sealed class InspectionTextTests

@@ -5,13 +5,15 @@ using RaftMQ.Queues;
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Settings;
+using RaftMQ.Queues.Snapshots;
 using RaftMQ.Storage.Bodies;
 using RaftMQ.Storage.Files;
 using RaftMQ.Storage.Identity;
 using RaftMQ.Storage.Snapshots;
 using RaftMQ.Storage.Wal;
 
-namespace RaftMQ.Cli.Tests.Inspect;
+namespace RaftMQ.Integration.Tests.Cli.Inspect;
 
 /// <summary>The data folder of a stopped node, and <c>raftmq inspect</c> on it.</summary>
 internal sealed class NodeFolder : IDisposable

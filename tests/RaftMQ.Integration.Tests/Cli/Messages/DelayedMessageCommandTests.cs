@@ -1,6 +1,6 @@
 using System.Text.Json;
 
-namespace RaftMQ.Cli.Tests.Messages;
+namespace RaftMQ.Integration.Tests.Cli.Messages;
 
 /// <summary>The messages that wait in a delayed exchange, in the command line and in both HTTP APIs.</summary>
 public sealed class DelayedMessageCommandTests : ServiceCommandTestBase

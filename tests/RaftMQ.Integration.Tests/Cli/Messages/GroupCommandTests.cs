@@ -1,4 +1,4 @@
-namespace RaftMQ.Cli.Tests.Messages;
+namespace RaftMQ.Integration.Tests.Cli.Messages;
 
 /// <summary>What the commands show of message groups.</summary>
 public sealed class GroupCommandTests : ServiceCommandTestBase

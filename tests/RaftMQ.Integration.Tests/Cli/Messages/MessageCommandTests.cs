@@ -1,4 +1,4 @@
-namespace RaftMQ.Cli.Tests.Messages;
+namespace RaftMQ.Integration.Tests.Cli.Messages;
 
 /// <summary>The commands that free a stuck queue.</summary>
 public sealed class MessageCommandTests : ServiceCommandTestBase

@@ -2,7 +2,7 @@ using System.Text;
 using RaftMQ.Cli.Messages;
 using RaftMQ.Contracts;
 
-namespace RaftMQ.Cli.Tests.Messages;
+namespace RaftMQ.Integration.Tests.Cli.Messages;
 
 public sealed class MessageOutputTests
 {

@@ -5,7 +5,7 @@ using RaftMQ.Cli.Messages;
 using RaftMQ.Client;
 using RaftMQ.Contracts;
 
-namespace RaftMQ.Cli.Tests.Messages;
+namespace RaftMQ.Integration.Tests.Cli.Messages;
 
 /// <summary>How the lines of a file become requests, and what a failure says.</summary>
 public sealed class PublishedLinesTests

@@ -3,7 +3,7 @@ using System.Text.Json;
 using RaftMQ.Cli.Messages;
 using RaftMQ.Testing.Processes;
 
-namespace RaftMQ.Cli.Tests.Messages;
+namespace RaftMQ.Integration.Tests.Cli.Messages;
 
 /// <summary><c>raftmq read</c> and <c>queue offsets</c>, and what the other commands show of a stream.</summary>
 public sealed class StreamCommandTests : ServiceCommandTestBase

@@ -1,7 +1,7 @@
 using System.Text.Json.Nodes;
 using RaftMQ.Cli.Migrate;
 
-namespace RaftMQ.Cli.Tests.Migrate;
+namespace RaftMQ.Integration.Tests.Cli.Migrate;
 
 public sealed class ListedQueueTests
 {

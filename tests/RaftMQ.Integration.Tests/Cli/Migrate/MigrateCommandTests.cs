@@ -2,7 +2,7 @@ using System.CommandLine;
 using RaftMQ.Cli.Migrate;
 using RaftMQ.Contracts;
 
-namespace RaftMQ.Cli.Tests.Migrate;
+namespace RaftMQ.Integration.Tests.Cli.Migrate;
 
 /// <summary>The options of <c>raftmq migrate</c>.</summary>
 public sealed class MigrateCommandTests

@@ -5,7 +5,7 @@ using RaftMQ.Contracts;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Testing.Processes;
 
-namespace RaftMQ.Cli.Tests.Migrate;
+namespace RaftMQ.Integration.Tests.Cli.Migrate;
 
 /// <summary><c>raftmq migrate</c> from one cluster in this process to another.</summary>
 public sealed class MigrationTests : IAsyncLifetime

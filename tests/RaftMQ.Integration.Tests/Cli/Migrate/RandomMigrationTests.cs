@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
 
-namespace RaftMQ.Cli.Tests.Migrate;
+namespace RaftMQ.Integration.Tests.Cli.Migrate;
 
 /// <summary>Random migrations of several queues, in which the target is full, and a broker may crash.</summary>
 public sealed class RandomMigrationTests

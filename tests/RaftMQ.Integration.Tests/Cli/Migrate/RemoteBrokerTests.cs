@@ -1,7 +1,7 @@
 using RaftMQ.Cli.Migrate;
 using RaftMQ.Contracts;
 
-namespace RaftMQ.Cli.Tests.Migrate;
+namespace RaftMQ.Integration.Tests.Cli.Migrate;
 
 /// <summary>Which AMQP ports <c>raftmq migrate</c> trusts.</summary>
 public sealed class RemoteBrokerTests : IAsyncLifetime

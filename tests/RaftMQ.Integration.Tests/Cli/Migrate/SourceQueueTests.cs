@@ -2,7 +2,7 @@ using RabbitMQ.Client;
 using RabbitMQ.Client.Exceptions;
 using RaftMQ.Cli.Migrate;
 
-namespace RaftMQ.Cli.Tests.Migrate;
+namespace RaftMQ.Integration.Tests.Cli.Migrate;
 
 /// <summary>The source ends the consumer of a migration.</summary>
 public sealed class SourceQueueTests : IAsyncLifetime

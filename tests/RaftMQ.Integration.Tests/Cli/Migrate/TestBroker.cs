@@ -4,7 +4,7 @@ using System.Text.Json.Nodes;
 using RabbitMQ.Client;
 using RaftMQ.Client.Login;
 
-namespace RaftMQ.Cli.Tests.Migrate;
+namespace RaftMQ.Integration.Tests.Cli.Migrate;
 
 /// <summary>A cluster of one node in this process, with an AMQP port and an HTTP port.</summary>
 internal sealed class TestBroker(TestCluster cluster) : IAsyncDisposable

@@ -4,7 +4,7 @@ using System.Net.Sockets;
 using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
 
-namespace RaftMQ.Cli.Tests.Migrate;
+namespace RaftMQ.Integration.Tests.Cli.Migrate;
 
 /// <summary>A TLS port in front of a local port without TLS.</summary>
 internal sealed class TlsProxy : IDisposable

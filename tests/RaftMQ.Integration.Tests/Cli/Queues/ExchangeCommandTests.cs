@@ -1,4 +1,4 @@
-namespace RaftMQ.Cli.Tests.Queues;
+namespace RaftMQ.Integration.Tests.Cli.Queues;
 
 /// <summary><c>raftmq exchange</c>, <c>bind</c> and <c>policy</c>, and their requests.</summary>
 public sealed class ExchangeCommandTests

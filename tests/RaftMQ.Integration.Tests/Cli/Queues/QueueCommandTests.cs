@@ -1,7 +1,7 @@
 using RaftMQ.Cli.Queues;
 using RaftMQ.Http.Queues;
 
-namespace RaftMQ.Cli.Tests.Queues;
+namespace RaftMQ.Integration.Tests.Cli.Queues;
 
 /// <summary><c>raftmq queue</c> and its requests.</summary>
 public sealed class QueueCommandTests

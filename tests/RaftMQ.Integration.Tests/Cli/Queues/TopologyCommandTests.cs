@@ -1,4 +1,4 @@
-namespace RaftMQ.Cli.Tests.Queues;
+namespace RaftMQ.Integration.Tests.Cli.Queues;
 
 /// <summary>The commands for exchanges and policies, and what <c>queue explain</c> shows of them.</summary>
 public sealed class TopologyCommandTests : ServiceCommandTestBase

@@ -1,6 +1,6 @@
 using RaftMQ.Testing.Http;
 
-namespace RaftMQ.Cli.Tests.Queues;
+namespace RaftMQ.Integration.Tests.Cli.Queues;
 
 /// <summary><c>raftmq vhost</c>, and the option <c>--vhost</c> of other commands.</summary>
 public sealed class VirtualHostCommandTests

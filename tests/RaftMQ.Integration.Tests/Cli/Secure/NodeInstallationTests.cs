@@ -4,7 +4,7 @@ using RaftMQ.Contracts;
 using RaftMQ.Server.Configuration;
 using RaftMQ.Server.Security;
 
-namespace RaftMQ.Cli.Tests.Secure;
+namespace RaftMQ.Integration.Tests.Cli.Secure;
 
 /// <summary><c>raftmq install</c> in a temporary root folder. The programs of the system are only recorded.</summary>
 [SupportedOSPlatform("linux")]

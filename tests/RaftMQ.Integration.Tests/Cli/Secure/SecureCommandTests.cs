@@ -6,7 +6,7 @@ using RaftMQ.Server.Configuration;
 using RaftMQ.Server.Security;
 using RaftMQ.Testing.Processes;
 
-namespace RaftMQ.Cli.Tests.Secure;
+namespace RaftMQ.Integration.Tests.Cli.Secure;
 
 /// <summary><c>raftmq secure</c></summary>
 public sealed class SecureCommandTests : IDisposable

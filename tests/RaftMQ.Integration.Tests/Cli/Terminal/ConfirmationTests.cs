@@ -1,7 +1,7 @@
 using RaftMQ.Cli.Terminal;
 using RaftMQ.Contracts;
 
-namespace RaftMQ.Cli.Tests.Terminal;
+namespace RaftMQ.Integration.Tests.Cli.Terminal;
 
 /// <summary>The confirmation prompt of commands that delete messages.</summary>
 public sealed class ConfirmationTests

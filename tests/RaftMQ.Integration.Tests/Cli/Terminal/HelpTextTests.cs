@@ -1,8 +1,9 @@
 using System.CommandLine;
 using System.Text.RegularExpressions;
+using RaftMQ.Cli;
 using RaftMQ.Cli.Terminal;
 
-namespace RaftMQ.Cli.Tests.Terminal;
+namespace RaftMQ.Integration.Tests.Cli.Terminal;
 
 public sealed class HelpTextTests
 {

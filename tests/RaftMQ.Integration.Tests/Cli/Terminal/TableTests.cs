@@ -1,6 +1,6 @@
 using RaftMQ.Cli.Terminal;
 
-namespace RaftMQ.Cli.Tests.Terminal;
+namespace RaftMQ.Integration.Tests.Cli.Terminal;
 
 /// <summary>Tables for people, and plain lines for programs.</summary>
 public sealed class TableTests

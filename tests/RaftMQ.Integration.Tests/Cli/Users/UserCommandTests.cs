@@ -1,6 +1,6 @@
 using System.Text.Json;
 
-namespace RaftMQ.Cli.Tests.Users;
+namespace RaftMQ.Integration.Tests.Cli.Users;
 
 /// <summary><c>raftmq user</c> and <c>raftmq token</c>.</summary>
 public sealed class UserCommandTests

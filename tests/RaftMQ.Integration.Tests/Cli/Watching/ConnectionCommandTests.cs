@@ -1,4 +1,4 @@
-namespace RaftMQ.Cli.Tests.Watching;
+namespace RaftMQ.Integration.Tests.Cli.Watching;
 
 /// <summary><c>raftmq connection</c> against prepared responses.</summary>
 public sealed class ConnectionCommandTests

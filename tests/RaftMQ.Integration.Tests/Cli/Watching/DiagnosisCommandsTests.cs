@@ -1,4 +1,4 @@
-namespace RaftMQ.Cli.Tests.Watching;
+namespace RaftMQ.Integration.Tests.Cli.Watching;
 
 /// <summary><c>queue explain</c>, <c>drops</c> and <c>mute</c>, against a node.</summary>
 public sealed class DiagnosisCommandsTests : ServiceCommandTestBase

@@ -3,7 +3,7 @@ using RaftMQ.Cli.Watching;
 using RaftMQ.Client;
 using RaftMQ.Client.Login;
 
-namespace RaftMQ.Cli.Tests.Watching;
+namespace RaftMQ.Integration.Tests.Cli.Watching;
 
 /// <summary><c>raftmq top</c>.</summary>
 public sealed class TopCommandTests

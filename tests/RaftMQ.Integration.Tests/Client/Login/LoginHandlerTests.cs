@@ -1,7 +1,7 @@
 using System.Net.Sockets;
 using RaftMQ.Client.Login;
 
-namespace RaftMQ.Client.Tests.Login;
+namespace RaftMQ.Integration.Tests.Client.Login;
 
 public sealed class LoginHandlerTests
 {

@@ -7,10 +7,11 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using RaftMQ.Cli.Contexts;
+using RaftMQ.Client;
 using RaftMQ.Client.Login;
 using RaftMQ.Contracts;
 
-namespace RaftMQ.Client.Tests.Login;
+namespace RaftMQ.Integration.Tests.Client.Login;
 
 /// <summary>Which nodes a command trusts with its login, and what it says about others.</summary>
 public sealed class NodeTrustTests : IDisposable

@@ -3,8 +3,9 @@ using System.Threading.Channels;
 using RabbitMQ.Client;
 using RabbitMQ.Client.Events;
 using RabbitMQ.Client.Exceptions;
+using RaftMQ.Embedded;
 
-namespace RaftMQ.Embedded.Tests.Histories;
+namespace RaftMQ.Integration.Tests.Embedded.Histories;
 
 /// <summary>The AMQP clients of a history. Each client connects to any node, and to another one after a failure.</summary>
 internal sealed class AmqpClients(History history, Ledger ledger)

@@ -1,6 +1,7 @@
 using RabbitMQ.Client;
+using RaftMQ.Embedded;
 
-namespace RaftMQ.Embedded.Tests.Histories;
+namespace RaftMQ.Integration.Tests.Embedded.Histories;
 
 /// <summary>
 /// Clients of both protocols that publish, consume and read at the same time, while the broker gets full or loses nodes. The seed

@@ -1,4 +1,4 @@
-namespace RaftMQ.Embedded.Tests.Histories;
+namespace RaftMQ.Integration.Tests.Embedded.Histories;
 
 /// <summary>
 /// Random histories of clients. <see cref="Ledger.Judge"/> checks them for loss, order, duplicates and offsets.

@@ -4,7 +4,7 @@ using System.Net.Sockets;
 using System.Text;
 using System.Text.Json.Nodes;
 
-namespace RaftMQ.Embedded.Tests.Histories;
+namespace RaftMQ.Integration.Tests.Embedded.Histories;
 
 /// <summary>The HTTP clients of a history. Each request goes to any node, and is repeated with its key after a failure.</summary>
 internal sealed class HttpClients(History history, Ledger ledger) : IDisposable

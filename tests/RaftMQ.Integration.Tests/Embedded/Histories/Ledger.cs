@@ -1,10 +1,11 @@
 using System.Collections.Concurrent;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Messages;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Replica.Requests;
 
-namespace RaftMQ.Embedded.Tests.Histories;
+namespace RaftMQ.Integration.Tests.Embedded.Histories;
 
 /// <summary>What a publisher was told about a message.</summary>
 internal enum Told

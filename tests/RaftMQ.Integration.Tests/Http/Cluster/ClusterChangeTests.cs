@@ -5,7 +5,7 @@ using RaftMQ.Node;
 using RaftMQ.Replica.Requests;
 using RaftMQ.Testing.Http;
 
-namespace RaftMQ.Http.Tests.Cluster;
+namespace RaftMQ.Integration.Tests.Http.Cluster;
 
 /// <summary><c>/v1/cluster</c>: HTTP requests become changes, and their results become HTTP responses.</summary>
 public sealed class ClusterChangeTests

@@ -4,7 +4,7 @@ using RaftMQ.Monitoring.Clients;
 using RaftMQ.Replica.Requests;
 using RaftMQ.Testing.Http;
 
-namespace RaftMQ.Http.Tests.Cluster;
+namespace RaftMQ.Integration.Tests.Http.Cluster;
 
 /// <summary>Requests for which a node queries another node.</summary>
 public sealed class PeerRequestTests

@@ -4,11 +4,11 @@ using System.Net.Http.Json;
 using System.Net.Sockets;
 using System.Text.Json;
 using RabbitMQ.Client;
-using RaftMQ.Cli.Tests;
 using RaftMQ.Contracts;
+using RaftMQ.Integration.Tests.Cli;
 using RaftMQ.Node;
 
-namespace RaftMQ.Http.Tests.Cluster;
+namespace RaftMQ.Integration.Tests.Http.Cluster;
 
 /// <summary>What clients and operators see of a standby. Nodes 1 and 2 vote, and node 3 is the standby.</summary>
 public sealed class StandbyTests : IAsyncLifetime

@@ -1,7 +1,7 @@
 using System.Text;
 using RaftMQ.Testing.Http;
 
-namespace RaftMQ.Http.Tests.Connections;
+namespace RaftMQ.Integration.Tests.Http.Connections;
 
 /// <summary>A draining node closes each connection after a response, so that clients lose no request.</summary>
 public sealed class DrainingNodeTests

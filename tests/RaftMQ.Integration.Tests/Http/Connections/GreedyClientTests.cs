@@ -4,10 +4,11 @@ using System.Text;
 using System.Text.Json;
 using RaftMQ.Broker;
 using RaftMQ.Broker.Security;
+using RaftMQ.Broker.Session;
 using RaftMQ.Http.Connections;
 using RaftMQ.Testing.Http;
 
-namespace RaftMQ.Http.Tests.Connections;
+namespace RaftMQ.Integration.Tests.Http.Connections;
 
 /// <summary>One user cannot use up the memory of the HTTP port or the time of the replica.</summary>
 public sealed class GreedyClientTests : IAsyncDisposable
@@ -17,7 +18,7 @@ public sealed class GreedyClientTests : IAsyncDisposable
     /// <summary>Five lists fill this budget. The first user gets two of them.</summary>
     private const long FiveListsBytes = 64_000_000;
 
-    private static readonly string[] _users = ["eve", "bob", "carol", "dan"];
+    private static readonly string[] Users = ["eve", "bob", "carol", "dan"];
 
     private readonly List<TcpClient> _clients = [];
     private readonly CancellationTokenSource _limit = new(TimeSpan.FromSeconds(120));
@@ -50,7 +51,7 @@ public sealed class GreedyClientTests : IAsyncDisposable
     public async Task A_client_that_does_not_read_gives_way_to_a_waiting_list(string waiting)
     {
         await StartWithLargeListAsync();
-        foreach (string user in _users.Prepend("eve"))
+        foreach (string user in Users.Prepend("eve"))
         {
             await BeginReadingAsync(user, "/v1/bindings");
         }
@@ -308,7 +309,7 @@ public sealed class GreedyClientTests : IAsyncDisposable
     {
         _node = await SecuredService.StartAsync(http: options, clientBytes: clientBytes);
         await _node.Http.Put("/v1/queues/jobs");
-        foreach (string user in _users)
+        foreach (string user in Users)
         {
             await _node.AddUserAsync(user);
             await _node.PermitAsync(user, ".*", ".*", ".*");

@@ -2,7 +2,7 @@ using System.Net.Sockets;
 using System.Text;
 using RaftMQ.Testing.Http;
 
-namespace RaftMQ.Http.Tests.Connections;
+namespace RaftMQ.Integration.Tests.Http.Connections;
 
 /// <summary>Some clients close their sending side after the request. These clients get a normal response.</summary>
 public sealed class HalfClosedClientTests

@@ -4,17 +4,22 @@ using System.Text;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging.Abstractions;
+using RaftMQ.Http;
 using RaftMQ.Http.Connections;
+using RaftMQ.Http.Queues;
 using RaftMQ.Queues;
+using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Policies;
 using RaftMQ.Queues.Properties;
 using RaftMQ.Queues.Results;
+using RaftMQ.Queues.Settings;
 using RaftMQ.Replica.Requests;
 using RaftMQ.Server.Configuration;
 using RaftMQ.Server.Hosting;
 using RaftMQ.Testing.Http;
 
-namespace RaftMQ.Http.Tests.Connections;
+namespace RaftMQ.Integration.Tests.Http.Connections;
 
 /// <summary>Responses about the large state of a hostile tenant. The tests measure the heap, so they run alone.</summary>
 [Collection(nameof(LargeStateTests))]
@@ -27,7 +32,7 @@ public sealed class LargeStateTests(LargeState state) : IClassFixture<LargeState
     /// <summary>Allocations stand for processor time here, because they do not depend on the speed of the machine.</summary>
     private const long MaxAllocatedBytes = 400_000_000;
 
-    private static readonly string[] _queries =
+    private static readonly string[] Queries =
         ["", "?limit=1000", "?diagnose=true", "?limit=1000&diagnose=true&sort=state&order=desc", "?queue=*", "?search=z"];
 
     private readonly HttpClient _http = new(new SocketsHttpHandler { MaxResponseDrainSize = 0 })
@@ -53,7 +58,7 @@ public sealed class LargeStateTests(LargeState state) : IClassFixture<LargeState
             from route in Routes.All.Concat(Routes.Management)
             where route is { Method: "GET", Path: not "/v1/backup" }
             from path in Routes.PathsOf(route.Path, LargeState.ValuesOf)
-            from query in path.StartsWith("/api", StringComparison.Ordinal) ? ["", "?sort=arguments"] : _queries
+            from query in path.StartsWith("/api", StringComparison.Ordinal) ? ["", "?sort=arguments"] : Queries
             let listener = path.StartsWith("/metrics", StringComparison.Ordinal) ? metricsPort : port
             select (route.Path + query, $"http://127.0.0.1:{listener.Address.Port}{path}{query}");
         List<string> faults = [];
@@ -277,7 +282,7 @@ public sealed class LargeState : IAsyncDisposable
         QueueSettings lost = QueueSettings.Default with { DeadLetters = new(default, TextOf("queue", -1)) };
         await SubmitAsync(3_000, i => new SetPolicy(
             new Policy(0, TextOf("policy", i), Utf8Text.Of($"^{NameOf("other", i)}$"), 0, PolicyScope.Queues)
-                .Define(Http.Queues.SettingValues.ToChanges(new() { ["maxMessages"] = 5L }), out _)!));
+                .Define(SettingValues.ToChanges(new() { ["maxMessages"] = 5L }), out _)!));
         await SubmitAsync(1, _ => new DeclareQueue(stream, QueueDeclaration.WithPresets(QueueType.Stream)));
         await SubmitAsync(Readers, i => new StoreOffset(stream, TextOf("reader", i), 0));
         await SubmitAsync(Queues, i => new DeclareQueue(QueueName.Of(NameOf("queue", i)), lost));

@@ -8,14 +8,16 @@ using System.Text.RegularExpressions;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging.Abstractions;
+using RaftMQ.Http;
 using RaftMQ.Http.Connections;
 using RaftMQ.Http.Pipeline;
 using RaftMQ.Queues;
+using RaftMQ.Queues.Limits;
 using RaftMQ.Server.Configuration;
 using RaftMQ.Server.Hosting;
 using RaftMQ.Testing.Http;
 
-namespace RaftMQ.Http.Tests.Connections;
+namespace RaftMQ.Integration.Tests.Http.Connections;
 
 /// <summary>No route escapes the budget, not even one that knows nothing of it.</summary>
 public sealed class MeteredConnectionTests

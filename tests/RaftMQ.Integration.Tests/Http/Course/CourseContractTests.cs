@@ -1,8 +1,9 @@
 using RaftMQ.Contracts;
 using RaftMQ.Queues;
+using RaftMQ.Queues.Limits;
 using RaftMQ.Testing.Http;
 
-namespace RaftMQ.Http.Tests.Course;
+namespace RaftMQ.Integration.Tests.Http.Course;
 
 /// <summary>Each response that the assignment specifies, with its exact status and body.</summary>
 public sealed class CourseContractTests

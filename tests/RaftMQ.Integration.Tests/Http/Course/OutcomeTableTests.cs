@@ -1,18 +1,21 @@
+using RaftMQ.Broker.Problems;
 using RaftMQ.Consensus;
 using RaftMQ.Contracts;
 using RaftMQ.Node;
 using RaftMQ.Queues;
+using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Results;
+using RaftMQ.Queues.Settings;
 using RaftMQ.Replica.Requests;
 using RaftMQ.Testing.Http;
 
-namespace RaftMQ.Http.Tests.Course;
+namespace RaftMQ.Integration.Tests.Http.Course;
 
 /// <summary>Every outcome has one status and one reason. If a retry helps, the response says when to try again.</summary>
 public sealed class OutcomeTableTests
 {
     /// <summary>HTTP clients never get these refusals. They are about subscribed consumers, sessions and runs.</summary>
-    private static readonly Refusal[] _notOfHttp =
+    private static readonly Refusal[] NotOfHttp =
     [
         Refusal.NoSuchConsumer, Refusal.ConsumerExists, Refusal.ExclusiveConsumer,
         Refusal.NotLastRun, Refusal.StaleEpoch,
@@ -143,7 +146,7 @@ public sealed class OutcomeTableTests
 
     [Fact]
     public void The_text_for_other_protocols_names_the_queue_in_its_advice() =>
-        Broker.Outcomes.NoSuchQueue("a b").Text.ShouldContain("/v1/queues/a%20b");
+        Outcomes.NoSuchQueue("a b").Text.ShouldContain("/v1/queues/a%20b");
 
     [Theory]
     [InlineData(NodePhase.Recovering, "not-ready", "reading its disk", "1")]
@@ -185,7 +188,7 @@ public sealed class OutcomeTableTests
             (await service.Get("/message/t")).Reason.ShouldNotBe("internal-error", outcome.ToString());
         }
 
-        foreach (Refusal refusal in Enum.GetValues<Refusal>().Except(_notOfHttp))
+        foreach (Refusal refusal in Enum.GetValues<Refusal>().Except(NotOfHttp))
         {
             service.Node.Prescribe(new RequestResult { Refusal = refusal, Resource = Resource.Queues });
             (await service.Get("/message/t")).Reason.ShouldNotBe("internal-error", refusal.ToString());

@@ -1,6 +1,6 @@
 using RaftMQ.Testing.Http;
 
-namespace RaftMQ.Http.Tests.Exchanges;
+namespace RaftMQ.Integration.Tests.Http.Exchanges;
 
 /// <summary><c>GET /v1/bindings</c>.</summary>
 public sealed class BindingListTests

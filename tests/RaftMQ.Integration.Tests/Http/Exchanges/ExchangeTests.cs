@@ -1,8 +1,10 @@
 using System.Text.Json;
 using RaftMQ.Queues;
+using RaftMQ.Queues.Limits;
+using RaftMQ.Queues.Policies;
 using RaftMQ.Testing.Http;
 
-namespace RaftMQ.Http.Tests.Exchanges;
+namespace RaftMQ.Integration.Tests.Http.Exchanges;
 
 /// <summary>Exchanges, bindings, policies and transactions.</summary>
 public sealed class ExchangeTests

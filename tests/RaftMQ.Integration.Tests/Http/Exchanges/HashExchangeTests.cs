@@ -1,7 +1,8 @@
 using RaftMQ.Queues;
+using RaftMQ.Queues.Limits;
 using RaftMQ.Testing.Http;
 
-namespace RaftMQ.Http.Tests.Exchanges;
+namespace RaftMQ.Integration.Tests.Http.Exchanges;
 
 public sealed class HashExchangeTests
 {

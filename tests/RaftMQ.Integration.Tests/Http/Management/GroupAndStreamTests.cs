@@ -1,8 +1,9 @@
 using System.Text.Json;
 using RaftMQ.Queues;
+using RaftMQ.Queues.Limits;
 using RaftMQ.Testing.Http;
 
-namespace RaftMQ.Http.Tests.Management;
+namespace RaftMQ.Integration.Tests.Http.Management;
 
 /// <summary>Groups and streams in the management API and in definitions.</summary>
 public sealed class GroupAndStreamTests : IAsyncLifetime

@@ -2,10 +2,11 @@ using RaftMQ.Consensus;
 using RaftMQ.Monitoring.Status;
 using RaftMQ.Node;
 using RaftMQ.Queues;
+using RaftMQ.Queues.Limits;
 using RaftMQ.Storage.Identity;
 using RaftMQ.Testing.Http;
 
-namespace RaftMQ.Http.Tests.Management;
+namespace RaftMQ.Integration.Tests.Http.Management;
 
 public sealed class HealthRoutesTests
 {

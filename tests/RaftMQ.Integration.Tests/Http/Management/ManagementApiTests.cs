@@ -1,8 +1,10 @@
 using System.Text.Json;
 using RaftMQ.Queues;
+using RaftMQ.Queues.Limits;
+using RaftMQ.Queues.Messages;
 using RaftMQ.Testing.Http;
 
-namespace RaftMQ.Http.Tests.Management;
+namespace RaftMQ.Integration.Tests.Http.Management;
 
 /// <summary>The management API as the clients of RabbitMQ use it. Statuses and fields were compared with RabbitMQ 3.10.</summary>
 public sealed class ManagementApiTests

@@ -1,7 +1,7 @@
 using System.Text.Json;
 using RaftMQ.Testing.Http;
 
-namespace RaftMQ.Http.Tests.Management;
+namespace RaftMQ.Integration.Tests.Http.Management;
 
 /// <summary>
 /// Policies, arguments and users are returned as they were written. Otherwise tools such as Terraform recreate them.
@@ -178,7 +178,7 @@ public sealed class ManagementPolicyTests : IAsyncLifetime
 
     private static async Task<Service> StartAsync()
     {
-        Service service = await Service.StartAsync(new RaftMQ.Queues.EngineLimits());
+        Service service = await Service.StartAsync(new RaftMQ.Queues.Limits.EngineLimits());
         service.Login = "guest:guest";
         return service;
     }

@@ -1,6 +1,6 @@
 using RaftMQ.Testing.Http;
 
-namespace RaftMQ.Http.Tests.Users;
+namespace RaftMQ.Integration.Tests.Http.Management;
 
 /// <summary>Topic permissions, tags and virtual hosts, as the management API sets them.</summary>
 public sealed class ManagementUserTests : IAsyncLifetime

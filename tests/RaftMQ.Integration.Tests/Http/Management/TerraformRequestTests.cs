@@ -1,8 +1,9 @@
 using System.Text.Json.Nodes;
 using RaftMQ.Queues;
+using RaftMQ.Queues.Limits;
 using RaftMQ.Testing.Http;
 
-namespace RaftMQ.Http.Tests.Management;
+namespace RaftMQ.Integration.Tests.Http.Management;
 
 /// <summary>
 /// The requests of Terraform's provider for RabbitMQ. The provider creates a resource, reads it back, and plans a change for each

@@ -1,9 +1,10 @@
 using System.Text.Json;
 using RaftMQ.Monitoring.Status;
 using RaftMQ.Queues;
+using RaftMQ.Queues.Limits;
 using RaftMQ.Testing.Http;
 
-namespace RaftMQ.Http.Tests.Management;
+namespace RaftMQ.Integration.Tests.Http.Management;
 
 /// <summary>The requests of operators' tools, with the fields that each tool reads.</summary>
 public sealed class ToolRequestTests

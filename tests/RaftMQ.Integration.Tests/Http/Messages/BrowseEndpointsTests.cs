@@ -1,7 +1,8 @@
 using RaftMQ.Queues;
+using RaftMQ.Queues.Limits;
 using RaftMQ.Testing.Http;
 
-namespace RaftMQ.Http.Tests.Messages;
+namespace RaftMQ.Integration.Tests.Http.Messages;
 
 /// <summary>The queue jobs has a held message and two ready messages.</summary>
 public sealed class BrowseEndpointsTests : IAsyncLifetime

@@ -1,9 +1,12 @@
 using System.Text.Json;
 using RaftMQ.Broker;
+using RaftMQ.Broker.Messages;
+using RaftMQ.Broker.Session;
 using RaftMQ.Queues;
+using RaftMQ.Queues.Messages;
 using RaftMQ.Testing.Http;
 
-namespace RaftMQ.Http.Tests.Messages;
+namespace RaftMQ.Integration.Tests.Http.Messages;
 
 /// <summary>Messages on their way to a client: long polls, and disconnected clients.</summary>
 public sealed class DeliveryInFlightTests : IDisposable

@@ -1,8 +1,9 @@
 using System.Text.Json;
 using RaftMQ.Queues;
+using RaftMQ.Queues.Limits;
 using RaftMQ.Testing.Http;
 
-namespace RaftMQ.Http.Tests.Messages;
+namespace RaftMQ.Integration.Tests.Http.Messages;
 
 /// <summary>The field body of a publish takes any JSON value.</summary>
 public sealed class JsonPayloadTests

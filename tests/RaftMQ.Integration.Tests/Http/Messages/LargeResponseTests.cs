@@ -1,9 +1,10 @@
 using System.Net.Sockets;
 using System.Text.Json;
 using RaftMQ.Queues;
+using RaftMQ.Queues.Limits;
 using RaftMQ.Testing.Http;
 
-namespace RaftMQ.Http.Tests.Messages;
+namespace RaftMQ.Integration.Tests.Http.Messages;
 
 /// <summary>Large responses are streamed as the client reads them, and arrive complete.</summary>
 public sealed class LargeResponseTests

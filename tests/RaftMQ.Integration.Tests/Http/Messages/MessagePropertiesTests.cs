@@ -2,7 +2,7 @@ using System.Text;
 using System.Text.Json;
 using RaftMQ.Testing.Http;
 
-namespace RaftMQ.Http.Tests.Messages;
+namespace RaftMQ.Integration.Tests.Http.Messages;
 
 /// <summary>Bodies of any type, headers and other properties of messages.</summary>
 public sealed class MessagePropertiesTests
@@ -117,7 +117,7 @@ public sealed class MessagePropertiesTests
 
     private static async Task<Service> StartAsync(string? settings = null)
     {
-        Service service = await Service.StartAsync(new RaftMQ.Queues.EngineLimits());
+        Service service = await Service.StartAsync(new RaftMQ.Queues.Limits.EngineLimits());
         (await service.Put(Jobs, settings)).Status.ShouldBe(201);
         return service;
     }

@@ -1,10 +1,11 @@
 using System.Text.Json;
 using RaftMQ.Queues;
+using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Replica.Requests;
 using RaftMQ.Testing.Http;
 
-namespace RaftMQ.Http.Tests.Messages;
+namespace RaftMQ.Integration.Tests.Http.Messages;
 
 /// <summary>What becomes of received messages: <c>POST /v1/queues/{queue}/settle</c>.</summary>
 public sealed class SettlementTests

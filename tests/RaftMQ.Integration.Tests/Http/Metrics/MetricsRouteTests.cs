@@ -4,11 +4,13 @@ using System.Text;
 using RaftMQ.Contracts;
 using RaftMQ.Monitoring.Metrics;
 using RaftMQ.Queues;
+using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Settings;
 using RaftMQ.Replica.Requests;
 using RaftMQ.Testing.Http;
 
-namespace RaftMQ.Http.Tests.Metrics;
+namespace RaftMQ.Integration.Tests.Http.Metrics;
 
 /// <summary><c>GET /metrics</c></summary>
 public sealed class MetricsRouteTests : IAsyncLifetime

@@ -1,12 +1,17 @@
 using System.Text.Json;
 using RaftMQ.Broker;
+using RaftMQ.Broker.Cluster;
+using RaftMQ.Broker.Messages;
+using RaftMQ.Broker.Problems;
 using RaftMQ.Contracts;
 using RaftMQ.Http.Queues;
 using RaftMQ.Queues;
+using RaftMQ.Queues.Limits;
+using RaftMQ.Queues.Settings;
 using RaftMQ.Testing.Http;
-using ClusterLimits = RaftMQ.Broker.ClusterLimits;
+using ClusterLimits = RaftMQ.Broker.Cluster.ClusterLimits;
 
-namespace RaftMQ.Http.Tests.OpenApi;
+namespace RaftMQ.Integration.Tests.Http.OpenApi;
 
 /// <summary><c>/v1/openapi.json</c> describes exactly what a node does.</summary>
 public sealed class OpenApiTests : IAsyncLifetime

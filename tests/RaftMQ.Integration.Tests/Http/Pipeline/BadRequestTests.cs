@@ -1,6 +1,6 @@
 using RaftMQ.Testing.Http;
 
-namespace RaftMQ.Http.Tests.Pipeline;
+namespace RaftMQ.Integration.Tests.Http.Pipeline;
 
 /// <summary>Every invalid request gets a response that names the error. The request never reaches the node.</summary>
 public sealed class BadRequestTests(SharedService shared) : IClassFixture<SharedService>

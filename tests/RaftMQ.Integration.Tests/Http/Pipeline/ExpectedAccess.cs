@@ -1,4 +1,4 @@
-namespace RaftMQ.Http.Tests.Pipeline;
+namespace RaftMQ.Integration.Tests.Http.Pipeline;
 
 /// <summary>
 /// Who may use each route, written down apart from the table that the node uses. A line has the route, and after a bar the body
@@ -16,7 +16,7 @@ internal static class ExpectedAccess
 
     public static string[] AllCredentials { get; } = $"{Invalid} {Users}".Split(' ');
 
-    private static readonly (string Permitted, string Routes)[] _groups =
+    private static readonly (string Permitted, string Routes)[] Groups =
     [
         ($"{Invalid} {Users}", """
             GET /healthz/live
@@ -267,7 +267,7 @@ internal static class ExpectedAccess
     ];
 
     /// <summary>For each route: who may use it, and a body or null.</summary>
-    public static Dictionary<string, (string[] Permitted, string? Body)> Routes { get; } = _groups
+    public static Dictionary<string, (string[] Permitted, string? Body)> Routes { get; } = Groups
         .SelectMany(group => group.Routes.Split('\n').Select(line => (Parts: line.Split(" | "), group.Permitted)))
         .ToDictionary(line => line.Parts[0], line => (line.Permitted.Split(' '), line.Parts.ElementAtOrDefault(1)));
 }

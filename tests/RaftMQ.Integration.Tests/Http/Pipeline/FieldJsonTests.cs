@@ -2,7 +2,7 @@ using System.Text.Json.Nodes;
 using RaftMQ.Http.Pipeline;
 using RaftMQ.Queues.Properties;
 
-namespace RaftMQ.Http.Tests.Pipeline;
+namespace RaftMQ.Integration.Tests.Http.Pipeline;
 
 /// <summary>Every table that an AMQP client can send becomes a valid JSON object.</summary>
 public sealed class FieldJsonTests

@@ -1,8 +1,9 @@
 using RaftMQ.Http.Connections;
 using RaftMQ.Queues;
+using RaftMQ.Queues.Limits;
 using RaftMQ.Testing.Http;
 
-namespace RaftMQ.Http.Tests.Pipeline;
+namespace RaftMQ.Integration.Tests.Http.Pipeline;
 
 /// <summary>A body of many tiny JSON values cannot use up the memory of a node.</summary>
 public sealed class JsonTokenTests

@@ -2,11 +2,13 @@ using System.IO.Pipelines;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using RaftMQ.Broker;
+using RaftMQ.Broker.Problems;
 using RaftMQ.Contracts;
 using RaftMQ.Http.Connections;
 using RaftMQ.Http.Pipeline;
+using RaftMQ.Http.Pipeline.Input;
 
-namespace RaftMQ.Http.Tests.Pipeline;
+namespace RaftMQ.Integration.Tests.Http.Pipeline;
 
 /// <summary>The memory for request bodies is limited, for each body and for all together.</summary>
 public sealed class LargeBodyTests

@@ -2,16 +2,18 @@ using System.Net.Sockets;
 using System.Text;
 using System.Text.RegularExpressions;
 using RaftMQ.Broker;
+using RaftMQ.Broker.Problems;
 using RaftMQ.Contracts;
 using RaftMQ.Http.Connections;
 using RaftMQ.Queues;
+using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Results;
 using RaftMQ.Replica.Requests;
 using RaftMQ.Server.Configuration;
 using RaftMQ.Testing.Http;
 using Refusal = RaftMQ.Queues.Results.Refusal;
 
-namespace RaftMQ.Http.Tests.Pipeline;
+namespace RaftMQ.Integration.Tests.Http.Pipeline;
 
 /// <summary>A refusal names the limit and its value. If waiting helps, the refusal says when to retry.</summary>
 public sealed partial class LimitRefusalTests

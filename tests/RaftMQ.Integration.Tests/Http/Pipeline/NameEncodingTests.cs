@@ -1,7 +1,7 @@
 using System.Text.Json;
 using RaftMQ.Testing.Http;
 
-namespace RaftMQ.Http.Tests.Pipeline;
+namespace RaftMQ.Integration.Tests.Http.Pipeline;
 
 /// <summary>Unicode works everywhere, and a path is decoded exactly once.</summary>
 public sealed class NameEncodingTests
@@ -136,7 +136,7 @@ public sealed class NameEncodingTests
     [InlineData((1024 * 1024) - 4)]
     public async Task Messages_of_every_size_up_to_the_limit_pass_plain_and_escaped(int length)
     {
-        await using Service service = await Service.StartAsync(new RaftMQ.Queues.EngineLimits());
+        await using Service service = await Service.StartAsync(new RaftMQ.Queues.Limits.EngineLimits());
         await service.PutTopic("""{"topic":"t"}""");
         string plain = new('m', length);
         string escaped = new('\u0001', length);

@@ -1,7 +1,7 @@
 using System.Text;
 using RaftMQ.Testing.Http;
 
-namespace RaftMQ.Http.Tests.Pipeline;
+namespace RaftMQ.Integration.Tests.Http.Pipeline;
 
 /// <summary>
 /// Kestrel refuses invalid HTTP before RaftMQ sees it, with a status and no body. It still serves the next connection.

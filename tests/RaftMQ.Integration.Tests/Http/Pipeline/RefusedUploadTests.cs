@@ -2,7 +2,7 @@ using System.Net;
 using System.Text;
 using RaftMQ.Testing.Http;
 
-namespace RaftMQ.Http.Tests.Pipeline;
+namespace RaftMQ.Integration.Tests.Http.Pipeline;
 
 /// <summary>
 /// A client that sends far too much reads why it was refused, also if it reads only after it has sent everything.

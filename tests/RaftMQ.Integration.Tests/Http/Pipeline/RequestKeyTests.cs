@@ -1,6 +1,6 @@
 using RaftMQ.Testing.Http;
 
-namespace RaftMQ.Http.Tests.Pipeline;
+namespace RaftMQ.Integration.Tests.Http.Pipeline;
 
 /// <summary>With an <c>Idempotency-Key</c>, a retry gets the first result.</summary>
 public sealed class RequestKeyTests

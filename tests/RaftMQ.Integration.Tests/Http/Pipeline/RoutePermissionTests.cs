@@ -10,16 +10,16 @@ using RaftMQ.Server.Configuration;
 using RaftMQ.Server.Hosting;
 using RaftMQ.Testing.Http;
 
-namespace RaftMQ.Http.Tests.Pipeline;
+namespace RaftMQ.Integration.Tests.Http.Pipeline;
 
 /// <summary>Every route with every kind of credentials.</summary>
 public sealed partial class RoutePermissionTests
 {
-    private static readonly string[] _routes =
+    private static readonly string[] AllRoutes =
         [.. Routes.All.Concat(Routes.Management).Select(route => $"{route.Method} {route.Path}")];
 
     /// <summary>Requests that are permitted, but name something that is not there or may not change.</summary>
-    private static readonly string[] _unsuccessful =
+    private static readonly string[] Unsuccessful =
     [
         "GET /healthz/standby",
         "PUT /api/cluster-name", "GET /api/nodes/{node}/memory", "GET /api/global-parameters/{parameter}",
@@ -66,10 +66,10 @@ public sealed partial class RoutePermissionTests
 
     /// <summary>Requests that only read share a node.</summary>
     public static TheoryData<string> Groups =>
-        ["GET", .. _routes.Where(route => !route.StartsWith("GET ", StringComparison.Ordinal))];
+        ["GET", .. AllRoutes.Where(route => !route.StartsWith("GET ", StringComparison.Ordinal))];
 
     [Fact]
-    public void The_test_has_exactly_the_routes_of_a_node() => ExpectedAccess.Routes.Keys.ShouldBe(_routes, ignoreOrder: true);
+    public void The_test_has_exactly_the_routes_of_a_node() => ExpectedAccess.Routes.Keys.ShouldBe(AllRoutes, ignoreOrder: true);
 
     [Fact]
     public void A_node_with_a_route_without_a_requirement_does_not_start()
@@ -91,7 +91,7 @@ public sealed partial class RoutePermissionTests
         await using SecuredService node = await SecuredService.StartAsync(options =>
             options with { MaxFailedLogins = 9_999, MaxFailedLoginsPerAddress = 9_999, MaxFailedLoginsPerUser = 9_999 });
         await FillAsync(node);
-        foreach (string route in _routes.Where(route => route == group || route.Split(' ')[0] == group))
+        foreach (string route in AllRoutes.Where(route => route == group || route.Split(' ')[0] == group))
         {
             string[] permitted = ExpectedAccess.Routes[route].Permitted;
             (ulong, ulong) before = node.Http.Node.State;
@@ -106,7 +106,7 @@ public sealed partial class RoutePermissionTests
 
             // The first permitted user must succeed. This shows that the other users were refused for their permissions.
             Reply first = await SendAsync(node, route, permitted[0]);
-            (first.Status < 300).ShouldBe(!_unsuccessful.Contains(route), $"{route}: {first.Status} {first.Body}");
+            (first.Status < 300).ShouldBe(!Unsuccessful.Contains(route), $"{route}: {first.Status} {first.Body}");
             foreach (string credential in permitted)
             {
                 (await SendAsync(node, route, credential)).Status.ShouldNotBeOneOf([401, 403, 500], $"{route} with {credential}");
@@ -127,7 +127,7 @@ public sealed partial class RoutePermissionTests
         await using var node = new Service(cluster);
         await node.Put("/v1/queues/jobs");
         using var client = new HttpClient { BaseAddress = new Uri($"http://{port}") };
-        string[] paths = [.. _routes.Select(route => Parameter().Replace(route.Split(' ')[1], "jobs")).Distinct()];
+        string[] paths = [.. AllRoutes.Select(route => Parameter().Replace(route.Split(' ')[1], "jobs")).Distinct()];
         string[] odd = ["/", "/console", "/metrics/", "/METRICS", "/metrics/../v1/users", "/metrics/%2E%2E/v1/users"];
 
         var asWritten = new UriCreationOptions { DangerousDisablePathAndQueryCanonicalization = true };

@@ -2,10 +2,10 @@ using System.Text.Json;
 using System.Text.RegularExpressions;
 using RabbitMQ.Client;
 using RabbitMQ.Client.Events;
-using RaftMQ.Http.Tests.Pipeline.Changed;
+using RaftMQ.Integration.Tests.Http.Pipeline.Fuzzing;
 using RaftMQ.Testing.Http;
 
-namespace RaftMQ.Http.Tests.Pipeline;
+namespace RaftMQ.Integration.Tests.Http.Pipeline;
 
 /// <summary>
 /// Two tenants have one of everything, and each name contains the name of its tenant. One tenant sends every route of the route
@@ -17,7 +17,7 @@ public sealed partial class TenantSweepTests : IAsyncLifetime
     private const string Other = "zebra";
 
     /// <summary>Routes that delete come last, so that the other routes find something.</summary>
-    private static readonly (string Method, string Path)[] _routes =
+    private static readonly (string Method, string Path)[] AllRoutes =
         [.. Routes.All.Concat(Routes.Management).OrderBy(route => route.Method switch { "GET" => 0, "DELETE" => 2, _ => 1 })];
 
     private readonly List<IConnection> _connections = [];
@@ -72,7 +72,7 @@ public sealed partial class TenantSweepTests : IAsyncLifetime
     {
         Dictionary<string, string> names = new(_names[things]) { ["vhost"] = _names[host]["vhost"] };
         List<(string, int, string)> responses = [];
-        foreach ((string method, string route) in _routes.Where(route => user != "admin" || route.Method == "GET"))
+        foreach ((string method, string route) in AllRoutes.Where(route => user != "admin" || route.Method == "GET"))
         {
             string path = Parameter().Replace(
                 QueueOfStreamRoute().Replace(route, "{stream}"),

@@ -2,10 +2,11 @@ using System.Net;
 using System.Net.Http.Headers;
 using System.Text.Json;
 using RaftMQ.Queues;
+using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Properties;
 using RaftMQ.Testing.Http;
 
-namespace RaftMQ.Http.Tests.Pipeline;
+namespace RaftMQ.Integration.Tests.Http.Pipeline;
 
 /// <summary>The W3C trace context of a request goes with its messages.</summary>
 public sealed class TraceContextTests : IAsyncLifetime
@@ -14,7 +15,7 @@ public sealed class TraceContextTests : IAsyncLifetime
     private const string Other = "00-4bf92f3577b34da6a3ce929d0e0e4736-1111111111111111-01";
     private const string Messages = "/v1/queues/jobs/messages";
 
-    private static readonly HttpClient _client = new(new SocketsHttpHandler { ActivityHeadersPropagator = null });
+    private static readonly HttpClient Client = new(new SocketsHttpHandler { ActivityHeadersPropagator = null });
 
     private Service _service = null!;
 
@@ -122,7 +123,7 @@ public sealed class TraceContextTests : IAsyncLifetime
         using var request = new HttpRequestMessage(HttpMethod.Post, $"http://{_service.Address}{path}");
         request.Content = new StringContent(body, new MediaTypeHeaderValue("application/json"));
         Array.ForEach(headers, header => request.Headers.TryAddWithoutValidation(header.Name, header.Value));
-        using HttpResponseMessage response = await _client.SendAsync(request);
+        using HttpResponseMessage response = await Client.SendAsync(request);
         return (response.StatusCode, await response.Content.ReadAsStringAsync());
     }
 

@@ -1,8 +1,8 @@
 using System.Text.Json;
-using RaftMQ.Http.Tests.Pipeline.Changed;
+using RaftMQ.Integration.Tests.Http.Pipeline.Fuzzing;
 using RaftMQ.Testing.Http;
 
-namespace RaftMQ.Http.Tests.Pipeline;
+namespace RaftMQ.Integration.Tests.Http.Pipeline;
 
 /// <summary>
 /// Within one virtual host, alice may write messages that she may not read. Each part of these messages has a marker. The sweep
@@ -14,7 +14,7 @@ public sealed class UnreadableMessageTests : IAsyncLifetime
     private const string MarkerInBase64 = "emVicm";
     private const string Waiting = "/v1/exchanges/later/messages";
 
-    private static readonly string[] _queries =
+    private static readonly string[] Queries =
         ["", "?diagnose=true", "?search=zeb", "?state=delayed", "?exchange=later", "?queue=full"];
 
     private SecuredService _node = null!;
@@ -115,7 +115,7 @@ public sealed class UnreadableMessageTests : IAsyncLifetime
             each => (each.Method == "DELETE", each.Path.EndsWith("/purge", StringComparison.Ordinal), each.Method != "GET")))
         {
             string body = SampleRequests.BodiesOf(method, route)[0];
-            string[] queries = method == "GET" && route.StartsWith("/v1/", StringComparison.Ordinal) ? _queries : [""];
+            string[] queries = method == "GET" && route.StartsWith("/v1/", StringComparison.Ordinal) ? Queries : [""];
             foreach (string target in Routes.PathsOf(route, ValuesOf).SelectMany(path => queries.Select(query => path + query)))
             {
                 string text = await TextOfAsync(method, target, body);

@@ -2,9 +2,11 @@ using System.Text.Json;
 using RaftMQ.Broker.Security;
 using RaftMQ.Contracts;
 using RaftMQ.Queues;
+using RaftMQ.Queues.Limits;
+using RaftMQ.Queues.Settings;
 using RaftMQ.Testing.Http;
 
-namespace RaftMQ.Http.Tests.Queues;
+namespace RaftMQ.Integration.Tests.Http.Queues;
 
 /// <summary>The layers of a queue's settings, as the users of both HTTP APIs see them.</summary>
 public sealed class OverrideTests

@@ -1,10 +1,11 @@
 using System.Text.Json;
 using RaftMQ.Queues;
+using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Replica.Requests;
 using RaftMQ.Testing.Http;
 
-namespace RaftMQ.Http.Tests.Queues;
+namespace RaftMQ.Integration.Tests.Http.Queues;
 
 /// <summary>Operations on all messages of a queue take several steps, and can be repeated.</summary>
 public sealed class PurgeAndRedriveTests

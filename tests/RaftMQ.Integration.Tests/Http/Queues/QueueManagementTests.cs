@@ -1,8 +1,9 @@
 using System.Text.Json;
 using RaftMQ.Queues;
+using RaftMQ.Queues.Limits;
 using RaftMQ.Testing.Http;
 
-namespace RaftMQ.Http.Tests.Queues;
+namespace RaftMQ.Integration.Tests.Http.Queues;
 
 /// <summary>Lists of queues, a look at their messages, purging and deleting.</summary>
 public sealed class QueueManagementTests

@@ -1,10 +1,11 @@
 using System.Text.Json;
 using RaftMQ.Contracts;
 using RaftMQ.Queues;
+using RaftMQ.Queues.Limits;
 using RaftMQ.Replica.Requests;
 using RaftMQ.Testing.Http;
 
-namespace RaftMQ.Http.Tests.Queues;
+namespace RaftMQ.Integration.Tests.Http.Queues;
 
 /// <summary><c>/v1/queues</c>: settings, publishing and receiving.</summary>
 public sealed class QueueRequestTests

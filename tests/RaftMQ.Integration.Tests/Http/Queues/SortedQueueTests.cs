@@ -1,9 +1,10 @@
 using System.Text.Json;
 using RaftMQ.Contracts;
 using RaftMQ.Queues;
+using RaftMQ.Queues.Limits;
 using RaftMQ.Testing.Http;
 
-namespace RaftMQ.Http.Tests.Queues;
+namespace RaftMQ.Integration.Tests.Http.Queues;
 
 /// <summary><c>GET /v1/queues</c>, sorted by other fields than the name.</summary>
 public sealed class SortedQueueTests

@@ -1,12 +1,12 @@
 using RaftMQ.Contracts;
 using RaftMQ.Testing.Http;
 
-namespace RaftMQ.Http.Tests.Queues;
+namespace RaftMQ.Integration.Tests.Http.Queues;
 
 /// <summary>A node whose replica hangs, or refuses reads because it is starting.</summary>
 public sealed class UnreadableQueueTests : IAsyncLifetime
 {
-    private static readonly TimeSpan _step = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan Step = TimeSpan.FromMilliseconds(200);
 
     private readonly TaskCompletionSource<bool> _serves = new();
     private Service _service = null!;
@@ -26,7 +26,7 @@ public sealed class UnreadableQueueTests : IAsyncLifetime
         string[] paths = ["/metrics", "/metrics", "/metrics?queue=*", "/metrics?queue=jobs"];
 
         Reply[] replies =
-            await _service.Cluster.Clock.AdvanceUntilAsync(Task.WhenAll(paths.Select(path => _service.Get(path))), _step);
+            await _service.Cluster.Clock.AdvanceUntilAsync(Task.WhenAll(paths.Select(path => _service.Get(path))), Step);
 
         _service.Node.LocalReads.ShouldBe(1);
         replies.Select(reply => reply.Status).ShouldBe([200, 200, 503, 503]);
@@ -41,13 +41,13 @@ public sealed class UnreadableQueueTests : IAsyncLifetime
     public async Task The_overview_goes_on_and_no_event_says_that_the_queue_is_gone(bool hangs)
     {
         _service.Node.ServesLocalReads = hangs ? _serves.Task : Task.FromResult(false);
-        using EventReader events = await _service.Cluster.Clock.AdvanceUntilAsync(_service.Listen("?queue=jobs"), _step);
+        using EventReader events = await _service.Cluster.Clock.AdvanceUntilAsync(_service.Listen("?queue=jobs"), Step);
 
-        (await _service.Cluster.Clock.AdvanceUntilAsync(events.NamesAsync(2), _step)).ShouldBe(["overview", "overview"]);
+        (await _service.Cluster.Clock.AdvanceUntilAsync(events.NamesAsync(2), Step)).ShouldBe(["overview", "overview"]);
 
         _service.Node.ServesLocalReads = _serves.Task;
         _serves.SetResult(true);
-        await _service.Cluster.Clock.AdvanceUntilAsync(events.NextAsync("queue"), _step);
+        await _service.Cluster.Clock.AdvanceUntilAsync(events.NextAsync("queue"), Step);
     }
 
     [Theory]
@@ -57,7 +57,7 @@ public sealed class UnreadableQueueTests : IAsyncLifetime
     {
         _service.Node.ServesLocalReads = hangs ? _serves.Task : Task.FromResult(false);
 
-        (await _service.Cluster.Clock.AdvanceUntilAsync(_service.Get("/v1/connections"), _step))
+        (await _service.Cluster.Clock.AdvanceUntilAsync(_service.Get("/v1/connections"), Step))
             .ShouldRespond(200, """{"connections":[],"total":0,"unreachable":[]}""");
     }
 }

@@ -1,9 +1,10 @@
 using System.Text.Json;
 using RaftMQ.Contracts;
 using RaftMQ.Queues;
+using RaftMQ.Queues.Limits;
 using RaftMQ.Testing.Http;
 
-namespace RaftMQ.Http.Tests.Status;
+namespace RaftMQ.Integration.Tests.Http.Status;
 
 /// <summary><c>GET /v1/events</c>.</summary>
 public sealed class EventStreamTests

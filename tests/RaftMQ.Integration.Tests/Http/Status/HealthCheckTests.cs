@@ -2,12 +2,13 @@ using System.Net.Sockets;
 using Microsoft.Extensions.Time.Testing;
 using RaftMQ.Broker;
 using RaftMQ.Broker.Cluster;
+using RaftMQ.Broker.Problems;
 using RaftMQ.Consensus;
 using RaftMQ.Http.Connections;
 using RaftMQ.Node;
 using RaftMQ.Testing.Http;
 
-namespace RaftMQ.Http.Tests.Status;
+namespace RaftMQ.Integration.Tests.Http.Status;
 
 /// <summary>Load balancers and Kubernetes use only the status code.</summary>
 public sealed class HealthCheckTests
@@ -63,7 +64,7 @@ public sealed class HealthCheckTests
         NodeStatus status = Serving with { Permit = new ServingPermit(TimeProvider.System) };
         Readiness.WhyNotReady(status, forwards: true, isStopping: false).ShouldBeNull();
 
-        status.Serving.End();
+        status.Permit.End();
 
         Readiness.WhyNotReady(status, forwards: true, isStopping: false)!.Text.ShouldContain("cut off");
     }

@@ -1,8 +1,9 @@
 using RaftMQ.Contracts;
 using RaftMQ.Queues;
+using RaftMQ.Queues.Limits;
 using RaftMQ.Testing.Http;
 
-namespace RaftMQ.Http.Tests.Streams;
+namespace RaftMQ.Integration.Tests.Http.Streams;
 
 /// <summary>Reading a stream over HTTP. The stream has had the offsets 0 to 4, and keeps the last three.</summary>
 public sealed class StreamEndpointsTests

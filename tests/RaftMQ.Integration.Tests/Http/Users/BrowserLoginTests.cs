@@ -1,6 +1,6 @@
 using RaftMQ.Testing.Http;
 
-namespace RaftMQ.Http.Tests.Users;
+namespace RaftMQ.Integration.Tests.Http.Users;
 
 /// <summary>The token that a user gets for its password, with <c>POST /v1/login</c>.</summary>
 public sealed class BrowserLoginTests

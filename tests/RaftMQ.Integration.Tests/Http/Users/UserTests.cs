@@ -2,7 +2,7 @@ using RaftMQ.Broker.Security;
 using RaftMQ.Contracts;
 using RaftMQ.Testing.Http;
 
-namespace RaftMQ.Http.Tests.Users;
+namespace RaftMQ.Integration.Tests.Http.Users;
 
 /// <summary>Users and tokens over HTTP, and the audit log.</summary>
 public sealed class UserTests : IAsyncLifetime

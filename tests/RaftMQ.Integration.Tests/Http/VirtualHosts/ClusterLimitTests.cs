@@ -3,9 +3,10 @@ using RaftMQ.Cli.Cluster;
 using RaftMQ.Client;
 using RaftMQ.Client.Login;
 using RaftMQ.Queues;
+using RaftMQ.Queues.Limits;
 using RaftMQ.Testing.Http;
 
-namespace RaftMQ.Http.Tests.VirtualHosts;
+namespace RaftMQ.Integration.Tests.Http.VirtualHosts;
 
 /// <summary><c>/v1/cluster/limits</c> and <c>raftmq cluster limits</c>: the limits of a running cluster.</summary>
 public sealed class ClusterLimitTests

@@ -1,12 +1,14 @@
 using System.Text.Json;
 using RaftMQ.Broker;
+using RaftMQ.Broker.Cluster;
 using RaftMQ.Queues;
+using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Users;
 using RaftMQ.Replica.Requests;
 using RaftMQ.Testing.Http;
 
-namespace RaftMQ.Http.Tests.VirtualHosts;
+namespace RaftMQ.Integration.Tests.Http.VirtualHosts;
 
 /// <summary>Limits of virtual hosts and users over HTTP. Responses under <c>/api</c> are those of RabbitMQ 4.2.</summary>
 public sealed class TenantLimitTests

@@ -1,6 +1,6 @@
 using RaftMQ.Testing.Http;
 
-namespace RaftMQ.Http.Tests.VirtualHosts;
+namespace RaftMQ.Integration.Tests.Http.VirtualHosts;
 
 /// <summary>Virtual hosts, and requests that work in one.</summary>
 public sealed class VirtualHostTests

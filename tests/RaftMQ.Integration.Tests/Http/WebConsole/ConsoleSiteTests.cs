@@ -2,7 +2,7 @@ using System.IO.Compression;
 using System.Text.RegularExpressions;
 using RaftMQ.Testing.Http;
 
-namespace RaftMQ.Http.Tests.WebConsole;
+namespace RaftMQ.Integration.Tests.Http.WebConsole;
 
 /// <summary>How a node serves the web console. RaftMQ.Browser.Tests uses it.</summary>
 public sealed partial class ConsoleSiteTests

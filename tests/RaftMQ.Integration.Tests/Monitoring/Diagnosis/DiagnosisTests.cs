@@ -1,8 +1,8 @@
 using RabbitMQ.Client;
 using RabbitMQ.Client.Exceptions;
-using RaftMQ.Http.Tests.Management.Statistics;
+using RaftMQ.Integration.Tests.Http.Management.Statistics;
 
-namespace RaftMQ.Http.Tests.Status;
+namespace RaftMQ.Integration.Tests.Monitoring.Diagnosis;
 
 /// <summary>A client uses node 1, and node 3 says what the queue is doing. A sample is five seconds old.</summary>
 public sealed class DiagnosisTests : IAsyncLifetime

@@ -2,9 +2,10 @@ using System.Text.Json;
 using RaftMQ.Consensus;
 using RaftMQ.Http.Connections;
 using RaftMQ.Node;
+using RaftMQ.Server.Configuration;
 using RaftMQ.Testing.Http;
 
-namespace RaftMQ.Http.Tests.Status;
+namespace RaftMQ.Integration.Tests.Monitoring.Diagnosis;
 
 public sealed class DiagnosticsTests
 {
@@ -73,7 +74,7 @@ public sealed class DiagnosticsTests
         {
             MessageCount = 5,
             Gauges = new NodeGauges(1, 2, 3, 6, 7, 8, 10, 99),
-            Limits = new RaftMQ.Queues.EngineLimits { MaxQueues = 71 },
+            Limits = new RaftMQ.Queues.Limits.EngineLimits { MaxQueues = 71 },
         };
 
         using JsonDocument document = JsonDocument.Parse((await service.Get("/v1/node")).Body);
@@ -99,7 +100,7 @@ public sealed class DiagnosticsTests
                 "http.maxConnections 1 of 9",
                 "budgets.clientBytes 0 of 268435456",
             ]);
-        string[] settings = [.. Server.Configuration.Settings.All.Select(setting => setting.Key)];
+        string[] settings = [.. Settings.All.Select(setting => setting.Key)];
         document
             .RootElement.GetProperty("limits")
             .EnumerateArray()

@@ -2,13 +2,15 @@ using System.Text;
 using System.Text.Json;
 using RabbitMQ.Client;
 using RaftMQ.Broker.Security;
-using RaftMQ.Http.Tests.Management.Statistics;
+using RaftMQ.Integration.Tests.Http.Management.Statistics;
 using RaftMQ.Monitoring.Diagnosis;
 using RaftMQ.Queues;
+using RaftMQ.Queues.Limits;
+using RaftMQ.Queues.Messages;
 using RaftMQ.Queues.Properties;
 using RaftMQ.Testing.Http;
 
-namespace RaftMQ.Http.Tests.Status;
+namespace RaftMQ.Integration.Tests.Monitoring.Diagnosis;
 
 /// <summary>Messages that vanish: the recent drops, the counts of exchanges, and the warnings about them.</summary>
 public sealed class DropTests
@@ -24,7 +26,7 @@ public sealed class DropTests
     [InlineData("user.new", "order.created order.*", null)]
     [InlineData("order.paid", "order.* order.pain", null)]
     public void The_closest_binding_is_found_also_through_wildcards(string key, string bindings, string? closest) =>
-        new RouteHint("x", RaftMQ.Queues.ExchangeType.Topic, key, [.. bindings.Split(' ').Select(Utf8Text.Of)]).Closest
+        new RouteHint("x", RaftMQ.Queues.Settings.ExchangeType.Topic, key, [.. bindings.Split(' ').Select(Utf8Text.Of)]).Closest
             .ShouldBe(closest);
 
     [Theory]
@@ -34,7 +36,7 @@ public sealed class DropTests
     {
         FieldTable binding = FieldTable.Of([new("wanted", new string('€', characters))]);
 
-        var hint = new RouteHint("x", RaftMQ.Queues.ExchangeType.Headers, "", [new(binding.Encoded)])
+        var hint = new RouteHint("x", RaftMQ.Queues.Settings.ExchangeType.Headers, "", [new(binding.Encoded)])
         {
             Headers = FieldTable.Of([new("other", "")]),
         };

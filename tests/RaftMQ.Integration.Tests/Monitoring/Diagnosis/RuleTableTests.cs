@@ -1,14 +1,15 @@
 using System.Reflection;
 using System.Text.Json;
 using RaftMQ.Contracts;
-using RaftMQ.Http.Tests.Management.Statistics;
+using RaftMQ.Integration.Tests.Http.Management.Statistics;
 using RaftMQ.Monitoring.Diagnosis;
 using RaftMQ.Queues;
+using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Replica.Requests;
 using RaftMQ.Testing.Http;
 
-namespace RaftMQ.Http.Tests.Status;
+namespace RaftMQ.Integration.Tests.Monitoring.Diagnosis;
 
 /// <summary>The diagnosis of one queue. The test sets the time of the log. Each reading also checks the list of queues.</summary>
 public sealed class RuleTableTests : IAsyncLifetime

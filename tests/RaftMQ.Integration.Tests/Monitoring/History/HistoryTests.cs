@@ -1,12 +1,16 @@
 using System.Text.Json;
+using RaftMQ.Broker.Session;
+using RaftMQ.Integration.Tests.Http.Management.Statistics;
 using RaftMQ.Monitoring.History;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Settings;
+using RaftMQ.Queues.Views;
 using RaftMQ.Replica.Requests;
 using RaftMQ.Testing.Http;
 
-namespace RaftMQ.Http.Tests.Management.Statistics;
+namespace RaftMQ.Integration.Tests.Monitoring.History;
 
 /// <summary>The history of one node, as the management API shows it.</summary>
 public sealed class HistoryTests : IAsyncLifetime
@@ -161,7 +165,7 @@ public sealed class HistoryTests : IAsyncLifetime
     [Fact]
     public async Task Many_busy_queues_get_a_shorter_history_but_keep_their_rates()
     {
-        const int Count = Broker.Steps.Items + 1;
+        const int Count = Steps.Items + 1;
         const int BudgetBytes = Count * 8 * Samples.PointBytes;
         using var sampler = new Sampler(Http.Node, new(), _node.Clock, BudgetBytes);
         QueueName[] names = [.. Enumerable.Range(0, Count).Select(i => QueueName.Of($"q{i}"))];

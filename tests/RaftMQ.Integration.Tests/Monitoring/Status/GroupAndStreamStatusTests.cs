@@ -1,11 +1,12 @@
 using System.Text.Json;
 using RaftMQ.Contracts;
 using RaftMQ.Queues;
+using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Replica.Requests;
 using RaftMQ.Testing.Http;
 
-namespace RaftMQ.Http.Tests.Status;
+namespace RaftMQ.Integration.Tests.Monitoring.Status;
 
 /// <summary>What the overview and the metrics say about message groups and streams.</summary>
 public sealed class GroupAndStreamStatusTests : IAsyncLifetime

@@ -1,14 +1,18 @@
 using System.Text.Json;
 using RaftMQ.Broker;
+using RaftMQ.Broker.Session;
 using RaftMQ.Monitoring.Status;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
+using RaftMQ.Queues.Settings;
+using RaftMQ.Queues.Views;
 using RaftMQ.Replica.Requests;
 using RaftMQ.Testing.Http;
 
-namespace RaftMQ.Http.Tests.Status;
+namespace RaftMQ.Integration.Tests.Monitoring.Status;
 
 /// <summary>No read of all queues holds the replica's thread for a time that grows with their number.</summary>
 public sealed class ManyQueuesTests
@@ -16,7 +20,7 @@ public sealed class ManyQueuesTests
     private const int FullSteps = 6;
     private const int Count = (FullSteps * Steps.Items) + 1;
 
-    private static readonly string _last = $"q{Count - 1}";
+    private static readonly string Last = $"q{Count - 1}";
 
     [Fact]
     public async Task Each_list_reads_the_queues_in_steps_and_misses_none()
@@ -25,15 +29,15 @@ public sealed class ManyQueuesTests
         service.Login = "guest:guest";
         (string Path, string Part)[] lists =
         [
-            ("/v1/queues?sort=state&order=desc&limit=1", $"\"{_last}\""),
+            ("/v1/queues?sort=state&order=desc&limit=1", $"\"{Last}\""),
             ("/v1/queues?limit=1", $"\"total\":{Count}"),
-            ("/topic", $"\"{_last}\""),
-            ("/api/queues?columns=name", $"\"{_last}\""),
-            ("/api/bindings", $"\"{_last}\""),
-            ("/api/definitions", $"\"{_last}\""),
+            ("/topic", $"\"{Last}\""),
+            ("/api/queues?columns=name", $"\"{Last}\""),
+            ("/api/bindings", $"\"{Last}\""),
+            ("/api/definitions", $"\"{Last}\""),
             ("/api/overview", $"\"queues\":{Count}"),
         ];
-        await service.Post($"/v1/queues/{_last}/pause");
+        await service.Post($"/v1/queues/{Last}/pause");
 
         foreach ((string path, string part) in lists)
         {
@@ -62,7 +66,7 @@ public sealed class ManyQueuesTests
             withTexts: true);
 
         await begun.Task;
-        await SubmitAsync(service, new DeleteQueue(QueueName.Of(_last), 0));
+        await SubmitAsync(service, new DeleteQueue(QueueName.Of(Last), 0));
         goesOn.SetResult(true);
 
         MessageCounts sum = (await reading).Survey!.Sum(maySee: null).Counts;
@@ -84,8 +88,8 @@ public sealed class ManyQueuesTests
         Service service = await Service.StartAsync(new EngineLimits());
         await Task.WhenAll(Enumerable.Range(0, Count - 1).Select(
             i => SubmitAsync(service, new DeclareQueue(QueueName.Of($"q{i}"), QueueSettings.Default))));
-        await SubmitAsync(service, new DeclareQueue(QueueName.Of(_last), QueueSettings.Default));
-        await SubmitAsync(service, new Publish(MessageContent.For(QueueName.Of(_last), default)));
+        await SubmitAsync(service, new DeclareQueue(QueueName.Of(Last), QueueSettings.Default));
+        await SubmitAsync(service, new Publish(MessageContent.For(QueueName.Of(Last), default)));
         return service;
     }
 

@@ -1,14 +1,18 @@
 using System.Text.Json;
+using RaftMQ.Cli.Cluster;
 using RaftMQ.Consensus;
 using RaftMQ.Contracts;
 using RaftMQ.Node;
 using RaftMQ.Queues;
+using RaftMQ.Queues.Limits;
+using RaftMQ.Queues.Messages;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
+using RaftMQ.Queues.Settings;
 using RaftMQ.Replica.Requests;
 using RaftMQ.Testing.Http;
 
-namespace RaftMQ.Http.Tests.Status;
+namespace RaftMQ.Integration.Tests.Monitoring.Status;
 
 /// <summary><c>GET /v1/overview</c>.</summary>
 public sealed class OverviewTests
@@ -54,7 +58,7 @@ public sealed class OverviewTests
             .ShouldBe([("critical", "no-leader"), ("warning", "member-down")]);
         ClusterReport report = (await service.Get("/v1/cluster")).Json.Deserialize(ClusterReportJson.Default.ClusterReport)!;
         $"{overview.Problems[0].Text}: {overview.Problems[0].Advice}"
-            .ShouldBe($"no leader: {Cli.Cluster.ClusterText.Missing(report)}");
+            .ShouldBe($"no leader: {ClusterText.Missing(report)}");
         overview.Problems[1].Text.ShouldBe("node 2: no link with node 1");
     }
 

@@ -1,7 +1,7 @@
 using RaftMQ.Server.Configuration;
 using RaftMQ.Testing.Processes;
 
-namespace RaftMQ.Server.Tests.Configuration;
+namespace RaftMQ.Integration.Tests.Server.Configuration;
 
 /// <summary>The configuration file of the course assignment, in the variants that students use.</summary>
 public sealed class ClassroomConfigurationTests

@@ -1,6 +1,6 @@
 using RaftMQ.Server.Configuration;
 
-namespace RaftMQ.Server.Tests.Configuration;
+namespace RaftMQ.Integration.Tests.Server.Configuration;
 
 /// <summary>A temporary folder that stands for the file system of a container.</summary>
 internal sealed class FakeRoot : IDisposable

@@ -1,11 +1,12 @@
 using RaftMQ.Broker;
 using RaftMQ.Broker.Security;
+using RaftMQ.Broker.Users;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Users;
 using RaftMQ.Server.Configuration;
 using RaftMQ.Testing.Processes;
 
-namespace RaftMQ.Server.Tests.Configuration;
+namespace RaftMQ.Integration.Tests.Server.Configuration;
 
 public sealed class LoginSettingsTests
 {

@@ -2,7 +2,7 @@ using RaftMQ.Queues.Entries;
 using RaftMQ.Replica.Capacity;
 using RaftMQ.Server.Configuration;
 
-namespace RaftMQ.Server.Tests.Configuration;
+namespace RaftMQ.Integration.Tests.Server.Configuration;
 
 /// <summary>The memory limits of a node fit into the memory of its machine or container.</summary>
 public sealed class MemorySharesTests

@@ -1,7 +1,7 @@
 using RaftMQ.Contracts;
 using RaftMQ.Server.Telemetry;
 
-namespace RaftMQ.Server.Tests.Configuration;
+namespace RaftMQ.Integration.Tests.Server.Configuration;
 
 /// <summary>The variables of OpenTelemetry decide what a node exports.</summary>
 public sealed class OtlpSettingsTests

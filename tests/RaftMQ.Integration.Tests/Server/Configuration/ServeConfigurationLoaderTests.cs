@@ -1,8 +1,9 @@
 using RaftMQ.Broker;
+using RaftMQ.Broker.Cluster;
 using RaftMQ.Server.Configuration;
 using RaftMQ.Testing.Processes;
 
-namespace RaftMQ.Server.Tests.Configuration;
+namespace RaftMQ.Integration.Tests.Server.Configuration;
 
 /// <summary>
 /// The configuration file of <c>raftmq serve</c>. An error message contains the location, the reason and the correction.
@@ -30,7 +31,7 @@ public sealed class ServeConfigurationLoaderTests
             .ShouldBe(new MemberAddresses(2, new HostPort("127.0.0.1", 8082), new HostPort("127.0.0.1", 7002)));
         configuration.DataFolder.ShouldBe(Path.Combine(file.Folder, "data"));
         configuration.Node.Replica.Limits.ShouldBe(
-            new RaftMQ.Queues.EngineLimits
+            new RaftMQ.Queues.Limits.EngineLimits
             {
                 MaxMessageBytes = MemoryShares.MessageBytes,
                 MaxKeys = MemoryShares.KeysOf(MemoryShares.AvailableBytes),

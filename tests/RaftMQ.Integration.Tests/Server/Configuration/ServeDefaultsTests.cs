@@ -2,9 +2,9 @@ using System.Net;
 using RaftMQ.Broker.Security;
 using RaftMQ.Server.Configuration;
 using RaftMQ.Server.Hosting;
-using static RaftMQ.Server.Tests.Configuration.FakeRoot;
+using static RaftMQ.Integration.Tests.Server.Configuration.FakeRoot;
 
-namespace RaftMQ.Server.Tests.Configuration;
+namespace RaftMQ.Integration.Tests.Server.Configuration;
 
 /// <summary>A node without a configuration file, on a host and in a container.</summary>
 public sealed class ServeDefaultsTests : IDisposable

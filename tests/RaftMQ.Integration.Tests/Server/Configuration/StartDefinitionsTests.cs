@@ -1,7 +1,7 @@
 using RaftMQ.Contracts;
 using RaftMQ.Server.Configuration;
 
-namespace RaftMQ.Server.Tests.Configuration;
+namespace RaftMQ.Integration.Tests.Server.Configuration;
 
 /// <summary>The definitions that a node imports at its start.</summary>
 public sealed class StartDefinitionsTests

@@ -3,12 +3,13 @@ using System.Text.Json.Nodes;
 using RaftMQ.Cli;
 using RaftMQ.Cli.Image;
 using RaftMQ.Cli.Secure;
+using RaftMQ.Server;
 using RaftMQ.Server.Configuration;
 using RaftMQ.Testing.Processes;
 using YamlDotNet.Core;
 using YamlDotNet.Serialization;
 
-namespace RaftMQ.Server.Tests.Documentation;
+namespace RaftMQ.Integration.Tests.Server.Documentation;
 
 /// <summary>
 /// The program accepts the commands and configurations in <c>deploy/</c>, and they match the folders, names and ports there.

@@ -2,18 +2,21 @@ using System.CommandLine;
 using System.Text.Json;
 using System.Text.RegularExpressions;
 using RaftMQ.Broker;
+using RaftMQ.Broker.Problems;
 using RaftMQ.Cli;
 using RaftMQ.Contracts;
 using RaftMQ.Http.Connections;
 using RaftMQ.Http.Queues;
 using RaftMQ.Queues;
+using RaftMQ.Queues.Limits;
+using RaftMQ.Queues.Settings;
 using RaftMQ.Server.Configuration;
 using RaftMQ.Server.Hosting;
 using RaftMQ.Testing.Http;
 using RaftMQ.Testing.Processes;
 using static RaftMQ.Testing.ReferencePages;
 
-namespace RaftMQ.Server.Tests.Documentation;
+namespace RaftMQ.Integration.Tests.Server.Documentation;
 
 /// <summary>The pages of <c>docs/reference</c> match the program. <c>RAFTMQ_REWRITE_PAGES=1</c> updates their tables.</summary>
 public sealed partial class ReferencePageTests

@@ -2,7 +2,7 @@ using System.Net;
 using Microsoft.AspNetCore.Connections;
 using RaftMQ.Server.Hosting;
 
-namespace RaftMQ.Server.Tests.Hosting;
+namespace RaftMQ.Integration.Tests.Server.Hosting;
 
 /// <summary>Only a limited number of connections is accepted. The others wait in the queue of the kernel.</summary>
 public sealed class BoundedTransportTests

@@ -4,7 +4,7 @@ using System.Runtime.Versioning;
 using System.Text.Json;
 using RaftMQ.Testing.Processes;
 
-namespace RaftMQ.Server.Tests.Hosting;
+namespace RaftMQ.Integration.Tests.Server.Hosting;
 
 /// <summary>Only the owner can read what the program writes.</summary>
 [UnsupportedOSPlatform("windows")]

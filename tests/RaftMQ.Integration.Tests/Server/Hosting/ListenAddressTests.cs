@@ -1,10 +1,11 @@
 using System.Net;
 using RaftMQ.Broker;
+using RaftMQ.Broker.Cluster;
 using RaftMQ.Contracts;
 using RaftMQ.Server.Configuration;
 using RaftMQ.Server.Hosting;
 
-namespace RaftMQ.Server.Tests.Hosting;
+namespace RaftMQ.Integration.Tests.Server.Hosting;
 
 /// <summary>The listen addresses of a node, and the warnings if other members cannot reach them.</summary>
 public sealed class ListenAddressTests

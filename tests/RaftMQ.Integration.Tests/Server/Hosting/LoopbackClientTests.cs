@@ -6,7 +6,7 @@ using RaftMQ.Http.Connections;
 using RaftMQ.Server.Configuration;
 using RaftMQ.Server.Hosting;
 
-namespace RaftMQ.Server.Tests.Hosting;
+namespace RaftMQ.Integration.Tests.Server.Hosting;
 
 /// <summary>Clients on the same machine reach a node as "localhost", with IPv4 or IPv6.</summary>
 public sealed class LoopbackClientTests

@@ -5,7 +5,7 @@ using System.Text.Json;
 using RaftMQ.Testing.Http;
 using RaftMQ.Testing.Processes;
 
-namespace RaftMQ.Server.Tests.Hosting;
+namespace RaftMQ.Integration.Tests.Server.Hosting;
 
 /// <summary>One real node in a separate process: its start, its data and its end.</summary>
 public sealed class NodeLifecycleTests : NodeProcessTestBase

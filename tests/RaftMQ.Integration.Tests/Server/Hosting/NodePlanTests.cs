@@ -3,7 +3,7 @@ using RaftMQ.Consensus;
 using RaftMQ.Server.Configuration;
 using RaftMQ.Server.Hosting;
 
-namespace RaftMQ.Server.Tests.Hosting;
+namespace RaftMQ.Integration.Tests.Server.Hosting;
 
 /// <summary>The plan of a joining node whose own address changes while it starts.</summary>
 public sealed class NodePlanTests

@@ -4,7 +4,7 @@ using System.Net.Http.Json;
 using System.Text.Json;
 using RaftMQ.Testing.Processes;
 
-namespace RaftMQ.Server.Tests.Hosting;
+namespace RaftMQ.Integration.Tests.Server.Hosting;
 
 /// <summary>How a node reacts to signals from users, shells and service managers.</summary>
 public sealed class NodeSignalTests : NodeProcessTestBase

@@ -4,12 +4,13 @@ using System.Text.Json.Nodes;
 using Microsoft.Extensions.Logging;
 using RabbitMQ.Client;
 using RaftMQ.Cli.Serve;
-using RaftMQ.Cli.Tests;
 using RaftMQ.Contracts;
+using RaftMQ.Integration.Tests.Cli;
+using RaftMQ.Integration.Tests.Server.Configuration;
+using RaftMQ.Server.Configuration;
 using RaftMQ.Server.Hosting;
-using RaftMQ.Server.Tests.Configuration;
 
-namespace RaftMQ.Server.Tests.Hosting;
+namespace RaftMQ.Integration.Tests.Server.Hosting;
 
 /// <summary>The first user and the definitions at the start of a node, which runs in the test process.</summary>
 public sealed class NodeStartupTests : IDisposable
@@ -226,7 +227,7 @@ public sealed class NodeStartupTests : IDisposable
 
         public Uri Url => new($"http://{_plan.Clients}");
 
-        public int AmqpPort => _plan.ListenersOf(Server.Configuration.Protocol.Amqp)[0].Address.Port;
+        public int AmqpPort => _plan.ListenersOf(Protocol.Amqp)[0].Address.Port;
 
         public async Task<HttpStatusCode> SendAsync(HttpMethod method, string path, string? login, string? json = null)
         {

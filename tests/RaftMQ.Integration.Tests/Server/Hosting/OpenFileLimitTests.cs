@@ -3,7 +3,7 @@ using RaftMQ.Contracts;
 using RaftMQ.Http.Connections;
 using RaftMQ.Server.Hosting;
 
-namespace RaftMQ.Server.Tests.Hosting;
+namespace RaftMQ.Integration.Tests.Server.Hosting;
 
 /// <summary>The number of client connections depends on the limit on open files.</summary>
 public sealed class OpenFileLimitTests

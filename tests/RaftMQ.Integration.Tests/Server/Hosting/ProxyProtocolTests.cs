@@ -3,10 +3,11 @@ using System.Net;
 using System.Text;
 using Microsoft.AspNetCore.Connections;
 using RaftMQ.Broker;
+using RaftMQ.Broker.Problems;
 using RaftMQ.Server.Configuration;
 using RaftMQ.Server.Hosting;
 
-namespace RaftMQ.Server.Tests.Hosting;
+namespace RaftMQ.Integration.Tests.Server.Hosting;
 
 public sealed class ProxyProtocolTests
 {

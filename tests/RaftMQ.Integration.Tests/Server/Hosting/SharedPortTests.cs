@@ -11,7 +11,7 @@ using RaftMQ.Server.Hosting;
 using RaftMQ.Testing.Http;
 using RaftMQ.Transport;
 
-namespace RaftMQ.Server.Tests.Hosting;
+namespace RaftMQ.Integration.Tests.Server.Hosting;
 
 /// <summary>Clients and peers share one port. The first bytes tell them apart, and no connection blocks another one.</summary>
 public sealed class SharedPortTests : IAsyncLifetime

@@ -1,8 +1,8 @@
 using System.Net;
-using RaftMQ.Server.Tests.Configuration;
+using RaftMQ.Integration.Tests.Server.Configuration;
 using RaftMQ.Testing.Processes;
 
-namespace RaftMQ.Server.Tests.Hosting;
+namespace RaftMQ.Integration.Tests.Server.Hosting;
 
 /// <summary>The steps "From one node to three" of <c>docs/operations/grow-and-shrink.md</c>.</summary>
 public sealed class SingleNodeGrowthTests : IDisposable

@@ -5,7 +5,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Logging.Console;
 using RaftMQ.Server.Logging;
 
-namespace RaftMQ.Server.Tests.Logging;
+namespace RaftMQ.Integration.Tests.Server.Logging;
 
 /// <summary>Log lines as text and as JSON.</summary>
 public sealed partial class LogLineTests

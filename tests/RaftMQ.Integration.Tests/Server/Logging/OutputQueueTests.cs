@@ -1,7 +1,7 @@
 using System.Text;
 using RaftMQ.Server.Logging;
 
-namespace RaftMQ.Server.Tests.Logging;
+namespace RaftMQ.Integration.Tests.Server.Logging;
 
 /// <summary>An output that nobody reads does not block the process.</summary>
 public sealed class OutputQueueTests

@@ -5,27 +5,28 @@ using System.Text.RegularExpressions;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using RaftMQ.Broker;
+using RaftMQ.Broker.Problems;
 using RaftMQ.Consensus;
 using RaftMQ.Replica.Events;
 using RaftMQ.Replica.Requests;
 using RaftMQ.Server.Logging;
 
-namespace RaftMQ.Server.Tests.Logging;
+namespace RaftMQ.Integration.Tests.Server.Logging;
 
 /// <summary>Every event of a replica has a text for the log.</summary>
 public sealed partial class ReplicaLogTests
 {
-    private static readonly Member _member = new(new NodeId(1), 5, "moved:7001", "moved:8081");
+    private static readonly Member MovedMember = new(new NodeId(1), 5, "moved:7001", "moved:8081");
 
-    private static readonly OlderCopy _olderCopy =
+    private static readonly OlderCopy SampleOlderCopy =
         new(new NodeId(2), new Term(3), new LogIndex(40), new Term(3), new LogIndex(30));
 
     /// <summary>A value for each type of parameter of an event.</summary>
-    private static readonly object[] _values =
+    private static readonly object[] Values =
     [
         "refused", 1, 2L, true, new NodeId(3), new Term(4), new LogIndex(5), new LogPosition(new LogIndex(5), new Term(4)),
-        new ServerId(new NodeId(3), 6), new ClusterId(7), 8UL, _member, _olderCopy, new LostData(1, 2, 3),
-        new EventList<NodeId>([new NodeId(1), new NodeId(2)]), new EventList<Member>([_member]), new LeadershipTransfer(null),
+        new ServerId(new NodeId(3), 6), new ClusterId(7), 8UL, MovedMember, SampleOlderCopy, new LostData(1, 2, 3),
+        new EventList<NodeId>([new NodeId(1), new NodeId(2)]), new EventList<Member>([MovedMember]), new LeadershipTransfer(null),
         new InvalidOperationException(),
     ];
 
@@ -66,11 +67,11 @@ public sealed partial class ReplicaLogTests
 
     [Fact]
     public void Advice_on_an_older_copy_also_fits_a_mount_point() =>
-        OlderCopyText.Describe(_olderCopy).ShouldContain("move all files out of its data folder, and start it again");
+        OlderCopyText.Describe(SampleOlderCopy).ShouldContain("move all files out of its data folder, and start it again");
 
     [Fact]
     public void Advice_on_a_moved_node_contains_the_command() =>
-        LineOf(new ConfiguredAddressDiffers(_member, _member with { PeerAddress = "old:7001" })).Text.ShouldContain(
+        LineOf(new ConfiguredAddressDiffers(MovedMember, MovedMember with { PeerAddress = "old:7001" })).Text.ShouldContain(
             "raftmq cluster move 1 --client moved:8081 --peer moved:7001 --url http://moved:8081");
 
     [Fact]
@@ -128,7 +129,7 @@ public sealed partial class ReplicaLogTests
     }
 
     private static object ValueOf(Type type) =>
-        _values.First(value => (Nullable.GetUnderlyingType(type) ?? type).IsInstanceOfType(value));
+        Values.First(value => (Nullable.GetUnderlyingType(type) ?? type).IsInstanceOfType(value));
 
     [GeneratedRegex(
         "[;,] (and )?(check|free|consume|correct|empty|restart|write|run|stop|if|and may be|its log says|the transfer)")]

@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using RaftMQ.Testing.Processes;
 
-namespace RaftMQ.Server.Tests.Logging;
+namespace RaftMQ.Integration.Tests.Server.Logging;
 
 /// <summary>What a node writes about failures on other threads.</summary>
 public sealed class ReportedFailureTests : NodeProcessTestBase

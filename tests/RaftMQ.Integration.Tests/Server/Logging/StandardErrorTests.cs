@@ -2,7 +2,7 @@ using System.Text.Json.Nodes;
 using Microsoft.Extensions.Logging;
 using RaftMQ.Server.Logging;
 
-namespace RaftMQ.Server.Tests.Logging;
+namespace RaftMQ.Integration.Tests.Server.Logging;
 
 /// <summary>These tests run alone, because they replace the standard error of the process.</summary>
 [CollectionDefinition(nameof(StandardErrorTests), DisableParallelization = true)]

@@ -8,7 +8,7 @@ using System.Security.Authentication;
 using System.Text.RegularExpressions;
 using RaftMQ.Testing.Processes;
 
-namespace RaftMQ.Server.Tests.Security;
+namespace RaftMQ.Integration.Tests.Server.Security;
 
 /// <summary>A real node gets changed first messages of TLS on its three ports.</summary>
 public sealed class ClientHelloFuzzTests : NodeProcessTestBase

@@ -9,18 +9,18 @@ using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using RabbitMQ.Client;
 using RabbitMQ.Client.Exceptions;
-using RaftMQ.Amqp.Tests;
+using RaftMQ.Integration.Tests.Amqp;
 using RaftMQ.Server.Configuration;
 using RaftMQ.Server.Security;
 using RaftMQ.Testing.Http;
 
-namespace RaftMQ.Http.Tests.Users;
+namespace RaftMQ.Integration.Tests.Server.Security;
 
 /// <summary>Tokens of an OpenID Connect provider on a port of this machine. The browser tests have a complete provider.</summary>
 public sealed class OpenIdLoginTests : IAsyncLifetime
 {
-    private static readonly RSA[] _keys = [RSA.Create(2048), RSA.Create(2048)];
-    private static readonly UserOfGroup[] _groups = [new("mq-admins", "admin"), new("shop-team", "shop"), new("old", "gone")];
+    private static readonly RSA[] Keys = [RSA.Create(2048), RSA.Create(2048)];
+    private static readonly UserOfGroup[] Groups = [new("mq-admins", "admin"), new("shop-team", "shop"), new("old", "gone")];
 
     /// <summary>The clock that decides when the keys are fetched again.</summary>
     private readonly TestClock _keyClock = new();
@@ -111,7 +111,7 @@ public sealed class OpenIdLoginTests : IAsyncLifetime
     [Fact]
     public async Task The_first_listed_group_of_a_token_chooses_the_user_and_the_name_does_not()
     {
-        await StartAsync(_groups);
+        await StartAsync(Groups);
 
         (await WhoAmI(Token(groups: (string[])["other", "shop-team", "mq-admins"])))
             .ShouldRespond(200, """{"user":"admin","role":"admin","person":"ada"}""");
@@ -132,7 +132,7 @@ public sealed class OpenIdLoginTests : IAsyncLifetime
     [Fact]
     public async Task The_audit_log_and_the_list_of_connections_name_the_person()
     {
-        await StartAsync(_groups);
+        await StartAsync(Groups);
         await using IConnection client = await Cluster.LogInAsync("", Token("bob", groups: "shop-team"));
 
         await _node.With(Token("ada\naudit: forged", groups: "mq-admins")).Put("/v1/vhosts/new");
@@ -145,7 +145,7 @@ public sealed class OpenIdLoginTests : IAsyncLifetime
     [Fact]
     public async Task Persons_of_one_user_share_neither_idempotency_keys_nor_connections()
     {
-        await StartAsync(_groups);
+        await StartAsync(Groups);
         await _node.As("admin").Put("/v1/queues/jobs");
         foreach (string person in (string[])["ada", "bob", "ada"])
         {
@@ -268,7 +268,7 @@ public sealed class OpenIdLoginTests : IAsyncLifetime
     [Fact]
     public async Task Other_claims_can_name_the_person_and_the_groups()
     {
-        await StartAsync(_groups, change: settings => settings with { UserClaim = "groups", GroupClaim = "sub" });
+        await StartAsync(Groups, change: settings => settings with { UserClaim = "groups", GroupClaim = "sub" });
 
         (await WhoAmI(Token("shop-team", groups: "ada"))).ShouldRespond(200, """{"user":"shop","role":"none","person":"ada"}""");
     }
@@ -306,7 +306,7 @@ public sealed class OpenIdLoginTests : IAsyncLifetime
 
     private static object PublicKeyOf(int id)
     {
-        RSAParameters key = _keys[id].ExportParameters(includePrivateParameters: false);
+        RSAParameters key = Keys[id].ExportParameters(includePrivateParameters: false);
         (string n, string e) = (Base64Url.EncodeToString(key.Modulus), Base64Url.EncodeToString(key.Exponent));
         return new { kty = "RSA", kid = $"{id}", use = "sig", n, e };
     }
@@ -345,7 +345,7 @@ public sealed class OpenIdLoginTests : IAsyncLifetime
         string signed = EncodeWith(header, [new("alg", "RS256"), new("kid", $"{key}")]) + "."
             + EncodeWith(moreClaims, claims.Where(claim => claim.Value is not null));
         byte[] signature =
-            _keys[key].SignData(Encoding.ASCII.GetBytes(signed), HashAlgorithmName.SHA256, RSASignaturePadding.Pkcs1);
+            Keys[key].SignData(Encoding.ASCII.GetBytes(signed), HashAlgorithmName.SHA256, RSASignaturePadding.Pkcs1);
         return $"{signed}.{Base64Url.EncodeToString(signature)}";
     }
 }

@@ -7,7 +7,7 @@ using RaftMQ.Contracts;
 using RaftMQ.Server.Hosting;
 using RaftMQ.Server.Security;
 
-namespace RaftMQ.Server.Tests.Security;
+namespace RaftMQ.Integration.Tests.Server.Security;
 
 /// <summary>A TLS folder is checked at the start, and may be replaced afterwards.</summary>
 public sealed class TlsFolderTests : IDisposable

@@ -8,6 +8,7 @@ using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging.Abstractions;
 using RaftMQ.Broker;
+using RaftMQ.Broker.Problems;
 using RaftMQ.Broker.Security;
 using RaftMQ.Consensus;
 using RaftMQ.Http.Connections;
@@ -17,7 +18,7 @@ using RaftMQ.Server.Hosting;
 using RaftMQ.Server.Security;
 using RaftMQ.Transport;
 
-namespace RaftMQ.Server.Tests.Security;
+namespace RaftMQ.Integration.Tests.Server.Security;
 
 /// <summary>What the HTTPS listener tells the layers above it, and what it refuses.</summary>
 public sealed class TlsPortTests : IAsyncDisposable

@@ -5,11 +5,13 @@ using System.Text.Json.Nodes;
 using RaftMQ.Broker.Security;
 using RaftMQ.Contracts;
 using RaftMQ.Http.Management;
+using RaftMQ.Http.Management.Definitions;
 using RaftMQ.Queues;
+using RaftMQ.Queues.Limits;
 using RaftMQ.Replica.Requests;
 using RaftMQ.Testing.Http;
 
-namespace RaftMQ.Http.Tests.Management;
+namespace RaftMQ.Integration.Tests.Http.Management.Definitions;
 
 /// <summary>What RabbitMQ does with the same kinds of files was checked with RabbitMQ 4.2.</summary>
 public sealed class DefinitionImportTests : IAsyncLifetime
@@ -26,9 +28,9 @@ public sealed class DefinitionImportTests : IAsyncLifetime
                      {"source":"amq.rabbitmq.trace","destination":"jobs"},{"source":"amq.topic","destination":"jobs"}]}
         """;
 
-    private static readonly byte[] _salt = [1, 2, 3, 4];
+    private static readonly byte[] Salt = [1, 2, 3, 4];
 
-    private static readonly string _whole = $$$"""
+    private static readonly string Whole = $$$"""
         {"users":[{"name":"ann","password_hash":"{{{HashOf("secret")}}}","tags":"monitoring","limits":{"max-channels":4}},
                   {"name":"bob","password":"short","tags":["administrator"]}],
          "vhosts":[{"name":"shop","metadata":{"description":"Orders","tags":["eu"],"default_queue_type":"quorum"}}],
@@ -52,10 +54,10 @@ public sealed class DefinitionImportTests : IAsyncLifetime
     [Fact]
     public async Task Every_kind_of_item_arrives_and_is_exported_again()
     {
-        (await _service.Post(Path, _whole)).Status.ShouldBe(204);
+        (await _service.Post(Path, Whole)).Status.ShouldBe(204);
 
         JsonNode export = JsonNode.Parse((await _service.Get(Path)).Body)!;
-        foreach ((string list, JsonNode? items) in JsonNode.Parse(_whole)!.AsObject().Where(each => each.Key != "users"))
+        foreach ((string list, JsonNode? items) in JsonNode.Parse(Whole)!.AsObject().Where(each => each.Key != "users"))
         {
             foreach (JsonNode? item in items!.AsArray())
             {
@@ -73,10 +75,10 @@ public sealed class DefinitionImportTests : IAsyncLifetime
     [Fact]
     public async Task A_dry_run_changes_nothing_and_reports_what_the_import_does()
     {
-        Reply dry = await _service.Post(Path + "?dry-run=true", _whole);
+        Reply dry = await _service.Post(Path + "?dry-run=true", Whole);
         _service.Node.Submitted.Count.ShouldBe(0);
 
-        Reply real = await _service.Post(Path + "?report=true", _whole);
+        Reply real = await _service.Post(Path + "?report=true", Whole);
 
         real.Body.ShouldBe(dry.Body.Replace("\"dryRun\":true", "\"dryRun\":false", StringComparison.Ordinal));
         ReportOf(real).Counts["user"].ShouldBe(2);
@@ -87,20 +89,20 @@ public sealed class DefinitionImportTests : IAsyncLifetime
     [InlineData("?dry-run=yes")]
     public async Task A_misspelled_dry_run_imports_nothing(string query)
     {
-        (await _service.Post(Path + query, _whole)).Status.ShouldBe(400);
+        (await _service.Post(Path + query, Whole)).Status.ShouldBe(400);
         _service.Node.Submitted.Count.ShouldBe(0);
     }
 
     [Fact]
     public async Task An_import_that_stops_again_and_again_ends_with_the_same_definitions()
     {
-        await _service.Post(Path, _whole);
+        await _service.Post(Path, Whole);
         await using Service other = await StartAsync();
         (other.Node.Prescribed, other.Node.ReadsSucceed) = (new(RequestOutcome.NoLeader, null), true);
 
         // Each attempt may submit one request more than the attempt before.
         int attempts = 0;
-        for (; await other.Post(Path, _whole) is { Status: not 204 } stopped; attempts++)
+        for (; await other.Post(Path, Whole) is { Status: not 204 } stopped; attempts++)
         {
             (stopped.Status, stopped.Body.Contains("repeat the import", StringComparison.Ordinal)).ShouldBe((503, true));
             attempts.ShouldBeLessThan(_service.Node.Submitted.Count);
@@ -233,7 +235,7 @@ public sealed class DefinitionImportTests : IAsyncLifetime
     [Fact]
     public async Task The_export_of_one_virtual_host_fills_another()
     {
-        await _service.Post(Path, _whole);
+        await _service.Post(Path, Whole);
         await _service.Put("/api/vhosts/copy");
         string export = (await _service.Get(Path + "/shop")).Body;
 
@@ -241,7 +243,7 @@ public sealed class DefinitionImportTests : IAsyncLifetime
 
         (imported.Status, imported.Header("RaftMQ-Warning")).ShouldBe((204, null));
         (await _service.Get(Path + "/copy")).Body.ShouldBe(export.Replace("shop", "copy", StringComparison.Ordinal));
-        ReportOf(await _service.Post(Path + "/copy?dry-run", _whole)).Warnings.Select(note => note.Name)
+        ReportOf(await _service.Post(Path + "/copy?dry-run", Whole)).Warnings.Select(note => note.Name)
             .ShouldBe(["users", "vhosts", "permissions", "topic_permissions"]);
     }
 
@@ -305,7 +307,7 @@ public sealed class DefinitionImportTests : IAsyncLifetime
     [Fact]
     public async Task The_limit_of_a_virtual_host_in_the_file_applies_to_the_file()
     {
-        Reply refused = await _service.Post(Path, _whole.Replace("queues\":9", "queues\":0", StringComparison.Ordinal));
+        Reply refused = await _service.Post(Path, Whole.Replace("queues\":9", "queues\":0", StringComparison.Ordinal));
 
         ReportOf(refused).Problems.ShouldHaveSingleItem().Text.ShouldContain("its limit of 0 queues");
     }
@@ -325,7 +327,7 @@ public sealed class DefinitionImportTests : IAsyncLifetime
     [Fact]
     public async Task An_export_names_the_users_without_a_password_for_RabbitMQ_and_keeps_it_for_RaftMQ()
     {
-        await _service.Post(Path, _whole);
+        await _service.Post(Path, Whole);
         await using Service second = await StartAsync();
 
         Reply export = await _service.Get(Path);
@@ -369,7 +371,7 @@ public sealed class DefinitionImportTests : IAsyncLifetime
     }
 
     private static string HashOf(string password) =>
-        Convert.ToBase64String([.. _salt, .. SHA256.HashData([.. _salt, .. Encoding.UTF8.GetBytes(password)])]);
+        Convert.ToBase64String([.. Salt, .. SHA256.HashData([.. Salt, .. Encoding.UTF8.GetBytes(password)])]);
 
     private static string FileOf(string list, int count, Func<int, string> item) =>
         $"{{\"{list}\":[{string.Join(',', Enumerable.Range(0, count).Select(item))}]}}";

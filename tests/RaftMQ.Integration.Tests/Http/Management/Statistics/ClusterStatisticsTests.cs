@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Text.Json;
 using RabbitMQ.Client;
 
-namespace RaftMQ.Http.Tests.Management.Statistics;
+namespace RaftMQ.Integration.Tests.Http.Management.Statistics;
 
 /// <summary>Clients use nodes 1 and 2, and tools ask node 3.</summary>
 public sealed class ClusterStatisticsTests : IAsyncLifetime

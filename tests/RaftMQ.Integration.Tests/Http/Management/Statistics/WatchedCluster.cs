@@ -3,7 +3,7 @@ using RabbitMQ.Client;
 using RabbitMQ.Client.Events;
 using RaftMQ.Broker;
 
-namespace RaftMQ.Http.Tests.Management.Statistics;
+namespace RaftMQ.Integration.Tests.Http.Management.Statistics;
 
 /// <summary>Three nodes. The test decides when they take samples.</summary>
 internal sealed class WatchedCluster(TestCluster cluster) : IAsyncDisposable

@@ -10,14 +10,16 @@ using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging;
 using RaftMQ.Broker.Security;
+using RaftMQ.Http;
 using RaftMQ.Http.Connections;
 using RaftMQ.Http.Pipeline;
 using RaftMQ.Queues;
+using RaftMQ.Queues.Limits;
 using RaftMQ.Server.Configuration;
 using RaftMQ.Server.Hosting;
 using RaftMQ.Testing.Http;
 
-namespace RaftMQ.Http.Tests.Pipeline.Changed;
+namespace RaftMQ.Integration.Tests.Http.Pipeline.Fuzzing;
 
 /// <summary>
 /// The real listener and HTTP API of a node. Connections are pipes in memory, because each invalid request ends its

@@ -1,7 +1,7 @@
 using System.Text;
 using System.Text.RegularExpressions;
 
-namespace RaftMQ.Http.Tests.Pipeline.Changed;
+namespace RaftMQ.Integration.Tests.Http.Pipeline.Fuzzing;
 
 /// <summary>Changes the request line, the headers or the body of a request. In these texts each character is one byte.</summary>
 /// <param name="credentials">Valid values of the header Authorization.</param>

@@ -3,7 +3,7 @@ using System.Text;
 using System.Text.RegularExpressions;
 using RaftMQ.Broker.Security;
 
-namespace RaftMQ.Http.Tests.Pipeline.Changed;
+namespace RaftMQ.Integration.Tests.Http.Pipeline.Fuzzing;
 
 /// <summary>
 /// All routes get requests with a changed request line, header, credential or body. None may cause an internal error, hang, or

@@ -1,6 +1,6 @@
 using System.Text.RegularExpressions;
 
-namespace RaftMQ.Http.Tests.Pipeline.Changed;
+namespace RaftMQ.Integration.Tests.Http.Pipeline.Fuzzing;
 
 /// <summary>A valid target and body for each route.</summary>
 internal static partial class SampleRequests

@@ -1,10 +1,12 @@
 using RaftMQ.Broker;
+using RaftMQ.Broker.Cluster;
 using RaftMQ.Broker.Security;
 using RaftMQ.Contracts;
+using RaftMQ.Queues.Settings;
 using RaftMQ.Server.Configuration;
-using static RaftMQ.Server.Tests.Configuration.FakeRoot;
+using static RaftMQ.Integration.Tests.Server.Configuration.FakeRoot;
 
-namespace RaftMQ.Server.Tests.Configuration.RabbitMq;
+namespace RaftMQ.Integration.Tests.Server.Configuration.RabbitMq;
 
 /// <summary>What a container makes of the files, the variables and the volume of RabbitMQ.</summary>
 public sealed class RabbitMqSettingsTests : IDisposable
@@ -93,7 +95,7 @@ public sealed class RabbitMqSettingsTests : IDisposable
             new FirstUser("shop", "a#b", "default_user") { Tags = "monitoring", Patterns = ("^a", ".*", ".*") });
         node.Access.FirstVirtualHost.ShouldBe("v");
         node.Access.LoopbackUsers.ShouldBe(["guest"]);
-        node.Access.DefaultQueueType.ShouldBe(Queues.QueueType.Quorum);
+        node.Access.DefaultQueueType.ShouldBe(QueueType.Quorum);
         node.Listeners[ListenerKind.Amqp].ShouldBe(new HostPort("0.0.0.0", 5673));
         node.Listeners[ListenerKind.Management].ShouldBe(new HostPort("::", 15673));
         node.Node.Replica.Limits.MaxMessageBytes.ShouldBe(1024);

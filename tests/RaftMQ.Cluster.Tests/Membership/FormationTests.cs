@@ -1,6 +1,6 @@
 using System.Net;
 
-namespace RaftMQ.Cluster.Tests;
+namespace RaftMQ.Cluster.Tests.Membership;
 
 /// <summary>First starts, lost disks, and folders that belong to another node.</summary>
 public sealed class FormationTests

@@ -1,6 +1,7 @@
 using System.Diagnostics;
+using RaftMQ.Cluster.Tests.Support;
 
-namespace RaftMQ.Cluster.Tests;
+namespace RaftMQ.Cluster.Tests.Membership;
 
 /// <summary>
 /// A follower is stopped while the cluster writes more than the log keeps. The follower receives the state and the message

@@ -1,7 +1,8 @@
 using System.Collections.Concurrent;
 using System.Net.Sockets;
+using RaftMQ.Cluster.Tests.Support;
 
-namespace RaftMQ.Cluster.Tests;
+namespace RaftMQ.Cluster.Tests.Membership;
 
 /// <summary>One node after the other is stopped and restarted, as in an upgrade, and no request fails.</summary>
 [Collection(QuietMachine.Name)]

@@ -1,4 +1,6 @@
-namespace RaftMQ.Cluster.Tests;
+using RaftMQ.Cluster.Tests.Support;
+
+namespace RaftMQ.Cluster.Tests.Membership;
 
 /// <summary>Nodes join, leave, replace each other and move with <c>raftmq cluster</c> under load.</summary>
 [Collection(QuietMachine.Name)]
