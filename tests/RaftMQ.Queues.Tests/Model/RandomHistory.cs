@@ -1,6 +1,8 @@
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Limits;
+using RaftMQ.Queues.Messages;
 using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Properties;
 using RaftMQ.Queues.Settings;
 
 namespace RaftMQ.Queues.Tests.Model;
@@ -61,6 +63,14 @@ internal sealed class RandomHistory
         {
             PlanDueMessagesWithObstacles();
         }
+        else if (_seed % 200 == 59 && !_hasPlanned)
+        {
+            PlanDeadLettersForDelayedExchange();
+        }
+        else if (_seed % 200 == 59 && _model.Queues.Find(queue => queue.NextDeadLetterMs == long.MaxValue) is { } waiting)
+        {
+            PlanHeadersWithDelay(waiting);
+        }
         else if (_model.Queues.Count == 0 && _seed % 2 == 0 && _model.Limits == new EngineLimits())
         {
             _planned.Enqueue(HistoryStep.Alone(new ChangeLimits(LimitChanges.To(_requests.SmallLimits()))));
@@ -109,6 +119,34 @@ internal sealed class RandomHistory
         Request.Encode(new CreateVirtualHost(Utf8Text.Of("h")), []),
         Request.Encode(new DeclareQueue(QueueName.Of("a") with { VirtualHost = 1 }, QueueSettings.Default), []),
         Request.Encode(new DeleteVirtualHost(Utf8Text.Of("h")), [])]));
+
+    /// <summary>Another rare start: dead letters go to a delayed exchange, which needs their headers.</summary>
+    private void PlanDeadLettersForDelayedExchange()
+    {
+        var x = Utf8Text.Of("x");
+        QueueSettings expiring = QueueSettings.Default with { TimeToLiveMs = 5, DeadLetters = new DeadLetterTarget(x, null) };
+        _planned.Enqueue(new HistoryStep(0, _model.Runs[0].Id, 0, [
+            Request.Encode(new DeclareExchange(0, x, new ExchangeSettings(ExchangeType.Fanout) { IsDelayed = true }), []),
+            Request.Encode(new DeclareQueue(QueueName.Of("a"), expiring), []),
+            Request.Encode(TestEngine.Message("a", "first"), []),
+            Request.Encode(TestEngine.Message("a", "second"), [])]));
+        _planned.Enqueue(HistoryStep.Alone(default(AdvanceTime), 10));
+    }
+
+    /// <summary>
+    /// Three entries for each dead letter. <see cref="HistoryCheck"/> replaces the headers by a route in every second entry, so
+    /// two dead letters reach both forms.
+    /// </summary>
+    private void PlanHeadersWithDelay(ModelQueue queue)
+    {
+        byte[] properties = new MessageProperties { Headers = FieldTable.Of([new("x-delay", 20L)]) }.Encode();
+        foreach (ModelMessage letter in queue.HeldBy(Holder.DeadLetter))
+        {
+            _planned.Enqueue(HistoryStep.Alone(new RouteDeadLetters([new(queue.Id, letter.Position, properties)])));
+            _planned.Enqueue(HistoryStep.Alone(default(AdvanceTime), 1));
+            _planned.Enqueue(HistoryStep.Alone(default(AdvanceTime), 1));
+        }
+    }
 
     /// <summary>
     /// Another rare start: due messages and dead letters meet a known id, a full queue, its deletion, and tight limits.

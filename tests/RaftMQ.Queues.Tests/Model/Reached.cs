@@ -75,6 +75,7 @@ internal sealed class Reached
         .. ((string[])["Sent", "Refused", "TargetGone", "Unroutable", "Duplicate", "NeedsHeaders", "NoSpace", "NoWorkLeft"])
             .Select(outcome => $"routes a due message: {outcome}"),
         "Publish delays in an exchange", "Transaction delays in an exchange", "RouteDeadLetters delays in an exchange",
+        "ForwardDeadLetters delays in an exchange",
         "keeps a due message for a full queue", "makes a message due", "deletes waiting messages", "leaves waiting messages",
         "alone", "redelivered", "to a receive", "to a consumer", "several pages", "skipped", "returned to a full queue",
     ];
