@@ -24,6 +24,9 @@ public sealed record PublishOptions
     /// <summary>The media type of the body.</summary>
     public string? ContentType { get; init; }
 
+    /// <summary>How the body is encoded, for example gzip. The client does not encode it.</summary>
+    public string? ContentEncoding { get; init; }
+
     /// <summary>Your own id of the message.</summary>
     public string? MessageId { get; init; }
 
@@ -42,7 +45,8 @@ public sealed record PublishOptions
         [
             ("delayMs", Delay?.WholeMs()), ("timeToLiveMs", TimeToLive?.WholeMs()),
             ("priority", Priority), ("group", Group), ("deduplicationId", DeduplicationId), ("contentType", ContentType),
-            ("messageId", MessageId), ("correlationId", CorrelationId), ("replyTo", ReplyTo), ("type", Type),
+            ("contentEncoding", ContentEncoding), ("messageId", MessageId), ("correlationId", CorrelationId),
+            ("replyTo", ReplyTo), ("type", Type),
             ("headers", Headers is null ? null : new JsonObject(Headers.Select(ToJsonHeader))), ("routingKey", routingKey),
         ];
         return new(fields.Where(field => field.Value is not null).Select(field => KeyValuePair.Create(field.Name, field.Value)));

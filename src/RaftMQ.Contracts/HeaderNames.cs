@@ -32,6 +32,9 @@ public static class HeaderNames
     /// <summary>How often a raw message has failed.</summary>
     public const string Failures = "RaftMQ-Failures";
 
+    /// <summary>How many headers of a raw message HTTP cannot represent. An unusable content type counts, too.</summary>
+    public const string Omitted = "RaftMQ-Omitted";
+
     /// <summary>In a request: the key that identifies retries (draft-ietf-httpapi-idempotency-key-header).</summary>
     public const string IdempotencyKey = "Idempotency-Key";
 

@@ -18,7 +18,11 @@ public record MessageRequest
     [MaxLength(FieldBounds.MaxTextBytes)]
     public string? ContentType { get; init; }
 
-    /// <summary>The headers of the message: an object of strings, numbers, true and false.</summary>
+    /// <summary>How the payload is encoded, for example gzip. The broker does not decode it.</summary>
+    [MaxLength(FieldBounds.MaxTextBytes)]
+    public string? ContentEncoding { get; init; }
+
+    /// <summary>The headers of the message, as an object. CC and BCC are lists of further routing keys.</summary>
     public JsonElement? Headers { get; init; }
 
     /// <summary>Your own id of the message.</summary>
@@ -37,6 +41,26 @@ public record MessageRequest
     [MaxLength(FieldBounds.MaxTextBytes)]
     public string? Type { get; init; }
 
+    /// <summary>When you made the message, in seconds since 1970.</summary>
+    [Range(0d, StreamPosition.MaxOffset)]
+    public long? Timestamp { get; init; }
+
+    /// <summary>AMQP's delivery mode, for the consumer: 1 for transient, 2 for persistent. Every message is durable.</summary>
+    [Range(0, byte.MaxValue)]
+    public int? DeliveryMode { get; init; }
+
+    /// <summary>The name of your user. The broker checks it, so a consumer can trust it.</summary>
+    [MaxLength(FieldBounds.MaxTextBytes)]
+    public string? UserId { get; init; }
+
+    /// <summary>The name of your application.</summary>
+    [MaxLength(FieldBounds.MaxTextBytes)]
+    public string? AppId { get; init; }
+
+    /// <summary>AMQP's cluster id, for the consumer.</summary>
+    [MaxLength(FieldBounds.MaxTextBytes)]
+    public string? ClusterId { get; init; }
+
     /// <summary>The group of the message, for a queue with maxPerGroup. It becomes the header x-group-id.</summary>
     [MaxLength(FieldBounds.MaxTextBytes)]
     public string? Group { get; init; }
@@ -53,7 +77,10 @@ public record MessageRequest
     [Range(0d, FieldBounds.MaxDelayMs)]
     public long? TimeToLiveMs { get; init; }
 
-    /// <summary>An id for deduplication. While the queue remembers the id, it stores no other message with the same id.</summary>
+    /// <summary>
+    /// An id for deduplication. While the queue remembers the id, it stores no other message with the same id. It becomes the
+    /// header x-deduplication-header.
+    /// </summary>
     [MaxLength(FieldBounds.MaxTextBytes)]
     public string? DeduplicationId { get; init; }
 }

@@ -73,6 +73,30 @@ public abstract record MessageResponse
     /// <summary>The kind of message.</summary>
     public string? Type { get; init; }
 
+    /// <summary>How the payload is encoded, for example gzip.</summary>
+    public string? ContentEncoding { get; init; }
+
+    /// <summary>The priority that the publisher has set.</summary>
+    public int? Priority { get; init; }
+
+    /// <summary>The time to live that the publisher has set. A dead letter has none.</summary>
+    public long? TimeToLiveMs { get; init; }
+
+    /// <summary>When the publisher made the message, in seconds since 1970.</summary>
+    public long? Timestamp { get; init; }
+
+    /// <summary>AMQP's delivery mode: 1 for transient, 2 for persistent.</summary>
+    public int? DeliveryMode { get; init; }
+
+    /// <summary>The user that has published the message, if the publisher has named it. The broker has checked it.</summary>
+    public string? UserId { get; init; }
+
+    /// <summary>The name of the publishing application.</summary>
+    public string? AppId { get; init; }
+
+    /// <summary>AMQP's cluster id.</summary>
+    public string? ClusterId { get; init; }
+
     /// <summary>The queues that dead-lettered the message, the latest first.</summary>
     public IReadOnlyList<DeathResponse>? Deaths { get; init; }
 
@@ -102,12 +126,6 @@ public sealed record PeekedMessageResponse : MessageResponse
 
     /// <summary>How often this queue has delivered the message. Always 0 in a stream.</summary>
     public int Deliveries { get; init; }
-
-    /// <summary>
-    /// The other properties that an AMQP publisher has set: contentEncoding, deliveryMode, priority, expiration, timestamp,
-    /// userId, appId and clusterId. Missing if there are none.
-    /// </summary>
-    public IReadOnlyDictionary<string, string>? Properties { get; init; }
 
     /// <summary>The group of the message, in a queue with groups.</summary>
     public string? Group { get; init; }

@@ -35,4 +35,10 @@ public readonly record struct ClusterFeatures(int Version)
     /// their headers (<see cref="RouteDeadLetters"/>), again for each copy and for each retry.
     /// </summary>
     public bool LeaderRoutesDeadLetters => Version >= 2;
+
+    /// <summary>
+    /// Whether a publish with an idempotency key stores its priority, time to live and deduplication id also as properties. A
+    /// node of release 0.1.0 does not, and a retry must have the same bytes on every node.
+    /// </summary>
+    public bool KeyedPublishesHaveAllProperties => Version >= 2;
 }

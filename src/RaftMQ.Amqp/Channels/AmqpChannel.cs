@@ -274,7 +274,8 @@ internal sealed class AmqpChannel
         frames.ShortBytes(content.Exchange.Span);
         frames.ShortBytes(content.RoutingKey.Span);
         frames.EndFrame();
-        frames.Content(Number, PropertyBytes.WithoutBcc(content.Properties).Span, content.Body.Span, Connection.MaxFrameBytes);
+        ReadOnlyMemory<byte> properties = DeliveredProperties.OutsideQueue(content.Properties);
+        frames.Content(Number, properties.Span, content.Body.Span, Connection.MaxFrameBytes);
         Connection.Outbox.Send(frames.Written);
     }
 

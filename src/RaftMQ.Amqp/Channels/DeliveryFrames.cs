@@ -31,8 +31,7 @@ internal readonly record struct DeliveryFrames(AmqpChannel Channel, ReadOnlyMemo
         }
 
         frames.EndFrame();
-        ReadOnlyMemory<byte> properties = PropertyBytes.Delivered(message.Content.Properties, message.Delivery);
-        frames.ContentHeader(Channel.Number, properties.Span, message.Content.Body.Length);
+        frames.ContentHeader(Channel.Number, message.PropertiesWithHistory.Span, message.Content.Body.Length);
         return tagAt;
     }
 

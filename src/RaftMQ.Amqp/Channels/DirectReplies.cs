@@ -34,9 +34,9 @@ internal sealed class DirectReplies(AmqpChannel channel)
     /// Replaces the pseudo-queue in the property <c>reply-to</c> by the routing key that leads to this channel.
     /// </summary>
     /// <exception cref="AmqpException">The client does not consume replies.</exception>
-    public ReadOnlyMemory<byte> Address(ReadOnlyMemory<byte> properties, int flags)
+    public ReadOnlyMemory<byte> Address(ReadOnlyMemory<byte> properties)
     {
-        if ((flags & PropertyBytes.ReplyTo) == 0
+        if (!PropertyBytes.HasAny(properties, PropertyBytes.ReplyTo)
             || !MessageProperties.TryRead(properties, out MessageProperties published)
             || published.ReplyTo != QueueName)
         {
@@ -45,7 +45,7 @@ internal sealed class DirectReplies(AmqpChannel channel)
 
         return _address is null
             ? throw new AmqpException(ReplyCode.PreconditionFailed, "fast reply consumer does not exist")
-            : PropertyBytes.With(properties, PropertyBytes.ReplyTo, FrameWriter.Encode(_address.RoutingKey).Span);
+            : PropertyBytes.WithText(properties, PropertyBytes.ReplyTo, _address.RoutingKey);
     }
 
     /// <summary>No prefetch limits the replies. If the client does not read them, the memory budget evicts it.</summary>
@@ -54,7 +54,7 @@ internal sealed class DirectReplies(AmqpChannel channel)
         if (!channel.HasEnded)
         {
             // A reply was in no queue, so it has no delivery.
-            var message = new ReceivedMessage(default, reply with { Properties = PropertyBytes.WithoutBcc(reply.Properties) });
+            var message = new ReceivedMessage(default, reply);
             new DeliveryFrames(channel, FrameWriter.Encode(_tag)).Send(message, channel.Unsettled.NextTag);
             channel.Connection.Traffic.OnDelivered();
         }

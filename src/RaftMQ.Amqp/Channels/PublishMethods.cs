@@ -9,9 +9,6 @@ internal sealed class PublishMethods : IPublishListener
     private const int SizeAt = 4;
     private const int PropertiesAt = 12;
 
-    /// <summary>The flags of the properties that the node has to read.</summary>
-    private const int ReadProperties = PropertyBytes.Priority | PropertyBytes.Expiration | PropertyBytes.UserId;
-
     /// <summary>The size of <see cref="_head"/>. Exchange and routing key always fit.</summary>
     private const int HeadBytes = 1_024;
 
@@ -277,7 +274,7 @@ internal sealed class PublishMethods : IPublishListener
 
     /// <summary>An early check, so that a client without permission cannot use memory with an incomplete message.</summary>
     private ValueTask CheckPermissionAsync() => _channel.Session.CheckPublishAsync(
-        new NewMessage(new(_exchange, _routingKey, default)) { VirtualHost = _channel.Session.VirtualHost.Id });
+        NewMessage.From(_channel.Session.VirtualHost.Id, new(_exchange, _routingKey, default), _channel.Session.Caller));
 
     private async ValueTask BeginLargeBodyAsync()
     {
@@ -388,36 +385,17 @@ internal sealed class PublishMethods : IPublishListener
 
     private NewMessage ToMessage()
     {
-        int flags = BinaryPrimitives.ReadUInt16BigEndian(_properties.Span);
-        var message = new NewMessage(new MessageContent(_exchange, _routingKey, _body)
+        var content = new MessageContent(_exchange, _routingKey, _body) { Properties = _channel.Replies.Address(_properties) };
+        ConnectedSession session = _channel.Session;
+        try
         {
-            Properties = _channel.Replies.Address(_properties, flags),
-        })
-        {
-            VirtualHost = _channel.Session.VirtualHost.Id,
-            MustRoute = _isMandatory,
-            MayBePartial = true,
-        };
-        bool isSpecial = (flags & ReadProperties) != 0 || _properties.Span.IndexOf(RoutingHeaders.Cc) >= 0
-            || _properties.Span.IndexOf(PropertyRules.DeduplicationHeader) >= 0;
-        if (!isSpecial)
-        {
-            return message;
+            NewMessage message =
+                NewMessage.From(session.VirtualHost.Id, content, session.Caller, _channel.Connection.WantsToImpersonate);
+            return message with { MustRoute = _isMandatory, MayBePartial = true };
         }
-
-        if (!MessageProperties.TryRead(_properties, out MessageProperties properties))
+        catch (FormatException invalid)
         {
-            throw new AmqpException(ReplyCode.SyntaxError, "the properties of a message are not valid");
+            throw new AmqpException(ReplyCode.SyntaxError, invalid.Message);
         }
-
-        // As in RabbitMQ, consumers get the expiration without a sign and without leading zeros.
-        if (properties.Expiration is ['+' or '-' or '0', _, ..] && long.TryParse(properties.Expiration, out long timeToLiveMs))
-        {
-            ReadOnlyMemory<byte> plain = PropertyBytes.With(
-                message.Content.Properties, PropertyBytes.Expiration, FrameWriter.Encode($"{timeToLiveMs}").Span);
-            message = message with { Content = message.Content with { Properties = plain } };
-        }
-
-        return PropertyRules.Apply(message, properties, _channel.Session.Caller, _channel.Connection.WantsToImpersonate);
     }
 }

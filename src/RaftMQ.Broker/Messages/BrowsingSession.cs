@@ -208,7 +208,8 @@ public sealed class BrowsingSession(BrokerSession session)
             Find, isLarge: true, timed => session.Node.ReadMessagesAsync(timed, isLocal: true, session.Aborted));
         return (RequireBrowsable(queue, seen), [.. messages.Select((message, place) => new PeekedMessage(
             message, found[place], haveGroups[place] ? MessageGroup.NameOf(message.Content) : null,
-            queue.IsOfExchange ? WhyOverdue(found[place]) : blocking?[place].Why ?? WhyParked(found[place])))]);
+            queue.IsOfExchange ? WhyOverdue(found[place]) : blocking?[place].Why ?? WhyParked(found[place]),
+            queue.IsOfExchange))]);
 
         Delivery[] Find(QueueEngine engine)
         {
@@ -233,8 +234,14 @@ public sealed record PeekedPage(IReadOnlyList<PeekedMessage> Messages, MessageCu
 /// <param name="Group">The name of the message's group; null if the queue keeps no group for the message.</param>
 /// <param name="Why">Why the message is parked; for <see cref="MessageState.Blocking"/>, why it blocks its group. In an
 /// exchange: why the message waits although it is due.</param>
-public readonly record struct PeekedMessage(ReceivedMessage Message, StoredMessage Stored, Utf8Text? Group, string? Why)
+/// <param name="IsInExchange">Whether the message waits in a delayed exchange.</param>
+public readonly record struct PeekedMessage(
+    ReceivedMessage Message, StoredMessage Stored, Utf8Text? Group, string? Why, bool IsInExchange)
 {
+    public MessageProperties Properties => IsInExchange
+        ? DeliveredProperties.Decode(DeliveredProperties.OutsideQueue(Message.Content.Properties))
+        : Message.Properties;
+
     /// <summary>Names the message in a request that changes it.</summary>
     public MessageHandle Handle => new(Message.Delivery.Queue, Stored.Position);
 
@@ -245,7 +252,7 @@ public readonly record struct PeekedMessage(ReceivedMessage Message, StoredMessa
     /// </summary>
     public bool Has(string text)
     {
-        MessageProperties.TryRead(Message.Content.Properties, out MessageProperties properties);
+        MessageProperties properties = Properties;
         List<Field> headers = properties.Headers is { } table ? [.. table] : [];
         return Message.Content.Body.Span.IndexOf(Encoding.UTF8.GetBytes(text)) >= 0
             || headers.Select(LineOf).Append(properties.MessageId).Append(properties.CorrelationId)

@@ -1,21 +1,23 @@
 namespace RaftMQ.Broker.Messages;
 
-/// <summary>A message that a client publishes. The default exchange has an empty name, and routes by the queue's name.</summary>
-/// <param name="Content">Exchange, routing key, properties and body.</param>
-public readonly record struct NewMessage(MessageContent Content)
+/// <summary>
+/// A message that a client publishes. <see cref="From"/> is the only way to make one. So a property has the same effect in every
+/// protocol, and the consumer sees each property that has had an effect. <see cref="DeliveredProperties"/> is the way out.
+/// </summary>
+public readonly record struct NewMessage
 {
-    public uint VirtualHost { get; init; }
+    /// <summary>The header with the deduplication id of a message, as RabbitMQ's plugin for deduplication names it.</summary>
+    public const string DeduplicationHeader = "x-deduplication-header";
 
-    /// <summary>Higher priorities are delivered first. A queue caps the priority at its own maximum.</summary>
-    public byte? Priority { get; init; }
+    private static readonly byte[] DeduplicationHeaderBytes = Encoding.UTF8.GetBytes(DeduplicationHeader);
 
-    /// <summary>How long the message may wait once it is ready, in milliseconds; null if the message sets no limit.</summary>
-    public long? TimeToLiveMs { get; init; }
+    /// <summary>Exchange, routing key, properties and body. The default exchange has an empty name.</summary>
+    public MessageContent Content { get; init; }
 
+    public uint VirtualHost { get; private init; }
+
+    /// <summary>How long the message is delayed, in milliseconds.</summary>
     public long DelayMs { get; init; }
-
-    /// <summary>The deduplication id: at most 255 bytes, or empty for none.</summary>
-    public ReadOnlyMemory<byte> Id { get; init; }
 
     /// <summary>Whether the message is refused if it is routed to no queue.</summary>
     public bool MustRoute { get; init; }
@@ -26,11 +28,52 @@ public readonly record struct NewMessage(MessageContent Content)
     /// <inheritdoc cref="Publish.IsStrict"/>
     public bool IsStrict { get; init; }
 
-    /// <summary>Whether the headers CC and BCC are routing keys, too.</summary>
-    public bool HasMoreKeys { get; init; }
-
     /// <summary>The queue that the message is sent to by name; null if the client has chosen an exchange.</summary>
     internal QueueName? Queue => Content.Exchange.IsEmpty && MustRoute ? new QueueName(Content.RoutingKey, VirtualHost) : null;
+
+    /// <summary>Whether the headers CC and BCC are routing keys, too.</summary>
+    internal bool HasMoreKeys { get; private init; }
+
+    private byte? Priority { get; init; }
+
+    private long? TimeToLiveMs { get; init; }
+
+    /// <summary>The deduplication id: at most 255 bytes, or empty for none.</summary>
+    private ReadOnlyMemory<byte> Id { get; init; }
+
+    /// <summary>
+    /// Reads the properties that have an effect: priority, expiration, user id, deduplication id, and the routing keys in CC and
+    /// BCC. A message without these properties is not decoded, and causes no allocation.
+    /// </summary>
+    /// <param name="asksToImpersonate">See <see cref="Caller.MayPublishAs"/>.</param>
+    /// <exception cref="ProblemException">The user id or the expiration is invalid, or CC or BCC is not a list.</exception>
+    /// <exception cref="FormatException">Such a property is set, and the properties cannot be decoded.</exception>
+    public static NewMessage From(uint virtualHost, MessageContent content, Caller caller, bool asksToImpersonate = false)
+    {
+        var message = new NewMessage { VirtualHost = virtualHost, Content = content };
+        if (!MayHaveEffect(content.Properties))
+        {
+            return message;
+        }
+
+        if (!MessageProperties.TryRead(content.Properties, out MessageProperties properties))
+        {
+            throw new FormatException("the properties of a message are not valid");
+        }
+
+        if (properties.UserId is { } named && !caller.MayPublishAs(named, asksToImpersonate))
+        {
+            throw Refused($"user_id property set to '{named}' but authenticated user was '{caller.Login.User}'", null);
+        }
+
+        message = properties.Expiration is { } expiration ? message.WithExpiration(expiration) : message;
+        foreach (Field header in properties.Headers ?? default)
+        {
+            message = message.WithHeader(header);
+        }
+
+        return message with { Priority = properties.Priority };
+    }
 
     internal Publish ToOperation() => new(Content)
     {
@@ -44,6 +87,46 @@ public readonly record struct NewMessage(MessageContent Content)
         IsStrict = IsStrict,
         HasMoreKeys = HasMoreKeys,
     };
+
+    private static bool MayHaveEffect(ReadOnlyMemory<byte> properties) =>
+        PropertyBytes.HasAny(properties, PropertyBytes.Priority | PropertyBytes.Expiration | PropertyBytes.UserId)
+        || properties.Span.IndexOf(RoutingHeaders.Cc) >= 0
+        || properties.Span.IndexOf(DeduplicationHeaderBytes) >= 0;
+
+    private static ProblemException Refused(string what, string? advice) => new(Problem.Of(Reason.BadValue, what, advice));
+
+    private NewMessage WithExpiration(string expiration)
+    {
+        if (!long.TryParse(expiration, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out long milliseconds)
+            || milliseconds is < 0 or > EngineLimits.MaxDelayMs)
+        {
+            throw Refused($"invalid expiration '{expiration}'", $"use whole milliseconds from 0 to {EngineLimits.MaxDelayMs}");
+        }
+
+        // As in RabbitMQ, consumers get the expiration without a sign and without leading zeros.
+        ReadOnlyMemory<byte> properties = expiration is ['+' or '-' or '0', _, ..]
+            ? PropertyBytes.WithText(Content.Properties, PropertyBytes.Expiration, $"{milliseconds}")
+            : Content.Properties;
+        return this with { TimeToLiveMs = milliseconds, Content = Content with { Properties = properties } };
+    }
+
+    private NewMessage WithHeader(Field header)
+    {
+        ReadOnlySpan<byte> name = header.Name.Span;
+        if (name.SequenceEqual(DeduplicationHeaderBytes))
+        {
+            return this with { Id = header.Value.Length > byte.MaxValue ? SHA256.HashData(header.Value.Span) : header.Value };
+        }
+
+        if (!name.SequenceEqual(RoutingHeaders.Cc) && !name.SequenceEqual(RoutingHeaders.Bcc))
+        {
+            return this;
+        }
+
+        return RoutingHeaders.IsKeyList(header)
+            ? this with { HasMoreKeys = true }
+            : throw Refused($"invalid message: the header {new Utf8Text(header.Name)} is not a list", "use a list of texts");
+    }
 }
 
 /// <param name="Id">The id that the cluster has given to the message.</param>

@@ -43,6 +43,9 @@ public class BrokerSession
     /// <summary>The dates of log times, as this node knows them. Never waits.</summary>
     public LogCalendar Calendar => Node.Status.Calendar;
 
+    /// <summary>What depends on the cluster version that this node knows.</summary>
+    public ClusterFeatures Features => new(Node.Status.ClusterVersion);
+
     public QueueSession Queues => field ??= new(this);
 
     public ExchangeSession Exchanges => field ??= new(this);

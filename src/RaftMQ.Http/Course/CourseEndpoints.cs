@@ -62,7 +62,8 @@ internal static class CourseEndpoints
         HttpContext context, HttpService service, BrokerSession session, IdempotencyKey key)
     {
         (QueueName topic, byte[] payload) = await ReadAsync(context.Request, service, hasMessage: true);
-        var message = new NewMessage(MessageContent.For(topic, payload)) { MustRoute = true, IsStrict = true };
+        NewMessage message = NewMessage.From(topic.VirtualHost, MessageContent.For(topic, payload), session.Caller);
+        message = message with { MustRoute = true, IsStrict = true };
         if (await session.Messages.PublishAsync([message], key.Text) is [{ Problem: { } problem }])
         {
             throw new ProblemException(problem);

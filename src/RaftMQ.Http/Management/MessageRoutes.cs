@@ -19,10 +19,9 @@ internal static class MessageRoutes
         byte[] body = fields.Choice("payload_encoding", "string", "base64") == "base64" ? Decode(payload) : payload;
         var content = new MessageContent(exchange.Bytes, Utf8Text.Of(fields.Text("routing_key") ?? "").Bytes, body)
         {
-            Properties = properties.Encode(),
+            Properties = Messages.NewMessages.Encode(properties),
         };
-        NewMessage message = PropertyRules.Apply(
-            new NewMessage(content) { VirtualHost = host.Id, MayBePartial = true }, properties, context.Caller());
+        NewMessage message = NewMessage.From(host.Id, content, context.Caller()) with { MayBePartial = true };
         PublishResult result = (await context.Session().Messages.PublishAsync([message]))[0];
         if (result.Problem is { } problem)
         {
@@ -104,24 +103,15 @@ internal static class MessageRoutes
         await output.FlushAsync(context.RequestAborted);
     }
 
-    private static JsonObject Describe(ReceivedMessage message, long left)
+    private static JsonObject Describe(ReceivedMessage message, long left) => new()
     {
-        MessageProperties.TryRead(message.Content.Properties, out MessageProperties properties);
-        properties = !DeliveryHeaders.MayChange(message.Delivery) ? properties : properties with
-        {
-            Headers = DeliveryHeaders.Of(properties, message.Delivery),
-            Expiration = DeliveryHeaders.KeepsExpiration(message.Delivery) ? properties.Expiration : null,
-        };
-        return new JsonObject
-        {
-            ["payload_bytes"] = message.Content.Body.Length,
-            ["redelivered"] = message.Delivery.Message.IsRedelivered,
-            ["exchange"] = message.Route.Exchange.ToString(),
-            ["routing_key"] = message.Route.RoutingKey.ToString(),
-            ["message_count"] = left,
-            ["properties"] = MessagePropertiesJson.Write(properties),
-        };
-    }
+        ["payload_bytes"] = message.Content.Body.Length,
+        ["redelivered"] = message.Delivery.Message.IsRedelivered,
+        ["exchange"] = message.Route.Exchange.ToString(),
+        ["routing_key"] = message.Route.RoutingKey.ToString(),
+        ["message_count"] = left,
+        ["properties"] = MessagePropertiesJson.Write(DeliveredProperties.Decode(message.PropertiesWithHistory)),
+    };
 
     private static byte[] Decode(byte[] base64) => JsonText.FromBase64(base64) ?? throw new ProblemException(
         Problem.Of(Reason.BadValue, "the payload is not Base64",

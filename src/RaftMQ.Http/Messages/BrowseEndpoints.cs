@@ -114,15 +114,16 @@ internal static class BrowseEndpoints
 
     private static MessageJson Show(PeekedMessage peeked, int maxBodyBytes, LogCalendar calendar)
     {
-        (ReceivedMessage message, StoredMessage stored, Utf8Text? group, string? why) = peeked;
+        (ReceivedMessage message, StoredMessage stored, Utf8Text? group, string? why, _) = peeked;
         ReadOnlyMemory<byte> payload = message.Content.Body;
         ReadOnlyMemory<byte> shown = payload.Length <= maxBodyBytes ? payload : payload[..CutAt(payload.Span, maxBodyBytes)];
-        return new MessageJson(message, shown, calendar, writer =>
+        return new MessageJson(message, shown, calendar, WriteState, () => peeked.Properties);
+
+        void WriteState(Utf8JsonWriter writer)
         {
             writer.WriteString("state", stored.State.ToString().ToLowerInvariant());
             writer.WriteString("handle", $"{peeked.Handle}");
             writer.WriteNumber("deliveries", stored.Message.DeliveryCount);
-            WriteOtherProperties(writer, message);
             if (group is not null)
             {
                 writer.WriteString("group", $"{group}");
@@ -147,24 +148,6 @@ internal static class BrowseEndpoints
             {
                 writer.WriteNumber("bodyBytes", payload.Length);
             }
-        });
-    }
-
-    private static void WriteOtherProperties(Utf8JsonWriter writer, in ReceivedMessage message)
-    {
-        MessageProperties.TryRead(message.Content.Properties, out MessageProperties all);
-        List<(string Name, object? Value)> properties =
-        [
-            ("contentEncoding", all.ContentEncoding), ("deliveryMode", all.DeliveryMode), ("priority", all.Priority),
-            ("expiration", all.Expiration), ("timestamp", all.TimestampSeconds), ("userId", all.UserId), ("appId", all.AppId),
-            ("clusterId", all.ClusterId),
-        ];
-        properties.RemoveAll(property => property.Value is null);
-        if (properties.Count > 0)
-        {
-            writer.WriteStartObject("properties");
-            properties.ForEach(property => writer.WriteString(property.Name, $"{property.Value}"));
-            writer.WriteEndObject();
         }
     }
 

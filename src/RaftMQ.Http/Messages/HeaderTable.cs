@@ -5,31 +5,19 @@ internal static class HeaderTable
 {
     private const string Field = "headers";
 
+    /// <summary>Reads a JSON object. The values may be lists and objects, as in AMQP.</summary>
     /// <param name="example">An example of a valid body, for error messages.</param>
     /// <exception cref="ProblemException">A name or a value is not allowed.</exception>
     public static FieldTable Read(JsonElement headers, string example)
     {
-        var values = new Dictionary<string, object?>();
         try
         {
-            foreach (JsonProperty header in BoundedJson.RequireSmall(headers, Field).EnumerateObject())
-            {
-                string name = header.Name;
-                if (Encoding.UTF8.GetByteCount(name) > FieldBounds.MaxTextBytes
-                    || !values.TryAdd(name, ValueOf(name, header.Value)))
-                {
-                    throw FieldRule.Refused(
-                        Field, Reason.BadValue, $"\"{name}\" in \"{Field}\" is there twice or too long",
-                        $"use different names of at most {FieldBounds.MaxTextBytes} bytes");
-                }
-            }
+            return TableOf(BoundedJson.RequireSmall(headers, Field));
         }
         catch (InvalidOperationException)
         {
             throw BoundedJson.NotUnicode(example);
         }
-
-        return FieldTable.Of(values);
     }
 
     /// <summary>Reads the headers <c>RaftMQ-Header-NAME</c> of a raw message; null if there are none.</summary>
@@ -49,15 +37,34 @@ internal static class HeaderTable
         return values.Count == 0 ? null : FieldTable.Of(values);
     }
 
-    private static object ValueOf(string name, JsonElement value) => value.ValueKind switch
+    private static FieldTable TableOf(JsonElement json)
+    {
+        var values = new Dictionary<string, object?>();
+        foreach (JsonProperty header in json.EnumerateObject())
+        {
+            string name = header.Name;
+            if (Encoding.UTF8.GetByteCount(name) > FieldBounds.MaxTextBytes || !values.TryAdd(name, ValueOf(name, header.Value)))
+            {
+                throw FieldRule.Refused(
+                    Field, Reason.BadValue, $"\"{name}\" in \"{Field}\" is there twice or too long",
+                    $"use different names of at most {FieldBounds.MaxTextBytes} bytes");
+            }
+        }
+
+        return FieldTable.Of(values);
+    }
+
+    private static object? ValueOf(string name, JsonElement value) => value.ValueKind switch
     {
         JsonValueKind.String => Encoding.UTF8.GetString(BoundedJson.Utf8Of(value)),
         JsonValueKind.Number when value.TryGetInt64(out long number) => number,
         JsonValueKind.Number when double.IsFinite(value.GetDouble()) => value.GetDouble(),
         JsonValueKind.True => true,
         JsonValueKind.False => false,
+        JsonValueKind.Null => null,
+        JsonValueKind.Object => TableOf(value),
+        JsonValueKind.Array => value.EnumerateArray().Select(item => ValueOf(name, item)).ToList(),
         _ => throw FieldRule.Refused(
-            Field, Reason.WrongType, $"\"{name}\" in \"{Field}\" is {JsonKind.Describe(value)}",
-            "it must be a string, a number, true or false"),
+            Field, Reason.BadValue, $"\"{name}\" in \"{Field}\" is too large a number", "send the number as a string"),
     };
 }

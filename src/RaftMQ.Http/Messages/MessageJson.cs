@@ -15,6 +15,7 @@ internal sealed class MessageJson
     private static readonly JsonWriterOptions Readable = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
     private readonly ReceivedMessage _message;
+    private readonly Func<MessageProperties>? _readProperties;
     private readonly long _publishedMs;
     private readonly Action<Utf8JsonWriter>? _writeFirst;
     private readonly byte[]? _head;
@@ -23,13 +24,20 @@ internal sealed class MessageJson
 
     /// <param name="body">The payload, or the part of the payload that is sent.</param>
     /// <param name="writeFirst">Writes the fields that come first in the JSON object, such as the receipt.</param>
+    /// <param name="readProperties">By default the properties are those of a delivery.</param>
     public MessageJson(
-        in ReceivedMessage message, ReadOnlyMemory<byte> body, LogCalendar calendar, Action<Utf8JsonWriter>? writeFirst = null)
+        in ReceivedMessage message, ReadOnlyMemory<byte> body, LogCalendar calendar, Action<Utf8JsonWriter>? writeFirst = null,
+        Func<MessageProperties>? readProperties = null)
     {
+        _message = message;
+        _readProperties = readProperties;
         _publishedMs = calendar.DateOf(message.Delivery.Message.PublishedMs);
-        (_message, _writeFirst, _body, _isText) = (message, writeFirst, body, Utf8.IsValid(body.Span));
+        _writeFirst = writeFirst;
+        _body = body;
+        _isText = Utf8.IsValid(body.Span);
         ReadOnlySpan<byte> head = EncodeHead();
-        (HeadBytes, _head) = (head.Length, head.Length <= MaxKeptHeadBytes ? head.ToArray() : null);
+        HeadBytes = head.Length;
+        _head = head.Length <= MaxKeptHeadBytes ? head.ToArray() : null;
     }
 
     private static ReadOnlySpan<byte> End => "\"}"u8;
@@ -75,20 +83,14 @@ internal sealed class MessageJson
         writer.WriteNumber("publishedMs", _publishedMs);
         writer.WriteNumber("failures", stored.Failures);
         writer.WriteBoolean("redelivered", stored.IsRedelivered);
-        (Utf8Text exchange, Utf8Text routingKey) = message.Delivery.Origin is { } origin ? (origin.Exchange, origin.RoutingKey)
-            : message.Delivery.IsOfStream ? (new Utf8Text(message.Content.Exchange), new Utf8Text(message.Content.RoutingKey))
-            : default;
+        (Utf8Text exchange, Utf8Text routingKey) = message.Route;
         if (!exchange.IsEmpty)
         {
             writer.WriteString("exchange", exchange.ToString());
             writer.WriteString("routingKey", routingKey.ToString());
         }
 
-        if (MessageProperties.TryRead(message.Content.Properties, out MessageProperties properties))
-        {
-            WriteProperties(writer, properties);
-        }
-
+        WriteProperties(writer, _readProperties?.Invoke() ?? message.Properties);
         if (message.Delivery.Origin is { Deaths: { Count: > 0 } deaths })
         {
             WriteDeaths(writer, deaths);
@@ -97,23 +99,23 @@ internal sealed class MessageJson
 
     private static void WriteProperties(Utf8JsonWriter writer, MessageProperties properties)
     {
-        WriteIfSet("contentType", properties.ContentType);
+        if (properties.ContentType is { } contentType)
+        {
+            writer.WriteString("contentType", contentType);
+        }
+
         if (properties.Headers is { } headers)
         {
             writer.WritePropertyName("headers");
-            FieldJson.Write(writer, RoutingHeaders.WithoutHidden(headers));
+            FieldJson.Write(writer, headers);
         }
 
-        WriteIfSet("messageId", properties.MessageId);
-        WriteIfSet("correlationId", properties.CorrelationId);
-        WriteIfSet("replyTo", properties.ReplyTo);
-        WriteIfSet("type", properties.Type);
-
-        void WriteIfSet(string name, string? value)
+        foreach (PropertyField field in PropertyField.All)
         {
-            if (value is not null)
+            if (field.ValueIn(properties) is { } value)
             {
-                writer.WriteString(name, value);
+                writer.WritePropertyName(field.Name);
+                FieldJson.Write(writer, value);
             }
         }
     }

@@ -60,17 +60,15 @@ internal static class MessageWriter
 
         ReceivedMessage message = received[0];
         Message stored = message.Delivery.Message;
-        MessageProperties.TryRead(message.Content.Properties, out MessageProperties properties);
-        int objectBytes = HeadersOf(properties).Count() * MeteredConnection.BytesPerHeader;
+        int objectBytes = HeadersOf(message).Count() * MeteredConnection.BytesPerHeader;
         await ReserveHeadsAsync(context, [message.Content.Properties.Length + objectBytes]);
-        response.ContentType = properties.ContentType is { } type && IsPrintable(type) ? type : UnknownType;
         response.ContentLength = message.Content.Body.Length;
         response.Headers[HeaderNames.Receipt] = signer.Write(queue, message.Delivery);
         response.Headers[HeaderNames.Id] = $"{stored.Entry}-{stored.Offset}";
         response.Headers[HeaderNames.Failures] = stored.Failures.ToString(CultureInfo.InvariantCulture);
-        foreach ((string name, string value) in HeadersOf(properties))
+        foreach ((string name, string value) in HeadersOf(message))
         {
-            response.Headers[HeaderNames.MessageHeader + name] = value;
+            response.Headers[name] = value;
         }
 
         await JsonResponse.SendAsync(context, message.Content.Body);
@@ -83,30 +81,54 @@ internal static class MessageWriter
     private static Task ReserveHeadsAsync(HttpContext context, IEnumerable<int> headBytes) =>
         headBytes.Any(bytes => bytes > PieceBytes) ? ApiRequest.Of(context).ReserveResponseAsync() : Task.CompletedTask;
 
-    /// <summary>The message headers that HTTP can represent.</summary>
-    private static IEnumerable<(string Name, string Value)> HeadersOf(MessageProperties properties)
+    /// <summary>The properties of a raw message as HTTP headers. One header counts what HTTP cannot represent.</summary>
+    private static IEnumerable<(string Name, string Value)> HeadersOf(ReceivedMessage message)
     {
-        if (properties.Headers is not { } headers)
+        MessageProperties properties = message.Properties;
+        int omitted = IsPrintable(properties.ContentType ?? "") ? 0 : 1;
+        yield return ("Content-Type", omitted == 0 ? properties.ContentType ?? UnknownType : UnknownType);
+        foreach (PropertyField field in PropertyField.All)
         {
-            yield break;
-        }
-
-        foreach (Field field in headers)
-        {
-            string name = Encoding.UTF8.GetString(field.Name.Span);
-            string? value = field.ToObject() switch
+            if (TextOf(field.ValueIn(properties)) is { } value)
             {
-                bool flag => flag ? "true" : "false",
-                string text => text,
-                IFormattable number => number.ToString(null, CultureInfo.InvariantCulture),
-                _ => null,
-            };
-            if (value is not null && IsPrintable(value) && name.Length > 0 && !name.AsSpan().ContainsAnyExcept(TokenCharacters))
-            {
-                yield return (name, value);
+                yield return (field.Header, PercentEncoded(value));
             }
         }
+
+        // HTTP ignores the case of a name.
+        var names = new HashSet<string>(StringComparer.OrdinalIgnoreCase);
+        foreach (Field header in (List<Field>)[.. properties.Headers ?? default])
+        {
+            string name = Encoding.UTF8.GetString(header.Name.Span);
+            if (TextOf(header.ToObject()) is { } value && IsPrintable(value) && IsToken(name) && names.Add(name))
+            {
+                yield return (HeaderNames.MessageHeader + name, value);
+            }
+            else
+            {
+                omitted++;
+            }
+        }
+
+        if (omitted > 0)
+        {
+            yield return (HeaderNames.Omitted, $"{omitted}");
+        }
     }
+
+    private static string? TextOf(object? value) => value switch
+    {
+        bool flag => flag ? "true" : "false",
+        string text => text,
+        IFormattable number => number.ToString(null, CultureInfo.InvariantCulture),
+        _ => null,
+    };
+
+    /// <summary>Encodes only what a header cannot hold, and the percent sign (RFC 3986, section 2.1).</summary>
+    private static string PercentEncoded(string text) => string.Concat(
+        Encoding.UTF8.GetBytes(text).Select(each => each is > 0x20 and < 0x7F and not 0x25 ? $"{(char)each}" : $"%{each:X2}"));
+
+    private static bool IsToken(string name) => name.Length > 0 && !name.AsSpan().ContainsAnyExcept(TokenCharacters);
 
     private static bool IsPrintable(string text) => !text.AsSpan().ContainsAnyExceptInRange(' ', '~');
 }

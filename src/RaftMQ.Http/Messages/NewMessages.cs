@@ -70,6 +70,12 @@ internal readonly struct NewMessages(HttpRequest http, BrokerSession session, Ut
             CorrelationId = query["correlationId"],
             ReplyTo = query["replyTo"],
             Type = query["type"],
+            ContentEncoding = query["contentEncoding"],
+            Timestamp = Number(query["timestamp"]),
+            DeliveryMode = (int?)Number(query["deliveryMode"]),
+            UserId = query["userId"],
+            AppId = query["appId"],
+            ClusterId = query["clusterId"],
             Group = query["group"],
             Priority = (int?)Number(query["priority"]),
             DelayMs = Number(query["delayMs"]),
@@ -83,33 +89,51 @@ internal readonly struct NewMessages(HttpRequest http, BrokerSession session, Ut
         static long? Number(string? text) => text is null ? null : long.Parse(text, CultureInfo.InvariantCulture);
     }
 
-    private NewMessage Of(MessageRequest message, byte[] payload, FieldTable? headers)
+    private NewMessage Of(MessageRequest request, byte[] payload, FieldTable? headers)
     {
+        ExchangeMessageRequest? routed = isExchange ? (ExchangeMessageRequest)request : null;
+        MessageContent content = routed is null
+            ? MessageContent.For(new QueueName(name.Bytes, session.VirtualHost.Id), payload)
+            : new MessageContent(name.Bytes, Utf8Text.Of(routed.RoutingKey ?? "").Bytes, payload);
+        NewMessage message = NewMessage.From(
+            session.VirtualHost.Id, content with { Properties = EncodeProperties(request, headers) }, session.Caller);
+        if (!session.Features.KeyedPublishesHaveAllProperties && http.Headers.ContainsKey(HeaderNames.IdempotencyKey))
+        {
+            MessageRequest older = request with { Priority = null, TimeToLiveMs = null, DeduplicationId = null };
+            message = message with { Content = content with { Properties = EncodeProperties(older, headers) } };
+        }
+
+        return message with { IsStrict = true, DelayMs = request.DelayMs ?? 0, MustRoute = routed?.MustRoute ?? true };
+    }
+
+    private byte[] EncodeProperties(MessageRequest request, FieldTable? headers)
+    {
+        if (request.Group == "")
+        {
+            throw Refused("group", "the group is empty", "name a group, or leave the field out");
+        }
+
+        headers = WithHeader(headers, MessageGroup.Header, "group", request.Group);
+        headers = WithHeader(headers, NewMessage.DeduplicationHeader, "deduplicationId", request.DeduplicationId);
         var properties = new MessageProperties
         {
-            ContentType = message.ContentType,
-            Headers = message.Group is { } group ? WithGroup(headers, group) : headers,
-            MessageId = message.MessageId,
-            CorrelationId = message.CorrelationId,
-            ReplyTo = message.ReplyTo,
-            Type = message.Type,
+            ContentType = request.ContentType,
+            ContentEncoding = request.ContentEncoding,
+            Headers = headers,
+            DeliveryMode = (byte?)request.DeliveryMode,
+            Priority = (byte?)request.Priority,
+            CorrelationId = request.CorrelationId,
+            ReplyTo = request.ReplyTo,
+            Expiration = request.TimeToLiveMs?.ToString(CultureInfo.InvariantCulture),
+            MessageId = request.MessageId,
+            TimestampSeconds = request.Timestamp,
+            Type = request.Type,
+            UserId = request.UserId,
+            AppId = request.AppId,
+            ClusterId = request.ClusterId,
         };
         byte[] encoded = Encode(properties);
-        QueueName queue = isExchange ? default : new QueueName(name.Bytes, session.VirtualHost.Id);
-        MessageContent content = MessageContent.For(queue, payload) with { Properties = WithTrace(properties) ?? encoded };
-        ExchangeMessageRequest? routed = isExchange ? (ExchangeMessageRequest)message : null;
-        return new NewMessage(
-            routed is null ? content
-                : content with { Exchange = name.Bytes, RoutingKey = Utf8Text.Of(routed.RoutingKey ?? "").Bytes })
-        {
-            VirtualHost = session.VirtualHost.Id,
-            Priority = (byte?)message.Priority,
-            IsStrict = true,
-            DelayMs = message.DelayMs ?? 0,
-            TimeToLiveMs = message.TimeToLiveMs,
-            Id = Encoding.UTF8.GetBytes(message.DeduplicationId ?? ""),
-            MustRoute = routed?.MustRoute ?? true,
-        };
+        return WithTrace(properties) ?? encoded;
     }
 
     /// <summary>
@@ -141,16 +165,18 @@ internal readonly struct NewMessages(HttpRequest http, BrokerSession session, Ut
         return encoded.Length <= MessageContent.MaxPropertyBytes ? encoded : null;
     }
 
-    private static FieldTable WithGroup(FieldTable? headers, string group)
+    /// <summary>Adds the header for which a field of the request stands.</summary>
+    private static FieldTable? WithHeader(FieldTable? headers, string header, string field, string? value)
     {
-        List<Field> own = [.. headers ?? default];
-        if (own.Exists(header => new Utf8Text(header.Name) == Utf8Text.Of(MessageGroup.Header)))
+        if (value is null)
         {
-            throw Refused("group", $"there are both group and the header {MessageGroup.Header}", "send one of them");
+            return headers;
         }
 
-        return group.Length > 0 ? FieldTable.Join([.. own, .. FieldTable.Of([new(MessageGroup.Header, group)])])
-            : throw Refused("group", "the group is empty", "name a group, or leave the field out");
+        List<Field> own = [.. headers ?? default];
+        return own.Exists(each => new Utf8Text(each.Name) == Utf8Text.Of(header))
+            ? throw Refused(field, $"there are both {field} and the header {header}", "send one of them")
+            : FieldTable.Join([.. own, .. FieldTable.Of([new(header, value)])]);
     }
 
     private static byte[] Decode(Utf8String base64) => JsonText.FromBase64(base64.Bytes)

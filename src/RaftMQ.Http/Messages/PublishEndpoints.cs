@@ -66,7 +66,7 @@ internal static class PublishEndpoints
             new NewMessages(context.Request, session, RoutePaths.ExistingName(target), isExchange, JsonBody.ExampleOf<T>());
         if (raw || !MediaType.MayBeJson(context.Request))
         {
-            MediaType.RequireNotEncoded(context.Request);
+            MediaType.RequireNotEncoded(context.Request, "name the encoding of a message with the parameter contentEncoding");
             using RequestBody body =
                 await RequestReader.ReadAsync(context.Request, session.Limits.MaxMessageBytes);
             return [messages.FromRaw(body.Bytes.ToArray())];

@@ -13,7 +13,7 @@ internal static class ReceiveEndpoints
     /// <summary>Receive messages. Other consumers do not get them until the visibility timeout ends.</summary>
     /// <param name="raw">
     /// Receive one payload as it is, with the headers Content-Type, RaftMQ-Receipt, RaftMQ-Id, RaftMQ-Failures and
-    /// RaftMQ-Header-NAME.
+    /// RaftMQ-Header-NAME. Each other property is a header, too, such as RaftMQ-Content-Encoding.
     /// </param>
     /// <response code="204">With raw=true: there is no message.</response>
     internal static async Task ReceiveAsync(

@@ -7,20 +7,20 @@ namespace RaftMQ.Queues.Properties;
 public sealed record MessageProperties
 {
     // Each property has a presence bit. The properties are written in this order.
-    private const int ContentTypeBit = 15;
-    private const int ContentEncodingBit = 14;
-    private const int HeadersBit = 13;
-    private const int DeliveryModeBit = 12;
-    private const int PriorityBit = 11;
-    private const int CorrelationIdBit = 10;
-    private const int ReplyToBit = 9;
-    private const int ExpirationBit = 8;
-    private const int MessageIdBit = 7;
-    private const int TimestampBit = 6;
-    private const int TypeBit = 5;
-    private const int UserIdBit = 4;
-    private const int AppIdBit = 3;
-    private const int ClusterIdBit = 2;
+    internal const int ContentTypeBit = 15;
+    internal const int ContentEncodingBit = 14;
+    internal const int HeadersBit = 13;
+    internal const int DeliveryModeBit = 12;
+    internal const int PriorityBit = 11;
+    internal const int CorrelationIdBit = 10;
+    internal const int ReplyToBit = 9;
+    internal const int ExpirationBit = 8;
+    internal const int MessageIdBit = 7;
+    internal const int TimestampBit = 6;
+    internal const int TypeBit = 5;
+    internal const int UserIdBit = 4;
+    internal const int AppIdBit = 3;
+    internal const int ClusterIdBit = 2;
 
     /// <summary>A special length value: the property is a text with a length prefix, and has no fixed size.</summary>
     private const int ShortText = -1;

@@ -12,8 +12,8 @@ public static class RoutingHeaders
     public static ReadOnlySpan<byte> Bcc => "BCC"u8;
 
     /// <summary>
-    /// Whether a header is the list BCC, which is hidden from consumers. The HTTP API also accepts a header named BCC whose value
-    /// is a text. Such a header is not hidden.
+    /// Whether a header is the list BCC, which is hidden from consumers. The HTTP API of release 0.1.0 also accepted a header
+    /// named BCC whose value is a text. Such a header is not hidden.
     /// </summary>
     public static bool IsHidden(Field header) => header.Type == 'A' && header.Name.Span.SequenceEqual(Bcc);
 

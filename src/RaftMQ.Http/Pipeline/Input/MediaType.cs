@@ -26,13 +26,13 @@ public static class MediaType
 
     /// <summary>Requires that a body is not compressed.</summary>
     /// <exception cref="ProblemException">The body is compressed.</exception>
-    internal static void RequireNotEncoded(HttpRequest request)
+    internal static void RequireNotEncoded(HttpRequest request, string advice = "send it without Content-Encoding")
     {
         string? coding = request.Headers.ContentEncoding;
         if (!string.IsNullOrEmpty(coding) && !coding.Equals("identity", StringComparison.OrdinalIgnoreCase))
         {
             throw new ProblemException(Problem.Of(
-                Reason.UnsupportedMediaType, $"the body is encoded as {Shown(coding)}", "send it without Content-Encoding"));
+                Reason.UnsupportedMediaType, $"the body is encoded as {Shown(coding)}", advice));
         }
     }
 

@@ -1,8 +1,11 @@
 using System.Buffers;
 using RaftMQ.Amqp.Wire;
+using RaftMQ.Broker.Messages;
 using RaftMQ.Queues;
+using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Messages;
 using RaftMQ.Queues.Properties;
+using RaftMQ.Queues.Results;
 using RaftMQ.Queues.Settings;
 
 namespace RaftMQ.Integration.Tests.Amqp.Wire;
@@ -86,10 +89,11 @@ public sealed class FrameFuzzTests
         ReadAll(properties.Headers ?? default);
         try
         {
-            ReadOnlyMemory<byte> addressed = isValid ? PropertyBytes.With(encoded, PropertyBytes.ReplyTo, "me"u8) : encoded;
-            ReadOnlyMemory<byte> delivered =
-                PropertyBytes.Delivered(addressed, new() { Origin = DeadLetter, Message = default(Message).WithFailures(1) });
-            Assert.Equal(isValid, MessageProperties.TryRead(delivered, out _));
+            ReadOnlyMemory<byte> addressed = isValid ? PropertyBytes.WithText(encoded, PropertyBytes.ReplyTo, "me") : encoded;
+            var received = new ReceivedMessage(
+                new() { Origin = DeadLetter, Message = default(Message).WithFailures(1) },
+                default(MessageContent) with { Properties = addressed });
+            Assert.Equal(isValid, MessageProperties.TryRead(received.PropertiesWithHistory, out _));
         }
         catch (AmqpException refused)
         {

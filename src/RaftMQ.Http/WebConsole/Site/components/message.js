@@ -11,7 +11,10 @@ const REASONS = {
 };
 
 /** @type {(keyof ListedMessage)[]} */
-const PROPERTIES = ['offset', 'group', 'exchange', 'routingKey', 'contentType', 'messageId', 'correlationId', 'replyTo', 'type'];
+const PROPERTIES = [
+    'offset', 'group', 'exchange', 'routingKey', 'contentType', 'contentEncoding', 'messageId', 'correlationId', 'replyTo', 'type',
+    'priority', 'timeToLiveMs', 'timestamp', 'deliveryMode', 'userId', 'appId', 'clusterId',
+];
 
 /**
  * The size of the whole body, in bytes.
@@ -30,8 +33,7 @@ export function Message({ message, isInExchange, children }) {
         : `${time(publishedMs)}${untilMs ? `, ready at ${time(untilMs)}` : ''}`;
     const expiry = message.expiresMs ? `, expires at ${time(message.expiresMs)}` : '';
     const lists = Object.entries({
-        Properties: [...PROPERTIES.map(name => [name, message[name]]), ...Object.entries(message.properties ?? {})]
-            .filter(([, value]) => value != null),
+        Properties: PROPERTIES.map(name => [name, message[name]]).filter(([, value]) => value != null),
         Headers: Object.entries(headers)
             .map(([name, value]) => [name, typeof value === 'string' ? value : JSON.stringify(value)]),
     });
