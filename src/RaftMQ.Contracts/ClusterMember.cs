@@ -133,6 +133,6 @@ public sealed record OverviewNode : ClusterMember
     /// <summary>Whole days until a certificate expires; null without TLS.</summary>
     public int? CertificateDaysLeft { get; init; }
 
-    /// <summary>The remark that <c>raftmq cluster status</c> shows for the member; null for none.</summary>
+    /// <summary>The remark of <c>raftmq cluster status</c> on the member, without the lag; null for none.</summary>
     public string? Remark { get; init; }
 }

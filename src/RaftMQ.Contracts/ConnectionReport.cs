@@ -20,10 +20,11 @@ namespace RaftMQ.Contracts;
 /// <param name="DeliveryRate">The messages that the client has received per second, in the same time.</param>
 /// <param name="Queues">The first 10 queues that the client consumes from.</param>
 /// <param name="Person">Who has logged in, if a group of the OpenID Connect provider has chosen the user.</param>
+/// <param name="Address">The address and the port of the client.</param>
 public sealed record ConnectionReport(
     string Id, string Session, uint Node, string Name, string? ClientName, string? Product, string User, string Vhost, bool Tls,
     long ConnectedMs, int ChannelCount, int[] Channels, int Consumers, int Held, bool WithoutConfirms = false,
-    double PublishRate = 0, double DeliveryRate = 0, string[]? Queues = null, string? Person = null);
+    double PublishRate = 0, double DeliveryRate = 0, string[]? Queues = null, string? Person = null, string? Address = null);
 
 /// <summary>One page of the AMQP connections of all nodes.</summary>
 /// <param name="Connections">The connections. Unless the request names a field, they are ordered by node and name.</param>

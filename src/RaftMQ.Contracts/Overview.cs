@@ -62,6 +62,12 @@ public sealed record OverviewProblem(
     /// <summary>The exchange that has the problem, if any. The default exchange is named amq.default.</summary>
     public string? Exchange { get; init; }
 
+    /// <summary>The complete commands that the advice contains; null if it contains none.</summary>
+    public IReadOnlyList<string>? Commands { get; init; }
+
+    /// <summary>For a limit that a request can raise: "vhost" or "cluster", whichever owns the limit.</summary>
+    public string? LimitOf { get; init; }
+
     /// <summary>The severity of a problem that makes the cluster refuse clients, now or soon.</summary>
     public const string Critical = "critical";
 

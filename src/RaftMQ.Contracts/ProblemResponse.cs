@@ -17,6 +17,27 @@ public sealed record ProblemResponse(
     string? Queue = null, long? Limit = null, string? Setting = null, string? Field = null,
     IReadOnlyList<PublishedMessageResponse>? Messages = null, IReadOnlyList<string>? Results = null)
 {
+    /// <summary>The exchange that the problem is about.</summary>
+    public string? Exchange { get; init; }
+
+    /// <summary>The virtual host that the problem is about, or in which it has occurred. Missing for the default one.</summary>
+    public string? Vhost { get; init; }
+
+    /// <summary>The user that does not exist.</summary>
+    public string? User { get; init; }
+
+    /// <summary>The policy that does not exist.</summary>
+    public string? Policy { get; init; }
+
+    /// <summary>For a program that writes its own message: what happened in this case, as a clause without advice.</summary>
+    public string? Summary { get; init; }
+
+    /// <summary>True if the general advice of the code applies. A program may replace that advice with its own.</summary>
+    public bool? GeneralAdvice { get; init; }
+
+    /// <summary>What to do, as a clause, if this case has its own advice.</summary>
+    public string? Advice { get; init; }
+
     /// <summary>Creates a problem that names no queue, limit or field.</summary>
     public static ProblemResponse Of(Reason reason, string detail) => new(
         $"urn:raftmq:error:{reason.Token}", $"{char.ToUpperInvariant(reason.Title[0])}{reason.Title.AsSpan(1)}", reason.Status,

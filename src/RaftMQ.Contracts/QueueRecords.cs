@@ -82,6 +82,9 @@ public sealed record FindingResponse(
     string State,
     [property: AllowedValues("warning", "notice", "normal")] string Severity, string Text, string? Advice)
 {
+    /// <summary>The commands that the advice contains; missing if it contains none.</summary>
+    public IReadOnlyList<string>? Commands { get; init; }
+
     /// <summary>True if the state is muted for this queue or exchange; otherwise missing.</summary>
     public bool? Muted { get; init; }
 

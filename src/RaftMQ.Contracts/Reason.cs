@@ -7,7 +7,7 @@ namespace RaftMQ.Contracts;
 /// <param name="Token">The name of the reason in kebab-case.</param>
 /// <param name="Status">The HTTP status (RFC 9110, RFC 4918 for 507, RFC 6585 for 429).</param>
 /// <param name="Title">What happened, as a clause without a capital or a full stop.</param>
-/// <param name="Advice">What the user should do.</param>
+/// <param name="Advice">What the user should do. A path is a URI template (RFC 6570); see <see cref="AdviceFor"/>.</param>
 /// <param name="RetryAfterSeconds">The earliest retry, for the header <c>Retry-After</c>; 0 if waiting does not help.</param>
 public sealed record Reason(string Token, int Status, string Title, string Advice, int RetryAfterSeconds = 0)
 {
@@ -23,11 +23,12 @@ public sealed record Reason(string Token, int Status, string Title, string Advic
 
     /// <summary>The queue exists with another value of a setting.</summary>
     public static readonly Reason SettingsDiffer = Add(
-        "settings-differ", 409, "the queue exists with other settings", "change them with PATCH /v1/queues/{queue}");
+        "settings-differ", 409, "the queue exists with other settings",
+        "change them with PATCH /v1/queues/{queue}{?vhost}");
 
     /// <summary>No queue has this name.</summary>
     public static readonly Reason NoSuchQueue = Add(
-        "no-such-queue", 404, "the queue does not exist", "create it with PUT /v1/queues/{queue}");
+        "no-such-queue", 404, "the queue does not exist", "create it with PUT /v1/queues/{queue}{?vhost}");
 
     /// <summary>The request deletes only an empty queue, and the queue has messages.</summary>
     public static readonly Reason QueueNotEmpty = Add(
@@ -40,7 +41,7 @@ public sealed record Reason(string Token, int Status, string Title, string Advic
     /// <summary>The queue delivers messages only to subscribed consumers.</summary>
     public static readonly Reason SingleActiveConsumer = Add(
         "single-active-consumer", 409, "only subscribed consumers get messages from this queue",
-        "subscribe, or set singleActiveConsumer to false with PATCH /v1/queues/{queue}");
+        "subscribe, or set singleActiveConsumer to false with PATCH /v1/queues/{queue}{?vhost}");
 
     /// <summary>An AMQP consumer cannot subscribe, because it or another consumer of the queue is exclusive.</summary>
     public static readonly Reason ExclusiveConsumer = Add(
@@ -49,7 +50,7 @@ public sealed record Reason(string Token, int Status, string Title, string Advic
     /// <summary>The request would remove or move messages of a stream.</summary>
     public static readonly Reason IsStream = Add(
         "is-stream", 409, "the queue is a stream, which keeps its messages",
-        "read it with POST /v1/queues/{queue}/read, raftmq read or basic.consume");
+        "read it with POST /v1/queues/{queue}/read{?vhost}, raftmq read or basic.consume");
 
     /// <summary>The request needs a stream.</summary>
     public static readonly Reason NotStream = Add(
@@ -62,7 +63,8 @@ public sealed record Reason(string Token, int Status, string Title, string Advic
 
     /// <summary>The stream stores no offset for this reader.</summary>
     public static readonly Reason NoSuchOffset = Add(
-        "no-such-offset", 404, "no offset is stored for this reader", "GET /v1/queues/{queue}/offsets lists the readers");
+        "no-such-offset", 404, "no offset is stored for this reader",
+        "GET /v1/queues/{queue}/offsets{?vhost} lists the readers");
 
     /// <summary>The queue has no message with this handle.</summary>
     public static readonly Reason NoSuchMessage = Add(
@@ -79,8 +81,8 @@ public sealed record Reason(string Token, int Status, string Title, string Advic
 
     /// <summary>The queue has reached one of its own limits.</summary>
     public static readonly Reason QueueFull = Add(
-        "queue-full", 429, "the queue is full", "consume messages, or raise the limit with PATCH /v1/queues/{queue}",
-        retryAfterSeconds: 1);
+        "queue-full", 429, "the queue is full",
+        "consume messages, or raise the limit with PATCH /v1/queues/{queue}{?vhost}", retryAfterSeconds: 1);
 
     /// <summary>All queues together have reached a limit of the cluster.</summary>
     public static readonly Reason ClusterFull = Add(
@@ -97,8 +99,8 @@ public sealed record Reason(string Token, int Status, string Title, string Advic
     /// <summary>The message exceeds the size limit.</summary>
     public static readonly Reason MessageTooLarge = Add(
         "message-too-large", 413, "the message is too large",
-        "send smaller messages, or raise the limit: PATCH /v1/queues/{queue} for the queue, raftmq cluster limits for the "
-            + "cluster");
+        "send smaller messages, or raise the limit: PATCH /v1/queues/{queue}{?vhost} for the queue, "
+            + "raftmq cluster limits for the cluster");
 
     /// <summary>The name of the queue is not allowed.</summary>
     public static readonly Reason BadQueueName = Add(
@@ -113,7 +115,7 @@ public sealed record Reason(string Token, int Status, string Title, string Advic
     /// <summary>No exchange has this name.</summary>
     public static readonly Reason NoSuchExchange = Add(
         "no-such-exchange", 404, "the exchange does not exist",
-        "create it with PUT /v1/exchanges/{exchange}");
+        "create it with PUT /v1/exchanges/{exchange}{?vhost}");
 
     /// <summary>The exchange exists with other settings.</summary>
     public static readonly Reason ExchangeDiffers = Add(
@@ -143,12 +145,12 @@ public sealed record Reason(string Token, int Status, string Title, string Advic
     /// <summary>No binding has this id.</summary>
     public static readonly Reason NoSuchBinding = Add(
         "no-such-binding", 404, "the binding does not exist",
-        "GET /v1/exchanges/{exchange}/bindings lists them");
+        "GET /v1/exchanges/{exchange}/bindings{?vhost} lists them");
 
     /// <summary>No policy has this name.</summary>
     public static readonly Reason NoSuchPolicy = Add(
         "no-such-policy", 404, "the policy does not exist",
-        "GET /v1/policies lists them");
+        "GET /v1/policies{?vhost} lists them");
 
     /// <summary>No virtual host has this name.</summary>
     public static readonly Reason NoSuchVirtualHost = Add(
@@ -172,7 +174,8 @@ public sealed record Reason(string Token, int Status, string Title, string Advic
 
     /// <summary>A receipt is malformed, or does not belong to this queue.</summary>
     public static readonly Reason BadReceipt = Add(
-        "bad-receipt", 400, "the receipt is not valid", "send receipts as POST /v1/queues/{queue}/receive returned them");
+        "bad-receipt", 400, "the receipt is not valid",
+        "send receipts as POST /v1/queues/{queue}/receive{?vhost} returned them");
 
     /// <summary>Some messages could not be settled, because their leases have expired.</summary>
     public static readonly Reason StaleReceipt = Add(
@@ -434,6 +437,19 @@ public sealed record Reason(string Token, int Status, string Title, string Advic
 
     /// <summary>All reasons, in the order of the documentation.</summary>
     public static IReadOnlyList<Reason> All { get; } = Declared.AsReadOnly();
+
+    /// <summary>Returns the advice with the names in its paths. The placeholder of a name that is not given stays.</summary>
+    /// <param name="virtualHost">Null for the default virtual host.</param>
+    public string AdviceFor(string? queue = null, string? exchange = null, string? virtualHost = null)
+    {
+        return Advice
+            .Replace("{?vhost}", virtualHost is null ? "" : $"?vhost={Escaped(virtualHost)}", StringComparison.Ordinal)
+            .Replace("{vhost}", Escaped(virtualHost) ?? "{vhost}", StringComparison.Ordinal)
+            .Replace("{queue}", Escaped(queue) ?? "{queue}", StringComparison.Ordinal)
+            .Replace("{exchange}", Escaped(exchange) ?? "{exchange}", StringComparison.Ordinal);
+
+        static string? Escaped(string? name) => name is null ? null : Uri.EscapeDataString(name);
+    }
 
     private static Reason Add(string token, int status, string title, string advice, int retryAfterSeconds = 0)
     {

@@ -25,7 +25,6 @@ public static class HttpApi
     public static void Use(IApplicationBuilder app, HttpService service, ILogger logger)
     {
         app.Use(new ErrorMiddleware(service, logger).HandleAsync);
-        app.UseWhen(ManagementApi.Handles, management => management.Use(ManagementFrame.HandleAsync));
         app.Use(ConsolePages.HandleAsync);
         app.Use(OtherSites.HandleAsync);
         app.Use(CourseEndpoints.RequireExactPathAsync);

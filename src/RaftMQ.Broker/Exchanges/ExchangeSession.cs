@@ -134,7 +134,7 @@ public sealed class ExchangeSession(BrokerSession session)
         Refusal.NoSuchExchange when binding.ToExchange =>
             new Problem(Reason.NoSuchExchange, $"\"{binding.Exchange}\" or \"{binding.Target}\"")
             {
-                Advice = "create the missing one with PUT /v1/exchanges/NAME",
+                Advice = "create the missing one",
             },
         Refusal.NoSuchExchange => Outcomes.NoSuchExchange($"{binding.Exchange}"),
         _ => session.Usual($"{binding.Target}")(result),

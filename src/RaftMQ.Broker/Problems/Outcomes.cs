@@ -67,12 +67,11 @@ public static class Outcomes
             ? $"cannot declare queue '{queue}': queue limit in vhost '{virtualHost}' ({reply.Limit}) is reached"
             : null;
 
-    public static Problem NoSuchUser(string name) => new(Reason.NoSuchUser, $"\"{name}\"");
+    public static Problem NoSuchUser(string name) => new(Reason.NoSuchUser, $"\"{name}\"") { User = name };
 
-    public static Problem NoSuchVirtualHost(string name) => new(Reason.NoSuchVirtualHost, $"\"{name}\"")
-    {
-        Advice = $"create it with PUT /v1/vhosts/{Uri.EscapeDataString(name)}",
-    };
+    public static Problem NoSuchPolicy(string name) => new(Reason.NoSuchPolicy, $"\"{name}\"") { Policy = name };
+
+    public static Problem NoSuchVirtualHost(string name) => new(Reason.NoSuchVirtualHost, $"\"{name}\"") { VirtualHost = name };
 
     /// <summary>Creates the <see cref="Problem"/> for a message whose body exceeds the cluster's size limit.</summary>
     /// <param name="limit">The maximum size of a body, in bytes.</param>
@@ -137,7 +136,7 @@ public static class Outcomes
         Refusal.NoSuchVirtualHost => new Problem(Reason.NoSuchVirtualHost),
         Refusal.VirtualHostBeingDeleted => new Problem(Reason.VirtualHostBeingDeleted),
         Refusal.TooManyVirtualHosts => new Problem(Reason.TooManyVirtualHosts, $"{reply.Limit}"),
-        Refusal.NoSuchPolicy => new Problem(Reason.NoSuchPolicy, $"\"{queue}\""),
+        Refusal.NoSuchPolicy => NoSuchPolicy(queue),
         Refusal.StaleReceipt => new Problem(Reason.StaleReceipt, $"a receipt of the queue \"{queue}\"; nothing was done")
         {
             Queue = queue,

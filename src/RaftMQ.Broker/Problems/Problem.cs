@@ -23,8 +23,14 @@ public sealed record Problem(Reason Reason, string? What = null)
 
     public string? Exchange { get; init; }
 
-    /// <summary>The virtual host of the queue or exchange; null for the default virtual host.</summary>
+    /// <summary>The missing virtual host, or that of the queue or exchange; null for the default virtual host.</summary>
     public string? VirtualHost { get; init; }
+
+    /// <summary>The user that does not exist.</summary>
+    public string? User { get; init; }
+
+    /// <summary>The policy that does not exist.</summary>
+    public string? Policy { get; init; }
 
     /// <summary>The value of the limit that was reached, if any.</summary>
     public long? Limit { get; init; }
@@ -53,14 +59,7 @@ public sealed record Problem(Reason Reason, string? What = null)
     public bool IsComplete { get; private init; }
 
     /// <summary>What happened and what to do, in one line.</summary>
-    public string Text
-    {
-        get
-        {
-            string happened = What is null ? Reason.Title : IsComplete ? What : $"{Reason.Title}: {What}";
-            return Advice is null ? happened : $"{happened}; {AdviceWithNames}";
-        }
-    }
+    public string Text => AdviceWithNames is { } advice ? $"{Summary}; {advice}" : Summary;
 
     /// <summary>What happened, without the details of this case.</summary>
     public string Title => Capitalised(Reason.Title);
@@ -72,28 +71,36 @@ public sealed record Problem(Reason Reason, string? What = null)
     /// <summary>Why the queue engine has refused the request. Protocols see only the <see cref="Reason"/>.</summary>
     internal Refusal Refusal { get; init; }
 
-    /// <summary>The advice, with the placeholder <c>{queue}</c> or <c>{exchange}</c> replaced by the actual name.</summary>
-    private string? AdviceWithNames
+    private string Summary => What switch
     {
-        get
-        {
-            string host = VirtualHost is null ? "" : $"?vhost={Uri.EscapeDataString(VirtualHost)}";
-            (string place, string? name) = Queue is null ? ("{exchange}", Exchange) : ("{queue}", Queue);
-            if (name is null || Advice?.Split(place, 2) is not [string before, string after])
-            {
-                return Advice;
-            }
+        null => Reason.Title,
+        _ when IsComplete => What,
+        _ => $"{Reason.Title}: {What}",
+    };
 
-            // The query follows the whole path, which may continue after the name.
-            int restOfPath = after.TakeWhile(character => character == '/' || char.IsAsciiLetter(character)).Count();
-            return before + Uri.EscapeDataString(name) + after.Insert(restOfPath, host);
-        }
-    }
+    private bool HasGeneralAdvice => Advice == Reason.Advice;
+
+    private string? AdviceWithNames => HasGeneralAdvice ? Reason.AdviceFor(Queue, Exchange, VirtualHost) : Advice;
 
     /// <summary>Creates a problem whose text can be understood without the title of its reason.</summary>
     /// <param name="what">What is wrong, as a clause without a capital or a full stop.</param>
     public static Problem Of(Reason reason, string what, string? advice = null) =>
         new(reason, what) { Advice = advice, IsComplete = true };
+
+    public ProblemResponse ToResponse() => ProblemResponse.Of(Reason, Detail) with
+    {
+        Queue = Queue,
+        Limit = Limit,
+        Setting = Setting,
+        Field = Field,
+        Exchange = Exchange,
+        Vhost = VirtualHost,
+        User = User,
+        Policy = Policy,
+        Summary = Summary,
+        GeneralAdvice = HasGeneralAdvice ? true : null,
+        Advice = HasGeneralAdvice ? null : Advice,
+    };
 
     private static string Capitalised(string text) => $"{char.ToUpperInvariant(text[0])}{text.AsSpan(1)}";
 }

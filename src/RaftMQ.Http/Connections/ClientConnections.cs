@@ -83,7 +83,7 @@ public sealed class ClientConnections(HttpOptions options, ByteBudget memory)
         {
             // Read the request first. Closing a socket with unread bytes resets the connection, and the response may be lost.
             ReadResult read = await ReadFirstBytesAsync(_refused, connection, timeout.Token);
-            byte[] response = IsLivenessProbe(read.Buffer) ? Alive.ToArray() : Refusal(IsOfTheCourse(read.Buffer));
+            byte[] response = IsLivenessProbe(read.Buffer) ? Alive.ToArray() : Refusal(DialectOf(read.Buffer));
             connection.Transport.Input.AdvanceTo(read.Buffer.End);
             connection.Transport.Output.Write(response);
             await connection.Transport.Output.FlushAsync(timeout.Token);
@@ -112,13 +112,11 @@ public sealed class ClientConnections(HttpOptions options, ByteBudget memory)
     private static bool IsLivenessProbe(ReadOnlySequence<byte> request) =>
         new SequenceReader<byte>(request).IsNext("GET /healthz/live "u8);
 
-    /// <summary>
-    /// Whether a request gets its error in the format of the course API: its path does not begin with <c>/v1/</c>.
-    /// </summary>
-    private static bool IsOfTheCourse(in ReadOnlySequence<byte> request)
+    private static ApiDialect DialectOf(in ReadOnlySequence<byte> request)
     {
-        var reader = new SequenceReader<byte>(request);
-        return !(reader.TryAdvanceTo((byte)' ') && reader.IsNext("/v1/"u8));
+        const int BytesOfMethodAndPrefix = 32;
+        string start = Encoding.ASCII.GetString(request.Slice(0, Math.Min(request.Length, BytesOfMethodAndPrefix)));
+        return ApiDialect.Of(start.Split([' ', '?']) is [_, ['/', ..] path, ..] ? new PathString(path) : default);
     }
 
     /// <summary>HTTP cannot give a reason in the middle of a request or a response, so the client does not learn it.</summary>
@@ -128,7 +126,7 @@ public sealed class ClientConnections(HttpOptions options, ByteBudget memory)
         connection.Abort(new ConnectionAbortedException(reason));
     }
 
-    private byte[] Refusal(bool isOfTheCourse)
+    private byte[] Refusal(ApiDialect dialect)
     {
         RefusalCounters.RecordHttp(Reason.Overloaded);
         var problem = new Problem(Reason.Overloaded, $"{options.MaxConnections} connections are open (http.maxConnections)")
@@ -136,9 +134,9 @@ public sealed class ClientConnections(HttpOptions options, ByteBudget memory)
             Limit = options.MaxConnections,
             Setting = "http.maxConnections",
         };
-        (ReadOnlyMemory<byte> body, string mediaType) = ProblemWriter.Encode(problem, isOfTheCourse);
+        (int status, ReadOnlyMemory<byte> body, string mediaType) = dialect.Encode(problem);
         string head = string.Create(CultureInfo.InvariantCulture, $"""
-            HTTP/1.1 {problem.Reason.Status} Too Many Requests
+            HTTP/1.1 {status} Too Many Requests
             {HeaderNames.Reason}: {problem.Reason.Token}
             Retry-After: {problem.RetryAfterSeconds}
             Cache-Control: no-store

@@ -62,7 +62,7 @@ internal static class ConnectionEndpoints
         if (!ushort.TryParse(channel, NumberStyles.None, CultureInfo.InvariantCulture, out ushort id))
         {
             throw FieldRule.Refused(
-                null, Reason.BadValue, "the channel is not a number up to 65535", "GET /v1/connections lists the channels");
+                null, Reason.BadValue, "the channel is not a number up to 65535", "use a number from the connection's channels");
         }
 
         await session.Cluster.CloseConnectionAsync(connection, reason, id);

@@ -10,8 +10,6 @@ internal static class ManagementApi
 {
     public const string Prefix = "/api";
 
-    public static bool Handles(HttpContext context) => context.Request.Path.StartsWithSegments(Prefix);
-
     public static void Map(IEndpointRouteBuilder routes)
     {
         RouteGroupBuilder api = routes.MapGroup(Prefix);

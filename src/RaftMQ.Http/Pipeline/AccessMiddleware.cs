@@ -71,12 +71,7 @@ internal static class AccessMiddleware
     {
         try
         {
-            // Respond with 401 to a management request without credentials. Some RabbitMQ clients send their credentials only
-            // after a 401.
-            Credentials shown = AuthorizationHeader.Read(context) with { NeedsNoLeader = requirement.NeedsNoLeader };
-            return shown is { Secret: null, Certificate: null } && ManagementApi.Handles(context)
-                ? throw new ProblemException(new Problem(Reason.NotAuthenticated, "the request has no credentials"))
-                : shown;
+            return ApiRequest.Of(context).Dialect.ReadCredentials(context) with { NeedsNoLeader = requirement.NeedsNoLeader };
         }
         catch (ProblemException refused)
         {

@@ -15,6 +15,8 @@ internal sealed class ApiRequest : IClientConnection
 
     public MonitorSession Monitor => new(Session!, Service.Monitor);
 
+    public ApiDialect Dialect => field ??= ApiDialect.Of(_context.Request.Path);
+
     public string Protocol => "http";
 
     // Id and Aborted are copied from the HttpContext, because a publish with confirm=none continues after its request has ended.
@@ -85,7 +87,7 @@ internal sealed class ApiRequest : IClientConnection
             headers.Connection = "close";
         }
 
-        if (Session is { LastIndex: not 0 and var index } && !ManagementApi.Handles(_context))
+        if (Session is { LastIndex: not 0 and var index } && Dialect.SendsIndex)
         {
             headers[HeaderNames.Index] = index.ToString(CultureInfo.InvariantCulture);
         }

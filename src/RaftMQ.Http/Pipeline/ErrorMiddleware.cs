@@ -7,15 +7,13 @@ namespace RaftMQ.Http.Pipeline;
 /// <summary>Turns exceptions into error responses.</summary>
 internal sealed partial class ErrorMiddleware(HttpService service, ILogger logger)
 {
-    /// <summary>The routes of the course API. The error for an unknown path lists them.</summary>
-    private const string Known = "PUT /topic, GET /topic, PUT /message, GET /message/{topic}, GET /status";
-
     public async Task HandleAsync(HttpContext context, RequestDelegate next)
     {
         ApiRequest.Begin(context, service);
         try
         {
             RoutePaths.UseEncodedPath(context);
+            context.Request.Path = ApiRequest.Of(context).Dialect.Normalize(context.Request.Path);
             if (context.Request.QueryString.Value.AsSpan().Count('&') >= HttpLimits.MaxQueryParameters)
             {
                 throw new ProblemException(
@@ -75,15 +73,7 @@ internal sealed partial class ErrorMiddleware(HttpService service, ILogger logge
         await UnreadBody.DropAsync(context);
     }
 
-    public static Problem NotFound(HttpContext context) => context.Request.Path.StartsWithSegments("/v1")
-        ? new Problem(Reason.NotFound, TargetOf(context)) { Advice = "GET /v1/openapi.json describes all paths" }
-        : ManagementApi.Handles(context) ? Problem.Of(
-            Reason.NotFound, $"{TargetOf(context)} is not a path of the management API",
-            "docs/reference/management-api.md lists the paths")
-        : new Problem(Reason.NotFound, $"{TargetOf(context)} is none of {Known}")
-        {
-            Advice = "the web console is at /console, and GET /v1/openapi.json describes all paths",
-        };
+    public static Problem NotFound(HttpContext context) => ApiRequest.Of(context).Dialect.NotFound(TargetOf(context));
 
     /// <summary>Returns the error for a request whose path exists only for other methods.</summary>
     public static Problem MethodNotAllowed(HttpContext context) => Problem.Of(

@@ -42,7 +42,7 @@ internal static class PolicyEndpoints
     {
         Policy? found = await session.Policies.FindAsync(session.VirtualHost.Id, RoutePaths.NewName(policy));
         return TypedResults.Ok(
-            ResponseOf(found ?? throw new ProblemException(new Problem(Reason.NoSuchPolicy, $"\"{policy}\""))));
+            ResponseOf(found ?? throw new ProblemException(Outcomes.NoSuchPolicy(policy))));
     }
 
     /// <summary>Delete a policy. The queues get their own settings back.</summary>

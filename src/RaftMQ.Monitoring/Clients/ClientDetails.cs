@@ -145,7 +145,7 @@ public sealed record ConnectionDetails(
     public ConnectionReport ToReport() => new(
         RemoteClients.IdOf(Node, Session, ConnectedMs), $"{Node}-{Session}", Node, Name, ClientName, Product, User, VirtualHost,
         IsEncrypted, ConnectedMs, ChannelCount, FirstChannels, Consumers, Unsettled, WithoutConfirms, PublishRate, DeliveryRate,
-        Queues, Person);
+        Queues, Person, PeerHost.Contains(':') ? $"[{PeerHost}]:{PeerPort}" : $"{PeerHost}:{PeerPort}");
 }
 
 /// <summary>The numbers of AMQP connections and channels, on one node or on several.</summary>

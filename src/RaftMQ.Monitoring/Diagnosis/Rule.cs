@@ -31,7 +31,7 @@ internal sealed class Rule(string state, Targets subjects, Test test, Func<Facts
     /// </summary>
     public int? Bit { get; init; }
 
-    public Func<Facts, string>? Advice { get; init; }
+    public Func<Facts, AdviceStep[]>? Advice { get; init; }
 
     /// <summary>The overview names the queues with the highest weights. The default is the number of messages.</summary>
     public Func<Facts, long> Weight { get; init; } = facts => facts.Counts.Total;
@@ -55,6 +55,15 @@ internal sealed class Rule(string state, Targets subjects, Test test, Func<Facts
         : null;
 }
 
+/// <summary>One thing that a user can do.</summary>
+/// <param name="Arguments">The arguments of the <c>raftmq</c> command that does it, if there is such a command.</param>
+internal readonly record struct AdviceStep(string Text, string? Arguments = null)
+{
+    public string? Command => Arguments is null ? null : $"raftmq {Arguments}";
+
+    public override string ToString() => Command is { } command ? $"{Text}: {command}" : Text;
+}
+
 /// <summary>A rule that applies.</summary>
 internal readonly record struct Verdict(Rule Rule, Severity Severity, bool IsMuted)
 {
@@ -67,7 +76,7 @@ internal sealed class Report
     private const int MaxNamedConsumers = 3;
 
     private readonly string _text;
-    private readonly string? _advice;
+    private readonly AdviceStep[] _advice;
     private readonly Drop? _drop;
     private readonly RouteHint? _hint;
     private readonly ulong? _consumer;
@@ -76,8 +85,12 @@ internal sealed class Report
     public Report(Verdict verdict, Facts facts)
     {
         Rule rule = verdict.Rule;
-        (Verdict, Name, Weight) = (verdict, facts.Name, rule.Weight(facts));
-        (_text, _advice, _consumer) = (rule.Text(facts), rule.Advice?.Invoke(facts), rule.Consumer?.Invoke(facts));
+        Verdict = verdict;
+        Name = facts.Name;
+        Weight = rule.Weight(facts);
+        _text = rule.Text(facts);
+        _advice = rule.Advice?.Invoke(facts) ?? [];
+        _consumer = rule.Consumer?.Invoke(facts);
         _drop = rule.Drop?.Invoke(facts);
         _hint = _drop is null ? rule.Hint?.Invoke(facts) : facts.Moment.HintFor(_drop);
     }
@@ -88,8 +101,9 @@ internal sealed class Report
 
     public long Weight { get; }
 
-    /// <summary>The memory of the texts. An advice repeats names, which grow when they are quoted for a shell.</summary>
-    public int Bytes => sizeof(char) * (_text.Length + (_advice?.Length ?? 0));
+    /// <summary>The memory of the texts. A response has each command twice: in the advice, and alone.</summary>
+    public int Bytes =>
+        sizeof(char) * (_text.Length + _advice.Sum(step => step.Text.Length + (2 * (step.Command?.Length ?? 0))));
 
     /// <summary>Whether <see cref="For"/> can use the names of the consumers.</summary>
     public bool WantsConsumers => _consumer is not null || Verdict is { Rule.NamesConsumers: true, Severity: > Severity.Normal };
@@ -104,8 +118,11 @@ internal sealed class Report
                 .Select(each => $"{each.Client ?? each.Session} has {each.Consumer.Held:N0} unacked")
                 .Concat(named.Length > MaxNamedConsumers ? ["…"] : []));
         string text = details.Length == 0 ? _text : $"{_text}: {details}";
-        return new FindingResponse(Verdict.Rule.State, Verdict.SeverityName, text, _advice)
+        string? advice = _advice is [] ? null : string.Join("; ", _advice);
+        string[] commands = [.. _advice.Select(step => step.Command).OfType<string>()];
+        return new FindingResponse(Verdict.Rule.State, Verdict.SeverityName, text, advice)
         {
+            Commands = commands is [] ? null : commands,
             Muted = Verdict.IsMuted ? true : null,
             Session = named is [var first, ..] ? first.Session : null,
         };

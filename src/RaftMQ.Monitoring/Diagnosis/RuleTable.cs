@@ -48,15 +48,18 @@ internal static class RuleTable
         new("paused", Targets.Queues, (in q) => If(q.Queue.IsPaused, q.Counts.Ready > 0 ? Warning : Notice), Sentences.Paused)
         {
             Bit = 0,
-            Advice = q => $"to deliver again: raftmq queue resume {q.Argument}",
+            Advice = q => [new("to deliver again", $"queue resume {q.Argument}")],
         },
         new("losing", Targets.Queues, (in q) => If(q.Lost > 0, Warning), Sentences.Losing)
         {
             Bit = 1,
             Weight = q => q.Lost,
             Drop = q => q.LacksDeadLetterRoute ? null : q.LatestDrop(drop => drop.Reason == DropReason.DeadLetterLost),
-            Advice = q => $"to see them: raftmq drops --queue {q.Argument}; if this is intended: "
-                + $"raftmq queue mute {q.Argument} losing",
+            Advice = q =>
+            [
+                new("to see them", $"drops --queue {q.Argument}"),
+                new("if this is intended", $"queue mute {q.Argument} losing"),
+            ],
         },
 
         new("no-dead-letter-route", Targets.Queues, NoDeadLetterRoute, Sentences.NoDeadLetterRoute)
@@ -66,27 +69,41 @@ internal static class RuleTable
             // Without a routing key in the settings, the hint would have the key of a message.
             Hint = q => q.LacksDeadLetterRoute || q.Settings.DeadLetters!.RoutingKey is not null
                 ? q.Moment.HintFor(q.Name.VirtualHost, q.Settings.DeadLetters!) : null,
-            Advice = q => $"create and bind the target, or correct its name: raftmq queue set {q.Argument} "
-                + $"--dead-letter-{(q.Settings.DeadLetters!.Exchange.IsEmpty ? "queue" : "exchange")} NAME",
+            Advice = q =>
+            [
+                new(
+                    "create and bind the target, or correct its name",
+                    $"queue set {q.Argument} "
+                        + $"--dead-letter-{(q.Settings.DeadLetters!.Exchange.IsEmpty ? "queue" : "exchange")} NAME"),
+            ],
         },
         new("full", Targets.Queues, Full, Sentences.Full)
         {
             Bit = 3,
-            Advice = q => $"consume messages, or raise the limit: raftmq queue set {q.Argument} "
-                + $"--max-{(q.Waiting >= q.Settings.MaxMessages ? "messages" : "bytes")} N",
+            Advice = q =>
+            [
+                new(
+                    "consume messages, or raise the limit",
+                    $"queue set {q.Argument} --max-{(q.Waiting >= q.Settings.MaxMessages ? "messages" : "bytes")} N"),
+            ],
         },
         new("failing", Targets.Queues, Failing, Sentences.Failing)
         {
             Bit = 4,
-            Advice = q => q.Repeated is null ? "look for the error in the log of the consumers"
-                : $"to move or delete the message, first pause the queue: raftmq queue pause {q.Argument}; "
-                    + $"then find the message: raftmq peek {q.Argument}",
+            Advice = q => q.Repeated is null ? [new("look for the error in the log of the consumers")] :
+            [
+                new("to move or delete the message, first pause the queue", $"queue pause {q.Argument}"),
+                new("then find the message", $"peek {q.Argument}"),
+            ],
         },
         new("expiry-blocked", Targets.Queues, ExpiryBlocked, Sentences.ExpiryBlocked)
         {
             Bit = 18,
-            Advice = _ => "move or delete the first message; to prevent this, use one queue for each time to live, "
-                + "or a delayed exchange",
+            Advice = _ =>
+            [
+                new("move or delete the first message"),
+                new("to prevent this, use one queue for each time to live, or a delayed exchange"),
+            ],
         },
         new("stalled-consumer", Targets.Queues, Stalled, Sentences.Stalled)
         {
@@ -108,59 +125,71 @@ internal static class RuleTable
         {
             Bit = 7,
             Advice = q => q.Settings is { SingleActiveConsumer: true, Type: not QueueType.Classic }
-                ? "subscribe an AMQP consumer, or allow other clients: "
-                    + $"raftmq queue set {q.Argument} --single-active-consumer false"
-                : $"start a consumer; to get one message: raftmq receive {q.Argument}",
+                ? [new("subscribe an AMQP consumer, or allow other clients",
+                    $"queue set {q.Argument} --single-active-consumer false")]
+                : [new("start a consumer"), new("to get one message", $"receive {q.Argument}")],
         },
         new("blocked-group", Targets.Queues, BlockedGroup, Sentences.BlockedGroup)
         {
             Bit = 8,
             Weight = q => q.Counts.Blocked,
             Consumer = q => q.Queue.First(MessageState.Blocking)!.Value.Holder,
-            Advice = q => $"to see what blocks the groups: raftmq peek {q.Argument} --state blocking",
+            Advice = q => [new("to see what blocks the groups", $"peek {q.Argument} --state blocking")],
         },
         new("growing", Targets.Queues, Growing, Sentences.Growing)
         {
             Bit = 9,
-            Advice = _ => "start more consumers, or make them faster",
+            Advice = _ => [new("start more consumers, or make them faster")],
         },
         new("parked", Targets.Queues, (in q) => If(q.Counts.Parked > 0, Warning), Sentences.Parked)
         {
             Bit = 10,
             Weight = q => q.Counts.Parked,
             Advice = q =>
-                $"to see them: raftmq peek {q.Argument} --state parked; to try again: raftmq queue redrive {q.Argument}",
+            [
+                new("to see them", $"peek {q.Argument} --state parked"),
+                new("to try again", $"queue redrive {q.Argument}"),
+            ],
         },
         new("no-retention", Targets.Stream, NoRetention, Sentences.NoRetention)
         {
             Bit = 11,
-            Advice = q => "set a retention limit before the stream fills the disks: "
-                + $"raftmq queue set {q.Argument} --max-bytes 2GiB, or --time-to-live 7d",
+            Advice = q =>
+            [
+                new("set a retention limit before the stream fills the disks", $"queue set {q.Argument} --max-bytes 2GiB"),
+                new("or by age", $"queue set {q.Argument} --time-to-live 7d"),
+            ],
         },
         new("reader-overtaken", Targets.Stream, (in q) => If(q.Missed.Messages > 0, Warning), Sentences.Overtaken)
         {
             Bit = 12,
             Weight = q => q.Missed.Messages,
-            Advice = q => "make the reader faster, or raise the retention limit; "
-                + $"to see the readers: raftmq queue offsets list {q.Argument}",
+            Advice = q =>
+            [
+                new("make the reader faster, or raise the retention limit"),
+                new("to see the readers", $"queue offsets list {q.Argument}"),
+            ],
         },
         new("stream", Targets.Stream, (in _) => Normal, Sentences.Stream)
         {
-            Advice = q => "an AMQP consumer without x-stream-offset gets only new messages; "
-                + $"to read all messages: raftmq read {q.Argument}",
+            Advice = q =>
+            [
+                new("an AMQP consumer without x-stream-offset gets only new messages"),
+                new("to read all messages", $"read {q.Argument}"),
+            ],
         },
         new("delaying", Targets.Queues, (in q) => If(q is { IsForWaiting: true, Counts.Counters.Published: > 0 }, Normal),
             Sentences.Delaying),
         new("dropping", Targets.Queues, (in q) => If(q.LostOnPurpose > 0 || q.IsFullOfNewest, Normal), Sentences.Dropping)
         {
-            Advice = q => $"to see what was dropped: raftmq drops --queue {q.Argument}",
+            Advice = q => [new("to see what was dropped", $"drops --queue {q.Argument}")],
         },
         new("flowing", Targets.Queues, (in q) => If(q.Rate(Figure.Accepted) > 0, Normal), Sentences.Flowing),
         new("unacked", Targets.Queues, Unacked, Sentences.Unacked) { Bit = 13, NamesConsumers = true },
         new("delayed", Targets.Queues, (in q) => If(q.Counts.Delayed > 0, Normal), Sentences.Delayed),
         new("unused", Targets.Queues, (in q) => If(q.Counts.Counters.Published == 0, Normal), Sentences.Unused)
         {
-            Advice = q => $"if messages were published, check whether they were dropped: raftmq drops{q.HostOption}",
+            Advice = q => [new("if messages were published, check whether they were dropped", $"drops{q.HostOption}")],
         },
         new("unroutable", Targets.Exchanges, (in x) => If(x.Unroutable > 0, Warning), Sentences.Unroutable)
         {
@@ -168,27 +197,35 @@ internal static class RuleTable
             Weight = x => x.Unroutable,
             Drop = x => x.LatestDrop(drop => drop is { Reason: DropReason.Unroutable, IsRoutine: false })
                 ?? x.LatestDrop(drop => drop.Reason == DropReason.Unroutable),
-            Advice = x => $"correct the publisher, or add a binding; to see them: raftmq drops --exchange {x.Argument}; "
-                + $"if this is intended: raftmq exchange mute {x.Argument} unroutable",
+            Advice = x =>
+            [
+                new("correct the publisher, or add a binding"),
+                new("to see them", $"drops --exchange {x.Argument}"),
+                new("if this is intended", $"exchange mute {x.Argument} unroutable"),
+            ],
         },
         new("no-subscriber", Targets.Exchanges, NoSubscriber, Sentences.NoSubscriber)
         {
             Bit = 17,
             Weight = x => x.Unheard,
-            Advice = x => $"to see them: raftmq drops --exchange {x.Argument}",
+            Advice = x => [new("to see them", $"drops --exchange {x.Argument}")],
         },
         new("exchange-overdue", Targets.Exchanges, (in x) => If(x.Exchange is { Exists: true, Overdue: > 0 }, Warning),
             x => $"{Plural.Of(x.Exchange.Overdue, "delayed message is", "delayed messages are")} due, but cannot be routed yet")
         {
             Bit = 15,
-            Advice = x => $"to see why: raftmq peek {x.Argument} --exchange",
+            Advice = x => [new("to see why", $"peek {x.Argument} --exchange")],
         },
         new("exchange-deleted", Targets.Exchanges, (in x) => If(!x.Exchange.Exists && x.Counts.Total > 0, Warning),
             x => $"the exchange is deleted, but still stores {Plural.Of(x.Counts.Total, "delayed message")}")
         {
             Bit = 16,
-            Advice = x => "declare the exchange again before the messages are due, or delete the messages: "
-                + $"raftmq exchange delete {x.Argument} --yes",
+            Advice = x =>
+            [
+                new(
+                    "declare the exchange again before the messages are due, or delete the messages",
+                    $"exchange delete {x.Argument} --yes"),
+            ],
         },
     ];
 
@@ -227,9 +264,12 @@ internal static class RuleTable
 
     private static Severity? If(bool applies, Severity severity) => applies ? severity : null;
 
-    private static string CheckConsumers(Facts q) =>
-        "check that the consumers ack and do not hang; to requeue their messages: raftmq connection close SESSION; "
-        + $"to see the sessions: raftmq queue consumers {q.Argument}";
+    private static AdviceStep[] CheckConsumers(Facts q) =>
+    [
+        new("check that the consumers ack and do not hang"),
+        new("to requeue their messages", "connection close SESSION"),
+        new("to see the sessions", $"queue consumers {q.Argument}"),
+    ];
 
     /// <summary>Celery declares delay queues that it may never use, and binds their last exchange only if it does.</summary>
     private static Severity? NoDeadLetterRoute(in Facts q) => If(

@@ -50,12 +50,14 @@ public static class ClusterProblems
     };
 
     /// <summary>Remarks on the condition of a member; empty for a voter that is up to date.</summary>
-    public static IReadOnlyList<string> RemarksOn(ClusterMember member, ClusterReport report)
+    /// <param name="omitsLag">For a table that has a column for the lag.</param>
+    public static IReadOnlyList<string> RemarksOn(ClusterMember member, ClusterReport report, bool omitsLag = false)
     {
         string? lag = (member.LagMs, LagOf(member, report)) switch
         {
+            (null, _) when member.Standby && report.Node == report.Leader => "lag unknown",
+            _ when omitsLag => null,
             ({ } lagMs, _) => string.Create(CultureInfo.InvariantCulture, $"lag {lagMs / 1_000.0:0.0} s"),
-            _ when member.Standby && report.Node == report.Leader => "lag unknown",
             (_, { } entries and > 0) => $"{Plural.Of((long)entries, "entry", "entries")} behind",
             _ => null,
         };
@@ -65,7 +67,8 @@ public static class ClusterProblems
             MemberState.Absent or MemberState.Disconnected when member.OtherCluster is { } cluster =>
                 [$"belongs to another cluster, {cluster}; {OtherClusterAdvice}"],
             MemberState.Absent when !member.Standby => ["not there yet"],
-            MemberState.Standby when member.SnapshotBytes is not null => [.. Progress(member, report), lag ?? ""],
+            MemberState.Standby when member.SnapshotBytes is not null =>
+                Progress(member, report).Append(lag).OfType<string>(),
             MemberState.Absent or MemberState.Disconnected => [$"no link with node {report.Node}{andLag}"],
             MemberState.OlderCopy => ["takes no part in the cluster: its data folder is an older copy; its log says what to do"],
             MemberState.Silent => [Silence(member.SilentMs!.Value) + andLag],
@@ -148,7 +151,8 @@ public static class ClusterProblems
             }
             else if (FaultOf(node, facts, survey) is var (code, defaultText, advice))
             {
-                yield return new(Warning, code, $"node {node.Node}: {node.Remark ?? defaultText}", advice, node.Node);
+                string text = RemarksOn(node, survey.Report) is [_, ..] remarks ? string.Join("; ", remarks) : defaultText;
+                yield return new(Warning, code, $"node {node.Node}: {text}", advice, node.Node);
             }
 
             foreach (OverviewProblem problem in facts is null ? [] : NodeProblems.OfResources(node.Node, facts))

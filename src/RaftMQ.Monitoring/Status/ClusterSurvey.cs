@@ -87,7 +87,8 @@ internal sealed class ClusterSurvey
         var node = new OverviewNode(member)
         {
             LagEntries = member.Node == Report.Node && Report.Node == Report.Leader ? 0 : ClusterProblems.LagOf(member, Report),
-            Remark = ClusterProblems.RemarksOn(member, Report) is { Count: > 0 } remarks ? string.Join("; ", remarks) : null,
+            Remark = ClusterProblems.RemarksOn(member, Report, omitsLag: true) is [_, ..] remarks
+                ? string.Join("; ", remarks) : null,
         };
         if (ClusterProblems.StateOf(member, Report) == MemberState.Standby)
         {

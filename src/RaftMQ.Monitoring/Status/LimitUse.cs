@@ -73,7 +73,7 @@ internal sealed record LimitUse(
     public OverviewProblem ToProblem(string hostName)
     {
         var row = ResourceRow.Of(Resource);
-        (string? setting, string remedy) = SettingAndRemedy(row, hostName);
+        (string? setting, AdviceStep remedy) = SettingAndRemedy(row, hostName);
         bool isDisk = Node is not null && Resource == Resource.Bytes;
         string whose = IsOwn ? "its" : Node is { } node ? $"node {node}'s" : "the cluster's";
         string end = !IsReached ? ""
@@ -82,20 +82,27 @@ internal sealed record LimitUse(
             IsAlarm ? OverviewProblem.Critical : OverviewProblem.Warning, "limit",
             $"the virtual host {hostName} uses {Used:N0} of {whose} {Limit:N0} {row.Unit}{(isDisk ? " of disk" : "")}"
                 + (setting is null ? "" : $" ({setting})") + Remark + end,
-            $"reduce the usage{remedy}", Node, hostName);
+            $"{remedy}", Node, hostName)
+        {
+            Commands = remedy.Command is { } command ? [command] : null,
+            LimitOf = remedy.Command is null ? null : (IsOwn ? "vhost" : "cluster"),
+        };
     }
 
-    private (string? Setting, string Remedy) SettingAndRemedy(ResourceRow row, string hostName) => this switch
+    private static AdviceStep ReduceOr(string other, string? arguments = null) => new($"reduce the usage, or {other}", arguments);
+
+    private (string? Setting, AdviceStep Remedy) SettingAndRemedy(ResourceRow row, string hostName) => this switch
     {
-        { IsOwn: true } => (
-            row.LimitName,
-            $", or raise the limit: raftmq vhost limits {Facts.Quoted(hostName)} --set {row.LimitName}=NUMBER"),
-        { Node: not null, Resource: Resource.Bytes } => (null, ", or give the node more disk (docs/operations/full-disks.md)"),
-        { Node: not null } => (Resource == Resource.Connections ? "http.maxConnections" : null, ", or connect to other nodes"),
-        { Resource: Resource.MemoryBytes } => (ClusterLimits.SettingOf(row), ", or give the smallest node more memory"),
+        { IsOwn: true } =>
+            (row.LimitName, ReduceOr("raise the limit", $"vhost limits {Facts.Quoted(hostName)} --set {row.LimitName}=NUMBER")),
+        { Node: not null, Resource: Resource.Bytes } =>
+            (null, ReduceOr("give the node more disk (docs/operations/full-disks.md)")),
+        { Node: not null } =>
+            (Resource == Resource.Connections ? "http.maxConnections" : null, ReduceOr("connect to other nodes")),
+        { Resource: Resource.MemoryBytes } => (ClusterLimits.SettingOf(row), ReduceOr("give the smallest node more memory")),
         _ when ClusterLimits.SettingOf(row) is { } setting =>
-            (setting, $", or raise the limit: raftmq cluster limits --set {ClusterLimits.NameOf(row.ClusterLimit)}=NUMBER"),
-        _ => (null, ""),
+            (setting, ReduceOr("raise the limit", $"cluster limits --set {ClusterLimits.NameOf(row.ClusterLimit)}=NUMBER")),
+        _ => (null, new("reduce the usage")),
     };
 
     private static LimitUse? Of(QueueEngine queues, VirtualHostInfo host, ResourceRow row, Lazy<ILookup<ulong, string>> users)

@@ -162,6 +162,7 @@ internal sealed record QueueSurvey(Dictionary<uint, HostSurvey> Hosts, LimitUse[
             Queue: isExchange ? null : name)
         {
             Exchange = isExchange ? name : null,
+            Commands = finding.Commands,
         };
     }
 }

@@ -27,7 +27,7 @@ public sealed partial class ReferencePageTests
         Reason.All.Select(reason => new[]
         {
             $"{reason.Status} `{reason.Token}`", reason.Title,
-            reason.Advice + (reason.RetryAfterSeconds == 0 ? "" : $" ({reason.RetryAfterSeconds} s)"),
+            reason.AdviceFor() + (reason.RetryAfterSeconds == 0 ? "" : $" ({reason.RetryAfterSeconds} s)"),
         }));
 
     [Fact]

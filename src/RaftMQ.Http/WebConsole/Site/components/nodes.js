@@ -13,18 +13,18 @@ const ofLimit = (used, limit, rest) =>
 /** @param {number} lag */
 const entries = lag => (lag > 1 ? `${number(lag)} entries` : lag === 1 ? '1 entry' : number(lag));
 
-/** The part of a remark that the column Lag already shows. */
-const LAG = /(^|, )(lag [\d.]+ s|[\d,]+ entr(y|ies) behind)$/;
+/** The codes of the problems that a remark describes. */
+const OF_REMARK = [
+    'other-cluster', 'older-copy', 'member-down', 'member-full', 'member-behind', 'standby-behind', 'standby-memory',
+];
 
 /**
- * The remark without the lag. It has the warning colour only if the overview reports it as a problem.
+ * A remark has the warning colour only if the overview reports it as a problem.
  * @param {{node: number, remark: string}} props
  */
 function Remark({ node, remark }) {
-    const text = remark.split('; ').map(part => part.replace(LAG, '')).filter(Boolean).join('; ');
-    const isProblem = live.value.overview?.problems.some(problem =>
-        problem.node === node && (problem.code === 'other-cluster' || problem.text.endsWith(remark)));
-    return text && html`<p class=${isProblem ? 'remark' : 'hint'}>${text}</p>`;
+    const isProblem = live.value.overview?.problems.some(problem => problem.node === node && OF_REMARK.includes(problem.code));
+    return html`<p class=${isProblem ? 'remark' : 'hint'}>${remark}</p>`;
 }
 
 /**

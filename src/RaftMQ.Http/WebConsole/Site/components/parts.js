@@ -67,13 +67,27 @@ export const Failure = ({ error, children }) =>
     html`<p class="note critical"><strong>${error.message}.</strong> ${error.detail} ${children}</p>`;
 
 /**
+ * The node's texts for these codes are meant for changes: "nothing was done. Send it again".
+ * @type {Record<string, string>}
+ */
+const OUTAGES = {
+    'no-leader': 'The cluster has no leader at the moment',
+    'not-leader': 'This node is not the leader',
+    'not-ready': 'This node is reading its disk, is waiting for it, or is behind the other nodes',
+    'not-a-member': 'This node was removed from the cluster',
+    'outcome-unknown': 'The request timed out',
+    overloaded: 'Too many requests are in progress',
+    standby: 'This node is a standby, which serves no clients',
+    stopping: 'This node is stopping',
+};
+
+/**
  * Shows a resource with the function that is its child. Says if it is missing or old.
  * @template Data
  * @param {{resource: Resource<Data>, children: (data: NoInfer<Data>) => unknown}} props
  */
 export function Loaded({ resource: { data, error, readAt, isPrevious }, children }) {
-    // The node's advice for an outage is meant for changes: "nothing was done. Send it again".
-    const cause = error?.message.split(';')[0];
+    const cause = OUTAGES[error?.code] ?? error?.message;
     if (!data) {
         const shown = error?.isOutage ? { message: cause, detail: 'The page keeps trying.' } : error;
         return error ? html`<${Failure} error=${shown} />` : html`<p class="empty loading">Loading…</p>`;

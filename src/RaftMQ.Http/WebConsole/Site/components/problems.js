@@ -3,21 +3,18 @@ import { html } from '../lib/preact.js';
 import { link } from '../lib/route.js';
 import { Badge } from './parts.js';
 
-/** Commands for which the linked page has a button. */
-const WITH_BUTTON = /raftmq (cluster (replace|limits)|vhost limits)/;
-
 /**
  * What is wrong and what to do, in the words of the node.
  * @param {{problems: Api.OverviewProblem[], hasLinks?: boolean}} props
  */
 export const Problems = ({ problems, hasLinks }) => html`
     <ul class="problems">
-        ${problems.map(({ severity, code, text, advice, vhost, queue, exchange, node }) => html`
+        ${problems.map(({ severity, code, text, advice, commands, limitOf, vhost, queue, exchange, node }) => html`
             <li class=${severity === 'notice' ? '' : severity}>
                 <${Badge} tone=${severity === 'notice' ? 'accent' : severity}>${severity}<//>
                 <div>
                     <strong>${text}</strong>
-                    <${Advice} text=${advice} isFolded=${(queue ?? exchange) != null || WITH_BUTTON.test(advice)} />
+                    <${Advice} text=${advice} commands=${commands} />
                 </div>
                 ${hasLinks && queue != null && html`
                     <a href=${link('queues', queue, { vhost, state: code === 'parked' && code })}>Open the queue</a>`}
@@ -25,20 +22,25 @@ export const Problems = ({ problems, hasLinks }) => html`
                     <a href=${link('exchanges', exchange, { vhost })}>Open the exchange</a>`}
                 ${hasLinks && queue == null && node != null && hasRole('monitor') && html`
                     <a href=${link('cluster')}>Open the cluster</a>`}
-                ${code === 'limit' && advice.includes('raftmq ') && html`
-                    <a href=${advice.includes('raftmq vhost') ? link('vhosts', vhost) : link('limits')}>Raise the limit</a>`}
+                ${limitOf && html`
+                    <a href=${limitOf === 'vhost' ? link('vhosts', vhost) : link('limits')}>Raise the limit</a>`}
             </li>`)}
     </ul>`;
 
 /**
- * What to do. The advice is folded if the console has a button or a page for it.
- * @param {{text: string, isFolded?: boolean}} props
+ * What to do. An advice with commands is folded, because the console has a button or a page for each.
+ * @param {{text: string, commands?: string[]}} props
  */
-export const Advice = ({ text, isFolded }) => text && (isFolded && COMMAND.test(text)
-    ? html`<details><summary>What to do</summary><p>${withCommands(text)}</p></details>` : html`<p>${withCommands(text)}</p>`);
+export const Advice = ({ text, commands }) => text && (commands
+    ? html`<details><summary>What to do</summary><p>${withCommands(text, commands)}</p></details>` : html`<p>${text}</p>`);
 
-// A command in an advice ends at a semicolon, a comma or a bracket, unless that is quoted.
-const COMMAND = /(raftmq(?: (?:'[^']*'|\\'|[^\s;,(])+)+)/;
-
-/** @param {string} advice */
-const withCommands = advice => advice.split(COMMAND).map((part, index) => (index % 2 ? html`<code>${part}</code>` : part));
+/**
+ * Shows the commands as code. They are in the order of the text.
+ * @param {string} text @param {string[]} commands
+ * @returns {unknown[]}
+ */
+function withCommands(text, [command, ...later]) {
+    const start = command ? text.indexOf(command) : -1;
+    return start < 0 ? [text]
+        : [text.slice(0, start), html`<code>${command}</code>`, ...withCommands(text.slice(start + command.length), later)];
+}

@@ -38,7 +38,7 @@ const COLUMNS = [
         cell: each => html`
             <a href=${link('connections', each.id)}>${nameOf(each)}</a> ${each.tls && html`<${Badge} tone="good">TLS<//>`}
             ${each.withoutConfirms && html`<${Badge} tone="warning">without confirms<//>`}
-            <p class="hint">${each.name.split(' -> ')[0]} to node ${each.node}</p>
+            <p class="hint">${each.address} to node ${each.node}</p>
             <p class="hint">${count(each.channelCount, 'channel')}, since ${time(each.connectedMs)}</p>`,
     },
     {
@@ -140,10 +140,10 @@ export function ConnectionPage() {
 }
 
 /** @param {Api.ConnectionReport} connection */
-const Details = ({ name, product, user, person, vhost, node, session, tls, connectedMs, queues, ...rates }) => html`
+const Details = ({ address, product, user, person, vhost, node, session, tls, connectedMs, queues, ...rates }) => html`
     <${Card} title="Client">
         <${Facts} facts=${[
-            ['Address', name.split(' -> ')[0]], ['Library', product], ['User', user], ['Person', person], ['Virtual host', vhost],
+            ['Address', address], ['Library', product], ['User', user], ['Person', person], ['Virtual host', vhost],
             ['Node', node], ['Session', session], ['TLS', tls ? 'yes' : 'no'], ['Connected', time(connectedMs)],
             ['Consumes from', queuesOf({ queues, vhost }) || null], ['Published/s', rate(rates.publishRate)],
             ['Delivered/s', rate(rates.deliveryRate)],
