@@ -46,7 +46,7 @@ internal static class ApiCommand
             Connection connection = Connection.Read(arguments, CommandConsole.Error.WriteLine);
             string? namedHost = host is null ? null : arguments.GetValue(host);
             connection = connection with { VirtualHost = namedHost ?? (hasDefaultHost ? connection.VirtualHost : null) };
-            using ApiClient api = connection.CreateClient(CommandConsole.Error.WriteLine);
+            using CommandClient api = connection.CreateClient(CommandConsole.Error.WriteLine);
             string target = (connection.Context is { } name ? $"context {name}" : ApiClient.AuthorityOf(connection.Nodes[0]))
                 + (hasDefaultHost ? $", virtual host {connection.VirtualHost ?? "/"}" : "");
             try
@@ -55,7 +55,7 @@ internal static class ApiCommand
             }
             catch (CommandFailedException failure)
             {
-                throw await KnownNames.WithSuggestionAsync(failure, arguments, connection);
+                throw await KnownNames.WithSuggestionAsync(failure, connection);
             }
         });
         return command;

@@ -67,7 +67,7 @@ internal static class CommandLine
             // RabbitMQ's programs have their own syntax, and health checks start them often. So they skip the parser.
             if (args is [RabbitTools.Word, _, ..])
             {
-                await RabbitTools.RunAsync(args[1..], ClientVariables.Read, CommandConsole.Out);
+                await RabbitTools.RunAsync(args[1..], CommandVariables.Read, CommandConsole.Out);
                 return ExitCode.Ok.Value;
             }
 
@@ -130,7 +130,8 @@ internal static class CommandLine
     {
         ExitCode exit = failure.ExitCode;
         ProblemResponse problem = failure.Problem ?? ProblemResponse.Of(new Reason(exit.Name, Status: 0, exit.Meaning, ""), "");
-        JsonObject json = JsonNode.Parse(ApiJson.Utf8(problem with { Detail = failure.Message }).Span)!.AsObject();
+        problem = problem with { Detail = failure.Message, Summary = null, GeneralAdvice = null, Advice = null };
+        JsonObject json = JsonNode.Parse(ApiJson.Utf8(problem).Span)!.AsObject();
         json["exitCode"] = exit.Value;
         if (problem.Status == 0)
         {

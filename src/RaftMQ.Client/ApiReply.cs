@@ -21,8 +21,7 @@ internal enum ReplyKind
 /// <param name="Problem">What happened and what to do, in one line; empty after a success.</param>
 internal record ApiReply(ReplyKind Kind, JsonElement Json, string Problem = "")
 {
-    /// <summary>The error of a command that cannot connect. No node sends this error, so it has no HTTP status.</summary>
-    private static readonly Reason Unreachable = new("unreachable", Status: 0, "no node can be reached", Advice: "");
+    private const int MaxLineCharacters = 1_000;
 
     /// <summary>The error in the body; null if the body has no error.</summary>
     public ProblemResponse? Error { get; internal init; }
@@ -30,11 +29,8 @@ internal record ApiReply(ReplyKind Kind, JsonElement Json, string Problem = "")
     /// <summary>Whether an earlier attempt of this request had an unknown outcome, and so may have been executed.</summary>
     public bool FollowsUnknown { get; init; }
 
-    /// <summary>The exit code of a command that fails because of this reply.</summary>
-    public ExitCode ExitCode { get; init; } = ExitCode.ClusterRefused;
-
-    /// <summary>Whether the queue, user or other resource in the path of the request does not exist.</summary>
-    public bool IsMissing => Status == HttpStatusCode.NotFound && !Is(Reason.NoSuchVirtualHost);
+    /// <summary>The exception that has ended the request, if the caller needs it.</summary>
+    public Exception? Cause { get; init; }
 
     /// <summary>Whether the request has failed, but this attempt or an earlier attempt may have an effect.</summary>
     public bool IsUncertain => Kind == ReplyKind.Unknown || (Kind != ReplyKind.Done && FollowsUnknown);
@@ -49,33 +45,30 @@ internal record ApiReply(ReplyKind Kind, JsonElement Json, string Problem = "")
     /// <summary>Whether the request has failed for this reason.</summary>
     public bool Is(Reason reason) => Error?.Code == reason.Token;
 
-    /// <summary>The JSON of each item of a list in the body; empty if the body has no such list.</summary>
-    public IEnumerable<JsonElement> Items(string list) =>
-        Json.ValueKind == JsonValueKind.Object && Json.TryGetProperty(list, out JsonElement items) ? items.EnumerateArray() : [];
-
-    /// <summary>Returns the body of a success.</summary>
-    /// <param name="adviceIfUncertain">Added to the error if <see cref="IsUncertain"/>.</param>
-    /// <exception cref="CommandFailedException">The request was not executed, or its outcome is unknown.</exception>
-    public JsonElement Required(string? adviceIfUncertain = null) => Kind == ReplyKind.Done ? Json
-        : throw Failure(IsUncertain && adviceIfUncertain is not null ? $"{Problem}; {adviceIfUncertain}" : Problem);
-
-    /// <summary>Returns the exception that ends a command because of this reply.</summary>
-    public CommandFailedException Failure(string message) => new(ExitCode, message)
+    /// <summary>Formats an error as one line without control characters; null if the error has no text.</summary>
+    /// <param name="ownAdvice">Replaces the general advice of the error's code. The advice for a special case is kept.</param>
+    public static string? LineOf(ProblemResponse? error, string? ownAdvice = null)
     {
-        Problem = this switch
+        string? general = ownAdvice
+            ?? Reason.All.FirstOrDefault(each => each.Token == error?.Code)?.AdviceFor(error!.Queue, error.Exchange, error.Vhost);
+        string line = error switch
         {
-            { Error.Code: not null } => Error,
-            { IsUncertain: true } => ProblemResponse.Of(Reason.OutcomeUnknown, message),
-            { Kind: ReplyKind.Unavailable } => ProblemResponse.Of(Unreachable, message),
-            _ => null,
-        },
-    };
+            { Summary: { } summary, GeneralAdvice: true } when general is not null => $"{summary}; {general}",
+            { Summary: { } summary, Advice: { } advice } => $"{summary}; {advice}",
+            { Summary: { } summary, GeneralAdvice: not true } => summary,
 
-    /// <summary>
-    /// Returns the outcome and the problem. The ToString that the compiler generates would read <see cref="ApiReply{T}.Value"/>,
-    /// which throws after a failure.
-    /// </summary>
-    public sealed override string ToString() => $"{Kind} {Problem}";
+            // The node is older than this program, or its error code is newer.
+            _ => string.Join("; ", new[] { error?.Title, error?.Detail }.Where(part => part is [_, ..]).Select(AsClause)),
+        };
+        return line == "" ? null : new string([.. line.Take(MaxLineCharacters).Where(character => !char.IsControl(character))]);
+
+        // A word in capitals, such as GET, stays as it is.
+        static string AsClause(string? sentence) => sentence!.TrimEnd('.') switch
+        {
+            [var first, var second, .. var rest] when !char.IsUpper(second) => $"{char.ToLowerInvariant(first)}{second}{rest}",
+            var clause => clause,
+        };
+    }
 
     internal static ApiReply Of(HttpResponseMessage response, JsonElement json, string node)
     {
@@ -92,11 +85,7 @@ internal record ApiReply(ReplyKind Kind, JsonElement Json, string Problem = "")
         ReplyKind kind = isUnavailable ? ReplyKind.Unavailable
             : code == Reason.OutcomeUnknown.Token || code == Reason.Internal.Token ? ReplyKind.Unknown
             : ReplyKind.Refused;
-
-        // The management API, whose errors have no type, uses the same code for a missing virtual host.
-        string problem = code == Reason.NotFound.Token && error!.Type != ""
-            ? $"{node} does not support this command; upgrade the node to a newer version of raftmq"
-            : ErrorText.Of(error) ?? $"{node} responded {(int)status} without a reason; is it the client address of a node?";
+        string problem = LineOf(error) ?? $"{node} responded {(int)status} without a reason; is it the client address of a node?";
         return new ApiReply(kind, json, problem) { Status = status, Error = error };
     }
 }
@@ -110,8 +99,6 @@ internal sealed record ApiReply<T> : ApiReply
     {
     }
 
-    /// <summary>The body of a success.</summary>
-    /// <exception cref="CommandFailedException">The request was not executed, or its outcome is unknown.</exception>
-    public T Value => field ??= ApiJson.TryRead<T>(Required()) ?? throw new CommandFailedException(
-        ExitCode.ClusterRefused, "the response has an unknown format; is the address the client address of a node?");
+    /// <summary>The body of a success; null after a failure, or if the body has another format.</summary>
+    public T? Record => field ??= Kind == ReplyKind.Done ? ApiJson.TryRead<T>(Json) : null;
 }

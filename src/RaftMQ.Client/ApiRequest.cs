@@ -17,17 +17,13 @@ internal sealed record ApiRequest(HttpMethod Method, string Path, ReadOnlyMemory
     /// <summary>The timeout of one attempt. The default is <see cref="ApiClient.RequestTimeout"/>.</summary>
     public TimeSpan? Timeout { get; init; }
 
-    /// <summary>Whether <see cref="Path"/> is below <c>/api/</c> instead, and includes the virtual host.</summary>
-    public bool IsManagement { get; init; }
-
     public int MaxResponseBytes { get; init; } = int.MaxValue;
 
     public static string NewKey() => Guid.NewGuid().ToString();
 
     /// <summary>Encodes a name as a segment of a path.</summary>
-    /// <exception cref="CommandFailedException">The name would change the path (RFC 3986, section 5.2.4).</exception>
-    public static string Segment(string name) => name is "." or ".."
-        ? throw new CommandFailedException(
-            ExitCode.Configuration, $"the name \"{name}\" is not allowed, because it has a special meaning in a URL path")
-        : Uri.EscapeDataString(name);
+    public static string Segment(string name) => Uri.EscapeDataString(name);
+
+    /// <summary>Whether a name would change a path, and so cannot be sent (RFC 3986, section 5.2.4).</summary>
+    public static bool IsDotSegment(string name) => name is "." or "..";
 }

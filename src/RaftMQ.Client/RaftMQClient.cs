@@ -148,7 +148,9 @@ public sealed partial class RaftMQClient : IDisposable
     private static string Name(string name, [CallerArgumentExpression(nameof(name))] string? parameter = null)
     {
         ArgumentException.ThrowIfNullOrEmpty(name, parameter);
-        return name is "." or ".." ? throw new ArgumentException($"The name \"{name}\" is not allowed.", parameter) : name;
+        return ApiRequest.IsDotSegment(name)
+            ? throw new ArgumentException($"The name \"{name}\" is not allowed.", parameter)
+            : name;
     }
 
     private static byte[] Utf8(string body) => Encoding.UTF8.GetBytes(body ?? throw new ArgumentNullException(nameof(body)));
@@ -161,7 +163,7 @@ public sealed partial class RaftMQClient : IDisposable
     {
         ApiReply<T> reply = await Detached(request);
         return reply.Kind != ReplyKind.Done ? throw new RaftMQException(reply)
-            : ApiJson.TryRead<T>(reply.Json) ?? throw new RaftMQException(
+            : reply.Record ?? throw new RaftMQException(
                 reply with { Problem = "the response has an unknown format; is the address the HTTP address of a node?" });
     }
 

@@ -69,8 +69,6 @@ public sealed class RaftMQClientOptions
         },
         Certificate = Certificate,
         Authorities = CertificateAuthorities is null ? null : new(CertificateAuthorities),
-        AllowsInsecure = AllowInsecure,
         ConnectTimeout = RequestTimeout,
-        IsOfCommand = false,
     };
 }

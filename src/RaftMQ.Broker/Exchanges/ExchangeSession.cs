@@ -60,8 +60,19 @@ public sealed class ExchangeSession(BrokerSession session)
             }
         }
 
-        RequestResult reply = (await session.ExecuteAsync(OperationOf(binding, removes: false), OfBinding(binding), key)).Reply;
-        return new BindResult(reply.Changed.Id, reply.Changed.HasEffect);
+        try
+        {
+            RequestResult reply =
+                (await session.ExecuteAsync(OperationOf(binding, removes: false), OfBinding(binding), key)).Reply;
+            return new BindResult(reply.Changed.Id, reply.Changed.HasEffect);
+        }
+        catch (ProblemException refused) when (binding.ToExchange && refused.Problem.Reason == Reason.NoSuchExchange)
+        {
+            // The engine does not say which of the two exchanges is missing.
+            bool hasSource = await session.ReadAsync(state => state.FindExchange(binding.VirtualHost, binding.Exchange))
+                is not null;
+            throw new ProblemException(Outcomes.NoSuchExchange($"{(hasSource ? binding.Target : binding.Exchange)}"));
+        }
     }
 
     /// <summary>Removes a binding. A missing binding is not an error if its source and its target exist.</summary>

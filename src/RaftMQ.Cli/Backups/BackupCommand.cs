@@ -52,7 +52,7 @@ internal static class BackupCommand
 
         string? passphrase = source?.ReadNew();
         using UnfinishedFile file = Begin(path);
-        using ApiClient api = connection.CreateClient(CommandConsole.Error.WriteLine);
+        using CommandClient api = connection.CreateClient(CommandConsole.Error.WriteLine);
         using var download = new BackupDownload(await api.ChooseNodeAsync(cancellation), connection.Credentials);
         try
         {

@@ -3,7 +3,7 @@ using RaftMQ.Storage.Snapshots;
 namespace RaftMQ.Cli.Backups;
 
 /// <summary>Downloads a backup from a running node. Each part is checked when it arrives, and each wait has a timeout.</summary>
-internal sealed class BackupDownload(Uri node, ClientCredentials credentials) : IDisposable
+internal sealed class BackupDownload(Uri node, CommandCredentials credentials) : IDisposable
 {
     private const int PieceBytes = 256 * 1024;
 
@@ -86,9 +86,7 @@ internal sealed class BackupDownload(Uri node, ClientCredentials credentials) : 
     {
         try
         {
-            return ApiJson.ErrorOf(response, JsonElement.Parse(text)) is { } problem
-                ? Table.Printable($"{problem.Title}. {problem.Detail}".TrimEnd('.'))
-                : EntryText.Printable(text);
+            return ErrorText.Of(ApiJson.ErrorOf(response, JsonElement.Parse(text))) ?? EntryText.Printable(text);
         }
         catch (JsonException)
         {

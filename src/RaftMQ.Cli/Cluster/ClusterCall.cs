@@ -24,17 +24,17 @@ internal sealed class ClusterCall : IDisposable
     /// <param name="nodes">Client addresses, in the order in which they are tried.</param>
     /// <param name="advice">What the user can do if no node responds.</param>
     /// <param name="report">Receives the lines of progress; by default they go to standard error.</param>
-    public ClusterCall(IReadOnlyList<Uri> nodes, string advice, Action<string>? report = null, ClientCredentials? login = null)
+    public ClusterCall(IReadOnlyList<Uri> nodes, string advice, Action<string>? report = null, CommandCredentials? login = null)
     {
         _report = report ?? CommandConsole.Error.WriteLine;
-        Api = new ApiClient(nodes, login ?? ClientCredentials.None, _report)
+        Api = new CommandClient(nodes, login ?? CommandCredentials.None, _report)
         {
             Advice = advice,
             ExplainNoLeader = ClusterText.WithMissing,
         };
     }
 
-    public ApiClient Api { get; }
+    public CommandClient Api { get; }
 
     /// <summary>Prints the report as JSON if <c>--json</c> is given. Otherwise prints the text.</summary>
     public Task PrintAsync(ClusterReport report, string text) =>

@@ -9,7 +9,7 @@ namespace RaftMQ.Cli.Contexts;
 /// </summary>
 /// <param name="VirtualHost">The default of <c>--vhost</c>; null for the default virtual host.</param>
 /// <param name="Context">The name of the context; null if no context is used.</param>
-internal sealed record Connection(Uri[] Nodes, ClientCredentials Credentials, string? VirtualHost, string? Context = null)
+internal sealed record Connection(Uri[] Nodes, CommandCredentials Credentials, string? VirtualHost, string? Context = null)
 {
     private const string DefaultUrl = "http://127.0.0.1:8080";
     private const string PasswordFile = "--password-file";
@@ -53,7 +53,7 @@ internal sealed record Connection(Uri[] Nodes, ClientCredentials Credentials, st
         Uri[] urls = ValueOf<Uri[]>(arguments, "--url") ?? [];
         string? name = ValueOf<string>(arguments, "--context") ?? ChosenContext(hasUrlOption: urls is not [], report);
         StoredContext? context = name is null ? null : ContextFile.Read().Named(name);
-        string? url = context is null ? ClientVariables.Read(ClientVariables.Url) : context.Url;
+        string? url = context is null ? CommandVariables.Read(ClientVariables.Url) : context.Url;
         if (context is not null && urls.Except(NodesOf(context.Url, "the context")).FirstOrDefault() is { } foreign)
         {
             throw Wrong($"the context {name} has no address {ApiClient.AuthorityOf(foreign)}, so its login is not sent there; "
@@ -61,16 +61,16 @@ internal sealed record Connection(Uri[] Nodes, ClientCredentials Credentials, st
         }
 
         string? folder = ValueOf<string>(arguments, "--certificate")
-            ?? (context is null ? ClientVariables.Read(ClientVariables.Certificate) : context.Certificate);
+            ?? (context is null ? CommandVariables.Read(ClientVariables.Certificate) : context.Certificate);
         string? authorities = ValueOf<string>(arguments, "--ca")
-            ?? (context is null ? ClientVariables.Read(ClientVariables.Authorities) : context.Ca);
+            ?? (context is null ? CommandVariables.Read(ClientVariables.Authorities) : context.Ca);
         AuthenticationHeaderValue? login = AuthorizationOf(arguments, context);
 
         // The password of the container's first user must not go to another node.
-        bool isFirstUser = ClientVariables.Read("RAFTMQ_CONTAINER") == "true"
+        bool isFirstUser = CommandVariables.Read("RAFTMQ_CONTAINER") == "true"
             && urls is [] && url is null && login is null && folder is null;
-        string? firstUser = isFirstUser ? ClientVariables.Read("RABBITMQ_DEFAULT_USER") ?? Guest : null;
-        var credentials = new ClientCredentials
+        string? firstUser = isFirstUser ? CommandVariables.Read("RABBITMQ_DEFAULT_USER") ?? Guest : null;
+        var credentials = new CommandCredentials
         {
             Certificate = folder is null ? null : ClientFiles.ReadCertificate(folder),
             Authorities = authorities is not null ? ClientFiles.ReadAuthorities(authorities)
@@ -79,13 +79,13 @@ internal sealed record Connection(Uri[] Nodes, ClientCredentials Credentials, st
             AllowsInsecure = ValueOf<bool>(arguments, "--allow-insecure")
                 || (context?.AllowInsecure ?? IsTrue(ClientVariables.AllowInsecure)),
             Authorization = firstUser is null ? login
-                : ClientCredentials.Basic(firstUser, ClientVariables.Read("RABBITMQ_DEFAULT_PASS") ?? Guest),
+                : ClientCredentials.Basic(firstUser, CommandVariables.Read("RABBITMQ_DEFAULT_PASS") ?? Guest),
             AssumedUser = firstUser,
-            ConnectTimeout = ClientVariables.ReadConnectTimeout(),
+            ConnectTimeout = CommandVariables.ReadConnectTimeout(),
         };
         return new Connection(
             urls is [] ? NodesOf(url ?? DefaultUrl, context is null ? ClientVariables.Url : "the context") : urls,
-            credentials, isFirstUser ? ClientVariables.Read("RABBITMQ_DEFAULT_VHOST") : context?.Vhost, name);
+            credentials, isFirstUser ? CommandVariables.Read("RABBITMQ_DEFAULT_VHOST") : context?.Vhost, name);
     }
 
     /// <summary>The value of an option by its name; the default value if the command has no such option.</summary>
@@ -94,7 +94,7 @@ internal sealed record Connection(Uri[] Nodes, ClientCredentials Credentials, st
             ? arguments.GetValue(option)
             : default;
 
-    public static bool IsTrue(string name) => ClientVariables.Read(name) switch
+    public static bool IsTrue(string name) => CommandVariables.Read(name) switch
     {
         "true" => true,
         "false" or null => false,
@@ -102,7 +102,7 @@ internal sealed record Connection(Uri[] Nodes, ClientCredentials Credentials, st
     };
 
     /// <param name="report">Receives a line for the user when a request is retried or a node is skipped.</param>
-    public ApiClient CreateClient(Action<string> report) =>
+    public CommandClient CreateClient(Action<string> report) =>
         new(Nodes, Credentials, report) { VirtualHost = VirtualHost, ExplainNoLeader = ClusterText.WithMissing };
 
     private static Uri[] NodesOf(string urls, string source)
@@ -120,8 +120,8 @@ internal sealed record Connection(Uri[] Nodes, ClientCredentials Credentials, st
     /// <summary>The context of a command without <c>--context</c>; null if none is chosen, or if an address is given.</summary>
     private static string? ChosenContext(bool hasUrlOption, Action<string>? report)
     {
-        string? name = ClientVariables.Read(ClientVariables.Context);
-        bool hasUrl = hasUrlOption || ClientVariables.Read(ClientVariables.Url) is not null;
+        string? name = CommandVariables.Read(ClientVariables.Context);
+        bool hasUrl = hasUrlOption || CommandVariables.Read(ClientVariables.Url) is not null;
         if (name is not null && hasUrl && !hasUrlOption)
         {
             throw Wrong($"{ClientVariables.Context} and {ClientVariables.Url} are both set; unset one");
@@ -143,7 +143,7 @@ internal sealed record Connection(Uri[] Nodes, ClientCredentials Credentials, st
             return null;
         }
 
-        if (name is not null && ClientVariables.Login.FirstOrDefault(each => ClientVariables.Read(each) is not null) is { } set)
+        if (name is not null && ClientVariables.Login.FirstOrDefault(each => CommandVariables.Read(each) is not null) is { } set)
         {
             report?.Invoke($"{set} is ignored, because the context {name} is used");
         }
@@ -164,7 +164,7 @@ internal sealed record Connection(Uri[] Nodes, ClientCredentials Credentials, st
 
             if (context is null)
             {
-                return ClientVariables.ReadAuthorization();
+                return CommandVariables.ReadAuthorization();
             }
 
             if (context.User is null)
@@ -173,12 +173,12 @@ internal sealed record Connection(Uri[] Nodes, ClientCredentials Credentials, st
             }
         }
 
-        user ??= (context is null ? ClientVariables.Read(ClientVariables.User) : context.User)
+        user ??= (context is null ? CommandVariables.Read(ClientVariables.User) : context.User)
             ?? throw Wrong($"{PasswordFile} needs the name of the user who logs in; give --user NAME");
         StoredContext? stored = context?.User == user ? context : null;
         return (file ?? stored?.PasswordFile) is { } path
             ? ClientVariables.PasswordLoginOf(user, () => SecretFile.FirstLineOf(path, PasswordFile))
-            : ClientVariables.PasswordLoginOf(user, context is null ? null : StoredOrTyped);
+            : ClientVariables.PasswordLoginOf(user, context is null ? () => CommandVariables.ReadPassword(user) : StoredOrTyped);
 
         string StoredOrTyped() => stored?.Password ?? PasswordPrompt.Ask($"password of {user}: ")
             ?? throw Wrong($"the context has no password of {user}, and standard input is not a terminal; give {PasswordFile}");

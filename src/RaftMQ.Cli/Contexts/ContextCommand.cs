@@ -76,7 +76,7 @@ internal static class ContextCommand
                 file.Current = current;
             });
             string? other =
-                Array.Find([ClientVariables.Url, ClientVariables.Context], each => ClientVariables.Read(each) is not null);
+                Array.Find([ClientVariables.Url, ClientVariables.Context], each => CommandVariables.Read(each) is not null);
             return (new() { ["current"] = current }, other is null ? text : $"{text}; but in this shell, {other} overrides that");
         });
     }
@@ -107,7 +107,7 @@ internal static class ContextCommand
         return command.Prints(arguments =>
         {
             ContextFile file = ContextFile.Read();
-            JsonObject json = JsonOf(file, arguments.GetValue(name) ?? ClientVariables.Read(ClientVariables.Context)
+            JsonObject json = JsonOf(file, arguments.GetValue(name) ?? CommandVariables.Read(ClientVariables.Context)
                 ?? file.Current ?? throw Wrong("no context is chosen; name one, or see `raftmq context list`"));
             Table table = Rows.Of(new ApiReply(ReplyKind.Done, ApiJson.ElementOf(json)));
             return (json, table.Text(isTerminal: !CommandConsole.IsOutputRedirected));

@@ -36,7 +36,7 @@ internal sealed class ContextFile
 
     /// <summary>Null if the user has no home folder.</summary>
     private static string? Folder =>
-        (ClientVariables.Read("XDG_CONFIG_HOME") ?? ClientVariables.Read("APPDATA"), ClientVariables.Read("HOME")) switch
+        (CommandVariables.Read("XDG_CONFIG_HOME") ?? CommandVariables.Read("APPDATA"), CommandVariables.Read("HOME")) switch
         {
             ({ } settings, _) => Path.Combine(settings, "raftmq"),
             (_, { } home) => Path.Combine(home, ".config", "raftmq"),

@@ -4,7 +4,7 @@ namespace RaftMQ.Cli.Messages;
 /// Receives messages and writes them. A message is accepted only after it was written. So a message may be written twice after a
 /// failure, but none is lost.
 /// </summary>
-internal sealed class MessageReceiver(ApiClient api, string queue, MessageOutput output)
+internal sealed class MessageReceiver(CommandClient api, string queue, MessageOutput output)
 {
     private const int MaxAtATime = 100;
 

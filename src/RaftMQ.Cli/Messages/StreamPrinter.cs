@@ -5,7 +5,7 @@ namespace RaftMQ.Cli.Messages;
 /// message may be written twice after a crash, but none is missed.
 /// </summary>
 /// <param name="follows">Whether to wait for more messages at the end of the stream.</param>
-internal sealed class StreamPrinter(ApiClient api, string queue, MessageOutput output, bool follows)
+internal sealed class StreamPrinter(CommandClient api, string queue, MessageOutput output, bool follows)
 {
     private const int MaxAtATime = 1_000;
 

@@ -59,11 +59,13 @@ internal sealed class BrokerAddress
 
     public static Uri WithPort(Uri url, string scheme, int port) => new UriBuilder(scheme, url.Host, port).Uri;
 
-    public ClientCredentials ToCredentials() => new()
+    public CommandCredentials ToCredentials() => new()
     {
         Authorization = ClientCredentials.Basic(User, Password),
+        PasswordAdvice = "and that the user has the tag administrator",
         Authorities = Authorities,
-        ConnectTimeout = ClientVariables.ReadConnectTimeout(),
+        AuthoritiesOption = $"{Option}-ca",
+        ConnectTimeout = CommandVariables.ReadConnectTimeout(),
 
         // Parse has checked the given URLs, and a guessed URL has the same host and the same use of TLS.
         AllowsInsecure = true,

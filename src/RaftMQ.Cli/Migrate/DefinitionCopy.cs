@@ -34,7 +34,7 @@ internal sealed class DefinitionCopy(RemoteBroker source, RemoteBroker target, M
         Rename(document);
         notes.AddRange(await KeepRulesOfTargetAsync(document, cancellation));
 
-        using ApiClient api = target.CreateApiClient();
+        using CommandClient api = target.CreateApiClient();
         ApiReply<ImportReport> reply = await api.ImportDefinitionsAsync(
             Encoding.UTF8.GetBytes(document.ToJsonString()), new(options.IsDryRun, options.SkipsUnsupported), cancellation);
         reply.Required("repeat the command, which is safe");

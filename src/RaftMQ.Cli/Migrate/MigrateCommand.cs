@@ -141,7 +141,7 @@ internal sealed class MigrateCommand
             arguments.GetValue(Authorities) is { } file ? ClientFiles.ReadAuthorities(file) : null);
 
         private string PasswordOf(string user, string? file) => file is not null ? SecretFile.FirstLineOf(file, PasswordFile.Name)
-            : ClientVariables.Read(passwordVariable)
+            : CommandVariables.Read(passwordVariable)
                 ?? (user == "guest" ? user : PasswordPrompt.Ask($"password of {user} for {name}: "))
                 ?? throw Wrong($"{name}: the password of {user} is missing; set {passwordVariable}, or use {PasswordFile.Name}");
     }

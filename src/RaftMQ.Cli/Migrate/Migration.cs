@@ -95,7 +95,7 @@ internal sealed class Migration(RemoteBroker source, RemoteBroker target, Migrat
         }
 
         output.Connected(source, target);
-        using ApiClient api = target.CreateApiClient();
+        using CommandClient api = target.CreateApiClient();
         long maxMessageBytes = (await api.ClusterLimitsAsync(new(), stop)).Required().GetProperty("maxMessageBytes").GetInt64();
         _context = new MoveContext(source, target, maxMessageBytes, stop);
     }

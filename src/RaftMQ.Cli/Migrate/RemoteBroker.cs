@@ -98,11 +98,7 @@ internal sealed class RemoteBroker(BrokerAddress address) : IAsyncDisposable
             { AmqpUrls.Count: 0 } when Cluster.Length > 0 => $"; if AMQP is elsewhere, add {address.Option} amqp://HOST:PORT",
             _ => "",
         };
-        string why = (clear?.Message ?? string.Join("; ", failures.Select(failure => failure.Message).Distinct()))
-            .Replace(" or RAFTMQ_CA", "", StringComparison.Ordinal)
-            .Replace("--ca", $"{address.Option}-ca", StringComparison.Ordinal)
-            .Replace("or ask an administrator for a new password", "and that the user has the tag administrator",
-                StringComparison.Ordinal);
+        string why = clear?.Message ?? string.Join("; ", failures.Select(failure => failure.Message).Distinct());
         throw new CommandFailedException(clear?.ExitCode ?? ExitCode.ClusterRefused, $"{address.Option}: {why}{advice}");
     }
 
@@ -134,7 +130,7 @@ internal sealed class RemoteBroker(BrokerAddress address) : IAsyncDisposable
     }
 
     /// <summary>A client for <c>/v1</c> of a RaftMQ cluster.</summary>
-    public ApiClient CreateApiClient() =>
+    public CommandClient CreateApiClient() =>
         new([HttpUrl], address.ToCredentials(), _ => { }) { Advice = $"name another node with {address.Option}" };
 
     /// <summary>Gets a list of the management API; empty for 404.</summary>
@@ -299,7 +295,7 @@ internal sealed class RemoteBroker(BrokerAddress address) : IAsyncDisposable
         }
         catch (HttpRequestException failure)
         {
-            throw Failed($"cannot connect to {url}: {ConnectionText.Of(failure, url, ClientCredentials.None)}");
+            throw Failed($"cannot connect to {url}: {ConnectionText.Of(failure, url, CommandCredentials.None)}");
         }
         catch (JsonException)
         {

@@ -161,7 +161,7 @@ internal static class DiagnosisCommands
 internal sealed record MuteTarget(string Kind, string ExampleState, Func<Argument<string>> NewArgument, MuteTarget.Send SendAsync)
 {
     public delegate Task<ApiReply<EmptyResponse>> Send(
-        ApiClient api, string name, string state, bool isMuted, CancellationToken cancellation);
+        CommandClient api, string name, string state, bool isMuted, CancellationToken cancellation);
 
     public static MuteTarget Queue { get; } = new(
         "queue", "losing", () => ApiCommand.Queue(),

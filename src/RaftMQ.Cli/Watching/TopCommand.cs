@@ -37,7 +37,7 @@ internal static class TopCommand
     /// <summary>
     /// Returns an overview that has rates. A node needs two samples for rates, so the overview may be read once more.
     /// </summary>
-    private static async Task<Overview> WithRatesAsync(Overview first, ApiClient api, CancellationToken cancellation)
+    private static async Task<Overview> WithRatesAsync(Overview first, CommandClient api, CancellationToken cancellation)
     {
         if (first.Rates is not null || first.Stale)
         {
@@ -49,7 +49,7 @@ internal static class TopCommand
     }
 
     /// <summary>Shows each new overview in place of the previous overview, until the token is cancelled.</summary>
-    internal static async Task FollowAsync(Overview overview, ApiClient api, TextWriter terminal, CancellationToken stop)
+    internal static async Task FollowAsync(Overview overview, CommandClient api, TextWriter terminal, CancellationToken stop)
     {
         using var screen = new Screen(terminal);
         string failure = "";

@@ -1,6 +1,6 @@
 namespace RaftMQ.Client.Login;
 
-/// <summary>Decides which certificates of nodes a command accepts, and explains a refusal.</summary>
+/// <summary>Decides which certificates of nodes a client accepts, and explains a refusal.</summary>
 internal static class NodeTrust
 {
     private const int MaxNamesShown = 8;
@@ -20,14 +20,14 @@ internal static class NodeTrust
     }
 
     /// <summary>The callback that validates the certificate of a node. Returns true if .NET has found no error.</summary>
-    /// <exception cref="CommandFailedException">
+    /// <exception cref="UnusableNodeException">
     /// The certificate is invalid. The method throws, because returning false would lose the reason.
     /// </exception>
     /// <param name="option">The name of the option for the authorities, for the advice.</param>
     public static bool Require(X509Certificate2? certificate, X509Chain? chain, SslPolicyErrors errors, string option) =>
         errors == SslPolicyErrors.None
             ? true
-            : throw new CommandFailedException(ExitCode.AccessRefused, ProblemOf(certificate, chain, errors, option));
+            : throw new UnusableNodeException(ProblemOf(certificate, chain, errors, option), isUntrusted: true);
 
     private static string ProblemOf(X509Certificate2? certificate, X509Chain? chain, SslPolicyErrors errors, string option)
     {

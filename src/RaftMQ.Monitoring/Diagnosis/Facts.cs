@@ -140,22 +140,14 @@ internal readonly struct Facts
     public Trend Trend => Moment.History.Of(Moment.Engine.StatisticsOf(Queue.Id)!.Value);
 
     /// <summary>The name and the virtual host, as arguments of a command.</summary>
-    public string Argument => Quoted(NameOf(Name)) + HostOption;
+    public string Argument => ShellWord.Of(NameOf(Name)) + HostOption;
 
     /// <summary>Begins with a space; empty for the default virtual host.</summary>
     public string HostOption =>
-        Name.VirtualHost == 0 ? "" : $" --vhost {Quoted($"{Moment.Engine.VirtualHosts().Find(Name.VirtualHost)?.Name}")}";
+        Name.VirtualHost == 0 ? "" : $" --vhost {ShellWord.Of($"{Moment.Engine.VirtualHosts().Find(Name.VirtualHost)?.Name}")}";
 
     /// <summary>The name of a queue or an exchange, as users see it.</summary>
     public static string NameOf(QueueName name) => name.Utf8.IsEmpty ? ExchangeResponse.DefaultName : $"{name}";
-
-    /// <summary>
-    /// Quotes a name for a shell. This prevents command injection: clients choose the names, and an operator pastes the suggested
-    /// command into a shell.
-    /// </summary>
-    public static string Quoted(string name) =>
-        name.All(character => char.IsAsciiLetterOrDigit(character) || character is '.' or '-' or '_' or ':' or '/')
-            ? name : $"'{name.Replace("'", @"'\''", StringComparison.Ordinal)}'";
 
     public double Rate(Figure figure) => Trend.RateOf(figure) ?? 0;
 

@@ -94,7 +94,7 @@ internal sealed record LimitUse(
     private (string? Setting, AdviceStep Remedy) SettingAndRemedy(ResourceRow row, string hostName) => this switch
     {
         { IsOwn: true } =>
-            (row.LimitName, ReduceOr("raise the limit", $"vhost limits {Facts.Quoted(hostName)} --set {row.LimitName}=NUMBER")),
+            (row.LimitName, ReduceOr("raise the limit", $"vhost limits {ShellWord.Of(hostName)} --set {row.LimitName}=NUMBER")),
         { Node: not null, Resource: Resource.Bytes } =>
             (null, ReduceOr("give the node more disk (docs/operations/full-disks.md)")),
         { Node: not null } =>

@@ -1,4 +1,3 @@
-using RaftMQ.Client;
 using RaftMQ.Storage.Identity;
 
 namespace RaftMQ.Server.Hosting;
@@ -68,7 +67,7 @@ internal sealed partial class JoiningNode(Uri url, ILogger logger, StopSignal st
     /// <returns>Null without a usable response.</returns>
     private async Task<NodePlan?> AskBrieflyAsync(NodePlan plan, ClusterId mine)
     {
-        using ApiClient cluster = ClientOf(plan);
+        using ClusterClient cluster = ClientOf(plan);
         using var timeout = new CancellationTokenSource(ResponseTimeout, TimeProvider.System);
         try
         {
@@ -95,7 +94,7 @@ internal sealed partial class JoiningNode(Uri url, ILogger logger, StopSignal st
         return report.Members.Any(member => member.Node == plan.Node.Node.Value) ? Among(plan, report) : plan;
     }
 
-    private ApiClient ClientOf(NodePlan plan, params IEnumerable<Uri> others) =>
+    private ClusterClient ClientOf(NodePlan plan, params IEnumerable<Uri> others) =>
         new([.. others.Prepend(url).Distinct()], CredentialsOf(plan), text => LogHeard(logger, text))
         {
             Advice = "name another node of the cluster with --join, or run raftmq recover if the cluster is lost for good",
@@ -106,13 +105,16 @@ internal sealed partial class JoiningNode(Uri url, ILogger logger, StopSignal st
     /// the token in the environment.
     /// </summary>
     /// <exception cref="CommandFailedException">The environment is invalid.</exception>
-    private ClientCredentials CredentialsOf(NodePlan plan)
+    private CommandCredentials CredentialsOf(NodePlan plan)
     {
         if (plan.Certificates?.Node is not { } node || url.Scheme != Uri.UriSchemeHttps)
         {
-            return new ClientCredentials
+            return new CommandCredentials
             {
-                Authorization = ClientVariables.ReadAuthorization(),
+                Authorization = ClientVariables.AuthorizationOf(
+                    name => Environment.GetEnvironmentVariable(name) is { Length: > 0 } value ? value : null,
+                    user => throw new CommandFailedException(
+                        ExitCode.Configuration, $"the password of {user} is missing; set {ClientVariables.Password}")),
                 AllowsInsecure = plan.AllowsInsecure,
             };
         }
@@ -121,7 +123,7 @@ internal sealed partial class JoiningNode(Uri url, ILogger logger, StopSignal st
         using var system = new X509Store(StoreName.Root, StoreLocation.LocalMachine, OpenFlags.ReadOnly);
         X509Certificate2Collection authorities = system.Certificates;
         authorities.AddRange(node.Authorities.Certificates.ToArray());
-        return new ClientCredentials { Certificate = node.Own, Authorities = authorities };
+        return new CommandCredentials { Certificate = node.Own, Authorities = authorities };
     }
 
     /// <returns>Null if the node was asked to stop.</returns>
@@ -130,7 +132,7 @@ internal sealed partial class JoiningNode(Uri url, ILogger logger, StopSignal st
         // The member at the URL may be the one that this node replaces.
         IEnumerable<Uri> others = plan.Node.Members.Where(member => member.Node != plan.Node.Node)
             .Select(member => Uri.TryCreate($"{url.Scheme}://{member.ClientAddress}", UriKind.Absolute, out Uri? at) ? at : url);
-        using ApiClient cluster = ClientOf(plan, others);
+        using ClusterClient cluster = ClientOf(plan, others);
         string? said = null;
         while (!stop.Requested.IsCompleted)
         {
@@ -160,7 +162,7 @@ internal sealed partial class JoiningNode(Uri url, ILogger logger, StopSignal st
     }
 
     private static async Task<(NodePlan? Informed, string Problem)> TryAskAsync(
-        ApiClient cluster, Func<ClusterReport, NodePlan> inform, CancellationToken cancellation)
+        ClusterClient cluster, Func<ClusterReport, NodePlan> inform, CancellationToken cancellation)
     {
         try
         {

@@ -1,5 +1,6 @@
 using RaftMQ.Client.Login;
 using RaftMQ.Server.Configuration;
+using RaftMQ.Server.Remote;
 using RaftMQ.Testing.Processes;
 
 namespace RaftMQ.Integration.Tests.Cli;

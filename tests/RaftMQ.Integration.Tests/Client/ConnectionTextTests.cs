@@ -1,5 +1,6 @@
 using RaftMQ.Client;
 using RaftMQ.Client.Login;
+using RaftMQ.Server.Remote;
 
 namespace RaftMQ.Integration.Tests.Client;
 
@@ -11,7 +12,7 @@ public sealed class ConnectionTextTests
     {
         var failure = new HttpRequestException(HttpRequestError.NameResolutionError, "Resource temporarily unavailable");
 
-        ConnectionText.Of(failure, new Uri("https://mq1:8080"), ClientCredentials.None)
+        ConnectionText.Of(failure, new Uri("https://mq1:8080"), CommandCredentials.None)
             .ShouldBe("the name mq1 cannot be resolved on this machine");
     }
 }

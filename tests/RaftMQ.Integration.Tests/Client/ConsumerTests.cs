@@ -1,8 +1,10 @@
 using System.Collections.Concurrent;
 using Microsoft.Extensions.Time.Testing;
+using RaftMQ.Cli.Api;
 using RaftMQ.Client;
 using RaftMQ.Client.Login;
 using RaftMQ.Contracts;
+using RaftMQ.Server.Remote;
 
 namespace RaftMQ.Integration.Tests.Client;
 
@@ -56,7 +58,7 @@ public sealed class ConsumerTests : IAsyncDisposable
     public async Task The_lease_is_extended_while_the_handler_runs()
     {
         (Task loop, CancellationToken handler) = await HoldAsync(TimeSpan.FromSeconds(30));
-        using var api = new ApiClient(_cluster.Urls, ClientCredentials.None, _ => { });
+        using var api = new CommandClient(_cluster.Urls, CommandCredentials.None, _ => { });
         async Task<long?> EndOfLeaseAsync() =>
             (await api.PeekAsync("jobs", "held", 1, 1, null, null, Cancelled)).Value.Messages[0].UntilMs;
 

@@ -1,7 +1,9 @@
 using Microsoft.Extensions.DependencyInjection;
+using RaftMQ.Cli.Api;
 using RaftMQ.Client;
 using RaftMQ.Client.Login;
 using RaftMQ.Contracts;
+using RaftMQ.Server.Remote;
 
 namespace RaftMQ.Integration.Tests.Client;
 
@@ -32,7 +34,7 @@ public sealed class RaftMQClientTests
     {
         await using TestCluster cluster = await TestCluster.StartAsync();
         using var client = new RaftMQClient(new() { Nodes = cluster.Urls });
-        using var api = new ApiClient(cluster.Urls, ClientCredentials.None, _ => { });
+        using var api = new CommandClient(cluster.Urls, CommandCredentials.None, _ => { });
         await client.CreateQueueAsync("jobs", cancellationToken: Cancelled);
         (await api.CreateExchangeAsync("events", new() { ["type"] = "direct" }, Cancelled)).Required();
         (await api.CreateBindingAsync("events", new("jobs", RoutingKey: "new"), Cancelled)).Required();

@@ -6,6 +6,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 using RaftMQ.Cli;
 using RaftMQ.Cli.Image;
 using RaftMQ.Contracts;
+using RaftMQ.Server;
 using RaftMQ.Server.Hosting;
 
 namespace RaftMQ.Integration.Tests.Cli.Image;

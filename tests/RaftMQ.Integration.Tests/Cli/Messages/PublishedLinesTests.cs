@@ -4,6 +4,7 @@ using System.Text.Json;
 using RaftMQ.Cli.Messages;
 using RaftMQ.Client;
 using RaftMQ.Contracts;
+using RaftMQ.Server;
 
 namespace RaftMQ.Integration.Tests.Cli.Messages;
 

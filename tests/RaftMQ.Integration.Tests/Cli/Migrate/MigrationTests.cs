@@ -3,6 +3,7 @@ using RabbitMQ.Client;
 using RaftMQ.Cli.Migrate;
 using RaftMQ.Contracts;
 using RaftMQ.Queues.Operations;
+using RaftMQ.Server;
 using RaftMQ.Testing.Processes;
 
 namespace RaftMQ.Integration.Tests.Cli.Migrate;

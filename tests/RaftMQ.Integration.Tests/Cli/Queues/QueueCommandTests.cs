@@ -48,10 +48,10 @@ public sealed class QueueCommandTests
         using FakeApi api = new FakeApi().On(
             "PATCH /v1/queues/jobs",
             """{"title":"The queue does not exist","status":404,"code":"no-such-queue","detail":"Create it with PUT """
-            + """/v1/queues/a%20b.","queue":"a b"}""", 404);
+            + """/v1/queues/a%20b.","queue":"a b","summary":"the queue does not exist","generalAdvice":true}""", 404);
 
         (await api.RunAsync("queue", "set", "jobs", "--max-failures", "5"))
-            .ShouldBe((6, "", "raftmq: the queue does not exist; create it with raftmq queue create a b\n"));
+            .ShouldBe((6, "", "raftmq: the queue does not exist; create it with raftmq queue create 'a b'\n"));
     }
 
     [Fact]

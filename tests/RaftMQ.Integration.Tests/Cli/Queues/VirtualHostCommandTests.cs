@@ -54,7 +54,8 @@ public sealed class VirtualHostCommandTests
                 "PUT /v1/queues/jobs?vhost=a%2Fb",
                 """{"title":"The queue exists with other settings","status":409"""
                 + ""","code":"settings-differ","detail":"Change them with PATCH """
-                + """/v1/queues/jobs?vhost=a%2Fb.","queue":"jobs"}""", 409);
+                + """/v1/queues/jobs?vhost=a%2Fb.","queue":"jobs","vhost":"a/b","generalAdvice":true"""
+                + ""","summary":"the queue exists with other settings"}""", 409);
 
         (await api.RunAsync("queue", "list", "--vhost", "a/b")).ShouldBe((0, "", ""));
         (await api.RunAsync("queue", "create", "jobs", "--vhost", "a/b")).ShouldBe(

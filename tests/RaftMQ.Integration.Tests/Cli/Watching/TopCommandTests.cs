@@ -1,7 +1,9 @@
+using RaftMQ.Cli.Api;
 using RaftMQ.Cli.Terminal;
 using RaftMQ.Cli.Watching;
 using RaftMQ.Client;
 using RaftMQ.Client.Login;
+using RaftMQ.Server.Remote;
 
 namespace RaftMQ.Integration.Tests.Cli.Watching;
 
@@ -58,7 +60,7 @@ public sealed class TopCommandTests
         using FakeApi api = new FakeApi()
             .On("GET /v1/overview", first)
             .On("GET /v1/overview", first.Replace("\"term\":3", "\"term\":4", StringComparison.Ordinal));
-        using var source = new ApiClient([new Uri(api.Url)], new ClientCredentials(), _ => { });
+        using var source = new CommandClient([new Uri(api.Url)], new CommandCredentials(), _ => { });
         using var stop = new CancellationTokenSource(TimeSpan.FromMinutes(1));
         using var terminal = new Terminal(text =>
         {

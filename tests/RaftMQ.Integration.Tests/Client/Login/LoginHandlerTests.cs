@@ -1,5 +1,6 @@
 using System.Net.Sockets;
 using RaftMQ.Client.Login;
+using RaftMQ.Server.Remote;
 
 namespace RaftMQ.Integration.Tests.Client.Login;
 
@@ -9,7 +10,7 @@ public sealed class LoginHandlerTests
     public async Task A_node_that_dies_after_accepting_the_connection_fails_like_any_other_lost_response()
     {
         using var dying = new DyingNode();
-        using var http = new HttpClient(new LoginHandler(ClientCredentials.None, Uri.UriSchemeHttp, dying));
+        using var http = new HttpClient(new LoginHandler(CommandCredentials.None, Uri.UriSchemeHttp, dying));
 
         HttpRequestException failure = await Should.ThrowAsync<HttpRequestException>(http.GetAsync(new Uri("http://mq1:8080")));
 

@@ -6,10 +6,13 @@ using System.Security.Authentication;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
+using RaftMQ.Cli.Api;
 using RaftMQ.Cli.Contexts;
 using RaftMQ.Client;
 using RaftMQ.Client.Login;
 using RaftMQ.Contracts;
+using RaftMQ.Server;
+using RaftMQ.Server.Remote;
 
 namespace RaftMQ.Integration.Tests.Client.Login;
 
@@ -20,7 +23,7 @@ public sealed class NodeTrustTests : IDisposable
 
     private static readonly X509Certificate2 Authority = NewAuthority();
 
-    private static readonly ClientCredentials Anna = new()
+    private static readonly CommandCredentials Anna = new()
     {
         Authorities = [Authority],
         Authorization = ClientCredentials.Basic("anna", "secret"),
@@ -55,7 +58,7 @@ public sealed class NodeTrustTests : IDisposable
             fault == "foreign" ? NewAuthority() : Authority, fault == "host" ? "127.0.0.2" : "127.0.0.1",
             fault switch { "expired" => -5, "early" => 5, _ => 0 }, isServer: fault != "client");
 
-        (ApiReply reply, string heard) = await AskAsync(certificate, fault == "system" ? ClientCredentials.None : Anna);
+        (ApiReply reply, string heard) = await AskAsync(certificate, fault == "system" ? CommandCredentials.None : Anna);
 
         (reply.Kind, reply.ExitCode, heard).ShouldBe((ReplyKind.Refused, ExitCode.AccessRefused, ""), reply.Problem);
         reply.Problem.ShouldContain(words);
@@ -107,7 +110,7 @@ public sealed class NodeTrustTests : IDisposable
         Directory.Delete(_folder, recursive: true);
     }
 
-    private ClientCredentials LoginWithFolder()
+    private CommandCredentials LoginWithFolder()
     {
         var command = new Command("any");
         Connection.AddOptionsTo(command);
@@ -148,7 +151,10 @@ public sealed class NodeTrustTests : IDisposable
         X509Certificate2 certificate, ClientCredentials credentials, string response = Ok)
     {
         Task<string> heard = RespondAsync(certificate, response);
-        using var api = new ApiClient([new Uri($"https://{_listener.LocalEndpoint}")], credentials, _ => { });
+        Uri[] nodes = [new Uri($"https://{_listener.LocalEndpoint}")];
+        using ApiClient api = credentials is CommandCredentials ofCommand
+            ? new CommandClient(nodes, ofCommand, _ => { })
+            : new ApiClient(nodes, credentials, _ => { });
 
         // With content, HttpClient does not open a second connection after the first has ended.
         var request = new ApiRequest(HttpMethod.Post, "node") { Body = ReadOnlyMemory<byte>.Empty };

@@ -107,7 +107,7 @@ public sealed class ExchangeTests
 
         Reply refused = await service.Post("/v1/exchanges/amq.fanout/messages", """{"body":"m"}""");
 
-        refused.Body.ShouldEndWith("""PATCH /v1/queues/small.","queue":"small","limit":0,"setting":"maxMessages"}""");
+        refused.Body.ShouldContain("""PATCH /v1/queues/small.","queue":"small","limit":0,"setting":"maxMessages",""");
     }
 
     [Theory]
@@ -147,12 +147,14 @@ public sealed class ExchangeTests
     }
 
     [Fact]
-    public async Task A_refused_binding_between_exchanges_names_both()
+    public async Task A_refused_binding_between_exchanges_names_the_missing_one()
     {
         await using Service service = await Service.StartAsync();
 
-        (await service.Post("/v1/exchanges/a/bindings", """{"toExchange":"b"}""")).Detail
-            .ShouldBe("\"a\" or \"b\". Create the missing one with PUT /v1/exchanges/NAME.");
+        (await service.Post("/v1/exchanges/a/bindings", """{"toExchange":"amq.direct"}""")).Detail
+            .ShouldBe("\"a\". Create it with PUT /v1/exchanges/a.");
+        (await service.Post("/v1/exchanges/amq.direct/bindings", """{"toExchange":"b"}""")).Detail
+            .ShouldBe("\"b\". Create it with PUT /v1/exchanges/b.");
     }
 
     [Fact]

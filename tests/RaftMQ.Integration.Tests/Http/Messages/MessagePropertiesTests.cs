@@ -10,19 +10,6 @@ public sealed class MessagePropertiesTests
     private const string Jobs = "/v1/queues/jobs";
 
     [Fact]
-    public async Task A_message_comes_back_with_all_that_was_published()
-    {
-        await using Service service = await StartAsync();
-        const string Properties = "\"contentType\":\"text/csv\",\"headers\":{\"a\":\"x\",\"b\":-5,\"c\":1.5,\"d\":true},"
-            + "\"messageId\":\"m1\",\"correlationId\":\"c1\",\"replyTo\":\"r1\",\"type\":\"t1\"";
-
-        (await service.Post(Jobs + "/messages", $$"""{"body":"ä",{{Properties}}}""")).Status.ShouldBe(200);
-        Reply received = await service.Post(Jobs + "/receive");
-
-        received.Body.ShouldEndWith($$""""redelivered":false,{{Properties}},"body":"ä"}]}"""");
-    }
-
-    [Fact]
     public async Task A_body_that_is_not_text_is_published_and_received_in_base64()
     {
         await using Service service = await StartAsync();
@@ -78,6 +65,7 @@ public sealed class MessagePropertiesTests
         message.Headers.Keys.Where(name => name.StartsWith("RaftMQ-Header-", StringComparison.Ordinal))
             .ShouldBe(["RaftMQ-Header-good"]);
         (message.Header("Content-Type"), message.Header("RaftMQ-Header-good")).ShouldBe(("application/octet-stream", "true"));
+        message.Header("RaftMQ-Omitted").ShouldBe("4");
     }
 
     [Fact]

@@ -40,7 +40,8 @@ public sealed class QueueRequestTests
             """{"type":"urn:raftmq:error:queue-full","title":"The queue is full","status":429"""
             + ""","code":"queue-full","detail":"\"a b\" """
             + """holds 1 message, its limit (maxMessages). Consume messages, or raise the limit with PATCH /v1/queues/a%20b."""
-            + "\",\"queue\":\"a b\",\"limit\":1,\"setting\":\"maxMessages\"}");
+            + "\",\"queue\":\"a b\",\"limit\":1,\"setting\":\"maxMessages\""
+            + ""","summary":"the queue is full: \"a b\" holds 1 message, its limit (maxMessages)","generalAdvice":true}""");
         (full.Header("Content-Type"), full.Header("Cache-Control")).ShouldBe(("application/problem+json", "no-store"));
     }
 

@@ -1,9 +1,11 @@
 using System.Text.Json;
+using RaftMQ.Cli.Api;
 using RaftMQ.Cli.Cluster;
 using RaftMQ.Client;
 using RaftMQ.Client.Login;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Limits;
+using RaftMQ.Server.Remote;
 using RaftMQ.Testing.Http;
 
 namespace RaftMQ.Integration.Tests.Http.VirtualHosts;
@@ -65,7 +67,7 @@ public sealed class ClusterLimitTests
     public async Task The_command_changes_some_limits_and_shows_all()
     {
         await using Service service = await Service.StartAsync(new EngineLimits { MaxQueues = 1 });
-        using var api = new ApiClient([new Uri($"http://{service.Address}")], ClientCredentials.None, _ => { });
+        using var api = new CommandClient([new Uri($"http://{service.Address}")], CommandCredentials.None, _ => { });
 
         Dictionary<string, long> limits = (await api.ClusterLimitsAsync(new() { ["maxQueues"] = 2 }, Cancelled)).Value;
 

@@ -1,8 +1,8 @@
-namespace RaftMQ.Client;
+namespace RaftMQ.Cli.Api;
 
 // The members and the limits of the cluster. A change of members throws CommandFailedException if it fails, and is retried while
 // there is no leader or its outcome is unknown.
-internal sealed partial class ApiClient
+internal sealed partial class CommandClient
 {
     /// <summary>
     /// The timeout of one attempt to change the cluster. It is longer than the ten seconds that a node waits by default, and
@@ -12,18 +12,6 @@ internal sealed partial class ApiClient
 
     /// <summary>A function that extends an error message with the reason why the cluster in the report has no leader.</summary>
     public Func<string, ClusterReport, string> ExplainNoLeader { get; init; } = (problem, _) => problem;
-
-    /// <summary>The node that the search for the leader was waiting for when the request was cancelled; otherwise null.</summary>
-    public string? AwaitedNode => Search.Awaited;
-
-    private LeaderSearch Search => field ??= new LeaderSearch(this, nodes, report);
-
-    /// <summary>Returns the report of the leader, or of another node if there is no reachable leader.</summary>
-    public Task<FoundNode> FindLeaderAsync(CancellationToken cancellation) => Search.FindAsync(cancellation);
-
-    /// <summary>Returns the leader's report of the members, or the report of another node if no leader can be reached.</summary>
-    public async Task<ClusterReport> GetClusterAsync(CancellationToken cancellation) =>
-        (await FindLeaderAsync(cancellation)).Report;
 
     /// <summary>
     /// Reads the members of the cluster, and gives up at the deadline. Commands call this method before they request a change.
@@ -136,8 +124,7 @@ internal sealed partial class ApiClient
 
         // Send to the address at which the node has responded. The leader's address in the report may be wrong or outdated.
         ApiReply reply = await SendOnceAsync(found.Url, request, cancellation);
-        string problem = reply.Status is { } status ? ErrorText.Of(reply.Error) ?? $"the cluster responded {(int)status}"
-            : reply.Problem;
+        string problem = reply is { Status: { } status, Error: null } ? $"the cluster responded {(int)status}" : reply.Problem;
         return reply.Status switch
         {
             HttpStatusCode.OK => reply with { Kind = ReplyKind.Done },

@@ -1,9 +1,9 @@
 using static RaftMQ.Client.ApiRequest;
 
-namespace RaftMQ.Client;
+namespace RaftMQ.Cli.Api;
 
 // Reading streams, and the stored offsets of their readers.
-internal sealed partial class ApiClient
+internal sealed partial class CommandClient
 {
     /// <summary>Reads messages of a stream. Neither the stream nor a stored offset changes.</summary>
     public Task<ApiReply<ReadStreamResponse>> ReadStreamAsync(

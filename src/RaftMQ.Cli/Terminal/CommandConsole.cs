@@ -1,4 +1,4 @@
-namespace RaftMQ.Client.Login;
+namespace RaftMQ.Cli.Terminal;
 
 /// <summary>
 /// The standard streams and the environment variables of a command. They are those of the process, unless the caller of the

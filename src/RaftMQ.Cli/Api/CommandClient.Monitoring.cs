@@ -1,9 +1,9 @@
 using static RaftMQ.Client.ApiRequest;
 
-namespace RaftMQ.Client;
+namespace RaftMQ.Cli.Api;
 
 // The overview and the connections of all nodes.
-internal sealed partial class ApiClient
+internal sealed partial class CommandClient
 {
     /// <summary>The index of the node that has sent the last overview.</summary>
     private int _overviewNode;
@@ -13,10 +13,10 @@ internal sealed partial class ApiClient
     public async Task<Overview> GetOverviewAsync(CancellationToken cancellation)
     {
         CommandFailedException? failure = null;
-        for (int tried = 0; tried < nodes.Count; tried++, _overviewNode = (_overviewNode + 1) % nodes.Count)
+        for (int tried = 0; tried < Nodes.Count; tried++, _overviewNode = (_overviewNode + 1) % Nodes.Count)
         {
-            Uri node = nodes[_overviewNode];
-            TimeSpan timeout = TimeoutOf(isLastChance: _responded.IsEmpty && tried == nodes.Count - 1);
+            Uri node = Nodes[_overviewNode];
+            TimeSpan timeout = TimeoutOf(isLastChance: _responded.IsEmpty && tried == Nodes.Count - 1);
             ApiReply reply = await SendOnceAsync(node, new(HttpMethod.Get, "overview") { Timeout = timeout }, cancellation);
             if (reply.Kind is ReplyKind.Done or ReplyKind.Refused)
             {

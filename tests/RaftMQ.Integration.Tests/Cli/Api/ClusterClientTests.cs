@@ -1,15 +1,19 @@
 using System.Net;
 using System.Net.Sockets;
+using RaftMQ.Cli.Api;
 using RaftMQ.Cli.Cluster;
+using RaftMQ.Cli.Terminal;
 using RaftMQ.Client;
 using RaftMQ.Client.Login;
 using RaftMQ.Consensus;
 using RaftMQ.Contracts;
 using RaftMQ.Replica.Requests;
+using RaftMQ.Server;
+using RaftMQ.Server.Remote;
 using RaftMQ.Storage.Identity;
 using RaftMQ.Testing.Http;
 
-namespace RaftMQ.Integration.Tests.Client;
+namespace RaftMQ.Integration.Tests.Cli.Api;
 
 /// <summary>Which nodes <c>raftmq cluster</c> calls. The nodes are stubs that listen on real ports.</summary>
 public sealed class ClusterClientTests : IAsyncLifetime
@@ -210,7 +214,7 @@ public sealed class ClusterClientTests : IAsyncLifetime
         using var callers = new Callers(silent, isFull ? 8 : 0);
         using var cluster = new ClusterCall(
             [new Uri($"http://{silent.LocalEndPoint}")], "name another", _heard.Add,
-            new ClientCredentials { ConnectTimeout = TimeSpan.FromSeconds(2) });
+            new CommandCredentials { ConnectTimeout = TimeSpan.FromSeconds(2) });
         cluster.Api.SkipTimeout = TimeSpan.FromMilliseconds(50);
 
         CommandFailedException failure = await Should.ThrowAsync<CommandFailedException>(

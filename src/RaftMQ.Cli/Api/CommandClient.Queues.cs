@@ -1,16 +1,11 @@
 using static RaftMQ.Client.ApiRequest;
 
-namespace RaftMQ.Client;
+namespace RaftMQ.Cli.Api;
 
 // Queues, exchanges, bindings and policies. Settings are JSON objects, because the node checks their names and values.
-internal sealed partial class ApiClient
+internal sealed partial class CommandClient
 {
     private const int PageSize = 1_000;
-
-    /// <summary>Creates a queue. A queue that exists with the same settings is not an error.</summary>
-    public Task<ApiReply<CreateQueueResponse>> CreateQueueAsync(
-        string queue, JsonObject settings, CancellationToken cancellation) =>
-        SendAsync<CreateQueueResponse>(new(HttpMethod.Put, $"queues/{Segment(queue)}", ApiJson.Utf8(settings)), cancellation);
 
     /// <summary>Reads all pages of the queues whose names contain a text; null matches every name.</summary>
     public Task<ApiReply<QueueListResponse>> ListQueuesAsync(string? search, CancellationToken cancellation) =>
@@ -20,11 +15,7 @@ internal sealed partial class ApiClient
     public Task<ApiReply<QueueListResponse>> DiagnoseQueuesAsync(string? search, CancellationToken cancellation) =>
         ListAsync<QueueListResponse>("queues", search, page => page.Next, cancellation, query: "&diagnose=true");
 
-    /// <summary>Reads the counts and the effective settings of a queue.</summary>
-    public Task<ApiReply<QueueResponse>> GetQueueAsync(string queue, CancellationToken cancellation) =>
-        SendAsync<QueueResponse>(new(HttpMethod.Get, $"queues/{Segment(queue)}"), cancellation);
-
-    /// <summary>Like <see cref="GetQueueAsync"/>, with <see cref="QueueResponse.Diagnosis"/>.</summary>
+    /// <summary>Like <see cref="ApiClient.GetQueueAsync"/>, with <see cref="QueueResponse.Diagnosis"/>.</summary>
     public Task<ApiReply<QueueResponse>> DiagnoseQueueAsync(string queue, CancellationToken cancellation) =>
         SendAsync<QueueResponse>(new(HttpMethod.Get, $"queues/{Segment(queue)}?diagnose=true"), cancellation);
 
@@ -91,9 +82,6 @@ internal sealed partial class ApiClient
     /// <summary>Reads all pages of the exchanges whose names contain a text; null matches every name.</summary>
     public Task<ApiReply<ExchangeListResponse>> ListExchangesAsync(string? search, CancellationToken cancellation) =>
         ListAsync<ExchangeListResponse>("exchanges", search, page => page.Next, cancellation);
-
-    public Task<ApiReply<ExchangeResponse>> GetExchangeAsync(string exchange, CancellationToken cancellation) =>
-        SendAsync<ExchangeResponse>(new(HttpMethod.Get, $"exchanges/{Segment(exchange)}"), cancellation);
 
     /// <summary>Deletes an exchange with its bindings.</summary>
     public Task<ApiReply<DeleteExchangeResponse>> DeleteExchangeAsync(string exchange, CancellationToken cancellation) =>

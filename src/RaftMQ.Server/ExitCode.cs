@@ -1,4 +1,4 @@
-namespace RaftMQ.Contracts;
+namespace RaftMQ.Server;
 
 /// <summary>The exit codes of <c>raftmq</c>. <c>docs/reference/exit-codes.md</c> describes them.</summary>
 /// <param name="Value">The code that the shell sees, 0 to 255.</param>

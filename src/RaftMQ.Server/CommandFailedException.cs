@@ -1,4 +1,4 @@
-namespace RaftMQ.Contracts;
+namespace RaftMQ.Server;
 
 /// <summary>Ends a command of <c>raftmq</c> with one line on standard error and a documented exit code.</summary>
 /// <param name="message">What happened, why, and what to do; one line, without the leading <c>raftmq:</c>.</param>

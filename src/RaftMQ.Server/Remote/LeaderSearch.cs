@@ -1,6 +1,6 @@
 using static RaftMQ.Client.ApiClient;
 
-namespace RaftMQ.Client;
+namespace RaftMQ.Server.Remote;
 
 /// <summary>The leader, or another node of the cluster if there is no reachable leader.</summary>
 /// <param name="Url">The address at which the node has responded.</param>
@@ -20,7 +20,7 @@ internal sealed record FoundNode(ClusterReport Report, Uri Url, Uri? Leader)
 /// first node that responds, because another cluster may use the address of a former member.
 /// </summary>
 /// <param name="report">Receives one line for each node of another cluster.</param>
-internal sealed class LeaderSearch(ApiClient api, IReadOnlyList<Uri> nodes, Action<string> report)
+internal sealed class LeaderSearch(ClusterClient api, IReadOnlyList<Uri> nodes, Action<string> report)
 {
     /// <summary>
     /// The maximum size of a response in bytes. Even a report with the maximum number of members is much smaller.
@@ -140,7 +140,7 @@ internal sealed class LeaderSearch(ApiClient api, IReadOnlyList<Uri> nodes, Acti
         if (reply.Status != HttpStatusCode.OK)
         {
             throw reply.Failure(
-                reply.Status is { } status ? ErrorText.Of(reply.Error) ?? $"{url}v1/cluster responded {(int)status}"
+                reply.Status is { } status && reply.Error?.Title is null ? $"{url}v1/cluster responded {(int)status}"
                     : reply.Problem);
         }
 

@@ -1,6 +1,4 @@
-using System.Security.Cryptography;
-
-namespace RaftMQ.Client.Login;
+namespace RaftMQ.Server.Remote;
 
 /// <summary>Reads the certificates of a client from PEM files.</summary>
 internal static class ClientFiles

@@ -1,24 +1,24 @@
 using static RaftMQ.Client.ApiRequest;
 
-namespace RaftMQ.Client;
+namespace RaftMQ.Cli.Api;
 
 // Definitions files. These requests belong to the management API, which every client port serves.
-internal sealed partial class ApiClient
+internal sealed partial class CommandClient
 {
     /// <summary>The timeout of an import or an export. A file may have a few hundred thousand items.</summary>
     private static readonly TimeSpan DefinitionsTimeout = TimeSpan.FromMinutes(10);
 
-    private string DefinitionsPath => VirtualHost is null ? "definitions" : $"definitions/{Segment(VirtualHost)}";
+    private string DefinitionsPath => VirtualHost is null ? "/api/definitions" : $"/api/definitions/{Segment(VirtualHost)}";
 
     /// <summary>
-    /// Exports the definitions of the cluster, or only those of <see cref="VirtualHost"/> if that is set.
-    /// <see cref="ApiReply.Required"/> returns the document.
+    /// Exports the definitions of the cluster, or only those of <see cref="ApiClient.VirtualHost"/> if that is set.
+    /// The JSON of the reply is the document.
     /// </summary>
     public async Task<ApiReply> ExportDefinitionsAsync(CancellationToken cancellation) => await SendAsync<EmptyResponse>(
-        new(HttpMethod.Get, DefinitionsPath) { IsManagement = true, Timeout = DefinitionsTimeout }, cancellation);
+        new(HttpMethod.Get, DefinitionsPath) { Timeout = DefinitionsTimeout }, cancellation);
 
     /// <summary>
-    /// Imports a definitions file into the cluster, or into <see cref="VirtualHost"/> if that is set. A refused file yields a
+    /// Imports a definitions file into the cluster, or into <see cref="ApiClient.VirtualHost"/> if that is set. A refused file yields a
     /// report, too, so check <see cref="ImportReport.Accepted"/>.
     /// </summary>
     /// <param name="document">The content of the file.</param>
@@ -28,7 +28,7 @@ internal sealed partial class ApiClient
         string query = $"?report=true{(options.DryRun ? "&dry-run=true" : "")}"
             + (options.SkipUnsupported ? "&skip-unsupported=true" : "");
         ApiReply<ImportReport> reply = await SendAsync<ImportReport>(
-            new(HttpMethod.Post, DefinitionsPath + query, document) { IsManagement = true, Timeout = DefinitionsTimeout },
+            new(HttpMethod.Post, DefinitionsPath + query, document) { Timeout = DefinitionsTimeout },
             cancellation);
         bool hasReport = reply is { Status: HttpStatusCode.BadRequest, Json.ValueKind: JsonValueKind.Object }
             && reply.Json.TryGetProperty("problems", out _);

@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
 
-namespace RaftMQ.Client;
+namespace RaftMQ.Cli.Terminal;
 
 /// <summary>Reads and writes the durations and sizes of the command line, such as <c>1h30m</c> and <c>2GiB</c>.</summary>
 internal sealed partial class Quantity

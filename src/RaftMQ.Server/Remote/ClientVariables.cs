@@ -1,4 +1,6 @@
-namespace RaftMQ.Client.Login;
+using System.Net.Http.Headers;
+
+namespace RaftMQ.Server.Remote;
 
 /// <summary>The environment variables of the commands that talk to a node.</summary>
 internal static class ClientVariables
@@ -49,28 +51,18 @@ internal static class ClientVariables
     /// <summary>The variables of the login. A stored context replaces all of them.</summary>
     public static IReadOnlyList<string> Login { get; } = [User, Token, Password, Certificate, Authorities, AllowInsecure];
 
-    /// <summary>The value of a variable; null if the variable is not set or empty.</summary>
-    public static string? Read(string name) => CommandConsole.Variable(name) is { Length: > 0 } value ? value : null;
-
-    /// <summary>Returns the connect timeout. Its maximum is below the 60 seconds of a whole request.</summary>
-    /// <exception cref="CommandFailedException">The variable is invalid.</exception>
-    public static TimeSpan ReadConnectTimeout() => Read(ConnectTimeout) switch
-    {
-        null => ClientCredentials.None.ConnectTimeout,
-        var text when Quantity.Duration.Parse(text, Quantity.SecondMs) is >= 1_000 and <= 50_000 and { } ms =>
-            TimeSpan.FromMilliseconds(ms),
-        var text => throw Invalid($"{ConnectTimeout} must be 1 to 50 seconds, not \"{text}\""),
-    };
-
     /// <summary>Returns the Authorization header for the user or the token in the environment; null if neither is set.</summary>
+    /// <param name="read">Returns the value of a variable; null if the variable is not set or empty.</param>
+    /// <param name="missingPassword">Supplies the password of a user, if the environment has none.</param>
     /// <exception cref="CommandFailedException">The variables contradict each other, or the password is missing.</exception>
-    public static AuthenticationHeaderValue? ReadAuthorization() => (Read(User), Read(Token)?.Trim()) switch
-    {
-        (not null, not null) => throw Invalid($"{User} and {Token} are both set; unset one"),
-        ({ } user, null) => PasswordLoginOf(user),
-        (null, { } token) => TokenLoginOf(token, Token),
-        _ => Read(Password) is null ? null : throw Invalid($"{Password} is set, but no user; give --user NAME or set {User}"),
-    };
+    public static AuthenticationHeaderValue? AuthorizationOf(Func<string, string?> read, Func<string, string> missingPassword) =>
+        (read(User), read(Token)?.Trim()) switch
+        {
+            (not null, not null) => throw Invalid($"{User} and {Token} are both set; unset one"),
+            ({ } user, null) => PasswordLoginOf(user, () => read(Password) ?? missingPassword(user)),
+            (null, { } token) => TokenLoginOf(token, Token),
+            _ => read(Password) is null ? null : throw Invalid($"{Password} is set, but no user; give --user NAME or set {User}"),
+        };
 
     /// <param name="source">Where the token comes from, for the error message.</param>
     /// <exception cref="CommandFailedException">The text is no token.</exception>
@@ -80,21 +72,10 @@ internal static class ClientVariables
             : throw Invalid($"{source} has characters that are not valid in a token; set it to the token alone");
 
     /// <summary>Returns the Authorization header for a user who logs in with a password.</summary>
-    /// <param name="readPassword">By default the password comes from the environment, or else from the terminal.</param>
     /// <exception cref="CommandFailedException">The name is invalid, or the password is missing.</exception>
-    public static AuthenticationHeaderValue PasswordLoginOf(string user, Func<string>? readPassword = null)
-    {
-        if (user.Contains(':'))
-        {
-            throw Invalid($"a user name must not contain a colon; give the name alone, and the password in {Password}");
-        }
-
-        string password = readPassword?.Invoke() ?? Read(Password) ?? PasswordPrompt.Ask($"password of {user}: ")
-            ?? throw Invalid(
-                $"the password of {user} is missing, and standard input is not a terminal; set {Password}, "
-                + "or use --user with --password-file");
-        return ClientCredentials.Basic(user, password);
-    }
+    public static AuthenticationHeaderValue PasswordLoginOf(string user, Func<string> readPassword) => user.Contains(':')
+        ? throw Invalid($"a user name must not contain a colon; give the name alone, and the password in {Password}")
+        : ClientCredentials.Basic(user, readPassword());
 
     private static CommandFailedException Invalid(string why) => new(ExitCode.Configuration, why);
 }

@@ -1,4 +1,4 @@
-namespace RaftMQ.Client.Login;
+namespace RaftMQ.Cli.Terminal;
 
 /// <summary>Asks for a password on the terminal, without echo.</summary>
 internal static class PasswordPrompt

@@ -1,10 +1,10 @@
 using static RaftMQ.Client.ApiRequest;
 
-namespace RaftMQ.Client;
+namespace RaftMQ.Cli.Api;
 
 // Users, tokens and virtual hosts. Changes of users and tokens have no idempotency key, so each method says how it handles an
 // unknown outcome.
-internal sealed partial class ApiClient
+internal sealed partial class CommandClient
 {
     public Task<ApiReply<UserListResponse>> ListUsersAsync(CancellationToken cancellation) =>
         SendAsync<UserListResponse>(new(HttpMethod.Get, "users"), cancellation);

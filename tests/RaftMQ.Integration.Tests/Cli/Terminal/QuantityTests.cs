@@ -1,6 +1,7 @@
+using RaftMQ.Cli.Terminal;
 using RaftMQ.Client;
 
-namespace RaftMQ.Integration.Tests.Client;
+namespace RaftMQ.Integration.Tests.Cli.Terminal;
 
 public sealed class QuantityTests
 {

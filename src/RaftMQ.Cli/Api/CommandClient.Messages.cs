@@ -1,16 +1,10 @@
 using static RaftMQ.Client.ApiRequest;
 
-namespace RaftMQ.Client;
+namespace RaftMQ.Cli.Api;
 
 // Publishing, receiving and settling.
-internal sealed partial class ApiClient
+internal sealed partial class CommandClient
 {
-    /// <summary>Publishes one message. An idempotency key makes retries safe.</summary>
-    public Task<ApiReply<PublishResponse>> PublishAsync(
-        Destination destination, JsonObject properties, ReadOnlyMemory<byte> body, CancellationToken cancellation) =>
-        SendAsync<PublishResponse>(
-            new(HttpMethod.Post, destination.Path, MessageEncoder.Encode(properties, body)) { Key = NewKey() }, cancellation);
-
     /// <summary>
     /// Publishes messages with the same properties; each message has its own result. The request is not retried after an unknown
     /// outcome: every message would need an idempotency key, and a long file would use up the cluster's limit of idempotency
@@ -21,34 +15,6 @@ internal sealed partial class ApiClient
         CancellationToken cancellation) =>
         SendAsync<PublishResponse>(
             new(HttpMethod.Post, destination.Path, MessageEncoder.Encode(properties, bodies)) { IsIdempotent = false },
-            cancellation);
-
-    /// <summary>
-    /// Receives messages. No other consumer gets the messages until the caller settles them or the visibility timeout ends.
-    /// </summary>
-    public Task<ApiReply<ReceiveResponse>> ReceiveAsync(
-        string queue, ReceiveMessagesRequest request, CancellationToken cancellation) =>
-        SendAsync<ReceiveResponse>(
-            new(HttpMethod.Post, $"queues/{Segment(queue)}/receive", ApiJson.Utf8(request))
-            {
-                Timeout = RequestTimeout + TimeSpan.FromMilliseconds(request.WaitMs),
-            },
-            cancellation);
-
-    /// <summary>
-    /// Settles received messages. If a receipt is stale, the request fails, and the result of each message is in
-    /// <see cref="ApiReply.Error"/>.
-    /// </summary>
-    public Task<ApiReply<SettleResponse>> SettleAsync(
-        string queue, SettleMessagesRequest request, CancellationToken cancellation) =>
-        SendAsync<SettleResponse>(
-            new(HttpMethod.Post, $"queues/{Segment(queue)}/settle", ApiJson.Utf8(request))
-            {
-                // An extension must reach another node before the lease ends, even if the current node is silent.
-                Timeout = request.VisibilityTimeoutMs is { } leaseMs
-                    ? TimeSpan.FromMilliseconds(Math.Min(Math.Max(leaseMs / 3, 1_000), RequestTimeout.TotalMilliseconds))
-                    : null,
-            },
             cancellation);
 
     /// <summary>
@@ -103,17 +69,4 @@ internal sealed partial class ApiClient
         + (after is null ? "" : $"&after={Uri.EscapeDataString(after)}");
 
     private static string PathOfMessage(Destination place, string handle) => $"{place.Path}/{Segment(handle)}";
-}
-
-/// <summary>The queue or the exchange to which messages are published, or in which they wait.</summary>
-internal sealed class Destination
-{
-    private Destination(string path) => Path = path;
-
-    internal string Path { get; }
-
-    public static Destination Queue(string queue) => new($"queues/{Segment(queue)}/messages");
-
-    /// <summary>Publishes to an exchange, which routes by the property <c>routingKey</c> or by the headers.</summary>
-    public static Destination Exchange(string exchange) => new($"exchanges/{Segment(exchange)}/messages");
 }
