@@ -6,6 +6,7 @@ using RaftMQ.Contracts;
 using RaftMQ.Node;
 using RaftMQ.Replica.Capacity;
 using RaftMQ.Replica.Peers;
+using RaftMQ.Server;
 using RaftMQ.Server.Configuration;
 using RaftMQ.Storage.Identity;
 using RaftMQ.Transport;

@@ -1,5 +1,6 @@
-using System.Diagnostics;
 using System.Runtime.CompilerServices;
+using CliWrap;
+using CliWrap.Buffered;
 
 namespace RaftMQ.Repository.Tests;
 
@@ -32,13 +33,8 @@ internal static class Repository
 
     private static string[] ListFiles()
     {
-        using var git = Process.Start(new ProcessStartInfo("git", ["ls-files", "--cached", "--others", "--exclude-standard"])
-        {
-            WorkingDirectory = Root,
-            RedirectStandardOutput = true,
-        })!;
-        string output = git.StandardOutput.ReadToEnd();
-        git.WaitForExit();
+        string output = new Command("git").WithArguments("ls-files --cached --others --exclude-standard")
+            .WithWorkingDirectory(Root).ExecuteBufferedAsync().GetAwaiter().GetResult();
         string[] files =
         [
             .. output.Split('\n', StringSplitOptions.RemoveEmptyEntries).Where(path => File.Exists(Path.Combine(Root, path))),

@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Text.Json;
 using System.Text.RegularExpressions;
 using RabbitMQ.Client;
+using RaftMQ.Testing.Processes;
 
 namespace RaftMQ.Browser.Tests.WebConsole;
 
@@ -89,9 +90,7 @@ public sealed class CommandLineTests(Chromium chromium, SharedCluster shared)
         const string Programs =
             """raftmq() { dotnet "$0" "$@"; }; curl() { command curl -sS --fail-with-body "$@"; }; exec 2>&1""";
         string[] arguments = ["-c", $"{Programs}; {line}", ProgramUnderTest.Assembly];
-        using Process shell = Process.Start(new ProcessStartInfo("bash", arguments) { RedirectStandardOutput = true })!;
-        string output = await shell.StandardOutput.ReadToEndAsync();
-        await shell.WaitForExitAsync();
-        shell.ExitCode.ShouldBe(0, $"{line}\n{output}");
+        (int code, string output, _) = await Shell.RunOtherAsync("bash", arguments);
+        code.ShouldBe(0, $"{line}\n{output}");
     }
 }

@@ -157,7 +157,6 @@ public sealed class TlsClusterTests
     private static async Task<string> CurlAsync(params string[] arguments)
     {
         string[] all = ["-s", "-m", "30", "--noproxy", "*", "-o", "/dev/null", "-w", "%{http_code}", .. arguments];
-        using Process curl = Process.Start(new ProcessStartInfo("curl", all) { RedirectStandardOutput = true })!;
-        return await curl.StandardOutput.ReadToEndAsync();
+        return (await Shell.RunOtherAsync("curl", all)).Output;
     }
 }

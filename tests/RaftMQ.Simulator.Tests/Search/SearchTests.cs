@@ -1,4 +1,5 @@
-using System.Diagnostics;
+using CliWrap;
+using CliWrap.Buffered;
 
 namespace RaftMQ.Simulator.Tests.Search;
 
@@ -55,10 +56,8 @@ public sealed class SearchTests : IDisposable
     private static async Task<(int ExitCode, string Output)> RunAsync(params string[] arguments)
     {
         string program = Path.Combine(AppContext.BaseDirectory, "raftmq-simulator");
-        using Process search =
-            Process.Start(new ProcessStartInfo(program, ["search", .. arguments]) { RedirectStandardOutput = true })!;
-        string output = await search.StandardOutput.ReadToEndAsync(TestContext.Current.CancellationToken);
-        await search.WaitForExitAsync(TestContext.Current.CancellationToken);
-        return (search.ExitCode, output);
+        BufferedCommandResult search = await new Command(program).WithArguments(["search", .. arguments])
+            .WithValidation(CommandResultValidation.None).ExecuteBufferedAsync(TestContext.Current.CancellationToken);
+        return (search.ExitCode, search.StandardOutput);
     }
 }

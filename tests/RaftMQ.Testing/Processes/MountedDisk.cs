@@ -1,5 +1,3 @@
-using System.Diagnostics;
-
 namespace RaftMQ.Testing.Processes;
 
 /// <summary>
@@ -32,7 +30,8 @@ public sealed class MountedDisk : IDisposable
             file.SetLength(bytes);
         }
 
-        disk.Require(Run("mkfs.ext4", "-q", "-F", "-m", "0", image) ?? Run("mount", "-o", "loop", image, disk.Path));
+        disk.Require(Shell.TryTool("mkfs.ext4", "-q", "-F", "-m", "0", image)
+            ?? Shell.TryTool("mount", "-o", "loop", image, disk.Path));
         return disk;
     }
 
@@ -40,12 +39,12 @@ public sealed class MountedDisk : IDisposable
     public static MountedDisk InMemory(int bytes)
     {
         var disk = new MountedDisk();
-        disk.Require(Run("mount", "-t", "tmpfs", "-o", $"size={bytes}", "tmpfs", disk.Path));
+        disk.Require(Shell.TryTool("mount", "-t", "tmpfs", "-o", $"size={bytes}", "tmpfs", disk.Path));
         return disk;
     }
 
     /// <summary>Leaves space for this number of files.</summary>
-    public void LimitFiles(int count) => Run("mount", "-o", $"remount,nr_inodes={count}", Path).ShouldBeNull();
+    public void LimitFiles(int count) => Shell.TryTool("mount", "-o", $"remount,nr_inodes={count}", Path).ShouldBeNull();
 
     /// <summary>Fills space with a file.</summary>
     /// <returns>The path of the file, or null if the space is not free. A running node can take free space at any time.</returns>
@@ -72,13 +71,13 @@ public sealed class MountedDisk : IDisposable
     {
         const string Script = """fsfreeze --freeze "$1" && sleep "$2"; fsfreeze --unfreeze "$1" """;
         string seconds = duration.TotalSeconds.ToString(System.Globalization.CultureInfo.InvariantCulture);
-        (await Task.Run(() => Run("sh", "-c", Script, "sh", Path, seconds))).ShouldBeNull();
+        (await Task.Run(() => Shell.TryTool("sh", "-c", Script, "sh", Path, seconds))).ShouldBeNull();
     }
 
     public void Dispose()
     {
         // A process that has just ended may still use the file system.
-        string? problem = Run("umount", Path) is null ? null : Run("umount", "--lazy", Path);
+        string? problem = Shell.TryTool("umount", Path) is null ? null : Shell.TryTool("umount", "--lazy", Path);
         problem.ShouldBeNull("the file system is unmounted");
         Directory.Delete(_folder, recursive: true);
     }
@@ -89,23 +88,6 @@ public sealed class MountedDisk : IDisposable
         {
             Directory.Delete(_folder, recursive: true);
             Assert.Skip($"no file system can be mounted here ({problem}): run as root, with loop devices, to test full disks");
-        }
-    }
-
-    /// <summary>Runs a program.</summary>
-    /// <returns>Null after a success; otherwise the program's error output.</returns>
-    private static string? Run(string program, params string[] arguments)
-    {
-        try
-        {
-            using Process process = Process.Start(new ProcessStartInfo(program, arguments) { RedirectStandardError = true })!;
-            string said = process.StandardError.ReadToEnd();
-            process.WaitForExit();
-            return process.ExitCode == 0 ? null : $"{program} ended with {process.ExitCode}: {said.Trim()}";
-        }
-        catch (System.ComponentModel.Win32Exception missing)
-        {
-            return missing.Message;
         }
     }
 }

@@ -129,19 +129,9 @@ public sealed partial class NetworkNamespace : IDisposable
 
     private static void Ip(string command)
     {
-        try
+        if (Shell.TryTool("ip", command.Split(' ', StringSplitOptions.RemoveEmptyEntries)) is { } failure)
         {
-            using Process process = Process.Start(new ProcessStartInfo("ip", command) { RedirectStandardError = true })!;
-            string said = process.StandardError.ReadToEnd();
-            process.WaitForExit();
-            if (process.ExitCode != 0)
-            {
-                throw new InvalidOperationException($"ip {command} ended with {process.ExitCode}: {said.Trim()}");
-            }
-        }
-        catch (System.ComponentModel.Win32Exception missing)
-        {
-            throw new InvalidOperationException(missing.Message, missing);
+            throw new InvalidOperationException(failure);
         }
     }
 

@@ -97,11 +97,8 @@ public abstract class NodeProcessTestBase : IAsyncLifetime
 
     private protected static Task Stop(Process process) => Signal(process, "TERM");
 
-    private protected static async Task Signal(Process process, string signal)
-    {
-        using Process kill = Process.Start("kill", ["-" + signal, process.Id.ToString(null as IFormatProvider)]);
-        await kill.WaitForExitAsync(Cancelled);
-    }
+    private protected static Task Signal(Process process, string signal) =>
+        Shell.RunOtherAsync("kill", [$"-{signal}", $"{process.Id}"]);
 
     /// <summary>Reads standard error up to the first line that contains a text.</summary>
     private protected static async Task<string> UntilSaid(Process process, string text)

@@ -1,4 +1,4 @@
-using System.Diagnostics;
+using CliWrap;
 
 namespace RaftMQ.Simulator.Runs;
 
@@ -13,15 +13,20 @@ internal static class SecondProcess
             ?? throw new InvalidOperationException("the system does not say which program this is");
         bool isHosted = Path.GetFileNameWithoutExtension(program) == "dotnet";
         string[] all = isHosted ? [Environment.GetCommandLineArgs()[0], .. arguments] : [.. arguments];
-        using Process process = Process.Start(new ProcessStartInfo(program, all) { RedirectStandardOutput = true })!;
-        using CancellationTokenRegistration registration = stop.Register(process.Kill);
         var lines = new List<string>();
-        while (process.StandardOutput.ReadLine() is { } line)
+        Task run = new Command(program).WithArguments(all).WithValidation(CommandResultValidation.None)
+            .WithStandardOutputPipe(PipeTarget.ToDelegate(lines.Add))
+            .WithStandardErrorPipe(PipeTarget.ToDelegate(Console.Error.WriteLine))
+            .ExecuteAsync(stop);
+        try
         {
-            lines.Add(line);
+            run.GetAwaiter().GetResult();
+        }
+        catch (OperationCanceledException)
+        {
+            // The caller reports the interruption, with the lines so far.
         }
 
-        process.WaitForExit();
         return lines;
     }
 }

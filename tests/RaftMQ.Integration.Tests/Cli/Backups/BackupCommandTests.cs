@@ -57,12 +57,14 @@ public sealed class BackupCommandTests : IDisposable
     {
         Task responding = RespondAsync(
             "HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n", "HTTP/1.1 200 OK\r\nContent-Length: 1000000\r\n\r\nRAFT");
-        using Process backup = Shell.Start("backup", "--url", Url, BackupPath);
+        int process = 0;
+        Task<(int, string, string)> backup = Shell.RunOtherAsync(
+            ProgramUnderTest.Executable, ["backup", "--url", Url, BackupPath], started: id => process = id);
         await responding;
         File.Exists(PartPath).ShouldBeTrue();
 
-        using Process kill = Process.Start("sh", ["-c", $"kill -INT {backup.Id}"]);
-        (int code, string output, string error) = await Shell.EndAsync(backup);
+        await Shell.RunOtherAsync("sh", ["-c", $"kill -INT {process}"]);
+        (int code, string output, string error) = await backup;
 
         (code, output, error).ShouldBe((130, "", ""));
         Directory.GetFiles(_folder).ShouldBeEmpty();

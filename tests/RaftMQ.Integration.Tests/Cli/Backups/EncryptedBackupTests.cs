@@ -81,15 +81,6 @@ public sealed class EncryptedBackupTests : NodeProcessTestBase
         Directory.GetFiles(file.Folder).ShouldBe([file.Path]);
     }
 
-    private static async Task<(int Code, string Output, string Error)> RunAsync(string? passphrase, params string[] arguments)
-    {
-        using Process process = Process.Start(new ProcessStartInfo(ProgramPath, arguments)
-        {
-            RedirectStandardInput = true,
-            RedirectStandardOutput = true,
-            RedirectStandardError = true,
-            Environment = { ["RAFTMQ_PASSPHRASE"] = passphrase },
-        })!;
-        return await Shell.EndAsync(process);
-    }
+    private static Task<(int Code, string Output, string Error)> RunAsync(string? passphrase, params string[] arguments) =>
+        Shell.RunWithAsync(passphrase is null ? [] : [$"RAFTMQ_PASSPHRASE={passphrase}"], arguments);
 }

@@ -6,6 +6,7 @@ using RaftMQ.Integration.Tests.Cli.Inspect;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Limits;
 using RaftMQ.Replica.Disk;
+using RaftMQ.Server;
 using RaftMQ.Storage.Bodies;
 using RaftMQ.Storage.Files;
 using RaftMQ.Storage.Snapshots;

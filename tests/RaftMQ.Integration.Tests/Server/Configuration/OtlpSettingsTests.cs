@@ -1,4 +1,5 @@
 using RaftMQ.Contracts;
+using RaftMQ.Server;
 using RaftMQ.Server.Telemetry;
 
 namespace RaftMQ.Integration.Tests.Server.Configuration;

@@ -1,4 +1,5 @@
 using RaftMQ.Contracts;
+using RaftMQ.Server;
 using RaftMQ.Server.Configuration;
 
 namespace RaftMQ.Integration.Tests.Server.Configuration;

@@ -10,6 +10,7 @@ using RaftMQ.Http.Queues;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Settings;
+using RaftMQ.Server;
 using RaftMQ.Server.Configuration;
 using RaftMQ.Server.Hosting;
 using RaftMQ.Testing.Http;

@@ -7,6 +7,7 @@ using RaftMQ.Cli.Serve;
 using RaftMQ.Contracts;
 using RaftMQ.Integration.Tests.Cli;
 using RaftMQ.Integration.Tests.Server.Configuration;
+using RaftMQ.Server;
 using RaftMQ.Server.Configuration;
 using RaftMQ.Server.Hosting;
 

@@ -1,6 +1,7 @@
 using Microsoft.Extensions.Logging;
 using RaftMQ.Contracts;
 using RaftMQ.Http.Connections;
+using RaftMQ.Server;
 using RaftMQ.Server.Hosting;
 
 namespace RaftMQ.Integration.Tests.Server.Hosting;

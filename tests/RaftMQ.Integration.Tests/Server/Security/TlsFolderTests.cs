@@ -4,6 +4,7 @@ using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Time.Testing;
 using RaftMQ.Broker.Security;
 using RaftMQ.Contracts;
+using RaftMQ.Server;
 using RaftMQ.Server.Hosting;
 using RaftMQ.Server.Security;
 

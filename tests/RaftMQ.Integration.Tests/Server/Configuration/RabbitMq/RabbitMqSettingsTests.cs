@@ -3,6 +3,7 @@ using RaftMQ.Broker.Cluster;
 using RaftMQ.Broker.Security;
 using RaftMQ.Contracts;
 using RaftMQ.Queues.Settings;
+using RaftMQ.Server;
 using RaftMQ.Server.Configuration;
 using static RaftMQ.Integration.Tests.Server.Configuration.FakeRoot;
 
