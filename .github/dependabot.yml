@@ -32,6 +32,7 @@ updates:
     ignore:
       # These have the versions of the files in the console's folder vendor.
       - dependency-name: htm
+      - dependency-name: oauth4webapi
       - dependency-name: preact
       - dependency-name: uplot
     groups:

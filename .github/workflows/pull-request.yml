@@ -15,6 +15,10 @@ concurrency:
 
 jobs:
   gate:
+    strategy:
+      fail-fast: false
+      matrix:
+        stage: [quick, core, cluster, clients]
     runs-on: ubuntu-24.04
     timeout-minutes: 90
     steps:
@@ -26,7 +30,7 @@ jobs:
           real-nodes: true
       # Naming the shell turns on pipefail.
       - shell: bash
-        run: RAFTMQ_CHROMIUM=$(command -v google-chrome) as-root .ci/run | tee "$RUNNER_TEMP/gate.log"
+        run: RAFTMQ_CHROMIUM=$(command -v google-chrome) as-root .ci/run ${{ matrix.stage }} | tee "$RUNNER_TEMP/gate.log"
       - name: No test was skipped
         run: tail -n 1 "$RUNNER_TEMP/gate.log" | grep ' 0 skipped$'
 
