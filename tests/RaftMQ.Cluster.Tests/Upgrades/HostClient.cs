@@ -14,13 +14,19 @@ internal sealed class HostClient(ServeCluster cluster, int node, string host)
     /// The method and the path. A relative path, as in "PUT queues/jobs", belongs to /v1 and to the virtual host.
     /// </param>
     /// <param name="mayBeRefused">Whether a refusal by a limit or a full queue is expected.</param>
+    /// <param name="key">The idempotency key.</param>
     /// <exception cref="HttpRequestException">The request has failed.</exception>
-    public async Task<JsonNode> SendAsync(string request, object? body = null, bool mayBeRefused = false)
+    public async Task<JsonNode> SendAsync(string request, object? body = null, bool mayBeRefused = false, string? key = null)
     {
         string[] words = request.Split(' ');
         string path = words[1].StartsWith('/') ? words[1] : $"/v1/{words[1]}?vhost={Uri.EscapeDataString(host)}";
         using var message = new HttpRequestMessage(new HttpMethod(words[0]), new Uri(cluster[node].Url, path));
         message.Content = body is null ? null : JsonContent.Create(body);
+        if (key is not null)
+        {
+            message.Headers.Add("Idempotency-Key", key);
+        }
+
         using HttpResponseMessage response = await Http.SendAsync(message);
         string text = await response.Content.ReadAsStringAsync();
         return response.IsSuccessStatusCode || (mayBeRefused && (int)response.StatusCode is 409 or 413 or 429 or 507)

@@ -8,9 +8,12 @@ internal sealed class VersionCases(ServeCluster cluster, StateHashes hashes)
 {
     private const int FullQueues = 300;
     private const int HeadersExchanges = 10;
+    private const int Voters = 3;
 
     private static readonly string[] Targets = ["a", "b", "c", "d"];
     private static readonly ParallelOptions Concurrent = new() { MaxDegreeOfParallelism = 16 };
+
+    private int _retries;
 
     public async Task DeclareAsync()
     {
@@ -60,6 +63,7 @@ internal sealed class VersionCases(ServeCluster cluster, StateHashes hashes)
         await PublishToFullQueuesAsync(new HostClient(cluster, node, "full"));
         await RouteCopiesByHeadersAsync(new HostClient(cluster, node, "headers"));
         await DeletePolicyOfDeletedExchangeAsync(new HostClient(cluster, node, "cleanup"));
+        await RetryPublishAtEachVoterAsync();
     }
 
     /// <summary>Raises the version while due messages wait, and their virtual host is far above its limit.</summary>
@@ -95,6 +99,17 @@ internal sealed class VersionCases(ServeCluster cluster, StateHashes hashes)
             return await client.UsedAsync("maxMessages") == 0;
         },
         () => "the waiting messages are not routed");
+
+    /// <summary>A key with other bytes is refused, so old and new nodes must encode a publish alike.</summary>
+    private async Task RetryPublishAtEachVoterAsync()
+    {
+        string key = $"retry-{++_retries}";
+        object message = new { body = "x", priority = 1, timeToLiveMs = 1_000, deduplicationId = key };
+        for (int node = 1; node <= Voters; node++)
+        {
+            await new HostClient(cluster, node, "cleanup").SendAsync("POST queues/inbox/messages", message, key: key);
+        }
+    }
 
     /// <summary>The cost of refusals decides where an entry with many publishes is cut.</summary>
     private async Task PublishToFullQueuesAsync(HostClient client)
