@@ -9,6 +9,9 @@ public interface IQueueService
     /// <summary>The clock of everything that the broker does for its clients: heartbeats, timeouts, retries, tokens.</summary>
     TimeProvider Clock { get; }
 
+    /// <summary>The clock of the timeouts after which a status or a metric is reported without the queues.</summary>
+    TimeProvider StatusClock => Clock;
+
     /// <summary>The current state of the node. Never blocks.</summary>
     NodeStatus Status { get; }
 

@@ -14,7 +14,7 @@ internal sealed class LocalReads(IQueueService queues, TimeSpan timeout)
     /// <returns>Null after the timeout. The result has no value while the node starts.</returns>
     public async Task<ReadResult<TValue>?> ReadAsync<TValue>(Func<QueueEngine, TValue> read)
     {
-        using var deadline = new CancellationTokenSource(timeout, queues.Clock);
+        using var deadline = new CancellationTokenSource(timeout, queues.StatusClock);
         try
         {
             IDisposable turn = await _turns.TakeAsync(nameof(LocalReads), deadline.Token);
@@ -33,14 +33,16 @@ internal sealed class LocalReads(IQueueService queues, TimeSpan timeout)
     /// </returns>
     public async Task<bool?> ReadInStepsAsync<T>(Func<QueueEngine, IEnumerable<T>> items, Action<T> use)
     {
-        (long began, Func<QueueEngine, T[]?> step, bool isLate) = (queues.Clock.GetTimestamp(), Steps.Over(items), false);
+        TimeProvider clock = queues.StatusClock;
+        long began = clock.GetTimestamp();
+        Func<QueueEngine, T[]?> step = Steps.Over(items);
+        bool isLate = false;
         ReadResult<T[]?> last = await Steps.RunAsync(ReadStepAsync, use);
         return isLate ? null : last.Value is not null;
 
         async ValueTask<ReadResult<T[]?>> ReadStepAsync()
         {
-            ReadResult<T[]?>? read =
-                queues.Clock.GetElapsedTime(began) > TimeoutsOfAllSteps * timeout ? null : await ReadAsync(step);
+            ReadResult<T[]?>? read = clock.GetElapsedTime(began) > TimeoutsOfAllSteps * timeout ? null : await ReadAsync(step);
             isLate = read is null;
             return read ?? default;
         }

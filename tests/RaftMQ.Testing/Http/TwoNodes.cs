@@ -1,4 +1,3 @@
-using RaftMQ.Node;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Limits;
 using RaftMQ.Testing.InProcess;
@@ -11,13 +10,6 @@ internal sealed record TwoNodes(Service Leader, Service Follower) : IAsyncDispos
     public static async Task<TwoNodes> StartAsync()
     {
         TestCluster cluster = await Service.StartClusterAsync(2, new EngineLimits());
-        foreach (uint node in cluster.Nodes)
-        {
-            // A busy machine must not make a node look silent.
-            PeerRpcChannel rpc = cluster.HostOf(node).Node.Rpc;
-            cluster.BrokerOf(node).Peers.Send = (to, question, _) => rpc.AskAsync(to, question, TestCluster.Patience);
-        }
-
         return new TwoNodes(new Service(cluster, 1), new Service(cluster, 2));
     }
 

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
+using Microsoft.Extensions.Time.Testing;
 using RaftMQ.Consensus;
 using RaftMQ.Node;
 using RaftMQ.Queues;
@@ -22,12 +23,19 @@ public sealed class FaultyNode(RaftNode node, TimeProvider clock) : IQueueServic
     private readonly TaskCompletionSource _held = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource _abandoned = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource _polled = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly FakeTimeProvider _stopped = new();
     private Tuple<NodeStatus, NodeStatus>? _pinned;
     private (int, long)? _inFlight;
     private int _localReads;
     private int _receivedBytes;
 
     public TimeProvider Clock => clock;
+
+    /// <summary>
+    /// Stands still unless <see cref="ServesLocalReads"/> makes the reads hang. On a busy machine a read can take more than a
+    /// second, and the test would get a status without queues.
+    /// </summary>
+    public TimeProvider StatusClock => ServesLocalReads.IsCompleted ? _stopped : clock;
 
     /// <summary>
     /// A status that a test sets stays in force. Only its applied index, limits, users and virtual hosts follow the log.

@@ -23,6 +23,8 @@ namespace RaftMQ.Testing.InProcess;
 /// <summary>An <see cref="EmbeddedBroker"/> whose inner parts a test can watch and disturb. Node 1 leads at the start.</summary>
 public sealed class TestCluster : IAsyncDisposable, ILoggerFactory
 {
+    private static readonly TimeSpan SlowReply = TimeSpan.FromSeconds(15);
+
     private readonly ConcurrentDictionary<uint, FaultyNode> _nodes = [];
     private readonly ConcurrentDictionary<uint, Func<PeerMessage, bool>?> _losses = [];
     private ITimer? _nudges;
@@ -193,10 +195,27 @@ public sealed class TestCluster : IAsyncDisposable, ILoggerFactory
             await cluster.Embedded.UntilStableAsync(default);
         }
 
+        foreach (uint node in cluster.Nodes)
+        {
+            cluster.WaitForSlowReplies(node);
+        }
+
         return cluster;
     }
 
     internal NodeHost HostOf(uint node) => Embedded.Nodes[(int)node - 1].Host!;
+
+    /// <summary>
+    /// A node waits about a second for the status of another node, and then leaves that node out. A busy machine must not cause
+    /// that. So the usual timeouts apply only while the test drops messages.
+    /// </summary>
+    private void WaitForSlowReplies(uint node)
+    {
+        PeerRpcChannel rpc = HostOf(node).Node.Rpc;
+        BrokerOf(node).Peers.Send = (to, request, timeout) => rpc.AskAsync(to, request, Drops() ? timeout : timeout + SlowReply);
+
+        bool Drops() => _losses.Values.Any(lost => lost is not null) || Embedded.Nodes.Any(each => each.IsCutOff);
+    }
 
     private NodePlan Instrumented(NodePlan plan) => plan with
     {
