@@ -8,8 +8,6 @@ public static class ReferencePages
     /// <summary>A cell for which the code has no text. The row with the same first cell in the page supplies the text.</summary>
     public const string ByHand = "(write this cell by hand)";
 
-    private const string RewriteVariable = "RAFTMQ_REWRITE_PAGES";
-
     /// <summary>The root folder of the repository.</summary>
     public static string Root()
     {
@@ -22,10 +20,12 @@ public static class ReferencePages
         return folder.FullName;
     }
 
+    public static string PathOf(string page) => Path.Combine(Root(), "docs", "reference", page);
+
     /// <summary>The lines of a page.</summary>
     public static string[] Read(string page) => File.ReadAllLines(PathOf(page));
 
-    /// <summary>Fails if the block is not this table. With <c>RAFTMQ_REWRITE_PAGES=1</c>, writes the table instead.</summary>
+    /// <summary>Fails if the block is not this table. <c>scripts/regenerate</c> writes the table instead.</summary>
     public static void ShouldHaveTable(string page, string block, string[] titles, IEnumerable<string[]> rows)
     {
         string[] lines = Read(page);
@@ -36,16 +36,7 @@ public static class ReferencePages
         string[] written = lines[begin..end];
         string rule = $"|{string.Concat(titles.Select(_ => "---|"))}";
         string[] table = ["", Line(titles, []), rule, .. rows.Select(row => Line(row, written)), ""];
-        if (Environment.GetEnvironmentVariable(RewriteVariable) == "1")
-        {
-            File.WriteAllText(PathOf(page), string.Join('\n', lines[..begin].Concat(table).Concat(lines[end..])) + '\n');
-        }
-        else
-        {
-            string.Join('\n', written).ShouldBe(
-                string.Join('\n', table), $"{block} in {page} differs from the code; run this test with {RewriteVariable}=1");
-        }
-
+        GeneratedFile.ShouldHave(PathOf(page), string.Join('\n', lines[..begin].Concat(table).Concat(lines[end..])) + '\n');
         table.Where(line => line.Contains(ByHand, StringComparison.Ordinal)).ShouldBeEmpty($"complete these rows of {page}");
     }
 
@@ -58,6 +49,4 @@ public static class ReferencePages
             : cell.ReplaceLineEndings(" ").Replace("|", "\\|", StringComparison.Ordinal));
         return $"| {string.Join(" | ", texts)} |";
     }
-
-    private static string PathOf(string page) => Path.Combine(Root(), "docs", "reference", page);
 }

@@ -3,13 +3,11 @@ using System.Runtime.CompilerServices;
 namespace RaftMQ.Consensus.Tests.Scenarios;
 
 /// <summary>
-/// Runs each text file in this folder and compares the trace with the file. With RAFTMQ_REWRITE_SCENARIOS=1 it writes the new
-/// trace into the file.
+/// Runs each text file in this folder and compares the trace with the file. <c>scripts/regenerate</c> writes the new trace
+/// into the file.
 /// </summary>
 public sealed class ScenarioFileTests
 {
-    private const string RewriteVariable = "RAFTMQ_REWRITE_SCENARIOS";
-
     public static TheoryData<string> Names =>
     [
         .. Directory.EnumerateFiles(Folder(), "*.txt").Select(path => Path.GetFileNameWithoutExtension(path))
@@ -17,6 +15,7 @@ public sealed class ScenarioFileTests
     ];
 
     [Theory]
+    [Trait("Category", "Generated")]
     [MemberData(nameof(Names))]
     public void The_trace_matches_the_file(string name)
     {
@@ -25,13 +24,13 @@ public sealed class ScenarioFileTests
 
         string actual = ScenarioScript.Run(expected);
 
-        if (Environment.GetEnvironmentVariable(RewriteVariable) == "1")
+        if (Environment.GetEnvironmentVariable("RAFTMQ_REGENERATE") == "1")
         {
             File.WriteAllText(path, actual);
             return;
         }
 
-        actual.ShouldBe(expected);
+        actual.ShouldBe(expected, "if the new trace is right, run scripts/regenerate");
     }
 
     [Fact]

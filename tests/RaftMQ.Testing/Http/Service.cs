@@ -23,7 +23,7 @@ internal sealed class Service(TestCluster cluster, uint node = 1) : IAsyncDispos
         new(new SocketsHttpHandler { AllowAutoRedirect = false, ResponseDrainTimeout = TimeSpan.Zero })
         {
             BaseAddress = cluster.Urls[node - 1],
-            Timeout = TestCluster.Patience,
+            Timeout = Eventually.Patience,
         };
 
     public const long MemoryBudgetBytes = 700_000_000;

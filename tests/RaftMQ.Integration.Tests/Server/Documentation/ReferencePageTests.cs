@@ -1,5 +1,7 @@
 using System.CommandLine;
+using System.Text.Encodings.Web;
 using System.Text.Json;
+using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using RaftMQ.Broker;
 using RaftMQ.Broker.Problems;
@@ -19,10 +21,11 @@ using static RaftMQ.Testing.ReferencePages;
 
 namespace RaftMQ.Integration.Tests.Server.Documentation;
 
-/// <summary>The pages of <c>docs/reference</c> match the program. <c>RAFTMQ_REWRITE_PAGES=1</c> updates their tables.</summary>
+/// <summary>The pages of <c>docs/reference</c> match the program. <c>scripts/regenerate</c> updates their tables.</summary>
 public sealed partial class ReferencePageTests
 {
     [Fact]
+    [Trait("Category", "Generated")]
     public void The_table_of_errors_is_generated() => ShouldHaveTable(
         "errors.md", "errors", ["status and code", "what happened", "what to do"],
         Reason.All.Select(reason => new[]
@@ -32,6 +35,7 @@ public sealed partial class ReferencePageTests
         }));
 
     [Fact]
+    [Trait("Category", "Generated")]
     public void The_table_of_commands_is_generated()
     {
         ShouldHaveTable("commands.md", "commands", ["`raftmq …`", "what it does"], RowsBelow(CommandLine.Build(), ""));
@@ -47,6 +51,7 @@ public sealed partial class ReferencePageTests
     }
 
     [Fact]
+    [Trait("Category", "Generated")]
     public async Task The_tables_of_routes_are_generated()
     {
         await using Service service = await Service.StartAsync(new EngineLimits());
@@ -68,6 +73,24 @@ public sealed partial class ReferencePageTests
     }
 
     [Fact]
+    [Trait("Category", "Generated")]
+    public async Task The_OpenAPI_document_is_generated()
+    {
+        await using Service service = await Service.StartAsync(new EngineLimits());
+        var indented = new JsonSerializerOptions
+        {
+            WriteIndented = true,
+            NewLine = "\n",
+            Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
+        };
+
+        string document = JsonNode.Parse((await service.Get("/v1/openapi.json")).Body)!.ToJsonString(indented);
+
+        // The descriptions come from XML comments, which have the line ends of the system that has built the program.
+        GeneratedFile.ShouldHave(PathOf("openapi.json"), document.Replace(@"\r\n", @"\n", StringComparison.Ordinal) + '\n');
+    }
+
+    [Fact]
     public void The_list_of_reasons_is_complete_and_has_no_duplicates()
     {
         Reason[] declared = [.. typeof(Reason).GetFields().Select(field => field.GetValue(null)).OfType<Reason>()];
@@ -82,6 +105,7 @@ public sealed partial class ReferencePageTests
     }
 
     [Fact]
+    [Trait("Category", "Generated")]
     public void The_table_of_exit_codes_is_generated() => ShouldHaveTable(
         "exit-codes.md", "exit codes", ["code", "what happened", "does starting again help?"],
         ExitCode.All.Select(code => new[] { $"{code.Value} `{code.Name}`", code.Meaning, code.NeedsPerson ? "no" : ByHand }));
@@ -96,6 +120,7 @@ public sealed partial class ReferencePageTests
     }
 
     [Fact]
+    [Trait("Category", "Generated")]
     public void The_tables_of_configuration_keys_are_generated()
     {
         foreach (IGrouping<string, Setting> section
@@ -116,6 +141,7 @@ public sealed partial class ReferencePageTests
     }
 
     [Fact]
+    [Trait("Category", "Generated")]
     public void The_table_of_queue_settings_is_generated()
     {
         QueueType[] types = [QueueType.Classic, QueueType.Quorum];
@@ -136,6 +162,7 @@ public sealed partial class ReferencePageTests
     }
 
     [Fact]
+    [Trait("Category", "Generated")]
     public void The_table_of_queue_arguments_is_generated()
     {
         ShouldHaveTable(
