@@ -101,24 +101,31 @@ public abstract class NodeProcessTestBase : IAsyncLifetime
         Shell.RunOtherAsync("kill", [$"-{signal}", $"{process.Id}"]);
 
     /// <summary>Reads standard error up to the first line that contains a text.</summary>
-    private protected static async Task<string> UntilSaid(Process process, string text)
+    private protected static Task<string> UntilSaid(Process process, string text) =>
+        UntilLine(process, line => line.Contains(text, StringComparison.Ordinal), text);
+
+    /// <summary>Reads standard error up to the first line of an event.</summary>
+    private protected static Task<string> UntilLogged(Process process, LogEvent wanted) =>
+        UntilLine(process, line => line.Has(wanted), $"{wanted}");
+
+    private protected static async Task<int> EndOf(Process process)
+    {
+        await process.WaitForExitAsync(Cancelled).WaitAsync(Limit, Cancelled);
+        return process.ExitCode;
+    }
+
+    private static async Task<string> UntilLine(Process process, Func<string, bool> matches, string text)
     {
         var said = new List<string>();
         while (await process.StandardError.ReadLineAsync(Cancelled).AsTask().WaitAsync(Limit, Cancelled) is { } line)
         {
             said.Add(line);
-            if (line.Contains(text, StringComparison.Ordinal))
+            if (matches(line))
             {
                 return line;
             }
         }
 
         throw new InvalidOperationException($"\"{text}\" was never said, but: {string.Join('\n', said)}");
-    }
-
-    private protected static async Task<int> EndOf(Process process)
-    {
-        await process.WaitForExitAsync(Cancelled).WaitAsync(Limit, Cancelled);
-        return process.ExitCode;
     }
 }
