@@ -38,6 +38,11 @@ public sealed partial class SourceRuleTests
         .Select(place => place.Split(':')[0])
         .ShouldBe(["src/RaftMQ.Broker/Session/BrokerSession.cs", "src/RaftMQ.Broker/Session/BrokerSession.cs"]);
 
+    /// <summary>Otherwise a metric could be missing from <c>MetricTable</c>, and so from the reference.</summary>
+    [Fact]
+    public void Only_a_row_of_the_metric_table_creates_instruments() => Offenders("src", NewInstrument())
+        .Select(place => place.Split(':')[0]).Distinct().ShouldBe(["src/RaftMQ.Node/Telemetry/Metric.cs"]);
+
     [Fact]
     public void Tests_wait_for_conditions_and_are_never_skipped() => Offenders("tests", FixedWait()).ShouldBeEmpty();
 
@@ -71,6 +76,9 @@ public sealed partial class SourceRuleTests
 
     [GeneratedRegex(@"(?<!\b_?session)\.SubmitAsync\(")]
     private static partial Regex SubmitWithoutSession();
+
+    [GeneratedRegex(@"(?<!MetricTable\.\w+)\.Create(Observable)?(Counter|UpDownCounter|Gauge|Histogram)\b")]
+    private static partial Regex NewInstrument();
 
     [GeneratedRegex(@"^using ([\w.]+);$", RegexOptions.Multiline)]
     private static partial Regex UsedNamespace();

@@ -6,8 +6,7 @@ internal sealed class StreamGaps(TimeProvider clock)
     private const int MaxStreams = 1_000;
     private const int KeptMs = 10 * 60_000;
 
-    private static readonly Counter<long> Skipped = Signals.Meter.CreateCounter<long>(
-        "raftmq.stream.skipped", "{message}", "Messages that left a stream before a reader of this node had read them");
+    private static readonly Counter<long> Skipped = MetricTable.StreamSkipped.CreateCounter();
 
     private readonly Dictionary<uint, (long Messages, long LastMs)> _byStream = [];
 

@@ -34,30 +34,15 @@ internal sealed class MessageTotals(IQueueService queues, Func<QueueEngine, Obse
     {
         foreach (MessageMetric metric in MessageMetric.All)
         {
-            IEnumerable<Measurement<long>> Observe() =>
-                Current().Totals is { } totals
-                    ? metric.Values.Select(value => new Measurement<long>(value.Of(totals), value.Tags)) : [];
-
-            if (metric.IsCounter)
-            {
-                meter.CreateObservableCounter($"raftmq.{metric.Name}", Observe, metric.Unit, metric.Help);
-            }
-            else
-            {
-                meter.CreateObservableGauge($"raftmq.{metric.Name}", Observe, metric.Unit, metric.Help);
-            }
+            metric.Total.ObserveSeries(meter, () => Current().Totals is { } totals
+                ? metric.Values.Select(value => new Metric.Sample<long>(value.Of(totals), value.Labels)) : []);
         }
 
-        meter.CreateObservableCounter(
-            "raftmq.messages.unroutable",
-            IEnumerable<Measurement<long>> () => Current() is { Totals: not null } last ? [new(last.Unroutable)] : [],
-            "{message}", "Messages that were dropped, because no binding routed them to a queue");
-        meter.CreateObservableGauge(
-            "raftmq.stream.lag",
-            IEnumerable<Measurement<long>> () => Current() is { Totals: not null } last ? [new(last.StreamLag)] : [],
-            "{message}", "The largest lag of a named reader of a stream, even if the reader is down");
-        meter.CreateObservableGauge(
-            "raftmq.diagnoses", () => Current().Diagnoses, "{queue}", "Queues and exchanges with a diagnosis that is not muted");
+        MetricTable.Unroutable.ObserveSeries<long>(
+            meter, () => Current() is { Totals: not null } last ? [new(last.Unroutable)] : []);
+        MetricTable.StreamLag.ObserveSeries<long>(
+            meter, () => Current() is { Totals: not null } last ? [new(last.StreamLag)] : []);
+        MetricTable.Diagnoses.ObserveSeries(meter, () => Current().Diagnoses);
     }
 
     /// <summary>Reads the totals, so that the next collection need not wait for them.</summary>
@@ -102,7 +87,7 @@ internal sealed class MessageTotals(IQueueService queues, Func<QueueEngine, Obse
 
         public long StreamLag { get; init; }
 
-        public IEnumerable<Measurement<long>> Diagnoses { get; init; } = [];
+        public IEnumerable<Metric.Sample<long>> Diagnoses { get; init; } = [];
 
         public static Reading Of(QueueSurvey survey, QueueEngine state)
         {
@@ -114,9 +99,9 @@ internal sealed class MessageTotals(IQueueService queues, Func<QueueEngine, Obse
                     from rule in RuleTable.Alarming
                     from severity in (Severity[])[Severity.Notice, Severity.Warning]
                     let verdict = new Verdict(rule, severity, IsMuted: false)
-                    select new Measurement<long>(
+                    select new Metric.Sample<long>(
                         survey.Hosts.Values.Sum(host => host.Findings.GetValueOrDefault(verdict)?.Count ?? 0),
-                        new("state", rule.State), new("severity", verdict.SeverityName)),
+                        rule.State, verdict.SeverityName),
             };
         }
     }

@@ -40,7 +40,7 @@ internal sealed class MetricFamily(Instrument instrument)
             }
         }
 
-        string name = PrometheusText.NameOf(instrument.Name, instrument.Unit, IsCounter);
+        string name = Metric.PrometheusNameOf(instrument.Name, instrument.Unit, IsCounter);
         bool isHistogram = instrument is Histogram<double>;
         string type = isHistogram ? "histogram" : IsCounter ? "counter" : "gauge";
         PrometheusText.WriteHead(output, name, type, instrument.Description);

@@ -6,10 +6,6 @@ internal static class PrometheusText
     /// <summary>The maximum size of a line after the name of its series, in bytes: a space, a number and a line break.</summary>
     private const int MaxValueBytes = 32;
 
-    /// <summary>Converts the name of a metric to its name in Prometheus, by the rules of OpenTelemetry.</summary>
-    public static string NameOf(string name, string? unit, bool isCounter) =>
-        name.Replace('.', '_') + unit switch { "s" => "_seconds", "By" => "_bytes", _ => "" } + (isCounter ? "_total" : "");
-
     /// <summary>Formats labels, without the enclosing braces.</summary>
     public static string LabelsOf(IEnumerable<KeyValuePair<string, object?>> tags) =>
         string.Join(',', tags.Select(tag => $"{tag.Key.Replace('.', '_')}=\"{Escaped($"{tag.Value}")}\""));

@@ -15,41 +15,35 @@ internal static class QueueMetrics
     /// <summary>The memory of a <see cref="Row"/>, without an escaped name.</summary>
     private const int BytesPerRow = 320;
 
-    private const string QueueLabel = "messaging_destination_name";
-    private const string LagName = "raftmq_queue_reader_lag";
-
-    private static readonly byte[] BeforeLag = Encoding.UTF8.GetBytes(LagName + "{");
+    private static readonly byte[] BeforeLag = Encoding.UTF8.GetBytes(MetricTable.ReaderLag.PrometheusName + "{");
     private static readonly byte[] BeforeReader = [.. "\",reader=\""u8];
     private static readonly byte[] End = [.. "\"}"u8];
 
     public static async Task WriteAsync(
         MessageTotals source, QueueSelection selection, PipeWriter output, IClientConnection client)
     {
-        IEnumerable<(string, MessageMetric)> metrics = MessageMetric.All.Select(
-            metric => (PrometheusText.NameOf($"raftmq.queue.{metric.Name}", metric.Unit, metric.IsCounter), metric));
-        List<Row> queues = await ReadAsync(source, selection, QueueLabel, client);
-        await WriteCountsAsync(queues, metrics, output, client.Aborted);
+        List<Row> queues = await ReadAsync(source, selection, MetricTable.QueueLabel, client);
+        await WriteCountsAsync(queues, MessageMetric.All.Select(Family.Of), output, client.Aborted);
         await WriteLagsAsync(queues, output, client.Aborted);
     }
 
-    /// <param name="metrics">Each metric with its name in Prometheus.</param>
     public static async Task WriteAsync(
-        MessageTotals source, QueueSelection selection, string label, IEnumerable<(string, MessageMetric)> metrics,
+        MessageTotals source, QueueSelection selection, string label, IEnumerable<Family> metrics,
         PipeWriter output, IClientConnection client) =>
         await WriteCountsAsync(await ReadAsync(source, selection, label, client), metrics, output, client.Aborted);
 
     private static async Task WriteCountsAsync(
-        List<Row> queues, IEnumerable<(string, MessageMetric)> metrics, PipeWriter output, CancellationToken cancellation)
+        List<Row> queues, IEnumerable<Family> metrics, PipeWriter output, CancellationToken cancellation)
     {
         var chunk = new ArrayBufferWriter<byte>();
-        foreach ((string name, MessageMetric metric) in metrics)
+        foreach (Family metric in metrics)
         {
-            PrometheusText.WriteHead(chunk, name, metric.IsCounter ? "counter" : "gauge", metric.Help);
-            foreach (MessageMetric.Value value in metric.Values)
+            PrometheusText.WriteHead(chunk, metric.Name, metric.Type, metric.Help);
+            foreach ((string labels, MessageMetric.Value value) in metric.Series)
             {
-                string own = value.Tags.Length == 0 ? "" : PrometheusText.LabelsOf(value.Tags) + ",";
-                byte[] begin = Encoding.UTF8.GetBytes($"{name}{{{own}");
-                foreach (Row queue in queues.Where(each => !(metric.IsRare || value.IsRare) || value.Of(each.Counts) != 0))
+                string own = labels.Length == 0 ? "" : labels + ",";
+                byte[] begin = Encoding.UTF8.GetBytes($"{metric.Name}{{{own}");
+                foreach (Row queue in queues.Where(each => !value.IsRare || value.Of(each.Counts) != 0))
                 {
                     PrometheusText.WriteSample(chunk, [begin, queue.BeforeName, queue.Name, End], value.Of(queue.Counts));
                     await SendIfFullAsync(chunk, output, cancellation);
@@ -63,7 +57,7 @@ internal static class QueueMetrics
     private static async Task WriteLagsAsync(List<Row> queues, PipeWriter output, CancellationToken cancellation)
     {
         var chunk = new ArrayBufferWriter<byte>();
-        PrometheusText.WriteHead(chunk, LagName, "gauge", "Messages that a named reader has not read");
+        PrometheusText.WriteHead(chunk, MetricTable.ReaderLag.PrometheusName, "gauge", MetricTable.ReaderLag.Help);
         foreach (Row queue in queues)
         {
             foreach ((Utf8Text reader, long lag) in queue.Lags)
@@ -123,6 +117,15 @@ internal static class QueueMetrics
         OffsetGaps gaps = stream.Gaps;
         long end = stream.NextOffset;
         return stream.StoredOffsets.Select(reader => (reader.Key, gaps.CountBetween(reader.Value, end)));
+    }
+
+    /// <summary>A metric as Prometheus sees it.</summary>
+    /// <param name="Series">The series of one queue. Their labels lack the virtual host and the queue.</param>
+    public sealed record Family(string Name, string Type, string Help, (string Labels, MessageMetric.Value Value)[] Series)
+    {
+        public static Family Of(MessageMetric metric) => new(
+            metric.OfQueue.PrometheusName, metric.OfQueue.Kind == MetricKind.Counter ? "counter" : "gauge", metric.OfQueue.Help,
+            [.. metric.Values.Select(value => (PrometheusText.LabelsOf(metric.Total.Tags(value.Labels)), value))]);
     }
 
     /// <param name="BeforeName">The labels up to the name of the queue. The queues of a virtual host share this array.</param>

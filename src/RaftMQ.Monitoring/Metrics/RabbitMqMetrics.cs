@@ -48,8 +48,8 @@ internal sealed class RabbitMqMetrics(MessageTotals totals, NodeMonitor monitor,
         if (ReportsCluster)
         {
             string prefix = isDetailed ? "rabbitmq_detailed_" : "rabbitmq_";
-            IEnumerable<(string, MessageMetric)> metrics = OfQueue.Select(
-                gauge => (prefix + gauge.Name, new MessageMetric(gauge.Name, "", gauge.Help, new MessageMetric.Value(gauge.Of))));
+            IEnumerable<QueueMetrics.Family> metrics = OfQueue.Select(
+                gauge => new QueueMetrics.Family(prefix + gauge.Name, "gauge", gauge.Help, [("", new(gauge.Of))]));
             await QueueMetrics.WriteAsync(totals, selection, "queue", metrics, output, client);
         }
 

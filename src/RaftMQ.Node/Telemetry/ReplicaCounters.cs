@@ -2,11 +2,8 @@ namespace RaftMQ.Node.Telemetry;
 
 public static class ReplicaCounters
 {
-    private static readonly Counter<long> Leaders = Signals.Meter.CreateCounter<long>(
-        "raftmq.raft.leader.changes", "{change}", "New leaders that this node has seen, with the first one");
-
-    private static readonly Counter<long> Snapshots = Signals.Meter.CreateCounter<long>(
-        "raftmq.snapshots", "{snapshot}", "Snapshots that this node has written, installed from the leader, or failed to store");
+    private static readonly Counter<long> Leaders = MetricTable.LeaderChanges.CreateCounter();
+    private static readonly Counter<long> Snapshots = MetricTable.Snapshots.CreateCounter();
 
     /// <summary>Initializes the counters with 0, so that a monitoring system sees their first increase.</summary>
     public static void Begin()
@@ -42,6 +39,5 @@ public static class ReplicaCounters
         }
     }
 
-    private static void AddSnapshots(long count, string outcome) =>
-        Snapshots.Add(count, new KeyValuePair<string, object?>("outcome", outcome));
+    private static void AddSnapshots(long count, string outcome) => Snapshots.Add(count, MetricTable.Snapshots.Tags(outcome));
 }

@@ -11,7 +11,7 @@ public static class Signals
     /// <summary>The attribute for the protocol of a client: http or amqp.</summary>
     public const string Protocol = "network.protocol.name";
 
-    public static Meter Meter { get; } = new(Name);
+    internal static Meter Meter { get; } = new(Name);
 
     internal static ActivitySource Spans { get; } = new(Name);
 

@@ -1,18 +1,16 @@
 using System.Diagnostics.Metrics;
+using RaftMQ.Node.Telemetry;
 
 namespace RaftMQ.Server.Security;
 
 /// <summary>The TLS folders of a running node. The folders are reloaded regularly until this object is disposed.</summary>
 internal sealed class NodeCertificates : IAsyncDisposable
 {
-    /// <summary>The name of the gauge of <see cref="DaysLeft"/>.</summary>
-    public const string DaysLeftGauge = "raftmq.tls.certificate.days_left";
-
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
 
     private readonly TlsFolder _node;
     private readonly TlsFolder? _public;
-    private readonly Meter _meter = new("RaftMQ");
+    private readonly Meter _meter = new(Signals.Name);
     private readonly CancellationTokenSource _stopping = new();
     private readonly Task _polling;
 
@@ -26,7 +24,7 @@ internal sealed class NodeCertificates : IAsyncDisposable
         _public = publicFolder is null ? null
             : Explained(publicFolder, () => new TlsFolder(publicFolder, isNode: false, TimeProvider.System, logger));
         AdminPasswordHash = Explained(folder, () => ReadAdminHash(folder));
-        _meter.CreateObservableGauge(DaysLeftGauge, () => DaysLeft, "d", "Days until the first certificate in force expires");
+        MetricTable.CertificateDaysLeft.Observe(_meter, () => DaysLeft);
         _polling = PollAsync();
     }
 

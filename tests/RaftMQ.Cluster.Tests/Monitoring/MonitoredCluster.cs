@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Net;
 using System.Text;
 using RabbitMQ.Client;
+using RaftMQ.Node.Telemetry;
 
 namespace RaftMQ.Cluster.Tests.Monitoring;
 
@@ -34,12 +35,14 @@ public sealed class MonitoredCluster : IAsyncLifetime
     }
 
     /// <summary>The value of a series; 0 if it is missing.</summary>
-    internal async Task<double> ValueAsync(int node, string series) => (await ScrapeAsync(node))
-        .Where(line => line.StartsWith(series + " ", StringComparison.Ordinal))
-        .Sum(line => double.Parse(line[series.Length..], CultureInfo.InvariantCulture));
-
-    internal async Task<string[]> ScrapeAsync(int node, string query = "") =>
-        (await SendAsync(node, HttpMethod.Get, "/metrics" + query)).Split('\n', StringSplitOptions.RemoveEmptyEntries);
+    internal async Task<double> ValueAsync(int node, Metric metric, params string[] labels)
+    {
+        string pairs = string.Join(',', metric.Tags(labels).Select(tag => $"{tag.Key.Replace('.', '_')}=\"{tag.Value}\""));
+        string series = labels.Length == 0 ? $"{metric.PrometheusName} " : $"{metric.PrometheusName}{{{pairs}}} ";
+        return (await SendAsync(node, HttpMethod.Get, "/metrics")).Split('\n')
+            .Where(line => line.StartsWith(series, StringComparison.Ordinal))
+            .Sum(line => double.Parse(line[series.Length..], CultureInfo.InvariantCulture));
+    }
 
     internal async Task<string> SendAsync(
         int node, HttpMethod method, string path, string? json = null, params (string Name, string Value)[] headers)

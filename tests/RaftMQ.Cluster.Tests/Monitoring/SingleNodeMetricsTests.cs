@@ -1,4 +1,5 @@
 using System.Net;
+using RaftMQ.Node.Telemetry;
 
 namespace RaftMQ.Cluster.Tests.Monitoring;
 
@@ -14,8 +15,8 @@ public sealed class SingleNodeMetricsTests
 
         NodeResponse metrics = await cluster[1].SendAsync(HttpMethod.Get, "/metrics", null, null);
 
-        metrics.Body.ShouldContain("\nraftmq_raft_has_leader 0\n");
-        metrics.Body.ShouldContain("\nraftmq_node_ready 0\n");
+        metrics.Body.ShouldContain($"\n{MetricTable.HasLeader.PrometheusName} 0\n");
+        metrics.Body.ShouldContain($"\n{MetricTable.NodeReady.PrometheusName} 0\n");
         string mapped = await File.ReadAllTextAsync($"/proc/{process.Process.Id}/maps", TestContext.Current.CancellationToken);
         mapped.ShouldContain("RaftMQ.Node.dll");
         mapped.ShouldNotContain("OpenTelemetry");
@@ -31,20 +32,8 @@ public sealed class SingleNodeMetricsTests
 
         await cluster.StartAllAsync();
 
-        await Eventually.TrueAsync(() => collector.Metrics.ContainsKey("raftmq.messages"), cluster.Outputs);
-        collector.Metrics["raftmq.messages"]["service.name"].ShouldBe("raftmq");
-    }
-
-    [SlowFact]
-    public async Task A_node_reports_a_missing_collector_and_stops_in_order()
-    {
-        using ServeCluster cluster = OneNode(
-            ("OTEL_EXPORTER_OTLP_ENDPOINT", $"http://127.0.0.1:{FreePorts.Take()}"),
-            ("OTEL_METRIC_EXPORT_INTERVAL", "200"));
-        await cluster.StartAllAsync();
-
-        await Eventually.TrueAsync(() => cluster.Outputs().Contains("an OTLP export has failed"), cluster.Outputs);
-        await cluster.StopAsync(1);
+        await Eventually.TrueAsync(() => collector.Metrics.ContainsKey(MetricTable.Messages.Name), cluster.Outputs);
+        collector.Metrics[MetricTable.Messages.Name]["service.name"].ShouldBe("raftmq");
     }
 
     [SlowFact]

@@ -1,13 +1,14 @@
 using System.Text;
-using System.Text.Json.Nodes;
 using RabbitMQ.Client;
 using RabbitMQ.Client.Events;
 using RabbitMQ.Client.Exceptions;
+using RaftMQ.Contracts;
+using RaftMQ.Node.Telemetry;
 
 namespace RaftMQ.Cluster.Tests.Monitoring;
 
 /// <summary>What real nodes tell Prometheus and a collector.</summary>
-public sealed partial class TelemetryTests(MonitoredCluster cluster) : IClassFixture<MonitoredCluster>
+public sealed class TelemetryTests(MonitoredCluster cluster) : IClassFixture<MonitoredCluster>
 {
     private const string Publisher = "00f067aa0ba902b7";
 
@@ -59,7 +60,8 @@ public sealed partial class TelemetryTests(MonitoredCluster cluster) : IClassFix
         string response = await cluster.SendAsync(3, HttpMethod.Post, "/v1/queues/from-amqp/receive", "{}");
         await channel.BasicGetAsync("from-amqp", autoAck: true, Stop);
 
-        $"{JsonNode.Parse(response)!["messages"]![0]!["headers"]!["traceparent"]}".ShouldBe($"00-{traces[0]}-{Publisher}-01");
+        response.As<ReceiveResponse>().Messages[0].Headers!.Value.GetProperty("traceparent").GetString()
+            .ShouldBe($"00-{traces[0]}-{Publisher}-01");
         (await SpanAsync(traces[0], "publish from-amqp")).Parent.ShouldBe(Publisher);
         (await SpanAsync(traces[0], "deliver from-amqp")).Attributes["network.protocol.name"].ShouldBe("http");
         (await SpanAsync(traces[1], "deliver from-amqp")).Attributes["network.protocol.name"].ShouldBe("amqp");
@@ -70,7 +72,7 @@ public sealed partial class TelemetryTests(MonitoredCluster cluster) : IClassFix
     {
         await PublishOnLeaderAsync("exported");
 
-        foreach (string name in (string[])["raftmq.publish.stage.duration", "raftmq.messages.published", "raftmq.peer.lag"])
+        foreach (string name in (string[])[MetricTable.StageDuration.Name, MetricTable.Published.Name, MetricTable.PeerLag.Name])
         {
             await Eventually.TrueAsync(() => cluster.Collector.Metrics.ContainsKey(name), () => $"no {name}");
             cluster.Collector.Metrics[name]["service.name"].ShouldBe("shop-mq");
@@ -99,30 +101,26 @@ public sealed partial class TelemetryTests(MonitoredCluster cluster) : IClassFix
         await Should.ThrowAsync<OperationInterruptedException>(channel.QueueDeclarePassiveAsync("missing", Stop));
         await cluster.SendAsync(3, HttpMethod.Post, "/v1/queues/small/messages", """{"body":"m"}""");
 
-        string[] expected =
-        [
-            "raftmq_refusals_total{network_protocol_name=\"amqp\",error_type=\"queue-full\"} 1",
-            "raftmq_refusals_total{network_protocol_name=\"http\",error_type=\"queue-full\"} 1",
-            "raftmq_amqp_errors_total{error_type=\"404\"} 1",
-            "raftmq_connections{network_protocol_name=\"amqp\"} 1",
-        ];
-        expected.Except(await cluster.ScrapeAsync(3)).ShouldBeEmpty();
-        (await cluster.ValueAsync(3, "raftmq_logins_failed_total")).ShouldBeInRange(1, logins);
+        (await cluster.ValueAsync(3, MetricTable.Refusals, "amqp", Reason.QueueFull.Token)).ShouldBe(1);
+        (await cluster.ValueAsync(3, MetricTable.Refusals, "http", Reason.QueueFull.Token)).ShouldBe(1);
+        (await cluster.ValueAsync(3, MetricTable.AmqpErrors, "404")).ShouldBe(1);
+        (await cluster.ValueAsync(3, MetricTable.Connections, "amqp")).ShouldBe(1);
+        (await cluster.ValueAsync(3, MetricTable.FailedLogins)).ShouldBeInRange(1, logins);
     }
 
     [SlowFact]
     public async Task Snapshots_and_changes_of_the_leader_are_counted()
     {
         int leader = await PublishOnLeaderAsync("large", new string('m', 600_000), times: 4);
-        await UntilAboveAsync(0, "raftmq_snapshots_total{outcome=\"written\"}");
-        double changes = await cluster.ValueAsync(leader, "raftmq_raft_leader_changes_total");
+        await UntilAboveAsync(0, MetricTable.Snapshots, "written");
+        double changes = await cluster.ValueAsync(leader, MetricTable.LeaderChanges);
 
         await cluster.SendAsync(leader, HttpMethod.Put, "/v1/cluster/leader", "{}");
 
-        await UntilAboveAsync(changes, "raftmq_raft_leader_changes_total");
+        await UntilAboveAsync(changes, MetricTable.LeaderChanges);
 
-        Task UntilAboveAsync(double value, string series) =>
-            Eventually.TrueAsync(async () => await cluster.ValueAsync(leader, series) > value, () => $"{series} stays {value}");
+        Task UntilAboveAsync(double value, Metric metric, params string[] labels) => Eventually.TrueAsync(
+            async () => await cluster.ValueAsync(leader, metric, labels) > value, () => $"{metric.Name} stays {value}");
     }
 
     private async Task<int> PublishOnLeaderAsync(string queue, string body = "m", int times = 1)
@@ -131,8 +129,9 @@ public sealed partial class TelemetryTests(MonitoredCluster cluster) : IClassFix
         await cluster.SendAsync(leader, HttpMethod.Put, $"/v1/queues/{queue}");
         for (int i = 0; i < times; i++)
         {
-            (await cluster.SendAsync(leader, HttpMethod.Post, $"/v1/queues/{queue}/messages", $$"""{"body":"{{body}}"}"""))
-                .ShouldContain("\"id\"");
+            string response =
+                await cluster.SendAsync(leader, HttpMethod.Post, $"/v1/queues/{queue}/messages", $$"""{"body":"{{body}}"}""");
+            response.As<PublishResponse>().Messages.ShouldHaveSingleItem(response).Id.ShouldNotBeNull();
         }
 
         return leader;

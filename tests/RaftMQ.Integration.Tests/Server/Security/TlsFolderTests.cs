@@ -4,6 +4,7 @@ using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Time.Testing;
 using RaftMQ.Broker.Security;
 using RaftMQ.Contracts;
+using RaftMQ.Node.Telemetry;
 using RaftMQ.Server;
 using RaftMQ.Server.Hosting;
 using RaftMQ.Server.Security;
@@ -98,7 +99,7 @@ public sealed class TlsFolderTests : IDisposable
         using var listener = new MeterListener();
         listener.InstrumentPublished = (gauge, to) =>
         {
-            if (gauge is { Meter.Name: "RaftMQ", Name: NodeCertificates.DaysLeftGauge })
+            if (gauge.Meter.Name == Signals.Name && gauge.Name == MetricTable.CertificateDaysLeft.Name)
             {
                 to.EnableMeasurementEvents(gauge);
             }
