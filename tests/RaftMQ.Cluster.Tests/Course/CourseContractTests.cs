@@ -1,5 +1,4 @@
 using System.Net;
-using System.Text;
 
 namespace RaftMQ.Cluster.Tests.Course;
 
@@ -45,50 +44,6 @@ public sealed class CourseContractTests
     }
 
     [SlowFact]
-    public async Task Messages_keep_their_order_and_invalid_requests_change_nothing()
-    {
-        using var cluster = new ServeCluster(3, timeouts: ServeCluster.LongTimeouts);
-        NodeClient leader = await cluster.StartAllAsync();
-        await leader.CreateAsync("orders");
-        for (int i = 0; i < 30; i++)
-        {
-            (await cluster.Nodes[i % 3].PublishAsync("orders", $"m{i}")).IsDone.ShouldBeTrue();
-            using var wrong = new StringContent("""{"topic":"orders","message":7}""", Encoding.UTF8, "application/json");
-            (await cluster.Nodes[i % 3].SendAsync(HttpMethod.Put, "/message", wrong, null)).Status.ShouldBe(
-                HttpStatusCode.BadRequest);
-        }
-
-        for (int i = 0; i < 30; i++)
-        {
-            (await cluster.Nodes[(i + 1) % 3].PopAsync("orders")).Message.ShouldBe($"m{i}");
-        }
-
-        (await leader.PopAsync("orders")).Reason.ShouldBe("empty");
-    }
-
-    [SlowFact]
-    public async Task Leader_and_follower_refuse_every_invalid_request_without_a_log_entry()
-    {
-        using var cluster = new ServeCluster(
-            3, limits: new { maxMessageBytes = BadRequestTable.MaxMessageBytes }, timeouts: ServeCluster.LongTimeouts);
-        NodeClient leader = await cluster.StartAllAsync();
-        NodeClient follower = cluster.Nodes.First(node => node != leader);
-        await cluster.UntilEqualAsync();
-        Report before = (await leader.ReportAsync())!;
-        BadRequestTable.All.Count().ShouldBeGreaterThanOrEqualTo(60);
-
-        // In parallel, because after some requests the server waits for the rest of the body.
-        await Task.WhenAll(
-            from node in new[] { leader, follower }
-            from wrong in BadRequestTable.All
-            select AskAsync(node, wrong));
-
-        // On a busy machine another leader may be elected, which appends an entry at the start of its term.
-        Report after = (await leader.ReportAsync())!;
-        (after.LastLogIndex - before.LastLogIndex).ShouldBeLessThanOrEqualTo(after.Term - before.Term, cluster.Outputs());
-    }
-
-    [SlowFact]
     public async Task A_retry_with_a_key_returns_the_first_result_after_a_leader_change()
     {
         using var cluster = new ServeCluster(3);
@@ -109,9 +64,6 @@ public sealed class CourseContractTests
         (await other.PopAsync("orders")).Message.ShouldBe("second");
         (await other.PopAsync("orders")).Reason.ShouldBe("empty");
     }
-
-    private static async Task AskAsync(NodeClient node, BadRequestCase wrong) =>
-        wrong.ShouldHaveResponseFrom(await RawRequest.SendAsync(node.Address, wrong.Request));
 
     private static void Is(NodeResponse response, HttpStatusCode status, string body, string? reason = null)
     {

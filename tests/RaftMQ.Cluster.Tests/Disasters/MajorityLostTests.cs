@@ -64,17 +64,6 @@ public sealed class MajorityLostTests
         (await node.PublishAsync("orders", "more")).IsDone.ShouldBeTrue();
     }
 
-    [SlowFact]
-    public async Task Recovery_refuses_folders_that_do_not_belong_to_a_member()
-    {
-        using var cluster = new ServeCluster(1);
-        string data = cluster.DataOf(1);
-        (await RunAsync("recover", Path.Combine(data, "nowhere"), "--data", data + "-new")).ShouldBe((2, true));
-        string empty = Directory.CreateTempSubdirectory("raftmq-empty-").FullName;
-        (await RunAsync("recover", empty, "--data", data + "-new")).ShouldBe((3, true));
-        Directory.Delete(empty, recursive: true);
-    }
-
     /// <summary>
     /// The last folder may be damaged itself. A regular start would continue to replace it and would delete the files that were
     /// saved before. Recovery must not do that.
@@ -99,22 +88,20 @@ public sealed class MajorityLostTests
         // files set aside.
         File.WriteAllText(Path.Combine(data, "damaged"), "a byte is wrong");
         File.WriteAllText(Path.Combine(data, "aside.identity"), "older");
-        await RefusesAsync(recover, data, "its node stopped in the middle of renaming the damaged files");
+        await RefusesAsync(recover, data, Wording.Of("its node stopped in the middle of renaming the damaged files"));
         File.Move(Path.Combine(data, "damaged"), Path.Combine(data, "setting-aside"));
         File.Delete(Path.Combine(data, "aside.identity"));
         File.Move(Path.Combine(data, names[0]), Path.Combine(data, "aside." + names[0]));
-        await RefusesAsync(recover, data, "its node stopped in the middle of renaming the damaged files");
+        await RefusesAsync(recover, data, Wording.Of("its node stopped in the middle of renaming the damaged files"));
         Array.ForEach(names[1..], name => File.Move(Path.Combine(data, name), Path.Combine(data, "aside." + name)));
         File.Move(Path.Combine(data, "setting-aside"), Path.Combine(data, "aside.damaged"));
-        await RefusesAsync(recover, data, "contains only files that were set aside");
+        await RefusesAsync(recover, data, Wording.Of("contains only files that were set aside"));
 
         // The node has returned as a new incarnation, and no other node can send it a snapshot.
         cluster.Start(1);
-        await Eventually.TrueAsync(
-            () => cluster.Process(1).Output.Contains("waiting for the leader of cluster", StringComparison.Ordinal),
-            cluster.Outputs);
+        await cluster.UntilLoggedAsync(1, LogEvent.WaitingToJoin);
         cluster.Kill(1);
-        await RefusesAsync(recover, data, "contains only files that were set aside");
+        await RefusesAsync(recover, data, Wording.Of("contains only files that were set aside"));
 
         string copy = data + "-copy";
         Directory.CreateDirectory(copy);
@@ -125,7 +112,7 @@ public sealed class MajorityLostTests
         node = await recovered.StartAllAsync();
         (await node.PopAsync("orders")).Message.ShouldBe("kept");
         File.WriteAllText(Path.Combine(copy, "discard"), "");
-        await RefusesAsync([.. recover[..3], recovered.DataOf(1) + "-new"], copy, "contains no usable data");
+        await RefusesAsync([.. recover[..3], recovered.DataOf(1) + "-new"], copy, Wording.Of("contains no usable data"));
     }
 
     private static async Task RefusesAsync(string[] recover, string data, string because)

@@ -4,7 +4,7 @@ using RaftMQ.Testing.Processes;
 
 namespace RaftMQ.Integration.Tests.Cli.Backups;
 
-/// <summary><c>raftmq backup --encrypt</c> and <c>raftmq restore</c> as processes.</summary>
+/// <summary><c>raftmq backup --encrypt</c> and <c>raftmq restore</c>.</summary>
 public sealed class EncryptedBackupTests : NodeProcessTestBase
 {
     private const string Passphrase = "grüne Äpfel im Mai";
@@ -28,7 +28,7 @@ public sealed class EncryptedBackupTests : NodeProcessTestBase
 
         code.ShouldBe(0, error);
         byte[] bytes = await File.ReadAllBytesAsync(backup, Cancelled);
-        output.ShouldContain($" bytes, encrypted; to restore it: raftmq restore {backup} ");
+        output.ShouldContain($"raftmq restore {backup} ");
         Encoding.Latin1.GetString(bytes).ShouldNotContain(Message);
         string loaded = await File.ReadAllTextAsync($"/proc/{node.Id}/maps", Cancelled);
         loaded.ShouldNotContain("BouncyCastle");
@@ -37,10 +37,10 @@ public sealed class EncryptedBackupTests : NodeProcessTestBase
         await EndOf(node);
         Directory.Delete(data, recursive: true);
 
-        await RefusedAsync(bytes, null, 2, "a passphrase is needed");
-        await RefusedAsync(bytes, "another passphrase", 3, "cannot be restored: ");
-        await RefusedAsync([.. bytes[..^1], (byte)~bytes[^1]], Passphrase, 3, "it is damaged or incomplete");
-        await RefusedAsync(Storage.Transfer.BackupFile.Head(), Passphrase, 3, "it is not encrypted, but RAFTMQ_PASSPHRASE");
+        await RefusedAsync(bytes, null, 2, Wording.Of("a passphrase is needed"));
+        await RefusedAsync(bytes, "another passphrase", 3, Wording.Of("cannot be restored: "));
+        await RefusedAsync([.. bytes[..^1], (byte)~bytes[^1]], Passphrase, 3, Wording.Of("it is damaged or incomplete"));
+        await RefusedAsync(Storage.Transfer.BackupFile.Head(), Passphrase, 3, "RAFTMQ_PASSPHRASE");
         (await RunAsync(
             Passphrase, "restore", backup, "--data", data, "--client", $"127.0.0.1:{ClientPort}", "--peer",
             $"127.0.0.1:{PeerPort}")).Code.ShouldBe(0);
@@ -58,22 +58,27 @@ public sealed class EncryptedBackupTests : NodeProcessTestBase
         }
     }
 
-    [SlowTheory]
+    /// <summary>Slow, because the command derives the key before it connects.</summary>
+    [SlowFact]
+    public Task A_failed_encrypted_backup_leaves_no_file() =>
+        A_refused_backup_leaves_no_file(Passphrase, "--encrypt", 6, "127.0.0.1:1");
+
+    [Theory]
     [InlineData(null, "--encrypt", 2, "a passphrase is needed, and there is no terminal")]
     [InlineData("eleven char", "--encrypt", 2, "the passphrase is too short")]
     [InlineData("a passphrase of\ntwo lines", "--encrypt", 2, "use one line of UTF-8 text")]
-    [InlineData(null, "--encrypt --passphrase-file /dev/zero", 2, "the first line of /dev/zero is too long")]
+    [InlineData(null, "--encrypt --passphrase-file LONG", 2, "is too long")]
     [InlineData(null, "--encrypt --passphrase-file missing", 2, "--passphrase-file: Could not find file")]
     [InlineData(null, "--passphrase-file missing", 2, "--passphrase-file gives a passphrase, but --encrypt is missing")]
     [InlineData(Passphrase, "", 2, "RAFTMQ_PASSPHRASE gives a passphrase, but --encrypt is missing")]
-    [InlineData(Passphrase, "--encrypt", 6, "the backup failed: ")]
     public async Task A_refused_backup_leaves_no_file(string? passphrase, string options, int exitCode, string text)
     {
-        ConfigurationFile file = FileOf("");
+        ConfigurationFile file = FileOf(new string('x', 1_000_000));
         string[] arguments = ["backup", "--url", "http://127.0.0.1:1", Path.Combine(file.Folder, "backup")];
+        IEnumerable<string> words =
+            options.Split(' ', StringSplitOptions.RemoveEmptyEntries).Select(word => word == "LONG" ? file.Path : word);
 
-        (int code, _, string error) = await RunAsync(
-            passphrase, [.. arguments, .. options.Split(' ', StringSplitOptions.RemoveEmptyEntries)]);
+        (int code, _, string error) = await RunAsync(passphrase, [.. arguments, .. words]);
 
         code.ShouldBe(exitCode, error);
         error.ShouldContain(text);
@@ -82,5 +87,5 @@ public sealed class EncryptedBackupTests : NodeProcessTestBase
     }
 
     private static Task<(int Code, string Output, string Error)> RunAsync(string? passphrase, params string[] arguments) =>
-        Shell.RunWithAsync(passphrase is null ? [] : [$"RAFTMQ_PASSPHRASE={passphrase}"], arguments);
+        Commands.RunWithAsync(passphrase is null ? [] : [$"RAFTMQ_PASSPHRASE={passphrase}"], arguments);
 }

@@ -14,7 +14,7 @@ public sealed class DefinitionsCommandTests : IDisposable
 
     public void Dispose() => File.Delete(_file);
 
-    [SlowFact]
+    [Fact]
     public async Task A_file_is_refused_checked_and_imported()
     {
         await using Service service = await Service.StartAsync();

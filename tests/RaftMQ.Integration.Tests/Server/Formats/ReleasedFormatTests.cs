@@ -1,17 +1,20 @@
 using System.IO.Compression;
 using System.Net.Http.Json;
 using System.Text.Json.Nodes;
+using RaftMQ.Integration.Tests.Cli;
+using RaftMQ.Testing.Processes;
 
-namespace RaftMQ.Cluster.Tests.Formats;
+namespace RaftMQ.Integration.Tests.Server.Formats;
 
 /// <summary>
 /// A node continues with the data folder and the backups of each release. <c>tests/formats/record.py</c> has filled two virtual
 /// hosts alike: "snapshot" before the last snapshot of the folder, and "tail" after it. Nothing has expired, because the
 /// recording node had a clock in the year 2090.
 /// </summary>
-public sealed class ReleasedFormatTests : IDisposable
+public sealed class ReleasedFormatTests : IAsyncDisposable
 {
-    private readonly ServeCluster _cluster = new(1, timeouts: new { leaderWaitMs = 10_000, requestMs = 15_000 });
+    private readonly string _folder = Directory.CreateTempSubdirectory("raftmq-release-").FullName;
+    private TestCluster? _cluster;
     private string _host = "";
     private bool _isRestored;
 
@@ -19,19 +22,26 @@ public sealed class ReleasedFormatTests : IDisposable
 
     private static CancellationToken Cancelled => TestContext.Current.CancellationToken;
 
-    public void Dispose() => _cluster.Dispose();
+    private string DataFolder => Path.Combine(_folder, "node-1");
 
-    [SlowTheory]
+    private NodeClient Node => new(1, _cluster!.Urls[0].Port);
+
+    public async ValueTask DisposeAsync()
+    {
+        await (_cluster?.DisposeAsync() ?? ValueTask.CompletedTask);
+        Directory.Delete(_folder, recursive: true);
+    }
+
+    [Theory]
     [MemberData(nameof(Versions))]
     public async Task A_node_continues_with_the_folder_of_a_release(string version)
     {
-        await ZipFile.ExtractToDirectoryAsync(Releases.PathOf(version, "folder.zip"), _cluster.DataOf(1), Cancelled);
+        await ZipFile.ExtractToDirectoryAsync(Releases.PathOf(version, "folder.zip"), DataFolder, Cancelled);
 
         await RequireContentsAsync(version);
 
         await PostAsync("queues/orders/messages", new { body = "new" });
-        _cluster.Kill(1);
-        await _cluster.StartAllAsync();
+        await _cluster!.Embedded.Nodes[0].RestartAsync();
         (await ReceiveAsync("orders")).ShouldBe("new");
     }
 
@@ -43,7 +53,7 @@ public sealed class ReleasedFormatTests : IDisposable
     [MemberData(nameof(Versions))]
     public async Task The_encrypted_backup_of_a_release_is_restored(string version)
     {
-        string passphrase = Path.Combine(_cluster.Folder, "passphrase");
+        string passphrase = Path.Combine(_folder, "passphrase");
         await File.WriteAllTextAsync(passphrase, "passphrase of the fixture", Cancelled);
 
         await RestoreAsync(version, "encrypted.backup", "--passphrase-file", passphrase);
@@ -56,10 +66,10 @@ public sealed class ReleasedFormatTests : IDisposable
 
     private async Task RestoreAsync(string version, string file, params string[] options)
     {
-        using RaftMqProcess restore = RaftMqProcess.Start(
-            ["restore", Releases.PathOf(version, file), "--data", _cluster.DataOf(1), .. _cluster.AddressesOf(1), .. options]);
+        (int code, _, string error) =
+            await Commands.RunAsync(["restore", Releases.PathOf(version, file), "--data", DataFolder, .. options]);
 
-        (await restore.ExitAsync()).ShouldBe(0, restore.Output);
+        code.ShouldBe(0, error);
         _isRestored = true;
         await RequireContentsAsync(version);
     }
@@ -67,7 +77,7 @@ public sealed class ReleasedFormatTests : IDisposable
     private async Task RequireContentsAsync(string version)
     {
         JsonNode client = JsonNode.Parse(await File.ReadAllTextAsync(Releases.PathOf(version, "client.json"), Cancelled))!;
-        await _cluster.StartAllAsync();
+        _cluster = await TestCluster.StartWithAsync(1, plan => plan, _folder);
         foreach (string host in (string[])["snapshot", "tail"])
         {
             _host = host;
@@ -86,7 +96,7 @@ public sealed class ReleasedFormatTests : IDisposable
 
     private async Task<string> LogInAsync(string scheme, string credentials)
     {
-        using var http = new HttpClient { BaseAddress = _cluster[1].Url };
+        using var http = new HttpClient { BaseAddress = Node.Url };
         http.DefaultRequestHeaders.Authorization = new(scheme, credentials);
         return Values(await http.GetFromJsonAsync<JsonNode>("/v1/whoami", Cancelled), "user");
     }
@@ -138,7 +148,7 @@ public sealed class ReleasedFormatTests : IDisposable
         (await ReceiveAsync("groups")).ShouldBe("b1");
         using JsonContent accept = JsonContent.Create(new { outcome = "accept", receipts = new[] { receipt } });
         NodeResponse settled =
-            await _cluster[1].SendAsync(HttpMethod.Post, $"/v1/queues/groups/settle?vhost={_host}", accept, null);
+            await Node.SendAsync(HttpMethod.Post, $"/v1/queues/groups/settle?vhost={_host}", accept, null);
         ((int)settled.Status, await ReceiveAsync("groups")).ShouldBe(_isRestored ? (409, "") : (200, "a2"));
     }
 
@@ -190,7 +200,7 @@ public sealed class ReleasedFormatTests : IDisposable
     private async Task<JsonNode> SendAsync(HttpMethod method, string path, object? body = null, string? key = null)
     {
         using JsonContent? content = body is null ? null : JsonContent.Create(body);
-        NodeResponse response = await _cluster[1].SendAsync(method, "/v1/" + path, content, key);
+        NodeResponse response = await Node.SendAsync(method, "/v1/" + path, content, key);
         ((int)response.Status).ShouldBeInRange(200, 204, $"{path}: {response.Body}");
         return JsonNode.Parse(response.Body.Length == 0 ? "{}" : response.Body)!;
     }
