@@ -9,6 +9,7 @@ public sealed class ReadOnlyRequestTests
         [.. Routes.All.Where(route => route.Method == "GET" && route.Path != "/message/{topic}").Select(route => route.Path)];
 
     [SlowTheory]
+    [Trait("Category", "Sweep")]
     [MemberData(nameof(Paths))]
     public async Task A_get_leaves_the_state_as_it_is(string path)
     {

@@ -85,6 +85,7 @@ public sealed partial class RoutePermissionTests
     }
 
     [SlowTheory]
+    [Trait("Category", "Sweep")]
     [MemberData(nameof(Groups))]
     public async Task Each_gets_the_expected_response_and_a_refusal_changes_nothing(string group)
     {
