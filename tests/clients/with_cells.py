@@ -120,8 +120,8 @@ def shakes_hands(source, port, header):
 
 def check_addresses():
     log = shell("cat cell-a/?/log")
-    assert re.search(rf"audit: admin from {CLIENT} .*orders", log), f"no HTTP client in the audit log:\n{log}"
-    assert re.search(rf"audit: shop from {CLIENT} .*declare-queue jobs", log), f"no AMQP client in the audit log:\n{log}"
+    assert re.search(rf"\badmin\b.* {CLIENT} .*orders", log), f"no HTTP client in the audit log:\n{log}"
+    assert re.search(rf"\bshop\b.* {CLIENT} .*declare-queue jobs", log), f"no AMQP client in the audit log:\n{log}"
     header = b"PROXY TCP4 192.0.2.1 10.0.0.5 40000 5671\r\n"
     for port in [5671, 8080]:
         assert shakes_hands(BALANCER, port, header) and shakes_hands(CLIENT, port, b"")
@@ -137,7 +137,8 @@ def check_move():
 
     def has_moved(count):
         assert move.poll() is None, read("migrate.log")
-        return f"moved {count}," in read("migrate.log")
+        # A line of progress begins with the number of moved messages.
+        return re.search(rf"^\D*{count},", read("migrate.log"), re.MULTILINE) is not None
 
     wait_for("the first messages", lambda: has_moved(COUNT // 2))
     changed = EXAMPLE.replace("cell-a if { req.ssl_sni -i orders.", "cell-b if { req.ssl_sni -i orders.")

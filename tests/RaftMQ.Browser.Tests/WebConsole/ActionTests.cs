@@ -54,7 +54,7 @@ public sealed class ActionTests(Chromium chromium, SharedCluster shared)
 
         JsonElement ofApi = (await cluster.SendAsync("GET /v1/queues/unrouted")).GetProperty("settings");
         JsonElement.DeepEquals(JsonElement.Parse(ofForm), ofApi).ShouldBeTrue($"{ofForm}\n{ofApi}");
-        await Expect(tab.Dialog().GetByRole(AriaRole.Alert)).ToContainTextAsync("holds a slash");
+        await Expect(tab.Dialog().GetByRole(AriaRole.Alert)).ToContainTextAsync(Wording.Of("holds a slash"));
     }
 
     [BrowserFact]

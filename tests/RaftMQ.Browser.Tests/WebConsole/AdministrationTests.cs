@@ -73,7 +73,7 @@ public sealed class AdministrationTests(Chromium chromium, SharedCluster shared)
 
         await tab.BeginAsync("Import");
         await CheckAsync("nowhere");
-        await Expect(tab.Dialog()).ToContainTextAsync("nothing was imported");
+        await Expect(tab.Dialog()).ToContainTextAsync(Wording.Of("nothing was imported"));
         await CheckAsync("/");
         await Expect(tab.Dialog()).ToContainTextAsync("Import shop.json");
         (await cluster.NumberAsync("/v1/queues?search=imported", "total")).ShouldBe(0);

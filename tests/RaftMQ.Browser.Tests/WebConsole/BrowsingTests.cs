@@ -228,7 +228,7 @@ public sealed class BrowsingTests(Chromium chromium, SharedCluster shared)
         await GoToAsync("30");
         await Expect(tab.Card("Browse messages")).ToContainTextAsync("No message has this offset yet");
         await GoToAsync("31");
-        await Expect(tab.Card("Browse messages")).ToContainTextAsync("the next published message gets offset 30");
+        await Expect(tab.Card("Browse messages")).ToContainTextAsync(Wording.Of("the next published message gets offset 30"));
         await cluster.SendAsync("DELETE /v1/queues/offsets");
 
         async Task GoToAsync(string offset)

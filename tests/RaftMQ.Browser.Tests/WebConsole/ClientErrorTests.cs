@@ -1,3 +1,4 @@
+using System.Text.RegularExpressions;
 using RabbitMQ.Client;
 using RabbitMQ.Client.Events;
 using RabbitMQ.Client.Exceptions;
@@ -32,7 +33,7 @@ public sealed class ClientErrorTests(Chromium chromium)
 
         ILocator errors = tab.Card("Client errors").GetByRole(AriaRole.Listitem);
         await Expect(errors).ToContainTextAsync("351 channels closed");
-        await Expect(errors).ToContainTextAsync("inequivalent arg 'x-max-length' for queue 'orders'");
+        await Expect(errors).ToContainTextAsync(new Regex("x-max-length.*orders"));
         await Expect(errors).ToContainTextAsync("user anna in / · billing at 127.0.0.1:");
         await tab.ShouldLookRightAsync("errors-overview");
 
@@ -44,7 +45,8 @@ public sealed class ClientErrorTests(Chromium chromium)
         await tab.Link("billing").ClickAsync();
         await Expect(tab.Card("Channels")).ToContainTextAsync("unlimited");
         await tab.ShouldLookRightAsync("errors-connection");
-        cluster.Serve.Outputs().ShouldMatch("warn  channel-closed .*billing.* 406 PRECONDITION_FAILED");
+        cluster.Serve.Outputs().LinesOf(LogEvent.ClientError)
+            .ShouldContain(line => line.Contains("billing") && line.Contains("406 PRECONDITION_FAILED"));
     }
 
     [BrowserFact]

@@ -16,7 +16,8 @@ public sealed class GroupAndStreamTests(Chromium chromium, SharedCluster shared)
         await cluster.SendAsync("POST /v1/queues/grouped/receive", new { visibilityTimeoutMs = 900_000 });
         await tab.Button("Blocked 1").ClickAsync();
 
-        await Expect(tab.Card("Blocking messages")).ToContainTextAsync("anna waits: this message is unacked at an HTTP client");
+        await Expect(tab.Card("Blocking messages"))
+            .ToContainTextAsync("anna waits: this message " + Wording.Of("is unacked at an HTTP client"));
         await Expect(tab.Bodies()).ToHaveTextAsync("pay");
         await tab.ShouldLookRightAsync("groups");
         await tab.BeginAsync("Delete", ("Type grouped to confirm", "grouped"));

@@ -14,7 +14,7 @@ public sealed class LoginTests(Chromium chromium, SharedCluster shared)
         await using Tab tab = await chromium.OpenConsoleAsync(cluster.Url(2), "queues");
 
         await tab.LogInAsync("anna", "wrong horse");
-        await Expect(tab.Page.GetByRole(AriaRole.Alert)).ToContainTextAsync("the password is wrong");
+        await Expect(tab.Page.GetByRole(AriaRole.Alert)).ToContainTextAsync(Wording.Of("the password is wrong"));
         await tab.LogInAsync("anna");
         await Expect(tab.Row("invoices")).ToBeVisibleAsync();
         await tab.Page.ReloadAsync();
@@ -57,7 +57,7 @@ public sealed class LoginTests(Chromium chromium, SharedCluster shared)
         await Expect(tab.Page.Locator("nav a"))
             .ToContainTextAsync(["Overview", "Queues", "Exchanges", "Policies", "Limits", "Virtual hosts"]);
         await Expect(tab.Page.Locator("nav a")).ToHaveCountAsync(6);
-        await Expect(tab.Card("Browse messages")).ToContainTextAsync("no read permission");
+        await Expect(tab.Card("Browse messages")).ToContainTextAsync(Wording.Of("permission for the"));
         await tab.ActAsync("Delete", "no configure permission", ("Type mails to confirm", "mails"));
         await tab.GoAsync("users");
         await Expect(tab.Page.Locator("main .note.critical")).ToContainTextAsync("admin");

@@ -1,3 +1,4 @@
+using System.Text.RegularExpressions;
 using RabbitMQ.Client;
 using RabbitMQ.Client.Events;
 
@@ -37,11 +38,11 @@ public sealed class LostMessageTests(Chromium chromium, SharedCluster shared) : 
         await using Tab tab = await chromium.OpenConsoleAsync(_cluster.Url(1));
 
         await Expect(Problem(tab, "planted: dead letters have nowhere to go"))
-            .ToContainTextAsync("the exchange \"plantde\" does not exist; did you mean \"planted\"?");
+            .ToContainTextAsync(new Regex("\"plantde\".*\"planted\""));
         await Problem(tab, "planted: 25 messages were dropped").GetByRole(AriaRole.Link).ClickAsync();
 
         await Expect(tab.Card("Diagnosis").Locator(".badge")).ToHaveTextAsync(["losing", "no dead-letter route"]);
-        await Expect(tab.Card("Recent drops")).ToContainTextAsync("a consumer rejected the message");
+        await Expect(tab.Card("Recent drops")).ToContainTextAsync(Wording.Of("a consumer rejected the message"));
         await Expect(Fact(tab, "Dropped: rejected")).ToHaveTextAsync("25");
         await tab.ShouldLookRightAsync("losing");
     }
@@ -54,9 +55,9 @@ public sealed class LostMessageTests(Chromium chromium, SharedCluster shared) : 
         await _channel.QueueBindAsync("planted", "planted", "order.created", cancellationToken: Token);
         await PublishAsync("planted", "order.creatd", 85);
         await using Tab tab = await chromium.OpenConsoleAsync(_cluster.Url(1));
-        const string Hint = "\"order.creatd\" matches nothing; did you mean \"order.created\"?";
+        const string Hint = "\"order.created\"?";
 
-        await Expect(Problem(tab, "exchange planted: 85 messages were dropped")).ToContainTextAsync(Hint);
+        await Expect(Problem(tab, "planted: 85 ")).ToContainTextAsync(Hint);
         await Expect(tab.Card("Recent drops")).ToContainTextAsync(Hint);
         await tab.ShouldLookRightAsync("overview-drops");
         await Problem(tab, "exchange planted").GetByRole(AriaRole.Link).ClickAsync();
@@ -79,14 +80,14 @@ public sealed class LostMessageTests(Chromium chromium, SharedCluster shared) : 
         await PublishAsync("", "planted", 3);
         await using Tab tab = await chromium.OpenConsoleAsync(_cluster.Url(1));
 
-        await Expect(Problem(tab, "planted: 79 messages were dropped")).ToContainTextAsync("the time to live ended");
+        await Expect(Problem(tab, "planted: 79 ")).ToContainTextAsync(Wording.Of("the time to live ended"));
         await tab.Link("Queues").ClickAsync();
         await tab.Button("State").ClickAsync();
 
         await Expect(tab.Page.Locator("th[aria-sort=descending]")).ToHaveTextAsync("State");
         await Expect(tab.Page.Locator("tbody tr").First).ToContainTextAsync("losing");
         await tab.Link("planted").ClickAsync();
-        await Expect(tab.Card("Diagnosis")).ToContainTextAsync("nobody is receiving, with 3 messages ready");
+        await Expect(tab.Card("Diagnosis")).ToContainTextAsync(Wording.Of("nobody is receiving, with") + " 3 ");
         await Expect(Fact(tab, "Dropped: expired")).ToHaveTextAsync("79");
     }
 
@@ -100,7 +101,7 @@ public sealed class LostMessageTests(Chromium chromium, SharedCluster shared) : 
         await PublishAsync("", "planted", 50);
         await using Tab tab = await chromium.OpenConsoleAsync(_cluster.Url(1));
 
-        await Expect(Problem(tab, "planted: message ")).ToContainTextAsync("the queue has no failure limit");
+        await Expect(Problem(tab, "planted: message ")).ToContainTextAsync(Wording.Of("the queue has no failure limit"));
         await Problem(tab, "planted: message ").GetByRole(AriaRole.Link).ClickAsync();
 
         await Expect(tab.Card("Diagnosis").Locator(".badge.warning")).ToHaveTextAsync("failing");

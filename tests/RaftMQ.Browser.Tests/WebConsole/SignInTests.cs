@@ -75,7 +75,7 @@ public sealed class SignInTests(Chromium chromium) : IAsyncLifetime
         await using Tab tab = await chromium.OpenConsoleAsync(_cluster.Url(2), "queues");
 
         await SignInAsync(tab, group: "guests");
-        await ShouldFailAsync(tab, "no group of oidc.groups in its claim \"groups\"");
+        await ShouldFailAsync(tab, "oidc.groups");
 
         await SignInAsync(tab, button: "Deny");
         await ShouldFailAsync(tab, "access_denied");

@@ -22,7 +22,7 @@ public sealed class StuckQueueTests(Chromium chromium, SharedCluster shared)
         await using Tab tab = await chromium.OpenAsync();
 
         await tab.Page.GotoAsync(cluster.Url(1));
-        await Expect(tab.Card("Worth a look")).ToContainTextAsync("hung: the only consumer");
+        await Expect(tab.Card("Worth a look")).ToContainTextAsync("hung: " + Wording.Of("the only consumer"));
         await tab.Link("Queues").ClickAsync();
         await Expect(tab.Row("hung")).ToContainTextAsync("at prefetch");
         await tab.Link("hung").ClickAsync();
@@ -44,10 +44,10 @@ public sealed class StuckQueueTests(Chromium chromium, SharedCluster shared)
         await cluster.PublishAsync("tight", """{"id":12345678901234567891,"a,\" b":[]}""");
         await using Tab tab = await chromium.OpenConsoleAsync(cluster.Url(1), "queues/tight");
 
-        await Expect(tab.Card("Diagnosis")).ToContainTextAsync("refuses new ones");
+        await Expect(tab.Card("Diagnosis")).ToContainTextAsync(Wording.Of("refuses new ones"));
         await tab.ActAsync("Raise the limit", "Changed", ("Message limit", "10"));
 
-        await Expect(tab.Card("Diagnosis")).ToContainTextAsync("nobody is receiving");
+        await Expect(tab.Card("Diagnosis")).ToContainTextAsync(Wording.Of("nobody is receiving"));
         await tab.OpenMessageAsync();
         (await tab.Page.Locator(".messages pre").InnerTextAsync()).ShouldBe("""
             {
@@ -185,7 +185,7 @@ public sealed class StuckQueueTests(Chromium chromium, SharedCluster shared)
         }
 
         await tab.Button("Search").ClickAsync();
-        await Expect(tab.Card("Browse messages")).ToContainTextAsync("no read permission");
+        await Expect(tab.Card("Browse messages")).ToContainTextAsync(Wording.Of("permission for the"));
         await tab.ShouldLookRightAsync("refused");
 
         await cluster.SendAsync("DELETE /v1/users/leaver/permissions/%2F");
@@ -208,7 +208,8 @@ public sealed class StuckQueueTests(Chromium chromium, SharedCluster shared)
         await tab.ActAsync("Change the limit", "Changed", ("Message limit", "2"));
         await cluster.PublishAsync("ring", "b", "c");
 
-        await Expect(tab.Card("Diagnosis")).ToContainTextAsync("newest 2 messages, so each new message removes the oldest one");
+        await Expect(tab.Card("Diagnosis"))
+            .ToContainTextAsync("2 messages" + Wording.Of(", so each new message removes the oldest one"));
     }
 
     [BrowserFact]

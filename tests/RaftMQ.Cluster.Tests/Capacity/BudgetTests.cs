@@ -104,7 +104,8 @@ public sealed class BudgetTests
         refused.ShouldNotBeEmpty();
         refused
             .ShouldAllBe(response => response.Status == HttpStatusCode.InsufficientStorage && response.Reason == "memory-full");
-        refused[0].Body.ShouldContain($"{MemoryBudget} bytes of memory (budgets.memoryBytes)");
+        refused[0].Body.ShouldContain($"{MemoryBudget}");
+        refused[0].Body.ShouldContain("budgets.memoryBytes");
         (await node.PublishAsync("topic 0", "message")).Reason.ShouldBe("memory-full");
         (await node.PopAsync("topic 0")).Reason.ShouldBe("empty");
         (await node.ReportAsync()).ShouldNotBeNull().UsedOf("budgets.memoryBytes")

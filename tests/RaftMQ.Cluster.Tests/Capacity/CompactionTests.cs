@@ -33,7 +33,7 @@ public sealed class CompactionTests
         cluster.Start(away.Id);
         await cluster.UntilPhaseAsync(away.Id, "member");
         await cluster.UntilEqualAsync();
-        cluster.Process(away.Id).Output.ShouldContain("installed a snapshot");
+        cluster.Process(away.Id).Output.LinesOf(LogEvent.SnapshotInstalled).ShouldNotBeEmpty();
 
         // The node reads the messages from its own disk, also after a restart.
         (await away.PopAsync("orders")).Message.ShouldBe(MessageOf(100));
@@ -63,7 +63,7 @@ public sealed class CompactionTests
         await cluster.UntilCaughtUpAsync(wiped.Id);
         await cluster.UntilEqualAsync();
 
-        cluster.Process(wiped.Id).Output.ShouldContain("installed a snapshot");
+        cluster.Process(wiped.Id).Output.LinesOf(LogEvent.SnapshotInstalled).ShouldNotBeEmpty();
         cluster.Kill(leader.Id);
         await cluster.LeaderAsync();
         for (int i = 0; i < 150; i++)

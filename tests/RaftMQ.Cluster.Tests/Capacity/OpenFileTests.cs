@@ -31,12 +31,10 @@ public sealed class OpenFileTests
         cluster.Kill(1);
         idle.KeepComing();
         cluster.Start(1);
-        await Eventually.TrueAsync(
-            () => Task.FromResult(cluster.Process(1).Output.Contains("leader of term", StringComparison.Ordinal)),
-            cluster.Outputs);
+        await cluster.UntilLoggedAsync(1, LogEvent.LeadershipGained);
         idle.Dispose();
         await Eventually.TrueAsync(async () => (await node.PopAsync("orders")).Message == Message, cluster.Outputs);
-        cluster.Process(1).Output.ShouldContain($"this process may open {LowFileLimit} files");
+        cluster.Process(1).Output.LinesOf(LogEvent.FewOpenFiles).ShouldHaveSingleItem().ShouldContain($"{LowFileLimit}");
     }
 
     [SlowFact]
@@ -48,7 +46,7 @@ public sealed class OpenFileTests
 
         (await process.ExitAsync()).ShouldBe(2);
         process.Process.WaitForExit();
-        process.Output.ShouldContain("raftmq: this process may open 256 files, but a node needs 512; raise the limit");
+        process.Output.ShouldMatch(@"\b256\b.*\b512\b");
     }
 
     /// <summary>Connections that send nothing.</summary>

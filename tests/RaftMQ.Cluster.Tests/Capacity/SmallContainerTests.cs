@@ -1,8 +1,8 @@
 using System.Collections.Concurrent;
 using System.Net.Sockets;
 using System.Text;
-using System.Text.Json;
 using RaftMQ.Cluster.Tests.Support;
+using RaftMQ.Contracts;
 using RaftMQ.Server.Configuration;
 
 namespace RaftMQ.Cluster.Tests.Capacity;
@@ -38,7 +38,7 @@ public sealed class SmallContainerTests
         statuses.ShouldContain(200, cluster.Outputs());
 
         // On a slow machine, an upload waits at the barrier for over a second. It then counts as stalled, and may be evicted.
-        bool hasEvicted = cluster.Outputs().Contains("have used up their share", StringComparison.Ordinal);
+        bool hasEvicted = cluster.Outputs().Contains(Wording.Of("have used up their share"), StringComparison.Ordinal);
         statuses.ShouldBeSubsetOf([200, 429, 503, 504, .. hasEvicted ? [NoResponse] : (int[])[]], cluster.Outputs());
         await Eventually.TrueAsync(async () => (await leader.PublishAsync("orders", "after it")).IsDone, cluster.Outputs);
     }
@@ -69,8 +69,7 @@ public sealed class SmallContainerTests
         // too.
         int refused = statuses.Count(status => status == 429);
         await Eventually.TrueAsync(
-            async () => JsonElement.Parse(await client.GetStringAsync("/v1/queues/orders")).GetProperty("ready").GetInt32()
-                >= refused,
+            async () => (await client.GetStringAsync("/v1/queues/orders")).As<QueueResponse>().Ready >= refused,
             () => "a refused pop has kept its message");
         await Eventually.TrueAsync(async () => (await node.PopAsync("orders")).IsDone, cluster.Outputs);
     }
@@ -115,7 +114,7 @@ public sealed class SmallContainerTests
                     .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             });
 
-            await Eventually.TrueAsync(() => HasLogged("the heap is nearly full"), cluster.Outputs);
+            await cluster.UntilLoggedAsync(1, LogEvent.HeapNearlyFull);
             await Eventually.TrueAsync(async () => (await node.PopAsync("orders")).IsServed, cluster.Outputs);
         }
         finally
@@ -124,10 +123,8 @@ public sealed class SmallContainerTests
         }
 
         await Eventually.TrueAsync(async () => (await node.PublishAsync("orders", "after it")).IsDone, cluster.Outputs);
-        await Eventually.TrueAsync(() => HasLogged("the heap has room again"), cluster.Outputs);
-        HasLogged("OutOfMemory").ShouldBeFalse(cluster.Outputs());
-
-        bool HasLogged(string text) => cluster.Process(1).Output.Contains(text, StringComparison.Ordinal);
+        await cluster.UntilLoggedAsync(1, LogEvent.HeapRecovered);
+        cluster.Outputs().ShouldNotContain("OutOfMemory");
     }
 
     /// <summary>The default number of connections assumes that they are idle. Here all of them fill their buffers.</summary>

@@ -67,7 +67,7 @@ public sealed class SmallDiskTests : IDisposable
         using var stop = new CancellationTokenSource();
         (Accounting accounting, Task load) = await LoadAsync(cluster, await cluster.UntilLeadsAsync(1), stop.Token);
         await Eventually.TrueAsync(
-            () => cluster.Process(1).Output.Contains("transferring leadership to node", StringComparison.Ordinal), () =>
+            () => cluster.Process(1).Output.Has(LogEvent.LeaderFull), () =>
                 Describe(cluster, accounting, "it stays leader"));
 
         await RequireToGoOnAsync(cluster, accounting);
@@ -83,8 +83,8 @@ public sealed class SmallDiskTests : IDisposable
         using var stop = new CancellationTokenSource();
         (Accounting accounting, Task load) = await LoadAsync(cluster, await cluster.UntilLeadsAsync(1), stop.Token);
         await Eventually.TrueAsync(
-            () => cluster.Process(3).Output.Contains("the disk is full", StringComparison.Ordinal), () =>
-                Describe(cluster, accounting, "its disk never becomes full"));
+            () => cluster.Process(3).Output.Has(LogEvent.DiskFull),
+            () => Describe(cluster, accounting, "its disk never becomes full"));
 
         await RequireToGoOnAsync(cluster, accounting);
         await VerifyAsync(cluster, accounting, load, stop);

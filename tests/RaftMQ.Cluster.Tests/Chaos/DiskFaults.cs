@@ -36,7 +36,6 @@ internal static class DiskFaults
     /// </summary>
     public static async Task<string> FillAsync(TestBed testBed, int target, TimeSpan duration, Random random)
     {
-        const string Full = "is full";
         MountedDisk disk = testBed.DiskOf(target);
         RaftMqProcess process = testBed.Cluster.Process(target);
         int before = process.Output.Length;
@@ -48,7 +47,8 @@ internal static class DiskFaults
                 fillers.Add(filler);
             }
 
-            return process.Output.IndexOf(Full, before, StringComparison.Ordinal) >= 0;
+            string log = process.Output[before..];
+            return log.Has(LogEvent.DiskFull) || log.Has(LogEvent.DiskReserveUsed) || log.Has(LogEvent.LeaderFull);
         }
 
         await testBed.FillUntilAsync(IsFull, $"node {target} does not become full");
@@ -74,7 +74,8 @@ internal static class DiskFaults
         await TestBed.WaitAsync(duration);
         RaftMqProcess process = testBed.Cluster.Start(target);
         await testBed.UntilMemberAsync(target);
-        bool isPassedOver = inSnapshots && process.Output.Contains("ignoring a snapshot", StringComparison.Ordinal);
+        bool isPassedOver =
+            inSnapshots && process.Output.Contains(Wording.Of("ignoring a snapshot"), StringComparison.Ordinal);
         string now = await IncarnationAsync(testBed, target);
         (now != before || isPassedOver).ShouldBeTrue($"node {target} did not find the damage\n{testBed.Cluster.Outputs()}");
         return $"a byte of {(inSnapshots ? "each snapshot" : "a segment")}; "

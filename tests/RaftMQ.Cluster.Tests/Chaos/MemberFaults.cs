@@ -50,7 +50,7 @@ internal static class MemberFaults
     private static async Task LeaveAsync(TestBed testBed, int id)
     {
         await Eventually.TrueAsync(
-            () => testBed.Cluster.Process(id).Output.Contains("no longer a member", StringComparison.Ordinal),
+            () => testBed.Cluster.Process(id).Output.Has(LogEvent.NodeRemoved),
             testBed.Cluster.Outputs);
         await testBed.Cluster.StopAsync(id);
         testBed.Cluster.Wipe(id);

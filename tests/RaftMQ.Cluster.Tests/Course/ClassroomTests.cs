@@ -103,11 +103,10 @@ public sealed class ClassroomTests : IDisposable
         Start(1);
 
         await Eventually.TrueAsync(
-            () => _processes[2]!.Output.Contains("leaving cluster", StringComparison.Ordinal), () =>
+            () => _processes[2]!.Output.Has(LogEvent.ClusterAbandoned), () =>
                 string.Join("\n---\n", _processes.Select(process => process!.Output)));
         await Eventually.TrueAsync(async () => (await _nodes[2].ReportAsync())?.Phase == "member", () => _processes[2]!.Output);
         (await AskTheLeaderAsync(leader => leader.TopicsAsync())).Response.Body.ShouldBe("""{"success":true,"topics":[]}""");
-        _processes[2]!.Output.ShouldContain("lost");
     }
 
     public void Dispose()

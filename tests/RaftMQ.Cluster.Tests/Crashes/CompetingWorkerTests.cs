@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Net.Http.Json;
 using System.Text.Json;
 using RaftMQ.Cluster.Tests.Support;
+using RaftMQ.Contracts;
 
 namespace RaftMQ.Cluster.Tests.Crashes;
 
@@ -159,14 +160,15 @@ public sealed class CompetingWorkerTests
     private static async Task<IReadOnlyList<Received>> ReceiveAsync(NodeClient node, int visibilityTimeoutMs, int waitMs = 20_000)
     {
         JsonElement response = await AskAsync(node, HttpMethod.Post, "/receive", new { visibilityTimeoutMs, waitMs });
-        return response.GetProperty("messages").Deserialize<Received[]>(JsonSerializerOptions.Web)!;
+        return [.. response.As<ReceiveResponse>().Messages
+            .Select(message => new Received(message.Receipt, message.Body!, message.Failures, message.Redelivered))];
     }
 
     private static async Task<string[]> SettleAsync(NodeClient node, string receipt)
     {
         JsonElement response =
             await AskAsync(node, HttpMethod.Post, "/settle", new { outcome = "accept", receipts = new[] { receipt } });
-        return response.GetProperty("results").Deserialize<string[]>()!;
+        return [.. response.As<SettleResponse>().Results];
     }
 
     /// <summary>Sends a request. A settle with a stale receipt is not an error here: its results are returned.</summary>

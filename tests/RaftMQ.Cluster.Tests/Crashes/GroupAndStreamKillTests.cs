@@ -6,6 +6,7 @@ using System.Threading.Channels;
 using RabbitMQ.Client;
 using RabbitMQ.Client.Events;
 using RaftMQ.Cluster.Tests.Support;
+using RaftMQ.Contracts;
 
 namespace RaftMQ.Cluster.Tests.Crashes;
 
@@ -72,7 +73,7 @@ public sealed class GroupAndStreamKillTests : IAsyncDisposable
         }
 
         await FinishAsync(publishing);
-        await UntilAsync(async () => (await SendAsync(HttpMethod.Get, "")).GetProperty("bytes").GetInt64() == 0, "empty queue");
+        await UntilAsync(async () => (await SendAsync(HttpMethod.Get, "")).As<QueueResponse>().Bytes == 0, "empty queue");
         await _cluster.UntilEqualAsync();
         failures.ShouldAllBe(count => count > 0);
         TestLength.Print($"{_published:N0} messages in {Groups:N0} groups, {failures.Sum():N0} failures");
@@ -120,7 +121,7 @@ public sealed class GroupAndStreamKillTests : IAsyncDisposable
         await UntilAsync(() => Task.FromResult(read.All(count => count == _published)), "complete replay on each node");
         await UntilAsync(async () => await StoredOffsetAsync() == _published, "stored offset at the end");
         await _cluster.UntilEqualAsync();
-        _cluster.Process(2).Output.ShouldContain("installed a snapshot");
+        _cluster.Process(2).Output.LinesOf(LogEvent.SnapshotInstalled).ShouldNotBeEmpty();
         TestLength.Print($"{_published:N0} messages in the stream");
     }
 
@@ -251,7 +252,7 @@ public sealed class GroupAndStreamKillTests : IAsyncDisposable
     }
 
     private async Task<long> StoredOffsetAsync() =>
-        (await SendAsync(HttpMethod.Get, "/offsets/audit")).GetProperty("offset").GetInt64();
+        (await SendAsync(HttpMethod.Get, "/offsets/audit")).As<OffsetResponse>().Offset;
 
     /// <summary>Writes until the running nodes have deleted the log that the killed node would need.</summary>
     private async Task OutrunAsync(Bulk bulk)

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Net.Http.Json;
 using System.Text.Json;
 using RaftMQ.Cluster.Tests.Support;
+using RaftMQ.Contracts;
 
 namespace RaftMQ.Cluster.Tests.Crashes;
 
@@ -72,7 +73,7 @@ public sealed class OperationKillTests
             string own = $"own-{client}-{turn}";
             int number = (turn * Clients) + client;
             JsonElement published = await requests.PostAsync("exchanges/orders/messages", new { body = $"{number}" });
-            published.GetProperty("messages")[0].GetProperty("queues").GetInt32().ShouldBe(2);
+            published.As<PublishResponse>().Messages[0].Queues.ShouldBe(2);
             _published.TryAdd(number, true).ShouldBeTrue();
             await HandleOneAsync(requests);
             await ParkAndPurgeAsync(requests, own);
@@ -104,7 +105,7 @@ public sealed class OperationKillTests
         JsonElement extended = await requests.PostAsync(
             $"queues/{own}/settle",
             new { outcome = "extend", receipts = new[] { first.Receipt }, visibilityTimeoutMs = LeaseMs });
-        extended.GetProperty("results")[0].GetString().ShouldBe("done");
+        extended.As<SettleResponse>().Results[0].ShouldBe("done");
         await SettleAsync(requests, own, first, "release");
         Received second = await ReceiveAsync(requests, own);
         second.Body.ShouldBe("again", "a release counts no failure");
@@ -122,19 +123,19 @@ public sealed class OperationKillTests
         await requests.PutAsync($"queues/q{host}");
         await requests.PutAsync($"policies/p{host}", new { pattern = "^q$", settings = new { maxMessages = 10 } });
         await requests.PutAsync($"policies/p{host}", new { pattern = "^q$", settings = new { maxMessages = 1 } });
-        (await requests.SendAsync(HttpMethod.Get, $"queues/q{host}", null)).GetProperty("policy").GetString().ShouldBe("p");
+        (await requests.SendAsync(HttpMethod.Get, $"queues/q{host}", null)).As<QueueResponse>().Policy.ShouldBe("p");
         await requests.PutAsync($"exchanges/x{host}", new { type = "direct" });
         JsonElement binding = await requests.PostAsync($"exchanges/x/bindings{host}", new { queue = "q", routingKey = "k" });
         await requests.PostAsync($"exchanges/x/messages{host}", new { body = "routed", routingKey = "k" });
-        await requests.DeleteAsync($"bindings/{binding.GetProperty("id")}{host}");
-        (await requests.DeleteAsync($"exchanges/x{host}")).GetProperty("bindings").GetInt32().ShouldBe(0);
+        await requests.DeleteAsync($"bindings/{binding.As<CreateBindingResponse>().Id}{host}");
+        (await requests.DeleteAsync($"exchanges/x{host}")).As<DeleteExchangeResponse>().Bindings.ShouldBe(0);
         await requests.DeleteAsync($"policies/p{host}");
         await requests.PostAsync($"queues/q/messages{host}", new { body = "fits without the policy" });
         CountIn(await requests.DeleteAsync($"queues/q{host}")).ShouldBe(2);
         await requests.DeleteAsync($"vhosts/{own}");
     }
 
-    private static int CountIn(JsonElement response) => response.GetProperty("messages").GetInt32();
+    private static long CountIn(JsonElement response) => response.As<MessageCountResponse>().Messages;
 
     /// <summary>
     /// Receives an order. Its number decides whether it is accepted, becomes a dead letter, or is replaced by another message in
@@ -171,8 +172,8 @@ public sealed class OperationKillTests
     private static async Task<Received> ReceiveAsync(RepeatingClient requests, string queue)
     {
         JsonElement response = await requests.PostAsync($"queues/{queue}/receive", new { visibilityTimeoutMs = LeaseMs });
-        return response.GetProperty("messages").EnumerateArray()
-            .Select(message => message.Deserialize<Received>(JsonSerializerOptions.Web)!).SingleOrDefault(new Received("", ""));
+        return response.As<ReceiveResponse>().Messages
+            .Select(message => new Received(message.Receipt, message.Body!)).SingleOrDefault(new Received("", ""));
     }
 
     private static Task<JsonElement> SettleAsync(RepeatingClient requests, string queue, Received message, string outcome) =>
@@ -184,10 +185,10 @@ public sealed class OperationKillTests
         (await NumbersInAsync(requests, "copy")).ShouldBe(all);
         (await NumbersInAsync(requests, "dead")).ShouldBe(all.Where(number => number % 3 == 1));
         (await NumbersInAsync(requests, "out")).ShouldBe(all.Where(number => number % 3 == 2));
-        JsonElement work = await requests.SendAsync(HttpMethod.Get, "queues/work", null);
-        (work.GetProperty("held").GetInt32(), work.GetProperty("parked").GetInt32()).ShouldBe((0, 0));
-        work.GetProperty("published").GetInt32().ShouldBe(all.Length);
-        work.GetProperty("deadLettered").GetInt32().ShouldBe(all.Count(number => number % 3 == 1));
+        QueueResponse work = (await requests.SendAsync(HttpMethod.Get, "queues/work", null)).As<QueueResponse>();
+        (work.Held, work.Parked).ShouldBe((0, 0));
+        work.Published.ShouldBe(all.Length);
+        work.DeadLettered.ShouldBe(all.Count(number => number % 3 == 1));
     }
 
     /// <summary>Drains a queue, and returns the numbers in its messages in ascending order.</summary>

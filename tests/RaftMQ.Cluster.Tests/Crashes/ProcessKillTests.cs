@@ -139,7 +139,7 @@ public sealed class ProcessKillTests
         await load;
 
         responses.Where(response => !response.IsDone).Select(response => response.Reason).ShouldBeEmpty();
-        cluster.Process(leader.Id).Output.ShouldContain("transferring leadership");
+        cluster.Process(leader.Id).Output.LinesOf(LogEvent.LeaderStopping).ShouldNotBeEmpty();
 
         async Task PublishUntilAsync(NodeClient client, CancellationToken stopped)
         {

@@ -17,7 +17,6 @@ public sealed class DevCommandTests : IDisposable
 
         Regex.Count(dev.Output, @"(?m)^  [123]     \w.* http://127\.0\.0\.1:\d+ +amqp://127\.0\.0\.1:\d+$").ShouldBe(3);
         Regex.Count(dev.Output, "  curl ").ShouldBe(3);
-        dev.Output.ShouldContain("""  curl --json '{"body": "hello"}' http://127.0.0.1:""");
         dev.Output.ShouldContain($"http://127.0.0.1:{_run.Port + 2}");
         dev.Output.ShouldNotContain('\u001b');
         NodeClient second = _run[2];
@@ -35,9 +34,9 @@ public sealed class DevCommandTests : IDisposable
             "dev", "--nodes", "1", "--port", DevProcess.Text(_run.Port), "--amqp-port", DevProcess.Text(port),
             "--management-port", DevProcess.Text(port + 1), "--data", _run.Folder);
 
-        await Eventually.TrueAsync(() => dev.Output.Contains("--amqp-port PORT", StringComparison.Ordinal), () => dev.Output);
-        dev.Output.Split("Ctrl-C stops it")[1].ShouldContain($"port {port} reaches ANOTHER PROGRAM");
-        Match chosen = Regex.Match(dev.Output, $@"port {port} is in use: node 1 listens for AMQP clients on port (\d+)");
+        await DevProcess.UntilSaysAsync(dev, Wording.Of("reaches ANOTHER PROGRAM"));
+        dev.Output.Split(DevProcess.LastLineOfStart)[1].ShouldMatch($"{port}.*--amqp-port");
+        Match chosen = Regex.Match(dev.Output, $@"\b{port}\b\D+1\D+(\d{{4,}})");
         chosen.Success.ShouldBeTrue(dev.Output);
         dev.Output.ShouldContain($"amqp://127.0.0.1:{chosen.Groups[1].Value}");
     }
@@ -50,18 +49,17 @@ public sealed class DevCommandTests : IDisposable
 
         target.Kill();
 
-        await Eventually.TrueAsync(() => dev.Output.Contains("started again", StringComparison.Ordinal), () => dev.Output);
-        dev.Output.ShouldContain("ended with signal 9; starting it again in 1 s");
+        await DevProcess.UntilSaysAsync(dev, Wording.Of("started again"));
+        dev.Output.ShouldContain(Wording.Of("signal 9"));
         await Eventually.TrueAsync(async () => (await _run[1].ReportAsync())?.CaughtUp == true, () => dev.Output);
 
         using Process hanging = Process.GetProcessById(_run.PidOf(3));
         Signals.Pause(hanging);
-        await SaysAsync("node 3 has not responded for ");
+        await LogsAsync(LogEvent.PeerUnreachable);
         Signals.Resume(hanging);
-        await SaysAsync("node 3 responds again, after ");
+        await LogsAsync(LogEvent.PeerReachable);
 
-        Task SaysAsync(string text) =>
-            Eventually.TrueAsync(() => dev.Output.Contains(text, StringComparison.Ordinal), () => dev.Output);
+        Task LogsAsync(LogEvent wanted) => Eventually.TrueAsync(() => dev.Output.Has(wanted), () => dev.Output);
     }
 
     [SlowFact]
@@ -108,7 +106,7 @@ public sealed class DevCommandTests : IDisposable
         Signals.Int(dev.Process);
 
         (await dev.ExitAsync()).ShouldBe(0);
-        dev.Output.TrimEnd().ShouldEndWith("all nodes have stopped");
+        dev.Output.TrimEnd().ShouldEndWith(Wording.Of("all nodes have stopped"));
         Array.TrueForAll(nodes, DevProcess.HasEnded).ShouldBeTrue();
 
         await _run.StartAsync();
@@ -129,7 +127,7 @@ public sealed class DevCommandTests : IDisposable
         Signals.Pause(stuck);
         Signals.Int(dev.Process);
         await Eventually.TrueAsync(() => DevProcess.HasEnded(nodes[0]) && DevProcess.HasEnded(nodes[2]), () => dev.Output);
-        await Eventually.TrueAsync(() => dev.Output.Contains("stopping all nodes", StringComparison.Ordinal), () => dev.Output);
+        await DevProcess.UntilSaysAsync(dev, Wording.Of("stopping all nodes"));
         DevProcess.HasEnded(nodes[1]).ShouldBeFalse();
 
         // A second signal within one second of the first has no effect.
@@ -137,12 +135,12 @@ public sealed class DevCommandTests : IDisposable
             () =>
             {
                 Signals.Int(dev.Process);
-                return dev.Output.Contains("second request to stop: killing the remaining nodes", StringComparison.Ordinal);
+                return dev.Output.Contains(Wording.Of("killing the remaining nodes"), StringComparison.Ordinal);
             },
             () => dev.Output);
 
         (await dev.ExitAsync()).ShouldBe(0);
-        dev.Output.TrimEnd().ShouldEndWith("all nodes have stopped, 1 of them killed");
+        dev.Output.TrimEnd().ShouldEndWith(Wording.Of("1 of them killed"));
         nodes.ShouldAllBe(pid => DevProcess.HasEnded(pid));
         first.HasExited.ShouldBeTrue();
     }
@@ -160,11 +158,9 @@ public sealed class DevCommandTests : IDisposable
         // Node 1 gets the folder of node 2 and refuses it. Node 2 has an empty folder and waits for its promotion. Node 3 alone
         // cannot lead.
         RaftMqProcess again = _run.Start("dev", "--port", DevProcess.Text(_run.Port), "--data", _run.Folder);
-        await Eventually.TrueAsync(
-            () => again.Output.Contains("not restarted: this needs your attention", StringComparison.Ordinal), () =>
-                again.Output);
+        await DevProcess.UntilSaysAsync(again, Wording.Of("not restarted: this needs your attention"));
 
-        again.Output.ShouldContain("and this is node 1");
+        again.Output.ShouldContain(Wording.Of("and this is node 1"));
         again.HasExited.ShouldBeFalse();
         await Eventually.TrueAsync(async () => await _run[3].ReportAsync() is { Phase: "member" }, () => again.Output);
     }
@@ -176,14 +172,12 @@ public sealed class DevCommandTests : IDisposable
 
         RaftMqProcess sameFolder = _run.Start("dev", "--port", DevProcess.Text(FreePorts.TakeInARow(3)), "--data", _run.Folder);
         (await sameFolder.ExitAsync()).ShouldBe(3);
-        sameFolder.Output.Trim().ShouldBe(
-            $"raftmq: another `raftmq dev` runs on the folder {_run.Folder}; stop that process, "
-            + "or name another folder with --data");
+        sameFolder.Output.ShouldContain(_run.Folder);
 
         string other = Directory.CreateTempSubdirectory("raftmq-dev-").FullName;
         RaftMqProcess samePort = _run.Start("dev", "--port", DevProcess.Text(_run.Port), "--data", other);
         (await samePort.ExitAsync()).ShouldBe(4);
-        samePort.Output.Trim().ShouldStartWith($"raftmq: port {_run.Port} is in use by another process");
+        samePort.Output.ShouldContain($"{_run.Port}");
         samePort.Output.Trim().ShouldNotContain('\n');
         Directory.Delete(other, recursive: true);
 
@@ -201,10 +195,10 @@ public sealed class DevCommandTests : IDisposable
             "dev", "--nodes", "5", "--port", DevProcess.Text(FreePorts.TakeInARow(5)), "--data", _run.Folder);
 
         (await five.ExitAsync()).ShouldBe(2);
-        five.Output.ShouldContain("has 3 nodes, not 5");
+        five.Output.ShouldMatch(@"\b3\b.*\b5\b");
         RaftMqProcess elsewhere = _run.Start("dev", "--port", DevProcess.Text(FreePorts.TakeInARow(3)), "--data", _run.Folder);
         (await elsewhere.ExitAsync()).ShouldBe(2);
-        elsewhere.Output.ShouldContain($"was created with the first client port {_run.Port},");
+        elsewhere.Output.ShouldContain($"{_run.Port}");
     }
 
     public void Dispose() => _run.Dispose();

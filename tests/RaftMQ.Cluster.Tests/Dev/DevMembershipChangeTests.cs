@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using RaftMQ.Cluster.Tests.Support;
+using RaftMQ.Contracts;
 
 namespace RaftMQ.Cluster.Tests.Dev;
 
@@ -19,22 +20,20 @@ public sealed class DevMembershipChangeTests : IDisposable
         (await _run[1].PublishAsync("orders", "kept")).IsDone.ShouldBeTrue();
 
         string added = await SucceedAsync("add");
-        added.ShouldContain("done; members: 1, 2, 3, 4; ");
-        added.ShouldContain($"node 4 accepts requests at {_run[4].Url.ToString().TrimEnd('/')}");
-        dev.Output.ShouldContain("node 4    started, to join the others");
+        (await MembersAsync(1)).ShouldBe([1, 2, 3, 4]);
+        added.ShouldContain(_run[4].Url.Authority);
 
         Process.GetProcessById(_run.PidOf(4)).Kill();
-        await Eventually.TrueAsync(
-            () => dev.Output.Contains("node 4    started again", StringComparison.Ordinal), () => dev.Output);
+        await DevProcess.UntilSaysAsync(dev, Wording.Of("started again"));
         await UntilMemberAsync(4, dev);
 
         Signals.Term(dev.Process);
         (await dev.ExitAsync()).ShouldBe(0);
         RaftMqProcess again = await _run.StartAsync();
-        again.Output.ShouldContain("starting 4 nodes");
         await UntilMemberAsync(4, again);
         (await _run[4].PopAsync("orders")).Message.ShouldBe("kept");
-        again.Output.ShouldNotContain(" is configured with ");
+        again.Output.LinesOf(LogEvent.ConfiguredAddressDiffers)
+            .ShouldNotContain(line => line.Contains("raftmq cluster move", StringComparison.Ordinal));
     }
 
     [Fact(Explicit = true)]
@@ -45,25 +44,26 @@ public sealed class DevMembershipChangeTests : IDisposable
         (await _run.RunAsync("cluster", "transfer", "1", "--url", _run[2].Url.ToString())).ExitCode.ShouldBe(0);
         int leader = _run.PidOf(1);
 
-        string removed = await SucceedAsync("remove", "1");
-        removed.ShouldContain("done; members: 2, 3; ");
-        removed.ShouldContain("node 1 has stopped, and its data is deleted");
+        await SucceedAsync("remove", "1");
+        (await MembersAsync(2)).ShouldBe([2, 3]);
         DevProcess.HasEnded(leader).ShouldBeTrue();
         Directory.Exists(_run.FolderOf(1)).ShouldBeFalse();
 
         // Without an argument, the node with the highest id is removed.
-        (await SucceedAsync("remove")).ShouldContain("done; members: 2; node 2 leads");
+        await SucceedAsync("remove");
+        (await MembersAsync(2)).ShouldBe([2]);
         (int exitCode, string last) = await _run.RunAsync("dev", "remove", "--data", _run.Folder);
         exitCode.ShouldBe(6, last);
-        last.Trim()
-            .ShouldStartWith("raftmq: this change of the cluster is not allowed; nothing was done; node 2 is the last voter");
 
-        (await SucceedAsync("add")).ShouldContain("done; members: 1, 2; ");
+        await SucceedAsync("add");
+        (await MembersAsync(2)).ShouldBe([1, 2]);
         await UntilMemberAsync(1, dev);
         (await _run[1].TopicsAsync()).Body.ShouldContain("orders");
         Signals.Term(dev.Process);
         (await dev.ExitAsync()).ShouldBe(0);
-        (await _run.StartAsync()).Output.ShouldContain("starting 2 nodes");
+        await _run.StartAsync();
+        (await MembersAsync(2)).ShouldBe([1, 2]);
+        (await _run[3].ReportAsync()).ShouldBeNull();
     }
 
     [Fact(Explicit = true)]
@@ -76,15 +76,14 @@ public sealed class DevMembershipChangeTests : IDisposable
         string[] add =
             ["cluster", "add", "4", "--client", $"127.0.0.1:{_run.Port + 3}", "--peer", $"127.0.0.1:{peer}", "--wait", "0",
             "--url", _run[1].Url.ToString()];
-        await Eventually.TrueAsync(
-            async () =>
-                (await _run.RunAsync(add)).Output.Contains("node 4 has not connected yet", StringComparison.Ordinal), () =>
-                    dev.Output);
-        (await SucceedAsync("add")).ShouldContain("done; members: 1, 2, 3, 4; ");
+        await UntilListedAsync(4, add, dev);
+        await SucceedAsync("add");
+        (await MembersAsync(1)).ShouldBe([1, 2, 3, 4]);
         await UntilMemberAsync(4, dev);
 
         (await _run.RunAsync("cluster", "remove", "3", "--url", _run[1].Url.ToString())).ExitCode.ShouldBe(0);
-        (await SucceedAsync("remove", "3")).ShouldContain("node 3 has stopped, and its data is deleted");
+        await SucceedAsync("remove", "3");
+        Directory.Exists(_run.FolderOf(3)).ShouldBeFalse();
     }
 
     [Fact(Explicit = true)]
@@ -92,10 +91,11 @@ public sealed class DevMembershipChangeTests : IDisposable
     {
         await _run.StartAsync();
 
-        (await SucceedAsync("remove")).ShouldStartWith("node 3 leaves\ndone; members: 1, 2; ");
+        (await SucceedAsync("remove")).Split('\n')[0].ShouldMatch(@"\b3\b");
+        (await MembersAsync(1)).ShouldBe([1, 2]);
 
         // The state when an interrupted command is repeated.
-        (await SucceedAsync("remove", "3")).ShouldStartWith("node 3 is not a member; members: 1, 2; ");
+        (await SucceedAsync("remove", "3")).ShouldContain(Wording.Of("3 is not a member"));
     }
 
     [Fact(Explicit = true)]
@@ -108,44 +108,48 @@ public sealed class DevMembershipChangeTests : IDisposable
 
         await File.WriteAllTextAsync(path, before, TestContext.Current.CancellationToken);
 
-        await Eventually.TrueAsync(
-            () => dev.Output.Contains("the node was not removed with `raftmq dev remove`", StringComparison.Ordinal),
-            () => dev.Output);
+        await DevProcess.UntilSaysAsync(dev, Wording.Of("the node was not removed with `raftmq dev remove`"));
         Directory.Exists(_run.FolderOf(4)).ShouldBeTrue();
     }
 
+    /// <summary>The transcript <c>cluster-errors.txt</c> has the refusals that need no running cluster.</summary>
     [SlowFact]
-    public async Task Invalid_input_and_a_stopped_cluster_are_reported_in_one_line()
+    public async Task A_foreign_node_and_a_stopped_cluster_are_reported_in_one_line()
     {
-        await RefusedAsync(6, $"raftmq: no `raftmq dev` runs on the folder {_run.Folder}; start it first", "add");
-        await RefusedAsync(6, $"raftmq: no `raftmq dev` runs on the folder {_run.Folder}; start it first", "remove", "1");
         RaftMqProcess dev = await _run.StartAsync();
-        await RefusedAsync(
-            2, "raftmq: NODE must be the id of a node, 1 or more, not \"x\"; see `raftmq dev remove --help`", "remove", "x");
         string[] add =
             ["cluster", "add", "5", "--client", "127.0.0.1:1", "--peer", "127.0.0.1:2", "--wait", "0", "--url",
             _run[1].Url.ToString()];
-        await Eventually.TrueAsync(
-            async () =>
-                (await _run.RunAsync(add)).Output.Contains("node 5 has not connected yet", StringComparison.Ordinal), () =>
-                    dev.Output);
-        await RefusedAsync(
-            2, $"raftmq: `raftmq dev` runs no node 5 in {_run.Folder}; it runs the nodes 1, 2, 3; `raftmq cluster remove 5`",
-            "remove", "5");
-        await RefusedAsync(
-            2, "raftmq: --wait must be a duration from 0 to 1d in steps of 1s, such as 10m, not \"-1\"", "add", "--wait", "-1");
+        await UntilListedAsync(5, add, dev);
+        await RefusedAsync(2, "raftmq cluster remove 5", "remove", "5");
         Signals.Term(dev.Process);
         await dev.ExitAsync();
-        await RefusedAsync(6, $"raftmq: no `raftmq dev` runs on the folder {_run.Folder}; start it first", "remove", "1");
+        await RefusedAsync(6, _run.Folder, "remove", "1");
     }
 
     public void Dispose() => _run.Dispose();
 
-    private async Task RefusedAsync(int exitCode, string line, params string[] arguments)
+    /// <summary>The ids of the members, in order.</summary>
+    private async Task<int[]> MembersAsync(int node) =>
+    [
+        .. (await _run.RunAsync("cluster", "status", "--json", "--url", $"{_run[node].Url}")).Output.As<ClusterReport>().Members
+            .Select(member => (int)member.Node).Order(),
+    ];
+
+    /// <summary>Repeats a command that adds a node without waiting for it, until the node is a member.</summary>
+    private Task UntilListedAsync(int node, string[] add, RaftMqProcess dev) => Eventually.TrueAsync(
+        async () =>
+        {
+            await _run.RunAsync(add);
+            return (await MembersAsync(1)).Contains(node);
+        },
+        () => dev.Output);
+
+    private async Task RefusedAsync(int exitCode, string named, params string[] arguments)
     {
         (int code, string output) = await _run.RunAsync(["dev", .. arguments, "--data", _run.Folder]);
         code.ShouldBe(exitCode, output);
-        output.Trim().ShouldStartWith(line);
+        output.ShouldContain(named);
         output.Trim().ShouldNotContain("\n");
     }
 

@@ -9,6 +9,8 @@ internal sealed class DevProcess : IDisposable
 {
     private readonly List<RaftMqProcess> _started = [];
 
+    public static string LastLineOfStart { get; } = Wording.Of("Ctrl-C stops it");
+
     public string Folder { get; } = Directory.CreateTempSubdirectory("raftmq-dev-").FullName;
 
     /// <summary>The client port of node 1. The ports of two additional nodes are free as well.</summary>
@@ -35,7 +37,7 @@ internal sealed class DevProcess : IDisposable
     public async Task<RaftMqProcess> StartAsync()
     {
         RaftMqProcess dev = Start("dev", "--port", Text(Port), "--data", Folder);
-        await Eventually.TrueAsync(() => dev.Output.Contains("Ctrl-C stops it", StringComparison.Ordinal), () => dev.Output);
+        await UntilSaysAsync(dev, LastLineOfStart);
 
         // On a busy machine the table appears before the leader is elected and before all nodes are members.
         int[] nodes =
@@ -67,6 +69,9 @@ internal sealed class DevProcess : IDisposable
     public string FolderOf(int node) => Path.Combine(Folder, $"node-{node}");
 
     public int PidOf(int node) => int.Parse(File.ReadAllText(Path.Combine(FolderOf(node), "pid")), CultureInfo.InvariantCulture);
+
+    public static Task UntilSaysAsync(RaftMqProcess dev, string text) =>
+        Eventually.TrueAsync(() => dev.Output.Contains(text, StringComparison.Ordinal), () => dev.Output);
 
     public static bool HasEnded(int pid)
     {

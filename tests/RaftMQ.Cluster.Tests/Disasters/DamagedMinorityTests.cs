@@ -106,10 +106,10 @@ public sealed class DamagedMinorityTests
         long began = Stopwatch.GetTimestamp();
         bool IsReplaced() =>
             damage.Pattern == BodyFiles
-            && cluster.Process(node).Output.Contains("installed a snapshot", StringComparison.Ordinal);
+            && cluster.Process(node).Output.Has(LogEvent.SnapshotInstalled);
         bool IsPassedOver() =>
             damage.Pattern == "*.snapshot"
-            && cluster.Process(node).Output.Contains("ignoring a snapshot", StringComparison.Ordinal);
+            && cluster.Process(node).Output.Contains(Wording.Of("ignoring a snapshot"), StringComparison.Ordinal);
         string now = before;
         await Eventually.TrueAsync(
             async () =>
@@ -120,9 +120,7 @@ public sealed class DamagedMinorityTests
                     && Directory.GetFiles(cluster.DataOf(node), "aside.*").Length == 0;
             },
             () => $"node {node} is not repaired, seed {TestLength.Seed}\n" + cluster.Outputs());
-        cluster.Process(
-            node).Output.Contains("The damaged files are set aside", StringComparison.Ordinal)
-            .ShouldBe(now != before, cluster.Outputs());
+        cluster.Process(node).Output.Has(LogEvent.SetAside).ShouldBe(now != before, cluster.Outputs());
         TestLength.Print(
             $"  node {node} was repaired in {Stopwatch.GetElapsedTime(began).TotalSeconds:0.0} "
             + $"s{(now != before ? "" : IsReplaced() ? ", by a snapshot" : ", by its log")}");

@@ -1,4 +1,5 @@
 using RaftMQ.Cluster.Tests.Support;
+using RaftMQ.Contracts;
 
 namespace RaftMQ.Cluster.Tests.Disasters;
 
@@ -14,24 +15,15 @@ public sealed class OperatorAdviceTests
         NodeClient silent = cluster.Nodes.First(node => node != leader);
         Signals.Pause(cluster.Process(silent.Id).Process);
 
-        await Eventually.TrueAsync(
-            () => Task.FromResult(
-                cluster.Outputs().Contains($"node {silent.Id} has not responded for ", StringComparison.Ordinal)),
-            cluster.Outputs);
-        (await cluster.OperateAsync(leader.Id, "status")).Output.Split('\n')
-            .ShouldContain(line => line.StartsWith($"{silent.Id} ") && line.Contains("  has not responded for "));
-        (await cluster.OperateAsync(leader.Id, "status", "--json")).Output
-            .ShouldMatch($$""".*"node":{{silent.Id}},[^}]*"silentMs":[1-9][0-9]*00[,}].*""");
+        await Eventually.TrueAsync(() => cluster.Outputs().Has(LogEvent.PeerUnreachable), cluster.Outputs);
+        (await SilentMsAsync()).ShouldNotBeNull().ShouldBeGreaterThan(0);
 
         Signals.Resume(cluster.Process(silent.Id).Process);
-        await Eventually.TrueAsync(
-            () => Task.FromResult(
-                cluster.Outputs().Contains($"node {silent.Id} responds again, after ", StringComparison.Ordinal)),
-            cluster.Outputs);
-        await Eventually.TrueAsync(
-            async () =>
-                !(await cluster.OperateAsync(leader.Id, "status")).Output.Contains("has not responded", StringComparison.Ordinal),
-            cluster.Outputs);
+        await Eventually.TrueAsync(() => cluster.Outputs().Has(LogEvent.PeerReachable), cluster.Outputs);
+        await Eventually.TrueAsync(async () => await SilentMsAsync() is null, cluster.Outputs);
+
+        async Task<long?> SilentMsAsync() => (await cluster.OperateAsync(leader.Id, "status", "--json")).Output
+            .As<ClusterReport>().Members.Single(member => member.Node == silent.Id).SilentMs;
     }
 
     /// <summary>
@@ -55,11 +47,9 @@ public sealed class OperatorAdviceTests
         RaftMqProcess old = cluster.Start(4);
 
         await cluster.UntilCaughtUpAsync(4);
-        string difference =
-            $"node 4 is configured with peer {before[3]}, client {before[1]}; the cluster knows peer {after[3]}, client "
-            + $"{after[1]}";
-        await Eventually.TrueAsync(
-            () => Task.FromResult(old.Output.Contains(difference, StringComparison.Ordinal)), cluster.Outputs);
+        await cluster.UntilLoggedAsync(4, LogEvent.ConfiguredAddressDiffers);
+        string[] addresses = [before[1], before[3], after[1], after[3]];
+        old.Output.LinesOf(LogEvent.ConfiguredAddressDiffers).ShouldContain(line => addresses.All(line.Contains));
     }
 
     [Fact(Explicit = true)]
@@ -67,25 +57,25 @@ public sealed class OperatorAdviceTests
     {
         using var cluster = new ServeCluster(3);
         cluster.Start(2);
-        await Eventually.TrueAsync(
-            async () =>
-                (await cluster.OperateAsync(2, "status")).Output.Contains(
-                    "node 2 waits for nodes 1 and 3", StringComparison.Ordinal), cluster.Outputs);
+        await Eventually.TrueAsync(async () => await StatusAsync() is { WaitingFor: [1, 3] }, cluster.Outputs);
         cluster.Start(1);
         cluster.Start(3);
         await cluster.LeaderAsync(allMembers: true);
-        const string Missing =
-            "node 2 has no link with nodes 1 and 3, and 2 of 3 voters are needed to elect a leader: start the missing nodes";
 
         cluster.Kill(1);
         cluster.Kill(3);
 
+        const string Nodes = "nodes 1 and 3";
+        string missing = Wording.Of($"node 2 has no link with {Nodes}, and 2 of 3 voters are needed to elect a leader");
         await Eventually.TrueAsync(
-            async () =>
-                (await cluster.OperateAsync(2, "status")).Output.Contains($"\n{Missing}", StringComparison.Ordinal),
+            async () => (await cluster.OperateAsync(2, "status")).Output.Contains(missing, StringComparison.Ordinal),
             cluster.Outputs);
         (int exitCode, string output) = await cluster.OperateAsync(2, "remove", "3", "--wait", "2");
         exitCode.ShouldBe(6, output);
-        output.ShouldContain($"the cluster has no leader at the moment; nothing was done; send it again; {Missing}");
+        output.ShouldContain(Reason.NoLeader.Title);
+        output.ShouldContain(missing);
+
+        async Task<ClusterReport?> StatusAsync() => await cluster[2].ReportAsync() is null ? null
+            : (await cluster[2].SendAsync(HttpMethod.Get, "/v1/cluster", null, null)).Body.As<ClusterReport>();
     }
 }

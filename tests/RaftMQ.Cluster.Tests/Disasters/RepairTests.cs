@@ -73,7 +73,7 @@ public sealed class RepairTests
             cluster.Kill(1);
             RaftMqProcess waiting = cluster.Start(4);
             await Eventually.TrueAsync(
-                () => waiting.Output.Contains("the data folder is damaged; asking", StringComparison.Ordinal), cluster.Outputs);
+                () => waiting.Output.Has(LogEvent.JoinWaiting), cluster.Outputs);
             FilesOf(cluster, 4, "aside.*").ShouldBeEmpty();
         }
 
@@ -151,7 +151,7 @@ public sealed class RepairTests
         RaftMqProcess ended = cluster.Start(damaged.Id);
 
         (await ended.ExitAsync()).ShouldBe(3);
-        ended.Output.ShouldContain("repair.automatic is off");
+        ended.Output.ShouldContain("repair.automatic");
         FilesOf(cluster, damaged.Id, "aside.*").ShouldBeEmpty();
     }
 
@@ -170,10 +170,10 @@ public sealed class RepairTests
             async () =>
                 await damaged.ReportAsync() is { Phase: "member" } report && report.Incarnation != before
                 && FilesOf(cluster, damaged.Id, "aside.*").Length == 0
-                && cluster.Process(damaged.Id).Output.Contains("this node has all data again", StringComparison.Ordinal),
+                && cluster.Process(damaged.Id).Output.Has(LogEvent.SetAsideFilesDeleted),
             () => "not repaired\n" + cluster.Outputs());
         await cluster.UntilEqualAsync();
-        cluster.Process(damaged.Id).Output.ShouldContain("The damaged files are set aside");
+        cluster.Process(damaged.Id).Output.LinesOf(LogEvent.SetAside).ShouldNotBeEmpty();
     }
 
     private static async Task RequireAllThereAsync(NodeClient node)

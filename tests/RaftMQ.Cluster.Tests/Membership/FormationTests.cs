@@ -1,4 +1,5 @@
 using System.Net;
+using RaftMQ.Contracts;
 
 namespace RaftMQ.Cluster.Tests.Membership;
 
@@ -11,9 +12,8 @@ public sealed class FormationTests
         using var cluster = new ServeCluster(3);
         cluster.Start(1);
         cluster.Start(2);
-        await Eventually.TrueAsync(
-            () => new[] { 1, 2 }.All(id => cluster.Process(id).Output.Contains("waiting for node 3 (", StringComparison.Ordinal)),
-            cluster.Outputs);
+        await UntilWaitsAsync(cluster, 1, missing: 3);
+        await UntilWaitsAsync(cluster, 2, missing: 3);
         NodeResponse refused = await cluster[2].CreateAsync("orders");
         (refused.Status, refused.Reason).ShouldBe((HttpStatusCode.ServiceUnavailable, "no-leader"));
 
@@ -29,11 +29,8 @@ public sealed class FormationTests
         using var cluster = new ServeCluster(3);
         cluster.Start(2);
         cluster.Start(3);
-        await Eventually.TrueAsync(
-            () => new[] { 2, 3 }.All(id => cluster.Process(id).Output.Contains("waiting for node 1 (", StringComparison.Ordinal)),
-            cluster.Outputs);
-        cluster.Process(2).Output.ShouldContain(
-            "correct the setting members in the configuration file of every node and restart them");
+        await UntilWaitsAsync(cluster, 2, missing: 1);
+        await UntilWaitsAsync(cluster, 3, missing: 1);
 
         foreach (int id in new[] { 2, 3 })
         {
@@ -62,11 +59,9 @@ public sealed class FormationTests
         cluster.Wipe(2);
         cluster.Start(1);
         cluster.Start(2);
-        await Eventually.TrueAsync(
-            () => cluster.Process(1).Output.Contains("waiting for node 3 (", StringComparison.Ordinal), cluster.Outputs);
+        await UntilWaitsAsync(cluster, 1, missing: 3);
         cluster.Start(3);
-        await Eventually.TrueAsync(
-            () => cluster.Process(3).Output.Contains("raftmq recover", StringComparison.Ordinal), cluster.Outputs);
+        await cluster.UntilLoggedAsync(3, LogEvent.MajorityLost);
 
         (await cluster[3].ReportAsync())!.Cluster.ShouldBe(old);
         (await cluster[1].ReportAsync())!.Phase.ShouldBe("uninitialised");
@@ -88,9 +83,7 @@ public sealed class FormationTests
 
         // Node 2 has its data and node 3 does not. Together they must not be a majority.
         cluster.Start(3);
-        await Eventually.TrueAsync(
-            () => cluster.Process(3).Output.Contains("waiting for the leader of that cluster", StringComparison.Ordinal),
-            cluster.Outputs);
+        await cluster.UntilLoggedAsync(3, LogEvent.WaitingToJoin);
         await Eventually.TrueAsync(async () => await cluster[2].ReportAsync() is { Role: not "leader" }, cluster.Outputs);
         NodeResponse refused = await cluster[2].PopAsync("orders");
         refused.Reason.ShouldBe("no-leader");
@@ -114,13 +107,11 @@ public sealed class FormationTests
 
         cluster.WriteConfiguration(2, nodeId: 2, cluster.DataOf(1));
         RaftMqProcess foreign = cluster.Start(2);
-        await Eventually.TrueAsync(
-            () => foreign.Output.Contains("is in use by another process", StringComparison.Ordinal), cluster.Outputs);
+        await cluster.UntilLoggedAsync(2, LogEvent.WaitingForFolder);
 
         await cluster.StopAsync(1);
         (await foreign.ExitAsync()).ShouldBe(3);
-        foreign.Output.ShouldContain("belongs to cluster");
-        foreign.Output.ShouldContain("node 1, and this is node 2");
+        foreign.Output.ShouldContain(Wording.Of("and this is node 2"));
     }
 
     [SlowFact]
@@ -136,14 +127,15 @@ public sealed class FormationTests
         // Node 1 of another cluster takes the place of node 1 of this cluster.
         cluster.WriteConfiguration(1, nodeId: 1, other.DataOf(1));
         RaftMqProcess stranger = cluster.Start(1);
+        RaftMqProcess[] bothSides = [stranger, cluster.Process(2)];
+        string refusal = Wording.Of("the nodes belong to different clusters");
         await Eventually.TrueAsync(
-            () => stranger.Output.Contains("different clusters", StringComparison.Ordinal)
-            && cluster.Process(2).Output.Contains("different clusters", StringComparison.Ordinal),
-            cluster.Outputs);
+            () => bothSides.All(side => side.Output.Contains(refusal, StringComparison.Ordinal)), cluster.Outputs);
 
         using var http = new HttpClient { BaseAddress = cluster[2].Url };
         await Eventually.TrueAsync(
-            async () => (await http.GetStringAsync("/v1/overview")).Contains("other-cluster", StringComparison.Ordinal),
+            async () => (await http.GetStringAsync("/v1/overview")).As<Overview>().Problems
+                .Any(problem => problem.Code == "other-cluster"),
             cluster.Outputs);
         (await cluster[2].CreateAsync("orders")).IsDone.ShouldBeTrue();
         (await cluster[3].TopicsAsync()).Body.ShouldContain("orders");
@@ -169,7 +161,13 @@ public sealed class FormationTests
 
         RaftMqProcess damaged = cluster.Start(1);
         (await damaged.ExitAsync()).ShouldBe(3);
-        damaged.Output.ShouldContain("offset");
+        damaged.Output.ShouldContain(Wording.Of("offset"));
         damaged.Output.ShouldContain("0000000001.wal");
     }
+
+    /// <summary>Waits until a node logs that only this member is missing.</summary>
+    private static Task UntilWaitsAsync(ServeCluster cluster, int node, int missing) => Eventually.TrueAsync(
+        () => cluster.Process(node).Output.LinesOf(LogEvent.WaitingForMembers).Any(line => cluster.Nodes.All(
+            each => line.Contains($"{cluster.MachineOf(each.Id).Peer}", StringComparison.Ordinal) == (each.Id == missing))),
+        cluster.Outputs);
 }

@@ -49,7 +49,7 @@ public sealed class LongAbsenceTests
                 "no snapshot starts\n" + cluster.Outputs(), Patience);
         int before = accounting.Acknowledged;
         await Eventually.TrueAsync(
-            () => cluster.Process(away.Id).Output.Contains("installed a snapshot", StringComparison.Ordinal), () =>
+            () => cluster.Process(away.Id).Output.Has(LogEvent.SnapshotInstalled), () =>
                 "no snapshot arrives\n" + cluster.Outputs(), Patience);
         int meanwhile = accounting.Acknowledged - before;
         double transferred = Stopwatch.GetElapsedTime(began).TotalSeconds;

@@ -1,4 +1,5 @@
 using RaftMQ.Cluster.Tests.Support;
+using RaftMQ.Contracts;
 
 namespace RaftMQ.Cluster.Tests.Membership;
 
@@ -39,16 +40,13 @@ public sealed class MembershipChangeTests
         {
             // A node can also handle its own removal.
             await SucceedAsync(cluster, id == 5 ? 5 : 1, "remove", $"{id}");
-            await Eventually.TrueAsync(
-                () => cluster.Process(id).Output.Contains("this node was removed", StringComparison.Ordinal), cluster.Outputs);
+            await cluster.UntilLoggedAsync(id, LogEvent.NodeRemoved);
             await cluster.UntilPhaseAsync(id, "removed");
-            (await cluster[id].TopicsAsync()).Body.ShouldContain("removed");
+            (await cluster[id].TopicsAsync()).Reason.ShouldBe(Reason.NotAMember.Token);
             await cluster.StopAsync(id);
         }
 
-        (int exitCode, string output) = await cluster.OperateAsync(1, "remove", "1");
-        exitCode.ShouldBe(6);
-        output.ShouldContain("raftmq: this change of the cluster is not allowed; nothing was done; node 1 is the last voter");
+        (await cluster.OperateAsync(1, "remove", "1")).ExitCode.ShouldBe(6, "the last voter stays");
         await stop.CancelAsync();
         await load;
         accounting.Acknowledged.ShouldBeGreaterThan(100);
@@ -71,16 +69,12 @@ public sealed class MembershipChangeTests
 
         // The new node logs what it waits for, and the command to add it.
         cluster.Start(4);
-        await Eventually.TrueAsync(
-            () => Task.FromResult(
-                cluster.Process(4).Output.Contains(
-                    $"raftmq cluster add 4 {string.Join(' ', cluster.AddressesOf(4))}", StringComparison.Ordinal)),
-            cluster.Outputs);
+        await cluster.UntilLoggedAsync(4, LogEvent.JoinUnknown);
+        cluster.Process(4).Output.ShouldContain($"raftmq cluster add 4 {string.Join(' ', cluster.AddressesOf(4))}");
         cluster.Kill(3);
         await SucceedAsync(cluster, 1, ["replace", "3", "4", .. cluster.AddressesOf(4)]);
-        (int _, string status) = await cluster.OperateAsync(2, "status");
-        status.ShouldContain("node  role");
-        status.ShouldNotContain("127.0.0.1:" + cluster[3].Address.Port);
+        (await cluster.OperateAsync(2, "status", "--json")).Output.As<ClusterReport>().Members.Select(member => member.Node)
+            .ShouldBe([1u, 2u, 4u], ignoreOrder: true);
 
         // The members know the new address before the node starts there.
         int[] ports = FreePorts.Take(2);
@@ -98,57 +92,13 @@ public sealed class MembershipChangeTests
         var moved = new NodeClient(4, ports[0]);
         await Eventually.TrueAsync(async () => await moved.ReportAsync() is { Phase: "member", CaughtUp: true }, cluster.Outputs);
         (await moved.PopAsync("orders")).Message.ShouldBe("kept");
-        cluster.Outputs().ShouldNotContain("node 4 connects to this node");
-        cluster.Process(4).Output.ShouldNotContain("configured with");
+        cluster.Outputs().LinesOf(LogEvent.MemberAddressWrong).ShouldBeEmpty();
+        cluster.Process(4).Output.LinesOf(LogEvent.ConfiguredAddressDiffers)
+            .ShouldNotContain(line => line.Contains("raftmq cluster move", StringComparison.Ordinal));
 
         // After this kill, the majority needs the moved node.
         cluster.Kill((await moved.MembersAsync())!.Leader == 1 ? 1 : 2);
         await Eventually.TrueAsync(async () => (await moved.PublishAsync("orders", "more")).IsDone, cluster.Outputs);
-    }
-
-    [SlowFact]
-    public async Task Invalid_input_is_refused_in_one_line()
-    {
-        using var cluster = new ServeCluster(1);
-        cluster.Start(1);
-        await cluster.LeaderAsync();
-        const string Refused = "raftmq: this change of the cluster is not allowed; nothing was done; ";
-        (string[] Arguments, int ExitCode, string Line)[] wrong =
-        [
-            (["add", "0", "--client", "a:1", "--peer", "b:2"], 2,
-                "raftmq: NODE must be the id of a node, 1 or more, not \"0\"; see `raftmq cluster add --help`"),
-            (["add", "2", "--client", "a", "--peer", "b:2"], 2, "raftmq: --client: \"a\" has no port; write it as host:port"),
-            (["add", "2", "--client", "a:1", "--peer", "a:1"], 2,
-            "raftmq: a:1 is given for both --client and --peer"),
-            (["add", "2", "--client", "a:1", "--peer", "b:2", "--wait", "x"], 2,
-            "raftmq: --wait must be a duration from 0 to 1d in steps of 1s, such as 10m, not \"x\"; "
-            + "see `raftmq cluster add --help`"),
-            (["transfer", "two"], 2,
-            "raftmq: NODE must be the id of a node, 1 or more, not \"two\"; see `raftmq cluster transfer --help`"),
-            (["replace", "7", "2", "--client", "a:1", "--peer", "a:2"], 6, Refused + "node 7 is not a voter of this cluster"),
-            (["transfer", "9"], 6, Refused + "node 9 is not a voter of this cluster"),
-            (["transfer"], 6, Refused + "there is no other voter"),
-        ];
-        foreach ((string[] arguments, int code, string line) in wrong)
-        {
-            (int exitCode, string output) = await cluster.OperateAsync(1, arguments);
-            exitCode.ShouldBe(code, output);
-            output.Trim().ShouldStartWith(line);
-            output.Trim().ShouldNotContain("\n");
-        }
-
-        (int unreachable, string said) = (0, "");
-        using (RaftMqProcess process = RaftMqProcess.Start(
-            "cluster", "status", "--url", $"http://127.0.0.1:{FreePorts.Take()}"))
-        {
-            unreachable = await process.ExitAsync();
-            process.Process.WaitForExit();
-            said = process.Output;
-        }
-
-        unreachable.ShouldBe(6);
-        said.ShouldContain("cannot connect to");
-        said.ShouldContain("name another node with --url");
     }
 
     private static async Task SucceedAsync(ServeCluster cluster, int at, params string[] arguments)

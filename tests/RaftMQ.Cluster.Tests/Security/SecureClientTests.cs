@@ -3,6 +3,7 @@ using System.Security.Cryptography.X509Certificates;
 using System.Text.Json.Nodes;
 using RabbitMQ.Client;
 using RabbitMQ.Client.Exceptions;
+using RaftMQ.Contracts;
 
 namespace RaftMQ.Cluster.Tests.Security;
 
@@ -17,7 +18,8 @@ public sealed class SecureClientTests
         using ServeCluster cluster = await ServeCluster.StartWithTlsAsync();
         await SendAsync(HttpMethod.Put, "/v1/users/shop", $$"""{"password": "{{Password}}"}""");
         await SendAsync(HttpMethod.Put, "/v1/users/shop/permissions/%2F", """{"configure": ".*", "write": ".*", "read": ".*"}""");
-        string token = (string)(await SendAsync(HttpMethod.Post, "/v1/tokens", """{"user": "shop"}"""))["token"]!;
+        string token = (await SendAsync(HttpMethod.Post, "/v1/tokens", """{"user": "shop"}""")).ToJsonString()
+            .As<TokenResponse>().Token!;
         var authority = cluster.Certificates.LoadAuthority();
         cluster.Nodes.ToList().ForEach(node => cluster.Kill(node.Id));
         cluster.Nodes.ToList().ForEach(node => cluster.Start(node.Id));

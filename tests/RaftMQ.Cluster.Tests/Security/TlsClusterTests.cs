@@ -3,7 +3,7 @@ using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Cryptography.X509Certificates;
-using System.Text.Json.Nodes;
+using RaftMQ.Contracts;
 
 namespace RaftMQ.Cluster.Tests.Security;
 
@@ -32,11 +32,11 @@ public sealed class TlsClusterTests
         (await follower.PublishAsync("orders", large)).IsDone.ShouldBeTrue();
         (await leader.PopAsync("orders")).Message.ShouldBe(large);
         NodeResponse report = await leader.SendAsync(HttpMethod.Get, "/v1/node", null, null);
-        ((int)JsonNode.Parse(report.Body)!["certificateDaysLeft"]!).ShouldBe(729);
+        report.Body.As<NodeReport>().CertificateDaysLeft.ShouldBe(729);
         (await CurlAsync($"http://{cluster.MachineOf(1).PlainClient}/healthz/live")).ShouldBe("200");
         (await CurlAsync($"http://{cluster[1].Address}/healthz/live")).ShouldBe("400");
-        cluster.Outputs().ShouldContain($"clients at https://{cluster[1].Address}");
-        cluster.Outputs().ShouldContain($"AMQP clients at amqps://{cluster.MachineOf(1).Amqp}");
+        cluster.Process(1).Output.LinesOf(LogEvent.Listening).First().ShouldContain($"https://{cluster[1].Address}");
+        cluster.Process(1).Output.LinesOf(LogEvent.AmqpListening).First().ShouldContain($"amqps://{cluster.MachineOf(1).Amqp}");
         cluster.Outputs().ShouldNotContain(cluster.Certificates.AdminPassword);
     }
 
@@ -65,7 +65,7 @@ public sealed class TlsClusterTests
         (await load).ShouldAllBe(published => published > 10);
 
         // On a busy disk a copy may pause so long that a node warns of the unfinished files.
-        cluster.Outputs().Split('\n').Where(line => line.Contains("stay in force") && !line.Contains("; copy ")).ShouldBeEmpty();
+        cluster.Outputs().LinesOf(LogEvent.CertificatesNotRenewed).ShouldAllBe(line => line.Contains(Wording.Of("; copy ")));
 
         // The connections between the nodes are older than the change. A restart opens new ones.
         await cluster.StopAsync(2);

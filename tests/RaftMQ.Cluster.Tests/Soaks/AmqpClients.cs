@@ -4,6 +4,7 @@ using RabbitMQ.Client;
 using RabbitMQ.Client.Events;
 using RaftMQ.Cluster.Tests.Chaos;
 using RaftMQ.Cluster.Tests.Support;
+using RaftMQ.Contracts;
 
 namespace RaftMQ.Cluster.Tests.Soaks;
 
@@ -26,7 +27,6 @@ internal sealed class AmqpClients(AmqpConnections connections) : IDisposable
     /// <summary>Without a limit, all clients would end up at the steady node.</summary>
     private static readonly TimeSpan TimeAtOneNode = TimeSpan.FromSeconds(20);
     private static readonly CreateChannelOptions WithConfirms = new(true, true);
-    private static readonly string[] States = ["ready", "held", "delayed", "parked"];
 
     private readonly RequestRate _batches = new(BatchesPerSecond);
     private readonly RequestRate _temporaryQueueRate = new(ChannelsPerConnection);
@@ -77,7 +77,7 @@ internal sealed class AmqpClients(AmqpConnections connections) : IDisposable
             async () =>
             {
                 said = await node.QueuesAsync();
-                return said?["queues"] is JsonArray queues && IsNothingLeft(queues);
+                return said?.ToJsonString().As<QueueListResponse>().Queues is { } queues && IsNothingLeft(queues);
             },
             () => $"messages or temporary queues are left: {said}");
         await _stopConsuming.CancelAsync();
@@ -94,10 +94,10 @@ internal sealed class AmqpClients(AmqpConnections connections) : IDisposable
         _stopConsuming.Dispose();
     }
 
-    private static bool IsNothingLeft(JsonArray queues) =>
-        queues.ToDictionary(queue => (string)queue!["queue"]!) is var named
+    private static bool IsNothingLeft(IEnumerable<QueueResponse> queues) =>
+        queues.ToDictionary(queue => queue.Queue) is var named
         && named.Keys.All(name => name is Queue or TestBed.Topic or Bulk.Topic)
-        && States.All(state => (long)named[Queue]![state]! == 0);
+        && named[Queue] is { Ready: 0, Held: 0, Delayed: 0, Parked: 0 };
 
     private static bool Stays(long since, CancellationToken stop) =>
         !stop.IsCancellationRequested && Stopwatch.GetElapsedTime(since) < TimeAtOneNode;

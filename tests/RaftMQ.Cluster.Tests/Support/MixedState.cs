@@ -1,6 +1,6 @@
 using System.Net.Http.Json;
-using System.Text.Json;
 using System.Text.RegularExpressions;
+using RaftMQ.Contracts;
 
 namespace RaftMQ.Cluster.Tests.Support;
 
@@ -32,7 +32,7 @@ internal static class MixedState
         await PublishAsync(node);
         await SendAsync(node, HttpMethod.Put, "queues/log/offsets/audit?", new { offset = 2 });
         await ReceiveAsync(node, "ordered");
-        (await SendAsync(node, HttpMethod.Get, "queues/ordered?")).ShouldContain("\"blocked\":2");
+        (await SendAsync(node, HttpMethod.Get, "queues/ordered?")).As<QueueResponse>().Blocked.ShouldBe(2);
         await SendAsync(node, HttpMethod.Put, "queues/paused?");
         await SendAsync(node, HttpMethod.Post, "queues/paused/pause?");
         foreach (string queue in (string[])["jobs", "jobs", "dead"])
@@ -54,7 +54,7 @@ internal static class MixedState
     /// <summary>Checks that a restored cluster has the state, and that its stream continues far after the old offsets.</summary>
     public static async Task ShouldBeRestoredAsync(NodeClient node, string created)
     {
-        long next = JsonElement.Parse(await SendAsync(node, HttpMethod.Get, "queues/log?")).GetProperty("nextOffset").GetInt64();
+        long next = (await SendAsync(node, HttpMethod.Get, "queues/log?")).As<QueueResponse>().NextOffset!.Value;
         next.ShouldBeGreaterThan(1L << 40);
         (await DescribeAsync(node)).Replace($"{next}", "4", StringComparison.Ordinal).ShouldBe(created);
     }
@@ -83,7 +83,7 @@ internal static class MixedState
     {
         string response =
             await SendAsync(node, HttpMethod.Post, $"queues/{queue}/receive?", new { visibilityTimeoutMs = HourMs });
-        return JsonElement.Parse(response).GetProperty("messages")[0].GetProperty("receipt").GetString();
+        return response.As<ReceiveResponse>().Messages[0].Receipt;
     }
 
     private static async Task<string> SendAsync(

@@ -223,8 +223,7 @@ public sealed class FrameworkFeatureTests
 
         (await GetAsync(channel, "films")).Body.Span.SequenceEqual(film).ShouldBeTrue();
         await Should.ThrowAsync<Exception>(async () => await channel.BasicPublishAsync("", "films", new byte[film.Length + 1]));
-        channel.CloseReason!.ReplyText.ShouldBe(
-            "PRECONDITION_FAILED - message size 16777217 is larger than the maximum of 16777216 (limits.maxMessageBytes)");
+        channel.CloseReason!.ReplyText.ShouldMatch("^PRECONDITION_FAILED.*16777217.*16777216.*limits.maxMessageBytes");
         connection.IsOpen.ShouldBeTrue();
     }
 

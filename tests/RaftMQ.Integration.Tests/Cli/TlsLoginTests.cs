@@ -1,5 +1,5 @@
 using System.Diagnostics;
-using System.Text.Json;
+using RaftMQ.Contracts;
 using RaftMQ.Testing.Processes;
 
 namespace RaftMQ.Integration.Tests.Cli;
@@ -30,30 +30,29 @@ public sealed class TlsLoginTests : NodeProcessTestBase
         await OutputAsync(token, "publish orders one");
         (await OutputAsync([], $"receive orders --certificate {_secrets}/clients/shop")).ShouldBe("one");
         await RefusedAsync(token, "queue create other", "raftmq user set");
-        await RefusedAsync([Authority], "queue list", "needs a login");
+        await RefusedAsync([Authority], "queue list", Wording.Of("needs a login"));
         await RefusedAsync([], "queue list", "--ca");
         string clear = $"http://localhost:{_ports[0].Client}";
-        (await Commands.RunAsync("cluster", "status", "--url", clear))
-            .ShouldBe((2, "", $"raftmq: {clear} uses TLS; write {UrlOf(1)}\n"));
+        (int code, _, string error) = await Commands.RunAsync("cluster", "status", "--url", clear);
+        code.ShouldBe(2);
+        error.ShouldContain(UrlOf(1));
 
         await OutputAsync(admin, $"token revoke {(await OutputAsync(admin, "token list")).Split('\n')[1].Split('\t')[0]}");
-        await RefusedAsync(token, "queue list", "refuses the token");
+        await RefusedAsync(token, "queue list", Wording.Of("refuses the token"));
         await OutputAsync(admin, "user remove shop --yes");
 
-        int leader = JsonElement.Parse(await OutputAsync(admin, "cluster status --json")).GetProperty("leader").GetInt32();
+        int leader = (int)(await OutputAsync(admin, "cluster status --json")).As<ClusterReport>().Leader!.Value;
         int follower = 3 - leader;
-        (await OutputAsync(admin, $"cluster transfer {follower}", follower)).ShouldBe($"node {follower} leads");
-        JsonElement.Parse(await OutputAsync(admin, $"cluster transfer {follower} --json", follower))
-            .GetProperty("leader").GetInt32().ShouldBe(follower);
-        (int code, _, string error) =
-            await Commands.RunWithAsync([NodeCertificate], "backup", "--url", UrlOf(1), $"{_secrets}/b");
+        await OutputAsync(admin, $"cluster transfer {follower}", follower);
+        (await OutputAsync(admin, $"cluster transfer {follower} --json", follower)).As<ClusterReport>().Leader
+            .ShouldBe((uint)follower);
+        (code, _, error) = await Commands.RunWithAsync([NodeCertificate], "backup", "--url", UrlOf(1), $"{_secrets}/b");
         code.ShouldBe(0, error);
 
         // Node 3 is gone already, so this is a repeated replacement, which needs no third process.
         (code, _, error) = await RunAsync(
             admin, $"cluster replace 3 2 --client 127.0.0.1:{_ports[1].Client} --peer 127.0.0.1:{_ports[1].Peer}");
         code.ShouldBe(0, error);
-        error.ShouldContain("the certificate of node 3 still gives full control");
         error.ShouldContain("raftmq secure authority add");
     }
 

@@ -93,10 +93,8 @@ public sealed class ClusterClientTests : IAsyncLifetime
 
         CommandFailedException failure = await Should.ThrowAsync<CommandFailedException>(removal);
 
-        failure.Message.ShouldStartWith($"node 2 is the leader: cannot connect to http://{Nowhere}: ");
-        failure.Message.ShouldEndWith(
-            "; if node 2 has moved, tell the cluster its new addresses: raftmq cluster move 2 --client HOST:PORT --peer "
-            + "HOST:PORT, with --url http:// and the new client address");
+        failure.Message.ShouldContain($"http://{Nowhere}");
+        failure.Message.ShouldContain("raftmq cluster move 2 --client HOST:PORT --peer HOST:PORT");
         failure.Message.ShouldNotContain("name another", customMessage: "the others would say the same of it");
         RetriesShouldHavePaused();
     }
@@ -206,9 +204,9 @@ public sealed class ClusterClientTests : IAsyncLifetime
     /// not even accept them.
     /// </summary>
     [SlowTheory]
-    [InlineData(false, "the request to URL has failed: no response within 4 s; name another")]
-    [InlineData(true, "cannot connect to URL: it accepts no connection within 2 s; name another")]
-    public async Task A_silent_node_ends_the_command_only_after_the_long_timeout(bool isFull, string words)
+    [InlineData(false, 4)]
+    [InlineData(true, 2)]
+    public async Task A_silent_node_ends_the_command_only_after_the_long_timeout(bool isFull, int seconds)
     {
         using Socket silent = ListenInSilence();
         using var callers = new Callers(silent, isFull ? 8 : 0);
@@ -220,7 +218,7 @@ public sealed class ClusterClientTests : IAsyncLifetime
         CommandFailedException failure = await Should.ThrowAsync<CommandFailedException>(
             () => cluster.Api.GetClusterAsync(Cancelled));
 
-        failure.Message.ShouldBe(words.Replace("URL", $"http://{silent.LocalEndPoint}", StringComparison.Ordinal));
+        failure.Message.ShouldMatch($@"http://{silent.LocalEndPoint}\b.* {seconds} s\b.*name another$");
     }
 
     [SlowFact]
@@ -231,10 +229,10 @@ public sealed class ClusterClientTests : IAsyncLifetime
         using ClusterCall cluster = ClientOf(_one);
         cluster.Api.SkipTimeout = TimeSpan.FromSeconds(1);
 
-        (await cluster.Api.FindLeaderAsync(Cancelled)).Unreached.ShouldNotBeNull().ShouldContain("no response within 1 s");
+        (await cluster.Api.FindLeaderAsync(Cancelled)).Unreached.ShouldNotBeNull().ShouldContain(" 1 s");
 
         (await Should.ThrowAsync<CommandFailedException>(() => cluster.Api.GetClusterAsync(new Deadline(2), Cancelled)))
-            .Message.ShouldEndWith("within 2 s; nothing was requested");
+            .Message.ShouldEndWith(Wording.Of("nothing was requested"));
     }
 
     [Fact]

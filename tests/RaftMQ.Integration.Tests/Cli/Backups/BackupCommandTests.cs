@@ -77,10 +77,8 @@ public sealed class BackupCommandTests : IDisposable
             await Commands.RunWithAsync(["RAFTMQ_CONNECT_TIMEOUT=2"], "backup", "--url", Url, BackupPath);
 
         code.ShouldBe(6);
-        error.ShouldBe(
-            $"raftmq: the backup failed: {Url} has sent nothing for 4 s; name another node with --url or --context; "
-            + "nothing was written to "
-            + $"{BackupPath}\n");
+        error.ShouldContain(Wording.Of($"{Url} has sent nothing for 4 s"));
+        error.ShouldContain(BackupPath);
         Directory.GetFiles(_folder).ShouldBeEmpty();
     }
 

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Text.Json;
 using RaftMQ.Cli.Messages;
+using RaftMQ.Contracts;
 using RaftMQ.Testing.Processes;
 
 namespace RaftMQ.Integration.Tests.Cli.Messages;
@@ -55,7 +56,7 @@ public sealed class StreamCommandTests : ServiceCommandTestBase
         await process.WaitForExitAsync(TestContext.Current.CancellationToken);
 
         process.ExitCode.ShouldBe(0);
-        (await Api.Get("/v1/queues/log/offsets/audit")).Json.GetProperty("offset").GetInt32().ShouldBe(1);
+        (await Api.Get("/v1/queues/log/offsets/audit")).Json.As<OffsetResponse>().Offset.ShouldBe(1);
     }
 
     [Fact]

@@ -1,4 +1,4 @@
-using System.Text.Json.Nodes;
+using RaftMQ.Cli.Migrate;
 
 namespace RaftMQ.Integration.Tests.Cli.Migrate;
 
@@ -37,7 +37,7 @@ public sealed class RandomMigrationTests
                 "migrate", "--json", "--from", source.AmqpUrl, "--from", source.HttpUrl, "--to", target.AmqpUrl,
                 "--to", target.HttpUrl);
             output.ShouldNotBeEmpty($"seed {seed}: {error}");
-            maybeTwice += (long)JsonNode.Parse(output)!["maybeTwice"]!;
+            maybeTwice += output.As<MigrationReport>().MaybeTwice;
             await fault;
         }
 

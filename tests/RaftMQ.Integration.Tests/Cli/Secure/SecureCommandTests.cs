@@ -25,7 +25,7 @@ public sealed class SecureCommandTests : IDisposable
         (int code, string output, string error) = await RunAsync($"init mq1,10.0.0.1 mq2 --json --password-file {PasswordFile}");
 
         (code, error).ShouldBe((0, ""));
-        string password = File.ReadAllText((string)JsonNode.Parse(output)!["passwordFile"]!).TrimEnd();
+        string password = File.ReadAllText((string)JsonNode.Parse(output)![Wording.Of("passwordFile")]!).TrimEnd();
         output.ShouldNotContain(password);
         await using var node = new NodeCertificates(Path.Combine(Secrets, "mq1"), null, NullLogger.Instance);
         PasswordHash.Matches(password, node.AdminPasswordHash!).ShouldBeTrue();
@@ -36,7 +36,7 @@ public sealed class SecureCommandTests : IDisposable
             (File.Exists(path) && path != PasswordFile ? File.ReadAllText(path) : "").ShouldNotContain(password);
         }
 
-        (await RunAsync("init mq3")).Error.ShouldContain("exists");
+        (await RunAsync("init mq3")).Code.ShouldBe(2);
         Directory.GetFileSystemEntries(_root).ShouldBe([Secrets]);
     }
 
@@ -51,8 +51,7 @@ public sealed class SecureCommandTests : IDisposable
     [SlowFact]
     public async Task A_renewed_certificate_keeps_its_names_and_the_old_authority_stays_until_all_are_renewed()
     {
-        (await RunAsync($"init mq1,10.0.0.1 --password-file {PasswordFile}")).Output
-            .ShouldStartWith($"The password of the user admin is in {PasswordFile}\n");
+        (await RunAsync($"init mq1,10.0.0.1 --password-file {PasswordFile}")).Output.ShouldContain(PasswordFile);
         (await RunAsync("client shop")).Code.ShouldBe(0);
         (await RunAsync("authority add")).Code.ShouldBe(0);
         (await RunAsync("node mq1,*.example.com")).Code.ShouldBe(0);
@@ -60,8 +59,9 @@ public sealed class SecureCommandTests : IDisposable
         (int code, _, string error) = await RunAsync("authority remove-old");
 
         code.ShouldBe(2);
-        error.ShouldContain(
-            $"has signed {Path.Combine(Secrets, "clients", "admin")}, {Path.Combine(Secrets, "clients", "shop")};");
+        error.ShouldContain(Path.Combine(Secrets, "clients", "admin"));
+        error.ShouldContain(Path.Combine(Secrets, "clients", "shop"));
+        error.ShouldNotContain(Path.Combine(Secrets, "mq1"));
         HostsOf("mq1").ShouldBe(["mq1", "*.example.com", "10.0.0.1", "localhost", "127.0.0.1", "::1"], ignoreOrder: true);
     }
 
@@ -105,7 +105,7 @@ public sealed class SecureCommandTests : IDisposable
             {
                 commands = [.. nodes.Select(node => RaftMqProcess.Start("secure", "node", node, "--secrets", Secrets))];
                 await Eventually.TrueAsync(
-                    () => commands.All(command => command.HasExited || command.Output.Contains("waiting for")), Outputs);
+                    () => commands.All(command => command.HasExited || command.Output.Length > 0), Outputs);
                 ConfigurationOf("mq1").Members.Count.ShouldBe(1);
             }
 

@@ -165,17 +165,28 @@ public sealed class ManagementApiTests
         (await service.Get("/api/queues?page=9")).Status.ShouldBe(400);
     }
 
+    [Fact]
+    public async Task A_pattern_for_a_list_that_could_be_costly_is_refused()
+    {
+        await using Service service = await Service.StartAsync(new EngineLimits());
+        service.Login = "guest:guest";
+        await service.Put("/api/queues/%2F/a");
+        string[] patterns =
+            ["(.{0,30}a.{0,30}){30}x", "(z?){20000000}", "(((z?){50}){50,}){1,50}", "(a?){2,}?", "(a?)+?", "(?x)a", "("];
+
+        foreach (string pattern in patterns)
+        {
+            Reply reply = await service.Get($"/api/queues?use_regex=true&name={Uri.EscapeDataString(pattern)}");
+
+            reply.Status.ShouldBe(400, pattern);
+            reply.Body.ShouldContain(pattern == "(" ? "not a regular expression" : "not allowed");
+        }
+    }
+
     [SlowTheory]
-    [InlineData("(a|a?)+[^a-z0-9]", 1, "more than 250 ms")]
-    [InlineData("^.*a.*a.*a[^a-z0-9]", 500, "more than 250 ms")]
-    [InlineData("(.{0,30}a.{0,30}){30}x", 1, "not allowed")]
-    [InlineData("(z?){20000000}", 1, "not allowed")]
-    [InlineData("(((z?){50}){50,}){1,50}", 1, "not allowed")]
-    [InlineData("(a?){2,}?", 1, "not allowed")]
-    [InlineData("(a?)+?", 1, "not allowed")]
-    [InlineData("(?x)a", 1, "not allowed")]
-    [InlineData("(", 1, "not a regular expression")]
-    public async Task A_costly_pattern_for_a_list_is_refused(string pattern, int queues, string reason)
+    [InlineData("(a|a?)+[^a-z0-9]", 1)]
+    [InlineData("^.*a.*a.*a[^a-z0-9]", 500)]
+    public async Task A_costly_pattern_for_a_list_is_refused(string pattern, int queues)
     {
         await using Service service = await Service.StartAsync(new EngineLimits());
         service.Login = "guest:guest";
@@ -187,7 +198,7 @@ public sealed class ManagementApiTests
         Reply reply = await service.Get($"/api/queues?use_regex=true&name={Uri.EscapeDataString(pattern)}");
 
         reply.Status.ShouldBe(400);
-        reply.Body.ShouldContain(reason);
+        reply.Body.ShouldContain("250");
     }
 
     [Theory]

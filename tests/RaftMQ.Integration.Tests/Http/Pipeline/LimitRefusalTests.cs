@@ -245,7 +245,7 @@ public sealed partial class LimitRefusalTests
         reply
             .Header(HeaderNames.Limit)
             .ShouldNotBeNull()
-            .ShouldStartWith("1000 ms for the header fields (http.headersTimeoutMs)");
+            .ShouldMatch("^1000 .*http.headersTimeoutMs");
     }
 
     [SlowFact]

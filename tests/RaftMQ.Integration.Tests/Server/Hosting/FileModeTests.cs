@@ -1,7 +1,6 @@
 using System.Diagnostics;
-using System.Net.Http.Json;
 using System.Runtime.Versioning;
-using System.Text.Json;
+using RaftMQ.Contracts;
 using RaftMQ.Testing.Processes;
 
 namespace RaftMQ.Integration.Tests.Server.Hosting;
@@ -24,7 +23,7 @@ public sealed class FileModeTests : NodeProcessTestBase
             root, $"dev --nodes 1 --port {ClientPort} --amqp-port {FreePorts.Take()} --management-port {FreePorts.Take()}");
         await UntilLeader();
         await Put("/topic", """{"topic":"orders"}""");
-        string cluster = (await Client.GetFromJsonAsync<JsonElement>("/v1/cluster", Cancelled)).GetProperty("cluster").ToString();
+        string cluster = (await Client.GetStringAsync("/v1/cluster", Cancelled)).As<ClusterReport>().Cluster!;
         await RunInAsync(root, $"backup --url {url} backup");
         RequireOwnerOnly(root, "dev.json", "pid", "log", "backup");
         await Stop(dev);
@@ -53,7 +52,7 @@ public sealed class FileModeTests : NodeProcessTestBase
 
         string log = await node.StandardError.ReadToEndAsync(Cancelled);
 
-        log.Contains($"other users have access to the data folder {data};", StringComparison.Ordinal).ShouldBe(warns, log);
+        log.Has(LogEvent.DataFolderShared).ShouldBe(warns, log);
         File.GetUnixFileMode(data).ShouldBe(mode);
     }
 

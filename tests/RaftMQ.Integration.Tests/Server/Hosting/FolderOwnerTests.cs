@@ -54,7 +54,7 @@ public sealed class FolderOwnerTests : NodeProcessTestBase
         Directory.Delete(folder);
 
         (await EndOf(restore)).ShouldBe(3, said);
-        said.ShouldContain($"this user may not read and write the folder {folder}");
+        said.ShouldContain(Wording.Of($"this user may not read and write the folder {folder}"));
     }
 
     /// <summary>Drops all capabilities (capabilities(7)), because file modes do not restrict root.</summary>

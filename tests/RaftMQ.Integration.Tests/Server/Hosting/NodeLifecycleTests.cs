@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using System.Net;
-using System.Net.Http.Json;
-using System.Text.Json;
+using RaftMQ.Contracts;
 using RaftMQ.Testing.Http;
 using RaftMQ.Testing.Processes;
 
@@ -42,10 +41,10 @@ public sealed class NodeLifecycleTests : NodeProcessTestBase
 
         Process second = Start("serve", "--config", elsewhere.Path);
 
-        await UntilSaid(second, "not started yet, waiting: the data folder ");
+        await UntilLogged(second, LogEvent.WaitingForFolder);
         (await Client.GetAsync("/topic", Cancelled)).StatusCode.ShouldBe(HttpStatusCode.OK);
         await Stop(first);
-        await UntilSaid(second, "leader of term ");
+        await UntilLogged(second, LogEvent.LeadershipGained);
     }
 
     [SlowFact]
@@ -54,7 +53,7 @@ public sealed class NodeLifecycleTests : NodeProcessTestBase
         ConfigurationFile file = ServeFile();
         Process node = Start("serve", "--config", file.Path);
         await UntilLeader();
-        string? mine = (await Client.GetFromJsonAsync<JsonElement>("/v1/cluster", Cancelled)).GetProperty("cluster").GetString();
+        string? mine = (await Client.GetStringAsync("/v1/cluster", Cancelled)).As<ClusterReport>().Cluster;
         await Stop(node);
         (await EndOf(node)).ShouldBe(0);
         await using Service other = await Service.StartAsync();
@@ -63,10 +62,9 @@ public sealed class NodeLifecycleTests : NodeProcessTestBase
 
         string said = await node.StandardError.ReadToEndAsync(Cancelled);
         (await EndOf(node)).ShouldBe(3);
-        said.TrimEnd().Split('\n')[^1]
-            .ShouldStartWith(
-                $"raftmq: the data folder {Path.Combine(file.Folder, "data")} belongs to cluster {mine}, and "
-                + $"http://{other.Address} to cluster ");
+        string[] named = [Path.Combine(file.Folder, "data"), mine!, $"http://{other.Address}"];
+        string error = said.TrimEnd().Split('\n')[^1];
+        named.ShouldAllBe(name => error.Contains(name), error);
     }
 
     [SlowFact]

@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using System.Net;
-using System.Net.Http.Json;
-using System.Text.Json;
+using RaftMQ.Contracts;
 using RaftMQ.Testing.Processes;
 
 namespace RaftMQ.Integration.Tests.Server.Hosting;
@@ -17,7 +16,7 @@ public sealed class NodeSignalTests : NodeProcessTestBase
 
         await Signal(node, "HUP");
 
-        (await UntilSaid(node, "SIGHUP")).ShouldContain("restart");
+        await UntilLogged(node, LogEvent.HangupIgnored);
         (await Client.GetAsync("/topic", Cancelled)).StatusCode.ShouldBe(HttpStatusCode.OK);
         await Stop(node);
         (await EndOf(node)).ShouldBe(0);
@@ -33,7 +32,7 @@ public sealed class NodeSignalTests : NodeProcessTestBase
 
         await Signal(node, signal);
 
-        await UntilSaid(node, $"stopping: SIG{signal}");
+        (await UntilLogged(node, LogEvent.Stopping)).ShouldContain($"SIG{signal}");
         (await EndOf(node)).ShouldBe(0);
     }
 
@@ -46,7 +45,7 @@ public sealed class NodeSignalTests : NodeProcessTestBase
         Process terminal = StartProgram(
             "/usr/bin/script", "-q", "-c", $"exec {program} serve --config {ServeFile().Path} >/dev/null 2>&1", "/dev/null");
         await UntilLeader();
-        int id = (await Client.GetFromJsonAsync<JsonElement>("/v1/node", Cancelled)).GetProperty("pid").GetInt32();
+        int id = (await Client.GetStringAsync("/v1/node", Cancelled)).As<NodeReport>().Pid;
         using Process node = Process.GetProcessById(id);
 
         terminal.Kill();

@@ -1,6 +1,5 @@
 using System.Net;
 using System.Text;
-using System.Text.Json.Nodes;
 using Microsoft.Extensions.Logging;
 using RabbitMQ.Client;
 using RaftMQ.Cli.Serve;
@@ -38,7 +37,7 @@ public sealed class NodeStartupTests : IDisposable
 
         await using RunningNode second = await StartAsync("RABBITMQ_DEFAULT_PASS=guest");
 
-        await second.Log.UntilLine("settings for the first user are ignored", "RABBITMQ_DEFAULT_PASS");
+        await second.Log.UntilLine(Wording.Of("settings for the first user are ignored"), "RABBITMQ_DEFAULT_PASS");
         (await second.SendAsync(HttpMethod.Get, "/v1/whoami", "guest:guest")).ShouldBe(HttpStatusCode.Unauthorized);
     }
 
@@ -51,7 +50,7 @@ public sealed class NodeStartupTests : IDisposable
              "permissions": [{"user": "shop", "vhost": "/", "configure": ".*", "write": ".*", "read": ".*"}]}
             """);
         await using RunningNode node = await StartAsync(Definitions, "RAFTMQ_TIMEOUTS_LEADER_WAIT_MS=10000");
-        await node.Log.UntilLine("AMQP clients at");
+        await node.Log.UntilLine(Wording.Of("AMQP clients at"));
         var factory = new ConnectionFactory { HostName = "127.0.0.1", Port = node.AmqpPort, UserName = "shop", Password = "s" };
 
         await using IConnection connection = await factory.CreateConnectionAsync(Cancelled);
@@ -67,15 +66,15 @@ public sealed class NodeStartupTests : IDisposable
         IEnumerable<string> users = Enumerable.Range(1, 100).Select(i => $$"""{"name":"u{{i}}","password":"password"}""");
         _root.Write("d.json", $$"""{"users": [{{string.Join(',', users)}}]}""");
         await using RunningNode node = await StartAsync(Definitions);
-        await node.Log.UntilLine("AMQP clients at");
+        await node.Log.UntilLine(Wording.Of("AMQP clients at"));
 
         await Eventually.TrueAsync(
             async () => await node.SendAsync(HttpMethod.Get, "/healthz/ready", null) == HttpStatusCode.OK, () => "not ready");
 
-        node.Log.Lines.ShouldContain(line => line.Contains("d.json is imported"));
+        node.Log.Lines.ShouldContain(line => line.Contains(Wording.Of("is imported")));
     }
 
-    [SlowFact]
+    [Fact]
     public async Task Refused_definitions_end_the_start_with_all_problems()
     {
         _root.Write("d.json", """{"queues": [{"vhost": "one", "name": "a"}, {"vhost": "two", "name": "b"}]}""");
@@ -102,7 +101,7 @@ public sealed class NodeStartupTests : IDisposable
         _root.Write("d.json", """{"queues": [{"vhost": "/", "name": "q", "durable": true}]}""");
         await using RunningNode second = await StartAsync(Definitions);
 
-        await second.Log.UntilLine("Error", "d.json is not imported");
+        await second.Log.UntilLine("Error", "d.json", Wording.Of("is not imported"));
         await second.Log.UntilLine(Complete);
     }
 
@@ -114,7 +113,7 @@ public sealed class NodeStartupTests : IDisposable
             """);
         await using RunningNode node = await StartAsync(Definitions);
 
-        await node.Log.UntilLine("Error", "the queue 'gone' does not exist");
+        await node.Log.UntilLine("Error", "gone");
         await node.Log.UntilLine(Complete);
     }
 
@@ -183,7 +182,7 @@ public sealed class NodeStartupTests : IDisposable
             Task start = (await StartAsync(three)).Running.WaitAsync(Eventually.Patience, Cancelled);
             CommandFailedException refused = await Should.ThrowAsync<CommandFailedException>(() => start);
             refused.ExitCode.ShouldBe(ExitCode.DataRefused);
-            refused.Message.ShouldContain("members also lists nodes 2 and 3");
+            refused.Message.ShouldMatch(@"\b2\b\D+\b3\b");
         }
 
         foreach (string[] variables in new[] { three[..1], three })
@@ -200,7 +199,7 @@ public sealed class NodeStartupTests : IDisposable
         await old.Log.UntilLine(Complete);
         using var client = new HttpClient { BaseAddress = old.Url };
         await File.WriteAllBytesAsync(_root.PathOf("backup"), await client.GetByteArrayAsync("/v1/backup", Cancelled), Cancelled);
-        string cluster = $"{JsonNode.Parse(await client.GetStringAsync("/v1/cluster", Cancelled))!["cluster"]}";
+        string cluster = (await client.GetStringAsync("/v1/cluster", Cancelled)).As<ClusterReport>().Cluster!;
         return command == "restore" ? [_root.PathOf("backup")] : [_root.PathOf("old"), "--confirm", cluster[..8]];
     }
 

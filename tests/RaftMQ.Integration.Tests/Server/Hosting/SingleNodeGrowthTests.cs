@@ -22,14 +22,14 @@ public sealed class SingleNodeGrowthTests : IDisposable
         IPEndPoint[] client = [.. Enumerable.Range(0, 4).Select(_ => FreePorts.TakeAddress())];
         IPEndPoint[] peer = [.. Enumerable.Range(0, 4).Select(_ => FreePorts.TakeAddress())];
         RaftMqProcess alone = Start(1, ("RAFTMQ_CLIENT_LISTEN", $"{client[0]}"), ("RAFTMQ_PEER_LISTEN", $"{peer[0]}"));
-        await UntilSaidAsync(alone, "Server startup complete");
+        await UntilStartedAsync(alone);
         await RunAsync(client[0], "queue", "create", "jobs");
         await RunAsync(client[0], "publish", "jobs", "hello");
         alone.Kill();
 
         (string, string) Member(int id) => ("RAFTMQ_MEMBERS", $"{id}={client[id]}/{peer[id]}");
         RaftMqProcess first = Start(1, Member(1));
-        await UntilSaidAsync(first, "Server startup complete");
+        await UntilStartedAsync(first);
         await RunAsync(client[1], "cluster", "move", "1", "--client", $"{client[1]}", "--peer", $"{peer[1]}");
         for (int id = 2; id <= 3; id++)
         {
@@ -42,8 +42,8 @@ public sealed class SingleNodeGrowthTests : IDisposable
         (await RunAsync(client[2], "receive", "jobs")).ShouldContain("hello");
     }
 
-    private static Task UntilSaidAsync(RaftMqProcess node, string text) =>
-        Eventually.TrueAsync(() => node.Output.Contains(text, StringComparison.Ordinal), () => node.Output);
+    private static Task UntilStartedAsync(RaftMqProcess node) =>
+        Eventually.TrueAsync(() => node.Output.Has(LogEvent.StartupComplete), () => node.Output);
 
     private static async Task<string> RunAsync(IPEndPoint node, params string[] command)
     {

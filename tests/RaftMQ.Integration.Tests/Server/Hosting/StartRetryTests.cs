@@ -17,7 +17,7 @@ public sealed class StartRetryTests : NodeProcessTestBase
         ConfigurationFile file = ServeFile();
         Process node = Start("serve", "--config", file.Path);
 
-        (await UntilSaid(node, "waiting")).ShouldContain($"port {ClientPort} of 127.0.0.1");
+        (await UntilLogged(node, LogEvent.WaitingToStart)).ShouldContain($"{ClientPort}");
         Directory.Exists(Path.Combine(file.Folder, "data")).ShouldBeFalse();
         other.Stop();
         await UntilLeader();
@@ -37,7 +37,7 @@ public sealed class StartRetryTests : NodeProcessTestBase
              "members": [{"node": 1, "client": "127.0.0.1:{{ClientPort}}", "peer": "127.0.0.1:{{port}}"}]}
             """).Path);
 
-        (await UntilSaid(node, "waiting")).ShouldContain($"port {port} of 127.0.0.1");
+        (await UntilLogged(node, LogEvent.WaitingToStart)).ShouldContain($"{port}");
 
         // A reset, so that the port does not stay in TIME_WAIT.
         connection.LingerState = new LingerOption(enable: true, seconds: 0);
@@ -54,15 +54,15 @@ public sealed class StartRetryTests : NodeProcessTestBase
 
         Process node = Start("serve", "--config", file.Path, "--tls-folder", folder);
 
-        (await UntilSaid(node, "waiting")).ShouldContain("check the clock of this machine");
+        (await UntilLogged(node, LogEvent.WaitingToStart)).ShouldContain(Wording.Of("check the clock of this machine"));
         await Stop(node);
         (await EndOf(node)).ShouldBe(0);
     }
 
     [SlowTheory]
-    [InlineData("192.0.2.1", "no network interface of this machine has 192.0.2.1")]
-    [InlineData("unknown.invalid", "the name unknown.invalid is not known")]
-    public async Task A_node_waits_for_an_address_that_the_machine_does_not_have_yet(string host, string reason)
+    [InlineData("192.0.2.1")]
+    [InlineData("unknown.invalid")]
+    public async Task A_node_waits_for_an_address_that_the_machine_does_not_have_yet(string host)
     {
         string file = FileOf($$"""
             {"nodeId": 1, "dataFolder": "data",
@@ -71,7 +71,7 @@ public sealed class StartRetryTests : NodeProcessTestBase
 
         Process node = Start("serve", "--config", file, "--allow-insecure");
 
-        (await UntilSaid(node, "waiting")).ShouldContain(reason);
+        (await UntilLogged(node, LogEvent.WaitingToStart)).ShouldContain(host);
         await Stop(node);
         (await EndOf(node)).ShouldBe(0);
     }

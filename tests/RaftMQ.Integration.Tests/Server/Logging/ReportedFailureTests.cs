@@ -7,13 +7,16 @@ namespace RaftMQ.Integration.Tests.Server.Logging;
 public sealed class ReportedFailureTests : NodeProcessTestBase
 {
     [SlowFact]
-    public async Task A_failed_export_is_logged_without_the_address_of_the_collector()
+    public async Task A_failed_export_is_logged_without_the_address_of_the_collector_and_the_node_stops_in_order()
     {
         Process node = StartProgram(
             "env", "OTEL_EXPORTER_OTLP_ENDPOINT=http://127.0.0.1:1/secret", "OTEL_METRIC_EXPORT_INTERVAL=100",
             ProgramPath, "serve", "--config", ServeFile().Path);
 
-        (await UntilSaid(node, "an OTLP export has failed")).ShouldNotContain("/secret");
+        (await UntilLogged(node, LogEvent.ExportFailed)).ShouldNotContain("/secret");
+        await UntilLeader();
+        await Stop(node);
+        (await EndOf(node)).ShouldBe(0);
     }
 
     [SlowFact]
@@ -29,7 +32,7 @@ public sealed class ReportedFailureTests : NodeProcessTestBase
         await node.StandardError.ReadLineAsync(Cancelled);
         await File.WriteAllTextAsync(now, "", Cancelled);
 
-        await UntilSaid(node, "raftmq: internal error, please report it: System.InvalidOperationException: a test wants it");
+        (await UntilSaid(node, "System.InvalidOperationException: a test wants it")).ShouldStartWith("raftmq: ");
         (await EndOf(node)).ShouldBe(1);
     }
 }
