@@ -7,7 +7,6 @@ global using RaftMQ.Node.Telemetry;
 global using RaftMQ.Queues;
 global using RaftMQ.Queues.Entries;
 global using RaftMQ.Queues.Limits;
-global using RaftMQ.Queues.Messages;
 global using RaftMQ.Queues.Operations;
 global using RaftMQ.Queues.Properties;
 global using RaftMQ.Queues.Results;

@@ -16,7 +16,7 @@ internal static class ErrorText
         [Reason.MessageTooLarge] = error => $"send smaller messages, or raise the limit with raftmq queue set {QueueOf(error)}",
         [Reason.NoSuchExchange] = error => $"create it with raftmq exchange create {ExchangeOf(error)}",
         [Reason.NoRoute] = _ => "check the routing key and the bindings of the exchange",
-        [Reason.NoSuchBinding] = error => $"raftmq exchange info {ExchangeOf(error)} lists them",
+        [Reason.NoSuchBinding] = error => $"raftmq exchange show {ExchangeOf(error)} lists them",
         [Reason.NoSuchPolicy] = error => $"raftmq policy list{HostOptionOf(error)} lists them",
         [Reason.NoSuchVirtualHost] = error => $"create it with raftmq vhost create {Argument(error.Vhost, "VHOST")}",
         [Reason.BadReceipt] = _ => "receive the message again",

@@ -1,5 +1,3 @@
-using RaftMQ.Queues.Views;
-
 namespace RaftMQ.Cli.Cluster;
 
 internal static class ClusterText

@@ -1,6 +1,5 @@
 using System.IO.Compression;
 using Microsoft.AspNetCore.StaticFiles;
-using RaftMQ.Queues.Limits;
 
 namespace RaftMQ.Cli.Dev;
 

@@ -1,5 +1,3 @@
-using RaftMQ.Broker.VirtualHosts;
-
 namespace RaftMQ.Cli.Migrate;
 
 internal sealed class MigrateCommand

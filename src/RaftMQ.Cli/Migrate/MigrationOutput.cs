@@ -1,5 +1,3 @@
-using RaftMQ.Broker.VirtualHosts;
-
 namespace RaftMQ.Cli.Migrate;
 
 /// <summary>The result of a run, as <c>--json</c> prints it.</summary>

@@ -1,5 +1,3 @@
-using RaftMQ.Queues.Policies;
-
 namespace RaftMQ.Cli.Queues;
 
 internal static class PolicyCommand

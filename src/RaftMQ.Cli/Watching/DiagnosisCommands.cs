@@ -1,5 +1,3 @@
-using RaftMQ.Broker.Session;
-
 namespace RaftMQ.Cli.Watching;
 
 /// <summary>The commands that show the node's diagnosis and its recent drops, and that mute its warnings.</summary>

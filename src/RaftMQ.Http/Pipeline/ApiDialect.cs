@@ -1,5 +1,3 @@
-using RaftMQ.Http.Course;
-
 namespace RaftMQ.Http.Pipeline;
 
 /// <summary>

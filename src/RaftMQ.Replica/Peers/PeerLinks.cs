@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using RaftMQ.Queues.Settings;
 
 namespace RaftMQ.Replica.Peers;
 

@@ -1,5 +1,4 @@
 using RaftMQ.Broker.Session;
-using RaftMQ.Http.Management;
 using RaftMQ.Http.Management.Definitions;
 
 namespace RaftMQ.Server.Hosting;

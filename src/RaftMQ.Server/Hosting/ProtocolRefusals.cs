@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using RaftMQ.Broker.Session;
 
 namespace RaftMQ.Server.Hosting;
 

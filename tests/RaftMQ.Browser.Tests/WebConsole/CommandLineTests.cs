@@ -1,8 +1,6 @@
-using System.Diagnostics;
 using System.Text.Json;
 using System.Text.RegularExpressions;
 using RabbitMQ.Client;
-using RaftMQ.Testing.Processes;
 
 namespace RaftMQ.Browser.Tests.WebConsole;
 

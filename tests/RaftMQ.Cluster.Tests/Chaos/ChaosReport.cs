@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Text.Json;
-using RaftMQ.Cluster.Tests.Support;
 
 namespace RaftMQ.Cluster.Tests.Chaos;
 

@@ -2,7 +2,6 @@ using System.Net.Sockets;
 using RabbitMQ.Client;
 using RabbitMQ.Client.Events;
 using RabbitMQ.Client.Exceptions;
-using RaftMQ.Broker;
 using RaftMQ.Broker.Cluster;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Limits;

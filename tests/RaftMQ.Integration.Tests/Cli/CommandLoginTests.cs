@@ -1,4 +1,3 @@
-using RaftMQ.Client.Login;
 using RaftMQ.Server.Configuration;
 using RaftMQ.Server.Remote;
 using RaftMQ.Testing.Processes;

@@ -1,7 +1,6 @@
 using System.Text;
 using RaftMQ.Cli;
 using RaftMQ.Cli.Terminal;
-using RaftMQ.Client.Login;
 
 namespace RaftMQ.Integration.Tests.Cli;
 

@@ -1,4 +1,3 @@
-using RaftMQ.Queues;
 using RaftMQ.Queues.Limits;
 using RaftMQ.Testing.Http;
 

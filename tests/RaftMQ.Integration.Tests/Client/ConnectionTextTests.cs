@@ -1,5 +1,4 @@
 using RaftMQ.Client;
-using RaftMQ.Client.Login;
 using RaftMQ.Server.Remote;
 
 namespace RaftMQ.Integration.Tests.Client;

@@ -2,7 +2,6 @@ using System.Collections.Concurrent;
 using Microsoft.Extensions.Time.Testing;
 using RaftMQ.Cli.Api;
 using RaftMQ.Client;
-using RaftMQ.Client.Login;
 using RaftMQ.Contracts;
 using RaftMQ.Server.Remote;
 

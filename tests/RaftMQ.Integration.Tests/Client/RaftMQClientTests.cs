@@ -1,7 +1,6 @@
 using Microsoft.Extensions.DependencyInjection;
 using RaftMQ.Cli.Api;
 using RaftMQ.Client;
-using RaftMQ.Client.Login;
 using RaftMQ.Contracts;
 using RaftMQ.Server.Remote;
 

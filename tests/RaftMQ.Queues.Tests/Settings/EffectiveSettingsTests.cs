@@ -1,4 +1,3 @@
-using RaftMQ.Queues.Policies;
 using RaftMQ.Queues.Settings;
 using static RaftMQ.Queues.Settings.QueueType;
 

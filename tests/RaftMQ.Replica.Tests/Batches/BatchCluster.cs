@@ -14,7 +14,7 @@ internal sealed class BatchCluster
 {
     public const int RetryMs = 100;
 
-    private static readonly QueueName s_queue = QueueName.Of("orders");
+    private static readonly QueueName Queue = QueueName.Of("orders");
 
     private readonly Random _random;
     private readonly List<byte[]> _log = [];
@@ -124,17 +124,17 @@ internal sealed class BatchCluster
     /// <summary>The names of the published messages in the order of the queue.</summary>
     public IReadOnlyList<string> Messages() =>
     [
-        .. Leader.Engine.Messages(s_queue).Select(message =>
+        .. Leader.Engine.Messages(Queue).Select(message =>
         {
             var content = MessageContent.Of(_log[(int)message.Message.Entry - 1], message.Message);
             return Encoding.UTF8.GetString(content.Body.Span).TrimEnd('.');
         }),
     ];
 
-    public static byte[] Declaration() => Request.Encode(new DeclareQueue(s_queue, QueueSettings.Default));
+    public static byte[] Declaration() => Request.Encode(new DeclareQueue(Queue, QueueSettings.Default));
 
     public static byte[] PublishOf(string name, int bytes) =>
-        Request.Encode(new Publish(MessageContent.For(s_queue, Encoding.UTF8.GetBytes(name.PadRight(bytes, '.')))));
+        Request.Encode(new Publish(MessageContent.For(Queue, Encoding.UTF8.GetBytes(name.PadRight(bytes, '.')))));
 
     /// <summary>Delivers a message. Later messages often overtake the oldest one.</summary>
     private void Deliver()

@@ -1,5 +1,4 @@
 using RaftMQ.Consensus;
-using RaftMQ.Queues;
 using RaftMQ.Queues.Views;
 using RaftMQ.Replica.Requests;
 

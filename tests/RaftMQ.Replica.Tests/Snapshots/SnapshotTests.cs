@@ -1,6 +1,5 @@
 using System.Text;
 using RaftMQ.Consensus;
-using RaftMQ.Queues;
 using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Results;
 using RaftMQ.Replica.Disk;

@@ -12,10 +12,10 @@ public sealed class AdaptiveElectionTimeoutTests
     private const long Second = 1_000_000;
 
     /// <summary>A round trip of 200 ms.</summary>
-    private static readonly NetworkConditions s_wan = new() { MinDelayUs = 100_000, MeanDelayUs = 5_000 };
+    private static readonly NetworkConditions Wan = new() { MinDelayUs = 100_000, MeanDelayUs = 5_000 };
 
     /// <summary>One message in ten is lost. The others take 1 ms plus 5 ms on average, and overtake each other.</summary>
-    private static readonly NetworkConditions s_lossy = new()
+    private static readonly NetworkConditions Lossy = new()
     {
         MinDelayUs = 1_000,
         MeanDelayUs = 5_000,
@@ -24,7 +24,7 @@ public sealed class AdaptiveElectionTimeoutTests
     };
 
     /// <summary>A distant network whose delays vary as much as they are long.</summary>
-    private static readonly NetworkConditions s_farAndLossy = new()
+    private static readonly NetworkConditions FarAndLossy = new()
     {
         MinDelayUs = 20_000,
         MeanDelayUs = 80_000,
@@ -34,7 +34,7 @@ public sealed class AdaptiveElectionTimeoutTests
     [SlowFact]
     public void A_cluster_on_a_slow_network_starts_and_keeps_its_leader()
     {
-        foreach (SimulatedCluster cluster in LedClustersOn(s_wan, comesUpWithin: 15 * Second))
+        foreach (SimulatedCluster cluster in LedClustersOn(Wan, comesUpWithin: 15 * Second))
         {
             cluster.Run(() => false, 30 * Second);
             RequirePeace(cluster, 600 * Second);
@@ -47,8 +47,8 @@ public sealed class AdaptiveElectionTimeoutTests
     public void A_cluster_on_a_lossy_network_has_no_unnecessary_elections()
     {
         foreach (SimulatedCluster cluster
-            in LedClustersOn(s_lossy, comesUpWithin: 15 * Second)
-            .Concat(LedClustersOn(s_farAndLossy, comesUpWithin: 60 * Second)))
+            in LedClustersOn(Lossy, comesUpWithin: 15 * Second)
+            .Concat(LedClustersOn(FarAndLossy, comesUpWithin: 60 * Second)))
         {
             cluster.Run(() => false, 30 * Second);
             RequirePeace(cluster, 600 * Second);
@@ -58,7 +58,7 @@ public sealed class AdaptiveElectionTimeoutTests
     [SlowFact]
     public void The_election_timeout_falls_again_when_the_network_is_fast()
     {
-        foreach (SimulatedCluster cluster in LedClustersOn(s_wan, comesUpWithin: 15 * Second))
+        foreach (SimulatedCluster cluster in LedClustersOn(Wan, comesUpWithin: 15 * Second))
         {
             cluster.Run(() => false, 30 * Second);
             cluster.Network.Conditions = NetworkConditions.Healthy;

@@ -80,20 +80,20 @@ public sealed class LiveBodiesTests
     [InlineData(20)]
     public void A_message_needs_at_most_8_bytes_of_memory(int queues)
     {
-        const int messages = 2_000_000;
+        const int Messages = 2_000_000;
         var live = new LiveBodies();
         long before = GC.GetTotalMemory(forceFullCollection: true);
         for (int queue = 0; queue < queues; queue++)
         {
-            for (int entry = queue + 1; entry <= messages; entry += queues)
+            for (int entry = queue + 1; entry <= Messages; entry += queues)
             {
                 Add(live, (ulong)entry, 30, 100);
             }
         }
 
         long bytes = GC.GetTotalMemory(forceFullCollection: true) - before;
-        live.Count.ShouldBe(messages);
-        bytes.ShouldBeLessThanOrEqualTo(8L * messages);
+        live.Count.ShouldBe(Messages);
+        bytes.ShouldBeLessThanOrEqualTo(8L * Messages);
     }
 
     [Fact]

@@ -96,19 +96,19 @@ public sealed class LogCompactionTests
     [Fact]
     public void One_small_message_of_a_full_batch_keeps_less_than_a_kilobyte()
     {
-        const int batches = 20;
+        const int Batches = 20;
         var sizes = new WalOptions { SegmentBytes = 1024 * 1024, MaxPayloadBytes = 256 * 1024, SpareSegments = 1 };
         var folder = new CompactedLog(new SimulatedDisk(11), sizes);
-        folder.Publish(batches, bytes: 100, messages: 2_600);
+        folder.Publish(Batches, bytes: 100, messages: 2_600);
         folder.Consume(message => message.Offset != 130_000);
         folder.Publish(count: 5, bytes: 250_000);
         folder.Consume(message => message.Length > 100);
         folder.Snapshot();
         folder.Snapshot();
 
-        folder.LiveCount.ShouldBe(batches);
-        folder.Log.FirstIndex.Value.ShouldBeGreaterThan((ulong)batches);
-        folder.BodyFileBytes.ShouldBeLessThan(batches * 1_024);
+        folder.LiveCount.ShouldBe(Batches);
+        folder.Log.FirstIndex.Value.ShouldBeGreaterThan((ulong)Batches);
+        folder.BodyFileBytes.ShouldBeLessThan(Batches * 1_024);
         folder.Reopen();
         folder.RequireComplete();
     }

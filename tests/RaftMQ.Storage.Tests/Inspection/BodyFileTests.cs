@@ -197,30 +197,30 @@ public sealed class BodyFileTests
     public void Damage_in_a_replaced_file_is_ignored_and_a_start_deletes_the_file()
     {
         Folder folder = WithBoth();
-        const string larger = "00000000000000000010-00000000000000000023.bodies";
+        const string Larger = "00000000000000000010-00000000000000000023.bodies";
         RecordFiles.Write(
-            folder.Disk, larger, new SegmentHeader(TestLog.SegmentBytes, 79, 0, default), Part(10), Part(23),
+            folder.Disk, Larger, new SegmentHeader(TestLog.SegmentBytes, 79, 0, default), Part(10), Part(23),
             RecordFiles.Mark());
         folder.Disk.FlipBit(Segment, (2 * Page.Bytes) + 30, 1);
 
         FolderInspection found = folder.Inspect();
 
-        found.BodyFiles.Select(file => file.Within).ShouldBe([null, larger, larger]);
+        found.BodyFiles.Select(file => file.Within).ShouldBe([null, Larger, Larger]);
         found.BodyFiles.Select(file => file.IsSound).ShouldBe([true, true, false]);
         (found.Findings.ShouldHaveSingleItem().Kind, found.IsSound).ShouldBe((FindingKind.IgnoredDamage, true));
         BodyStore.Open(folder.Disk, folder.Log.Options).FileCount.ShouldBe(1);
-        folder.Inspect().BodyFiles.ShouldHaveSingleItem().Name.ShouldBe(larger);
+        folder.Inspect().BodyFiles.ShouldHaveSingleItem().Name.ShouldBe(Larger);
     }
 
     [Fact]
     public void Files_with_partly_overlapping_ranges_are_damage()
     {
         Folder folder = WithBoth();
-        const string other = "00000000000000000015-00000000000000000022.bodies";
+        const string Other = "00000000000000000015-00000000000000000022.bodies";
         RecordFiles.Write(
-            folder.Disk, other, new SegmentHeader(TestLog.SegmentBytes, 79, 0, default), Part(15), RecordFiles.Mark());
+            folder.Disk, Other, new SegmentHeader(TestLog.SegmentBytes, 79, 0, default), Part(15), RecordFiles.Mark());
 
-        folder.Damaged().ShouldBe([$"{other}@0", $"{Segment}@0"]);
+        folder.Damaged().ShouldBe([$"{Other}@0", $"{Segment}@0"]);
     }
 
     [Fact]

@@ -6,7 +6,6 @@ using RaftMQ.Broker.Problems;
 using RaftMQ.Broker.Security;
 using RaftMQ.Http.Connections;
 using RaftMQ.Monitoring;
-using RaftMQ.Queues;
 using RaftMQ.Queues.Limits;
 
 namespace RaftMQ.Testing.Http;

@@ -7,7 +7,6 @@ using RaftMQ.Contracts;
 using RaftMQ.Http;
 using RaftMQ.Http.Connections;
 using RaftMQ.Monitoring;
-using RaftMQ.Queues;
 using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Replica.Requests;

@@ -6,7 +6,6 @@ using RabbitMQ.Client;
 using RaftMQ.Amqp.Connections;
 using RaftMQ.Broker;
 using RaftMQ.Broker.Cluster;
-using RaftMQ.Broker.Problems;
 using RaftMQ.Broker.Security;
 using RaftMQ.Consensus;
 using RaftMQ.Embedded;

@@ -1,7 +1,6 @@
 using System.Text;
 using RaftMQ.Playground.Playbacks;
 using RaftMQ.Playground.Views;
-using RaftMQ.Queues;
 using RaftMQ.Queues.Messages;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;

@@ -1,7 +1,6 @@
 using System.Text;
 using RaftMQ.Consensus;
 using RaftMQ.Playground.Controls;
-using RaftMQ.Queues;
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Messages;
 using RaftMQ.Queues.Operations;

@@ -1,9 +1,7 @@
 using RaftMQ.Playground.Controls;
 using RaftMQ.Playground.Playbacks;
-using RaftMQ.Queues;
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Messages;
-using RaftMQ.Queues.Views;
 using RaftMQ.Simulation.Cluster;
 using RaftMQ.Simulation.Invariants;
 using RaftMQ.Simulation.Runs;

@@ -1,5 +1,4 @@
 using System.Text;
-using RaftMQ.Queues;
 using RaftMQ.Queues.Messages;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;

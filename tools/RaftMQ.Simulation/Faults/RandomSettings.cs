@@ -1,5 +1,4 @@
 using RaftMQ.Consensus;
-using RaftMQ.Queues;
 using RaftMQ.Queues.Limits;
 using RaftMQ.Replica;
 using RaftMQ.Storage.Wal;

@@ -1,6 +1,5 @@
 using RaftMQ.Queues;
 using RaftMQ.Queues.Entries;
-using RaftMQ.Queues.Messages;
 
 namespace RaftMQ.Simulation.Histories;
 

@@ -1,4 +1,3 @@
-using RaftMQ.Queues;
 using RaftMQ.Queues.Messages;
 using RaftMQ.Queues.State;
 using RaftMQ.Queues.Views;

@@ -1,6 +1,4 @@
-using RaftMQ.Queues;
 using RaftMQ.Queues.Limits;
-using RaftMQ.Queues.Messages;
 using RaftMQ.Queues.Results;
 
 namespace RaftMQ.Simulation.Model;

@@ -1,4 +1,3 @@
-using RaftMQ.Queues;
 using RaftMQ.Queues.Settings;
 
 namespace RaftMQ.Simulation.Model;

@@ -1,4 +1,3 @@
-using RaftMQ.Queues;
 using RaftMQ.Queues.Messages;
 
 namespace RaftMQ.Simulation.Model;

@@ -2,7 +2,6 @@ using System.Collections.Concurrent;
 using RabbitMQ.Client;
 using RabbitMQ.Client.Events;
 using RaftMQ.Amqp.Wire;
-using RaftMQ.Broker;
 using RaftMQ.Broker.Cluster;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Operations;

@@ -3,7 +3,6 @@ using System.Runtime.CompilerServices;
 using RaftMQ.Amqp.Channels;
 using RaftMQ.Amqp.Connections;
 using RaftMQ.Amqp.Wire;
-using RaftMQ.Queues;
 using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Properties;

@@ -1,4 +1,5 @@
 using RaftMQ.Broker.Problems;
+using RaftMQ.Cli;
 using RaftMQ.Cli.Api;
 using RaftMQ.Contracts;
 
@@ -9,6 +10,18 @@ public sealed class ErrorTextTests
     [Fact]
     public void No_advice_on_a_terminal_names_an_HTTP_request() =>
         Reason.All.Select(reason => LineOf(new Problem(reason))).ShouldAllBe(line => !line.Contains("/v1/"));
+
+    [Fact]
+    public void Each_advice_names_a_command_that_exists()
+    {
+        foreach (Reason reason in Reason.All)
+        {
+            foreach (string[] words in LineOf(new Problem(reason)).Split("raftmq ").Skip(1).Select(rest => rest.Split(' ', ';')))
+            {
+                CommandLine.Parse(CommandLine.Build(), words).CommandResult.Command.Subcommands.ShouldBeEmpty(reason.Token);
+            }
+        }
+    }
 
     [Fact]
     public void An_error_without_advice_for_the_terminal_has_the_text_of_the_node()

@@ -1,7 +1,6 @@
 using System.IO.Compression;
 using System.Text.Json.Nodes;
 using RaftMQ.Consensus;
-using RaftMQ.Contracts;
 using RaftMQ.Integration.Tests.Cli.Inspect;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Limits;

@@ -1,7 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
 using RaftMQ.Cli.Dev;
-using RaftMQ.Contracts;
 using RaftMQ.Server;
 
 namespace RaftMQ.Integration.Tests.Cli.Dev;

@@ -3,7 +3,6 @@ using System.Text;
 using System.Text.Json;
 using RaftMQ.Cli.Messages;
 using RaftMQ.Client;
-using RaftMQ.Contracts;
 using RaftMQ.Server;
 
 namespace RaftMQ.Integration.Tests.Cli.Messages;

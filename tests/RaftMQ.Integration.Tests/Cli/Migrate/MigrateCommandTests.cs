@@ -1,6 +1,5 @@
 using System.CommandLine;
 using RaftMQ.Cli.Migrate;
-using RaftMQ.Contracts;
 using RaftMQ.Server;
 
 namespace RaftMQ.Integration.Tests.Cli.Migrate;

@@ -1,7 +1,6 @@
 using System.Text;
 using RabbitMQ.Client;
 using RaftMQ.Cli.Migrate;
-using RaftMQ.Contracts;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Server;
 using RaftMQ.Testing.Processes;

@@ -1,5 +1,4 @@
 using RaftMQ.Cli.Migrate;
-using RaftMQ.Contracts;
 using RaftMQ.Server;
 
 namespace RaftMQ.Integration.Tests.Cli.Migrate;

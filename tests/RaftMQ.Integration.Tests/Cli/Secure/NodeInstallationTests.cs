@@ -1,6 +1,5 @@
 using System.Runtime.Versioning;
 using RaftMQ.Cli.Secure;
-using RaftMQ.Contracts;
 using RaftMQ.Server;
 using RaftMQ.Server.Configuration;
 using RaftMQ.Server.Security;

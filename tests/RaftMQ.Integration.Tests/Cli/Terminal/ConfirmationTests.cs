@@ -1,5 +1,4 @@
 using RaftMQ.Cli.Terminal;
-using RaftMQ.Contracts;
 using RaftMQ.Server;
 
 namespace RaftMQ.Integration.Tests.Cli.Terminal;

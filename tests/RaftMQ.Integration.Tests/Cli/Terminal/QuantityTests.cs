@@ -1,5 +1,4 @@
 using RaftMQ.Cli.Terminal;
-using RaftMQ.Client;
 
 namespace RaftMQ.Integration.Tests.Cli.Terminal;
 

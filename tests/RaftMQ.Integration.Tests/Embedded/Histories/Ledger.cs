@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using RaftMQ.Queues;
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Messages;
 using RaftMQ.Queues.Operations;

@@ -11,7 +11,6 @@ using Microsoft.Extensions.Logging.Abstractions;
 using RaftMQ.Http;
 using RaftMQ.Http.Connections;
 using RaftMQ.Http.Pipeline;
-using RaftMQ.Queues;
 using RaftMQ.Queues.Limits;
 using RaftMQ.Server.Configuration;
 using RaftMQ.Server.Hosting;

@@ -2,7 +2,6 @@ using RaftMQ.Broker.Problems;
 using RaftMQ.Consensus;
 using RaftMQ.Contracts;
 using RaftMQ.Node;
-using RaftMQ.Queues;
 using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Results;
 using RaftMQ.Queues.Settings;

@@ -1,7 +1,5 @@
 using System.Text.Json;
-using RaftMQ.Queues;
 using RaftMQ.Queues.Limits;
-using RaftMQ.Queues.Policies;
 using RaftMQ.Testing.Http;
 
 namespace RaftMQ.Integration.Tests.Http.Exchanges;

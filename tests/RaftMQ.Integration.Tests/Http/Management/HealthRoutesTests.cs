@@ -1,7 +1,6 @@
 using RaftMQ.Consensus;
 using RaftMQ.Monitoring.Status;
 using RaftMQ.Node;
-using RaftMQ.Queues;
 using RaftMQ.Queues.Limits;
 using RaftMQ.Storage.Identity;
 using RaftMQ.Testing.Http;

@@ -1,5 +1,4 @@
 using System.Text.Json.Nodes;
-using RaftMQ.Queues;
 using RaftMQ.Queues.Limits;
 using RaftMQ.Testing.Http;
 

@@ -1,6 +1,5 @@
 using System.Text.Json;
 using RaftMQ.Monitoring.Status;
-using RaftMQ.Queues;
 using RaftMQ.Queues.Limits;
 using RaftMQ.Testing.Http;
 

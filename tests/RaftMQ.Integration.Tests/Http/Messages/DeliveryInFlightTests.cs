@@ -1,5 +1,4 @@
 using System.Text.Json;
-using RaftMQ.Broker;
 using RaftMQ.Broker.Messages;
 using RaftMQ.Broker.Session;
 using RaftMQ.Queues;

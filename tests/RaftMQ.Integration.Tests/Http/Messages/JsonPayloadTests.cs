@@ -1,5 +1,4 @@
 using System.Text.Json;
-using RaftMQ.Queues;
 using RaftMQ.Queues.Limits;
 using RaftMQ.Testing.Http;
 

@@ -1,6 +1,5 @@
 using System.Net.Sockets;
 using System.Text.Json;
-using RaftMQ.Queues;
 using RaftMQ.Queues.Limits;
 using RaftMQ.Testing.Http;
 

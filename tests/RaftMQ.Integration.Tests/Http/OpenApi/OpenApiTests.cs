@@ -1,11 +1,9 @@
 using System.Text.Json;
-using RaftMQ.Broker;
 using RaftMQ.Broker.Cluster;
 using RaftMQ.Broker.Messages;
 using RaftMQ.Broker.Problems;
 using RaftMQ.Contracts;
 using RaftMQ.Http.Queues;
-using RaftMQ.Queues;
 using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Settings;
 using RaftMQ.Testing.Http;

@@ -1,11 +1,9 @@
 using System.IO.Pipelines;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
-using RaftMQ.Broker;
 using RaftMQ.Broker.Problems;
 using RaftMQ.Contracts;
 using RaftMQ.Http.Connections;
-using RaftMQ.Http.Pipeline;
 using RaftMQ.Http.Pipeline.Input;
 
 namespace RaftMQ.Integration.Tests.Http.Pipeline;

@@ -1,11 +1,9 @@
 using System.Net.Sockets;
 using System.Text;
 using System.Text.RegularExpressions;
-using RaftMQ.Broker;
 using RaftMQ.Broker.Problems;
 using RaftMQ.Contracts;
 using RaftMQ.Http.Connections;
-using RaftMQ.Queues;
 using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Results;
 using RaftMQ.Replica.Requests;

@@ -1,7 +1,6 @@
 using System.Text.Json;
 using RaftMQ.Broker.Security;
 using RaftMQ.Contracts;
-using RaftMQ.Queues;
 using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Settings;
 using RaftMQ.Testing.Http;

@@ -1,6 +1,5 @@
 using System.Text.Json;
 using RaftMQ.Contracts;
-using RaftMQ.Queues;
 using RaftMQ.Queues.Limits;
 using RaftMQ.Replica.Requests;
 using RaftMQ.Testing.Http;

@@ -1,6 +1,5 @@
 using System.Text.Json;
 using RaftMQ.Contracts;
-using RaftMQ.Queues;
 using RaftMQ.Queues.Limits;
 using RaftMQ.Testing.Http;
 

@@ -1,6 +1,5 @@
 using System.Net.Sockets;
 using Microsoft.Extensions.Time.Testing;
-using RaftMQ.Broker;
 using RaftMQ.Broker.Cluster;
 using RaftMQ.Broker.Problems;
 using RaftMQ.Consensus;

@@ -1,7 +1,6 @@
 using System.Text.Json;
 using RaftMQ.Cli.Api;
 using RaftMQ.Cli.Cluster;
-using RaftMQ.Client;
 using RaftMQ.Client.Login;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Limits;

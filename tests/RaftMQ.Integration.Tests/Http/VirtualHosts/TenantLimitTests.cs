@@ -1,5 +1,4 @@
 using System.Text.Json;
-using RaftMQ.Broker;
 using RaftMQ.Broker.Cluster;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Limits;

@@ -1,5 +1,4 @@
 using System.Text.Json;
-using RaftMQ.Broker;
 using RaftMQ.Broker.Session;
 using RaftMQ.Monitoring.Status;
 using RaftMQ.Queues;

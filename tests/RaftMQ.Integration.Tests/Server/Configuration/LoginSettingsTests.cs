@@ -1,4 +1,3 @@
-using RaftMQ.Broker;
 using RaftMQ.Broker.Security;
 using RaftMQ.Broker.Users;
 using RaftMQ.Queues.Operations;

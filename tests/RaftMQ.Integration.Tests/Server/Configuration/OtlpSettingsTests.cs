@@ -1,4 +1,3 @@
-using RaftMQ.Contracts;
 using RaftMQ.Server;
 using RaftMQ.Server.Telemetry;
 

@@ -1,4 +1,3 @@
-using RaftMQ.Broker;
 using RaftMQ.Broker.Cluster;
 using RaftMQ.Server.Configuration;
 using RaftMQ.Testing.Processes;

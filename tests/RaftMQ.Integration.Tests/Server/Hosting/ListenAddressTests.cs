@@ -1,7 +1,5 @@
 using System.Net;
-using RaftMQ.Broker;
 using RaftMQ.Broker.Cluster;
-using RaftMQ.Contracts;
 using RaftMQ.Server;
 using RaftMQ.Server.Configuration;
 using RaftMQ.Server.Hosting;

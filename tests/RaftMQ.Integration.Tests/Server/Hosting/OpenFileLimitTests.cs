@@ -1,5 +1,4 @@
 using Microsoft.Extensions.Logging;
-using RaftMQ.Contracts;
 using RaftMQ.Http.Connections;
 using RaftMQ.Server;
 using RaftMQ.Server.Hosting;

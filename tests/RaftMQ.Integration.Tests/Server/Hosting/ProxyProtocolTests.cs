@@ -2,7 +2,6 @@ using System.IO.Pipelines;
 using System.Net;
 using System.Text;
 using Microsoft.AspNetCore.Connections;
-using RaftMQ.Broker;
 using RaftMQ.Broker.Problems;
 using RaftMQ.Server.Configuration;
 using RaftMQ.Server.Hosting;

@@ -4,7 +4,6 @@ using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
-using RaftMQ.Broker;
 using RaftMQ.Broker.Problems;
 using RaftMQ.Consensus;
 using RaftMQ.Replica.Events;

@@ -3,7 +3,6 @@ using System.Security.Cryptography.X509Certificates;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Time.Testing;
 using RaftMQ.Broker.Security;
-using RaftMQ.Contracts;
 using RaftMQ.Node.Telemetry;
 using RaftMQ.Server;
 using RaftMQ.Server.Hosting;

@@ -7,7 +7,6 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging.Abstractions;
-using RaftMQ.Broker;
 using RaftMQ.Broker.Problems;
 using RaftMQ.Broker.Security;
 using RaftMQ.Consensus;

@@ -13,7 +13,6 @@ using RaftMQ.Broker.Security;
 using RaftMQ.Http;
 using RaftMQ.Http.Connections;
 using RaftMQ.Http.Pipeline;
-using RaftMQ.Queues;
 using RaftMQ.Queues.Limits;
 using RaftMQ.Server.Configuration;
 using RaftMQ.Server.Hosting;

@@ -1,7 +1,5 @@
-using RaftMQ.Broker;
 using RaftMQ.Broker.Cluster;
 using RaftMQ.Broker.Security;
-using RaftMQ.Contracts;
 using RaftMQ.Queues.Settings;
 using RaftMQ.Server;
 using RaftMQ.Server.Configuration;
