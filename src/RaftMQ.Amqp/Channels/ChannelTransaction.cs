@@ -105,7 +105,7 @@ internal sealed class ChannelTransaction(AmqpChannel channel)
         OnCommitted();
         foreach ((NewMessage message, PublishResult result) in messages.Zip(results))
         {
-            if (message.MustRoute && result.Queues == 0)
+            if (message.MustRoute && !result.IsRouted)
             {
                 channel.Return(message.Content);
             }

@@ -136,4 +136,7 @@ public readonly record struct PublishResult(MessageId Id, int Queues, bool IsDup
 {
     /// <summary>Why the message was refused, or why its outcome is unknown; null if it was published.</summary>
     public Problem? Problem { get; init; }
+
+    /// <summary>Whether the message has matched a queue. A duplicate has matched a queue, although no queue stores it.</summary>
+    public bool IsRouted => Queues > 0 || IsDuplicate;
 }

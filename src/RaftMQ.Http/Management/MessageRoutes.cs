@@ -28,7 +28,7 @@ internal static class MessageRoutes
             throw new ProblemException(problem);
         }
 
-        ManagementResponse.Write(context, new JsonObject { ["routed"] = result.Queues > 0 });
+        ManagementResponse.Write(context, new JsonObject { ["routed"] = result.IsRouted });
     }
 
     private static async Task GetAsync(HttpContext context)
