@@ -89,11 +89,11 @@ internal static class BindingEndpoints
             throw Refused(null, "a name or the routing key is too long", $"{FieldBounds.MaxTextBytes} bytes are allowed");
         }
 
-        return new Binding(host, exchange, target, routingKey)
+        return BindingArguments.Normalize(new Binding(host, exchange, target, routingKey)
         {
             ToExchange = request.ToExchange is not null,
             Arguments = ArgumentsOf(request),
-        };
+        });
     }
 
     private static FieldTable ArgumentsOf(CreateBindingRequest request)

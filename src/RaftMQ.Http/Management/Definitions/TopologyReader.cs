@@ -79,10 +79,13 @@ internal sealed class TopologyReader
             fields => $"{fields.Required("source")}' to '{fields.Required("destination")}");
     }
 
-    /// <summary>Compares arguments as JSON, because a file does not have the AMQP types of its numbers.</summary>
+    /// <summary>
+    /// Compares arguments as JSON, because a file does not have the AMQP types of its numbers. Sorts the arguments first,
+    /// because <c>/v1</c> of release 0.1.0 stored them unsorted.
+    /// </summary>
     private static (string, Binding, string) KeyOf(string host, Binding binding) => (
         host, binding with { VirtualHost = 0, Arguments = default },
-        binding.Arguments.IsEmpty ? "" : FieldJson.ToNode(binding.Arguments).ToJsonString());
+        binding.Arguments.IsEmpty ? "" : FieldJson.ToNode(BindingArguments.Normalize(binding).Arguments).ToJsonString());
 
     private static bool AreEqual(FieldTable one, FieldTable other) =>
         JsonNode.DeepEquals(FieldJson.ToNode(one), FieldJson.ToNode(other));

@@ -56,7 +56,7 @@ public sealed class ExchangeTests
         await service.Post(News + "/bindings", """{"queue":"a","match":"any","headers":{"size":5,"new":true}}""");
 
         const string Binding =
-            """{"bindings":[{"id":1,"exchange":"news","queue":"a","routingKey":"","headers":{"size":5,"new":true}"""
+            """{"bindings":[{"id":1,"exchange":"news","queue":"a","routingKey":"","headers":{"new":true,"size":5}"""
             + ""","match":"any"}]}""";
         (await service.Get(News + "/bindings")).ShouldRespond(200, Binding);
         (await service.Get("/v1/queues/a/bindings")).ShouldRespond(200, Binding);
