@@ -30,9 +30,11 @@ internal sealed class ChannelTransaction(AmqpChannel channel)
         }
 
         MessageContent content = message.Content;
-        Reserve(content.EncodedBytes + PublishBytes);
+        Reserve(content.EncodedBytes + message.Id.Length + PublishBytes);
         _bytes += content.EncodedBytes;
-        _publishes.Add(message with { Content = content.Copy() });
+
+        // The deduplication id refers to the properties, whose buffer the next message reuses.
+        _publishes.Add(message with { Content = content.Copy(), Id = message.Id.ToArray() });
     }
 
     public void Add(SettleOutcome outcome, List<UnsettledMessage> messages)
