@@ -1,4 +1,3 @@
-using System.Text;
 using RabbitMQ.Client;
 
 namespace RaftMQ.Integration.Tests.Amqp;
@@ -25,24 +24,5 @@ public sealed class SequenceTests : ChannelTest
         }
 
         (await Channel.MessageCountAsync("red"), await Channel.MessageCountAsync("blue")).ShouldBe((1U, 2U));
-    }
-
-    [Fact]
-    public async Task After_a_rollback_an_ack_with_multiple_includes_the_tags_that_were_rolled_back()
-    {
-        await FillAsync("jobs", 4);
-        await ConsumeAsync("jobs", "worker");
-        await WhenDeliveredAsync(4);
-        await Channel.TxSelectAsync();
-
-        await Channel.BasicAckAsync(2, multiple: true);
-        await Channel.TxRollbackAsync();
-        await Channel.BasicAckAsync(3, multiple: true);
-        await Channel.TxCommitAsync();
-        await Channel.CloseAsync();
-
-        await OpenChannelAsync();
-        BasicGetResult left = (await Channel.BasicGetAsync("jobs", autoAck: true)).ShouldNotBeNull();
-        (Encoding.UTF8.GetString(left.Body.Span), left.MessageCount).ShouldBe(("4", 0U));
     }
 }

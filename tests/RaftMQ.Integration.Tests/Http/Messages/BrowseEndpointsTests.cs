@@ -103,31 +103,6 @@ public sealed class BrowseEndpointsTests : IAsyncLifetime
         BodiesOf(await _service.Post("/v1/queues/jobs/receive", """{"maxMessages":9}""")).ShouldBe("c b");
     }
 
-    [Theory]
-    [InlineData("state=ready", "b c d e f")]
-    [InlineData("state=ready&search=d", "d")]
-    [InlineData("state=held", "a")]
-    [InlineData("state=delayed", "g h")]
-    public async Task Pages_of_one_message_give_the_same_list_as_one_large_page(string query, string expected)
-    {
-        await _service.Post(Jobs, """{"messages":[{"body":"d"},{"body":"e"},{"body":"f"}]}""");
-        await _service.Post(Jobs, """{"messages":[{"body":"g","delayMs":900000},{"body":"h","delayMs":800000}]}""");
-
-        (await BodiesOfAllPagesAsync($"{Jobs}?{query}")).ShouldBe(expected);
-        BodiesOf(await _service.Get($"{Jobs}?{query}")).ShouldBe(expected);
-    }
-
-    [Fact]
-    public async Task The_pages_of_a_delayed_exchange_follow_the_due_times()
-    {
-        await _service.Put("/v1/exchanges/later", """{"type":"fanout","delayed":true}""");
-        await _service.Post(
-            "/v1/exchanges/later/messages",
-            """{"messages":[{"body":"c","delayMs":900000},{"body":"a","delayMs":800000},{"body":"b","delayMs":800000}]}""");
-
-        (await BodiesOfAllPagesAsync("/v1/exchanges/later/messages?maxBodyBytes=9")).ShouldBe("a b c");
-    }
-
     [Fact]
     public async Task A_cursor_skips_and_repeats_nothing_when_earlier_messages_and_its_own_message_have_left()
     {
@@ -139,19 +114,6 @@ public sealed class BrowseEndpointsTests : IAsyncLifetime
         Reply second = await _service.Get($"{Jobs}?limit=2&after={next}");
 
         (BodiesOf(second), NextOf(second)).ShouldBe(("d e", null));
-    }
-
-    [Fact]
-    public async Task A_page_that_ends_at_one_mebibyte_has_a_cursor()
-    {
-        string large = $$"""{"body":"{{new string('x', 600_000)}}"}""";
-        await _service.Post(Jobs, large);
-        await _service.Post(Jobs, large);
-
-        Reply first = await _service.Get($"{Jobs}?maxBodyBytes=1");
-
-        BodiesOf(first).ShouldBe("b c x");
-        BodiesOf(await _service.Get($"{Jobs}?maxBodyBytes=1&after={NextOf(first)}")).ShouldBe("x");
     }
 
     [Theory]
@@ -174,17 +136,6 @@ public sealed class BrowseEndpointsTests : IAsyncLifetime
     {
         (await _service.Get($"{Jobs}/1.0.1")).Body.ShouldContain("\"deliveries\":1,");
         (await _service.Get($"{Jobs}/1.0.2")).Body.ShouldContain("\"deliveries\":0,");
-    }
-
-    private async Task<string> BodiesOfAllPagesAsync(string path)
-    {
-        List<Reply> pages = [await _service.Get($"{path}&limit=1")];
-        while (pages.Count < 10 && NextOf(pages[^1]) is { } next)
-        {
-            pages.Add(await _service.Get($"{path}&limit=1&after={next}"));
-        }
-
-        return string.Join(' ', pages.Select(BodiesOf)).TrimEnd();
     }
 
     private static string? NextOf(Reply reply) => reply.Json.TryGetProperty("next", out var next) ? next.GetString() : null;

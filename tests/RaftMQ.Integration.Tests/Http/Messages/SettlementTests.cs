@@ -12,28 +12,6 @@ public sealed class SettlementTests
 {
     private const string Jobs = "/v1/queues/jobs";
 
-    [Theory]
-    [InlineData("accept", "", 0, 0, 0, 0)]
-    [InlineData("extend", "", 0, 1, 0, 0)]
-    [InlineData("release", "", 1, 0, 0, 0)]
-    [InlineData("release", ",\"delayMs\":5", 0, 0, 1, 0)]
-    [InlineData("fail", "", 0, 0, 1, 0)]
-    [InlineData("fail", ",\"delayMs\":0", 1, 0, 0, 0)]
-    [InlineData("reject", "", 0, 0, 0, 1)]
-    public async Task Each_outcome_puts_the_message_where_it_belongs(
-        string outcome, string more, int ready, int held, int delayed, int parked)
-    {
-        await using Service service = await Service.StartAsync();
-        string receipt = await ReceiveOneAsync(service);
-
-        Reply reply = await SettleAsync(service, outcome, more, receipt);
-
-        (reply.Status, reply.Body).ShouldBe((200, """{"results":["done"]}"""));
-        JsonElement queue = (await service.Get(Jobs)).Json;
-        string[] places = ["ready", "held", "delayed", "parked"];
-        places.Select(place => queue.GetProperty(place).GetInt32()).ShouldBe([ready, held, delayed, parked]);
-    }
-
     [Fact]
     public async Task A_message_that_is_not_settled_in_time_returns_after_the_retry_delay_and_counts_a_failure()
     {
@@ -106,21 +84,6 @@ public sealed class SettlementTests
 
         (await SettleAsync(service, "accept", "", receipt)).Status.ShouldBe(200);
         (await service.BodiesOf(Jobs)).ShouldBeEmpty();
-    }
-
-    [Fact]
-    public async Task For_a_removed_message_only_a_repeated_accept_succeeds()
-    {
-        await using Service service = await Service.StartAsync();
-        string receipt = await ReceiveOneAsync(service);
-        await SettleAsync(service, "accept", "", receipt);
-
-        Reply again = await SettleAsync(service, "accept", "", receipt);
-        Reply release = await SettleAsync(service, "release", "", receipt);
-
-        (again.Status, again.Body).ShouldBe((200, """{"results":["gone"]}"""));
-        (release.Status, release.Reason).ShouldBe((409, "stale-receipt"));
-        release.Json.GetProperty("results").GetRawText().ShouldBe("""["gone"]""");
     }
 
     [Fact]

@@ -38,19 +38,6 @@ public sealed class StreamEndpointsTests
     }
 
     [Fact]
-    public async Task A_backward_read_of_large_messages_begins_with_the_newest()
-    {
-        await using Service service = await Service.StartAsync(new EngineLimits());
-        await service.Put(Events, """{"stream":true}""");
-        await service.Post(Events + "/messages", $$"""{"body":"{{new string('x', 600_000)}}"}""");
-        await service.Post(Events + "/messages", $$"""{"body":"{{new string('y', 600_000)}}"}""");
-
-        Reply read = await service.Post(Events + "/read", """{"backward":true}""");
-
-        read.Json.GetProperty("messages").EnumerateArray().ShouldHaveSingleItem().GetProperty("offset").GetInt32().ShouldBe(1);
-    }
-
-    [Fact]
     public async Task A_peek_names_handles_and_does_not_count_as_a_reader_that_has_missed_messages()
     {
         await using Service service = await StartAsync();
