@@ -32,9 +32,7 @@ internal sealed class ChannelTransaction(AmqpChannel channel)
         MessageContent content = message.Content;
         Reserve(content.EncodedBytes + message.Id.Length + PublishBytes);
         _bytes += content.EncodedBytes;
-
-        // The deduplication id refers to the properties, whose buffer the next message reuses.
-        _publishes.Add(message with { Content = content.Copy(), Id = message.Id.ToArray() });
+        _publishes.Add(message.Copy());
     }
 
     public void Add(SettleOutcome outcome, List<UnsettledMessage> messages)

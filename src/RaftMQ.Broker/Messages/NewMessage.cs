@@ -16,6 +16,9 @@ public readonly record struct NewMessage
 
     public uint VirtualHost { get; private init; }
 
+    /// <summary>The deduplication id: at most 255 bytes, or empty for none.</summary>
+    public ReadOnlyMemory<byte> Id { get; private init; }
+
     /// <summary>How long the message is delayed, in milliseconds.</summary>
     public long DelayMs { get; init; }
 
@@ -37,9 +40,6 @@ public readonly record struct NewMessage
     private byte? Priority { get; init; }
 
     private long? TimeToLiveMs { get; init; }
-
-    /// <summary>The deduplication id: at most 255 bytes, or empty for none.</summary>
-    private ReadOnlyMemory<byte> Id { get; init; }
 
     /// <summary>
     /// Reads the properties that have an effect: priority, expiration, user id, deduplication id, and the routing keys in CC and
@@ -74,6 +74,9 @@ public readonly record struct NewMessage
 
         return message with { Priority = properties.Priority };
     }
+
+    /// <summary>Returns a message that no longer refers to the publisher's buffers.</summary>
+    public NewMessage Copy() => this with { Content = Content.Copy(), Id = Id.ToArray() };
 
     internal Publish ToOperation() => new(Content)
     {

@@ -217,7 +217,8 @@ public static class Outcomes
         var row = ResourceRow.Of(reply.Resource);
         bool isOwn = reply.Scope == LimitScope.VirtualHost;
         string? setting = isOwn ? row.LimitName : ClusterLimits.SettingOf(row);
-        string limit = $"{reply.Limit} {row.Unit}{(setting is null ? "" : $" ({setting})")}";
+        string limit = $"{reply.Limit} {(reply.Limit == 1 ? Plural.SingularOf(row.Unit) : row.Unit)}"
+            + $"{(setting is null ? "" : $" ({setting})")}";
         bool isBudget = !isOwn && row.Resource == Resource.MemoryBytes;
         (Reason reason, string remedy) = row switch
         {

@@ -8,6 +8,14 @@ public static class Plural
     public static string Of(long count, string one, string? several = null) =>
         string.Create(CultureInfo.InvariantCulture, $"{count:N0} {(count == 1 ? one : several ?? one + "s")}");
 
+    /// <summary>Returns the singular of a regular noun, for example <c>policy</c> or <c>byte of memory</c>.</summary>
+    public static string SingularOf(string plural) => plural.Split(" of ", 2) switch
+    {
+        [var noun, var rest] => $"{SingularOf(noun)} of {rest}",
+        [[.. var stem, 'i', 'e', 's']] => $"{stem}y",
+        _ => plural[..^1],
+    };
+
     /// <summary>Formats node ids, for example <c>node 1</c> or <c>nodes 1, 2 and 3</c>.</summary>
     public static string Nodes<T>(IReadOnlyList<T> nodes) => $"{(nodes.Count == 1 ? "node" : "nodes")} {List(nodes, "and")}";
 

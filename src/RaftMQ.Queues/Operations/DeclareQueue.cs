@@ -9,8 +9,8 @@ public readonly record struct DeclareQueue(QueueName Queue, QueueDeclaration Dec
     : IOperation<DeclareQueue>
 {
     /// <summary>Declares a queue with the presets, and with an override for each setting that differs from them.</summary>
-    public DeclareQueue(QueueName Queue, QueueSettings Settings, uint Owner = 0)
-        : this(Queue, QueueDeclaration.WithPresets(Settings.Type), Owner) => Overrides = SettingChanges.To(Settings);
+    public DeclareQueue(QueueName queue, QueueSettings settings, uint owner = 0)
+        : this(queue, QueueDeclaration.WithPresets(settings.Type), owner) => Overrides = SettingChanges.To(settings);
 
     /// <summary>The overrides of a new queue. An existing queue must have these values.</summary>
     public SettingChanges Overrides { get; init; } = SettingChanges.None;

@@ -44,7 +44,7 @@ public sealed class FoundHistoryTests
     {
         Do(new DeclareQueue(Name, QueueSettings.Default));
 
-        Do(new DeclareQueue(Name, QueueSettings.Default, Owner: 1)).Refusal.ShouldBe(Refusal.Locked);
+        Do(new DeclareQueue(Name, QueueSettings.Default, owner: 1)).Refusal.ShouldBe(Refusal.Locked);
     }
 
     [Fact]

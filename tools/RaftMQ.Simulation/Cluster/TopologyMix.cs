@@ -82,7 +82,7 @@ internal sealed class TopologyMix(string[] queues, bool hasCircle, bool hasTypes
     public DeclareQueue DrawTemporaryQueue(RandomSource random, QueueName queue, uint session) => new(
         queue,
         DrawSettings(random) with { AutoDelete = random.Percent(40), ExpiresUnusedMs = random.Between(200, 1_000) },
-        Owner: random.Percent(60) ? session : 0);
+        owner: random.Percent(60) ? session : 0);
 
     private static Utf8Text DrawPolicyName(RandomSource random) => Utf8Text.Of(random.Percent(50) ? "p" : "q");
 

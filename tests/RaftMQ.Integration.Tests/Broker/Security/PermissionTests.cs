@@ -97,7 +97,7 @@ public sealed class PermissionTests : IAsyncLifetime
     {
         await _node.AddUserAsync("other", "operator");
         await _node.PermitAsync("other", ".*", ".*", ".*");
-        var declare = new DeclareQueue(QueueName.Of("shop.replies"), QueueSettings.Default, Owner: 1);
+        var declare = new DeclareQueue(QueueName.Of("shop.replies"), QueueSettings.Default, owner: 1);
         await _node.Http.Node.SubmitAsync(
             QueueRequest.Of(declare with { OwningUser = User.TagOf("shop") }), TestContext.Current.CancellationToken);
         await Admin.Post("/v1/queues/shop.replies/messages", """{"body": "the reply"}""");

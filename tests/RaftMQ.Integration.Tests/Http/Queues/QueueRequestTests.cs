@@ -281,7 +281,7 @@ public sealed class QueueRequestTests
         Reply full = await service.Post(Jobs + "/messages", """{"body":"m"}""", "second");
 
         (full.Status, full.Reason).ShouldBe((429, "idempotency-keys-full"));
-        full.Detail.ShouldContain("1 idempotency keys (limits.maxKeys)");
+        full.Detail.ShouldContain("1 idempotency key (limits.maxKeys)");
         int seconds = int.Parse(full.Header("Retry-After")!, null);
         seconds.ShouldBeGreaterThanOrEqualTo(100, "the first key is remembered as long as the limits say");
         await service.SkipTimeAsync(seconds * 1_000L);
