@@ -34,8 +34,11 @@ async function typesOf(document) {
 
 function createProgram(generatedTypes) {
     const configuration = fileURLToPath(new URL('tsconfig.json', import.meta.url));
-    const { fileNames, options, errors: configFileParsingDiagnostics } = ts.getParsedCommandLineOfConfigFile(
-        configuration, {}, ts.sys);
+    const {
+        fileNames,
+        options,
+        errors: configFileParsingDiagnostics,
+    } = ts.getParsedCommandLineOfConfigFile(configuration, {}, ts.sys);
     const host = ts.createCompilerHost(options);
 
     // With the vendored libraries hidden, TypeScript finds their types in libraries.d.ts.

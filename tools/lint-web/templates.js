@@ -39,13 +39,16 @@ export function withoutTemplates(fileName, source) {
             return '\n'.repeat(missing);
         }
 
-        const calls = nodes.map(codeOf).join(', ').replace(PLACEHOLDER, (_, index) => {
-            const { expression } = spans[index];
-            const breaks = breaksBefore(expression.getStart(file));
-            const code = rewrite(expression);
-            line += code.split('\n').length - 1;
-            return `(${breaks}${code})`;
-        });
+        const calls = nodes
+            .map(codeOf)
+            .join(', ')
+            .replace(PLACEHOLDER, (_, index) => {
+                const { expression } = spans[index];
+                const breaks = breaksBefore(expression.getStart(file));
+                const code = rewrite(expression);
+                line += code.split('\n').length - 1;
+                return `(${breaks}${code})`;
+            });
         return `html(${calls}${breaksBefore(template.end)})`;
     }
 
@@ -70,8 +73,9 @@ function codeOf(node) {
 function callOf({ tag, properties, children }) {
     // Preact does not pass `key` to the component.
     const { key, ...others } = properties ?? {};
-    const members = Object.entries(others)
-        .map(([name, value]) => (name.startsWith(SPREAD) ? name : `"${name}": ${codeOf(value)}`));
+    const members = Object.entries(others).map(([name, value]) =>
+        name.startsWith(SPREAD) ? name : `"${name}": ${codeOf(value)}`,
+    );
     if (children.length > 0) {
         members.push(`"children": ${children.length === 1 ? codeOf(children[0]) : `[${children.map(codeOf)}]`}`);
     }

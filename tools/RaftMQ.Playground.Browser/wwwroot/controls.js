@@ -9,7 +9,7 @@ export function drawControls({ nodes, links, clients, failure }, selected) {
 
     // Not "disabled": that would take the focus away from the button that was just pressed.
     const offer = (id, action, isPossible, text) =>
-        set(byId(id), { 'data-action': action, 'aria-disabled': String(!isPossible || Boolean(failure)), ...text && { text } });
+        set(byId(id), { 'data-action': action, 'aria-disabled': String(!isPossible || Boolean(failure)), ...(text && { text }) });
     const { id, state } = nodes.find(node => node.id === selected);
     offer('crash', state === 'down' ? `restart.${id}` : `crash.${id}`, true, state === 'down' ? 'Restart' : 'Crash');
     const pause = state === 'paused' ? 'Resume' : 'Pause';
@@ -30,14 +30,24 @@ export function drawControls({ nodes, links, clients, failure }, selected) {
     }
 
     const fill = (select, shown) =>
-        list(select, shown, node => node.id, (parent, node) => html(parent, 'option', { text: node.id }));
+        list(
+            select,
+            shown,
+            node => node.id,
+            (parent, node) => html(parent, 'option', { text: node.id }),
+        );
     fill(byId('node'), nodes);
-    fill(byId('peer'), nodes.filter(node => node.id !== id));
+    fill(
+        byId('peer'),
+        nodes.filter(node => node.id !== id),
+    );
     choose(byId('node'), String(id));
     const peer = Number(byId('peer').value);
-    const [there, back] = [[id, peer], [peer, id]]
-        .map(([from, to]) => links.find(link => link.from === from && link.to === to)?.state);
-    choose(byId('link'), there === back ? there ?? 'ok' : there === 'cut' ? 'in' : 'out');
+    const [there, back] = [
+        [id, peer],
+        [peer, id],
+    ].map(([from, to]) => links.find(link => link.from === from && link.to === to)?.state);
+    choose(byId('link'), there === back ? (there ?? 'ok') : there === 'cut' ? 'in' : 'out');
     set(byId('link'), { disabled: !peer });
 }
 

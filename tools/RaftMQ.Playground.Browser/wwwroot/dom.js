@@ -57,4 +57,4 @@ export const termClass = term => `term-${term % 6}`;
 
 export const seconds = microseconds => `${(microseconds / 1e6).toFixed(3)} s`;
 
-export const roleOf = node => node.state === 'paused' ? 'paused' : node.role;
+export const roleOf = node => (node.state === 'paused' ? 'paused' : node.role);

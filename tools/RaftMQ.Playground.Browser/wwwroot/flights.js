@@ -22,14 +22,23 @@ export function drawFlights(frame, { places }, now, speed) {
         set(link, { 'data-busy': speed > 0 && link.glowsUntil > time });
     }
 
-    list(byId('flights'), shown, flight => `${flight.id} ${flight.label}`, createFlight, (group, flight) => {
-        const share = reducedMotion.matches ? 0.3 : (now - flight.sentAt) / (flight.arrivesAt - flight.sentAt);
-        const isCut = flight.isLost || frame.links.some(link =>
-            link.state === 'cut' && String(link.from) === flight.from && String(link.to) === flight.to);
-        const place = between(places.get(flight.from), places.get(flight.to), isCut ? Math.min(share, 0.42) : share, 9);
-        set(group, { transform: translate(place), opacity: isCut ? Math.min(0.6, 2 * (0.8 - share)).toFixed(2) : 1 });
-        set(group.firstChild, { transform: `rotate(${place.angle.toFixed()})` });
-    });
+    list(
+        byId('flights'),
+        shown,
+        flight => `${flight.id} ${flight.label}`,
+        createFlight,
+        (group, flight) => {
+            const share = reducedMotion.matches ? 0.3 : (now - flight.sentAt) / (flight.arrivesAt - flight.sentAt);
+            const isCut =
+                flight.isLost
+                || frame.links.some(
+                    link => link.state === 'cut' && String(link.from) === flight.from && String(link.to) === flight.to,
+                );
+            const place = between(places.get(flight.from), places.get(flight.to), isCut ? Math.min(share, 0.42) : share, 9);
+            set(group, { transform: translate(place), opacity: isCut ? Math.min(0.6, 2 * (0.8 - share)).toFixed(2) : 1 });
+            set(group.firstChild, { transform: `rotate(${place.angle.toFixed()})` });
+        },
+    );
 }
 
 function createFlight(parent, { kind, label }) {

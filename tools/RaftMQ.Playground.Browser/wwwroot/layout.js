@@ -13,13 +13,18 @@ export function layOut(frame) {
     const scale = count <= (narrow.matches ? 5 : 7) ? 1 : count <= 7 ? 0.86 : 0.72;
 
     // With an odd number no node is at the bottom, so the circle can move down.
-    const lowest = Math.max(...frame.nodes.map((_, i) => -Math.cos(2 * Math.PI * i / count)));
-    const middle = layout.y + (1 - lowest) * layout.down / 2 - 8;
-    const places = new Map(frame.nodes.map((node, i) => [String(node.id), {
-        x: layout.x + layout.across * Math.sin(2 * Math.PI * i / count),
-        y: middle - layout.down * Math.cos(2 * Math.PI * i / count),
-        radius: 42 * scale,
-    }]));
+    const lowest = Math.max(...frame.nodes.map((_, i) => -Math.cos((2 * Math.PI * i) / count)));
+    const middle = layout.y + ((1 - lowest) * layout.down) / 2 - 8;
+    const places = new Map(
+        frame.nodes.map((node, i) => [
+            String(node.id),
+            {
+                x: layout.x + layout.across * Math.sin((2 * Math.PI * i) / count),
+                y: middle - layout.down * Math.cos((2 * Math.PI * i) / count),
+                radius: 42 * scale,
+            },
+        ]),
+    );
     for (const client of ['P', 'A', 'B']) {
         places.set(client, { x: layout[client][0], y: layout[client][1], radius: 40 });
     }
@@ -32,7 +37,7 @@ export function between(from, to, share, aside = 0) {
     const length = Math.hypot(to.x - from.x, to.y - from.y) || 1;
     const [dx, dy] = [(to.x - from.x) / length, (to.y - from.y) / length];
     const along = from.radius + share * (length - from.radius - to.radius);
-    const angle = Math.atan2(dy, dx) * 180 / Math.PI;
+    const angle = (Math.atan2(dy, dx) * 180) / Math.PI;
     return { x: from.x + dx * along - dy * aside, y: from.y + dy * along + dx * aside, angle };
 }
 

@@ -83,7 +83,10 @@ function select(node) {
 
 async function share() {
     writeAddress();
-    const isCopied = await navigator.clipboard?.writeText(location.href).then(() => true, () => false);
+    const isCopied = await navigator.clipboard?.writeText(location.href).then(
+        () => true,
+        () => false,
+    );
     set(byId('share'), { text: isCopied ? 'Copied' : 'See the address bar' });
     setTimeout(() => set(byId('share'), { text: 'Copy link' }), 2000);
 }
@@ -137,8 +140,12 @@ addEventListener('hashchange', openLocation);
 addEventListener('keydown', event => {
     const { target, key } = event;
     const isTaken = target.matches(key === ' ' ? 'button, input, select, summary, pre' : 'input, select, pre');
-    const element = target.dataset.node && (key === ' ' || key === 'Enter') ? target
-        : isTaken ? null : byId({ ' ': 'play', ArrowLeft: 'back', ArrowRight: 'forward' }[key]);
+    const element =
+        target.dataset.node && (key === ' ' || key === 'Enter')
+            ? target
+            : isTaken
+              ? null
+              : byId({ ' ': 'play', ArrowLeft: 'back', ArrowRight: 'forward' }[key]);
     if (event.repeat && (element || key === 'Enter') && document.body.hasAttribute('aria-busy')) {
         // A key that is held repeats faster than the worker replays.
         event.preventDefault();

@@ -6,12 +6,17 @@ const narrowColumns = 8;
 export function drawPanels(frame) {
     drawLogs(frame);
     drawQueues(frame);
-    list(byId('notes'), frame.notes.toReversed(), note => `${note.number} ${note.text}`, (parent, note) => {
-        const item = html(parent, 'li', { class: note.kind });
-        html(item, 'span', { class: 'time', text: seconds(note.at) });
-        html(item, 'span', { text: note.text });
-        return item;
-    });
+    list(
+        byId('notes'),
+        frame.notes.toReversed(),
+        note => `${note.number} ${note.text}`,
+        (parent, note) => {
+            const item = html(parent, 'li', { class: note.kind });
+            html(item, 'span', { class: 'time', text: seconds(note.at) });
+            html(item, 'span', { text: note.text });
+            return item;
+        },
+    );
     if (frame.trace) {
         set(byId('trace'), { text: frame.trace });
     }
@@ -22,18 +27,37 @@ function drawLogs({ nodes, entries, firstIndex, failure }) {
     const first = Math.max(firstIndex, Math.max(...nodes.map(node => node.last)) - count + 1);
     const columns = [null, ...Array.from({ length: count }, (_, i) => first + i)];
     const known = new Map(entries.map(entry => [`${entry.index} ${entry.term}`, entry]));
-    list(byId('indexes'), columns, index => index, (row, index) => html(row, 'th', { scope: 'col', text: index ?? 'index' }));
-    list(byId('logs'), nodes, node => node.id, parent => html(parent, 'tr'), (row, node) => {
-        set(row, { class: `${roleOf(node)}${failure?.nodes.includes(node.id) ? ' failed' : ''}` });
-        list(row, columns, index => index, createCell, (cell, index) => {
-            if (index === null) {
-                set(cell.firstChild, { text: node.id });
-                set(cell.lastChild, { text: node.last < first - 1 ? `ends at ${node.last}` : roleOf(node).replace('pre-', '') });
-            } else {
-                drawEntry(cell.firstChild, node, index, known.get(`${index} ${node.terms[index - firstIndex]}`));
-            }
-        });
-    });
+    list(
+        byId('indexes'),
+        columns,
+        index => index,
+        (row, index) => html(row, 'th', { scope: 'col', text: index ?? 'index' }),
+    );
+    list(
+        byId('logs'),
+        nodes,
+        node => node.id,
+        parent => html(parent, 'tr'),
+        (row, node) => {
+            set(row, { class: `${roleOf(node)}${failure?.nodes.includes(node.id) ? ' failed' : ''}` });
+            list(
+                row,
+                columns,
+                index => index,
+                createCell,
+                (cell, index) => {
+                    if (index === null) {
+                        set(cell.firstChild, { text: node.id });
+                        set(cell.lastChild, {
+                            text: node.last < first - 1 ? `ends at ${node.last}` : roleOf(node).replace('pre-', ''),
+                        });
+                    } else {
+                        drawEntry(cell.firstChild, node, index, known.get(`${index} ${node.terms[index - firstIndex]}`));
+                    }
+                },
+            );
+        },
+    );
 }
 
 function createCell(row, index) {
@@ -47,8 +71,11 @@ function drawEntry(box, node, index, entry) {
     const state = index <= node.commit ? 'committed' : 'open';
     const isSaved = index <= node.base;
     const stateText = state === 'open' ? 'not known to be committed' : state;
-    const title = entry ? `Entry ${index} of term ${entry.term}, ${stateText}: ${entry.text}`
-        : isSaved ? `Entry ${index} is in a snapshot` : null;
+    const title = entry
+        ? `Entry ${index} of term ${entry.term}, ${stateText}: ${entry.text}`
+        : isSaved
+          ? `Entry ${index} is in a snapshot`
+          : null;
     set(box, {
         class: entry ? `entry ${state} ${termClass(entry.term)}` : isSaved ? 'entry saved' : 'entry none',
         title,
@@ -59,15 +86,21 @@ function drawEntry(box, node, index, entry) {
 }
 
 function drawQueues({ queues }) {
-    list(byId('queues'), queues, queue => queue.name, createQueue, (section, queue) => {
-        set(section.firstChild.lastChild, { text: `${queue.ready} ready · ${queue.held} held · ${queue.done} done` });
-        const keyOf = (message, i) => message.name.startsWith('#') ? i : message.name;
-        list(section.lastChild, queue.messages, keyOf, createMessage, (item, { name, state, holder }) => {
-            set(item, { class: state });
-            set(item.firstChild, { text: name });
-            set(item.lastChild, { text: holder ? `held: ${holder}` : state });
-        });
-    });
+    list(
+        byId('queues'),
+        queues,
+        queue => queue.name,
+        createQueue,
+        (section, queue) => {
+            set(section.firstChild.lastChild, { text: `${queue.ready} ready · ${queue.held} held · ${queue.done} done` });
+            const keyOf = (message, i) => (message.name.startsWith('#') ? i : message.name);
+            list(section.lastChild, queue.messages, keyOf, createMessage, (item, { name, state, holder }) => {
+                set(item, { class: state });
+                set(item.firstChild, { text: name });
+                set(item.lastChild, { text: holder ? `held: ${holder}` : state });
+            });
+        },
+    );
 }
 
 function createQueue(parent, queue) {

@@ -12,26 +12,32 @@ export function drawStage(frame, layout, selected) {
     drawLinks(frame, layout);
     drawClients(frame, layout);
     const end = Math.max(stripEntries, Math.max(...frame.nodes.map(node => node.last)) - frame.firstIndex + 1);
-    list(byId('nodes'), frame.nodes, node => node.id, createNode, (group, node) => {
-        const role = roleOf(node);
-        const caption = node.votes > 0 && node.state === 'up' ? `${role} ${node.votes}/${node.majority}` : role;
-        const width = 16 + 6.7 * caption.length;
-        set(group, {
-            class: `node ${role}${frame.failure?.nodes.includes(node.id) ? ' failed' : ''}`,
-            transform: `${translate(layout.places.get(String(node.id)))} scale(${layout.scale})`,
-            'aria-pressed': String(node.id === selected),
-        });
-        set(group.parts.term, { text: `term ${node.term}` });
-        set(group.parts.pill, { x: -width / 2, width });
-        set(group.parts.role, { text: caption });
-        group.parts.strip.forEach((cell, i) => {
-            const column = end - stripEntries + i;
-            const term = node.terms[column];
-            const index = frame.firstIndex + column;
-            const state = index <= node.base ? 'saved' : !term ? '' : index <= node.commit ? 'committed' : 'open';
-            set(cell, { class: `cell ${state} ${termClass(term)}` });
-        });
-    });
+    list(
+        byId('nodes'),
+        frame.nodes,
+        node => node.id,
+        createNode,
+        (group, node) => {
+            const role = roleOf(node);
+            const caption = node.votes > 0 && node.state === 'up' ? `${role} ${node.votes}/${node.majority}` : role;
+            const width = 16 + 6.7 * caption.length;
+            set(group, {
+                class: `node ${role}${frame.failure?.nodes.includes(node.id) ? ' failed' : ''}`,
+                transform: `${translate(layout.places.get(String(node.id)))} scale(${layout.scale})`,
+                'aria-pressed': String(node.id === selected),
+            });
+            set(group.parts.term, { text: `term ${node.term}` });
+            set(group.parts.pill, { x: -width / 2, width });
+            set(group.parts.role, { text: caption });
+            group.parts.strip.forEach((cell, i) => {
+                const column = end - stripEntries + i;
+                const term = node.terms[column];
+                const index = frame.firstIndex + column;
+                const state = index <= node.base ? 'saved' : !term ? '' : index <= node.commit ? 'committed' : 'open';
+                set(cell, { class: `cell ${state} ${termClass(term)}` });
+            });
+        },
+    );
 }
 
 /** Draws the election timers. At a high speed they are smoothed, or they would flicker. */
@@ -60,7 +66,8 @@ function createNode(parent, node) {
         pill: svg(group, 'rect', { class: 'pill', y: 27, height: 19, rx: 9.5 }),
         role: svg(group, 'text', { class: 'role', y: 40.5 }),
         strip: Array.from({ length: stripEntries }, (_, i) =>
-            svg(group, 'rect', { x: 12.5 * i - 36, y: 51, width: 10, height: 10, rx: 2 })),
+            svg(group, 'rect', { x: 12.5 * i - 36, y: 51, width: 10, height: 10, rx: 2 }),
+        ),
     };
     return group;
 }
@@ -68,21 +75,28 @@ function createNode(parent, node) {
 function drawLinks(frame, { places }) {
     const stateOf = (from, to) => frame.links.find(link => link.from === from && link.to === to)?.state;
     const links = frame.nodes.flatMap((a, i) => frame.nodes.slice(i + 1).map(b => [a.id, b.id]));
-    list(byId('links'), links, ends => ends.join('-'), createLink, (group, [a, b]) => {
-        const [there, back] = [stateOf(a, b), stateOf(b, a)];
-        const state = (there === 'cut') !== (back === 'cut') ? 'oneway' : there ?? back ?? 'ok';
-        const [from, to] = (there === 'cut' ? [b, a] : [a, b]).map(id => places.get(String(id)));
-        const [start, middle, end] = [0, 0.5, 1].map(share => between(from, to, share));
-        const d = `M${start.x} ${start.y} L${end.x} ${end.y}`;
-        set(group, { class: `link ${state}`, 'data-action': `link.${a}.${b}.${state === 'ok' ? 'cut' : 'ok'}` });
-        set(group.children[0], { d });
-        set(group.children[1], { d });
-        set(group.children[2], {
-            transform: `${translate(middle)} rotate(${middle.angle.toFixed()})`,
-            d: { cut: 'M-5 -5 l10 10 M-5 5 l10 -10', oneway: 'M-9 -6 l7 6 l-7 6 M1 -6 l7 6 l-7 6' }[state]
-                ?? (state === 'slow' ? 'M-14 0 q3.5 -12 7 0 t7 0 t7 0 t7 0' : null),
-        });
-    });
+    list(
+        byId('links'),
+        links,
+        ends => ends.join('-'),
+        createLink,
+        (group, [a, b]) => {
+            const [there, back] = [stateOf(a, b), stateOf(b, a)];
+            const state = (there === 'cut') !== (back === 'cut') ? 'oneway' : (there ?? back ?? 'ok');
+            const [from, to] = (there === 'cut' ? [b, a] : [a, b]).map(id => places.get(String(id)));
+            const [start, middle, end] = [0, 0.5, 1].map(share => between(from, to, share));
+            const d = `M${start.x} ${start.y} L${end.x} ${end.y}`;
+            set(group, { class: `link ${state}`, 'data-action': `link.${a}.${b}.${state === 'ok' ? 'cut' : 'ok'}` });
+            set(group.children[0], { d });
+            set(group.children[1], { d });
+            set(group.children[2], {
+                transform: `${translate(middle)} rotate(${middle.angle.toFixed()})`,
+                d:
+                    { cut: 'M-5 -5 l10 10 M-5 5 l10 -10', oneway: 'M-9 -6 l7 6 l-7 6 M1 -6 l7 6 l-7 6' }[state]
+                    ?? (state === 'slow' ? 'M-14 0 q3.5 -12 7 0 t7 0 t7 0 t7 0' : null),
+            });
+        },
+    );
 }
 
 function createLink(parent) {
@@ -95,15 +109,32 @@ function createLink(parent) {
 
 function drawClients({ clients }, { places }) {
     const last = clients?.publications.at(-1);
-    const shown = !clients ? [] : [
-        { name: 'P', title: 'Publisher', state: last?.state ?? 'idle', status: last ? `${last.name} ${last.state}` : 'idle' },
-        ...clients.consumers.map(({ name, state, message }) =>
-            ({ name, title: `Consumer ${name}`, state, status: state === 'holding' ? `holds ${message}` : state })),
-    ];
-    list(byId('clients'), shown, client => client.name, createClient, (group, client) => {
-        set(group, { class: `client ${client.state}`, transform: translate(places.get(client.name)) });
-        set(group.lastChild, { text: client.status });
-    });
+    const shown = !clients
+        ? []
+        : [
+              {
+                  name: 'P',
+                  title: 'Publisher',
+                  state: last?.state ?? 'idle',
+                  status: last ? `${last.name} ${last.state}` : 'idle',
+              },
+              ...clients.consumers.map(({ name, state, message }) => ({
+                  name,
+                  title: `Consumer ${name}`,
+                  state,
+                  status: state === 'holding' ? `holds ${message}` : state,
+              })),
+          ];
+    list(
+        byId('clients'),
+        shown,
+        client => client.name,
+        createClient,
+        (group, client) => {
+            set(group, { class: `client ${client.state}`, transform: translate(places.get(client.name)) });
+            set(group.lastChild, { text: client.status });
+        },
+    );
 }
 
 function createClient(parent, client) {

@@ -10,13 +10,21 @@ export function drawStory(frame) {
     set(byId('remark'), { text: remarkOf(frame) });
     byId('choice').value = story?.name ?? (run ? 'run' : 'free');
     set(byId('run-choice'), { hidden: !run, text: run ? `Simulator, seed ${run.seed}` : '' });
-    list(byId('claims'), isGuided ? story.claims : [], claim => `${claim.text} ${claim.holds}`, (parent, claim) =>
-        html(parent, 'li', { class: claim.holds ? 'holds' : 'fails',
-            text: (claim.holds ? '' : 'Not true: ') + claim.text }));
+    list(
+        byId('claims'),
+        isGuided ? story.claims : [],
+        claim => `${claim.text} ${claim.holds}`,
+        (parent, claim) =>
+            html(parent, 'li', { class: claim.holds ? 'holds' : 'fails', text: (claim.holds ? '' : 'Not true: ') + claim.text }),
+    );
     const steps = Array.from({ length: story?.steps ?? 0 }, (_, i) => i + 1);
-    list(byId('steps'), steps, step => step,
+    list(
+        byId('steps'),
+        steps,
+        step => step,
         (parent, step) => html(parent, 'button', { text: step, 'aria-label': `Step ${step}`, 'data-step': step }),
-        (button, step) => set(button, { 'aria-current': step === story.step && 'step' }));
+        (button, step) => set(button, { 'aria-current': step === story.step && 'step' }),
+    );
     showButton('leave', isGuided, story ? 'next' : 'play');
     showButton('to-end', run && !frame.isStopped, 'back');
     set(byId('next'), {
@@ -37,7 +45,8 @@ function showButton(id, isShown, successor) {
 
 function sentenceOf({ story, run, failure, isStopped }) {
     if (failure) {
-        return failure.title ? `Invariant ${failure.invariant} is broken: “${failure.title}.”`
+        return failure.title
+            ? `Invariant ${failure.invariant} is broken: “${failure.title}.”`
             : `The run has failed (${failure.invariant}).`;
     }
 
@@ -45,16 +54,24 @@ function sentenceOf({ story, run, failure, isStopped }) {
         return `Seed ${run.seed} ${isStopped ? 'has ended without a failure' : 'of the simulator, event for event'}.`;
     }
 
-    return !story ? 'This is the production code of RaftMQ, running in your browser. Try to break it.'
-        : story.isLeft ? 'You have taken over. Do what you like, and resume the story at any time.' : story.sentence;
+    return !story
+        ? 'This is the production code of RaftMQ, running in your browser. Try to break it.'
+        : story.isLeft
+          ? 'You have taken over. Do what you like, and resume the story at any time.'
+          : story.sentence;
 }
 
 function remarkOf({ story, run, failure }) {
     if (run) {
-        return `${run.events.toLocaleString('en')} events · ${run.clients} clients · trace hash ${run.traceHash} · `
-            + `faults: ${run.faults || 'none'}`;
+        return (
+            `${run.events.toLocaleString('en')} events · ${run.clients} clients · trace hash ${run.traceHash} · `
+            + `faults: ${run.faults || 'none'}`
+        );
     }
 
-    return failure ? 'No cluster survives the loss of most of its disks. If you did less, you found a bug: send us the link.'
-        : story && !story.isLeft ? '' : 'Click a node to select it, or a link to cut it. Every invariant is checked as it runs.';
+    return failure
+        ? 'No cluster survives the loss of most of its disks. If you did less, you found a bug: send us the link.'
+        : story && !story.isLeft
+          ? ''
+          : 'Click a node to select it, or a link to cut it. Every invariant is checked as it runs.';
 }

@@ -14,12 +14,17 @@ const repository = process.env.SITE_REPOSITORY;
 const pageOf = file => file.replace(/^docs\//, '');
 
 /** Each section of docs/index.md is a group, and each item that begins with a link is an entry. */
-const sidebar = readFileSync(`${root}docs/index.md`, 'utf8').split(/^## /m).slice(1).map((section, index) => ({
-    text: section.split('\n')[0],
-    collapsed: index > 1,
-    items: [...section.matchAll(/^- \[(.+?)\]\((.+?)\)/gm)]
-        .map(([, text, file]) => ({ text, link: `/${pageOf(path.join('docs', file))}` })),
-}));
+const sidebar = readFileSync(`${root}docs/index.md`, 'utf8')
+    .split(/^## /m)
+    .slice(1)
+    .map((section, index) => ({
+        text: section.split('\n')[0],
+        collapsed: index > 1,
+        items: [...section.matchAll(/^- \[(.+?)\]\((.+?)\)/gm)].map(([, text, file]) => ({
+            text,
+            link: `/${pageOf(path.join('docs', file))}`,
+        })),
+    }));
 
 /** A page stays in the site. Other files are in the repository; without its address, their links become text. */
 function resolveLinks({ tokens, env }) {
@@ -35,9 +40,11 @@ function resolveLinks({ tokens, env }) {
             throw new Error(`${page} links to ${target}, which does not exist`);
         }
 
-        link.attrs = file.endsWith('.md') ? [['href', `/${pageOf(file)}${anchor}`]]
-            : repository ? [['href', `${repository}/blob/HEAD/${file}${anchor}`]]
-            : [['title', `${file} in the repository`]];
+        link.attrs = file.endsWith('.md')
+            ? [['href', `/${pageOf(file)}${anchor}`]]
+            : repository
+              ? [['href', `${repository}/blob/HEAD/${file}${anchor}`]]
+              : [['title', `${file} in the repository`]];
     }
 }
 
@@ -91,7 +98,7 @@ export default defineConfig({
             options: {
                 // A user who searches for a feature does not want the notes on its source code.
                 _render: (text, env, markdown) =>
-                    (/^(src|tests|tools|(docs\/)?decisions)\//.test(env.relativePath) ? '' : markdown.render(text, env)),
+                    /^(src|tests|tools|(docs\/)?decisions)\//.test(env.relativePath) ? '' : markdown.render(text, env),
             },
         },
     },

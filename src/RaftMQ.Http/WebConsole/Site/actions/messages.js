@@ -16,7 +16,10 @@ const OUTCOMES = {
 };
 
 export const headersField = /** @type {const} */ ({
-    id: 'headers', label: 'Headers', kind: 'lines', hint: 'One name=value on each line.',
+    id: 'headers',
+    label: 'Headers',
+    kind: 'lines',
+    hint: 'One name=value on each line.',
 });
 
 /**
@@ -24,7 +27,10 @@ export const headersField = /** @type {const} */ ({
  * @param {string} lines @returns {{headers?: Record<string, string>, header: string[]}}
  */
 export function readHeaders(lines) {
-    const pairs = (lines ?? '').split('\n').filter(line => line.trim()).map(line => /^([^=]*)=?(.*)$/s.exec(line).slice(1));
+    const pairs = (lines ?? '')
+        .split('\n')
+        .filter(line => line.trim())
+        .map(line => /^([^=]*)=?(.*)$/s.exec(line).slice(1));
     return {
         headers: pairs.length > 0 ? Object.fromEntries(pairs) : undefined,
         header: pairs.map(([name, value]) => `${name}=${JSON.stringify(value)}`),
@@ -51,28 +57,30 @@ const bodyOf = ({ body = '', headers, ...others }) => ({ body, headers: readHead
 const optionsOf = ({ body, headers, ...others }) => ({ header: readHeaders(headers).header, ...others, ...hostOption() });
 
 /** @param {string} queue */
-export const publishToQueue = queue => defineAction({
-    title: `Publish to ${queue}`,
-    verb: 'Publish',
-    text: 'This is a real message. Consumers of the queue will get it.',
-    fields: MESSAGE_FIELDS,
-    takesKey: true,
-    request: values => inHost('POST /v1/queues/{queue}/messages', { queue }, bodyOf(values)),
-    command: values => raftmq('publish', [queue, values.body || 'BODY'], optionsOf(values)),
-    done: ({ messages }) => `Published ${messages[0].id}.`,
-});
+export const publishToQueue = queue =>
+    defineAction({
+        title: `Publish to ${queue}`,
+        verb: 'Publish',
+        text: 'This is a real message. Consumers of the queue will get it.',
+        fields: MESSAGE_FIELDS,
+        takesKey: true,
+        request: values => inHost('POST /v1/queues/{queue}/messages', { queue }, bodyOf(values)),
+        command: values => raftmq('publish', [queue, values.body || 'BODY'], optionsOf(values)),
+        done: ({ messages }) => `Published ${messages[0].id}.`,
+    });
 
 /** @param {string} exchange */
-export const publishToExchange = exchange => defineAction({
-    title: `Publish to ${exchange}`,
-    verb: 'Publish',
-    text: 'This is a real message. Each queue with a matching binding will get it.',
-    fields: [{ id: 'routingKey', label: 'Routing key', isWide: true }, ...MESSAGE_FIELDS],
-    takesKey: true,
-    request: values => inHost('POST /v1/exchanges/{exchange}/messages', { exchange }, bodyOf(values)),
-    command: values => raftmq('publish', [values.body || 'BODY'], { exchange, ...optionsOf(values) }),
-    done: ({ messages }) => `Published to ${count(messages[0].queues, 'queue')}.`,
-});
+export const publishToExchange = exchange =>
+    defineAction({
+        title: `Publish to ${exchange}`,
+        verb: 'Publish',
+        text: 'This is a real message. Each queue with a matching binding will get it.',
+        fields: [{ id: 'routingKey', label: 'Routing key', isWide: true }, ...MESSAGE_FIELDS],
+        takesKey: true,
+        request: values => inHost('POST /v1/exchanges/{exchange}/messages', { exchange }, bodyOf(values)),
+        command: values => raftmq('publish', [values.body || 'BODY'], { exchange, ...optionsOf(values) }),
+        done: ({ messages }) => `Published to ${count(messages[0].queues, 'queue')}.`,
+    });
 
 /** @param {string} queue */
 export function receiveOne(queue) {
@@ -81,7 +89,8 @@ export function receiveOne(queue) {
     return defineAction({
         title: `Receive from ${queue}`,
         verb: 'Receive',
-        text: 'You receive the next ready message, as a consumer would. The message is unacked until you ack, requeue or '
+        text:
+            'You receive the next ready message, as a consumer would. The message is unacked until you ack, requeue or '
             + 'reject it. If you take longer than a minute, the delivery counts as a failure.',
         takesKey: true,
         request: () => api('POST /v1/queues/{queue}/receive', source, { visibilityTimeoutMs: HOLD_MS }),
@@ -94,8 +103,10 @@ function settle(source, message) {
     /** @param {{outcome?: keyof typeof OUTCOMES}} values */
     const request = ({ outcome }) => api('POST /v1/queues/{queue}/settle', source, { outcome, receipts: [message.receipt] });
     const options = /** @type {Record<keyof typeof OUTCOMES, string>} */ (
-        Object.fromEntries(Object.entries(OUTCOMES).map(([outcome, [title]]) => [outcome, title])));
-    const hint = `If you cancel or leave the page, the message is requeued. Decide before ${clock(Date.now() + HOLD_MS)}. `
+        Object.fromEntries(Object.entries(OUTCOMES).map(([outcome, [title]]) => [outcome, title]))
+    );
+    const hint =
+        `If you cancel or leave the page, the message is requeued. Decide before ${clock(Date.now() + HOLD_MS)}. `
         + 'After that, a failure is counted: the message is retried, parked or dead-lettered.';
     return defineAction({
         title: 'Received message',

@@ -55,7 +55,8 @@ const UNSET = {
 };
 
 /** @param {string} id */
-const labelOf = id => LABELS[/** @type {SettingName} */ (id)]
+const labelOf = id =>
+    LABELS[/** @type {SettingName} */ (id)]
     ?? id[0].toUpperCase() + id.slice(1).replace(/Ms$/, '').replace(/[A-Z]/g, ' $&').replaceAll('-', ' ').toLowerCase();
 
 /** @param {SettingName} id @param {SettingSchema} schema @returns {Partial<Setting>} */
@@ -90,7 +91,7 @@ const COMMON = [
 /** The first four are always shown. */
 const SETTINGS = [
     ...COMMON,
-    ...(/** @type {SettingName[]} */ (Object.keys(SCHEMA))).filter(id => !COMMON.some(setting => setting.id === id)).map(row),
+    .../** @type {SettingName[]} */ (Object.keys(SCHEMA)).filter(id => !COMMON.some(setting => setting.id === id)).map(row),
     name('deadLetterExchange', 'Dead-letter exchange', 'Gets the dead letters. Set this or a dead-letter queue, not both.'),
     name('deadLetterRoutingKey', 'Dead-letter routing key', 'If empty, a dead letter keeps its own routing key.'),
 ];
@@ -105,13 +106,16 @@ const RETENTION = ['timeToLiveMs', 'maxBytes', 'maxMessages'];
  * The settings that a queue type has. `usual` is the value in a new queue.
  * @param {Queue['type']} type
  */
-export const settingsOf = type => [...new Set([...(type === 'stream' ? RETENTION : []), ...SETTINGS.map(({ id }) => id)])]
-    .map(id => SETTINGS.find(setting => setting.id === id))
-    .filter(({ defaults }) => type in defaults)
-    .map(setting => ({ ...setting, usual: setting.defaults[type] }));
+export const settingsOf = type =>
+    [...new Set([...(type === 'stream' ? RETENTION : []), ...SETTINGS.map(({ id }) => id)])]
+        .map(id => SETTINGS.find(setting => setting.id === id))
+        .filter(({ defaults }) => type in defaults)
+        .map(setting => ({ ...setting, usual: setting.defaults[type] }));
 
 export const typeField = /** @type {const} */ ({
-    id: 'type', label: 'Type', isWide: true,
+    id: 'type',
+    label: 'Type',
+    isWide: true,
     hint: 'The type cannot be changed later. A stream keeps its messages after they are read.',
     options: { '': 'Default of the virtual host', classic: 'Classic', quorum: 'Quorum', stream: 'Stream' },
 });
@@ -148,12 +152,13 @@ function textsOf(setting, settings) {
  * The inputs, filled with the current settings.
  * @param {Queue} queue
  */
-export const settingFields = ({ type, settings }) => settingsOf(type || 'classic').map((setting, index) => ({
-    ...setting,
-    label: setting.unit ? `${setting.label} (${setting.unit})` : setting.label,
-    ...textsOf(setting, settings),
-    isAdvanced: index >= 4,
-}));
+export const settingFields = ({ type, settings }) =>
+    settingsOf(type || 'classic').map((setting, index) => ({
+        ...setting,
+        label: setting.unit ? `${setting.label} (${setting.unit})` : setting.label,
+        ...textsOf(setting, settings),
+        isAdvanced: index >= 4,
+    }));
 
 /**
  * The settings that differ from the current ones.
@@ -161,9 +166,11 @@ export const settingFields = ({ type, settings }) => settingsOf(type || 'classic
  */
 export function changedSettings(values, { type, settings }) {
     /** @type {Api.QueueSettingValues} */
-    const changed = Object.fromEntries(settingsOf(type || 'classic')
-        .map(each => [each.id, values[each.id] ?? emptyValue(each, settings), settings ? settings[each.id] : each.usual])
-        .filter(([, wanted, old]) => wanted !== old));
+    const changed = Object.fromEntries(
+        settingsOf(type || 'classic')
+            .map(each => [each.id, values[each.id] ?? emptyValue(each, settings), settings ? settings[each.id] : each.usual])
+            .filter(([, wanted, old]) => wanted !== old),
+    );
 
     // These are one setting: the node clears those that a request omits.
     if (DEAD_LETTERS.some(id => id in changed)) {
@@ -193,12 +200,16 @@ export function lossOfChange({ type, settings: old }, changes) {
     const expires = next.timeToLiveMs != null && (isLower('timeToLiveMs') || (hasTarget(old) && !keepsExpired));
     const isUnusedSooner = next.expiresUnusedMs > 0 && (old.expiresUnusedMs === 0 || isLower('expiresUnusedMs'));
     return [
-        expires && `Messages that wait longer than ${duration(next.timeToLiveMs)} will ${fate}`
-            + (type === 'stream' ? ', including the messages that are already stored.'
-                : '. This time to live applies only to new messages.'),
+        expires
+            && `Messages that wait longer than ${duration(next.timeToLiveMs)} will ${fate}`
+                + (type === 'stream'
+                    ? ', including the messages that are already stored.'
+                    : '. This time to live applies only to new messages.'),
         drops('maxMessages') && `The oldest messages will ${fate} while more than ${number(next.maxMessages)} are waiting.`,
         drops('maxBytes') && `The oldest messages will ${fate} while more than ${bytes(next.maxBytes)} are waiting.`,
         isUnusedSooner && `The queue and its messages will be lost if it is unused for ${duration(next.expiresUnusedMs)}.`,
         changes.autoDelete && 'The queue and its messages will be lost when its last consumer has gone.',
-    ].filter(Boolean).join(' ');
+    ]
+        .filter(Boolean)
+        .join(' ');
 }

@@ -8,8 +8,7 @@ import { changedSettings, lossOfChange, settingFields, typeField } from './queue
 const COUNTING = 'Counting the messages…';
 
 /** @param {Api.QueueResponse} queue */
-const messagesOf = ({ ready, held, delayed, blocked, parked, stored = 0 }) =>
-    ready + held + delayed + blocked + parked + stored;
+const messagesOf = ({ ready, held, delayed, blocked, parked, stored = 0 }) => ready + held + delayed + blocked + parked + stored;
 
 /** @param {Pick<Api.QueueSettingValues, 'type'>} values */
 const newSettings = ({ type, ...values }) => ({ type, ...changedSettings(values, { type }) });
@@ -17,123 +16,147 @@ const newSettings = ({ type, ...values }) => ({ type, ...changedSettings(values,
 /** @param {string} verb @param {string} name @param {{}} [options] */
 const queueCommand = (verb, name, options) => raftmq(`queue ${verb}`, [name], { ...options, ...hostOption() });
 
-export const createQueue = () => defineAction({
-    title: 'Create a queue',
-    verb: 'Create',
-    fields: (/** @type {ValuesOf<[typeof typeField]>} */ { type }) =>
-        [{ id: 'name', label: 'Name', isRequired: true, isWide: true }, typeField, ...settingFields({ type })],
-    takesKey: true,
-    request: ({ name = 'NAME', ...values }) => inHost('PUT /v1/queues/{queue}', { queue: name }, newSettings(values)),
-    command: ({ name = 'NAME', ...values }) => queueCommand('create', name, newSettings(values)),
-    done({ queue, created }) {
-        location.assign(link('queues', queue));
-        return created ? `Created ${queue}.` : `${queue} exists already, with these settings.`;
-    },
-});
+export const createQueue = () =>
+    defineAction({
+        title: 'Create a queue',
+        verb: 'Create',
+        fields: (/** @type {ValuesOf<[typeof typeField]>} */ { type }) => [
+            { id: 'name', label: 'Name', isRequired: true, isWide: true },
+            typeField,
+            ...settingFields({ type }),
+        ],
+        takesKey: true,
+        request: ({ name = 'NAME', ...values }) => inHost('PUT /v1/queues/{queue}', { queue: name }, newSettings(values)),
+        command: ({ name = 'NAME', ...values }) => queueCommand('create', name, newSettings(values)),
+        done({ queue, created }) {
+            location.assign(link('queues', queue));
+            return created ? `Created ${queue}.` : `${queue} exists already, with these settings.`;
+        },
+    });
 
 /** @param {Api.QueueResponse} queue */
-export const changeQueue = ({ queue, ...current }) => defineAction({
-    title: `Change ${queue}`,
-    verb: 'Save',
-    text: 'Applications can keep declaring the queue with their old arguments: your changes override them. '
-        + 'To remove a limit, leave its field empty.',
-    reads: inHost('GET /v1/queues/{queue}', { queue }),
-    loss: (values, now) => lossOfChange(now ?? current, changedSettings(values, current)),
-    name: queue,
-    fields: settingFields(current),
-    takesKey: true,
-    request: values => inHost('PATCH /v1/queues/{queue}', { queue }, changedSettings(values, current)),
-    command: values => queueCommand('set', queue, changedSettings(values, current)),
-    done: ({ capped }) =>
-        (capped ? `Saved, but an operator policy enforces a lower value for ${Object.keys(capped).join(', ')}.`
-            : `Changed ${queue}.`),
-});
+export const changeQueue = ({ queue, ...current }) =>
+    defineAction({
+        title: `Change ${queue}`,
+        verb: 'Save',
+        text:
+            'Applications can keep declaring the queue with their old arguments: your changes override them. '
+            + 'To remove a limit, leave its field empty.',
+        reads: inHost('GET /v1/queues/{queue}', { queue }),
+        loss: (values, now) => lossOfChange(now ?? current, changedSettings(values, current)),
+        name: queue,
+        fields: settingFields(current),
+        takesKey: true,
+        request: values => inHost('PATCH /v1/queues/{queue}', { queue }, changedSettings(values, current)),
+        command: values => queueCommand('set', queue, changedSettings(values, current)),
+        done: ({ capped }) =>
+            capped
+                ? `Saved, but an operator policy enforces a lower value for ${Object.keys(capped).join(', ')}.`
+                : `Changed ${queue}.`,
+    });
 
 /** @param {string} queue @param {Setting} setting */
-export const removeOverride = (queue, { id, label }) => defineAction({
-    title: `Remove the override of "${label}"`,
-    verb: 'Remove',
-    loss: 'The setting goes back to the value from the queue\'s declaration or policy. If that value is a lower limit, '
-        + 'waiting messages can be removed.',
-    takesKey: true,
-    request: () => inHost('DELETE /v1/queues/{queue}/overrides', { queue, settings: id }),
-    command: () => raftmq('queue unset', [queue, id.replace(/[A-Z]/g, '-$&').toLowerCase()], hostOption()),
-    done: () => `Changed ${queue}.`,
-});
+export const removeOverride = (queue, { id, label }) =>
+    defineAction({
+        title: `Remove the override of "${label}"`,
+        verb: 'Remove',
+        loss:
+            "The setting goes back to the value from the queue's declaration or policy. If that value is a lower limit, "
+            + 'waiting messages can be removed.',
+        takesKey: true,
+        request: () => inHost('DELETE /v1/queues/{queue}/overrides', { queue, settings: id }),
+        command: () => raftmq('queue unset', [queue, id.replace(/[A-Z]/g, '-$&').toLowerCase()], hostOption()),
+        done: () => `Changed ${queue}.`,
+    });
 
 /** @param {string} queue */
-export const purgeQueue = queue => defineAction({
-    title: `Purge ${queue}`,
-    verb: 'Purge',
-    reads: inHost('GET /v1/queues/{queue}', { queue }),
-    loss: (_, now) => (!now ? COUNTING : 'All ready, blocked and delayed messages will be lost: '
-        + `${count(now.stored ?? now.ready + now.blocked + now.delayed, 'message')} now. Unacked and parked messages stay.`),
-    name: queue,
-    takesKey: true,
-    request: () => inHost('POST /v1/queues/{queue}/purge', { queue }),
-    command: () => queueCommand('purge', queue),
-    done: ({ messages }) => `Purged ${count(messages, 'message')}.`,
-});
+export const purgeQueue = queue =>
+    defineAction({
+        title: `Purge ${queue}`,
+        verb: 'Purge',
+        reads: inHost('GET /v1/queues/{queue}', { queue }),
+        loss: (_, now) =>
+            !now
+                ? COUNTING
+                : 'All ready, blocked and delayed messages will be lost: '
+                  + `${count(now.stored ?? now.ready + now.blocked + now.delayed, 'message')} now. Unacked and parked messages stay.`,
+        name: queue,
+        takesKey: true,
+        request: () => inHost('POST /v1/queues/{queue}/purge', { queue }),
+        command: () => queueCommand('purge', queue),
+        done: ({ messages }) => `Purged ${count(messages, 'message')}.`,
+    });
 
 /** @param {string} queue */
-export const deleteQueue = queue => defineAction({
-    title: `Delete ${queue}`,
-    verb: 'Delete',
-    reads: inHost('GET /v1/queues/{queue}', { queue }),
-    loss: (_, now) => (!now ? COUNTING : `The queue, its bindings and its ${count(messagesOf(now), 'message')} will be lost.`
-        + (now.consumers > 0 ? ` Its ${count(now.consumers, 'consumer')} will be cancelled.` : '')),
-    name: queue,
-    takesKey: true,
+export const deleteQueue = queue =>
+    defineAction({
+        title: `Delete ${queue}`,
+        verb: 'Delete',
+        reads: inHost('GET /v1/queues/{queue}', { queue }),
+        loss: (_, now) =>
+            !now
+                ? COUNTING
+                : `The queue, its bindings and its ${count(messagesOf(now), 'message')} will be lost.`
+                  + (now.consumers > 0 ? ` Its ${count(now.consumers, 'consumer')} will be cancelled.` : ''),
+        name: queue,
+        takesKey: true,
 
-    // A user who has read "0 messages" must not lose one that has come since.
-    request: (_, now) => inHost('DELETE /v1/queues/{queue}', { queue, ifEmpty: !now || !messagesOf(now) }),
-    command: () => queueCommand('delete', queue),
-    done() {
-        location.assign(link('queues'));
-        return `Deleted ${queue}.`;
-    },
-});
+        // A user who has read "0 messages" must not lose one that has come since.
+        request: (_, now) => inHost('DELETE /v1/queues/{queue}', { queue, ifEmpty: !now || !messagesOf(now) }),
+        command: () => queueCommand('delete', queue),
+        done() {
+            location.assign(link('queues'));
+            return `Deleted ${queue}.`;
+        },
+    });
 
 /** @param {Api.QueueResponse} queue @param {boolean} [toSource] */
-export const redrive = ({ queue, parked }, toSource) => defineAction({
-    title: toSource ? 'Send dead letters back' : `Redrive ${count(parked, 'parked message')}`,
-    verb: toSource ? 'Send back' : 'Redrive',
-    text: toSource
-        ? `Each ready dead letter in ${queue} goes back to the end of its source queue. Other messages stay.`
-        : 'The messages become ready again, with 0 failures. Fix the cause first, or they will fail again.',
-    takesKey: true,
-    request: () => inHost('POST /v1/queues/{queue}/redrive', { queue, toSource }),
-    command: () => queueCommand('redrive', queue, { toSource }),
-    done: ({ messages }) => `${count(messages, 'message')} ${toSource ? 'sent back' : 'ready again'}.`,
-});
+export const redrive = ({ queue, parked }, toSource) =>
+    defineAction({
+        title: toSource ? 'Send dead letters back' : `Redrive ${count(parked, 'parked message')}`,
+        verb: toSource ? 'Send back' : 'Redrive',
+        text: toSource
+            ? `Each ready dead letter in ${queue} goes back to the end of its source queue. Other messages stay.`
+            : 'The messages become ready again, with 0 failures. Fix the cause first, or they will fail again.',
+        takesKey: true,
+        request: () => inHost('POST /v1/queues/{queue}/redrive', { queue, toSource }),
+        command: () => queueCommand('redrive', queue, { toSource }),
+        done: ({ messages }) => `${count(messages, 'message')} ${toSource ? 'sent back' : 'ready again'}.`,
+    });
 
 /** @type {(verb: 'Pause' | 'Resume', text: string) => (queue: string) => AnyAction} */
-const changeDeliveries = (verb, text) => queue => defineAction({
-    title: `${verb} the deliveries of ${queue}`,
-    verb,
-    text,
-    takesKey: true,
-    request: () => inHost(verb === 'Pause' ? 'POST /v1/queues/{queue}/pause' : 'POST /v1/queues/{queue}/resume', { queue }),
-    command: () => queueCommand(verb.toLowerCase(), queue),
-    done: () => `${verb}d ${queue}.`,
-});
+const changeDeliveries = (verb, text) => queue =>
+    defineAction({
+        title: `${verb} the deliveries of ${queue}`,
+        verb,
+        text,
+        takesKey: true,
+        request: () => inHost(verb === 'Pause' ? 'POST /v1/queues/{queue}/pause' : 'POST /v1/queues/{queue}/resume', { queue }),
+        command: () => queueCommand(verb.toLowerCase(), queue),
+        done: () => `${verb}d ${queue}.`,
+    });
 
-export const pauseQueue = changeDeliveries('Pause', 'Consumers stay connected, but get no more messages. A requeued message '
-    + 'stays in the queue, so you can move or delete it. Publishing still works. Limits and the time to live still apply.');
+export const pauseQueue = changeDeliveries(
+    'Pause',
+    'Consumers stay connected, but get no more messages. A requeued message '
+        + 'stays in the queue, so you can move or delete it. Publishing still works. Limits and the time to live still apply.',
+);
 export const resumeQueue = changeDeliveries('Resume', 'Consumers get messages again.');
 
 /** @param {'queue' | 'exchange'} kind @param {string} name @param {string} state @param {boolean} isMuted */
-export const mute = (kind, name, state, isMuted) => defineAction({
-    title: `${isMuted ? 'Mute' : 'Unmute'} "${state}" for ${name}`,
-    verb: isMuted ? 'Mute' : 'Unmute',
-    text: isMuted
-        ? `The overview, raftmq top and the alerts will no longer report this state of this ${kind}, for any user. `
-            + 'Dropped messages are still counted.'
-        : 'The overview, raftmq top and the alerts will report this state again.',
-    takesKey: true,
-    request: () => (kind === 'queue'
-        ? inHost(`${isMuted ? 'PUT' : 'DELETE'} /v1/queues/{queue}/muted/{state}`, { queue: name, state })
-        : inHost(`${isMuted ? 'PUT' : 'DELETE'} /v1/exchanges/{exchange}/muted/{state}`, { exchange: name, state })),
-    command: () => raftmq(`${kind} ${isMuted ? 'mute' : 'unmute'}`, [name, state], hostOption()),
-    done: () => (isMuted ? 'Muted.' : 'Unmuted.'),
-});
+export const mute = (kind, name, state, isMuted) =>
+    defineAction({
+        title: `${isMuted ? 'Mute' : 'Unmute'} "${state}" for ${name}`,
+        verb: isMuted ? 'Mute' : 'Unmute',
+        text: isMuted
+            ? `The overview, raftmq top and the alerts will no longer report this state of this ${kind}, for any user. `
+              + 'Dropped messages are still counted.'
+            : 'The overview, raftmq top and the alerts will report this state again.',
+        takesKey: true,
+        request: () =>
+            kind === 'queue'
+                ? inHost(`${isMuted ? 'PUT' : 'DELETE'} /v1/queues/{queue}/muted/{state}`, { queue: name, state })
+                : inHost(`${isMuted ? 'PUT' : 'DELETE'} /v1/exchanges/{exchange}/muted/{state}`, { exchange: name, state }),
+        command: () => raftmq(`${kind} ${isMuted ? 'mute' : 'unmute'}`, [name, state], hostOption()),
+        done: () => (isMuted ? 'Muted.' : 'Unmuted.'),
+    });

@@ -12,43 +12,46 @@ import { deleteDelayedMessage, deleteMessage, moveMessage, redriveMessage, sendD
  * @param {{past: string, text?: string, loss?: string}} words
  * @returns {(name: string, messages: ListedMessage[]) => AnyAction}
  */
-const forSeveral = (single, { past, text, loss }) => (name, messages) => {
-    const actions = messages.map(message => single(name, message));
-    const { verb, request } = actions[0];
-    const fields = actions.map(action => /** @type {Field[]} */ (action.fields ?? []));
-    return {
-        title: `${verb}: ${count(messages.length, 'selected message')}`,
-        verb,
-        text,
-        loss,
+const forSeveral =
+    (single, { past, text, loss }) =>
+    (name, messages) => {
+        const actions = messages.map(message => single(name, message));
+        const { verb, request } = actions[0];
+        const fields = actions.map(action => /** @type {Field[]} */ (action.fields ?? []));
+        return {
+            title: `${verb}: ${count(messages.length, 'selected message')}`,
+            verb,
+            text,
+            loss,
 
-        // A field is prefilled only if the value is right for all messages. Dead letters may come from several queues.
-        fields: fields[0].map((field, index) =>
-            fields.every(ofOne => ofOne[index].value === field.value) ? field : { ...field, value: undefined }),
-        takesKey: true,
-        request,
-        command: values => actions.map(action => action.command(values)).join('\n'),
-        curl: values => actions.map(action => curl(action.request(values, null))).join('\n'),
+            // A field is prefilled only if the value is right for all messages. Dead letters may come from several queues.
+            fields: fields[0].map((field, index) =>
+                fields.every(ofOne => ofOne[index].value === field.value) ? field : { ...field, value: undefined },
+            ),
+            takesKey: true,
+            request,
+            command: values => actions.map(action => action.command(values)).join('\n'),
+            curl: values => actions.map(action => curl(action.request(values, null))).join('\n'),
 
-        // One after the other, so that moved messages keep their order. After an outage, each further request would wait, too.
-        async send({ key }, values) {
-            // A request names the virtual host that is shown, and the operator may choose another one meanwhile.
-            const requests = actions.map(action => action.request(values, null));
-            /** @type {Outcome[]} */
-            const outcomes = [];
-            for (const [index, each] of requests.entries()) {
-                const { error } = await attempt({ ...each, key: `${key}-${index}` });
-                outcomes.push({ id: messages[index].id, error });
-                if (error?.isOutage) {
-                    break;
+            // One after the other, so that moved messages keep their order. After an outage, each further request would wait, too.
+            async send({ key }, values) {
+                // A request names the virtual host that is shown, and the operator may choose another one meanwhile.
+                const requests = actions.map(action => action.request(values, null));
+                /** @type {Outcome[]} */
+                const outcomes = [];
+                for (const [index, each] of requests.entries()) {
+                    const { error } = await attempt({ ...each, key: `${key}-${index}` });
+                    outcomes.push({ id: messages[index].id, error });
+                    if (error?.isOutage) {
+                        break;
+                    }
                 }
-            }
 
-            return outcomes;
-        },
-        done: outcomes => resultOf(past, outcomes, messages.length),
+                return outcomes;
+            },
+            done: outcomes => resultOf(past, outcomes, messages.length),
+        };
     };
-};
 
 /** @param {string} past @param {Outcome[]} outcomes @param {number} total */
 function resultOf(past, outcomes, total) {
@@ -57,17 +60,25 @@ function resultOf(past, outcomes, total) {
         return `${past} ${count(total, 'message')}.`;
     }
 
-    const byCause = Map.groupBy(outcomes.filter(({ error }) => error), ({ error }) => causeOf(error));
+    const byCause = Map.groupBy(
+        outcomes.filter(({ error }) => error),
+        ({ error }) => causeOf(error),
+    );
     return {
         title: `${past} ${number(done)} of ${count(total, 'message')}`,
         text: html`
-            ${[...byCause].map(([cause, some]) => html`
+            ${[...byCause].map(
+                ([cause, some]) => html`
                 <div class="note warning">
                     <p><strong>${count(some.length, 'message')}:</strong> ${cause}</p>
                     <p class="hint">${some.map(({ id }) => id).join(', ')}</p>
-                </div>`)}
-            ${outcomes.length < total && html`
-                <p class="note warning"><strong>${count(total - outcomes.length, 'message')}:</strong> Not tried.</p>`}`,
+                </div>`,
+            )}
+            ${
+                outcomes.length < total
+                && html`
+                <p class="note warning"><strong>${count(total - outcomes.length, 'message')}:</strong> Not tried.</p>`
+            }`,
     };
 }
 
@@ -87,7 +98,8 @@ export const deleteSeveral = forSeveral(deleteMessage, {
 
 export const moveSeveral = forSeveral(moveMessage, {
     past: 'Moved',
-    text: 'The messages go to the end of the target queue, in the order of the list. '
+    text:
+        'The messages go to the end of the target queue, in the order of the list. '
         + 'Their failure count, delay, time to live and dead-letter history are cleared.',
 });
 

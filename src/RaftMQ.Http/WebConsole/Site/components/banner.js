@@ -33,7 +33,9 @@ export function Banner() {
 /** @param {{overview: Api.Overview}} props */
 function OtherNodes({ overview }) {
     const others = overview?.nodes.filter(({ node, role }) => node !== overview.node && role !== 'unreachable') ?? [];
-    const links = others.map(({ node, client }, index) =>
-        [index > 0 && ', ', html`<a href="${location.protocol}//${client}/console${location.hash}">node ${node}</a>`]);
+    const links = others.map(({ node, client }, index) => [
+        index > 0 && ', ',
+        html`<a href="${location.protocol}//${client}/console${location.hash}">node ${node}</a>`,
+    ]);
     return others.length > 0 && html`Or open the console of ${links}.`;
 }

@@ -15,9 +15,10 @@ const key = {
 /** @type {Column<Api.BindingResponse>} */
 const target = {
     title: 'Target',
-    cell: ({ queue, toExchange }) => (queue != null
-        ? html`<${QueueLink} name=${queue} />`
-        : html`<${ExchangeLink} name=${toExchange} /> <${Badge}>exchange<//>`),
+    cell: ({ queue, toExchange }) =>
+        queue != null
+            ? html`<${QueueLink} name=${queue} />`
+            : html`<${ExchangeLink} name=${toExchange} /> <${Badge}>exchange<//>`,
 };
 
 /** @param {{bindings: Api.BindingResponse[], hasTargets?: boolean, empty?: string}} props */

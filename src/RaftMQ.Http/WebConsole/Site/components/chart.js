@@ -22,7 +22,8 @@ export function Chart({ label, points, series, valuesOf, format, isWhole }) {
     useEffect(() => {
         plot.current = new uPlot(optionsOf(element.current, series, isWhole, setPointed), null, element.current);
         const observer = new ResizeObserver(([{ contentRect }]) =>
-            plot.current.setSize({ width: contentRect.width, height: HEIGHT }));
+            plot.current.setSize({ width: contentRect.width, height: HEIGHT }),
+        );
         observer.observe(element.current);
 
         // The style sheet gives the colour a transition, so that a new theme causes this event.
@@ -32,19 +33,25 @@ export function Chart({ label, points, series, valuesOf, format, isWhole }) {
             plot.current.destroy();
         };
     }, []);
-    useEffect(() => plot.current.setData([
-        points.map(point => point.timeMs / 1000),
-        ...series.map(({ id }) => points.map(point => valuesOf(point)?.[id] ?? null)),
-    ]), [points]);
+    useEffect(
+        () =>
+            plot.current.setData([
+                points.map(point => point.timeMs / 1000),
+                ...series.map(({ id }) => points.map(point => valuesOf(point)?.[id] ?? null)),
+            ]),
+        [points],
+    );
 
     const shown = points[pointed] ?? points.at(-1) ?? {};
     return html`
         <dl class="legend">
-            ${series.map(({ id, title, hint }, index) => html`
+            ${series.map(
+                ({ id, title, hint }, index) => html`
                 <div title=${hint}>
                     <dt><span class="swatch" data-series=${index}></span>${title}</dt>
                     <dd>${format(valuesOf(shown)?.[id])}</dd>
-                </div>`)}
+                </div>`,
+            )}
         </dl>
         <div class="chart" ref=${element} role="img" aria-label=${label}></div>`;
 }
@@ -77,20 +84,29 @@ function optionsOf(element, series, isWhole, onPoint) {
         },
         axes: [
             {
-                ...axis, size: 26, grid: { show: false }, values: (_, times) => times.map(time => clock(1000 * time)),
+                ...axis,
+                size: 26,
+                grid: { show: false },
+                values: (_, times) => times.map(time => clock(1000 * time)),
                 splits: (plot, _axis, first, last) => timesBetween(first, last, plot.bbox.width / devicePixelRatio),
             },
             {
-                ...axis, size: 46, grid: { stroke: grid, width: 1 }, values: (_, values) => values.map(short),
+                ...axis,
+                size: 46,
+                grid: { stroke: grid, width: 1 },
+                values: (_, values) => values.map(short),
                 ...(isWhole && { incrs: wholeSteps }),
             },
         ],
-        series: [{}, ...series.map((_, index) => ({
-            stroke: swatch(index),
-            width: 2,
-            dash: DASHES[index].map(length => length * devicePixelRatio),
-            points: { show: false },
-        }))],
+        series: [
+            {},
+            ...series.map((_, index) => ({
+                stroke: swatch(index),
+                width: 2,
+                dash: DASHES[index].map(length => length * devicePixelRatio),
+                points: { show: false },
+            })),
+        ],
     };
 }
 
@@ -100,7 +116,7 @@ function optionsOf(element, series, isWhole, onPoint) {
  */
 function timesBetween(first, last, pixels) {
     const gaps = Math.max(1, Math.floor(pixels / PIXELS_PER_TIME));
-    return Array.from({ length: gaps + 1 }, (_, index) => first + (last - first) * index / gaps);
+    return Array.from({ length: gaps + 1 }, (_, index) => first + ((last - first) * index) / gaps);
 }
 
 /** @param {uPlot.AlignedData[0]} times @returns {[number, number]} */
@@ -112,9 +128,12 @@ const rangeOf = times => (times?.length ? [Math.min(times[0], times.at(-1) - SHO
  */
 export function Sparkline({ label, values }) {
     const most = Math.max(1, ...values);
-    const points = values.map((value, index) => `${80 * index / (values.length - 1)},${19 - 18 * value / most}`);
-    return values.length > 1 && html`
+    const points = values.map((value, index) => `${(80 * index) / (values.length - 1)},${19 - (18 * value) / most}`);
+    return (
+        values.length > 1
+        && html`
         <svg class="sparkline" viewBox="0 0 80 20" role="img" aria-label="${label}: from ${values[0]} to ${values.at(-1)}">
             <polyline points=${points.join(' ')} />
-        </svg>`;
+        </svg>`
+    );
 }

@@ -21,8 +21,14 @@ export function useRecentClientErrors(nowMs) {
     const recent = (data?.errors ?? []).filter(each => !each.routine && nowMs - each.lastMs < RECENT_MINUTES * 60_000);
 
     // One fault can make many groups: a service has several hosts, and a text may have a new queue name each time.
-    const repeated = [...Map.groupBy(recent.filter(each => each.user), each => `${each.code} ${each.user}`).values()]
-        .filter(same => same.reduce((sum, each) => sum + each.count, 0) >= REPEATED).flat();
+    const repeated = [
+        ...Map.groupBy(
+            recent.filter(each => each.user),
+            each => `${each.code} ${each.user}`,
+        ).values(),
+    ]
+        .filter(same => same.reduce((sum, each) => sum + each.count, 0) >= REPEATED)
+        .flat();
     return { recent: [...new Set([...repeated, ...recent])], isRepeated: repeated.length > 0 };
 }
 
@@ -33,14 +39,20 @@ export function useRecentClientErrors(nowMs) {
 export function RecentClientErrors({ recent }) {
     // A user without the role monitor has no page of connections.
     const shown = hasRole('monitor') ? recent.slice(0, FEW) : recent;
-    return recent.length > 0 && html`
+    return (
+        recent.length > 0
+        && html`
         <${Card} title="Client errors" hint="In the last ${RECENT_MINUTES} minutes."
-            buttons=${hasRole('monitor') && html`
+            buttons=${
+                hasRole('monitor')
+                && html`
                 <a href=${link('connections', '', { errors: 'all' })}>
                     Show all${recent.length > FEW && ` ${number(recent.length)}`}
-                </a>`}>
+                </a>`
+            }>
             <${ErrorList} errors=${shown} />
-        <//>`;
+        <//>`
+    );
 }
 
 /**
@@ -50,25 +62,33 @@ export function RecentClientErrors({ recent }) {
 export function ClientErrors({ search, showsAll }) {
     const { data } = useResource(api('GET /v1/client-errors', { search }));
     const errors = data?.errors ?? [];
-    return errors.length > 0 && html`
+    return (
+        errors.length > 0
+        && html`
         <${Card} title="Client errors" hint="Closed channels and connections, and refused logins, in the last hour."
-            buttons=${errors.length > FEW && html`
+            buttons=${
+                errors.length > FEW
+                && html`
                 <a href=${link('connections', '', { search, errors: !showsAll && 'all' })}>
                     ${showsAll ? 'Show fewer' : `Show all ${number(errors.length)}`}
-                </a>`}>
+                </a>`
+            }>
             ${showsAll && data.truncated && html`<p class="note">There are more errors. Search to find them.</p>`}
             <${ErrorList} errors=${showsAll ? errors : errors.slice(0, FEW)} />
-        <//>`;
+        <//>`
+    );
 }
 
 /** @param {{errors: Api.ClientErrorReport[]}} props */
 const ErrorList = ({ errors }) => html`
     <ul class="problems">
-        ${errors.map(error => html`
+        ${errors.map(
+            error => html`
             <li>
                 <${Badge} tone=${error.routine ? '' : 'warning'}>${error.code ?? 'closed'}<//>
                 <div><strong>${error.text}</strong><p>${detailsOf(error)}</p></div>
-            </li>`)}
+            </li>`,
+        )}
     </ul>`;
 
 /** @param {Api.ClientErrorReport} error */
@@ -79,5 +99,7 @@ function detailsOf({ kind, protocol, routine, count: times, firstMs, lastMs, use
         times > 1 ? `${clock(firstMs)} to ${clock(lastMs)}` : clock(lastMs),
         user && `user ${user}${vhost ? ` in ${vhost}` : ''}`,
         `${clientName || `${protocol.toUpperCase()} client`} at ${address}, node ${node}`,
-    ].filter(Boolean).join(' · ');
+    ]
+        .filter(Boolean)
+        .join(' · ');
 }

@@ -14,17 +14,22 @@ export function CommandLine({ lines }) {
     // Without TLS there is no clipboard. Then the line is only selected.
     function copy() {
         getSelection().selectAllChildren(code.current);
-        navigator.clipboard?.writeText(lines[shown]).then(() => setCopied(lines[shown]), () => setCopied(null));
+        navigator.clipboard?.writeText(lines[shown]).then(
+            () => setCopied(lines[shown]),
+            () => setCopied(null),
+        );
     }
 
     return html`
         <div class="command" role="group" aria-label="The same in a terminal">
             <div>
                 <span>In a terminal</span>
-                ${programs.map(program => html`
+                ${programs.map(
+                    program => html`
                     <button type="button" class="tab" aria-pressed=${program === shown} onClick=${() => setWanted(program)}>
                         ${program}
-                    </button>`)}
+                    </button>`,
+                )}
                 <button type="button" class="quiet" onClick=${copy}>${copied === lines[shown] ? 'Copied' : 'Copy'}</button>
             </div>
             <code ref=${code} tabindex=${lines[shown].includes('\n') ? 0 : null}>${withWholeOptions(lines[shown])}</code>

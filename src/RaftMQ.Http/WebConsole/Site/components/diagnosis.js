@@ -14,8 +14,12 @@ const button = (label, action) => html`<${ActionButton} action=${action}>${label
 
 // A change of the queue does not help against an operator policy.
 /** @type {(label: string, ...settings: SettingName[]) => (queue: Api.QueueResponse) => unknown} */
-const change = (label, ...settings) => queue => (settings.some(id => queue.diagnosis.origins[id] === 'operator-policy')
-    ? html`<a href=${link('policies')}>Open the policies</a>` : button(label, () => changeQueue(queue)));
+const change =
+    (label, ...settings) =>
+    queue =>
+        settings.some(id => queue.diagnosis.origins[id] === 'operator-policy')
+            ? html`<a href=${link('policies')}>Open the policies</a>`
+            : button(label, () => changeQueue(queue));
 
 /** @type {(queue: Api.QueueResponse, finding: Api.FindingResponse) => unknown} */
 const openConnection = (_, { session }) =>
@@ -58,10 +62,13 @@ export function Findings({ kind, name, findings, muted, remedy, children }) {
         <${ActionButton} kind="quiet" of=${stateName(state)} action=${() => mute(kind, name, state, !muted.includes(state))}>
             ${muted.includes(state) ? 'Unmute' : 'Mute'}
         <//>`;
-    return shown.length + silent.length > 0 && html`
+    return (
+        shown.length + silent.length > 0
+        && html`
         <section class="card" aria-label="Diagnosis">
             <ul class="problems">
-                ${shown.map(finding => html`
+                ${shown.map(
+                    finding => html`
                     <li key=${finding.state}>
                         <${StateBadge} finding=${finding} />
                         <div>
@@ -70,27 +77,39 @@ export function Findings({ kind, name, findings, muted, remedy, children }) {
                         </div>
                         ${remedy?.(finding)}
                         ${(finding.severity !== 'normal' || muted.includes(finding.state)) && muteButton(finding.state)}
-                    </li>`)}
-                ${silent.map(state => html`
+                    </li>`,
+                )}
+                ${silent.map(
+                    state => html`
                     <li key=${state}>
                         <${Badge}>muted<//><div>The warning "${stateName(state)}" is muted. Its cause is not present now.</div>
                         ${muteButton(state)}
-                    </li>`)}
+                    </li>`,
+                )}
                 ${children}
             </ul>
-        </section>`;
+        </section>`
+    );
 }
 
 /** @param {{queue: Api.QueueResponse}} props */
-export const Diagnosis = ({ queue, queue: { diagnosis: { findings, muted, idleArguments } } }) => html`
+export const Diagnosis = ({
+    queue,
+    queue: {
+        diagnosis: { findings, muted, idleArguments },
+    },
+}) => html`
     <${Findings} kind="queue" name=${queue.queue} findings=${findings} muted=${muted}
         remedy=${(/** @type {Api.FindingResponse} */ finding) => REMEDIES[finding.state]?.(queue, finding)}>
-        ${idleArguments && html`
+        ${
+            idleArguments
+            && html`
             <li>
                 <${Badge} tone="accent">no effect<//>
                 <div>
                     These arguments or options have no effect on this queue: <code>${idleArguments.join(', ')}</code>.
                     Check their spelling.
                 </div>
-            </li>`}
+            </li>`
+        }
     <//>`;

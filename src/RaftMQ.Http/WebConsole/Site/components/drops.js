@@ -45,14 +45,21 @@ export function RecentDrops({ queue, exchange } = {}) {
     const { data, isPrevious } = useResource(inHost('GET /v1/drops', { queue, exchange }));
     const [showsAll, setShowsAll] = useState(false);
     const { drops = [], hidden = 0 } = (!isPrevious && data) || {};
-    const hint = 'A sample of the dropped messages, with the reasons. Their bodies are not kept.'
+    const hint =
+        'A sample of the dropped messages, with the reasons. Their bodies are not kept.'
         + (hidden > 0 ? ` You need the read permission to see ${count(hidden, 'further row')}.` : '');
-    return drops.length + hidden > 0 && html`
-        <${Card} title="Recent drops" hint=${hint} buttons=${drops.length > SHOWN_AT_FIRST && html`
-            <button onClick=${() => setShowsAll(!showsAll)}>${showsAll ? 'Show fewer' : `Show all ${drops.length}`}</button>`}>
+    return (
+        drops.length + hidden > 0
+        && html`
+        <${Card} title="Recent drops" hint=${hint} buttons=${
+            drops.length > SHOWN_AT_FIRST
+            && html`
+            <button onClick=${() => setShowsAll(!showsAll)}>${showsAll ? 'Show fewer' : `Show all ${drops.length}`}</button>`
+        }>
             <${Table} rows=${showsAll ? drops : drops.slice(0, SHOWN_AT_FIRST)}
                 rowKey=${drop => [drop.queue, drop.exchange, drop.reason, drop.routingKey].join('\n')}
                 columns=${queue || exchange ? COLUMNS : [WHERE, ...COLUMNS]}
                 empty="There are no drops that you have permission to see." />
-        <//>`;
+        <//>`
+    );
 }

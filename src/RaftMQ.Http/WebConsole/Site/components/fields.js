@@ -5,8 +5,13 @@ import { html, useId } from '../lib/preact.js';
  * The texts that the inputs have at first.
  * @param {readonly Field[]} fields @returns {Inputs}
  */
-export const initialInputs = fields => Object.fromEntries(fields.map(({ id, kind, value, options }) =>
-    [id, kind === 'flag' ? Boolean(value) : String(value ?? (options ? Object.keys(options)[0] : ''))]));
+export const initialInputs = fields =>
+    Object.fromEntries(
+        fields.map(({ id, kind, value, options }) => [
+            id,
+            kind === 'flag' ? Boolean(value) : String(value ?? (options ? Object.keys(options)[0] : '')),
+        ]),
+    );
 
 /**
  * The values for a request. An empty input is undefined, so that JSON leaves it out.
@@ -14,21 +19,37 @@ export const initialInputs = fields => Object.fromEntries(fields.map(({ id, kind
  * @param {Fields} fields
  * @param {Inputs} inputs
  */
-export const valuesOf = (fields, inputs) => /** @type {ValuesOf<Fields>} */ (Object.fromEntries(fields.map(({ id, kind }) =>
-    [id, inputs[id] === '' ? undefined : kind === 'number' ? Number(inputs[id]) : inputs[id]])));
+export const valuesOf = (fields, inputs) =>
+    /** @type {ValuesOf<Fields>} */ (
+        Object.fromEntries(
+            fields.map(({ id, kind }) => [
+                id,
+                inputs[id] === '' ? undefined : kind === 'number' ? Number(inputs[id]) : inputs[id],
+            ]),
+        )
+    );
 
 /**
  * Lines of `name=value` as an object.
  * @param {string} lines @returns {Record<string, unknown>}
  */
-export const valuesIn = lines => Object.fromEntries(lines.split('\n').filter(line => line.trim()).map(pairOf));
+export const valuesIn = lines =>
+    Object.fromEntries(
+        lines
+            .split('\n')
+            .filter(line => line.trim())
+            .map(pairOf),
+    );
 
 /**
  * A value that is not JSON is a text.
  * @param {string} line
  */
 function pairOf(line) {
-    const [key, value] = /^([^=]*)=?(.*)$/s.exec(line).slice(1).map(part => part.trim());
+    const [key, value] = /^([^=]*)=?(.*)$/s
+        .exec(line)
+        .slice(1)
+        .map(part => part.trim());
     try {
         return [key, JSON.parse(value)];
     } catch {
@@ -40,9 +61,11 @@ function pairOf(line) {
 export function Fields({ fields, inputs, onChange }) {
     const show = (/** @type {Field[]} */ some) => html`
         <div class="fields">
-            ${some.map(field => html`
+            ${some.map(
+                field => html`
                 <${Field} key=${field.id} ...${field} value=${inputs[field.id]}
-                    onChange=${value => onChange({ ...inputs, [field.id]: value })} />`)}
+                    onChange=${value => onChange({ ...inputs, [field.id]: value })} />`,
+            )}
         </div>`;
     const [usual, advanced] = [false, true].map(wanted => fields.filter(field => Boolean(field.isAdvanced) === wanted));
     return html`

@@ -1,7 +1,13 @@
 // Messages as a table with one line for each. A line opens the whole message, and several lines can be selected.
 import { deleteSeveral, deleteSeveralDelayed, moveSeveral, redriveSeveral, sendSeveralDelayed } from '../actions/selection.js';
 import {
-    deleteDelayedMessage, deleteMessage, downloadDelayedMessage, downloadMessage, moveMessage, redriveMessage, sendDelayedMessage,
+    deleteDelayedMessage,
+    deleteMessage,
+    downloadDelayedMessage,
+    downloadMessage,
+    moveMessage,
+    redriveMessage,
+    sendDelayedMessage,
 } from '../actions/single-message.js';
 import { inHost } from '../lib/api.js';
 import { bytes, duration, number, time } from '../lib/format.js';
@@ -31,15 +37,17 @@ const dueIn = ({ publishedMs, untilMs = publishedMs }) => fromNow(untilMs);
 
 /** @param {ListedMessage} message */
 const ageOf = message =>
-    (message.state === 'delayed' ? `due ${dueIn(message)}` : duration(Math.max(0, Date.now() - message.publishedMs)));
+    message.state === 'delayed' ? `due ${dueIn(message)}` : duration(Math.max(0, Date.now() - message.publishedMs));
 
 /** @param {ListedMessage} message */
 const stateOf = ({ state, deaths }) =>
     html`${state === 'held' ? 'unacked' : state}${deaths && html` <${Badge} tone="warning">dead letter<//>`}`;
 
 /** @param {ListedMessage} message */
-const startOf = ({ body }) => (body ? html`<code>${body.trimStart().slice(0, MAX_START_LENGTH)}</code>`
-    : html`<span class="faint">${body == null ? '(binary)' : '(empty)'}</span>`);
+const startOf = ({ body }) =>
+    body
+        ? html`<code>${body.trimStart().slice(0, MAX_START_LENGTH)}</code>`
+        : html`<span class="faint">${body == null ? '(binary)' : '(empty)'}</span>`;
 
 /**
  * A phone leaves out the `minor` columns. The opened message has their values.
@@ -142,30 +150,40 @@ export function MessageList({ place, name, list, messages, pages, status, note, 
                     <${SelectionButtons} place=${place} name=${name} selected=${selected} />
                 </div>
                 <div class="buttons">
-                    ${Object.entries(pages).map(([label, toPage]) => html`
+                    ${Object.entries(pages).map(
+                        ([label, toPage]) => html`
                         <button class="quiet" aria-disabled=${!toPage} onClick=${() => toPage && turn(toPage)}>
                             ${label}
-                        </button>`)}
+                        </button>`,
+                    )}
                 </div>
             </div>
             <${Loaded} resource=${list.resource}>
-                ${() => (messages.length === 0 ? html`<${Empty}>${empty}<//>`
-                    : html`<${Lines} place=${place} name=${name} list=${list} messages=${messages} />`)}
+                ${() =>
+                    messages.length === 0
+                        ? html`<${Empty}>${empty}<//>`
+                        : html`<${Lines} place=${place} name=${name} list=${list} messages=${messages} />`}
             <//>
         </div>`;
 }
 
 /** @param {Source & {selected: ListedMessage[]}} props */
-const SelectionButtons = ({ place, name, selected }) => PLACES[place].actions.map(({ label, kind = '', applies, several }) => {
-    const chosen = applies ? selected.filter(applies) : selected;
-    return several && chosen.length > 0 && html`
-        <${ActionButton} kind="quiet ${kind}" of="selected" action=${() => several(name, chosen)}>${label}<//>`;
-});
+const SelectionButtons = ({ place, name, selected }) =>
+    PLACES[place].actions.map(({ label, kind = '', applies, several }) => {
+        const chosen = applies ? selected.filter(applies) : selected;
+        return (
+            several
+            && chosen.length > 0
+            && html`
+        <${ActionButton} kind="quiet ${kind}" of="selected" action=${() => several(name, chosen)}>${label}<//>`
+        );
+    });
 
 /** @param {Source & {list: List, messages: ListedMessage[]}} props */
 function Lines({ place, name, list, messages }) {
     /** @type {MessageColumn[]} */
-    const [first, ...others] = PLACES[place].columns.map(id => COLUMNS[id])
+    const [first, ...others] = PLACES[place].columns
+        .map(id => COLUMNS[id])
         .filter(column => messages.some(message => column.cell(message) != null));
     const canSelect = PLACES[place].actions.some(action => action.several);
 
@@ -191,7 +209,8 @@ function Lines({ place, name, list, messages }) {
                     <th scope="row"><button aria-expanded=${isOpen}>${first.cell(message)}</button></th>
                     ${others.map(({ kind, cell }) => html`<td class=${kind}>${cell(message)}</td>`)}
                 </tr>`,
-            isOpen && html`
+            isOpen
+                && html`
                 <tr key="${handle} opened">
                     <td class="opened" colspan=${others.length + (canSelect ? 2 : 1)}>
                         <${WholeMessage} place=${place} name=${name} message=${message} />
@@ -204,7 +223,13 @@ function Lines({ place, name, list, messages }) {
         <table class="messages">
             <thead>
                 <tr>
-                    ${canSelect && html`<td>${checkbox('Select all on this page', messages.map(({ handle }) => handle))}</td>`}
+                    ${
+                        canSelect
+                        && html`<td>${checkbox(
+                            'Select all on this page',
+                            messages.map(({ handle }) => handle),
+                        )}</td>`
+                    }
                     ${[first, ...others].map(({ title, kind }) => html`<th scope="col" class=${kind}>${title}</th>`)}
                 </tr>
             </thead>
@@ -219,7 +244,8 @@ function Lines({ place, name, list, messages }) {
 export function WholeMessage({ place, name, message }) {
     const { id, handle, bodyBytes } = message;
     const isInExchange = place === 'exchange';
-    const request = isInExchange ? inHost('GET /v1/exchanges/{exchange}/messages/{handle}', { exchange: name, handle })
+    const request = isInExchange
+        ? inHost('GET /v1/exchanges/{exchange}/messages/{handle}', { exchange: name, handle })
         : inHost('GET /v1/queues/{queue}/messages/{handle}', { queue: name, handle });
     const isIncomplete = (place === 'stream' || bodyBytes != null) && sizeOf(message) <= MAX_OPENED_BYTES;
     const { data, error } = useResource(isIncomplete && request, { isStill: true });
@@ -228,7 +254,11 @@ export function WholeMessage({ place, name, message }) {
     return html`
         <${Message} message=${whole} isInExchange=${isInExchange}>
             ${error?.code === 'no-such-message' && html`<${Badge} tone="warning">no longer in the ${place}<//>`}
-            ${PLACES[place].actions.filter(({ applies }) => !applies || applies(whole)).map(({ label, kind = '', one }) => html`
-                <${ActionButton} kind="quiet ${kind}" of="message ${id}" action=${() => one(name, message)}>${label}<//>`)}
+            ${PLACES[place].actions
+                .filter(({ applies }) => !applies || applies(whole))
+                .map(
+                    ({ label, kind = '', one }) => html`
+                <${ActionButton} kind="quiet ${kind}" of="message ${id}" action=${() => one(name, message)}>${label}<//>`,
+                )}
         <//>`;
 }

@@ -12,8 +12,23 @@ const REASONS = {
 
 /** @type {(keyof ListedMessage)[]} */
 const PROPERTIES = [
-    'offset', 'group', 'exchange', 'routingKey', 'contentType', 'contentEncoding', 'messageId', 'correlationId', 'replyTo', 'type',
-    'priority', 'timeToLiveMs', 'timestamp', 'deliveryMode', 'userId', 'appId', 'clusterId',
+    'offset',
+    'group',
+    'exchange',
+    'routingKey',
+    'contentType',
+    'contentEncoding',
+    'messageId',
+    'correlationId',
+    'replyTo',
+    'type',
+    'priority',
+    'timeToLiveMs',
+    'timestamp',
+    'deliveryMode',
+    'userId',
+    'appId',
+    'clusterId',
 ];
 
 /**
@@ -29,13 +44,16 @@ export const sizeOf = ({ bodyBytes, body, bodyBase64 }) =>
  */
 export function Message({ message, isInExchange, children }) {
     const { id, state, publishedMs, untilMs, failures, redelivered, deaths = [], headers = {}, body, bodyBase64 } = message;
-    const when = isInExchange ? `due at ${time(untilMs ?? publishedMs)}`
+    const when = isInExchange
+        ? `due at ${time(untilMs ?? publishedMs)}`
         : `${time(publishedMs)}${untilMs ? `, ready at ${time(untilMs)}` : ''}`;
     const expiry = message.expiresMs ? `, expires at ${time(message.expiresMs)}` : '';
     const lists = Object.entries({
         Properties: PROPERTIES.map(name => [name, message[name]]).filter(([, value]) => value != null),
-        Headers: Object.entries(headers)
-            .map(([name, value]) => [name, typeof value === 'string' ? value : JSON.stringify(value)]),
+        Headers: Object.entries(headers).map(([name, value]) => [
+            name,
+            typeof value === 'string' ? value : JSON.stringify(value),
+        ]),
     });
     return html`
         <div class="message">
@@ -51,15 +69,26 @@ export function Message({ message, isInExchange, children }) {
             </p>
             ${state === 'parked' && html`<p class="reason">Parked: it ${message.why}.</p>`}
             ${state !== 'parked' && message.why && isInExchange && html`<p class="reason">Overdue: it ${message.why}.</p>`}
-            ${state !== 'parked' && message.why && !isInExchange && html`
-                <p class="reason">The group <strong>${message.group}</strong> waits: this message ${message.why}.</p>`}
-            ${deaths.map(death => html`
+            ${
+                state !== 'parked'
+                && message.why
+                && !isInExchange
+                && html`
+                <p class="reason">The group <strong>${message.group}</strong> waits: this message ${message.why}.</p>`
+            }
+            ${deaths.map(
+                death => html`
                 <p class="reason">
                     Dead letter: it ${REASONS[death.reason] ?? death.reason} in <${QueueLink} name=${death.queue} />
                     ${death.count > 1 ? `, ${death.count} times since` : ' at'} ${time(death.firstMs)}.
-                </p>`)}
+                </p>`,
+            )}
             <pre tabindex="0">${(bodyBase64 ?? indentJson(body)) || html`<span class="faint">(empty)</span>`}</pre>
-            ${lists.map(([title, facts]) => facts.length > 0 && html`
-                <div class="list" role="group" aria-label=${title}><strong>${title}</strong><${Facts} facts=${facts} /></div>`)}
+            ${lists.map(
+                ([title, facts]) =>
+                    facts.length > 0
+                    && html`
+                <div class="list" role="group" aria-label=${title}><strong>${title}</strong><${Facts} facts=${facts} /></div>`,
+            )}
         </div>`;
 }

@@ -15,7 +15,13 @@ const entries = lag => (lag > 1 ? `${number(lag)} entries` : lag === 1 ? '1 entr
 
 /** The codes of the problems that a remark describes. */
 const OF_REMARK = [
-    'other-cluster', 'older-copy', 'member-down', 'member-full', 'member-behind', 'standby-behind', 'standby-memory',
+    'other-cluster',
+    'older-copy',
+    'member-down',
+    'member-full',
+    'member-behind',
+    'standby-behind',
+    'standby-memory',
 ];
 
 /**
@@ -68,4 +74,5 @@ export const nodeColumns = {
  */
 export const summaryOf = ({ nodes, leader }) =>
     [nodes.length > 0 && count(nodes.length, 'node'), leader == null ? 'no leader' : `node ${leader} leads`]
-        .filter(Boolean).join(', ');
+        .filter(Boolean)
+        .join(', ');

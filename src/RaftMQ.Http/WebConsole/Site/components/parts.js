@@ -49,8 +49,12 @@ export const Count = ({ value, tone = '' }) => html`<span class=${value ? tone :
 export function Meter({ used, limit }) {
     const share = Math.min(1, used / limit);
     const tone = share >= 0.95 ? 'critical' : share >= 0.8 ? 'warning' : '';
-    return used != null && limit > 0 && html`
-        <span class="meter ${tone}"><span style=${{ width: `${100 * share}%` }}></span></span>`;
+    return (
+        used != null
+        && limit > 0
+        && html`
+        <span class="meter ${tone}"><span style=${{ width: `${100 * share}%` }}></span></span>`
+    );
 }
 
 /**

@@ -34,7 +34,7 @@ export function RoutingPicture({ bindings, exchanges }) {
     const box = (side, { name, isQueue, y }) => html`
         <a class="box ${side} ${isQueue ? 'queue' : 'exchange'}" style=${at(y)} title=${name}
             href=${link(isQueue ? 'queues' : 'exchanges', name)}>
-            <span>${name}</span><small>${isQueue ? 'queue' : exchanges.get(name)?.type ?? 'exchange'}</small>
+            <span>${name}</span><small>${isQueue ? 'queue' : (exchanges.get(name)?.type ?? 'exchange')}</small>
         </a>`;
     return html`
         <div class="picture" style=${{ height: `${height}px` }} role="group"

@@ -47,14 +47,20 @@ export function Shell({ pages, current, children }) {
 /** @param {{pages: Page[], current: Page}} props */
 function Navigation({ pages, current }) {
     const problems = useStore(live).overview?.problems ?? [];
-    const badge = problems.length > 0 && html`
+    const badge =
+        problems.length > 0
+        && html`
         <span class="badge ${problems[0].severity}">${problems.length}<span class="unseen"> problems</span></span>`;
     return html`
         <nav aria-label="Pages">
-            ${pages.filter(page => hasRole(page.role)).map(page => html`
+            ${pages
+                .filter(page => hasRole(page.role))
+                .map(
+                    page => html`
                 <a href=${link(page.id)} aria-current=${page === current ? 'page' : null}>
                     ${page.title}${page.id === 'overview' && badge}
-                </a>`)}
+                </a>`,
+                )}
         </nav>`;
 }
 
@@ -88,13 +94,16 @@ function VirtualHosts({ page }) {
             location.replace(link(page, '', { vhost: permitted[0] }));
         }
     });
-    return names.length > 1 && html`
+    return (
+        names.length > 1
+        && html`
         <label class="vhosts">
             Virtual host
             <select value=${vhost} onChange=${event => choose(event.target.value)}>
                 ${names.map(name => html`<option value=${name}>${name}</option>`)}
             </select>
-        </label>`;
+        </label>`
+    );
 }
 
 function Account() {

@@ -23,7 +23,9 @@ export function useListParameters() {
  */
 export function Table({ rows, rowKey, columns, buttons, empty }) {
     const [first, ...others] = columns;
-    return rows.length === 0 ? html`<${Empty}>${empty}<//>` : html`
+    return rows.length === 0
+        ? html`<${Empty}>${empty}<//>`
+        : html`
         <table class=${first.sort ? 'sortable' : ''}>
             <thead>
                 <tr>
@@ -32,13 +34,17 @@ export function Table({ rows, rowKey, columns, buttons, empty }) {
                 </tr>
             </thead>
             <tbody>
-                ${rows.map(row => html`
+                ${rows.map(
+                    row => html`
                     <tr key=${rowKey(row)}>
                         <th scope="row">${first.cell(row)}</th>
-                        ${others.map(({ title, cell, isNumber }) =>
-                            html`<td class=${isNumber ? 'number' : ''} data-title=${title}>${cell(row)}</td>`)}
+                        ${others.map(
+                            ({ title, cell, isNumber }) =>
+                                html`<td class=${isNumber ? 'number' : ''} data-title=${title}>${cell(row)}</td>`,
+                        )}
                         ${buttons && html`<td class="row-buttons">${buttons(row)}</td>`}
-                    </tr>`)}
+                    </tr>`,
+                )}
             </tbody>
         </table>`;
 }
@@ -72,7 +78,9 @@ export function Pager({ total }) {
     const button = (label, target) => html`
         <button aria-disabled=${target === offset} onClick=${() => setParameters({ offset: target })}>${label}</button>`;
     const range = offset < total ? `${number(offset + 1)}–${number(Math.min(total, offset + PAGE_SIZE))}` : 'None';
-    return (total > PAGE_SIZE || offset > 0) && html`
+    return (
+        (total > PAGE_SIZE || offset > 0)
+        && html`
         <div class="pager">
             <span role="status">${range} of ${number(total)}</span>
             <div class="buttons">
@@ -81,5 +89,6 @@ export function Pager({ total }) {
                 ${button('Next', Math.min(last, offset + PAGE_SIZE))}
                 ${button('Last', last)}
             </div>
-        </div>`;
+        </div>`
+    );
 }

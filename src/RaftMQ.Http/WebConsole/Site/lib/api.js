@@ -113,7 +113,10 @@ export async function send(request, signal) {
  * @returns {Promise<Resource<Result>>}
  */
 export const attempt = (request, signal) =>
-    send(request, signal).then(data => ({ data, readAt: Date.now() }), error => ({ error }));
+    send(request, signal).then(
+        data => ({ data, readAt: Date.now() }),
+        error => ({ error }),
+    );
 
 /**
  * Lets the browser save a blob as a file.

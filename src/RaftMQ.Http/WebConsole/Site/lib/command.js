@@ -18,8 +18,9 @@ export const hostOption = () => (route.value.vhost === '/' ? {} : { vhost: route
  */
 export function raftmq(command, values = [], options = {}) {
     const target = { url: location.origin === DEFAULT_URL ? undefined : location.origin, user: userName() };
-    const named = Object.entries({ ...options, ...target })
-        .flatMap(([name, value]) => [value].flat().flatMap(each => option(name, each)));
+    const named = Object.entries({ ...options, ...target }).flatMap(([name, value]) =>
+        [value].flat().flatMap(each => option(name, each)),
+    );
     const texts = values.map(String);
     const words = texts.some(text => text.startsWith('-')) ? [...named, '--', ...texts] : [...texts, ...named];
     return ['raftmq', command, ...words.map(quote)].join(' ');
@@ -61,8 +62,7 @@ function quote(word) {
     }
 
     // A terminal would act on control characters when the line is pasted.
-    const asHex = (/** @type {string} */ character) =>
-        `'$'\\x${character.charCodeAt(0).toString(16).padStart(2, '0')}''`;
+    const asHex = (/** @type {string} */ character) => `'$'\\x${character.charCodeAt(0).toString(16).padStart(2, '0')}''`;
     // biome-ignore lint/suspicious/noControlCharactersInRegex: the pattern must find exactly these characters.
     return `'${word.replaceAll("'", "'\\''").replace(/[\0-\x1f\x7f]/g, asHex)}'`;
 }

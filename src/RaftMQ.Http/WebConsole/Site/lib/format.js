@@ -53,11 +53,18 @@ export function indentJson(text) {
     };
     return text.replace(/"(?:[^"\\]|\\.)*"|[[{]\s*[\]}]|[[\]{},:]|\s+/g, token => {
         switch (token) {
-            case '{': case '[': return token + line(1);
-            case '}': case ']': return line(-1) + token;
-            case ',': return token + line(0);
-            case ':': return ': ';
-            default: return token.trim();
+            case '{':
+            case '[':
+                return token + line(1);
+            case '}':
+            case ']':
+                return line(-1) + token;
+            case ',':
+                return token + line(0);
+            case ':':
+                return ': ';
+            default:
+                return token.trim();
         }
     });
 }

@@ -25,14 +25,14 @@ export function useResource(request, { refreshMs = REFRESH_MS, ignoresPause = fa
     const { count } = useStore(actions);
     const { isPaused, isHidden } = useStore(updates);
     const isKept = useRef(false);
-    isKept.current = isStill && resource.path === path && resource.count === count
-        && (!resource.error || resource.error.status === 403);
+    isKept.current =
+        isStill && resource.path === path && resource.count === count && (!resource.error || resource.error.status === 403);
     useEffect(() => {
         const stop = new AbortController();
         /** @type {number} */
         let timer;
         async function read() {
-            const result = !isKept.current && await attempt(request, stop.signal);
+            const result = !isKept.current && (await attempt(request, stop.signal));
             if (stop.signal.aborted) {
                 return;
             }

@@ -9,7 +9,10 @@ const REDIRECT_URI = `${location.origin}/console/`;
  * The provider of this node. The fields are null if the node offers no sign-in.
  * @returns {Promise<{issuer?: string, clientId?: string, scopes?: string}>}
  */
-export const readProvider = () => fetch('/console/sign-in.json').then(response => response.json()).catch(() => ({}));
+export const readProvider = () =>
+    fetch('/console/sign-in.json')
+        .then(response => response.json())
+        .catch(() => ({}));
 
 /** Leaves the page for the provider. */
 export async function beginSignIn() {
@@ -19,8 +22,13 @@ export async function beginSignIn() {
         const url = new URL(server.authorization_endpoint);
         oauth.checkProtocol(url, server.issuer.startsWith('https:'));
         for (const [name, value] of Object.entries({
-            ...client, response_type: 'code', redirect_uri: REDIRECT_URI, scope: scopes, state: attempt.state,
-            code_challenge: await oauth.calculatePKCECodeChallenge(attempt.verifier), code_challenge_method: 'S256',
+            ...client,
+            response_type: 'code',
+            redirect_uri: REDIRECT_URI,
+            scope: scopes,
+            state: attempt.state,
+            code_challenge: await oauth.calculatePKCECodeChallenge(attempt.verifier),
+            code_challenge_method: 'S256',
         })) {
             url.searchParams.set(name, value);
         }
@@ -57,7 +65,14 @@ export async function finishSignIn() {
         const { oauth, server, client, options } = await discover();
         const checked = oauth.validateAuthResponse(server, client, response, attempt.state);
         const reply = await oauth.authorizationCodeGrantRequest(
-            server, client, oauth.None(), checked, REDIRECT_URI, attempt.verifier, options);
+            server,
+            client,
+            oauth.None(),
+            checked,
+            REDIRECT_URI,
+            attempt.verifier,
+            options,
+        );
         const { access_token: token } = await oauth.processAuthorizationCodeResponse(server, client, reply);
         if (token.split('.').length !== 3) {
             throw new Error('The access token is not a signed JWT. Let the provider issue JWTs for oidc.audience.');

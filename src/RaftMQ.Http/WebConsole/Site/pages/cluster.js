@@ -29,15 +29,30 @@ const COLUMNS = [
 function buttonsOf(member, nodes) {
     const { node, role, suffrage, standby } = member;
     return html`
-        ${role === 'follower' && suffrage === 'voter' && html`
+        ${
+            role === 'follower'
+            && suffrage === 'voter'
+            && html`
             <${ActionButton} kind="quiet" of="to node ${node}" action=${() => transferLeadership(node)}>
-                Transfer leadership<//>`}
-        ${hasRole('admin') && suffrage === 'voter' && html`
-            <${ActionButton} kind="quiet" of="node ${node}" action=${() => replaceMember(node)}>Replace<//>`}
-        ${hasRole('admin') && standby && html`
-            <${ActionButton} kind="quiet" of="node ${node}" action=${() => promoteMember(node)}>Promote<//>`}
-        ${hasRole('admin') && html`
-            <${ActionButton} kind="quiet risky" of="node ${node}" action=${() => removeMember(member, nodes)}>Remove<//>`}`;
+                Transfer leadership<//>`
+        }
+        ${
+            hasRole('admin')
+            && suffrage === 'voter'
+            && html`
+            <${ActionButton} kind="quiet" of="node ${node}" action=${() => replaceMember(node)}>Replace<//>`
+        }
+        ${
+            hasRole('admin')
+            && standby
+            && html`
+            <${ActionButton} kind="quiet" of="node ${node}" action=${() => promoteMember(node)}>Promote<//>`
+        }
+        ${
+            hasRole('admin')
+            && html`
+            <${ActionButton} kind="quiet risky" of="node ${node}" action=${() => removeMember(member, nodes)}>Remove<//>`
+        }`;
 }
 
 export function ClusterPage() {
@@ -46,9 +61,12 @@ export function ClusterPage() {
     const problems = overview?.problems.filter(problem => problem.queue == null) ?? [];
     return html`
         <${Heading} title="Cluster">
-            ${hasRole('admin') && html`
+            ${
+                hasRole('admin')
+                && html`
                 <${ActionButton} action=${downloadBackup}>Download backup<//>
-                <${ActionButton} kind="primary" action=${addMember}>Add node<//>`}
+                <${ActionButton} kind="primary" action=${addMember}>Add node<//>`
+            }
         <//>
         ${problems.length > 0 && html`<div class="card"><${Problems} problems=${problems} /></div>`}
         <${Card} title="Members" hint=${overview && summaryOf(overview)}>

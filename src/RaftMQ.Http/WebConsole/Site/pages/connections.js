@@ -23,9 +23,14 @@ const nameOf = ({ clientName, product, id }) => clientName || product || id;
 const listOf = channels => channels.slice(0, MAX_CHANNELS).join(', ') + (channels.length > MAX_CHANNELS ? ', …' : '');
 
 /** @param {Pick<Api.ConnectionReport, 'queues' | 'vhost'>} connection */
-const queuesOf = ({ queues = [], vhost }, max = Infinity) => queues.length > 0 && html`
-    ${queues.slice(0, max).map((queue, index) =>
-        html`${index > 0 && ', '}<a href=${link('queues', queue, { vhost })}>${queue}</a>`)}${queues.length > max && ', …'}`;
+const queuesOf = ({ queues = [], vhost }, max = Infinity) =>
+    queues.length > 0
+    && html`
+    ${queues
+        .slice(0, max)
+        .map(
+            (queue, index) => html`${index > 0 && ', '}<a href=${link('queues', queue, { vhost })}>${queue}</a>`,
+        )}${queues.length > max && ', …'}`;
 
 /** @param {number} value @param {string} what */
 const rateOf = (value, what) => html`<p class=${value ? '' : 'faint'}>${rate(value)} ${what}</p>`;
@@ -61,37 +66,50 @@ const COLUMNS = [
 ];
 
 /** @param {Api.ConnectionReport} connection */
-const close = connection => defineAction({
-    title: `Close the connection of ${nameOf(connection)}`,
-    verb: 'Close connection',
-    loss: `This closes ${count(connection.channelCount, 'channel')} and cancels `
-        + `${count(connection.consumers, 'consumer')}. The connection's exclusive queues will be lost. `
-        + 'Its unacked messages are requeued. Most clients reconnect.',
-    request: () => api('DELETE /v1/connections/{connection}', { connection: connection.id }),
-    command: () => raftmq('connection close', [connection.id]),
-    done: () => 'Closed the connection.',
-});
+const close = connection =>
+    defineAction({
+        title: `Close the connection of ${nameOf(connection)}`,
+        verb: 'Close connection',
+        loss:
+            `This closes ${count(connection.channelCount, 'channel')} and cancels `
+            + `${count(connection.consumers, 'consumer')}. The connection's exclusive queues will be lost. `
+            + 'Its unacked messages are requeued. Most clients reconnect.',
+        request: () => api('DELETE /v1/connections/{connection}', { connection: connection.id }),
+        command: () => raftmq('connection close', [connection.id]),
+        done: () => 'Closed the connection.',
+    });
 
 /** @param {Api.ConnectionReport} connection */
-const closeChannel = connection => defineAction({
-    title: `Close a channel of ${nameOf(connection)}`,
-    verb: 'Close channel',
-    loss: 'The consumers of the channel are cancelled, and its unacked messages are requeued. The connection stays open. '
-        + 'Most clients do not open the channel again.',
-    fields: [{
-        id: 'channel', label: 'Channel', kind: 'number', value: connection.channels[0], isRequired: true,
-        hint: `Open channels: ${listOf(connection.channels)}`,
-    }],
-    request: ({ channel = 0 }) =>
-        api('DELETE /v1/connections/{connection}/channels/{channel}', { connection: connection.id, channel }),
-    command: ({ channel = 0 }) => raftmq('connection close', [connection.id], { channel }),
-    done: () => 'Closed the channel.',
-});
+const closeChannel = connection =>
+    defineAction({
+        title: `Close a channel of ${nameOf(connection)}`,
+        verb: 'Close channel',
+        loss:
+            'The consumers of the channel are cancelled, and its unacked messages are requeued. The connection stays open. '
+            + 'Most clients do not open the channel again.',
+        fields: [
+            {
+                id: 'channel',
+                label: 'Channel',
+                kind: 'number',
+                value: connection.channels[0],
+                isRequired: true,
+                hint: `Open channels: ${listOf(connection.channels)}`,
+            },
+        ],
+        request: ({ channel = 0 }) =>
+            api('DELETE /v1/connections/{connection}/channels/{channel}', { connection: connection.id, channel }),
+        command: ({ channel = 0 }) => raftmq('connection close', [connection.id], { channel }),
+        done: () => 'Closed the channel.',
+    });
 
 /** @param {Api.ConnectionReport} each */
 const buttonsOf = each => html`
-    ${each.channelCount > 0 && html`
-        <${ActionButton} kind="quiet risky" of="of ${nameOf(each)}" action=${() => closeChannel(each)}>Close channel<//>`}
+    ${
+        each.channelCount > 0
+        && html`
+        <${ActionButton} kind="quiet risky" of="of ${nameOf(each)}" action=${() => closeChannel(each)}>Close channel<//>`
+    }
     <${ActionButton} kind="quiet risky" of=${nameOf(each)} action=${() => close(each)}>Close<//>`;
 
 export function ConnectionsPage() {
@@ -99,16 +117,20 @@ export function ConnectionsPage() {
     const field = /** @type {'name' | 'user' | 'consumers' | 'held' | 'rate'} */ (sort);
     const resource = useResource(api('GET /v1/connections', { search, sort: field, ...page }));
     const total = resource.data?.total;
-    const hint = total > MAX_LISTED ? `The first ${number(MAX_LISTED)} of ${number(total)}. Search or sort to find the others.`
-        : 'The connections to all nodes.';
+    const hint =
+        total > MAX_LISTED
+            ? `The first ${number(MAX_LISTED)} of ${number(total)}. Search or sort to find the others.`
+            : 'The connections to all nodes.';
     return html`
         <${Heading} title="Connections"><${Search} label="Search clients and users" /><//>
         <${ClientErrors} search=${search} showsAll=${route.value.parameters.errors === 'all'} />
         <${Card} title="AMQP clients" hint=${hint}>
             <${Loaded} resource=${resource}>
                 ${({ connections, unreachable }) => html`
-                    ${unreachable.map(node => html`
-                        <p class="note warning">Node ${node} does not respond. Its clients are not listed.</p>`)}
+                    ${unreachable.map(
+                        node => html`
+                        <p class="note warning">Node ${node} does not respond. Its clients are not listed.</p>`,
+                    )}
                     <${Table} rows=${connections} rowKey=${each => each.id}
                         columns=${COLUMNS} buttons=${hasRole('operator') && buttonsOf}
                         empty=${search ? `No connection matches "${search}".` : 'No AMQP client is connected.'} />
@@ -143,9 +165,17 @@ export function ConnectionPage() {
 const Details = ({ address, product, user, person, vhost, node, session, tls, connectedMs, queues, ...rates }) => html`
     <${Card} title="Client">
         <${Facts} facts=${[
-            ['Address', address], ['Library', product], ['User', user], ['Person', person], ['Virtual host', vhost],
-            ['Node', node], ['Session', session], ['TLS', tls ? 'yes' : 'no'], ['Connected', time(connectedMs)],
-            ['Consumes from', queuesOf({ queues, vhost }) || null], ['Published/s', rate(rates.publishRate)],
+            ['Address', address],
+            ['Library', product],
+            ['User', user],
+            ['Person', person],
+            ['Virtual host', vhost],
+            ['Node', node],
+            ['Session', session],
+            ['TLS', tls ? 'yes' : 'no'],
+            ['Connected', time(connectedMs)],
+            ['Consumes from', queuesOf({ queues, vhost }) || null],
+            ['Published/s', rate(rates.publishRate)],
             ['Delivered/s', rate(rates.deliveryRate)],
         ]} />
     <//>

@@ -8,23 +8,29 @@ import { defineAction } from '../lib/submission.js';
 
 const FILE = 'definitions.json';
 const SCOPE = /** @type {const} */ ({
-    id: 'vhost', label: 'Only this virtual host', placeholder: 'the whole cluster', isWide: true,
+    id: 'vhost',
+    label: 'Only this virtual host',
+    placeholder: 'the whole cluster',
+    isWide: true,
 });
 
-const exportFile = () => defineAction({
-    title: 'Export definitions',
-    verb: 'Download',
-    text: 'An export of the whole cluster contains the password hashes of all users. Keep the file safe.',
-    fields: [SCOPE],
-    request: ({ vhost }) =>
-        ({ ...(vhost ? api('GET /api/definitions/{vhost}', { vhost }) : api('GET /api/definitions')), file: FILE }),
-    command: ({ vhost }) => raftmq('definitions export', [FILE], { vhost }),
-    send: async request => (await open(request)).blob(),
-    done(file) {
-        save(file, FILE);
-        return `Downloaded ${bytes(file.size)}.`;
-    },
-});
+const exportFile = () =>
+    defineAction({
+        title: 'Export definitions',
+        verb: 'Download',
+        text: 'An export of the whole cluster contains the password hashes of all users. Keep the file safe.',
+        fields: [SCOPE],
+        request: ({ vhost }) => ({
+            ...(vhost ? api('GET /api/definitions/{vhost}', { vhost }) : api('GET /api/definitions')),
+            file: FILE,
+        }),
+        command: ({ vhost }) => raftmq('definitions export', [FILE], { vhost }),
+        send: async request => (await open(request)).blob(),
+        done(file) {
+            save(file, FILE);
+            return `Downloaded ${bytes(file.size)}.`;
+        },
+    });
 
 const IMPORT_FIELDS = /** @type {const} */ ([
     { id: 'upload', label: 'File', kind: 'file', isRequired: true, isWide: true },
@@ -45,29 +51,33 @@ function requestOf({ upload, vhost, skip }, dryRun) {
 const commandOf = ({ upload, vhost, skip }, dryRun) =>
     raftmq('definitions import', [upload?.name ?? FILE], { vhost, dryRun, skipUnsupported: skip || undefined });
 
-const checkFile = () => defineAction({
-    title: 'Import definitions',
-    verb: 'Check',
-    text: 'The file is only checked now. You see a report, and then decide whether to import it.',
-    fields: IMPORT_FIELDS,
-    request: values => requestOf(values, true),
-    command: values => commandOf(values, true),
-    done: (report, values) => defineAction({
-        title: `Import ${values.upload.name}`,
-        verb: 'Import',
-        text: html`<${Report} ...${report} />`,
-        loss: 'The file replaces users, permissions and policies of the same name. A policy can remove waiting messages.',
-        request: () => requestOf(values),
-        command: () => commandOf(values),
-        done: result => ({ title: `Imported ${values.upload.name}`, text: html`<${Report} ...${result} />` }),
-    }),
-});
+const checkFile = () =>
+    defineAction({
+        title: 'Import definitions',
+        verb: 'Check',
+        text: 'The file is only checked now. You see a report, and then decide whether to import it.',
+        fields: IMPORT_FIELDS,
+        request: values => requestOf(values, true),
+        command: values => commandOf(values, true),
+        done: (report, values) =>
+            defineAction({
+                title: `Import ${values.upload.name}`,
+                verb: 'Import',
+                text: html`<${Report} ...${report} />`,
+                loss: 'The file replaces users, permissions and policies of the same name. A policy can remove waiting messages.',
+                request: () => requestOf(values),
+                command: () => commandOf(values),
+                done: result => ({ title: `Imported ${values.upload.name}`, text: html`<${Report} ...${result} />` }),
+            }),
+    });
 
 /** @param {Management.ImportReport} report */
 function Report({ counts, skipped, warnings, omitted }) {
     /** @type {(label: string) => (note: Management.ImportNote) => unknown} */
-    const noteOf = label => ({ kind, name, vhost, text }) =>
-        html`<p class="note warning"><strong>${label}:</strong> ${kind} ${name}${vhost && ` in ${vhost}`}: ${text}</p>`;
+    const noteOf =
+        label =>
+        ({ kind, name, vhost, text }) =>
+            html`<p class="note warning"><strong>${label}:</strong> ${kind} ${name}${vhost && ` in ${vhost}`}: ${text}</p>`;
     return html`
         <div class="report">
             <${Facts} facts=${Object.entries(counts).map(([kind, items]) => [kind, number(items)])} />

@@ -31,18 +31,30 @@ export function ExchangePage() {
     return html`
         <a class="back" href=${link('exchanges')}>All exchanges</a>
         <${Heading} title=${name}>
-            ${resource.data?.internal === false && name !== DEFAULT_EXCHANGE && html`
-                <${ActionButton} kind="primary" action=${() => publishToExchange(name)}>Publish<//>`}
-            ${resource.data && !name.startsWith('amq.') && html`
-                <${ActionButton} kind="risky" action=${() => deleteExchange(name)}>Delete<//>`}
+            ${
+                resource.data?.internal === false
+                && name !== DEFAULT_EXCHANGE
+                && html`
+                <${ActionButton} kind="primary" action=${() => publishToExchange(name)}>Publish<//>`
+            }
+            ${
+                resource.data
+                && !name.startsWith('amq.')
+                && html`
+                <${ActionButton} kind="risky" action=${() => deleteExchange(name)}>Delete<//>`
+            }
         <//>
-        ${resource.data && html`
-            <${Findings} kind="exchange" name=${name} findings=${resource.data.findings} muted=${resource.data.muted} />`}
+        ${
+            resource.data
+            && html`
+            <${Findings} kind="exchange" name=${name} findings=${resource.data.findings} muted=${resource.data.muted} />`
+        }
         <${RecentDrops} exchange=${name} />
         ${resource.data && html`<${Routing} ...${resource.data} />`}
         <${Loaded} resource=${resource}>
             ${({ type, hashHeader, hashProperty, alternateExchange, internal, autoDelete, delayed, messages }) =>
-                name !== DEFAULT_EXCHANGE && html`
+                name !== DEFAULT_EXCHANGE
+                && html`
                 <div class="pair">
                     <${RouteTest} name=${name} hashProperty=${hashProperty} />
                     <${Card} title="Settings">
@@ -50,8 +62,10 @@ export function ExchangePage() {
                             ['Type', type],
                             ['Hashed header', hashHeader],
                             ['Hashed property', hashProperty],
-                            ['Alternate exchange',
-                                alternateExchange ? html`<${ExchangeLink} name=${alternateExchange} />` : 'none'],
+                            [
+                                'Alternate exchange',
+                                alternateExchange ? html`<${ExchangeLink} name=${alternateExchange} />` : 'none',
+                            ],
                             ['Internal', internal ? 'yes' : 'no'],
                             ['Auto-delete', autoDelete ? 'yes' : 'no'],
                             ['Delayed exchange', delayed ? 'yes' : 'no'],
@@ -104,7 +118,7 @@ function RouteTest({ name, hashProperty }) {
         event.preventDefault();
         const headers = valuesIn(String(inputs.headers));
         const body = { routingKey: String(inputs.routingKey), headers, ...valuesOf(hashed, inputs) };
-        setResult({ ...await attempt(inHost('POST /v1/exchanges/{exchange}/route', { exchange: name }, body)), inputs });
+        setResult({ ...(await attempt(inHost('POST /v1/exchanges/{exchange}/route', { exchange: name }, body))), inputs });
     }
 
     const { error, data } = result.inputs === inputs ? result : {};
@@ -117,12 +131,15 @@ function RouteTest({ name, hashProperty }) {
                 <div role="status">
                     ${error && html`<${Failure} error=${error} />`}
                     ${total === 0 && html`<p class="note warning">No queue would get this message.</p>`}
-                    ${total > 0 && html`
+                    ${
+                        total > 0
+                        && html`
                         <p class="note">
                             To ${count(total, 'queue')}
                             ${queues.map((queue, index) => html`${index ? ', ' : ': '}<${QueueLink} name=${queue} />`)}
                             ${total > queues.length && ', …'}
-                        </p>`}
+                        </p>`
+                    }
                 </div>
             </form>
         <//>`;

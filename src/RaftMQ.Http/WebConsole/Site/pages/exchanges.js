@@ -26,8 +26,12 @@ const COLUMNS = [
     {
         title: 'State',
         cell: ({ findings: [first], rates }) => html`
-            ${first && first.severity !== 'normal' && html`
-                <span title=${first.text}><${StateBadge} finding=${first} /></span>`}
+            ${
+                first
+                && first.severity !== 'normal'
+                && html`
+                <span title=${first.text}><${StateBadge} finding=${first} /></span>`
+            }
             <p class="hint">in ${rate(rates?.published)}/s, routed ${rate(rates?.routed)}/s</p>`,
     },
     { title: 'Routed', isNumber: true, cell: ({ counts }) => html`<${Count} value=${counts.routed} />` },
@@ -35,17 +39,25 @@ const COLUMNS = [
     {
         title: 'Alternate exchange',
         cell: ({ alternateExchange: name }) =>
-            (name ? html`<${ExchangeLink} name=${name} />` : html`<span class="faint">none</span>`),
+            name ? html`<${ExchangeLink} name=${name} />` : html`<span class="faint">none</span>`,
     },
 ];
 
 /** @param {Api.ExchangeResponse} exchange */
-const buttonsOf = ({ exchange, internal }) => exchange !== DEFAULT_EXCHANGE && html`
-    ${!internal && html`
-        <${ActionButton} kind="quiet" of="to ${exchange}" action=${() => publishToExchange(exchange)}>Publish<//>`}
+const buttonsOf = ({ exchange, internal }) =>
+    exchange !== DEFAULT_EXCHANGE
+    && html`
+    ${
+        !internal
+        && html`
+        <${ActionButton} kind="quiet" of="to ${exchange}" action=${() => publishToExchange(exchange)}>Publish<//>`
+    }
     <${ActionButton} kind="quiet" of=${exchange} action=${() => bind({ exchange })}>Bind<//>
-    ${!exchange.startsWith('amq.') && html`
-        <${ActionButton} kind="quiet risky" of=${exchange} action=${() => deleteExchange(exchange)}>Delete<//>`}`;
+    ${
+        !exchange.startsWith('amq.')
+        && html`
+        <${ActionButton} kind="quiet risky" of=${exchange} action=${() => deleteExchange(exchange)}>Delete<//>`
+    }`;
 
 export function ExchangesPage() {
     const { search, offset, limit } = useListParameters();
@@ -54,7 +66,8 @@ export function ExchangesPage() {
     const byName = useResource(inHost('GET /v1/exchanges/{exchange}', { exchange: DEFAULT_EXCHANGE }));
     const known = useResource(inHost('GET /v1/exchanges', { limit: MAX_KNOWN }), { refreshMs: 10_000 });
     const settings = new Map([known, exchanges].flatMap(({ data }) => data?.exchanges ?? []).map(each => [each.exchange, each]));
-    const noBindings = search ? `No binding has "${search}" in a name or in its key.`
+    const noBindings = search
+        ? `No binding has "${search}" in a name or in its key.`
         : 'There are no bindings yet. A binding routes messages from an exchange to a queue.';
     return html`
         <${Heading} title="Exchanges">
@@ -65,12 +78,16 @@ export function ExchangesPage() {
         <${Card} title="Bindings" hint="A message follows each binding that matches. Open an exchange to test a routing key.">
             <${Loaded} resource=${bindings}>
                 ${data => html`
-                    ${data.bindings.length === 0 ? html`<${Empty}>${noBindings}<//>` : html`
+                    ${
+                        data.bindings.length === 0
+                            ? html`<${Empty}>${noBindings}<//>`
+                            : html`
                         <${RoutingPicture} bindings=${data.bindings} exchanges=${settings} />
                         <details>
                             <summary>Show as a table, with Unbind buttons</summary>
                             <${Bindings} bindings=${data.bindings} hasTargets />
-                        </details>`}
+                        </details>`
+                    }
                     <${Pager} total=${data.total} />`}
             <//>
         <//>

@@ -56,18 +56,25 @@ const COLUMNS = [
 const EFFECT = 'The limit applies on all nodes at once. A lower limit deletes nothing; requests that exceed it are refused.';
 
 /** @param {Limit} limit */
-const change = ({ name, limit }) => defineAction({
-    title: `Change ${name}`,
-    verb: 'Save',
-    text: EFFECT,
-    fields: [{
-        id: /** @type {ClusterLimit} */ (name), label: MEANINGS[name] ?? name, kind: 'number', value: limit, isRequired: true,
-        isWide: true,
-    }],
-    request: body => api('PATCH /v1/cluster/limits', {}, body),
-    command: values => raftmq('cluster limits', [], { set: `${name}=${Object.values(values)[0] ?? ''}` }),
-    done: () => `Changed ${name}.`,
-});
+const change = ({ name, limit }) =>
+    defineAction({
+        title: `Change ${name}`,
+        verb: 'Save',
+        text: EFFECT,
+        fields: [
+            {
+                id: /** @type {ClusterLimit} */ (name),
+                label: MEANINGS[name] ?? name,
+                kind: 'number',
+                value: limit,
+                isRequired: true,
+                isWide: true,
+            },
+        ],
+        request: body => api('PATCH /v1/cluster/limits', {}, body),
+        command: values => raftmq('cluster limits', [], { set: `${name}=${Object.values(values)[0] ?? ''}` }),
+        done: () => `Changed ${name}.`,
+    });
 
 /** @param {Limit} limit */
 const buttonsOf = limit => html`<${ActionButton} kind="quiet" of=${limit.name} action=${() => change(limit)}>Change<//>`;
@@ -85,14 +92,17 @@ export function LimitsPage() {
                         rowKey=${limit => limit.name} columns=${COLUMNS} buttons=${hasRole('operator') && buttonsOf} />`}
             <//>
         <//>
-        ${hasRole('monitor') && html`
+        ${
+            hasRole('monitor')
+            && html`
             <${Card} title="Limits of this node" hint="To change them, edit the configuration of the node and restart it.">
                 <${Loaded} resource=${node}>
                     ${data => html`
                         <${Table} rows=${data.limits.filter(limit => !limit.name.startsWith('limits.'))}
                             rowKey=${limit => limit.name} columns=${COLUMNS} />`}
                 <//>
-            <//>`}`;
+            <//>`
+        }`;
 }
 
 export function VirtualHostLimitsPage() {
@@ -119,15 +129,16 @@ const SHARE = { title: 'Fair share of the cluster', isNumber: true, cell: ({ nam
  */
 function TenantLimits({ kind, back, get, patch }) {
     const tenant = route.value.name;
-    const changeOwn = (/** @type {Limit} */ { name, limit }) => defineAction({
-        title: `Change ${name} of ${tenant}`,
-        verb: 'Save',
-        text: EFFECT,
-        fields: [{ id: 'value', label: 'Allowed', kind: 'number', value: limit, placeholder: 'unlimited', isWide: true }],
-        request: ({ value = null }) => patch({ [name]: value }),
-        command: ({ value = 'none' }) => raftmq(`${kind} limits`, [tenant], { set: `${name}=${value}` }),
-        done: () => `Changed ${name}.`,
-    });
+    const changeOwn = (/** @type {Limit} */ { name, limit }) =>
+        defineAction({
+            title: `Change ${name} of ${tenant}`,
+            verb: 'Save',
+            text: EFFECT,
+            fields: [{ id: 'value', label: 'Allowed', kind: 'number', value: limit, placeholder: 'unlimited', isWide: true }],
+            request: ({ value = null }) => patch({ [name]: value }),
+            command: ({ value = 'none' }) => raftmq(`${kind} limits`, [tenant], { set: `${name}=${value}` }),
+            done: () => `Changed ${name}.`,
+        });
     const buttons = (/** @type {Limit} */ limit) =>
         html`<${ActionButton} kind="quiet" of=${limit.name} action=${() => changeOwn(limit)}>Change<//>`;
     return html`

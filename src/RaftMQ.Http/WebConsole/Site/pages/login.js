@@ -29,11 +29,14 @@ export function LoginPage() {
             <${Brand} />
             <form class="card" onSubmit=${submit}>
                 <h1>Log in</h1>
-                ${issuer && html`
+                ${
+                    issuer
+                    && html`
                     <button type="button" class="primary" onClick=${() => beginSignIn().catch(error => setState({ error }))}>
                         Sign in
                     </button>
-                    <p class="hint">Sign in with your account at ${new URL(issuer).host}, or log in with a password.</p>`}
+                    <p class="hint">Sign in with your account at ${new URL(issuer).host}, or log in with a password.</p>`
+                }
                 <div class="field">
                     <label for="name">User</label>
                     <input id="name" ref=${name} autocomplete="username" autocapitalize="off" spellcheck=${false} />

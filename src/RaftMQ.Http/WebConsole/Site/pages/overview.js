@@ -20,17 +20,23 @@ export function OverviewPage() {
             ${() => html`
                 <${Health} overview=${overview} isCurrent=${!error && !overview.stale} hasClientErrors=${isRepeated} />
                 <${RecentClientErrors} recent=${recent} />
-                ${overview.notices.length > 0 && html`
+                ${
+                    overview.notices.length > 0
+                    && html`
                     <${Card} title="Worth a look" hint="These may be normal, so they are not counted as problems.">
                         <${Problems} problems=${overview.notices} hasLinks />
-                    <//>`}
+                    <//>`
+                }
                 <${RecentDrops} />
                 <${Traffic} points=${history} />
-                ${overview.nodes.length > 0 && html`
+                ${
+                    overview.nodes.length > 0
+                    && html`
                     <${Card} title="Nodes">
                         <${Table} rows=${overview.nodes} rowKey=${node => `${node.node} ${node.suffrage}`}
                             columns=${Object.values(nodeColumns)} />
-                    <//>`}`}
+                    <//>`
+                }`}
         <//>`;
 }
 
@@ -44,8 +50,11 @@ function Health({ overview, isCurrent, hasClientErrors }) {
         { applies: overview.notices.length > 0, tone: '', title: 'No warnings' },
         { applies: true, tone: 'good', title: 'All is well' },
     ].find(state => state.applies);
-    const size = totals
-        && [count(totals.queues, 'queue'), count(totals.consumers, 'consumer'), `${bytes(totals.bytes)} of messages`];
+    const size = totals && [
+        count(totals.queues, 'queue'),
+        count(totals.consumers, 'consumer'),
+        `${bytes(totals.bytes)} of messages`,
+    ];
     return html`
         <section class="card health" aria-labelledby="health">
             <div class="card-head">
@@ -53,7 +62,11 @@ function Health({ overview, isCurrent, hasClientErrors }) {
                 <p class="hint">${[summaryOf(overview), ...(size ?? [])].join(' · ')}</p>
             </div>
             ${problems.length > 0 && html`<${Problems} problems=${problems} hasLinks />`}
-            ${totals?.queues === 0 && isCurrent && html`
-                <p class="first-step">There are no queues yet. <a href=${link('queues')}>Create the first one</a>.</p>`}
+            ${
+                totals?.queues === 0
+                && isCurrent
+                && html`
+                <p class="first-step">There are no queues yet. <a href=${link('queues')}>Create the first one</a>.</p>`
+            }
         </section>`;
 }

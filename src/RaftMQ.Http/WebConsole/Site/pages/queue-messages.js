@@ -51,11 +51,16 @@ function usePeek(place, name, state) {
     }
 
     const query = { limit: PAGE_SIZE, search, after: cursors.at(-1) };
-    const request = place === 'exchange' ? inHost('GET /v1/exchanges/{exchange}/messages', { exchange: name, ...query })
-        : inHost('GET /v1/queues/{queue}/messages', { queue: name, state, ...query });
+    const request =
+        place === 'exchange'
+            ? inHost('GET /v1/exchanges/{exchange}/messages', { exchange: name, ...query })
+            : inHost('GET /v1/queues/{queue}/messages', { queue: name, state, ...query });
     const list = useMessageList(request, search ? { refreshMs: SEARCH_REFRESH_MS } : {});
     const options = {
-        exchange: place === 'exchange' || undefined, state: state === 'held' ? 'unacked' : state, search, after: query.after,
+        exchange: place === 'exchange' || undefined,
+        state: state === 'held' ? 'unacked' : state,
+        search,
+        after: query.after,
         ...hostOption(),
     };
     const turnTo = (/** @type {string[]} */ others) => () => setPaging({ filter, cursors: others });
@@ -75,9 +80,10 @@ function usePeek(place, name, state) {
  */
 function PeekedMessages({ peek: { place, name, search, list, pages, page, lines }, empty }) {
     const { messages = [], searched, hidden } = list.resource.data ?? {};
-    const status = searched == null ? `Page ${page}`
-        : `Searched the ${page === 1 ? 'first' : 'next'} ${count(searched, 'message')}`;
-    const notFound = pages.Next ? `None of these messages has "${search}". Press Next to search further.`
+    const status =
+        searched == null ? `Page ${page}` : `Searched the ${page === 1 ? 'first' : 'next'} ${count(searched, 'message')}`;
+    const notFound = pages.Next
+        ? `None of these messages has "${search}". Press Next to search further.`
         : `No ${page === 1 ? '' : 'further '}message has "${search}".`;
     const nothing = page === 1 ? empty : 'The messages of this page are no longer there.';
     const note = hidden ? `Your topic permission hides ${count(hidden, 'message')}.` : '';
@@ -93,16 +99,19 @@ function PeekedMessages({ peek: { place, name, search, list, pages, page, lines 
  * @param {{name: string}} props
  */
 export function BlockingMessages({ name }) {
-    const resource =
-        useResource(inHost('GET /v1/queues/{queue}/messages', { queue: name, state: 'blocking', limit: MAX_GROUPS }));
+    const resource = useResource(
+        inHost('GET /v1/queues/{queue}/messages', { queue: name, state: 'blocking', limit: MAX_GROUPS }),
+    );
     return html`
         <${Card} title="Blocking messages"
             hint="Later messages of the same group wait until these are acked. At most ${MAX_GROUPS} groups are shown.">
             <${Loaded} resource=${resource}>
                 ${({ messages }) => html`
                     <ol class="blocking">
-                        ${messages.map(message => html`
-                            <li key=${message.handle}><${WholeMessage} place="queue" name=${name} message=${message} /></li>`)}
+                        ${messages.map(
+                            message => html`
+                            <li key=${message.handle}><${WholeMessage} place="queue" name=${name} message=${message} /></li>`,
+                        )}
                     </ol>`}
             <//>
         <//>`;
@@ -127,7 +136,9 @@ export function DelayedMessages({ name, total }) {
  */
 export function QueueMessages({ queue }) {
     const { search } = useStore(route).parameters;
-    return queue.type !== 'stream' ? html`<${MessagesByState} queue=${queue} />` : html`
+    return queue.type !== 'stream'
+        ? html`<${MessagesByState} queue=${queue} />`
+        : html`
         <${Card} title="Browse messages" hint=${UNCHANGED} buttons=${html`<${MessageSearch} search=${search} />`}>
             ${search ? html`<${FoundInStream} name=${queue.queue} />` : html`<${StreamMessages} queue=${queue} />`}
         <//>`;
@@ -150,10 +161,12 @@ function MessagesByState({ queue }) {
     return html`
         <${Card} title="Browse messages" hint=${UNCHANGED} buttons=${buttons}>
             <div class="tabs" role="group" aria-label="State of the messages">
-                ${STATES.map(({ id, title }) => html`
+                ${STATES.map(
+                    ({ id, title }) => html`
                     <button class="tab" aria-pressed=${id === state.id} onClick=${() => setParameters({ state: id })}>
                         ${title} <span class="faint">${number(queue[id])}</span>
-                    </button>`)}
+                    </button>`,
+                )}
                 <span class="hint">${state.hint}</span>
             </div>
             <${PeekedMessages} peek=${peek} empty="No message is ${state.title.toLowerCase()}." />

@@ -26,13 +26,20 @@ export function QueuePage() {
     return html`
         <a class="back" href=${link('queues')}>All queues</a>
         <${Heading} title=${name}>
-            ${resource.data && html`
+            ${
+                resource.data
+                && html`
                 <${ActionButton} kind="primary" action=${() => publishToQueue(name)}>Publish<//>
                 ${resource.data.type !== 'stream' && html`<${ActionButton} action=${() => receiveOne(name)}>Receive one<//>`}
-                ${resource.data.type !== 'stream' && !resource.data.paused && html`
-                    <${ActionButton} action=${() => pauseQueue(name)}>Pause deliveries<//>`}
+                ${
+                    resource.data.type !== 'stream'
+                    && !resource.data.paused
+                    && html`
+                    <${ActionButton} action=${() => pauseQueue(name)}>Pause deliveries<//>`
+                }
                 <${ActionButton} kind="risky" action=${() => purgeQueue(name)}>Purge<//>
-                <${ActionButton} kind="risky" action=${() => deleteQueue(name)}>Delete<//>`}
+                <${ActionButton} kind="risky" action=${() => deleteQueue(name)}>Delete<//>`
+            }
         <//>
         ${resource.data && html`<${Diagnosis} queue=${resource.data} />`}
         <${RecentDrops} queue=${name} />
@@ -117,17 +124,22 @@ function Settings({ queue }) {
     const shown = settingsOf(queue.type).filter(({ id }, index) => index < 4 || id in origins);
     const isOverridden = (/** @type {SettingName} */ id) => id in (queue.overrides ?? {}) && id in origins;
     const settingText = (/** @type {Setting} */ { id, format = String, unset = 'none' }, value = queue.settings[id]) =>
-        (value == null ? unset : id === 'deadLetterQueue' ? html`<${QueueLink} name=${String(value)} />` : format(value));
+        value == null ? unset : id === 'deadLetterQueue' ? html`<${QueueLink} name=${String(value)} />` : format(value);
     const factOf = (/** @type {Setting} */ setting) => [
         setting.label,
         html`${settingText(setting)} <${Badge} tone=${origins[setting.id] && 'accent'}>${origins[setting.id] ?? 'default'}<//>
-            ${isOverridden(setting.id) && html`
+            ${
+                isOverridden(setting.id)
+                && html`
                 <${ActionButton} kind="quiet" of=${setting.label}
-                    action=${() => removeOverride(queue.queue, setting)}>Unset<//>`}`,
+                    action=${() => removeOverride(queue.queue, setting)}>Unset<//>`
+            }`,
     ];
     const policy = (/** @type {string} */ name) => name && html`<a href=${link('policies')}>${name}</a>`;
-    const policies = [['Policy', policy(queue.policy)], ['Operator policy', policy(queue.operatorPolicy)]]
-        .slice(0, queue.operatorPolicy ? 2 : 1);
+    const policies = [
+        ['Policy', policy(queue.policy)],
+        ['Operator policy', policy(queue.operatorPolicy)],
+    ].slice(0, queue.operatorPolicy ? 2 : 1);
     return html`
         <${Card} title="Settings" hint="The badge says where a value comes from."
             buttons=${html`<${ActionButton} action=${() => changeQueue(queue)}>Change settings<//>`}>
@@ -140,7 +152,15 @@ function Settings({ queue }) {
  * @param {{queue: Api.QueueResponse}} props
  */
 function Totals({ queue }) {
-    const { ready, held, delayed, blocked, parked, stored = 0, diagnosis: { refused } } = queue;
+    const {
+        ready,
+        held,
+        delayed,
+        blocked,
+        parked,
+        stored = 0,
+        diagnosis: { refused },
+    } = queue;
     const ifAny = (/** @type {number} */ value) => (value ? number(value) : null);
     return html`
         <${Card} title="Where the messages went"

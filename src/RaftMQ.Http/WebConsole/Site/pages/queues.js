@@ -11,8 +11,12 @@ import { useResource } from '../lib/resource.js';
 
 /** @type {(title: string, sort: QueueListParameters['sort'] & keyof Api.QueueResponse, tone?: string)
  *     => Column<Api.QueueResponse>} */
-const counted = (title, sort, tone) =>
-    ({ title, sort, isNumber: true, cell: queue => html`<${Count} value=${queue[sort]} tone=${tone} />` });
+const counted = (title, sort, tone) => ({
+    title,
+    sort,
+    isNumber: true,
+    cell: queue => html`<${Count} value=${queue[sort]} tone=${tone} />`,
+});
 
 /** @type {Column<Api.QueueResponse>[]} */
 const COLUMNS = [
@@ -20,7 +24,11 @@ const COLUMNS = [
     {
         title: 'State',
         sort: 'state',
-        cell: ({ diagnosis: { findings: [first] } }) => html`<span title=${first.text}><${StateBadge} finding=${first} /></span>`,
+        cell: ({
+            diagnosis: {
+                findings: [first],
+            },
+        }) => html`<span title=${first.text}><${StateBadge} finding=${first} /></span>`,
     },
     {
         title: 'Oldest',
@@ -57,7 +65,8 @@ const COLUMNS = [
 export function QueuesPage() {
     const list = useListParameters();
     const queues = useResource(inHost('GET /v1/queues', { ...list, diagnose: true }));
-    const empty = list.search ? `No queue has "${list.search}" in its name.`
+    const empty = list.search
+        ? `No queue has "${list.search}" in its name.`
         : 'There are no queues here. Create one, or let a client declare it.';
     return html`
         <${Heading} title="Queues">

@@ -40,11 +40,15 @@ export function StreamMessages({ queue }) {
         refresh();
     }
 
-    const turnTo = (/** @type {number} */ offset, backward = false) =>
-        () => setView({ address, page: { from: `${offset}@${range.stream}`, backward } });
+    const turnTo =
+        (/** @type {number} */ offset, backward = false) =>
+        () =>
+            setView({ address, page: { from: `${offset}@${range.stream}`, backward } });
     const older = range && range.first > queue.firstOffset && turnTo(range.first, true);
     const newer = range && !isLive && range.end < queue.nextOffset && turnTo(range.end);
-    const command = range && oldestFirst.length > 0
+    const command =
+        range
+        && oldestFirst.length > 0
         && raftmq('read', [queue.queue], { from: range.first, max: oldestFirst.length, ...hostOption() });
     return html`
         <${Seek} from=${from} fromMs=${fromMs} isLive=${isLive} seek=${seek} pause=${() => setView({ address })} />
@@ -62,7 +66,8 @@ export function StreamMessages({ queue }) {
  */
 function rangeOf(oldestFirst, next) {
     const [offset, stream] = next.split('@').map(Number);
-    return oldestFirst.length === 0 ? { stream, first: offset, end: offset }
+    return oldestFirst.length === 0
+        ? { stream, first: offset, end: offset }
         : { stream, first: oldestFirst[0].offset, end: oldestFirst.at(-1).offset + 1 };
 }
 
@@ -86,8 +91,12 @@ function noteOf({ firstOffset }, { from, fromMs }, { skipped, messages: [first] 
         return `Retention or a purge has removed offset ${number(parseInt(from, 10))}.${begins}`;
     }
 
-    return fromMs != null && firstOffset > 0 && first?.offset <= firstOffset
-        && `Retention or a purge may have removed messages that were published since ${time(fromMs)}.${begins}`;
+    return (
+        fromMs != null
+        && firstOffset > 0
+        && first?.offset <= firstOffset
+        && `Retention or a purge may have removed messages that were published since ${time(fromMs)}.${begins}`
+    );
 }
 
 /** @param {Api.QueueResponse} queue @param {Start} start */

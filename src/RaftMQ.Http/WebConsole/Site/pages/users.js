@@ -14,8 +14,10 @@ const REFRESH_MS = 5_000;
 /** @typedef {Api.PermissionResponse & {user: string}} Permission */
 
 /** @param {string} title @param {keyof Permission} id @returns {Column<Permission>} */
-const pattern = (title, id) =>
-    ({ title, cell: each => (each[id] ? html`<code>${each[id]}</code>` : html`<span class="faint">nothing</span>`) });
+const pattern = (title, id) => ({
+    title,
+    cell: each => (each[id] ? html`<code>${each[id]}</code>` : html`<span class="faint">nothing</span>`),
+});
 
 /** @type {Column<Api.UserResponse>[]} */
 const USERS = [
@@ -79,8 +81,11 @@ export function UsersPage() {
             ${() => html`
                 <div class="card">
                     <${Table} rows=${shown} rowKey=${each => each.user} columns=${USERS} buttons=${userButtons}
-                        empty=${search ? `No user has "${search}" in its name.`
-                            : 'There are no users yet, except the built-in user guest.'} />
+                        empty=${
+                            search
+                                ? `No user has "${search}" in its name.`
+                                : 'There are no users yet, except the built-in user guest.'
+                        } />
                     <${Pager} total=${found.length} />
                 </div>
                 <${Card} title="Permissions" hint="What each user may do in a virtual host. Administrators may do everything.">

@@ -20,22 +20,24 @@ const COLUMNS = [
     { title: 'Default queue type', cell: ({ defaultQueueType }) => defaultQueueType },
 ];
 
-const create = () => defineAction({
-    title: 'Create a virtual host',
-    verb: 'Create',
-    text: 'At first, only administrators can use the virtual host. Give other users a permission on the Users page.',
-    fields: [
-        { id: 'name', label: 'Name', isRequired: true, isWide: true },
-        {
-            id: 'defaultQueueType', label: 'Default queue type',
-            options: { '': 'The node\'s default', classic: 'Classic', quorum: 'Quorum', stream: 'Stream' },
-        },
-    ],
-    takesKey: true,
-    request: ({ name = 'NAME', ...options }) => api('PUT /v1/vhosts/{vhost}', { vhost: name, ...options }),
-    command: ({ name = 'NAME', ...options }) => raftmq('vhost create', [name], options),
-    done: ({ vhost, created }) => (created ? `Created ${vhost}.` : `${vhost} exists already.`),
-});
+const create = () =>
+    defineAction({
+        title: 'Create a virtual host',
+        verb: 'Create',
+        text: 'At first, only administrators can use the virtual host. Give other users a permission on the Users page.',
+        fields: [
+            { id: 'name', label: 'Name', isRequired: true, isWide: true },
+            {
+                id: 'defaultQueueType',
+                label: 'Default queue type',
+                options: { '': "The node's default", classic: 'Classic', quorum: 'Quorum', stream: 'Stream' },
+            },
+        ],
+        takesKey: true,
+        request: ({ name = 'NAME', ...options }) => api('PUT /v1/vhosts/{vhost}', { vhost: name, ...options }),
+        command: ({ name = 'NAME', ...options }) => raftmq('vhost create', [name], options),
+        done: ({ vhost, created }) => (created ? `Created ${vhost}.` : `${vhost} exists already.`),
+    });
 
 /** @param {string} name */
 function remove(name) {
@@ -45,7 +47,8 @@ function remove(name) {
         title: `Delete ${name}`,
         verb: 'Delete',
         reads: api('GET /v1/vhosts'),
-        loss: (_, now) => `Its ${count(queuesOf(now), 'queue')} will be lost with all messages, and so will its exchanges, `
+        loss: (_, now) =>
+            `Its ${count(queuesOf(now), 'queue')} will be lost with all messages, and so will its exchanges, `
             + 'policies and permissions. Its connections will be closed.',
         name,
         takesKey: true,
