@@ -2,7 +2,8 @@ namespace RaftMQ.Cli;
 
 /// <summary>One invocation of a command that sends requests to a node.</summary>
 /// <param name="target">The cluster and the virtual host, as a confirmation names them.</param>
-internal sealed class ApiCall(ParseResult arguments, CommandClient api, string target, bool isJson, CancellationToken cancellation)
+internal sealed class ApiCall(
+    ParseResult arguments, CommandClient api, string target, bool isJson, CancellationToken cancellation)
 {
     public ParseResult Arguments { get; } = arguments;
 

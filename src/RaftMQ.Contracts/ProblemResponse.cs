@@ -23,7 +23,7 @@ public sealed record ProblemResponse(
     /// <summary>The virtual host that the problem is about, or in which it has occurred. Missing for the default one.</summary>
     public string? Vhost { get; init; }
 
-    /// <summary>The user that does not exist.</summary>
+    /// <summary>The user that the problem is about.</summary>
     public string? User { get; init; }
 
     /// <summary>The policy that does not exist.</summary>

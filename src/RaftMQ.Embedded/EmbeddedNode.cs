@@ -1,7 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
 using RaftMQ.Broker;
-using RaftMQ.Contracts;
 using RaftMQ.Node;
 using RaftMQ.Replica.Capacity;
 using RaftMQ.Replica.Peers;

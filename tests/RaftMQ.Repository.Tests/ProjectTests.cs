@@ -35,7 +35,7 @@ public sealed partial class ProjectTests
             "Replica", "Storage", "Queues", "Consensus",
         ],
         ["Embedded"] =
-            ["Server", "Client", "Broker", "Node", "Transport", "Contracts", "Replica", "Storage", "Queues", "Consensus"],
+            ["Server", "Client", "Broker", "Node", "Transport", "Replica", "Storage", "Queues", "Consensus"],
         ["Bench"] = ["Amqp", "Storage", "Queues", "Consensus"],
 
         // This project only starts the program. With shared code, both sides would have the same encoder bug, and hide it.

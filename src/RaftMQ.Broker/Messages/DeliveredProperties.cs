@@ -15,7 +15,7 @@ public static class DeliveredProperties
 
     extension(in ReceivedMessage message)
     {
-        /// <summary>For a protocol with its own fields for failures, deaths and offsets. Damaged properties are left out.</summary>
+        /// <summary>For a protocol with its own fields for failures, deaths and offsets.</summary>
         public MessageProperties Properties => Decode(Encode(message.Content.Properties, message.Delivery, addsHistory: false));
 
         /// <summary>

@@ -35,9 +35,9 @@ public static class Outcomes
     public static Problem? ProblemOfExchange(in OperationResult result, string exchange, NodeStatus status) =>
         (result.Outcome == RequestOutcome.Replied ? result.Reply.Refusal : Refusal.None) switch
         {
-            Refusal.NoRoute => new Problem(Reason.NoRoute, $"\"{exchange}\""),
-            Refusal.SettingsDiffer => new Problem(Reason.ExchangeDiffers, $"\"{exchange}\""),
-            Refusal.InUse => new Problem(Reason.ExchangeInUse, $"\"{exchange}\""),
+            Refusal.NoRoute => new Problem(Reason.NoRoute, $"\"{exchange}\"") { Exchange = exchange },
+            Refusal.SettingsDiffer => new Problem(Reason.ExchangeDiffers, $"\"{exchange}\"") { Exchange = exchange },
+            Refusal.InUse => new Problem(Reason.ExchangeInUse, $"\"{exchange}\"") { Exchange = exchange },
             Refusal.NoSuchExchange => NoSuchExchange(exchange),
 
             // The limit of the cluster concerns no queue.
@@ -154,7 +154,7 @@ public static class Outcomes
         Refusal.TooMuchWork => OfTheCluster(
             Reason.TooMuchWork, EngineLimit.MaxWorkPerRequest, reply.Limit, $"{reply.Limit} steps (limits.maxWorkPerRequest)"),
         Refusal.NoSuchUser => NoSuchUser(queue),
-        Refusal.UserExists => new Problem(Reason.UserExists, $"\"{queue}\""),
+        Refusal.UserExists => new Problem(Reason.UserExists, $"\"{queue}\"") { User = queue },
         Refusal.NoSuchToken => new Problem(Reason.NoSuchToken),
         Refusal.TooManyAccounts => new Problem(Reason.TooManyAccounts, $"{reply.Limit}") { Limit = reply.Limit },
         Refusal.KeyReused => new Problem(Reason.IdempotencyKeyReused),

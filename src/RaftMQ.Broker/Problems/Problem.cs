@@ -26,7 +26,7 @@ public sealed record Problem(Reason Reason, string? What = null)
     /// <summary>The missing virtual host, or that of the queue or exchange; null for the default virtual host.</summary>
     public string? VirtualHost { get; init; }
 
-    /// <summary>The user that does not exist.</summary>
+    /// <summary>The user that the problem is about.</summary>
     public string? User { get; init; }
 
     /// <summary>The policy that does not exist.</summary>
@@ -78,6 +78,9 @@ public sealed record Problem(Reason Reason, string? What = null)
         _ => $"{Reason.Title}: {What}",
     };
 
+    /// <summary>A name after a title of two clauses would seem to belong to the second clause.</summary>
+    private bool IsOnlyAName => What == $"\"{Queue ?? Exchange ?? User ?? Policy ?? VirtualHost}\"";
+
     private bool HasGeneralAdvice => Advice == Reason.Advice;
 
     private string? AdviceWithNames => HasGeneralAdvice ? Reason.AdviceFor(Queue, Exchange, VirtualHost) : Advice;
@@ -97,7 +100,7 @@ public sealed record Problem(Reason Reason, string? What = null)
         Vhost = VirtualHost,
         User = User,
         Policy = Policy,
-        Summary = Summary,
+        Summary = IsOnlyAName ? $"{What}: {Reason.Title}" : Summary,
         GeneralAdvice = HasGeneralAdvice ? true : null,
         Advice = HasGeneralAdvice ? null : Advice,
     };

@@ -18,8 +18,8 @@ internal sealed partial class CommandClient
         new(HttpMethod.Get, DefinitionsPath) { Timeout = DefinitionsTimeout }, cancellation);
 
     /// <summary>
-    /// Imports a definitions file into the cluster, or into <see cref="ApiClient.VirtualHost"/> if that is set. A refused file yields a
-    /// report, too, so check <see cref="ImportReport.Accepted"/>.
+    /// Imports a definitions file into the cluster, or into <see cref="ApiClient.VirtualHost"/> if that is set. A refused file
+    /// yields a report, too, so check <see cref="ImportReport.Accepted"/>.
     /// </summary>
     /// <param name="document">The content of the file.</param>
     public async Task<ApiReply<ImportReport>> ImportDefinitionsAsync(

@@ -3,7 +3,6 @@ using System.Net.Sockets;
 using RaftMQ.Cli.Api;
 using RaftMQ.Cli.Cluster;
 using RaftMQ.Cli.Terminal;
-using RaftMQ.Client.Login;
 using RaftMQ.Consensus;
 using RaftMQ.Contracts;
 using RaftMQ.Replica.Requests;

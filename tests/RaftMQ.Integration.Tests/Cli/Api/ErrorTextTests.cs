@@ -16,7 +16,7 @@ public sealed class ErrorTextTests
     {
         foreach (Reason reason in Reason.All)
         {
-            foreach (string[] words in LineOf(new Problem(reason)).Split("raftmq ").Skip(1).Select(rest => rest.Split(' ', ';')))
+            foreach (string[] words in LineOf(new Problem(reason)).Split("raftmq ").Skip(1).Select(rest => rest.Split(' ', ';', ',')))
             {
                 CommandLine.Parse(CommandLine.Build(), words).CommandResult.Command.Subcommands.ShouldBeEmpty(reason.Token);
             }

@@ -1,7 +1,6 @@
 using RaftMQ.Cli.Api;
 using RaftMQ.Cli.Terminal;
 using RaftMQ.Cli.Watching;
-using RaftMQ.Client.Login;
 using RaftMQ.Server.Remote;
 
 namespace RaftMQ.Integration.Tests.Cli.Watching;

@@ -1,5 +1,4 @@
 using System.Text.Json;
-using RaftMQ.Broker.Cluster;
 using RaftMQ.Broker.Messages;
 using RaftMQ.Broker.Problems;
 using RaftMQ.Contracts;

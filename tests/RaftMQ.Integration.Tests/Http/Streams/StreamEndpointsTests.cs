@@ -1,5 +1,4 @@
 using RaftMQ.Contracts;
-using RaftMQ.Queues.Limits;
 using RaftMQ.Testing.Http;
 
 namespace RaftMQ.Integration.Tests.Http.Streams;

@@ -1,8 +1,6 @@
 using System.Text.Json;
 using RaftMQ.Cli.Api;
 using RaftMQ.Cli.Cluster;
-using RaftMQ.Client.Login;
-using RaftMQ.Queues;
 using RaftMQ.Queues.Limits;
 using RaftMQ.Server.Remote;
 using RaftMQ.Testing.Http;

@@ -79,7 +79,8 @@ export const purgeQueue = queue =>
             !now
                 ? COUNTING
                 : 'All ready, blocked and delayed messages will be lost: '
-                  + `${count(now.stored ?? now.ready + now.blocked + now.delayed, 'message')} now. Unacked and parked messages stay.`,
+                  + `${count(now.stored ?? now.ready + now.blocked + now.delayed, 'message')} now. `
+                  + 'Unacked and parked messages stay.',
         name: queue,
         takesKey: true,
         request: () => inHost('POST /v1/queues/{queue}/purge', { queue }),

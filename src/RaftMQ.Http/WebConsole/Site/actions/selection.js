@@ -33,7 +33,8 @@ const forSeveral =
             command: values => actions.map(action => action.command(values)).join('\n'),
             curl: values => actions.map(action => curl(action.request(values, null))).join('\n'),
 
-            // One after the other, so that moved messages keep their order. After an outage, each further request would wait, too.
+            // One after the other, so that moved messages keep their order.
+            // After an outage, each further request would wait, too.
             async send({ key }, values) {
                 // A request names the virtual host that is shown, and the operator may choose another one meanwhile.
                 const requests = actions.map(action => action.request(values, null));

@@ -73,7 +73,11 @@ export function Findings({ kind, name, findings, muted, remedy, children }) {
                         <${StateBadge} finding=${finding} />
                         <div>
                             <strong>${finding.text}</strong>
-                            ${finding.severity !== 'normal' && html`<${Advice} text=${finding.advice} commands=${finding.commands} />`}
+                            ${
+                                finding.severity !== 'normal'
+                                && html`
+                                <${Advice} text=${finding.advice} commands=${finding.commands} />`
+                            }
                         </div>
                         ${remedy?.(finding)}
                         ${(finding.severity !== 'normal' || muted.includes(finding.state)) && muteButton(finding.state)}

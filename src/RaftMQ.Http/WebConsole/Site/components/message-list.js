@@ -249,8 +249,8 @@ export function WholeMessage({ place, name, message }) {
         : inHost('GET /v1/queues/{queue}/messages/{handle}', { queue: name, handle });
     const isIncomplete = (place === 'stream' || bodyBytes != null) && sizeOf(message) <= MAX_OPENED_BYTES;
     const { data, error } = useResource(isIncomplete && request, { isStill: true });
-    const { body, bodyBase64, properties } = data?.messages[0] ?? message;
-    const whole = { ...message, body, bodyBase64, properties, bodyBytes: data ? null : bodyBytes };
+    const { body, bodyBase64 } = data?.messages[0] ?? message;
+    const whole = { ...message, body, bodyBase64, bodyBytes: data ? null : bodyBytes };
     return html`
         <${Message} message=${whole} isInExchange=${isInExchange}>
             ${error?.code === 'no-such-message' && html`<${Badge} tone="warning">no longer in the ${place}<//>`}

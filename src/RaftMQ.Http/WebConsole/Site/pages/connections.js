@@ -162,7 +162,7 @@ export function ConnectionPage() {
 }
 
 /** @param {Api.ConnectionReport} connection */
-const Details = ({ address, product, user, person, vhost, node, session, tls, connectedMs, queues, ...rates }) => html`
+const Details = ({ name, address, product, user, person, vhost, node, session, tls, connectedMs, queues, ...rates }) => html`
     <${Card} title="Client">
         <${Facts} facts=${[
             ['Address', address],
