@@ -38,7 +38,8 @@ public readonly record struct ClusterFeatures(int Version)
 
     /// <summary>
     /// Whether a publish with an idempotency key stores its priority, time to live and deduplication id also as properties. A
-    /// node of release 0.1.0 does not, and a retry must have the same bytes on every node.
+    /// node of release 0.1.0 does not, and a retry must have the same bytes on every node. From version 2 on, these three
+    /// properties do not count when a retry is compared, so a request of version 1 is still recognised.
     /// </summary>
     public bool KeyedPublishesHaveAllProperties => Version >= 2;
 }

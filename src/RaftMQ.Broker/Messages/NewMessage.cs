@@ -6,13 +6,8 @@ namespace RaftMQ.Broker.Messages;
 /// </summary>
 public readonly record struct NewMessage
 {
-    /// <summary>The header with the deduplication id of a message, as RabbitMQ's plugin for deduplication names it.</summary>
-    public const string DeduplicationHeader = "x-deduplication-header";
-
-    private static readonly byte[] DeduplicationHeaderBytes = Encoding.UTF8.GetBytes(DeduplicationHeader);
-
     /// <summary>Exchange, routing key, properties and body. The default exchange has an empty name.</summary>
-    public MessageContent Content { get; init; }
+    public MessageContent Content { get; private init; }
 
     public uint VirtualHost { get; private init; }
 
@@ -78,6 +73,12 @@ public readonly record struct NewMessage
     /// <summary>Returns a message that no longer refers to the publisher's buffers.</summary>
     public NewMessage Copy() => this with { Content = Content.Copy(), Id = Id.ToArray() };
 
+    /// <summary>See <see cref="ClusterFeatures.KeyedPublishesHaveAllProperties"/>.</summary>
+    /// <param name="properties">The same properties, without those that the fields of an HTTP request have added.</param>
+    /// <param name="hasId">False if the deduplication id is only a header, which that release has ignored.</param>
+    public NewMessage AsInVersion1(ReadOnlyMemory<byte> properties, bool hasId) =>
+        this with { Content = Content with { Properties = properties }, Id = hasId ? Id : default };
+
     internal Publish ToOperation() => new(Content)
     {
         VirtualHost = VirtualHost,
@@ -94,7 +95,7 @@ public readonly record struct NewMessage
     private static bool MayHaveEffect(ReadOnlyMemory<byte> properties) =>
         PropertyBytes.HasAny(properties, PropertyBytes.Priority | PropertyBytes.Expiration | PropertyBytes.UserId)
         || properties.Span.IndexOf(RoutingHeaders.Cc) >= 0
-        || properties.Span.IndexOf(DeduplicationHeaderBytes) >= 0;
+        || properties.Span.IndexOf(DeduplicationHeader.Name) >= 0;
 
     private static ProblemException Refused(string what, string? advice) => new(Problem.Of(Reason.BadValue, what, advice));
 
@@ -116,7 +117,7 @@ public readonly record struct NewMessage
     private NewMessage WithHeader(Field header)
     {
         ReadOnlySpan<byte> name = header.Name.Span;
-        if (name.SequenceEqual(DeduplicationHeaderBytes))
+        if (name.SequenceEqual(DeduplicationHeader.Name))
         {
             return this with { Id = header.Value.Length > byte.MaxValue ? SHA256.HashData(header.Value.Span) : header.Value };
         }

@@ -6,6 +6,7 @@ namespace RaftMQ.Http.Messages;
 internal readonly struct NewMessages(HttpRequest http, BrokerSession session, Utf8Text name, bool isExchange, string example)
 {
     private static readonly string[] NotInQuery = ["body", "bodyBase64", "contentType", "headers"];
+    private static readonly string DeduplicationHeaderName = Encoding.UTF8.GetString(DeduplicationHeader.Name);
 
     /// <summary>Whether the messages do not get the trace context of the request.</summary>
     public bool OmitsTrace { get; init; }
@@ -100,7 +101,7 @@ internal readonly struct NewMessages(HttpRequest http, BrokerSession session, Ut
         if (!session.Features.KeyedPublishesHaveAllProperties && http.Headers.ContainsKey(HeaderNames.IdempotencyKey))
         {
             MessageRequest older = request with { Priority = null, TimeToLiveMs = null, DeduplicationId = null };
-            message = message with { Content = content with { Properties = EncodeProperties(older, headers) } };
+            message = message.AsInVersion1(EncodeProperties(older, headers), hasId: request.DeduplicationId is not null);
         }
 
         return message with { IsStrict = true, DelayMs = request.DelayMs ?? 0, MustRoute = routed?.MustRoute ?? true };
@@ -114,7 +115,7 @@ internal readonly struct NewMessages(HttpRequest http, BrokerSession session, Ut
         }
 
         headers = WithHeader(headers, MessageGroup.Header, "group", request.Group);
-        headers = WithHeader(headers, NewMessage.DeduplicationHeader, "deduplicationId", request.DeduplicationId);
+        headers = WithHeader(headers, DeduplicationHeaderName, "deduplicationId", request.DeduplicationId);
         var properties = new MessageProperties
         {
             ContentType = request.ContentType,

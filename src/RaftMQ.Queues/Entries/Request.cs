@@ -91,22 +91,43 @@ public readonly struct Request
 
     /// <summary>
     /// Returns the encoded operation, by which a repeated request is recognised. The trace context of a publish is left out,
-    /// because each attempt of a client has its own span.
+    /// because each attempt of a client has its own span. See also <see cref="ClusterFeatures.KeyedPublishesHaveAllProperties"/>.
     /// </summary>
-    internal ReadOnlySpan<byte> ComparedBytes()
+    internal ReadOnlySpan<byte> ComparedBytes(ClusterFeatures features)
     {
         PayloadReader reader = Reader;
-        Publish publish = Kind == OperationKind.Publish ? OperationType.Read<Publish>(ref reader) : default;
-        if (MessageProperties.WithoutTrace(publish.Content.Properties) is not { } properties)
+        IOperation compared;
+        if (Kind == OperationKind.Publish)
+        {
+            Publish sent = OperationType.Read<Publish>(ref reader);
+            Publish publish = features.KeyedPublishesHaveAllProperties ? WithoutOptions(sent) : sent;
+            byte[]? untraced = MessageProperties.WithoutTrace(publish.Content.Properties);
+            if (untraced is null && publish.Content.Properties.Length == sent.Content.Properties.Length)
+            {
+                return OperationBytes;
+            }
+
+            compared = untraced is null ? publish : publish with { Content = publish.Content with { Properties = untraced } };
+        }
+        else if (Kind == OperationKind.Transaction && features.KeyedPublishesHaveAllProperties)
+        {
+            Transaction transaction = OperationType.Read<Transaction>(ref reader);
+            compared = transaction with { Publishes = [.. transaction.Publishes.Select(WithoutOptions)] };
+        }
+        else
         {
             return OperationBytes;
         }
 
-        IOperation untraced = publish with { Content = publish.Content with { Properties = properties } };
         var writer = new PayloadWriter(OperationBytes.Length);
         writer.Byte((byte)Kind);
-        untraced.Write(writer);
+        compared.Write(writer);
         return writer.Written.Span;
+
+        static Publish WithoutOptions(Publish publish) => publish with
+        {
+            Content = publish.Content with { Properties = PropertyBytes.WithoutOptions(publish.Content.Properties) },
+        };
     }
 
     /// <summary>Reads a request that ends where <paramref name="payload"/> ends.</summary>

@@ -39,6 +39,29 @@ public static class PropertyBytes
         return With(encoded, flag, value.Written);
     }
 
+    /// <summary>
+    /// Removes the priority, the expiration and the deduplication id, which a publish also has as fields. Returns other and
+    /// damaged properties as they are.
+    /// </summary>
+    internal static ReadOnlyMemory<byte> WithoutOptions(ReadOnlyMemory<byte> encoded)
+    {
+        bool hasId = MessageProperties.FindHeader(encoded, DeduplicationHeader.Name) is not null;
+        if (!(hasId || HasAny(encoded, Priority | Expiration)) || !MessageProperties.TryRead(encoded, out MessageProperties read))
+        {
+            return encoded;
+        }
+
+        ReadOnlyMemory<byte> rest = With(With(encoded, Priority, []), Expiration, []);
+        if (hasId && read.Headers is { InvalidTail.IsEmpty: true } headers)
+        {
+            List<Field> kept = [.. headers];
+            kept.RemoveAll(header => header.Name.Span.SequenceEqual(DeduplicationHeader.Name));
+            rest = kept.Count == 0 ? With(rest, Headers, []) : WithHeaders(rest, FieldTable.Join(kept));
+        }
+
+        return FlagsOf(rest) == 0 ? default : rest;
+    }
+
     /// <param name="value">The encoded value with its length prefix; empty to remove the property.</param>
     private static byte[] With(ReadOnlyMemory<byte> encoded, int flag, ReadOnlySpan<byte> value)
     {

@@ -13,7 +13,8 @@ internal sealed class KeyedRequests(EngineState state, RequestScope scope)
     public bool TryRespond(in Request request, out RequestResult result)
     {
         _key = KeyHash.Of(request.Key.Span);
-        _request = KeyRecord.RequestOf(request.Kind, RecordHash.OfBytes(HashSeeds.RequestKeys, request.ComparedBytes()));
+        _request = KeyRecord.RequestOf(
+            request.Kind, RecordHash.OfBytes(HashSeeds.RequestKeys, request.ComparedBytes(state.Features)));
         if (state.RequestKeys.TryGet(_key, state.NowMs, out KeyRecord record))
         {
             if (record.Request != _request)

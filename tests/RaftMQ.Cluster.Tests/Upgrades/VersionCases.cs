@@ -63,7 +63,7 @@ internal sealed class VersionCases(ServeCluster cluster, StateHashes hashes)
         await PublishToFullQueuesAsync(new HostClient(cluster, node, "full"));
         await RouteCopiesByHeadersAsync(new HostClient(cluster, node, "headers"));
         await DeletePolicyOfDeletedExchangeAsync(new HostClient(cluster, node, "cleanup"));
-        await RetryPublishAtEachVoterAsync();
+        await RetryPublishAtEachVoterAsync($"retry-{++_retries}");
     }
 
     /// <summary>Raises the version while due messages wait, and their virtual host is far above its limit.</summary>
@@ -73,7 +73,9 @@ internal sealed class VersionCases(ServeCluster cluster, StateHashes hashes)
         object list = new { messages = Enumerable.Repeat(new { body = "x", delayMs = 500 }, 60) };
         await client.SendAsync("POST exchanges/later/messages", list);
         await UntilReadyAsync(client, Targets[0], 40);
+        await RetryPublishAtEachVoterAsync("across-the-raise");
         await raise();
+        await RetryPublishAtEachVoterAsync("across-the-raise");
         await DrainAsync(client);
     }
 
@@ -101,9 +103,8 @@ internal sealed class VersionCases(ServeCluster cluster, StateHashes hashes)
         () => "the waiting messages are not routed");
 
     /// <summary>A key with other bytes is refused, so old and new nodes must encode a publish alike.</summary>
-    private async Task RetryPublishAtEachVoterAsync()
+    private async Task RetryPublishAtEachVoterAsync(string key)
     {
-        string key = $"retry-{++_retries}";
         object message = new { body = "x", priority = 1, timeToLiveMs = 1_000, deduplicationId = key };
         for (int node = 1; node <= Voters; node++)
         {

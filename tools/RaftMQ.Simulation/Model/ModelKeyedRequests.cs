@@ -15,7 +15,8 @@ internal sealed class ModelKeyedRequests(ModelEngine engine, ModelConsuming cons
 
     public RequestResult DoOnce(Request request, IOperation operation)
     {
-        (string name, string bytes) = (Convert.ToHexString(request.Key.Span), Convert.ToHexString(request.ComparedBytes()));
+        string name = Convert.ToHexString(request.Key.Span);
+        string bytes = Convert.ToHexString(request.ComparedBytes(engine.Features));
         ModelKey? known = _keys.Find(name, engine.NowMs);
         if (known is not null && known.Operation != bytes)
         {
