@@ -30,7 +30,7 @@ public readonly record struct NewMessage
     internal QueueName? Queue => Content.Exchange.IsEmpty && MustRoute ? new QueueName(Content.RoutingKey, VirtualHost) : null;
 
     /// <summary>Whether the headers CC and BCC are routing keys, too.</summary>
-    internal bool HasMoreKeys { get; private init; }
+    public bool HasMoreKeys { get; private init; }
 
     private byte? Priority { get; init; }
 

@@ -33,6 +33,24 @@ internal readonly struct NewMessages(HttpRequest http, BrokerSession session, Ut
             "headers", $"the headers have {encoded.Length} bytes", $"{MessageContent.MaxPropertyBytes} are allowed");
     }
 
+    /// <summary>
+    /// Refuses a message with CC or BCC for a queue that does not exist. The other keys could route it, and its publisher would
+    /// then believe that the named queue has it.
+    /// </summary>
+    public static async ValueTask RequireNamedQueuesAsync(BrokerSession session, NewMessage[] messages)
+    {
+        HashSet<QueueName>? found = null;
+        foreach (NewMessage message in messages)
+        {
+            var queue = new QueueName(message.Content.RoutingKey, message.VirtualHost);
+            if (message is { HasMoreKeys: true, Content.Exchange.IsEmpty: true } && (found ??= []).Add(queue)
+                && await session.Queues.FindAsync(queue) is null)
+            {
+                throw new ProblemException(Outcomes.NoSuchQueue($"{queue}"));
+            }
+        }
+    }
+
     /// <exception cref="ProblemException">A field is wrong.</exception>
     public NewMessage FromJson(MessageRequest message)
     {
@@ -57,6 +75,14 @@ internal readonly struct NewMessages(HttpRequest http, BrokerSession session, Ut
     /// <exception cref="ProblemException">A header is wrong.</exception>
     public NewMessage FromRaw(byte[] payload)
     {
+        foreach (PropertyField field in PropertyField.All)
+        {
+            if (http.Headers.ContainsKey(field.Header))
+            {
+                throw Refused(field.Name, $"only a response has the header {field.Header}", $"use the parameter {field.Name}");
+            }
+        }
+
         FieldTable? headers = HeaderTable.Read(http.Headers);
         if (Encoding.UTF8.GetByteCount(http.ContentType ?? "") is > FieldBounds.MaxTextBytes and var bytes)
         {

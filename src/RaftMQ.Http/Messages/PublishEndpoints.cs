@@ -101,6 +101,7 @@ internal static class PublishEndpoints
                 messages.Sum(message => BytesPerMessage + (2L * (message.Content.EncodedBytes - message.Content.Body.Length))));
         }
 
+        await NewMessages.RequireNamedQueuesAsync(session, messages);
         if (confirm == "none")
         {
             await session.Messages.PublishUnconfirmedAsync(messages, key.Text);

@@ -48,10 +48,11 @@ internal static class SettleEndpoints
         }
 
         (uint host, ReceiptSigner signer) = (session.VirtualHost.Id, await session.Messages.GetReceiptSignerAsync());
-        PublishResult[] results = await session.Messages.CommitAsync(
-            [.. (body.Value.Settle ?? []).Select(settle => SettlementOf(QueueName.Of(settle.Queue, host), settle, signer))],
-            [.. (body.Value.Publish ?? []).Select(publish => MessageOf(context.Request, session, publish, key))],
-            key.Text);
+        Settlement[] settlements =
+            [.. (body.Value.Settle ?? []).Select(settle => SettlementOf(QueueName.Of(settle.Queue, host), settle, signer))];
+        NewMessage[] messages = [.. (body.Value.Publish ?? []).Select(each => MessageOf(context.Request, session, each, key))];
+        await NewMessages.RequireNamedQueuesAsync(session, messages);
+        PublishResult[] results = await session.Messages.CommitAsync(settlements, messages, key.Text);
         var response = new PublishResponse(
             Array.ConvertAll(results, result => new PublishedMessageResponse(PublishEndpoints.IdOf(result), result.IsDuplicate)));
         JsonResponse.WriteRecord(context.Response, StatusCodes.Status200OK, response);

@@ -1,5 +1,6 @@
 using System.Text;
 using System.Text.Json;
+using RaftMQ.Contracts;
 using RaftMQ.Testing.Http;
 
 namespace RaftMQ.Integration.Tests.Http.Messages;
@@ -66,6 +67,33 @@ public sealed class MessagePropertiesTests
             .ShouldBe(["RaftMQ-Header-good"]);
         (message.Header("Content-Type"), message.Header("RaftMQ-Header-good")).ShouldBe(("application/octet-stream", "true"));
         message.Header("RaftMQ-Omitted").ShouldBe("4");
+    }
+
+    [Fact]
+    public async Task A_raw_publish_refuses_a_property_header_of_a_response_instead_of_losing_it()
+    {
+        await using Service service = await StartAsync();
+
+        Reply reply = await RawRequest.SendAsync(service.Address, RawRequest.Bytes(
+            $"POST {Jobs}/messages", [1], "Content-Type: text/csv", "RaftMQ-Content-Encoding: gzip"));
+
+        reply.ShouldBeProblem(Reason.BadValue, "contentEncoding");
+    }
+
+    [Theory]
+    [InlineData("/v1/queues/NAME/messages", """{"body":"m","headers":{"CC":["jobs"]}}""")]
+    [InlineData("/v1/transactions", """{"publish":[{"queue":"NAME","body":"m","headers":{"BCC":["jobs"]}}]}""")]
+    public async Task Further_routing_keys_do_not_hide_that_the_named_queue_is_missing(string path, string json)
+    {
+        await using Service service = await StartAsync();
+        await service.Put("/v1/queues/audit");
+
+        (await PublishToAsync("typo")).ShouldBeProblem(Reason.NoSuchQueue, "typo");
+        (await PublishToAsync("audit")).Status.ShouldBe(200);
+
+        (await service.BodiesOf(Jobs)).ShouldBe(["m"]);
+
+        Task<Reply> PublishToAsync(string queue) => service.Post(path.Replace("NAME", queue), json.Replace("NAME", queue));
     }
 
     [Fact]
