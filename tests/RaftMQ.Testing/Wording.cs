@@ -7,5 +7,6 @@ namespace RaftMQ.Testing;
 public static class Wording
 {
     /// <param name="words">A literal. Its numbers and its interpolated values need not be in the source.</param>
-    public static string Of(string words) => words;
+    /// <param name="file">The source file with the words, if several files have them.</param>
+    public static string Of(string words, string? file = null) => words;
 }

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text.Json;
+using RaftMQ.Contracts;
 
 namespace RaftMQ.Browser.Tests.WebConsole;
 
@@ -89,7 +90,7 @@ public sealed class BrowsingTests(Chromium chromium, SharedCluster shared)
 
         await Expect(tab.Dialog()).ToContainTextAsync("Deleted 45 of 49 messages");
         await Expect(tab.Dialog().Locator(".note"))
-            .ToContainTextAsync(["3 messages: Already gone", "1 message: The message is unacked at a consumer"]);
+            .ToContainTextAsync(["3 messages: Already gone", $"1 message: {ProblemResponse.Of(Reason.MessageHeld, "").Title}"]);
         await tab.ShouldLookRightAsync("result-several");
         await Expect(tab.Bodies()).ToHaveTextAsync(Bodies(49, 11));
         await cluster.SendAsync("DELETE /v1/queues/selected");

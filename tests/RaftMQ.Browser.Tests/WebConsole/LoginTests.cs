@@ -57,7 +57,7 @@ public sealed class LoginTests(Chromium chromium, SharedCluster shared)
         await Expect(tab.Page.Locator("nav a"))
             .ToContainTextAsync(["Overview", "Queues", "Exchanges", "Policies", "Limits", "Virtual hosts"]);
         await Expect(tab.Page.Locator("nav a")).ToHaveCountAsync(6);
-        await Expect(tab.Card("Browse messages")).ToContainTextAsync(Wording.Of("permission for the"));
+        await Expect(tab.Card("Browse messages")).ToContainTextAsync(Wording.Of("permission for the", "Rights.cs"));
         await tab.ActAsync("Delete", "no configure permission", ("Type mails to confirm", "mails"));
         await tab.GoAsync("users");
         await Expect(tab.Page.Locator("main .note.critical")).ToContainTextAsync("admin");

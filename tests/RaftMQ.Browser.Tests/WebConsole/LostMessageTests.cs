@@ -37,9 +37,9 @@ public sealed class LostMessageTests(Chromium chromium, SharedCluster shared) : 
         await PublishAsync("", "planted", 25);
         await using Tab tab = await chromium.OpenConsoleAsync(_cluster.Url(1));
 
-        await Expect(Problem(tab, "planted: dead letters have nowhere to go"))
+        await Expect(Problem(tab, "planted: " + Wording.Of("dead letters have nowhere to go")))
             .ToContainTextAsync(new Regex("\"plantde\".*\"planted\""));
-        await Problem(tab, "planted: 25 messages were dropped").GetByRole(AriaRole.Link).ClickAsync();
+        await Problem(tab, "planted: 25 ").GetByRole(AriaRole.Link).ClickAsync();
 
         await Expect(tab.Card("Diagnosis").Locator(".badge")).ToHaveTextAsync(["losing", "no dead-letter route"]);
         await Expect(tab.Card("Recent drops")).ToContainTextAsync(Wording.Of("a consumer rejected the message"));

@@ -44,7 +44,7 @@ public sealed class StuckQueueTests(Chromium chromium, SharedCluster shared)
         await cluster.PublishAsync("tight", """{"id":12345678901234567891,"a,\" b":[]}""");
         await using Tab tab = await chromium.OpenConsoleAsync(cluster.Url(1), "queues/tight");
 
-        await Expect(tab.Card("Diagnosis")).ToContainTextAsync(Wording.Of("refuses new ones"));
+        await Expect(tab.Card("Diagnosis")).ToContainTextAsync(Wording.Of("refuses new ones", "Sentences.cs"));
         await tab.ActAsync("Raise the limit", "Changed", ("Message limit", "10"));
 
         await Expect(tab.Card("Diagnosis")).ToContainTextAsync(Wording.Of("nobody is receiving"));
@@ -185,7 +185,7 @@ public sealed class StuckQueueTests(Chromium chromium, SharedCluster shared)
         }
 
         await tab.Button("Search").ClickAsync();
-        await Expect(tab.Card("Browse messages")).ToContainTextAsync(Wording.Of("permission for the"));
+        await Expect(tab.Card("Browse messages")).ToContainTextAsync(Wording.Of("permission for the", "Rights.cs"));
         await tab.ShouldLookRightAsync("refused");
 
         await cluster.SendAsync("DELETE /v1/users/leaver/permissions/%2F");

@@ -79,10 +79,10 @@ public sealed class CompetingWorkerTests
         await end.CancelAsync();
         await Task.WhenAll(workers);
         done.Keys.Order().ShouldBe(Enumerable.Range(0, Jobs).Select(Name).Order());
-        JsonElement counts = JsonElement.Parse(
-            (await (await cluster.LeaderAsync()).SendAsync(HttpMethod.Get, $"/v1/queues/{Queue}", null, null)).Body);
-        int Count(string name) => counts.GetProperty(name).GetInt32();
-        (Count("published"), Count("accepted"), Count("bytes")).ShouldBe((Jobs, Jobs, 0));
+        QueueResponse queue = JsonElement.Parse(
+            (await (await cluster.LeaderAsync()).SendAsync(HttpMethod.Get, $"/v1/queues/{Queue}", null, null)).Body)
+            .As<QueueResponse>();
+        (queue.Published, queue.Accepted, queue.Bytes).ShouldBe((Jobs, Jobs, 0));
     }
 
     private static string Name(int job) => $"job-{job:D4}";

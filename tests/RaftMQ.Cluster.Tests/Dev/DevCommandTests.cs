@@ -50,7 +50,7 @@ public sealed class DevCommandTests : IDisposable
         target.Kill();
 
         await DevProcess.UntilSaysAsync(dev, Wording.Of("started again"));
-        dev.Output.ShouldContain(Wording.Of("signal 9"));
+        dev.Output.ShouldContain(Wording.Of("signal 9", "DevScreen.cs"));
         await Eventually.TrueAsync(async () => (await _run[1].ReportAsync())?.CaughtUp == true, () => dev.Output);
 
         using Process hanging = Process.GetProcessById(_run.PidOf(3));

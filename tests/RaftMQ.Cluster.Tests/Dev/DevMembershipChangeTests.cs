@@ -95,7 +95,7 @@ public sealed class DevMembershipChangeTests : IDisposable
         (await MembersAsync(1)).ShouldBe([1, 2]);
 
         // The state when an interrupted command is repeated.
-        (await SucceedAsync("remove", "3")).ShouldContain(Wording.Of("3 is not a member"));
+        (await SucceedAsync("remove", "3")).ShouldContain(Wording.Of("3 is not a member", "ChangeRefusalText.cs"));
     }
 
     [Fact(Explicit = true)]

@@ -8,7 +8,7 @@ namespace RaftMQ.Cluster.Tests.Disasters;
 public sealed partial class FailedEntryTests
 {
     private const int EntryFailed = 8;
-    
+
     /// <summary>A pattern for the operation, its queue and its user.</summary>
     private const string Purge = "purge-queue.*orders.*alice";
 
@@ -84,7 +84,7 @@ public sealed partial class FailedEntryTests
         string refusal = await RecoverAsync(program, EntryFailed, Into(skipped, "--skip", first));
         string second = EntryIndex().Match(refusal).Groups[1].Value;
         refusal.ShouldMatch($@"--skip {first} --skip {second}\b.*--skip {first} --stop-before {second}\b");
-        (await RecoverAsync(program, 2, Into(skipped, "--skip", "1000"))).ShouldContain(Wording.Of("has no entry 1000"));
+        (await RecoverAsync(program, 2, Into(skipped, "--skip", "1000"))).ShouldContain(Wording.Of("has no entry 1000", "RecoverCommand.cs"));
         await RecoverAsync(program, 2, Into(skipped, "--stop-before", "0"));
         (await RecoverAsync(program, 0, Into(skipped, "--skip", second, "--skip", first)))
             .ShouldMatch($@"\b{first}\b.*\b{second}\b.*\b2\b.*{Purge}");

@@ -161,7 +161,7 @@ public sealed class FormationTests
 
         RaftMqProcess damaged = cluster.Start(1);
         (await damaged.ExitAsync()).ShouldBe(3);
-        damaged.Output.ShouldContain(Wording.Of("offset"));
+        damaged.Output.ShouldContain(Wording.Of(" at offset ", "WalRecovery.cs"));
         damaged.Output.ShouldContain("0000000001.wal");
     }
 

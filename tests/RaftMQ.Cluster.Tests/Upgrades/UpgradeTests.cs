@@ -131,7 +131,7 @@ public sealed class UpgradeTests : IDisposable
 
     private async Task UpgradeStandbyAsync(string state)
     {
-        (await _cluster.OperateAsync(3, "status")).Output.ShouldContain(Wording.Of("waits for") + $" node {Standby}");
+        (await _cluster.OperateAsync(3, "status")).Output.ShouldContain(Wording.Of("waits for", "ClusterProblems.cs") + $" node {Standby}");
         string backup = Path.Combine(_cluster.Folder, "old.backup");
         await RunAsync(Old, ["backup", backup, .. UrlOf(Standby)]);
         await VerifyOpensAsync(["restore", backup], id: 1, state);
@@ -261,7 +261,7 @@ public sealed class UpgradeTests : IDisposable
             await _cluster.OperateAsync(leader, ["add", $"{Newcomer}", .. _cluster.AddressesOf(Newcomer)]);
 
         exitCode.ShouldBe(6);
-        output.ShouldContain(Wording.Of($"node {Newcomer} supports version 1"));
+        output.ShouldContain(Wording.Of($"node {Newcomer} supports version 1", "ChangeRefusalText.cs"));
     }
 
     private Task UntilLoggedAsync(int id, params string[] parts) => Eventually.TrueAsync(

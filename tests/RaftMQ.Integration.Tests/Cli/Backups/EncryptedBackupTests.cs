@@ -38,7 +38,7 @@ public sealed class EncryptedBackupTests : NodeProcessTestBase
         Directory.Delete(data, recursive: true);
 
         await RefusedAsync(bytes, null, 2, Wording.Of("a passphrase is needed"));
-        await RefusedAsync(bytes, "another passphrase", 3, Wording.Of("cannot be restored: "));
+        await RefusedAsync(bytes, "another passphrase", 3, Wording.Of("cannot be restored: ", "RestoreCommand.cs"));
         await RefusedAsync([.. bytes[..^1], (byte)~bytes[^1]], Passphrase, 3, Wording.Of("it is damaged or incomplete"));
         await RefusedAsync(Storage.Transfer.BackupFile.Head(), Passphrase, 3, "RAFTMQ_PASSPHRASE");
         (await RunAsync(

@@ -7,6 +7,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 using RaftMQ.Http;
 using RaftMQ.Http.Connections;
 using RaftMQ.Http.Queues;
+using RaftMQ.Node.Telemetry;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Operations;
@@ -98,7 +99,7 @@ public sealed class LargeStateTests(LargeState state) : IClassFixture<LargeState
 
         string text = await _http.GetStringAsync($"http://127.0.0.1:{port.Address.Port}/metrics?queue=stream*");
 
-        text.AsSpan().Count("\nraftmq_queue_reader_lag{").ShouldBe(LargeState.Readers);
+        text.AsSpan().Count($"\n{MetricTable.ReaderLag.PrometheusName}{{").ShouldBe(LargeState.Readers);
         _unread.ForEach(client => client.Dispose());
     }
 

@@ -45,6 +45,7 @@ public sealed partial class TenantSweepTests : IAsyncLifetime
     /// <param name="host">Whose virtual host the requests name.</param>
     /// <param name="things">Whose queues, users, connections and so on the requests name.</param>
     [SlowTheory]
+    [Trait("Category", "Sweep")]
     [InlineData(Own, Other)]
     [InlineData(Other, Own)]
     [InlineData(Other, Other)]
@@ -53,6 +54,7 @@ public sealed partial class TenantSweepTests : IAsyncLifetime
 
     /// <summary>Shows that the sweep would see a leak.</summary>
     [SlowFact]
+    [Trait("Category", "Sweep")]
     public async Task An_administrator_sees_the_names_of_the_other_tenant_in_many_responses() =>
         (await SweepAsync("admin", Own, Own)).Count(each => each.Text.Contains(Other, StringComparison.Ordinal))
             .ShouldBeGreaterThan(15);

@@ -46,6 +46,7 @@ public sealed class UnreadableMessageTests : IAsyncLifetime
     }
 
     [SlowFact]
+    [Trait("Category", "Sweep")]
     public async Task A_user_that_may_read_sees_the_marker()
     {
         await PermitTopicsAsync("later", ".*", Marker);

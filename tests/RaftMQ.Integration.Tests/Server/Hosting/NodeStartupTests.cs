@@ -71,7 +71,7 @@ public sealed class NodeStartupTests : IDisposable
         await Eventually.TrueAsync(
             async () => await node.SendAsync(HttpMethod.Get, "/healthz/ready", null) == HttpStatusCode.OK, () => "not ready");
 
-        node.Log.Lines.ShouldContain(line => line.Contains(Wording.Of("is imported")));
+        node.Log.Lines.ShouldContain(line => line.Contains(Wording.Of("is imported", "NodeStartup.cs")));
     }
 
     [Fact]
