@@ -62,7 +62,7 @@ public sealed record OverviewProblem(
     /// <summary>The exchange that has the problem, if any. The default exchange is named amq.default.</summary>
     public string? Exchange { get; init; }
 
-    /// <summary>The complete commands that the advice contains; null if it contains none.</summary>
+    /// <summary>The commands in the advice for which the console has a button or a page; null for none.</summary>
     public IReadOnlyList<string>? Commands { get; init; }
 
     /// <summary>For a limit that a request can raise: "vhost" or "cluster", whichever owns the limit.</summary>

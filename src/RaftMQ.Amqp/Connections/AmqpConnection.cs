@@ -265,7 +265,7 @@ internal sealed class AmqpConnection : IConnectedClient, IDisposable
 
     void IConnectedClient.OnUnread()
     {
-        _frames.GiveUpLease();
+        _frames.GiveUpGrant();
         foreach (AmqpChannel channel in _frames.Channels)
         {
             channel.SendSettlements();

@@ -119,8 +119,8 @@ internal sealed class FrameReader(PipeReader input, AmqpConnection connection)
         return _latest = await Upload.BeginAsync(connection, bytes);
     }
 
-    /// <inheritdoc cref="Upload.GiveUpLease"/>
-    public void GiveUpLease() => _latest?.GiveUpLease();
+    /// <inheritdoc cref="Upload.GiveUpGrant"/>
+    public void GiveUpGrant() => _latest?.GiveUpGrant();
 
     /// <summary>Awaits something that only the client can cause. Its heartbeat timeout applies meanwhile.</summary>
     public async Task WaitForClientAsync(Task client)

@@ -81,7 +81,7 @@ internal sealed class Upload(ByteBudget.Holder memory, long bytes)
     /// Turns the grant into a reservation, if the share allows. A paused reader must not keep the next upload waiting: a worker's
     /// acknowledgements, which could end the pause, may be behind that upload.
     /// </summary>
-    public void GiveUpLease()
+    public void GiveUpGrant()
     {
         if (_use == MemoryUse.Uploading && memory.TryReserve(bytes, MemoryUse.Incoming, earlierBytes: bytes))
         {

@@ -36,6 +36,7 @@ public static class ClusterProblems
     /// <summary>The lag at which the overview warns of a standby. The alert RaftMQStandbyLags has the same threshold.</summary>
     private const int StandbyWarningMs = 60_000;
 
+    private const string Replace = "raftmq cluster replace";
     private const string StandbyGuide = "docs/operations/disaster-recovery.md";
 
     public static MemberState StateOf(ClusterMember member, ClusterReport report) => member switch
@@ -152,7 +153,10 @@ public static class ClusterProblems
             else if (FaultOf(node, facts, survey) is var (code, defaultText, advice))
             {
                 string text = RemarksOn(node, survey.Report) is [_, ..] remarks ? string.Join("; ", remarks) : defaultText;
-                yield return new(Warning, code, $"node {node.Node}: {text}", advice, node.Node);
+                yield return new(Warning, code, $"node {node.Node}: {text}", advice, node.Node)
+                {
+                    Commands = code == "member-down" && survey.Report.Leader is not null ? [Replace] : null,
+                };
             }
 
             foreach (OverviewProblem problem in facts is null ? [] : NodeProblems.OfResources(node.Node, facts))
@@ -190,7 +194,7 @@ public static class ClusterProblems
             return (
                 "member-down", $"does not respond to node {all.Own.Cluster.Node}",
                 $"check that the node runs, and that the other nodes can reach it at {member.Peer}"
-                    + (hasLeader ? "; if the node is lost for good: raftmq cluster replace" : ""));
+                    + (hasLeader ? $"; if the node is lost for good: {Replace}" : ""));
         }
 
         if ((facts?.AcceptsPublishes ?? member.AcceptsPublishes) == false)
