@@ -84,7 +84,8 @@ public sealed partial class FailedEntryTests
         string refusal = await RecoverAsync(program, EntryFailed, Into(skipped, "--skip", first));
         string second = EntryIndex().Match(refusal).Groups[1].Value;
         refusal.ShouldMatch($@"--skip {first} --skip {second}\b.*--skip {first} --stop-before {second}\b");
-        (await RecoverAsync(program, 2, Into(skipped, "--skip", "1000"))).ShouldContain(Wording.Of("has no entry 1000", "RecoverCommand.cs"));
+        (await RecoverAsync(program, 2, Into(skipped, "--skip", "1000")))
+            .ShouldContain(Wording.Of("has no entry 1000", "RecoverCommand.cs"));
         await RecoverAsync(program, 2, Into(skipped, "--stop-before", "0"));
         (await RecoverAsync(program, 0, Into(skipped, "--skip", second, "--skip", first)))
             .ShouldMatch($@"\b{first}\b.*\b{second}\b.*\b2\b.*{Purge}");

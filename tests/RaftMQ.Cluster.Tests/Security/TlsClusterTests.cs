@@ -64,7 +64,8 @@ public sealed class TlsClusterTests
         (await load).ShouldAllBe(published => published > 10);
 
         // On a busy disk a copy may pause so long that a node warns of the unfinished files.
-        cluster.Outputs().LinesOf(LogEvent.CertificatesNotRenewed).ShouldAllBe(line => line.Contains(Wording.Of("; copy ", "CertificateSet.cs")));
+        cluster.Outputs().LinesOf(LogEvent.CertificatesNotRenewed)
+            .ShouldAllBe(line => line.Contains(Wording.Of("; copy ", "CertificateSet.cs")));
 
         // The connections between the nodes are older than the change. A restart opens new ones.
         await cluster.StopAsync(2);

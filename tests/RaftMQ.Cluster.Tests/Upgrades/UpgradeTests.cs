@@ -131,7 +131,8 @@ public sealed class UpgradeTests : IDisposable
 
     private async Task UpgradeStandbyAsync(string state)
     {
-        (await _cluster.OperateAsync(3, "status")).Output.ShouldContain(Wording.Of("waits for", "ClusterProblems.cs") + $" node {Standby}");
+        (await _cluster.OperateAsync(3, "status")).Output
+            .ShouldContain(Wording.Of("waits for", "ClusterProblems.cs") + $" node {Standby}");
         string backup = Path.Combine(_cluster.Folder, "old.backup");
         await RunAsync(Old, ["backup", backup, .. UrlOf(Standby)]);
         await VerifyOpensAsync(["restore", backup], id: 1, state);
@@ -261,7 +262,7 @@ public sealed class UpgradeTests : IDisposable
             await _cluster.OperateAsync(leader, ["add", $"{Newcomer}", .. _cluster.AddressesOf(Newcomer)]);
 
         exitCode.ShouldBe(6);
-        output.ShouldContain(Wording.Of($"node {Newcomer} supports version 1", "ChangeRefusalText.cs"));
+        output.ShouldContain(Wording.Of($"node {Newcomer} supports ", "ChangeRefusalText.cs") + "version 1");
     }
 
     private Task UntilLoggedAsync(int id, params string[] parts) => Eventually.TrueAsync(

@@ -16,8 +16,9 @@ public sealed class ErrorTextTests
     {
         foreach (Reason reason in Reason.All)
         {
-            foreach (string[] words in LineOf(new Problem(reason)).Split("raftmq ").Skip(1).Select(rest => rest.Split(' ', ';', ',')))
+            foreach (string command in LineOf(new Problem(reason)).Split("raftmq ").Skip(1))
             {
+                string[] words = command.Split(' ', ';', ',');
                 CommandLine.Parse(CommandLine.Build(), words).CommandResult.Command.Subcommands.ShouldBeEmpty(reason.Token);
             }
         }

@@ -25,7 +25,8 @@ public sealed class SecureCommandTests : IDisposable
         (int code, string output, string error) = await RunAsync($"init mq1,10.0.0.1 mq2 --json --password-file {PasswordFile}");
 
         (code, error).ShouldBe((0, ""));
-        string password = File.ReadAllText((string)JsonNode.Parse(output)![Wording.Of("passwordFile", "InitCommand.cs")]!).TrimEnd();
+        string file = (string)JsonNode.Parse(output)![Wording.Of("passwordFile", "InitCommand.cs")]!;
+        string password = File.ReadAllText(file).TrimEnd();
         output.ShouldNotContain(password);
         await using var node = new NodeCertificates(Path.Combine(Secrets, "mq1"), null, NullLogger.Instance);
         PasswordHash.Matches(password, node.AdminPasswordHash!).ShouldBeTrue();

@@ -54,7 +54,8 @@ public sealed class StartRetryTests : NodeProcessTestBase
 
         Process node = Start("serve", "--config", file.Path, "--tls-folder", folder);
 
-        (await UntilLogged(node, LogEvent.WaitingToStart)).ShouldContain(Wording.Of("check the clock of this machine", "CertificateSet.cs"));
+        (await UntilLogged(node, LogEvent.WaitingToStart))
+            .ShouldContain(Wording.Of("check the clock of this machine", "CertificateSet.cs"));
         await Stop(node);
         (await EndOf(node)).ShouldBe(0);
     }
