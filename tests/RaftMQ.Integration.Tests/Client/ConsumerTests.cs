@@ -117,6 +117,17 @@ public sealed class ConsumerTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task The_first_lease_has_the_length_of_the_options()
+    {
+        (Task loop, _) = await HoldAsync(TimeSpan.FromHours(1));
+
+        await _cluster.SkipTimeAsync((long)TimeSpan.FromMinutes(10).TotalMilliseconds);
+
+        (await _client.GetQueueAsync("jobs", Cancelled)).Held.ShouldBe(1);
+        await StopAsync(loop);
+    }
+
+    [Fact]
     public async Task The_loop_outlasts_an_outage_that_is_longer_than_the_retries()
     {
         await StartAsync(TimeProvider.System);
