@@ -1,3 +1,6 @@
+using System.Buffers;
+using System.Net.Sockets;
+
 namespace RaftMQ.Client;
 
 /// <summary>
@@ -13,6 +16,9 @@ internal partial class ApiClient(IReadOnlyList<Uri> nodes, ClientCredentials cre
     /// <summary>The maximum time for which a request is retried. An election takes far less.</summary>
     public const int MaxRetrySeconds = 30;
 
+    /// <summary>Each piece of a body that is sent or received restarts the timeout. At 10 kB/s, a piece takes 1.6 s.</summary>
+    private const int PieceBytes = 16 * 1024;
+
     private static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(500);
 
     private readonly Dictionary<string, HttpClient> _httpByScheme = [];
@@ -25,7 +31,10 @@ internal partial class ApiClient(IReadOnlyList<Uri> nodes, ClientCredentials cre
     /// <summary>How long a request is retried after its first failure.</summary>
     public TimeSpan RetryTimeout { get; init; } = TimeSpan.FromSeconds(MaxRetrySeconds);
 
-    /// <summary>The default timeout of one attempt. A minute is enough for a purge of many messages.</summary>
+    /// <summary>
+    /// The default timeout of one attempt, which begins again whenever bytes move. A minute is enough for a purge of many
+    /// messages.
+    /// </summary>
     public TimeSpan RequestTimeout { get; init; } = TimeSpan.FromSeconds(60);
 
     /// <summary>The clock of the retries. The timeout of one attempt is about the network, and so uses the real time.</summary>
@@ -68,14 +77,19 @@ internal partial class ApiClient(IReadOnlyList<Uri> nodes, ClientCredentials cre
     public virtual async Task<ApiReply> SendOnceAsync(Uri node, ApiRequest request, CancellationToken cancellation)
     {
         TimeSpan timeout = request.Timeout ?? RequestTimeout;
+        if (await WhyUnknownAsync(node, cancellation) is { } unknownName)
+        {
+            return NoResponse(node, wasSent: false, unknownName);
+        }
+
         using var limit = new TimeLimit(timeout, TimeProvider.System, cancellation);
         try
         {
             using HttpRequestMessage message = MessageOf(node, request);
+            message.Content = request.Body is { } json ? new JsonUpload(json, limit) : null;
             using HttpResponseMessage response =
                 await HttpOf(node).SendAsync(message, HttpCompletionOption.ResponseHeadersRead, limit.Token);
-            await response.Content.LoadIntoBufferAsync(request.MaxResponseBytes, limit.Token);
-            JsonElement body = ApiJson.Parse(await response.Content.ReadAsByteArrayAsync(limit.Token));
+            JsonElement body = ApiJson.Parse(await DownloadAsync(response.Content, request.MaxResponseBytes, limit));
             return ApiReply.Of(response, body, AuthorityOf(node));
         }
         catch (UnusableNodeException unusable)
@@ -173,12 +187,6 @@ internal partial class ApiClient(IReadOnlyList<Uri> nodes, ClientCredentials cre
             : $"{(request.Path.Contains('?') ? '&' : '?')}vhost={Uri.EscapeDataString(VirtualHost)}";
         string path = request.Path.StartsWith('/') ? request.Path : $"/v1/{request.Path}{host}";
         var message = new HttpRequestMessage(request.Method, new Uri(node, path));
-        if (request.Body is { } body)
-        {
-            message.Content = new ReadOnlyMemoryContent(body);
-            message.Content.Headers.ContentType = new MediaTypeHeaderValue("application/json");
-        }
-
         if (request.Key is { } key)
         {
             message.Headers.Add(HeaderNames.IdempotencyKey, key);
@@ -187,12 +195,95 @@ internal partial class ApiClient(IReadOnlyList<Uri> nodes, ClientCredentials cre
         return message;
     }
 
+    /// <exception cref="HttpRequestException">The response is too large, or the connection has ended.</exception>
+    private static async Task<byte[]> DownloadAsync(HttpContent content, int maxBytes, TimeLimit limit)
+    {
+        using var all = new MemoryStream();
+        byte[] piece = ArrayPool<byte>.Shared.Rent(PieceBytes);
+        try
+        {
+            Stream body = await content.ReadAsStreamAsync(limit.Token);
+            for (int read; (read = await body.ReadAsync(piece, limit.Token)) > 0;)
+            {
+                limit.Restart();
+                if (all.Length + read > maxBytes)
+                {
+                    throw new HttpRequestException(
+                        HttpRequestError.ConfigurationLimitExceeded, $"the response has more than {maxBytes} bytes");
+                }
+
+                await all.WriteAsync(piece.AsMemory(0, read), limit.Token);
+            }
+
+            return all.ToArray();
+        }
+        catch (IOException broken)
+        {
+            throw new HttpRequestException(HttpRequestError.ResponseEnded, broken.Message, broken);
+        }
+        finally
+        {
+            ArrayPool<byte>.Shared.Return(piece);
+        }
+    }
+
+    /// <summary>
+    /// Waits for the first lookup of a node's name, so that a slow name service does not use up the timeout of the request.
+    /// </summary>
+    /// <returns>Null if the name has an address.</returns>
+    private async Task<string?> WhyUnknownAsync(Uri node, CancellationToken cancellation)
+    {
+        try
+        {
+            await (node.HostNameType == UriHostNameType.Dns
+                ? ClientCredentials.Connector.KnowAsync(node.IdnHost, cancellation) : Task.CompletedTask)
+                .WaitAsync(credentials.ConnectTimeout, TimeProvider.System, cancellation);
+            return null;
+        }
+        catch (Exception failure) when (failure is SocketException or TimeoutException or ArgumentException)
+        {
+            return ConnectionText.UnknownName(node);
+        }
+    }
+
     private HttpClient HttpOf(Uri node)
     {
         lock (_httpByScheme)
         {
             ObjectDisposedException.ThrowIf(_isDisposed, typeof(RaftMQClient));
             return _httpByScheme.GetValueOrDefault(node.Scheme) ?? (_httpByScheme[node.Scheme] = credentials.CreateClient(node));
+        }
+    }
+
+    /// <summary>The body of a request.</summary>
+    private sealed class JsonUpload : HttpContent
+    {
+        private readonly ReadOnlyMemory<byte> _json;
+        private readonly TimeLimit _limit;
+
+        public JsonUpload(ReadOnlyMemory<byte> json, TimeLimit limit)
+        {
+            (_json, _limit) = (json, limit);
+            Headers.ContentType = new MediaTypeHeaderValue("application/json");
+        }
+
+        protected override Task SerializeToStreamAsync(Stream stream, TransportContext? context) =>
+            SerializeToStreamAsync(stream, context, CancellationToken.None);
+
+        protected override async Task SerializeToStreamAsync(
+            Stream stream, TransportContext? context, CancellationToken cancellationToken)
+        {
+            for (int sent = 0; sent < _json.Length; sent += PieceBytes)
+            {
+                await stream.WriteAsync(_json.Slice(sent, Math.Min(PieceBytes, _json.Length - sent)), cancellationToken);
+                _limit.Restart();
+            }
+        }
+
+        protected override bool TryComputeLength(out long length)
+        {
+            length = _json.Length;
+            return true;
         }
     }
 }

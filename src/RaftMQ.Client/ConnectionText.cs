@@ -9,6 +9,8 @@ internal static class ConnectionText
     public static string TimeoutOf(ClientCredentials credentials) =>
         $"it accepts no connection within {credentials.ConnectTimeout.TotalSeconds} s";
 
+    public static string UnknownName(Uri url) => $"the name {url.Host} cannot be resolved on this machine";
+
     /// <summary>Returns the reason why a request has failed, with advice on what the user can check.</summary>
     public static string Of(HttpRequestException failure, Uri url, ClientCredentials credentials)
     {
@@ -19,7 +21,7 @@ internal static class ConnectionText
 
         if (failure.HttpRequestError == HttpRequestError.NameResolutionError)
         {
-            return $"the name {url.Host} cannot be resolved on this machine";
+            return UnknownName(url);
         }
 
         bool isResponseWrong = failure.HttpRequestError is HttpRequestError.ResponseEnded or HttpRequestError.InvalidResponse;

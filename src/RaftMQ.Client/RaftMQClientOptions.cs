@@ -27,7 +27,10 @@ public sealed class RaftMQClientOptions
     /// <summary>Whether a password or a token may go to other machines without TLS.</summary>
     public bool AllowInsecure { get; set; }
 
-    /// <summary>How long the client waits for one node before it tries the next node. The default is 10 seconds.</summary>
+    /// <summary>
+    /// How long the client waits for a silent node before it tries the next node. A slow upload or download may take longer, as
+    /// long as bytes move. The default is 10 seconds.
+    /// </summary>
     public TimeSpan RequestTimeout { get; set; } = TimeSpan.FromSeconds(10);
 
     /// <summary>How long a request is retried after its first failure. 30 seconds by default, 5 minutes at most.</summary>

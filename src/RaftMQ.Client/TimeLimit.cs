@@ -6,9 +6,17 @@ namespace RaftMQ.Client;
 internal sealed class TimeLimit : CancellationTokenSource
 {
     private readonly CancellationTokenRegistration _caller;
+    private readonly TimeSpan _timeout;
 
     public TimeLimit(TimeSpan timeout, TimeProvider clock, CancellationToken cancellation)
-        : base(timeout, clock) => _caller = cancellation.Register(Cancel);
+        : base(timeout, clock)
+    {
+        _timeout = timeout;
+        _caller = cancellation.Register(Cancel);
+    }
+
+    /// <summary>Begins the timeout again, because the work has made progress.</summary>
+    public void Restart() => CancelAfter(_timeout);
 
     protected override void Dispose(bool disposing)
     {

@@ -67,13 +67,14 @@ public sealed partial class ProjectTests
     [MemberData(nameof(All))]
     public void A_project_refers_to_what_its_code_uses_and_to_nothing_more(string project)
     {
-        // "Playground.Browser" is inside the namespace "Playground", and needs no using for it.
+        // "Playground.Browser" is inside the namespace "Playground", and needs no using for it. "Sockets" is no project, but
+        // a file that its users compile.
         IEnumerable<string> used = Repository.Sources(FolderOf(project))
             .SelectMany(path => Namespace().Matches(Repository.Read(path)))
             .Select(match => match.Groups[1].Value)
             .Append(project.Split('.')[0])
             .Distinct()
-            .Except([project]);
+            .Except([project, "Sockets"]);
 
         References(project).Except(StartTheProgram.Contains(project) ? ["Cli"] : []).ShouldBe(used, ignoreOrder: true);
     }

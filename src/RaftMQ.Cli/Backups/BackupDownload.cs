@@ -7,10 +7,10 @@ internal sealed class BackupDownload(Uri node, CommandCredentials credentials) :
 {
     private const int PieceBytes = 256 * 1024;
 
-    /// <summary>
-    /// The timeout for the next piece of the backup. The node may pause, for example while it takes a snapshot. The node's own
-    /// timeout is shorter, so the node can still report the reason.
-    /// </summary>
+    /// <summary>The timeout for the first piece of the backup. The node first takes a snapshot, which may be large.</summary>
+    private static readonly TimeSpan SnapshotTimeout = TimeSpan.FromMinutes(30);
+
+    /// <summary>The timeout for each further piece.</summary>
     private static readonly TimeSpan ChunkTimeout = TimeSpan.FromSeconds(70);
 
     private readonly HttpClient _http = credentials.CreateClient(node);
@@ -27,7 +27,7 @@ internal sealed class BackupDownload(Uri node, CommandCredentials credentials) :
         // begin.
         (await WithTimeoutAsync(credentials.FirstResponseTimeout, token => GetAsync("/v1/node", token), cancellation)).Dispose();
         using HttpResponseMessage response = await WithTimeoutAsync(
-            ChunkTimeout, token => GetAsync("/v1/backup", token), cancellation);
+            SnapshotTimeout, token => GetAsync("/v1/backup", token), cancellation);
         if (response.StatusCode != HttpStatusCode.OK)
         {
             string text = await WithTimeoutAsync(ChunkTimeout, response.Content.ReadAsStringAsync, cancellation);

@@ -377,6 +377,9 @@ internal sealed class RemoteBroker(BrokerAddress address) : IAsyncDisposable
             AutomaticRecoveryEnabled = false,
             MaxInboundMessageBodySize = MaxBodyBytes,
             RequestedConnectionTimeout = address.ToCredentials().ConnectTimeout,
+
+            // This timeout would also cover the download of a large message. Heartbeats detect a broker that has failed.
+            ContinuationTimeout = TimeSpan.FromHours(1),
             RequestedHeartbeat = TimeSpan.FromSeconds(10),
             Ssl = new SslOption(url.IdnHost, enabled: BrokerAddress.UsesTls(url)) { CertificateValidationCallback = IsTrusted },
         };

@@ -1,8 +1,13 @@
+using RaftMQ.Sockets;
+
 namespace RaftMQ.Client.Login;
 
 /// <summary>The login of a client, and the certificate authorities that the client trusts.</summary>
 internal class ClientCredentials
 {
+    /// <summary>All clients of the process share the addresses that have worked.</summary>
+    public static HostConnector Connector { get; } = new();
+
     /// <summary>The password or the token; null for neither.</summary>
     public AuthenticationHeaderValue? Authorization { get; init; }
 
@@ -33,6 +38,7 @@ internal class ClientCredentials
             UseProxy = false,
             UseCookies = false,
             ConnectTimeout = ConnectTimeout,
+            ConnectCallback = Connector.ConnectAsync,
         };
         if (url.Scheme == Uri.UriSchemeHttps)
         {

@@ -15,8 +15,6 @@ internal static class ListenAddress
         "create certificates with `raftmq secure init` and set tls.folder, "
         + "or allow clear text with `raftmq serve --allow-insecure`";
 
-    private static readonly TimeSpan ResolveTimeout = TimeSpan.FromSeconds(5);
-
     /// <summary>The wildcard address, which stands for all IPv4 and IPv6 addresses of this machine.</summary>
     private static IPAddress Every => Socket.OSSupportsIPv6 ? IPAddress.IPv6Any : IPAddress.Any;
 
@@ -150,8 +148,7 @@ internal static class ListenAddress
 
         try
         {
-            using var limit = new CancellationTokenSource(ResolveTimeout, TimeProvider.System);
-            return await (lookup ?? Dns.GetHostAddressesAsync)(host, limit.Token);
+            return await (lookup ?? Dns.GetHostAddressesAsync)(host, CancellationToken.None);
         }
         catch (Exception failure) when (failure is SocketException or OperationCanceledException or InvalidOperationException)
         {

@@ -10,7 +10,14 @@ namespace RaftMQ.Server.Security;
 /// </summary>
 internal sealed class ClientTls(NodeCertificates certificates, ClientErrors errors)
 {
-    public static readonly TimeSpan HandshakeTimeout = TimeSpan.FromSeconds(10);
+    /// <summary>How long a client may take to begin its handshake.</summary>
+    private static readonly TimeSpan HelloTimeout = TimeSpan.FromSeconds(10);
+
+    /// <summary>
+    /// The timeout of the handshake. It is long, because it includes the wait for our processor when all clients reconnect at
+    /// once. The limits of the port evict handshakes when their places are needed.
+    /// </summary>
+    private static readonly TimeSpan HandshakeTimeout = TimeSpan.FromSeconds(60);
 
     /// <summary>Adds TLS to a port.</summary>
     /// <param name="protocol">The ALPN name of the protocol (RFC 7301). It matters only for clients that use ALPN.</param>
@@ -72,7 +79,7 @@ internal sealed class ClientTls(NodeCertificates certificates, ClientErrors erro
     {
         try
         {
-            using var timeout = new CancellationTokenSource(HandshakeTimeout, TimeProvider.System);
+            using var timeout = new CancellationTokenSource(HelloTimeout, TimeProvider.System);
             ReadResult read = await connection.Transport.Input.ReadAsync(timeout.Token);
             bool hasByte = new SequenceReader<byte>(read.Buffer).TryPeek(out byte first);
             if (!char.IsAsciiLetter((char)first))

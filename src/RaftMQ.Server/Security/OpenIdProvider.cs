@@ -22,9 +22,17 @@ internal sealed partial class OpenIdProvider : IOpenIdProvider
     /// <summary>The values of the header <c>typ</c> that providers give to access tokens (RFC 8725, section 3.11).</summary>
     private static readonly string[] AccessTokenTypes = ["jwt", "at+jwt", "bearer", "jose", "jws"];
 
-    private static readonly HttpClient Http = new(new SocketsHttpHandler { PooledConnectionLifetime = KeyLifetime })
+    /// <summary>How long a login waits for the keys. The request for them goes on, so a later login finds them.</summary>
+    private static readonly TimeSpan LoginWait = TimeSpan.FromSeconds(4);
+
+    private static readonly HttpClient Http = new(
+        new SocketsHttpHandler
+        {
+            PooledConnectionLifetime = KeyLifetime,
+            ConnectCallback = ClientCredentials.Connector.ConnectAsync,
+        })
     {
-        Timeout = TimeSpan.FromSeconds(4),
+        Timeout = TimeSpan.FromSeconds(30),
         MaxResponseContentBufferSize = 1 << 20,
     };
 
@@ -78,7 +86,8 @@ internal sealed partial class OpenIdProvider : IOpenIdProvider
         TokenValidationResult? result = await ValidateAsync(token);
         if (result is null or { Exception: SecurityTokenSignatureKeyNotFoundException })
         {
-            await NextFetchAsync();
+            await NextFetchAsync().WaitAsync(LoginWait, TimeProvider.System)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             result = await ValidateAsync(token) ?? throw new ProblemException(new Problem(Reason.NoProviderKeys));
         }
 

@@ -1,3 +1,5 @@
+using RaftMQ.Sockets;
+
 namespace RaftMQ.Transport.Links;
 
 /// <summary>
@@ -6,10 +8,10 @@ namespace RaftMQ.Transport.Links;
 /// </summary>
 internal sealed class Dialler(LinkContext context, PeerLink link)
 {
-    private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan FailureLogInterval = TimeSpan.FromMinutes(1);
 
     private readonly Backoff _backoff = new(context.Timeouts);
+    private readonly HostConnector _connector = new();
 
     /// <summary>The failures that were logged since <see cref="_logIntervalBegan"/>, or since the last connection.</summary>
     private readonly HashSet<(string Remote, string Reason)> _logged = [];
@@ -83,13 +85,25 @@ internal sealed class Dialler(LinkContext context, PeerLink link)
         }
 
         (Socket? socket, SocketError failure) =
-            await PeerSocket.ConnectAsync(_address, ConnectTimeout, link.Stopping).ConfigureAwait(false);
+            await PeerSocket.ConnectAsync(_connector, _address, link.Stopping).ConfigureAwait(false);
         if (socket is null)
         {
             LogFailure(PeerSocket.Explain(failure));
             return failure == SocketError.ConnectionRefused && _address.Equals(_reachedAt) ? DialResult.Ended : DialResult.Failed;
         }
 
+        DialResult result = await UseAsync(socket).ConfigureAwait(false);
+        if (result is DialResult.Failed or DialResult.Refused)
+        {
+            // A name may also have the address of another node, or of another program.
+            _connector.Reject(_address);
+        }
+
+        return result;
+    }
+
+    private async Task<DialResult> UseAsync(Socket socket)
+    {
         var stream = new NonBlockingSocketStream(socket);
         var connection = new PeerConnection(
             stream, socket.RemoteEndPoint, context.Watch, link.Stopping, context.Options.Certificates?.Invoke());

@@ -1,3 +1,5 @@
+using RaftMQ.Sockets;
+
 namespace RaftMQ.Transport.Links;
 
 /// <summary>
@@ -20,22 +22,20 @@ internal static class PeerSocket
     private const int LinuxTcpLevel = 6;
     private const int LinuxTcpUserTimeout = 18;
 
+    /// <summary>The timeout for one address. TCP repeats a lost first packet after one second.</summary>
+    private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(2);
+
     /// <summary>The options whose failure this process has logged.</summary>
     private static readonly ConcurrentDictionary<string, bool> Unsupported = [];
 
     /// <returns>The socket, or else why the attempt failed.</returns>
     public static async Task<(Socket? Socket, SocketError Error)> ConnectAsync(
-        EndPoint address, TimeSpan timeout, CancellationToken stopping)
+        HostConnector connector, EndPoint address, CancellationToken stopping)
     {
         Socket? socket = null;
         try
         {
-            socket = address is IPEndPoint ip
-                ? new Socket(ip.AddressFamily, SocketType.Stream, ProtocolType.Tcp)
-                : new Socket(SocketType.Stream, ProtocolType.Tcp);
-            using var timer = new CancellationTokenSource(timeout, TimeProvider.System);
-            using var limit = CancellationTokenSource.CreateLinkedTokenSource(stopping, timer.Token);
-            await socket.ConnectAsync(address, limit.Token).ConfigureAwait(false);
+            socket = await connector.ConnectAsync(address, ConnectTimeout, stopping).ConfigureAwait(false);
 
             // TCP can connect a socket to itself, if the operating system picks the target port as the local port. That
             // connection would also block the port on which the peer must listen.
@@ -66,7 +66,7 @@ internal static class PeerSocket
     public static string Explain(SocketError error) => error switch
     {
         SocketError.ConnectionRefused => "the connection was refused; start that node, or correct its peer address",
-        SocketError.TimedOut => "the attempt timed out; check that machine, the firewall and the name service",
+        SocketError.TimedOut => "the attempt timed out; check that machine and the firewall",
         SocketError.HostNotFound or SocketError.NoData or SocketError.TryAgain =>
             "the host name is unknown; correct the peer address, or check the name service",
         _ => $"socket error {error} ({new SocketException((int)error).Message}); check the network and the peer address",

@@ -100,8 +100,11 @@ export async function open({ method = 'GET', path: target, body, upload, key, ke
  * @returns {Promise<Result>}
  */
 export async function send(request, signal) {
-    const deadline = AbortSignal.timeout(30_000);
-    const response = await open(request, signal ? AbortSignal.any([signal, deadline]) : deadline);
+    // The timeout ends with the head of the response, and an upload has none. So a slow link does not trip it.
+    const silence = new AbortController();
+    const timer = request.upload ? undefined : setTimeout(() => silence.abort(new DOMException('', 'TimeoutError')), 30_000);
+    const stopped = signal ? AbortSignal.any([signal, silence.signal]) : silence.signal;
+    const response = await open(request, stopped).finally(() => clearTimeout(timer));
     return response.json().catch(noAnswer);
 }
 

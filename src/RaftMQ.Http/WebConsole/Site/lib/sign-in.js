@@ -2,7 +2,7 @@
 import { ApiError } from './api.js';
 
 const ATTEMPT_KEY = 'raftmq.signIn';
-const TIMEOUT_MS = 10_000;
+const TIMEOUT_MS = 30_000;
 const REDIRECT_URI = `${location.origin}/console/`;
 
 /**
