@@ -50,7 +50,7 @@ public sealed class PeerProgress
     /// <summary>The next entry to send. Always greater than <see cref="MatchIndex"/>.</summary>
     public LogIndex NextIndex { get; private set; }
 
-    /// <summary>Ticks since the peer's last response, or since the election if the peer has not responded yet.</summary>
+    /// <summary>Ticks since the peer was last heard, or since the election if it has not been heard yet.</summary>
     public int SilentTicks { get; private set; }
 
     /// <summary>
@@ -218,6 +218,9 @@ public sealed class PeerProgress
             Waits.Record(Math.Min(_pendingRoundTicks, timeoutTicks));
         }
     }
+
+    /// <summary>Records that bytes of the peer have arrived, behind which its responses may wait.</summary>
+    internal void OnBytes() => SilentTicks = 0;
 
     /// <summary>Records that the peer has acknowledged entries.</summary>
     /// <param name="match">The highest index that is durable on the peer.</param>

@@ -12,6 +12,26 @@ public sealed partial class RaftCore
     private int _rejectionPauseTicks;
     private LogIndex? _rejectedAtCommit;
 
+    /// <summary>
+    /// Call this while a large message of a server is arriving. On a slow link, heartbeats and their responses wait behind that
+    /// message, so its bytes take their place (docs/decisions/0071). This only delays elections, and so cannot affect safety.
+    /// </summary>
+    public void OnBytesFrom(ServerId server)
+    {
+        if (Role == Role.Leader)
+        {
+            PeerFor(server)?.OnBytes();
+        }
+        else if (Leader == server && OlderCopy is null && _electionElapsedTicks >= _options.HeartbeatTicks)
+        {
+            // Respond as to a heartbeat, so that the leader does not step down. The response confirms no entry and no round.
+            _electionElapsedTicks = 0;
+            Reply(new AppendEntriesResponse(
+                _options.Self, server, CurrentTerm, Success: false, LogIndex.Zero, LogPosition.Zero, ReadRound: 0,
+                AcceptsPublishes));
+        }
+    }
+
     private void OnAppendEntries(AppendEntries request)
     {
         if (request.Term < CurrentTerm)

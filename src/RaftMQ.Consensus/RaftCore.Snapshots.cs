@@ -107,13 +107,15 @@ public sealed partial class RaftCore
     /// Empty only at the end of the snapshot.
     /// </param>
     /// <param name="isLast">Whether the snapshot ends here.</param>
-    public void OnSnapshotLoaded(SnapshotLoad request, ReadOnlyMemory<byte> data, bool isLast)
+    /// <param name="totalBytes">See <see cref="SnapshotTransfer.TotalBytes"/>.</param>
+    public void OnSnapshotLoaded(SnapshotLoad request, ReadOnlyMemory<byte> data, bool isLast, long totalBytes = 0)
     {
         Invariant.Require(data.Length <= request.MaxBytes, "a piece of a snapshot is no larger than requested");
         Invariant.Require(data.Length > 0 || isLast, "only the end of a snapshot may be empty");
         if (PeerWaitingFor(request) is { } peer)
         {
             peer.Transfer!.Loading = null;
+            peer.Transfer.TotalBytes = totalBytes;
             SendPiece(peer, data, isLast);
         }
     }

@@ -19,6 +19,9 @@ public sealed class SnapshotTransfer
     /// <summary>The number of bytes that the follower is known to have stored. The next piece starts at this offset.</summary>
     public long Offset { get; private set; }
 
+    /// <summary>The expected size of the whole transfer, only to show its progress; 0 while it is unknown.</summary>
+    public long TotalBytes { get; internal set; }
+
     public bool IsPieceInFlight { get; private set; }
 
     /// <summary>The entry up to which the follower keeps its own message bodies.</summary>

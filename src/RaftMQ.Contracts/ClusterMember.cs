@@ -63,6 +63,9 @@ public record ClusterMember
     /// <summary>How many snapshot bytes the member has stored. Null unless the reporting leader is sending a snapshot.</summary>
     public long? SnapshotBytes { get; init; }
 
+    /// <summary>The expected size of that snapshot with its message bodies. Null until the leader has begun to read it.</summary>
+    public long? SnapshotTotalBytes { get; init; }
+
     /// <summary>
     /// How long the member has not replied to the leader. Null if this is less than an election timeout, or if the reporting node
     /// is not the leader.

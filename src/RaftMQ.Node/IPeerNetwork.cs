@@ -37,6 +37,9 @@ public interface IPeerEvents
     /// </summary>
     void OnProcessEnded(ServerId server);
 
+    /// <summary>Called again and again while a large message of a server arrives, each time after some more bytes.</summary>
+    void OnBytes(ServerId server);
+
     /// <summary>
     /// Called for each received message. The sender is in the same cluster as this node, or one of the two nodes has no cluster
     /// yet. The sender is always the server that introduced itself in the handshake.

@@ -47,7 +47,11 @@ public enum NodePhase
 /// Whether the member's data folder is an older copy. Such a member takes no part in the cluster.
 /// </param>
 public readonly record struct FollowerProgress(
-    NodeId Node, LogIndex MatchIndex, long? SnapshotBytes, long? SilentMs, bool AcceptsPublishes, bool HasOlderCopy = false);
+    NodeId Node, LogIndex MatchIndex, long? SnapshotBytes, long? SilentMs, bool AcceptsPublishes, bool HasOlderCopy = false)
+{
+    /// <summary>The expected size of the snapshot that is being sent; null if there is none, or it is not known yet.</summary>
+    public long? SnapshotTotalBytes { get; init; }
+}
 
 public sealed record NodeStatus
 {
@@ -72,6 +76,9 @@ public sealed record NodeStatus
 
     public LogPosition LastLog { get; init; }
 
+    /// <summary>The last entry that only a snapshot has. After a recovery, lower indexes may never have existed.</summary>
+    public LogIndex LogBase { get; init; }
+
     public LogIndex CommitIndex { get; init; }
 
     public LogIndex AppliedIndex { get; init; }
@@ -86,6 +93,12 @@ public sealed record NodeStatus
     /// cluster.
     /// </summary>
     public ServingPermit? Permit { get; init; }
+
+    /// <inheritdoc cref="QueueReplica.Stall"/>
+    public Stall Stall { get; init; }
+
+    /// <inheritdoc cref="QueueReplica.AreRequestsStuck"/>
+    public bool AreRequestsStuck { get; init; }
 
     /// <summary>The clock of the node, from which <see cref="BehindMs"/> and <see cref="LogTimeMs"/> come.</summary>
     public TimeProvider Clock { private get; init; } = TimeProvider.System;

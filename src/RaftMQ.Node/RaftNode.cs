@@ -224,6 +224,8 @@ public sealed class RaftNode : IQueueService, IAsyncDisposable, IPeerEvents
 
     void IPeerEvents.OnProcessEnded(ServerId server) => _inbox.Post(new ProcessEndedInput(server));
 
+    void IPeerEvents.OnBytes(ServerId server) => _inbox.Post(new PeerBytesInput(server));
+
     void IPeerEvents.OnMessage(ClusterId cluster, PeerMessage message)
     {
         if (message is PeerRpcMessage rpc)

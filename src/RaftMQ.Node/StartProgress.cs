@@ -18,6 +18,7 @@ public sealed class StartProgress(TimeProvider time, Action<string> say)
 
     private long _begin = time.GetTimestamp();
     private long _lastLine = time.GetTimestamp();
+    private ulong _restored;
     private ulong _first;
     private ulong _last;
     private ulong _counted;
@@ -39,7 +40,8 @@ public sealed class StartProgress(TimeProvider time, Action<string> say)
 
     /// <summary>Called after the whole log was read.</summary>
     /// <param name="restored">The last entry of the snapshot from which the state was restored.</param>
-    public void OnRecovered(LogIndex restored, LogIndex last) => (_counted, _last) = (restored.Value, last.Value);
+    public void OnRecovered(LogIndex restored, LogIndex last) =>
+        (_restored, _counted, _last) = (restored.Value, restored.Value, last.Value);
 
     /// <summary>Called with the index up to which the log is applied now.</summary>
     /// <param name="last">The current last entry of the log. It may be lower than at the start, if the log was truncated.</param>
@@ -60,8 +62,10 @@ public sealed class StartProgress(TimeProvider time, Action<string> say)
         else if (IsReplaying && IsDue(out double seconds))
         {
             double speed = (_counted - _first) / seconds;
-            long percent = Percent((long)_counted, (long)_last);
-            Say($"{Replaying}up to entry {_counted:N0} of {_last:N0}, {percent} %, {speed:N0} entries/s");
+
+            // Count from the snapshot. After a recovery, the indexes begin in the trillions.
+            (long done, long all) = ((long)(_counted - _restored), (long)(_last - _restored));
+            Say($"{Replaying}{done:N0} of {all:N0} entries, {Percent(done, all)} %, {speed:N0} entries/s");
         }
     }
 

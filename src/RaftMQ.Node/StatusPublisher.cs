@@ -67,6 +67,7 @@ internal sealed class StatusPublisher(NodeId node, TimeProvider clock)
         bool isStale = phase == NodePhase.Standby && (before.Phase != phase || before.IsStaleStandby) && !replica.HasAppliedAll;
         bool hasChanged = before.IsCaughtUp != isCaughtUp || before.CommitIndex != core.CommitIndex
             || before.IsStaleStandby != isStale || before.FailedSnapshotCheck != replica.FailedSnapshotCheck
+            || before.Stall != replica.Stall || before.AreRequestsStuck != replica.AreRequestsStuck
             || before.AppliedIndex != replica.AppliedIndex || before.LastLog != core.Log.Last
             || before.Gauges.MemoryBytes / GaugeStepBytes != replica.Machine.MemoryBytes / GaugeStepBytes
             || before.AcceptsPublishes != core.AcceptsPublishes || before.IsClusterFull != replica.Space.IsFull
@@ -94,11 +95,14 @@ internal sealed class StatusPublisher(NodeId node, TimeProvider clock)
                 Leader = replica.Leader,
                 Identity = replica.Identity,
                 LastLog = core.Log.Last,
+                LogBase = core.Log.Base.Index,
                 CommitIndex = core.CommitIndex,
                 AppliedIndex = replica.AppliedIndex,
                 IsCaughtUp = isCaughtUp,
                 IsStaleStandby = isStale,
                 Permit = permit,
+                Stall = replica.Stall,
+                AreRequestsStuck = replica.AreRequestsStuck,
                 CaughtUpAtMs = before.IsCaughtUp ? clock.NowMs() : before.CaughtUpAtMs,
                 LogTimeOffsetMs = isCaughtUp ? replica.Now.Milliseconds - clock.NowMs() : null,
                 Calendar = replica.Machine.Calendar,
@@ -143,7 +147,10 @@ internal sealed class StatusPublisher(NodeId node, TimeProvider clock)
     private static FollowerProgress ProgressOf(PeerProgress peer, QueueReplica replica) => new(
         peer.Server.Node, peer.MatchIndex, peer.Transfer?.Offset, replica.SilentMsOf(peer) is { } silentMs
             ? silentMs / SilenceStepMs * SilenceStepMs : null, peer.AcceptsPublishes,
-        peer.HasOlderCopy);
+        peer.HasOlderCopy)
+    {
+        SnapshotTotalBytes = peer.Transfer is { TotalBytes: > 0 } transfer ? transfer.TotalBytes : null,
+    };
 
     private void Publish(NodeStatus status)
     {

@@ -42,4 +42,12 @@ public readonly record struct ClusterFeatures(int Version)
     /// properties do not count when a retry is compared, so a request of version 1 is still recognised.
     /// </summary>
     public bool KeyedPublishesHaveAllProperties => Version >= 2;
+
+    /// <summary>
+    /// Whether a follower tells the leader that it makes no progress. Release 0.1.0 cannot read such a status report.
+    /// </summary>
+    public bool ReportsStalls => Version >= 2;
+
+    /// <summary>Whether passwords are hashed with Argon2id. Release 0.1.0 can verify only hashes of PBKDF2.</summary>
+    public bool HashesWithArgon2 => Version >= 2;
 }

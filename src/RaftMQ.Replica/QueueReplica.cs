@@ -5,7 +5,7 @@ namespace RaftMQ.Replica;
 /// for each turn, and may read the properties between turns. A production node and the simulator add only a thread, clocks and
 /// ports.
 /// </summary>
-public sealed class QueueReplica
+public sealed partial class QueueReplica
 {
     /// <summary>How long a stop waits for the last requests after leadership was handed over.</summary>
     private const int LastRequestsMs = 1_000;
@@ -72,7 +72,7 @@ public sealed class QueueReplica
         _standbys = new StandbyMonitor(_context, _memory);
         _reports = new(_context, _capacity, _memory, _requests, _idle, _cutOff, _standbys, _lostRuns, peers, _clocks);
         _bootstrap = new Bootstrap(_context, peers, recovered);
-        _persister = new OutputPersister(_context, _bootstrap, _capacity);
+        _persister = new OutputPersister(_context, _bootstrap, _capacity, _lostRuns.Contacts);
         _version = new VersionController(_context, peers, _snapshots);
         _membership = new MembershipController(_context, peers, _version);
         _messages = new PeerMessageRouter(_context, _bootstrap, _intake, _reports, _version, OnOlderCopy);
@@ -125,6 +125,12 @@ public sealed class QueueReplica
     /// all connections, even if the value increases later.
     /// </summary>
     public long ServesUntilMs => _cutOff.ServesUntilMs;
+
+    /// <summary>Why this node makes no progress, if it makes none.</summary>
+    public Stall Stall => _context.Stalls.Current;
+
+    /// <inheritdoc cref="BatchSender.IsStuck"/>
+    public bool AreRequestsStuck => _sender.IsStuck;
 
     /// <summary>The log time now. It also advances while no entry is appended.</summary>
     public LogTime Now => _context.Clock.Now;
@@ -248,126 +254,6 @@ public sealed class QueueReplica
         _backups.Stop();
     }
 
-    /// <summary>Handles one input. <see cref="EndTurn"/> later does the work that the input causes.</summary>
-    internal void Handle(ReplicaInput input)
-    {
-        OnInput?.Invoke(input);
-        _idle.OnInput(input);
-        switch (input)
-        {
-            case RequestInput { Request: PendingOperation operation }:
-                _requests.Start(operation);
-                break;
-            case RequestInput { Request: PendingStreamPoll poll }:
-                _requests.Start(poll);
-                break;
-            case RequestInput { Request: PendingChange change }:
-                _membership.Start(change);
-                break;
-            case RequestInput { Request: PendingBackup backup }:
-                _backups.Start(backup);
-                break;
-            case RequestInput { Request: var read }:
-                _sender.StopLingering();
-                _reads.Start(read);
-                break;
-            case PeerMessageInput peer:
-                _messages.OnMessage(peer);
-                break;
-            case PersistedInput persisted:
-                _snapshots.PaddingBytes = persisted.PaddingBytes;
-                _persister.OnPersisted(persisted.WriteId);
-                break;
-            case TickInput tick:
-                OnTick(tick);
-                break;
-            case ClockInput now:
-                _context.UpdateTime(now);
-                break;
-            case SkipTimeInput skip:
-                _timer.SkipTo(skip.TimeMs);
-                break;
-            case RequestGoneInput { Request: PendingChange change }:
-                _membership.Cancel(change);
-                break;
-            case RequestGoneInput { Request: PendingBackup backup }:
-                _backups.Cancel(backup);
-                break;
-            case RequestGoneInput { Request: var request }:
-                _requests.Cancel(request);
-                break;
-            case ApplyEntriesLoadedInput loaded:
-                _applier.OnLoaded(loaded);
-                break;
-            case PeerEntriesLoadedInput loaded:
-                Core.OnEntriesLoaded(loaded.Request, loaded.Entries);
-                break;
-            case SnapshotSavedInput saved:
-                _snapshots.OnSaved(saved);
-                break;
-            case LogReleasedInput released:
-                _persister.OnReleased(released.UpTo);
-                break;
-            case SnapshotLoadedInput loaded when BackupReader.IsForBackup(loaded.Request):
-                _backups.OnLoaded(loaded);
-                break;
-            case SnapshotGoneInput gone when BackupReader.IsForBackup(gone.Request):
-                _backups.OnSnapshotGone(gone.Request);
-                break;
-            case SnapshotLoadedInput loaded:
-                Core.OnSnapshotLoaded(loaded.Request, loaded.Data, loaded.IsLast);
-                break;
-            case SnapshotGoneInput gone:
-                Core.OnSnapshotGone(gone.Request);
-                break;
-            case SnapshotPieceSavedInput saved:
-                Core.OnSnapshotPieceSaved(saved.Piece, saved.KeptUpTo);
-                break;
-            case SnapshotPieceFailedInput failed:
-                _relay.OnPieceFailed(failed);
-                break;
-            case SnapshotInstalledInput installed:
-                _applier.OnSnapshotInstalled(installed.State);
-                break;
-            case ContentsLoadedInput loaded:
-                _requests.OnLoaded(loaded.Contents);
-                break;
-            case LinkUpInput up:
-                _links.OnLinkUp(up);
-                break;
-            case LinkDownInput down:
-                _links.OnLinkDown(down.Server);
-                break;
-            case ProcessEndedInput ended:
-                _links.OnProcessEnded(ended.Server);
-                break;
-            case PeerMetInput met:
-                _links.OnPeerMet(met.Peer, met.Address);
-                break;
-            case UnknownNodeInput stranger:
-                _version.OnUnknownNode(stranger);
-                break;
-            case AsideRemovedInput removed:
-                _bootstrap.SetAside.OnRemoved(removed);
-                break;
-            case DiskSpaceInput space:
-                _capacity.OnDiskSpace(space);
-                break;
-            case HeapPressureInput pressure:
-                _memory.OnPressure(pressure);
-                break;
-            case StopInput stop:
-                OnStop(stop.HandOver);
-                break;
-            case KillInput:
-                _context.End = ReplicaEnd.Stopped;
-                break;
-            default:
-                Invariant.Require(false, "every kind of input is handled");
-                break;
-        }
-    }
-
     /// <summary>Does the work that the inputs of this turn have caused: propose, persist, send, apply, reply.</summary>
     internal void EndTurn()
     {
@@ -395,7 +281,7 @@ public sealed class QueueReplica
 
         foreach (LoadRequest load in _output.Loads)
         {
-            _context.Ports.AskDisk(new PeerLoad(load));
+            _context.Stalls.Read(new PeerLoad(load));
         }
 
         // 3. A backup chooses its snapshot before the relay tells the disk which snapshots to keep.
@@ -457,6 +343,7 @@ public sealed class QueueReplica
         _standbys.OnTick();
         _links.OnTick();
         _capacity.OnTick();
+        _context.Stalls.OnTick(isDiskFull: _capacity.IsExhausted);
         _persister.OnTick();
         _requests.OnTick();
         _sender.OnTick();

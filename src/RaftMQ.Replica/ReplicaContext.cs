@@ -5,8 +5,8 @@ namespace RaftMQ.Replica;
 internal sealed class ReplicaContext(
     ReplicaOptions options, ServerIdentity identity, RaftCore core, QueueEngine machine, IReplicaPorts ports)
 {
-    /// <summary>A disk counts as stalled if one write takes this long.</summary>
-    private const int StalledDiskMs = 1_000;
+    /// <summary>A write is late if it takes this long.</summary>
+    private const int LateWriteMs = 1_000;
 
     /// <summary>The minimum time between two reports of a failed read, because a client can repeat the read.</summary>
     private const int BetweenFailedReadsMs = 1_000;
@@ -42,6 +42,11 @@ internal sealed class ReplicaContext(
     public EntryTimes EntryTimes { get; } = new();
 
     public InvalidMessages InvalidMessages => field ??= new InvalidMessages(this);
+
+    public StallDetector Stalls => field ??= new StallDetector(this);
+
+    /// <summary>Whether this node has lost its serving permit because it stalls, so that its clients need another node.</summary>
+    public bool IsCutOffByStall { get; set; }
 
     /// <summary>Monotonic milliseconds at the last <see cref="ClockInput"/>.</summary>
     public long NowMs { get; private set; }
@@ -91,6 +96,7 @@ internal sealed class ReplicaContext(
         _ when IsStopping => RequestOutcome.Stopping,
         not Role.Leader when !Options.Forward => RequestOutcome.NotLeader,
         _ when IsExcluded || IsStandby => RequestOutcome.NoLeader,
+        _ when IsCutOffByStall => RequestOutcome.NotReady,
         not Role.Leader when IsLagging => RequestOutcome.NotReady,
         _ => null,
     };
@@ -109,8 +115,9 @@ internal sealed class ReplicaContext(
     /// or it does not support the version of the entries. A lagging node refuses requests at once. Otherwise the clients would
     /// wait until their deadline, and the outcome would be unknown.
     /// </summary>
-    public bool IsLagging => Core.IsCatchingUpBySnapshot || NowMs - WritingSinceMs >= LagLimitMs
-        || NowMs - VersionRefusedMs < LagLimitMs;
+    public bool IsLagging => Core.IsCatchingUpBySnapshot || AreWritesLate || NowMs - VersionRefusedMs < LagLimitMs;
+
+    public bool AreWritesLate => NowMs - WritingSinceMs >= LagLimitMs;
 
     /// <summary>Whether this node is a voter, and <see cref="HasAppliedAll"/>.</summary>
     public bool IsCaughtUp => IsMember && HasAppliedAll;
@@ -128,7 +135,7 @@ internal sealed class ReplicaContext(
     /// The delay after which this node counts as lagging. Normally a disk completes a write, and a leader sends a lost entry
     /// again, within this time.
     /// </summary>
-    private int LagLimitMs => Math.Max(StalledDiskMs, ElectionTimeoutMs);
+    private int LagLimitMs => Math.Max(LateWriteMs, ElectionTimeoutMs);
 
     /// <summary>
     /// Reads the state for a request. A read changes nothing, so the node can go on after an exception (docs/decisions/0032).

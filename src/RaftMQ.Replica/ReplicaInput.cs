@@ -64,6 +64,9 @@ public sealed record LinkDownInput(ServerId Server) : ReplicaInput;
 /// </summary>
 public sealed record ProcessEndedInput(ServerId Server) : ReplicaInput;
 
+/// <summary>More bytes of a large message from a server have arrived. The message is not complete yet.</summary>
+public sealed record PeerBytesInput(ServerId From) : ReplicaInput;
+
 /// <summary>A message from another node.</summary>
 /// <param name="Cluster">The cluster of the sender when it sent the message; none if it was uninitialised.</param>
 public sealed record PeerMessageInput(ClusterId Cluster, PeerMessage Message) : ReplicaInput
@@ -79,17 +82,20 @@ public sealed record PeerMessageInput(ClusterId Cluster, PeerMessage Message) : 
 /// <param name="PaddingBytes">The total padding in the log since it was opened (<see cref="LogWriter.PaddingBytes"/>).</param>
 public sealed record PersistedInput(ulong WriteId, long PaddingBytes) : ReplicaInput;
 
+/// <summary>The reply to a read of the disk. Each read gets exactly one reply.</summary>
+public abstract record ReadResultInput : ReplicaInput;
+
 /// <summary>The reply to a <see cref="PeerLoad"/>.</summary>
 /// <param name="Entries">The entries; none if the log no longer has them.</param>
-public sealed record PeerEntriesLoadedInput(LoadRequest Request, ReadOnlyMemory<LogEntry> Entries) : ReplicaInput;
+public sealed record PeerEntriesLoadedInput(LoadRequest Request, ReadOnlyMemory<LogEntry> Entries) : ReadResultInput;
 
 /// <summary>The reply to an <see cref="ApplyLoad"/>.</summary>
 /// <param name="Entries">The entries; none if a snapshot has replaced the log in the meantime.</param>
-public sealed record ApplyEntriesLoadedInput(LogIndex First, ReadOnlyMemory<LogEntry> Entries) : ReplicaInput;
+public sealed record ApplyEntriesLoadedInput(LogIndex First, ReadOnlyMemory<LogEntry> Entries) : ReadResultInput;
 
 /// <summary>The reply to a <see cref="ContentLoad"/>.</summary>
 /// <param name="Contents">The encoded payloads of the messages, in the requested order.</param>
-public sealed record ContentsLoadedInput(IReadOnlyList<ReadOnlyMemory<byte>> Contents) : ReplicaInput;
+public sealed record ContentsLoadedInput(IReadOnlyList<ReadOnlyMemory<byte>> Contents) : ReadResultInput;
 
 /// <summary>The reply to a <see cref="SnapshotSave"/>.</summary>
 /// <param name="Bytes">The size of the durable snapshot. 0 if the disk had no space for it, if its check has failed, or if a
@@ -101,10 +107,14 @@ public sealed record SnapshotSavedInput(long Bytes, string? FailedCheck = null) 
 public sealed record LogReleasedInput(LogIndex UpTo) : ReplicaInput;
 
 /// <summary>The reply to a <see cref="SnapshotRead"/>.</summary>
-public sealed record SnapshotLoadedInput(SnapshotLoad Request, ReadOnlyMemory<byte> Data, bool IsLast) : ReplicaInput;
+public sealed record SnapshotLoadedInput(SnapshotLoad Request, ReadOnlyMemory<byte> Data, bool IsLast) : ReadResultInput
+{
+    /// <inheritdoc cref="SnapshotSource.TotalBytes"/>
+    public long TotalBytes { get; init; }
+}
 
 /// <summary>The snapshot of a <see cref="SnapshotRead"/> no longer exists.</summary>
-public sealed record SnapshotGoneInput(SnapshotLoad Request) : ReplicaInput;
+public sealed record SnapshotGoneInput(SnapshotLoad Request) : ReadResultInput;
 
 /// <summary>The piece of a <see cref="SnapshotPieceWrite"/> is stored.</summary>
 /// <param name="KeptUpTo">The entry up to which this node keeps its own bodies.</param>

@@ -61,8 +61,8 @@ public sealed class StartProgressTests
 
         _said.ShouldBe(
             [
-                "replaying the log: up to entry 252,000 of 1,001,000, 25 %, 250,000 entries/s",
-                "replaying the log: up to entry 502,000 of 1,001,000, 50 %, 250,000 entries/s",
+                "replaying the log: 251,000 of 1,000,000 entries, 25 %, 250,000 entries/s",
+                "replaying the log: 501,000 of 1,000,000 entries, 50 %, 250,000 entries/s",
             ]);
         _progress.IsReplaying.ShouldBeTrue();
     }

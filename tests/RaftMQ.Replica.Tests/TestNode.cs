@@ -19,6 +19,7 @@ internal sealed class TestNode(TestCluster cluster, uint id, ReplicaOptions opti
     private readonly HashSet<uint> _links = [];
     private readonly Queue<IReadOnlyList<ReceivedMessage>> _popped = new();
     private readonly Queue<ReplicaInput> _waiting = new();
+    private readonly Queue<DiskWork> _heldReads = new();
     private WriteAheadLog? _log;
     private DiskWorkers? _disk;
     private QueueReplica? _replica;
@@ -80,6 +81,20 @@ internal sealed class TestNode(TestCluster cluster, uint id, ReplicaOptions opti
 
     /// <summary>While held, the disk completes nothing.</summary>
     public bool DiskIsHeld { get; set; }
+
+    /// <summary>While held, the disk writes, but completes no read of entries or messages.</summary>
+    public bool ReadsAreHeld
+    {
+        get;
+        set
+        {
+            field = value;
+            while (!value && _heldReads.TryDequeue(out DiskWork? read))
+            {
+                _disk!.Post(read);
+            }
+        }
+    }
 
     /// <summary>The size of a step of a snapshot from the next start on; null for the default.</summary>
     public int? SnapshotStepBytes { get; set; }
@@ -315,7 +330,14 @@ internal sealed class TestNode(TestCluster cluster, uint id, ReplicaOptions opti
     void IReplicaPorts.AskDisk(DiskWork work)
     {
         SnapshotsAsked += work is SnapshotSave ? 1 : 0;
-        _disk!.Post(work);
+        if (ReadsAreHeld && work is ContentLoad or ApplyLoad or PeerLoad)
+        {
+            _heldReads.Enqueue(work);
+        }
+        else
+        {
+            _disk!.Post(work);
+        }
     }
 
     void IReplicaPorts.Complete(PendingRequest request)

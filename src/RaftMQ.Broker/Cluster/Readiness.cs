@@ -1,3 +1,5 @@
+using RaftMQ.Replica.Peers;
+
 namespace RaftMQ.Broker.Cluster;
 
 internal static class Readiness
@@ -15,6 +17,9 @@ internal static class Readiness
         _ when isStopping || status.Phase is NodePhase.Stopping or NodePhase.Stopped => new Problem(Reason.Stopping),
         { Phase: NodePhase.Removed or NodePhase.OlderCopy or NodePhase.Standby } or { Leader: null } =>
             Outcomes.NoLeader(status),
+        { Stall: Stall.Writes or Stall.Reads } => Problem.Of(
+            Reason.NotReady, $"this node stalls, because {StallText.Of(status.Stall)}", "use another node, and check that disk"),
+        { Stall: Stall.Apply } => new Problem(Reason.NotReady),
         { Phase: NodePhase.Member, Permit.HasEnded: true } =>
             new Problem(Reason.NoLeader, "this node is cut off: no leader has recently confirmed that it can reach this node"),
         { Role: not Role.Leader } when !forwards => new Problem(Reason.NotLeader),

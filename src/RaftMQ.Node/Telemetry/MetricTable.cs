@@ -31,12 +31,19 @@ public static class MetricTable
     public static readonly Metric NodesFull = Gauge(
         "raftmq.nodes.full", null, "1 if publishes are refused because disks or memory are full");
 
+    public static readonly Metric Problems = Gauge(
+        "raftmq.problems", "{problem}", "The problems in the overview of this node, except the diagnoses", "code", "severity",
+        "member");
+
     public static readonly Metric CertificateDaysLeft = Gauge(
         "raftmq.tls.certificate.days_left", "d", "Days until the first certificate in force expires");
 
     // Clients
     public static readonly Metric Connections = Gauge(
         "raftmq.connections", "{connection}", "Connections of clients to this node", Signals.Protocol);
+
+    public static readonly Metric BlockedConnections = Gauge(
+        "raftmq.connections.blocked", "{connection}", "Connections whose publishes this node has paused");
 
     public static readonly Metric Refusals = Counter(
         "raftmq.refusals", "{refusal}", "HTTP requests and AMQP publishes that were refused, by their code", Signals.Protocol,
@@ -72,7 +79,7 @@ public static class MetricTable
         "raftmq.raft.index", "{entry}", "The last log index, commit index and applied index of this node", "index");
 
     public static readonly Metric PeerLag = Gauge(
-        "raftmq.peer.lag", "{entry}", "On the leader: entries that another member does not have on its disk yet", "peer");
+        "raftmq.peer.lag", "{entry}", "On the leader: entries of its log that another member has not stored yet", "peer");
 
     public static readonly Metric PeerUp = Gauge(
         "raftmq.peer.up", null, "On the leader: 1 if another member has responded within the election timeout", "peer");

@@ -245,7 +245,7 @@ internal sealed class Applier(ReplicaContext context, SnapshotScheduler snapshot
         if (first <= last)
         {
             _isLoading = true;
-            context.Ports.AskDisk(new ApplyLoad(first, last, context.Options.ApplyLoadBytes));
+            context.Stalls.Read(new ApplyLoad(first, last, context.Options.ApplyLoadBytes));
         }
     }
 }

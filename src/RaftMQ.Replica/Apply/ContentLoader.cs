@@ -73,7 +73,7 @@ internal sealed class ContentLoader(ReplicaContext context)
         {
             _asked = [.. _loading.SelectMany(partial => partial.Missing.Select(place => (partial, place)))
                 .OrderBy(asked => MessageOf(asked).Entry).ThenBy(asked => MessageOf(asked).Offset)];
-            context.Ports.AskDisk(new ContentLoad([.. _asked.Select(MessageOf)]));
+            context.Stalls.Read(new ContentLoad([.. _asked.Select(MessageOf)]));
         }
     }
 

@@ -19,12 +19,16 @@ internal sealed class BatchSender
     private bool _mayHaveMoreToSend;
     private long _appliedMs = long.MinValue;
 
+    /// <summary>The last tick at which no batch was in flight.</summary>
+    private long _emptyMs;
+
     /// <summary>The number of waiting requests that may linger, and the end of their wait in monotonic milliseconds.</summary>
     private (int Count, long UntilMs) _lingering;
 
     public BatchSender(ReplicaContext context, BatchIntake intake)
     {
         (_context, _intake) = (context, intake);
+        _emptyMs = context.NowMs;
         _run = new ProcessRun(context.Identity.Server.Node.Value, context.Options.Seed);
         _window = new BatchWindow<PendingOperation>(Send, context.Options.MaxBatchBytes);
     }
@@ -51,7 +55,13 @@ internal sealed class BatchSender
     /// Whether this node can send, and one of its batches was applied recently. If so, the later batches will probably be
     /// applied, too.
     /// </summary>
-    public bool MakesProgress => CanSend && _appliedMs >= _context.NowMs - _context.Options.LeaderWaitMilliseconds;
+    public bool MakesProgress =>
+        CanSend && _appliedMs >= _context.NowMs - _context.Options.LeaderWaitMilliseconds - _window.TransferMs;
+
+    /// <summary>Whether batches have been in flight for longer than the request timeout, and none was applied.</summary>
+    public bool IsStuck =>
+        _context.NowMs - Math.Max(_appliedMs, _emptyMs) > _context.Options.RequestTimeoutMilliseconds + _window.TransferMs
+        && HasSent;
 
     /// <summary>Adds a request to the next batch.</summary>
     public void Add(PendingOperation operation)
@@ -106,6 +116,7 @@ internal sealed class BatchSender
     /// <summary>Retransmits the batches in flight if no batch was applied for a while.</summary>
     public void OnTick()
     {
+        _emptyMs = HasSent ? _emptyMs : _context.NowMs;
         if (_context.NowMs >= _nextCleaningMs)
         {
             _nextCleaningMs = _context.NowMs + CleaningMs;

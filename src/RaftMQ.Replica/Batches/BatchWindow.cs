@@ -41,6 +41,9 @@ internal sealed class BatchWindow<TRequest>(Action<ReadOnlyMemory<byte>> send, i
 
     public bool HasSent => _sent.Count > 0;
 
+    /// <summary>The time that the batches in flight may need on a slow link.</summary>
+    public long TransferMs => SlowLink.TransferMs(_sentBytes);
+
     /// <summary>The requests that are in no batch yet.</summary>
     public WaitingRequests<TRequest> Waiting { get; } = new();
 
@@ -91,11 +94,14 @@ internal sealed class BatchWindow<TRequest>(Action<ReadOnlyMemory<byte>> send, i
         }
     }
 
-    /// <summary>Retransmits the batches in flight if no batch was applied for a while.</summary>
+    /// <summary>
+    /// Retransmits the batches in flight if no batch was applied for a while. Large batches get more time, because a copy would
+    /// only delay them further on a slow link.
+    /// </summary>
     /// <param name="retryMs">The initial retry timeout. It doubles with each attempt.</param>
     public void OnTick(long nowMs, int retryMs)
     {
-        if (_sent.Count > 0 && nowMs - _progressMs >= (long)_retryFactor * retryMs)
+        if (_sent.Count > 0 && nowMs - _progressMs >= ((long)_retryFactor * retryMs) + TransferMs)
         {
             _retryFactor = Math.Min(2 * _retryFactor, MaxRetryFactor);
             _progressMs = nowMs;
@@ -235,4 +241,13 @@ internal sealed class BatchWindow<TRequest>(Action<ReadOnlyMemory<byte>> send, i
         batch = new SentBatch<TRequest>(++_lastNumber, _writer.Complete(_run, _lastNumber), parts, nowMs);
         return true;
     }
+}
+
+/// <summary>The slowest link between nodes for which the timeouts of requests allow.</summary>
+internal static class SlowLink
+{
+    /// <summary>16 Mbit/s: a link of 100 Mbit/s that carries each request to the leader, and on to five followers.</summary>
+    private const int BytesPerMs = 2_000;
+
+    public static long TransferMs(long bytes) => bytes / BytesPerMs;
 }

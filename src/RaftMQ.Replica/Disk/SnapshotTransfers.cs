@@ -37,7 +37,7 @@ internal sealed class SnapshotTransfers(IFileSystem files, ReplicaFolder folder,
 
         source.KeptUpTo = load.KeptUpTo;
         return source.TryRead(load.Offset, load.MaxBytes, out ReadOnlyMemory<byte> data, out bool isLast)
-            ? new SnapshotLoadedInput(load, data, isLast)
+            ? new SnapshotLoadedInput(load, data, isLast) { TotalBytes = source.TotalBytes }
             : new SnapshotGoneInput(load);
     }
 

@@ -12,6 +12,13 @@ public sealed record DiskFull(long? BudgetBytes) : ReplicaEvent;
 /// <param name="BudgetBytes">The maximum size of the data folder; null if no budget is in force.</param>
 public sealed record DiskReserveUsed(long? BudgetBytes) : ReplicaEvent;
 
+/// <summary>The disk of this node hangs, or is far too slow.</summary>
+/// <param name="Stall"><see cref="Stall.Writes"/> or <see cref="Stall.Reads"/>.</param>
+public sealed record DiskStalled(Stall Stall) : ReplicaEvent;
+
+/// <summary>A disk that was reported as stalled completes its work in time again.</summary>
+public sealed record DiskWorksAgain : ReplicaEvent;
+
 /// <summary>A snapshot of the leader replaced the data of this node.</summary>
 public sealed record SnapshotInstalled(LogPosition Last, long Messages, int Queues) : ReplicaEvent;
 

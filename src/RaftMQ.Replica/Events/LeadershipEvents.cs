@@ -9,9 +9,8 @@ public sealed record LeadershipLost(Term Term) : ReplicaEvent;
 /// <summary>This leader is stopping, and transfers leadership first.</summary>
 public sealed record LeaderStopping : ReplicaEvent;
 
-/// <summary>This leader transfers leadership, because its own disk stalls while other disks work.</summary>
-/// <param name="StalledMs">For how long the disk has not completed a write.</param>
-public sealed record LeaderDiskStalled(long StalledMs) : ReplicaEvent;
+/// <summary>This leader transfers leadership, because it stalls while another node does not.</summary>
+public sealed record LeaderStalled(Stall Stall) : ReplicaEvent;
 
 /// <summary>This leader transfers leadership, because its disk is full.</summary>
 public sealed record LeaderFull(NodeId Target) : ReplicaEvent;

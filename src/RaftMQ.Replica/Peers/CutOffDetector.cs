@@ -69,12 +69,20 @@ internal sealed class CutOffDetector(ReplicaContext context, PeerDirectory peers
             : MayServe && !MayLookDead ? Math.Max(_confirmedMs, ledMs ?? long.MinValue)
             : Math.Min(_confirmedMs, context.NowMs - LimitMs);
 
+        Stall stall = context.Stalls.Current;
+        context.IsCutOffByStall = IsCutOff && stall != Stall.None && context.Core.Leader is not null;
+
         // Do not report a cut-off if the node has no clients anyway, or is stopping. That reason was reported already.
         bool takesPart = MayServe && context is { Identity.Cluster.IsSet: true, IsStopping: false };
         if (IsCutOff ? !_wasCutOff && takesPart : _isReported)
         {
             _isReported = IsCutOff;
-            context.Ports.Report(IsCutOff ? new NodeCutOff() : new NodeHeardAgain());
+            context.Ports.Report(this switch
+            {
+                { IsCutOff: false } => new NodeHeardAgain(),
+                _ when context.IsCutOffByStall => new NodeCutOffByStall(stall),
+                _ => new NodeCutOff(),
+            });
         }
 
         _wasCutOff = IsCutOff;

@@ -3,7 +3,8 @@ namespace RaftMQ.Replica.Peers;
 /// <summary>
 /// The leader's side of <see cref="CutOffDetector"/>. Records when this leader last heard each node, and which time the leader
 /// may confirm to the node. All times are read at ticks. Between ticks the replica's clock is not updated, and can be far behind
-/// if the process was paused.
+/// if the process was paused. A stalled node counts as not heard while a majority makes progress, so it loses its clients like a
+/// node that is cut off (docs/decisions/0071).
 /// </summary>
 internal sealed class LeaderContacts(ReplicaContext context)
 {
@@ -14,6 +15,7 @@ internal sealed class LeaderContacts(ReplicaContext context)
     /// </summary>
     private readonly Queue<(ulong Round, long Ms)> _ticks = new();
     private Term _term;
+    private Func<ServerId, bool>? _makesProgress;
 
     /// <summary>
     /// The latest time at which this node is known to have been the newest leader, in monotonic milliseconds. Null unless this
@@ -26,6 +28,9 @@ internal sealed class LeaderContacts(ReplicaContext context)
 
     /// <summary>When a node was last heard in this term, in monotonic milliseconds.</summary>
     public long? HeardMs(NodeId node) => _contacts.GetValueOrDefault(node)?.HeardMs;
+
+    /// <summary>Whether a node has reported a stall in its last report to this leader; null before its first report.</summary>
+    public bool? IsStalled(NodeId node) => _contacts.GetValueOrDefault(node)?.IsStalled;
 
     /// <summary>
     /// Whether the witness reports that the process of the node has ended. False if the witness no longer responds.
@@ -55,6 +60,7 @@ internal sealed class LeaderContacts(ReplicaContext context)
         {
             Contact contact = ContactOf(peer);
             (contact.NewStamp, contact.EndedNode) = (report.Stamp, report.EndedNode);
+            contact.IsStalled = report.IsStalled;
         }
     }
 
@@ -106,6 +112,11 @@ internal sealed class LeaderContacts(ReplicaContext context)
     /// </summary>
     private void Update(PeerProgress peer, Contact contact)
     {
+        if (contact.IsStalled == true && Quorum.IsMajority(context.Core.Membership!, _makesProgress ??= MakesProgress))
+        {
+            return;
+        }
+
         if (contact.NewStamp != 0 && context.Core.IsActive(peer))
         {
             (contact.Stamp, contact.StampMs, contact.NewStamp) = (contact.NewStamp, context.NowMs, 0);
@@ -119,6 +130,11 @@ internal sealed class LeaderContacts(ReplicaContext context)
         HasUrgentConfirmation |= ConfirmableMs(contact) is { } confirmableMs
             && (contact.ConfirmedMs is not { } beforeMs || confirmableMs - beforeMs >= 2 * context.Options.ReportMilliseconds);
     }
+
+    private bool MakesProgress(ServerId voter) => voter == context.Identity.Server
+        ? context.Stalls.Current == Stall.None
+        : _contacts.GetValueOrDefault(voter.Node) is { IsStalled: false }
+            && context.Core.Peers.TryGetValue(voter.Node, out PeerProgress? peer) && context.Core.IsActive(peer);
 
     private long? ConfirmableMs(Contact contact) =>
         contact.Stamp != 0 && LedMs is { } ledMs ? Math.Min(contact.StampMs, ledMs) : null;
@@ -150,5 +166,8 @@ internal sealed class LeaderContacts(ReplicaContext context)
         public long? ConfirmedMs { get; set; }
 
         public uint EndedNode { get; set; }
+
+        /// <summary>Null before the first report.</summary>
+        public bool? IsStalled { get; set; }
     }
 }

@@ -72,4 +72,7 @@ public sealed record StatusReport(ServerId From, ServerId To, long WallMs) : Pee
     /// 0.
     /// </summary>
     public uint EndedNode { get; init; }
+
+    /// <summary>From a follower: whether it has a <see cref="Stall"/>. Always false in cluster version 1.</summary>
+    public bool IsStalled { get; init; }
 }

@@ -30,6 +30,8 @@ internal sealed class PeerMessageRouter(
                 OnRaftMessage(raft.Message, input.AreBatchesReadable);
                 break;
             case BatchMessage batch:
+                // The responses of this node may wait behind many batches.
+                context.Core.OnBytesFrom(message.From);
                 context.InvalidMessages.OnDropped(message.From.Node, intake.Receive(batch, input.AreBatchesReadable));
                 break;
             case StatusReport report:

@@ -26,7 +26,7 @@ internal sealed class StatusReports(
 
     private readonly record struct Status(
         ServerId? Leader, Term Term, (RequestOutcome Outcome, LimitReached Limit) Refusal, bool AwaitsMessages, bool IsIdle,
-        uint EndedNode, bool IsClockSet);
+        uint EndedNode, bool IsClockSet, bool IsStalled);
 
     /// <summary>
     /// Sends the commit index at once to the nodes whose clients wait for messages. The other nodes learn the commit index from
@@ -58,7 +58,8 @@ internal sealed class StatusReports(
             leads ? capacity.RefusalOfPublish(0) ?? default : (RequestOutcome.Replied, memory.Ceiling),
             !leads && context.NowMs - _awaitedMs < WaitPauseMs, idle.ReportsIdle,
             leads ? lostRuns.EndedNode : _suspect != 0 && peers.HasEnded(new NodeId(_suspect)) ? _suspect : 0,
-            context.Clock.IsSet);
+            context.Clock.IsSet,
+            !leads && context.Stalls.Current != Stall.None && context.Machine.Features.ReportsStalls);
         if (context.NowMs >= _nextMs || status != _sent || lostRuns.Contacts.HasUrgentConfirmation)
         {
             (_nextMs, _sent) = (context.NowMs + context.Options.ReportMilliseconds, status);
@@ -118,6 +119,7 @@ internal sealed class StatusReports(
                 AwaitsMessages = status.AwaitsMessages,
                 IsIdle = status.IsIdle,
                 Stamp = cutOff.Stamp,
+                IsStalled = status.IsStalled,
                 EndedNode = status.EndedNode,
             });
         }

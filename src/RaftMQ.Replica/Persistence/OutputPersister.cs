@@ -5,14 +5,14 @@ namespace RaftMQ.Replica.Persistence;
 /// deleted. Messages that depend on the stored data are sent when the data is durable (Figure 2: "updated on stable storage
 /// before responding").
 /// </summary>
-internal sealed class OutputPersister(ReplicaContext context, Bootstrap bootstrap, DiskCapacity capacity)
+internal sealed class OutputPersister(ReplicaContext context, Bootstrap bootstrap, DiskCapacity capacity, LeaderContacts contacts)
 {
     /// <summary>
     /// The maximum number of messages that wait for a stalled disk. Further messages are dropped, and Raft recovers by retrying.
     /// </summary>
     private const int MaxWaitingMessages = 4_096;
 
-    private readonly StalledDiskCheck _stalledDisk = new(context, capacity);
+    private readonly StalledLeaderCheck _stalledLeader = new(context, capacity, contacts);
     private readonly Queue<PendingWrite> _writes = new();
     private readonly Queue<(ulong WriteId, RaftMessage Message)> _messages = new();
     private ulong _lastWrite;
@@ -76,8 +76,8 @@ internal sealed class OutputPersister(ReplicaContext context, Bootstrap bootstra
 
     public void DropMessages() => _messages.Clear();
 
-    /// <summary>Transfers leadership if the disk of this leader has stalled.</summary>
-    public void OnTick() => _stalledDisk.Update(Oldest);
+    /// <summary>Transfers leadership if this leader has stalled.</summary>
+    public void OnTick() => _stalledLeader.Update(Oldest);
 
     /// <summary>Called when all writes up to the given id are durable.</summary>
     public void OnPersisted(ulong write)

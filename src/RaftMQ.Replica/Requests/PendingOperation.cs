@@ -102,7 +102,8 @@ public sealed class PendingOperation(QueueRequest request) : PendingRequest<Oper
     internal void BeginWait(ReplicaContext context, Deadlines deadlines)
     {
         LeaderDeadlineMs = context.NowMs + context.Options.LeaderWaitMilliseconds;
-        DeadlineMs = context.NowMs + Math.Max(context.Options.RequestTimeoutMilliseconds, context.Options.LeaderWaitMilliseconds);
+        DeadlineMs = context.NowMs + Math.Max(context.Options.RequestTimeoutMilliseconds, context.Options.LeaderWaitMilliseconds)
+            + SlowLink.TransferMs(request.Encoded.Length);
         deadlines.Set(this, LeaderDeadlineMs);
     }
 

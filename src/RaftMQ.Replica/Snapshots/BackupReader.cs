@@ -9,7 +9,8 @@ internal sealed class BackupReader(ReplicaContext context, SnapshotScheduler sna
     /// <summary>A client that does not ask for the next piece within this time counts as disconnected.</summary>
     private const int ClientTimeoutMs = 60_000;
 
-    private const int PieceBytes = 1024 * 1024;
+    /// <summary>A client that reads 10 kB/s needs less than half of its timeout for a piece.</summary>
+    private const int PieceBytes = 256 * 1024;
 
     private BackupProgress? _backup;
 
@@ -71,7 +72,8 @@ internal sealed class BackupReader(ReplicaContext context, SnapshotScheduler sna
             return;
         }
 
-        if (context.NowMs - backup.ActiveAtMs >= ClientTimeoutMs)
+        // The time in which the client waits for this node does not count.
+        if (_request is null && context.NowMs - backup.ActiveAtMs >= ClientTimeoutMs)
         {
             EndBackup(RequestOutcome.OutcomeUnknown);
         }
@@ -114,7 +116,7 @@ internal sealed class BackupReader(ReplicaContext context, SnapshotScheduler sna
     private void AskDisk(BackupProgress backup)
     {
         var load = new SnapshotLoad(backup.Reader, backup.Snapshot!.Value, backup.Offset, PieceBytes);
-        context.Ports.AskDisk(new SnapshotRead(load));
+        context.Stalls.Read(new SnapshotRead(load));
     }
 
     private void EndBackup(RequestOutcome outcome)

@@ -30,7 +30,7 @@ internal sealed class SnapshotRelay(ReplicaContext context)
         _isReceiving = context.Core.IsReceivingSnapshot;
         foreach (SnapshotLoad load in output.SnapshotLoads)
         {
-            context.Ports.AskDisk(new SnapshotRead(load));
+            context.Stalls.Read(new SnapshotRead(load));
         }
 
         foreach (SnapshotPiece piece in output.SnapshotPieces)

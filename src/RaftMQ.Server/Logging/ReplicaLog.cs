@@ -25,8 +25,8 @@ internal static class ReplicaLog
             case LeaderStopping:
                 ReplicaLogLines.LeaderStopping(logger);
                 break;
-            case LeaderDiskStalled e:
-                ReplicaLogLines.LeaderDiskStalled(logger, e.StalledMs);
+            case LeaderStalled e:
+                ReplicaLogLines.LeaderStalled(logger, StallText.Of(e.Stall));
                 break;
             case LeaderFull e:
                 ReplicaLogLines.LeaderFull(logger, e.Target);
@@ -150,6 +150,15 @@ internal static class ReplicaLog
                 break;
             case NodeCutOff:
                 ReplicaLogLines.NodeCutOff(logger);
+                break;
+            case NodeCutOffByStall e:
+                ReplicaLogLines.NodeCutOffByStall(logger, StallText.Of(e.Stall));
+                break;
+            case DiskStalled e:
+                ReplicaLogLines.DiskStalled(logger, StallText.Of(e.Stall));
+                break;
+            case DiskWorksAgain:
+                ReplicaLogLines.DiskWorksAgain(logger);
                 break;
             case InvalidMessageDropped e:
                 ReplicaLogLines.InvalidMessageDropped(logger, e.From, e.Reason, e.Dropped);

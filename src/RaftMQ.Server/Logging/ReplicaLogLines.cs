@@ -27,10 +27,8 @@ internal static partial class ReplicaLogLines
     public static partial void ClocksChanged(ILogger logger, double seconds);
 
     [LoggerMessage(
-        LogLevel.Warning,
-        "transferring leadership: the disk of this node has written nothing for {StalledMs} ms, and the disks of other "
-        + "nodes work; check the disk")]
-    public static partial void LeaderDiskStalled(ILogger logger, long stalledMs);
+        LogLevel.Warning, "this node transfers its leadership, because {Cause} and another node does better; check its disk")]
+    public static partial void LeaderStalled(ILogger logger, string cause);
 
     [LoggerMessage(
         LogLevel.Warning,
@@ -182,7 +180,7 @@ internal static partial class ReplicaLogLines
     [LoggerMessage(LogLevel.Warning, "node {Node} responds again, after {Seconds} s")]
     public static partial void PeerReachable(ILogger logger, NodeId node, string seconds);
 
-    [LoggerMessage(LogLevel.Warning, "this node has contact with a leader again, and accepts AMQP connections")]
+    [LoggerMessage(LogLevel.Warning, "a leader confirms this node again, so it accepts AMQP connections")]
     public static partial void NodeHeardAgain(ILogger logger);
 
     [LoggerMessage(
@@ -190,6 +188,18 @@ internal static partial class ReplicaLogLines
         "this node is cut off: no leader acknowledges its messages; the node closes its AMQP connections and refuses new "
         + "ones; check the network and the other nodes")]
     public static partial void NodeCutOff(ILogger logger);
+
+    [LoggerMessage(
+        LogLevel.Warning,
+        "this node closes its AMQP connections and refuses requests, because {Cause} and a majority does better; "
+        + "check its disk and its links")]
+    public static partial void NodeCutOffByStall(ILogger logger, string cause);
+
+    [LoggerMessage(LogLevel.Warning, "this node stalls, because {Cause}; check the disk of its data folder")]
+    public static partial void DiskStalled(ILogger logger, string cause);
+
+    [LoggerMessage(LogLevel.Warning, "the disk of this node works again")]
+    public static partial void DiskWorksAgain(ILogger logger);
 
     [LoggerMessage(
         LogLevel.Warning,

@@ -15,6 +15,7 @@ public sealed class SnapshotSource(IFileSystem files, LogPosition snapshot, Live
     private IEnumerator<byte[]>? _frames;
     private ReadOnlyMemory<byte> _rest;
     private long _at;
+    private long? _totalBytes;
     private (long Offset, byte[] Data, bool IsLast) _last;
 
     public LogPosition Snapshot { get; } = snapshot;
@@ -23,7 +24,19 @@ public sealed class SnapshotSource(IFileSystem files, LogPosition snapshot, Live
     /// The receiver keeps its own bodies up to this entry (<see cref="KeptBodies"/>). Pieces that are read from now on leave
     /// these bodies out.
     /// </summary>
-    public LogIndex KeptUpTo { get; set; }
+    public LogIndex KeptUpTo
+    {
+        get;
+        set
+        {
+            _totalBytes = value == field ? _totalBytes : null;
+            field = value;
+        }
+    }
+
+    /// <summary>The size of the stream, without the kept bodies. It is an estimate, within a few percent.</summary>
+    public long TotalBytes => _totalBytes ??=
+        files.LengthOf(_name) + live.In(KeptUpTo.Next, Snapshot.Index).Sum(part => TransferFrame.BytesOf(part));
 
     /// <summary>Returns the piece that starts at an offset.</summary>
     /// <param name="offset">

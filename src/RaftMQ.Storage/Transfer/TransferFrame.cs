@@ -33,6 +33,9 @@ internal static class TransferFrame
     /// <summary>The size of the index and offset fields that precede the bytes of an entry part.</summary>
     private const int EntryPartHeaderBytes = 12;
 
+    /// <summary>The size of the frame that carries a part.</summary>
+    public static long BytesOf(in EntryPart part) => HeaderBytes + EntryPartHeaderBytes + part.Length;
+
     /// <summary>Returns a frame as a new array.</summary>
     /// <param name="lastCrc">In: the checksum of the previous frame, or zero. Out: the checksum of this frame.</param>
     public static byte[] Of(FrameType type, ReadOnlySpan<byte> payload, ref uint lastCrc)

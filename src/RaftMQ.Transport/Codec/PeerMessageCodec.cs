@@ -43,7 +43,7 @@ internal static class PeerMessageCodec
         RaftPeerMessage { Message: InstallSnapshot install } => InstallSnapshotCodec.Size(install),
         RaftPeerMessage { Message: InstallSnapshotResponse } => InstallSnapshotCodec.ResponseBytes,
         BatchMessage batch => batch.Entry.Length,
-        StatusReport => StatusReportCodec.Bytes,
+        StatusReport report => StatusReportCodec.BytesOf(report),
         PeerRpcMessage rpc => sizeof(ulong) + 1 + sizeof(uint) + (long)rpc.Body.Length,
         BootstrapMessage bootstrap => sizeof(ulong) + (long)EntryCodec.Size(bootstrap.Entry),
         _ => throw new ArgumentException($"there is no frame type for {message.GetType().Name}", nameof(message)),

@@ -4,7 +4,10 @@ namespace RaftMQ.Transport.Codec;
 
 internal static class StatusReportCodec
 {
-    public const int Bytes = (2 * sizeof(ulong)) + 1 + 1 + (2 * sizeof(ulong)) + 1 + 1 + sizeof(ulong) + sizeof(uint);
+    private const int FixedBytes = (2 * sizeof(ulong)) + 1 + 1 + (2 * sizeof(ulong)) + 1 + 1 + sizeof(ulong) + sizeof(uint);
+
+    /// <summary>Only a stalled node writes the last field, so all other reports stay readable for release 0.1.0.</summary>
+    public static int BytesOf(StatusReport message) => FixedBytes + (message.IsStalled ? 1 : 0);
 
     public static void Write(ref WireWriter writer, StatusReport message)
     {
@@ -18,6 +21,10 @@ internal static class StatusReportCodec
         writer.Bool(message.IsIdle);
         writer.UInt64(message.Stamp);
         writer.UInt32(message.EndedNode);
+        if (message.IsStalled)
+        {
+            writer.Bool(true);
+        }
     }
 
     public static StatusReport Read(ref WireReader reader, ServerId from, ServerId to)
@@ -39,6 +46,7 @@ internal static class StatusReportCodec
             IsIdle = reader.Bool(),
             Stamp = reader.UInt64(),
             EndedNode = reader.UInt32(),
+            IsStalled = reader.OptionalFlag(),
         };
     }
 }

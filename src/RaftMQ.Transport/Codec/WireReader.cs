@@ -23,6 +23,9 @@ internal ref struct WireReader(ReadOnlySpan<byte> bytes)
         };
     }
 
+    /// <summary>Reads a last field that is written only if it is true.</summary>
+    public bool OptionalFlag() => _rest is [1] && Bool();
+
     public ushort UInt16() => BinaryPrimitives.ReadUInt16LittleEndian(Take(sizeof(ushort)));
 
     public uint UInt32() => BinaryPrimitives.ReadUInt32LittleEndian(Take(sizeof(uint)));

@@ -23,7 +23,10 @@ internal sealed class FrameReceiver(Stream stream, int maxFrameBytes) : IDisposa
     public int MaxFrameBytes { get; set; } = maxFrameBytes;
 
     /// <summary>Whether a part of a frame has arrived, and the rest has not.</summary>
-    public bool HasPartialFrame => _end > _start;
+    public bool HasPartialFrame => PartialBytes > 0;
+
+    /// <summary>The bytes that have arrived, and are not consumed yet.</summary>
+    public int PartialBytes => _end - _start;
 
     public int BufferBytes => _buffer.Length;
 

@@ -4,6 +4,15 @@ namespace RaftMQ.Transport.Links;
 internal sealed class InboundConnection(
     LinkContext context, PeerConnection connection, PeerLink link, ServerIdentity self, HandshakeMessage hello)
 {
+    /// <summary>
+    /// The bytes of a frame that count as one sign of life. With the default election timeout, a link must carry about
+    /// 3 Mbit/s. So a leader whose link only trickles is still replaced.
+    /// </summary>
+    private const int ProgressBytes = 64 * 1024;
+
+    /// <summary>The bytes of the incomplete frame that were reported as progress.</summary>
+    private int _reportedBytes;
+
     public ServerIdentity Self { get; } = self;
 
     public ServerIdentity Peer { get; } = hello.Identity;
@@ -43,7 +52,10 @@ internal sealed class InboundConnection(
                 }
 
                 Deliver(header.Cluster, message);
+                _reportedBytes = 0;
             }
+
+            ReportProgress();
         }
         while (await Connection.FillAsync().ConfigureAwait(false));
         return RefusalReason.None;
@@ -56,6 +68,15 @@ internal sealed class InboundConnection(
             Peer.Server, Connection.Remote, HandshakeRules.Advice(reason, byPeer: false, context.Versions, PeerVersions));
         await Connection.WriteAsync(HandshakeMessage.Refusal(context.Self, context.Versions, reason).Encode(withPreamble: false))
             .ConfigureAwait(false);
+    }
+
+    private void ReportProgress()
+    {
+        if (Connection.Receiver.PartialBytes - _reportedBytes >= ProgressBytes)
+        {
+            _reportedBytes = Connection.Receiver.PartialBytes;
+            context.Events.OnBytes(Peer.Server);
+        }
     }
 
     /// <summary>

@@ -156,6 +156,39 @@ public sealed class ThesisExtensionTests
     }
 
     [Fact]
+    public void A_leader_stays_while_a_large_message_of_a_follower_arrives()
+    {
+        Server leader = WithLog(1, 1).Elected();
+
+        for (int i = 0; i < 5 * ElectionTimeoutTicks; i++)
+        {
+            leader.Ticks(1).Core.OnBytesFrom(S2);
+        }
+
+        leader.Core.Role.ShouldBe(Role.Leader);
+        leader.Peer(S2).MatchIndex.ShouldBe(LogIndex.Zero);
+    }
+
+    [Theory]
+    [InlineData(2, false)]
+    [InlineData(3, true)]
+    public void Only_the_bytes_of_its_leader_keep_a_follower_from_an_election(uint sender, bool startsElection)
+    {
+        Server follower = WithLog(1, 1).Receive(Replicates(S2, 1, At(2, 1), 0));
+        follower.Sent();
+
+        for (int i = 0; i < 5 * ElectionTimeoutTicks; i++)
+        {
+            follower.Ticks(1).Core.OnBytesFrom(Id(sender));
+        }
+
+        RaftMessage[] sent = follower.Sent();
+        sent.OfType<RequestVote>().Any().ShouldBe(startsElection);
+        sent.OfType<AppendEntriesResponse>().Any().ShouldBe(!startsElection, "the leader must hear its follower, too");
+        sent.OfType<AppendEntriesResponse>().ShouldAllBe(response => !response.Success && response.ReadRound == 0);
+    }
+
+    [Fact]
     public void The_disk_space_of_a_silent_server_does_not_count()
     {
         Server leader = WithLog(1, 1).Elected();

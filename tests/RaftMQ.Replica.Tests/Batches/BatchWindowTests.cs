@@ -132,6 +132,15 @@ public sealed class BatchWindowTests
         SentBetween(1_000, 1_350).ShouldBe([1_100, 1_300]);
     }
 
+    [Fact]
+    public void A_large_batch_is_not_sent_again_while_it_may_still_be_on_a_slow_link()
+    {
+        Add(1, bytes: 2_000_000);
+        _sender.Send(0);
+
+        SentBetween(0, 1_200).ShouldHaveSingleItem().ShouldBe(RetryMs + 1_000);
+    }
+
     private IReadOnlyList<BatchPart<TestRequest>> Apply(ulong number, long nowMs)
     {
         var results = new EngineResults { Batch = number };

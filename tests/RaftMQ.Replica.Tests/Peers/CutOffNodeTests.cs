@@ -40,7 +40,11 @@ public sealed class CutOffNodeTests
         cluster.Changes = null;
         MsUntil(cluster, () => !node.IsCutOff).ShouldBeLessThan(1_100);
         cluster.Pass();
-        node.Reports.Where(report => report is NodeCutOff or NodeHeardAgain).ShouldBe([new NodeCutOff(), new NodeHeardAgain()]);
+
+        // A former leader that only receives learns of commits, and never gets their entries.
+        ReplicaEvent cause = isLeader && way == "outgoing" ? new NodeCutOffByStall(Stall.Apply) : new NodeCutOff();
+        node.Reports.Where(report => report is NodeCutOff or NodeCutOffByStall or NodeHeardAgain)
+            .ShouldBe([cause, new NodeHeardAgain()]);
     }
 
     [Fact]

@@ -19,7 +19,7 @@ public sealed class StalledDiskTests
         cluster.Until(() => cluster.Leader is { } leader && leader != former,
             atMostTicks: 2 * former.Replica.Core.ElectionTimeoutTicks);
 
-        former.Reports.OfType<LeaderDiskStalled>().ShouldNotBeEmpty();
+        former.Reports.OfType<LeaderStalled>().ShouldNotBeEmpty();
         cluster.Do(cluster.Leader!.Id, Ask.Publish("orders", "afterwards"u8)).Reply.Refusal.ShouldBe(Refusal.None);
         former.DiskIsHeld = false;
         cluster.Until(() => former.Replica.AppliedIndex == cluster.Leader!.Replica.AppliedIndex);
@@ -99,7 +99,7 @@ public sealed class StalledDiskTests
         cluster.Pass(150);
 
         cluster.Leader.ShouldBe(leader);
-        leader.Reports.Where(report => report is LeaderDiskStalled or LeaderFull).ShouldBeEmpty();
+        leader.Reports.Where(report => report is LeaderStalled or LeaderFull).ShouldBeEmpty();
         others[1].DiskIsHeld = false;
         leader.DiskIsHeld = false;
         cluster.Until(() => waiting.HasEnded);
@@ -137,7 +137,7 @@ public sealed class StalledDiskTests
         TestCluster cluster = WithQueue(seed: 54, out TestNode leader);
         PendingOperation[] all = [.. Enumerable.Range(0, 20).Select(_ => DoSlowly(cluster, leader))];
 
-        leader.Reports.Where(report => report is LeaderDiskStalled or LeaderFull).ShouldBeEmpty();
+        leader.Reports.Where(report => report is LeaderStalled or LeaderFull).ShouldBeEmpty();
         all.ShouldAllBe(request => request.Result.IsDone());
     }
 
@@ -176,7 +176,7 @@ public sealed class StalledDiskTests
         leader.Handle(new DiskSpaceInput(WalSpace.Exhausted, 0));
         cluster.Pass(200);
 
-        leader.Reports.OfType<LeaderDiskStalled>().ShouldBeEmpty();
+        leader.Reports.OfType<LeaderStalled>().ShouldBeEmpty();
     }
 
     [Fact]
@@ -213,7 +213,7 @@ public sealed class StalledDiskTests
         cluster.Pass(200);
 
         cluster.Leader.ShouldBe(leader);
-        leader.Reports.Where(report => report is LeaderDiskStalled or LeaderFull).ShouldBeEmpty();
+        leader.Reports.Where(report => report is LeaderStalled or LeaderFull).ShouldBeEmpty();
         waiting.HasEnded.ShouldBeFalse();
         foreach (TestNode node in cluster.Nodes)
         {

@@ -51,14 +51,18 @@ public sealed class BackupReaderTests
         _backups.Start(second);
         second.Result.Outcome.ShouldBe(RequestOutcome.Overloaded);
 
+        _node.Pass(600_000);
+        _backups.Update();
+        _backup.HasEnded.ShouldBeFalse("the time in which the client waits for its snapshot does not count");
+        SaveSnapshot();
+        SnapshotLoad load = _node.Work.OfType<SnapshotRead>().Single().Request;
+        _backups.OnLoaded(new SnapshotLoadedInput(load, new byte[10], IsLast: false));
         _node.Pass(60_000);
         _backups.Update();
-        _backup.Result.Outcome.ShouldBe(RequestOutcome.OutcomeUnknown);
         var third = new PendingBackup();
         _backups.Start(third);
 
         third.HasEnded.ShouldBeFalse();
-        _backups.WantsSnapshot.ShouldBeTrue();
     }
 
     [Fact]

@@ -99,6 +99,10 @@ public sealed class FrameFuzzTests
 
         public void OnProcessEnded(ServerId server) => Assert.Fail("no link was up");
 
+        public void OnBytes(ServerId server)
+        {
+        }
+
         public IDisposable? BeginScope<TState>(TState state)
             where TState : notnull => null;
 

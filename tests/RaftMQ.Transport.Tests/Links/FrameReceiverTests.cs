@@ -100,7 +100,8 @@ public sealed class FrameReceiverTests
             byte[] body = Frames.Of(ClusterId.None, message)[FrameHeader.Size..];
             FrameType type = PeerMessageCodec.TypeOf(message);
             bool endsAnywhere = type == FrameType.Batch;
-            for (int length = 0; length < body.Length && !endsAnywhere; length++)
+            int optionalBytes = message is StatusReport { IsStalled: true } ? 1 : 0;
+            for (int length = 0; length < body.Length - optionalBytes && !endsAnywhere; length++)
             {
                 Should.Throw<PeerProtocolException>(() => PeerMessageCodec.Read(type, body.AsSpan(0, length)));
             }

@@ -48,6 +48,24 @@ public sealed class PeerLinkTests
     }
 
     [Fact]
+    public async Task The_parts_of_a_large_message_are_signs_of_life()
+    {
+        IReadOnlyDictionary<uint, int> ports = TestNode.FreePorts(1, 2);
+        await using TestNode node = TestNode.Start(new ServerIdentity(Cluster, TestNode.Id(1)), ports);
+        using RawPeer peer = await RawPeer.HandshakeAsync(ports[1], new ServerIdentity(Cluster, TestNode.Id(2)), node.Server);
+        byte[] frame = Frames.Of(Cluster, new BatchMessage(TestNode.Id(2), node.Server, new byte[350_000]));
+
+        foreach ((int before, byte[] part) in frame.Chunk(100_000).SkipLast(1).Index())
+        {
+            await peer.SendAsync(part);
+            await Eventually.TrueAsync(() => node.Events.Progress.Count > before, () => $"part {before} was not reported");
+        }
+
+        node.Events.Progress.ShouldAllBe(sender => sender == TestNode.Id(2));
+        node.Events.Messages.ShouldBeEmpty();
+    }
+
+    [Fact]
     public async Task A_node_that_listens_on_all_addresses_can_be_reached_with_IPv4()
     {
         IReadOnlyDictionary<uint, int> ports = TestNode.FreePorts(1, 2);

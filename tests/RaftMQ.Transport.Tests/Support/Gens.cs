@@ -74,6 +74,7 @@ internal static class Gens
                 IsIdle = value % 3 == 0,
                 Stamp = ~(ulong)wallMs,
                 EndedNode = (uint)value,
+                IsStalled = value % 5 == 0,
             }));
 
     public static AppendEntries AppendOf(ServerId from, ServerId to, ulong term, LogPosition previous, params byte[][] payloads)

@@ -96,6 +96,11 @@ internal sealed class RecordedEvents : IPeerEvents
 
     public void OnProcessEnded(ServerId server) => Add(new Ended(server));
 
+    /// <summary>The senders of incomplete messages, once for each sign of progress.</summary>
+    public System.Collections.Concurrent.ConcurrentQueue<ServerId> Progress { get; } = new();
+
+    public void OnBytes(ServerId server) => Progress.Enqueue(server);
+
     public void OnMessage(ClusterId cluster, PeerMessage message)
     {
         LastReceivingThread = Thread.CurrentThread.Name;
