@@ -36,6 +36,11 @@ internal sealed class AmqpConnection : IConnectedClient, IDisposable
     /// <summary>The entry in the broker's list of clients. Null until the connection is open and counts for the limits.</summary>
     private ListedClient? _listed;
 
+    /// <summary>
+    /// When the handshake began, plus the time in which the client has waited for this node. See <see cref="Clocks.NowMs"/>.
+    /// </summary>
+    private long _handshakeBeganMs;
+
     public AmqpConnection(ConnectionContext socket, AmqpHandler handler, ILogger logger)
     {
         (_socket, _socketClosed, Handler, _logger) = (socket, socket.ConnectionClosed, handler, logger);
@@ -44,6 +49,7 @@ internal sealed class AmqpConnection : IConnectedClient, IDisposable
         Memory = handler.Broker.Memory.Open(Options.ConnectionBytes, OnEvicted);
         Outbox = new Outbox(Memory);
         _frames = new FrameReader(socket.Transport.Input, this);
+        _handshakeBeganMs = Clock.NowMs();
         _deadline = Clock.CreateTimer(
             _ => Abort("the client took too long to open the connection", isRoutine: Errors.User is null), null,
             TimeSpan.FromMilliseconds(Options.HandshakeMs), Timeout.InfiniteTimeSpan);
@@ -62,6 +68,9 @@ internal sealed class AmqpConnection : IConnectedClient, IDisposable
     public ConnectionErrors Errors { get; }
 
     public Traffic Traffic { get; }
+
+    /// <summary>The counters of all clients of this node.</summary>
+    public ClientCounters Counters => Handler.Broker.Clients.Counters;
 
     /// <summary>The session with the broker. Null until the handshake has opened the virtual host.</summary>
     public ConnectedSession Session { get; set; } = null!;
@@ -116,7 +125,7 @@ internal sealed class AmqpConnection : IConnectedClient, IDisposable
         {
             // Without a leader, close the socket before connection.start. If the socket closes later in the handshake, clients
             // report a wrong password.
-            if (await IsAmqpAsync() && await Handler.Broker.ReachesLeaderAsync())
+            if (await IsAmqpAsync() && await StopHandshakeClockAsync(Handler.Broker.ReachesLeaderAsync))
             {
                 await ServeAsync();
             }
@@ -137,6 +146,17 @@ internal sealed class AmqpConnection : IConnectedClient, IDisposable
         {
             await EndAsync();
         }
+    }
+
+    /// <summary>Awaits work of this node during the handshake. That time does not count against the client.</summary>
+    public async Task<T> StopHandshakeClockAsync<T>(Func<Task<T>> work)
+    {
+        long usedMs = Clock.NowMs() - _handshakeBeganMs;
+        AbortAfterIfOpen(Timeout.Infinite);
+        T result = await work();
+        _handshakeBeganMs = Clock.NowMs() - usedMs;
+        AbortAfterIfOpen((int)Math.Max(0, Options.HandshakeMs - usedMs));
+        return result;
     }
 
     /// <summary>Awaits a request of the session. If the request is refused, translates the refusal into an AMQP error.</summary>
@@ -323,15 +343,11 @@ internal sealed class AmqpConnection : IConnectedClient, IDisposable
         await handshake.RunAsync();
         Outbox.Time = Memory.Time;
         using CancellationTokenRegistration cutOff = Session.CloseWhenCutOff();
+        AbortAfterIfOpen(Timeout.Infinite);
         await Handler.Quotas.AddAsync(Session, Resource.Connections);
         _listed = new ListedClient(this, handshake, _socket, _frames);
         _socket.Features.Get<ConnectionGate.Handshake>()?.Dispose();
         Outbox.Send(FrameWriter.Method(0, AmqpMethod.ConnectionOpenOk, writer => writer.Octet(0)));
-        lock (_gate)
-        {
-            AbortAfter(HasEnded ? Options.LeaveMs : Timeout.Infinite);
-        }
-
         Handler.Broker.Clients.Add(_listed);
         await using var timers = new ConnectionTimers(this, _frames, handshake.HeartbeatSeconds);
         try
@@ -463,6 +479,18 @@ internal sealed class AmqpConnection : IConnectedClient, IDisposable
 
         // Free an incomplete frame now. Its grant has ended, and the end of the session takes a commit.
         await input.CompleteAsync();
+    }
+
+    /// <summary>A connection that is closing keeps its deadline.</summary>
+    private void AbortAfterIfOpen(int milliseconds)
+    {
+        lock (_gate)
+        {
+            if (!HasEnded)
+            {
+                AbortAfter(milliseconds);
+            }
+        }
     }
 
     private void AbortAfter(int milliseconds) =>

@@ -23,7 +23,7 @@ public sealed record AmqpOptions
     /// </summary>
     public int HeartbeatSeconds { get; init; } = 60;
 
-    /// <summary>How long a client may take to open the connection.</summary>
+    /// <summary>How long a client may take to open the connection. Time in which it waits for the node does not count.</summary>
     public int HandshakeMs { get; init; } = 10_000;
 
     /// <summary>

@@ -78,7 +78,8 @@ internal sealed class Handshake(AmqpConnection connection, FrameReader frames, C
         (Credentials credentials, bool wantsReason) = ReadLogin(arguments);
         try
         {
-            return await connection.Handler.Broker.LogInAsync(credentials, connection);
+            return await connection.StopHandshakeClockAsync(
+                () => connection.Handler.Broker.LogInAsync(credentials, connection).AsTask());
         }
         catch (ProblemException refused) when (!refused.Problem.IsAccessDenied)
         {
@@ -141,7 +142,7 @@ internal sealed class Handshake(AmqpConnection connection, FrameReader frames, C
         var name = new Utf8Text(new ArgumentReader(arguments).ShortBytes().ToArray());
         try
         {
-            return await login.OpenAsync(connection, name);
+            return await connection.StopHandshakeClockAsync(() => login.OpenAsync(connection, name));
         }
         catch (ProblemException refused) when (
             refused.Problem.IsAccessDenied || refused.Problem.Reason == Reason.NoSuchVirtualHost)

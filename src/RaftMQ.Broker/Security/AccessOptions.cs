@@ -43,8 +43,8 @@ public sealed record AccessOptions
     /// <summary>The maximum number of failed logins of one user in a minute.</summary>
     public int MaxFailedLoginsPerUser { get => LimitOfFailures(field, 30); init; }
 
-    /// <summary>The PBKDF2 iterations of a password hash. Only tests lower the value.</summary>
-    public int PasswordIterations { get; init; } = PasswordHash.Iterations;
+    /// <summary>The cost of the hash of a chosen password. Only tests set it.</summary>
+    public HashCost? PasswordCost { get; init; }
 
     private int LimitOfFailures(int chosen, int usual) =>
         chosen > 0 ? chosen : Guest == GuestAccess.Stored ? MaxFailuresOfSharedAddress : usual;

@@ -139,7 +139,7 @@ public sealed class Caller
     private async ValueTask RequireWithNewestUsersAsync<T>(
         T wanted, Func<Rights, T, string?> findMissing, CancellationToken cancellation)
     {
-        if (_access.Accounts.HasLeader)
+        if (_access.Accounts.CanRead)
         {
             await _access.Accounts.ReadAsync(cancellation);
         }

@@ -34,8 +34,8 @@ internal sealed class KnownAccounts(IQueueService queues, FirstAccounts first)
     /// <summary>Whether the node has been caught up since its start. Before that, its state may be of any age.</summary>
     public bool WasEverRecent => queues.Status.BehindMs is not null;
 
-    /// <summary>Whether the node knows a leader, which a linearizable read needs.</summary>
-    public bool HasLeader => queues.Status.Leader is not null;
+    /// <summary>Whether the node knows a leader and does not stall, as a linearizable read needs.</summary>
+    public bool CanRead => queues.Status is { Leader: not null, Stall: Replica.Peers.Stall.None };
 
     /// <summary>Reads the accounts from the cluster. Creates the <see cref="FirstAccounts"/> if they are missing.</summary>
     /// <exception cref="ProblemException">The cluster is unavailable.</exception>

@@ -196,7 +196,7 @@ internal sealed class Logins(AccessOptions options, KnownAccounts accounts, Pass
     private bool MayUseLatest(in Credentials shown) => shown.NeedsNoLeader || accounts.IsRecent;
 
     private async ValueTask<Accounts> ReadAsync(Credentials shown, CancellationToken cancellation) =>
-        shown.NeedsNoLeader && !accounts.HasLeader && accounts.Latest.Version > 0 ? accounts.Latest
+        shown.NeedsNoLeader && !accounts.CanRead && accounts.Latest.Version > 0 ? accounts.Latest
             : await accounts.ReadAsync(cancellation);
 
     private static ProblemException Refused(string what) => new(new Problem(Reason.NotAuthenticated, what));

@@ -1,12 +1,15 @@
 namespace RaftMQ.Broker.Security;
 
 /// <summary>
-/// Hashes and verifies passwords, one at a time and on a separate thread, so that logins never use more than one core. Verified
-/// passwords are cached, so later logins are fast.
+/// Hashes and verifies passwords. Slow hashes are computed one at a time and on a separate thread, so that logins never use more
+/// than one core. Their results are cached, so later logins are fast (docs/decisions/0023).
 /// </summary>
-/// <param name="iterations">See <see cref="AccessOptions.PasswordIterations"/>.</param>
-internal sealed class Passwords(int iterations)
+/// <param name="costOfTests">See <see cref="AccessOptions.PasswordCost"/>.</param>
+internal sealed class Passwords(IQueueService node, HashCost? costOfTests)
 {
+    /// <summary>The cache is emptied at this size, because it also keeps the hashes of former passwords.</summary>
+    private const int MaxCached = 100_000;
+
     /// <summary>The name under which all hashes take their turns that are not for a login.</summary>
     private const string NoLogin = "changes of users";
 
@@ -16,25 +19,40 @@ internal sealed class Passwords(int iterations)
     /// </summary>
     private static readonly FairSemaphore Turns = new(permits: 1, permitsOfUser: 1);
 
-    private readonly string _nothing = PasswordHash.OfNothing(iterations);
     private readonly byte[] _salt = RandomNumberGenerator.GetBytes(SHA256.HashSizeInBytes);
 
     /// <summary>
-    /// The cache of verified passwords: maps a stored hash to a fast hash of the password. An entry is evicted when its stored
-    /// hash is garbage-collected.
+    /// Maps a stored hash to a fast hash of its password. The fast hash of a chosen password is easy to crack, so it never leaves
+    /// this process.
     /// </summary>
-    private readonly ConditionalWeakTable<string, byte[]> _verified = [];
+    private readonly ConcurrentDictionary<string, byte[]> _verified = [];
 
-    /// <summary>Whether a stored hash is that of the password "guest". Evicted like <see cref="_verified"/>.</summary>
+    /// <summary>Whether a stored hash is that of the password "guest". An entry ends with its stored hash.</summary>
     private readonly ConditionalWeakTable<string, Task<bool>> _isOfGuest = [];
 
-    /// <summary>Whether a password equals the user's cached password; null if no password is cached.</summary>
+    /// <summary>Whether all nodes of the cluster can verify hashes of Argon2id.</summary>
+    public bool MayUseArgon2 => new ClusterFeatures(node.Status.ClusterVersion).HashesWithArgon2;
+
+    private HashCost SlowCost => costOfTests ?? (MayUseArgon2 ? HashCost.Argon2 : HashCost.Pbkdf2);
+
+    /// <summary>Whether a password is right; null if only a slow hash can tell. Never waits.</summary>
     public bool? IsVerified(User? user, string password)
     {
         byte[] fast = FastHashOf(password);
-        return user is not null && _verified.TryGetValue(user.PasswordHash, out byte[]? known)
-            ? CryptographicOperations.FixedTimeEquals(fast, known)
-            : null;
+        string hash = user?.PasswordHash ?? "";
+        if (_verified.TryGetValue(hash, out byte[]? known))
+        {
+            return CryptographicOperations.FixedTimeEquals(fast, known);
+        }
+
+        bool isFast = GeneratedPassword.IsGenerated(password) && PasswordHash.CostOf(hash) == HashCost.Fast;
+        if (!(isFast ? PasswordHash.Matches(password, hash) : MatchesWeak(password, hash)))
+        {
+            return null;
+        }
+
+        Remember(hash, password);
+        return true;
     }
 
     /// <summary>
@@ -55,13 +73,15 @@ internal sealed class Passwords(int iterations)
             return true;
         }
 
-        // A wrong password for a hash of RabbitMQ is checked against the dummy, too, so that the time reveals nothing.
+        // A wrong password for a fast hash is checked against a dummy, too, so that the time reveals nothing.
         string hash = user?.PasswordHash ?? "";
-        bool matches = MatchesWeak(password, hash)
-            || await RunAsync(() => PasswordHash.Matches(password, PasswordHash.IsValid(hash) ? hash : _nothing));
+        HashCost slow = SlowCost;
+        bool isSlow = PasswordHash.CostOf(hash) is { } cost && (cost != HashCost.Fast || cost == slow);
+        bool matches = await RunAsync(() => PasswordHash.Matches(password, isSlow ? hash : PasswordHash.OfNothing(slow)))
+            || (!isSlow && PasswordHash.Matches(password, hash));
         if (matches)
         {
-            _verified.AddOrUpdate(hash, FastHashOf(password));
+            Remember(hash, password);
         }
 
         return matches;
@@ -80,12 +100,27 @@ internal sealed class Passwords(int iterations)
     public Task<bool> HasGuestPasswordAsync(User user) =>
         _isOfGuest.GetValue(user.PasswordHash, _ => VerifyAsync(user, User.Guest));
 
-    public Task<string> HashAsync(string password, CancellationToken cancellation) =>
-        RunInTurnAsync(() => PasswordHash.Of(password, iterations), cancellation);
+    public async Task<string> HashAsync(string password, CancellationToken cancellation) => Remember(
+        GeneratedPassword.IsGenerated(password) ? PasswordHash.Of(password, HashCost.Fast)
+            : await RunInTurnAsync(() => PasswordHash.Of(password, SlowCost), cancellation),
+        password);
 
-    /// <summary>Makes the hash that replaces a hash of RabbitMQ.</summary>
-    public Task<string> ReplaceAsync(RabbitMqHash weak) =>
-        RunInTurnAsync(() => PasswordHash.Replacing(weak, iterations), CancellationToken.None);
+    /// <summary>Whether a hash should be replaced: a hash of RabbitMQ is too weak, and PBKDF2 takes too long.</summary>
+    public bool IsOutdated(string hash) => hash.StartsWith(PasswordHash.OutdatedPrefix, StringComparison.Ordinal)
+        ? SlowCost == HashCost.Argon2
+        : RabbitMqHash.Parse(hash) is not null;
+
+    /// <summary>Makes the hash that replaces an outdated hash of the same password.</summary>
+    public async Task<string> ReplaceAsync(string outdated, string password)
+    {
+        if ((RabbitMqHash.Parse(outdated) ?? PasswordHash.ReplacedSaltOf(outdated))?.Of(password) is not { } weak)
+        {
+            return await HashAsync(password, CancellationToken.None);
+        }
+
+        HashCost cost = GeneratedPassword.IsGenerated(password) ? HashCost.Fast : SlowCost;
+        return Remember(await RunInTurnAsync(() => PasswordHash.Replacing(weak, cost), CancellationToken.None), password);
+    }
 
     /// <summary>Whether a stored hash is the replacement of a hash of RabbitMQ, and so belongs to the same password.</summary>
     public static async Task<bool> ReplacesAsync(string stored, RabbitMqHash weak, CancellationToken cancellation) =>
@@ -105,6 +140,18 @@ internal sealed class Passwords(int iterations)
     private static Task<T> RunAsync<T>(Func<T> work) => Task.Factory.StartNew(
         work, CancellationToken.None, TaskCreationOptions.LongRunning | TaskCreationOptions.RunContinuationsAsynchronously,
         TaskScheduler.Default);
+
+    /// <returns>The hash.</returns>
+    private string Remember(string hash, string password)
+    {
+        if (_verified.Count >= MaxCached)
+        {
+            _verified.Clear();
+        }
+
+        _verified[hash] = FastHashOf(password);
+        return hash;
+    }
 
     private byte[] FastHashOf(string password) => SHA256.HashData([.. _salt, .. Encoding.UTF8.GetBytes(password)]);
 }

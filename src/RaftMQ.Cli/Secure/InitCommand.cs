@@ -6,13 +6,6 @@ namespace RaftMQ.Cli.Secure;
 /// </summary>
 internal static class InitCommand
 {
-    /// <summary>
-    /// The length of the generated password: 24 characters give about 139 bits of entropy. Its alphabet omits characters that
-    /// look alike.
-    /// </summary>
-    private const int PasswordLength = 24;
-    private const string PasswordCharacters = "abcdefghijkmnpqrstuvwxyzABCDEFGHJKLMNPQRSTUVWXYZ23456789";
-
     private const int MaxNodes = 100;
 
     public static Command Build()
@@ -81,8 +74,8 @@ internal static class InitCommand
     {
         string unfinished = $"{path}.{RandomNumberGenerator.GetHexString(8, lowercase: true)}.part";
         var secrets = new SecretsFolder(unfinished);
-        string password = RandomNumberGenerator.GetString(PasswordCharacters, PasswordLength);
-        string hash = PasswordHash.Of(password);
+        string password = GeneratedPassword.Create();
+        string hash = PasswordHash.Of(password, HashCost.Fast);
         var authority = CertificateAuthority.Create([]);
         try
         {

@@ -6,13 +6,6 @@ internal sealed class PasswordOptions
     private const int MinCharacters = UserRules.MinPasswordLength;
     private const int MaxCharacters = UserRules.MaxPasswordLength;
 
-    /// <summary>
-    /// The length of a generated password: 24 characters give 142 bits of entropy. No character of its alphabet needs quoting in
-    /// a shell.
-    /// </summary>
-    private const int GeneratedCharacters = 24;
-    private const string Alphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789";
-
     private readonly Option<bool>? _generate;
 
     private readonly Option<bool> _input = new("--password-stdin")
@@ -60,7 +53,7 @@ internal sealed class PasswordOptions
         }
 
         call.Api.RequirePrivate();
-        string? generated = choice == _input ? null : RandomNumberGenerator.GetString(Alphabet, GeneratedCharacters);
+        string? generated = choice == _input ? null : GeneratedPassword.Create();
         return (generated ?? ReadInput(), generated);
     }
 

@@ -7,8 +7,11 @@ internal abstract record NodeSettings
 {
     public HttpOptions Http { get; init; } = MemoryShares.Http;
 
-    /// <summary>The maximum number of client connections from one remote address.</summary>
-    public int MaxConnectionsPerAddress { get; init; } = 1_024;
+    /// <summary>
+    /// The maximum number of client connections from one remote address. The default is no limit in practice, because all honest
+    /// clients may come from one address. A full port evicts the connections that have not logged in.
+    /// </summary>
+    public int MaxConnectionsPerAddress { get; init; } = 1_000_000;
 
     /// <summary>For each protocol, the addresses whose connections begin with a PROXY header.</summary>
     public ImmutableDictionary<Protocol, IPNetwork[]> Balancers { get; init; } = [];

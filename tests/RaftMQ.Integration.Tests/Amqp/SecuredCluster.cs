@@ -18,7 +18,7 @@ internal static class SecuredCluster
         TestCluster.StartAsync(
             nodes,
             limits: options => options with { MaxHandshakes = maxHandshakes ?? options.MaxHandshakes },
-            access: (access ?? new AccessOptions()) with { PasswordIterations = 1 });
+            access: (access ?? new AccessOptions()) with { PasswordCost = HashCost.Fast });
 
     public static async Task DoAsync<T>(this TestCluster cluster, T operation)
         where T : IOperation
@@ -30,7 +30,7 @@ internal static class SecuredCluster
     /// <summary>Adds a user with a permission in the default virtual host.</summary>
     public static async Task AddUserAsync(this TestCluster cluster, string name, string configure, string write, string read)
     {
-        await cluster.DoAsync(new SetUser(name) { PasswordHash = PasswordHash.Of(Password, iterations: 1) });
+        await cluster.DoAsync(new SetUser(name) { PasswordHash = PasswordHash.Of(Password, HashCost.Fast) });
         await cluster.DoAsync(new SetPermission(new Permission(name, 0, configure, write, read)));
     }
 

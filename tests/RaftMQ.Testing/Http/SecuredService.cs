@@ -35,8 +35,8 @@ internal sealed class SecuredService : IAsyncDisposable
         var options = new AccessOptions
         {
             Guest = GuestAccess.Off,
-            AdminPasswordHash = PasswordHash.Of(Password, iterations: 1),
-            PasswordIterations = 1,
+            AdminPasswordHash = PasswordHash.Of(Password, HashCost.Fast),
+            PasswordCost = HashCost.Fast,
         };
         var secured = new SecuredService
         {

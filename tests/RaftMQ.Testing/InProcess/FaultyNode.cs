@@ -27,6 +27,7 @@ public sealed class FaultyNode(RaftNode node, TimeProvider clock) : IQueueServic
     private Tuple<NodeStatus, NodeStatus>? _pinned;
     private (int, long)? _inFlight;
     private int _localReads;
+    private int _pausedReads;
     private int _receivedBytes;
 
     public TimeProvider Clock => clock;
@@ -129,6 +130,9 @@ public sealed class FaultyNode(RaftNode node, TimeProvider clock) : IQueueServic
 
     /// <summary>Linearizable reads wait for this task.</summary>
     public Task ReadyToRead { get; set; } = Task.CompletedTask;
+
+    /// <summary>How many linearizable reads have had to wait for <see cref="ReadyToRead"/>.</summary>
+    public int PausedReads => Volatile.Read(ref _pausedReads);
 
     /// <summary>Runs before message payloads are read from the log.</summary>
     public Func<Task> BeforeLoad { get; set; } = () => Task.CompletedTask;
@@ -237,7 +241,9 @@ public sealed class FaultyNode(RaftNode node, TimeProvider clock) : IQueueServic
 
     public async ValueTask<ReadResult<TValue>> ReadAsync<TValue>(Func<QueueEngine, TValue> read, CancellationToken cancellation)
     {
-        await ReadyToRead;
+        Task ready = ReadyToRead;
+        Interlocked.Add(ref _pausedReads, ready.IsCompleted ? 0 : 1);
+        await ready;
         return Refusal<TValue>() ?? await node.ReadAsync(OrThrow(OfSnapshot(read)), cancellation);
     }
 

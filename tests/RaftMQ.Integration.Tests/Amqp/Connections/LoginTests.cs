@@ -27,6 +27,29 @@ public sealed class LoginTests
         cluster.Clients.All.ShouldHaveSingleItem().Caller.Login.User.ShouldBe("shop");
     }
 
+    [Fact]
+    public async Task The_time_in_which_a_client_waits_for_its_login_does_not_count_against_it()
+    {
+        await using TestCluster cluster = await SecuredCluster.StartAsync();
+        await cluster.AddUserAsync("shop", "", "", "");
+        TaskCompletionSource[] reads = [new(), new()];
+        cluster.Clock.Freeze();
+        cluster.Node.FallBehind();
+        cluster.Node.ReadyToRead = reads[0].Task;
+
+        // The node reads before it sends connection.start, and again for the users.
+        Task<IConnection> login = cluster.LogInAsync("shop");
+        foreach ((int done, TaskCompletionSource read) in reads.Index())
+        {
+            await TestCluster.EventuallyAsync(() => cluster.Node.PausedReads > done);
+            cluster.Clock.Advance(TimeSpan.FromMinutes(1));
+            cluster.Node.ReadyToRead = reads[^1].Task;
+            read.SetResult();
+        }
+
+        await using IConnection connection = await login;
+    }
+
     [Theory]
     [InlineData("user")]
     [InlineData("permission")]
@@ -119,7 +142,7 @@ public sealed class LoginTests
     {
         await using TestCluster cluster = await TestCluster.StartAsync(
             limits: options => options with { MaxConnections = 20, MaxNodeChannels = 30 },
-            access: new AccessOptions { PasswordIterations = 1 });
+            access: new AccessOptions { PasswordCost = HashCost.Fast });
         await cluster.AddUserAsync("leaking", "", "", "");
         await cluster.AddUserAsync("shop", "", "", "");
         var leaked = new List<IConnection>();

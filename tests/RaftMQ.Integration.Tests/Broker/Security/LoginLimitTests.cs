@@ -234,8 +234,8 @@ public sealed class LoginLimitTests
     {
         await using SecuredService node = await StartAsync(options => options with
         {
-            AdminPasswordHash = PasswordHash.Of(Password),
-            PasswordIterations = PasswordHash.Iterations,
+            AdminPasswordHash = PasswordHash.Of(Password, HashCost.Pbkdf2),
+            PasswordCost = HashCost.Pbkdf2,
         });
         await node.As("admin").Put("/v1/users/without-password", "{}");
         await node.As("admin").Put(

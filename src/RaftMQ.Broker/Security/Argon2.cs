@@ -1,0 +1,52 @@
+using System.Runtime.InteropServices;
+using Org.BouncyCastle.Crypto.Generators;
+using Org.BouncyCastle.Crypto.Parameters;
+
+namespace RaftMQ.Broker.Security;
+
+/// <summary>
+/// Argon2id with one lane (RFC 9106). libsodium computes it about five times as fast as managed code. But a native library cannot
+/// be inside a single file, so a program that was copied without the library uses Bouncy Castle (docs/decisions/0023).
+/// </summary>
+internal static partial class Argon2
+{
+    private const string Sodium = "libsodium";
+
+    /// <summary>The value of <c>crypto_pwhash_argon2id_ALG_ARGON2ID13</c>.</summary>
+    private const int Version13 = 2;
+
+    public static bool HasSodium { get; } =
+        NativeLibrary.TryLoad(Sodium, typeof(Argon2).Assembly, DllImportSearchPath.AssemblyDirectory, out _)
+        && sodium_init() >= 0;
+
+    /// <param name="salt">16 bytes.</param>
+    /// <param name="hash">Gets the result.</param>
+    public static void Derive(byte[] password, byte[] salt, HashCost cost, byte[] hash)
+    {
+        // libsodium fails only if it gets no memory.
+        if (!HasSodium || crypto_pwhash_argon2id(
+            hash, (ulong)hash.Length, password, (ulong)password.Length, salt, (ulong)cost.Iterations,
+            (nuint)cost.MemoryKibibytes * 1024, Version13) != 0)
+        {
+            DeriveInManagedCode(password, salt, cost, hash);
+        }
+    }
+
+    public static void DeriveInManagedCode(byte[] password, byte[] salt, HashCost cost, byte[] hash)
+    {
+        var generator = new Argon2BytesGenerator();
+        generator.Init(new Argon2Parameters.Builder(Argon2Parameters.Argon2id).WithVersion(Argon2Parameters.Version13)
+            .WithIterations(cost.Iterations).WithMemoryAsKB(cost.MemoryKibibytes).WithParallelism(1).WithSalt(salt).Build());
+        generator.GenerateBytes(password, hash);
+    }
+
+    [LibraryImport(Sodium)]
+    [DefaultDllImportSearchPaths(DllImportSearchPath.AssemblyDirectory)]
+    private static partial int sodium_init();
+
+    [LibraryImport(Sodium)]
+    [DefaultDllImportSearchPaths(DllImportSearchPath.AssemblyDirectory)]
+    private static partial int crypto_pwhash_argon2id(
+        Span<byte> hash, ulong hashBytes, ReadOnlySpan<byte> password, ulong passwordBytes, ReadOnlySpan<byte> salt, ulong passes,
+        nuint memoryBytes, int algorithm);
+}
