@@ -1,5 +1,5 @@
 # Tests of alerts.yml. Run them with scripts/alert-tests, or with "promtool test rules alerts.test.yml".
-# A series has one value each minute, from minute 0. "5x3" is 5 5 5 5, "5+2x3" is 5 7 9 11, and "_x3" is three missing values.
+# A series has one value in each interval, from minute 0. "5x3" is 5 5 5 5, "5+2x3" is 5 7 9 11, and "_x3" is three missing values.
 # The nodes are a, b and c.
 evaluation_interval: 1m
 rule_files: [alerts.yml]
@@ -12,24 +12,15 @@ tests:
       - {series: 'up{job="mq",instance="b"}', values: 1x60}
       - {series: 'raftmq_node_info{job="mq",instance="a"}', values: 1x19 stale 1x39}
       - {series: 'raftmq_node_ready{job="mq",instance="a"}', values: 1x19 stale 0 0 1x37}
-      - {series: 'raftmq_node_ready{job="mq",instance="b"}', values: 1x19 0 1x39}
+      - {series: 'raftmq_node_ready{job="mq",instance="b"}', values: 1x60}
       - {series: 'raftmq_raft_role{job="mq",instance="a",role="leader"}', values: 1x19 stale 0x39}
       - {series: 'raftmq_raft_role{job="mq",instance="b",role="leader"}', values: 0x20 1x39}
       - {series: 'raftmq_raft_has_leader{job="mq",instance="a"}', values: 1x19 stale 1x39}
       - {series: 'raftmq_raft_has_leader{job="mq",instance="b"}', values: 1x19 0 1x39}
-      - {series: 'raftmq_peer_up{job="mq",instance="b",peer="1"}', values: _x21 0 1x38}
-      - {series: 'raftmq_peer_lag{job="mq",instance="b",peer="1"}', values: _x21 90000 50000 20000 30x36}
+      - {series: 'raftmq_problems{job="mq",instance="a",code="starting",severity="critical"}', values: _x21 1 1 stale}
+      - {series: 'raftmq_problems{job="mq",instance="b",code="member-behind",severity="warning",member="1"}', values: _x21 1 1 stale}
       - {series: 'raftmq_raft_leader_changes_total{job="mq",instance="a"}', values: 40x19 stale 1x39}
       - {series: 'raftmq_raft_leader_changes_total{job="mq",instance="b"}', values: 40x20 41x39}
-      - {series: 'raftmq_nodes_full{job="mq",instance="a"}', values: 0x19 stale 0x39}
-      - {series: 'raftmq_node_full{job="mq",instance="a"}', values: 0x19 stale 0x39}
-      - {series: 'raftmq_node_shedding{job="mq",instance="a"}', values: 0x19 stale 0x39}
-      - {series: 'raftmq_disk_free_bytes{job="mq",instance="a"}', values: 800x19 stale 0 0 800x37}
-      - {series: 'raftmq_disk_usage_bytes{job="mq",instance="a"}', values: 200x19 stale 200x39}
-      - {series: 'raftmq_limit_used{job="mq",instance="a",limit="limits.maxQueues"}', values: 80x19 stale 80x39}
-      - {series: 'raftmq_limit_max{job="mq",instance="a",limit="limits.maxQueues"}', values: 100x19 stale 100x39}
-      - {series: 'raftmq_limit_used{job="mq",instance="a",limit="budgets.memoryBytes"}', values: 80x19 stale 80x39}
-      - {series: 'raftmq_limit_max{job="mq",instance="a",limit="budgets.memoryBytes"}', values: 100x19 stale 100x39}
       - {series: 'raftmq_publish_stage_duration_seconds_bucket{job="mq",instance="a",stage="sync",le="0.01"}', values: 9000+100x19 stale 0+100x39}
       - {series: 'raftmq_publish_stage_duration_seconds_bucket{job="mq",instance="a",stage="sync",le="1"}', values: 9000+100x19 stale 0+100x39}
       - {series: 'raftmq_publish_stage_duration_seconds_bucket{job="mq",instance="a",stage="sync",le="+Inf"}', values: 9000+100x19 stale 0+100x39}
@@ -39,7 +30,6 @@ tests:
       - {series: 'raftmq_refusals_total{job="mq",instance="a",error_type="queue-full",network_protocol_name="http"}', values: 70x19 stale}
       - {series: 'raftmq_refusals_total{job="mq",instance="a",error_type="empty",network_protocol_name="http"}', values: 0+600x19 stale 0+600x39}
       - {series: 'raftmq_logins_failed_total{job="mq",instance="a"}', values: 5000+1x19 stale 0+1x39}
-      - {series: 'raftmq_tls_certificate_days_left{job="mq",instance="a"}', values: 300x19 stale 300x39}
       - {series: 'raftmq_messages_published_total{job="mq",instance="a"}', values: 9000000+6000x19 stale 8000000+6000x39}
       - {series: 'raftmq_messages_delivered_total{job="mq",instance="a"}', values: 9000000+6000x19 stale 700000+6000x39}
       - {series: 'raftmq_messages_redelivered_total{job="mq",instance="a"}', values: 800000+120x19 stale 600000+120x39}
@@ -60,6 +50,14 @@ tests:
       - {series: 'raftmq_diagnoses{job="mq",instance="a",state="growing",severity="notice"}', values: 2x19 stale 2x39}
     promql_expr_test:
       - {eval_time: 60m, expr: 'count_over_time(ALERTS{alertstate="firing"}[1d])', exp_samples: []}
+
+  - name: An election is seen by one scrape
+    interval: 15s
+    input_series:
+      - {series: 'raftmq_node_ready{job="mq",instance="a"}', values: 1x20 0 1x20}
+      - {series: 'raftmq_problems{job="mq",instance="a",code="no-leader",severity="critical"}', values: _x21 1 stale}
+    promql_expr_test:
+      - {eval_time: 10m, expr: 'count_over_time(ALERTS{alertstate="firing"}[1d])', exp_samples: []}
 
   - name: Targets that are not RaftMQ may be down
     interval: 1m
@@ -176,24 +174,40 @@ tests:
               summary: "Prometheus cannot read the metrics of any node of mq"
               description: "Run raftmq cluster status. If the cluster works, check the token of Prometheus."
 
-  - name: No node leads
+  - name: All nodes have vanished from a job that has other targets, too
     interval: 1m
     input_series:
-      - {series: 'raftmq_raft_role{job="mq",instance="a",role="leader"}', values: 1x4 0x5}
-      - {series: 'raftmq_raft_role{job="mq",instance="b",role="leader"}', values: 0x10}
-      - {series: 'raftmq_raft_role{job="mq",instance="c",role="leader"}', values: 0x10}
-      - {series: 'raftmq_raft_has_leader{job="mq",instance="a"}', values: 1x4 0x5}
-      - {series: 'raftmq_raft_has_leader{job="mq",instance="b"}', values: 1x4 0x5}
-      - {series: 'raftmq_raft_has_leader{job="mq",instance="c"}', values: 1x4 0x5}
+      - {series: 'up{job="mq",instance="a"}', values: 1x4 stale}
+      - {series: 'raftmq_node_info{job="mq",instance="a"}', values: 1x4 stale}
+      - {series: 'up{job="mq",instance="web"}', values: 1x70}
+      - {series: 'up{job="mq",instance="database"}', values: 0x70}
     alert_rule_test:
-      - {eval_time: 5m, alertname: RaftMQNoLeader}
-      - eval_time: 6m
-        alertname: RaftMQNoLeader
+      - eval_time: 7m
+        alertname: RaftMQClusterDown
         exp_alerts:
           - exp_labels: {severity: critical, job: mq}
             exp_annotations:
-              summary: "mq has no leader and serves no clients"
-              description: "Run raftmq cluster status. Start the missing nodes, or repair the network between them."
+              summary: "Prometheus cannot read the metrics of any node of mq"
+              description: "Run raftmq cluster status. If the cluster works, check the token of Prometheus."
+      - {eval_time: 7m, alertname: RaftMQNodeDown}
+      - {eval_time: 70m, alertname: RaftMQClusterDown}
+
+  - name: No node is ready, and then only for moments
+    interval: 15s
+    input_series:
+      - {series: 'raftmq_node_ready{job="mq",instance="a"}', values: 1x19 0x9 1 0 0 0 1 0 0 0 1 0}
+      - {series: 'raftmq_node_ready{job="mq",instance="b"}', values: 1x19 0x19}
+      - {series: 'raftmq_raft_has_leader{job="mq",instance="a"}', values: 1x39}
+    alert_rule_test:
+      - {eval_time: 5m, alertname: RaftMQNoNodeReady}
+      - eval_time: 7m
+        alertname: RaftMQNoNodeReady
+        exp_alerts: &no-node-ready
+          - exp_labels: {severity: critical, job: mq}
+            exp_annotations:
+              summary: "No node of mq can serve clients"
+              description: "Run raftmq top, which says why. Usually a majority of the nodes is down or cut off, or their disks hang."
+      - {eval_time: 9m, alertname: RaftMQNoNodeReady, exp_alerts: *no-node-ready}
 
   - name: Node a is restored beside the old cluster
     interval: 1m
@@ -211,42 +225,40 @@ tests:
               description: "Run raftmq cluster status at each node, and stop the nodes of the old cluster."
 
   - name: A disk is full, and publishes are refused
-    interval: 1m
+    interval: 15s
     input_series:
-      - {series: 'raftmq_nodes_full{job="mq",instance="a"}', values: 0x4 1x5}
-      - {series: 'raftmq_nodes_full{job="mq",instance="b"}', values: 0x4 1x5}
-      - {series: 'raftmq_nodes_full{job="mq",instance="c"}', values: 0x4 1x5}
-      - {series: 'raftmq_node_full{job="mq",instance="a"}', values: 0x4 1x5}
-      - {series: 'raftmq_node_full{job="mq",instance="b"}', values: 0x10}
-      - {series: 'raftmq_node_full{job="mq",instance="c"}', values: 0x10}
+      - {series: 'raftmq_node_ready{job="mq",instance="a"}', values: 1x40}
+      - {series: 'raftmq_node_ready{job="mq",instance="b"}', values: 1x40}
+      - {series: 'raftmq_problems{job="mq",instance="a",code="nodes-full",severity="critical"}', values: _x20 1x20}
+      - {series: 'raftmq_problems{job="mq",instance="b",code="nodes-full",severity="critical"}', values: _x20 1x20}
+      - {series: 'raftmq_problems{job="mq",instance="a",code="member-full",severity="warning",member="2"}', values: _x20 1x20}
     alert_rule_test:
-      - {eval_time: 5m, alertname: RaftMQPublishesRefused}
-      - eval_time: 6m
-        alertname: RaftMQPublishesRefused
+      - {eval_time: 5m, alertname: RaftMQCriticalProblem}
+      - eval_time: 7m
+        alertname: RaftMQCriticalProblem
         exp_alerts:
-          - exp_labels: {severity: critical, job: mq}
+          - exp_labels: {severity: critical, job: mq, code: nodes-full}
             exp_annotations:
-              summary: "mq refuses publishes, because disks or memory are full"
-              description: "Consume or purge messages, or give the nodes more space. See docs/operations/full-disks.md."
-      - {eval_time: 5m, alertname: RaftMQNodeFull}
-      - eval_time: 6m
-        alertname: RaftMQNodeFull
+              summary: "mq has the critical problem nodes-full"
+              description: "Run raftmq top, which describes the problem and says what to do."
+      - {eval_time: 7m, alertname: RaftMQProblem}
+      - eval_time: 9m
+        alertname: RaftMQProblem
         exp_alerts:
-          - exp_labels: {severity: warning, job: mq, instance: a}
+          - exp_labels: {severity: warning, job: mq, code: member-full, member: "2"}
             exp_annotations:
-              summary: "The disk or the memory of a is full"
-              description: "Consume or purge messages, or give the node more space. See docs/operations/full-disks.md."
+              summary: "mq has the problem member-full at node 2"
+              description: "Run raftmq top, which describes the problem and says what to do."
 
   - name: A node is cut off
     interval: 1m
     input_series:
       - {series: 'raftmq_node_ready{job="mq",instance="a"}', values: 1x4 0x5}
       - {series: 'raftmq_node_ready{job="mq",instance="b"}', values: 1x10}
-      - {series: 'raftmq_node_ready{job="mq",instance="c"}', values: 1x10}
-      - {series: 'raftmq_peer_up{job="mq",instance="b",peer="1"}', values: 1x4 0x5}
-      - {series: 'raftmq_peer_up{job="mq",instance="b",peer="3"}', values: 1x10}
-      - {series: 'raftmq_peer_lag{job="mq",instance="b",peer="1"}', values: 0x4 20000x5}
+      - {series: 'raftmq_problems{job="mq",instance="a",code="no-leader",severity="critical"}', values: _x5 1x5}
     alert_rule_test:
+      - {eval_time: 10m, alertname: RaftMQCriticalProblem}
+      - {eval_time: 10m, alertname: RaftMQNoNodeReady}
       - {eval_time: 9m, alertname: RaftMQNodeNotReady}
       - eval_time: 10m
         alertname: RaftMQNodeNotReady
@@ -255,40 +267,17 @@ tests:
             exp_annotations:
               summary: "a runs, but cannot serve clients"
               description: "GET /healthz/ready on this node says why."
-      - {eval_time: 5m, alertname: RaftMQMemberUnreachable}
-      - eval_time: 6m
-        alertname: RaftMQMemberUnreachable
-        exp_alerts:
-          - exp_labels: {severity: warning, job: mq, peer: "1"}
-            exp_annotations:
-              summary: "Node 1 of mq does not respond to the leader"
-              description: "Check that the node runs, and that the other nodes reach its peer address."
-      - {eval_time: 9m, alertname: RaftMQMemberLags}
-      - eval_time: 10m
-        alertname: RaftMQMemberLags
-        exp_alerts:
-          - exp_labels: {severity: warning, job: mq, peer: "1"}
-            exp_annotations:
-              summary: "Node 1 of mq is 20000 entries behind"
-              description: "Check its disk and its network. Do not stop another node until it has caught up."
 
-  - name: A standby is never ready, and loses its link
+  - name: A standby is never ready, and loses its leader
     interval: 1m
     input_series:
-      - {series: 'raftmq_node_ready{job="mq",instance="d"}', values: 0x30}
-      - {series: 'raftmq_node_standby{job="mq",instance="d"}', values: 1x30}
-      - {series: 'raftmq_standby_lag_seconds{job="mq",instance="a",peer="4"}', values: 0.2x9 59 0.2x4 60 120 180 0.2x10}
+      - {series: 'raftmq_node_ready{job="mq",instance="s"}', values: 0x20}
+      - {series: 'raftmq_node_standby{job="mq",instance="s"}', values: 1x20}
+      - {series: 'raftmq_raft_has_leader{job="mq",instance="s"}', values: 1x10 0x9}
     alert_rule_test:
-      - {eval_time: 11m, alertname: RaftMQNodeNotReady}
-      - {eval_time: 11m, alertname: RaftMQStandbyLags}
-      - eval_time: 17m
-        alertname: RaftMQStandbyLags
-        exp_alerts:
-          - exp_labels: {severity: warning, job: mq, peer: "4"}
-            exp_annotations:
-              summary: "Standby 4 of mq is 2m 0s behind"
-              description: "If the site of the voters were lost now, all changes that the standby has not stored would be lost. Check the standby, its disk, and the link to it."
-      - {eval_time: 19m, alertname: RaftMQStandbyLags}
+      - {eval_time: 20m, alertname: RaftMQNodeNotReady}
+      - {eval_time: 10m, alertname: RaftMQNoNodeReady}
+      - {eval_time: 14m, alertname: RaftMQNoNodeReady, exp_alerts: *no-node-ready}
 
   - name: The leader changes every minute
     interval: 1m
@@ -305,72 +294,6 @@ tests:
             exp_annotations:
               summary: "The leader of mq changes often"
               description: "Look for slow disks, busy processors and lost packets."
-
-  - name: A node sheds load for a moment
-    interval: 1m
-    input_series:
-      - {series: 'raftmq_node_shedding{job="mq",instance="a"}', values: 0x4 1 0x10}
-      - {series: 'raftmq_node_shedding{job="mq",instance="b"}', values: 0x15}
-      - {series: 'raftmq_node_shedding{job="mq",instance="c"}', values: 0x15}
-    alert_rule_test:
-      - {eval_time: 4m, alertname: RaftMQNodeShedsLoad}
-      - eval_time: 8m
-        alertname: RaftMQNodeShedsLoad
-        exp_alerts:
-          - exp_labels: {severity: warning, job: mq, instance: a}
-            exp_annotations:
-              summary: "a sheds load, because its heap is nearly full"
-              description: "Consume messages, lower the settings budgets.*, or give the node more memory. See docs/reference/limits.md."
-      - {eval_time: 12m, alertname: RaftMQNodeShedsLoad}
-
-  - name: A disk is almost full
-    interval: 1m
-    input_series:
-      - {series: 'raftmq_node_ready{job="mq",instance="a"}', values: 1x10}
-      - {series: 'raftmq_node_ready{job="mq",instance="b"}', values: 1x10}
-      - {series: 'raftmq_node_ready{job="mq",instance="c"}', values: 1x10}
-      - {series: 'raftmq_disk_free_bytes{job="mq",instance="a"}', values: 1048576x10}
-      - {series: 'raftmq_disk_free_bytes{job="mq",instance="b"}', values: 9000000x10}
-      - {series: 'raftmq_disk_free_bytes{job="mq",instance="c"}', values: 9000000x10}
-      - {series: 'raftmq_disk_usage_bytes{job="mq",instance="a"}', values: 9000000x10}
-      - {series: 'raftmq_disk_usage_bytes{job="mq",instance="b"}', values: 9000000x10}
-      - {series: 'raftmq_disk_usage_bytes{job="mq",instance="c"}', values: 9000000x10}
-    alert_rule_test:
-      - {eval_time: 9m, alertname: RaftMQDiskAlmostFull}
-      - eval_time: 10m
-        alertname: RaftMQDiskAlmostFull
-        exp_alerts:
-          - exp_labels: {severity: warning, job: mq, instance: a}
-            exp_annotations:
-              summary: "a has 1MiB left for messages"
-              description: "Consume or purge messages, or enlarge the disk."
-
-  - name: A limit of the cluster gives one alert, and a limit of a node names the node
-    interval: 1m
-    input_series:
-      - {series: 'raftmq_limit_used{job="mq",instance="a",limit="limits.maxQueues"}', values: 90x10}
-      - {series: 'raftmq_limit_used{job="mq",instance="b",limit="limits.maxQueues"}', values: 90x10}
-      - {series: 'raftmq_limit_used{job="mq",instance="c",limit="limits.maxQueues"}', values: 90x10}
-      - {series: 'raftmq_limit_max{job="mq",instance="a",limit="limits.maxQueues"}', values: 100x10}
-      - {series: 'raftmq_limit_max{job="mq",instance="b",limit="limits.maxQueues"}', values: 100x10}
-      - {series: 'raftmq_limit_max{job="mq",instance="c",limit="limits.maxQueues"}', values: 100x10}
-      - {series: 'raftmq_limit_used{job="mq",instance="a",limit="budgets.diskBytes"}', values: 95x10}
-      - {series: 'raftmq_limit_used{job="mq",instance="b",limit="budgets.diskBytes"}', values: 50x10}
-      - {series: 'raftmq_limit_max{job="mq",instance="a",limit="budgets.diskBytes"}', values: 100x10}
-      - {series: 'raftmq_limit_max{job="mq",instance="b",limit="budgets.diskBytes"}', values: 100x10}
-    alert_rule_test:
-      - {eval_time: 9m, alertname: RaftMQLimitAlmostReached}
-      - eval_time: 10m
-        alertname: RaftMQLimitAlmostReached
-        exp_alerts:
-          - exp_labels: {severity: warning, job: mq, limit: limits.maxQueues}
-            exp_annotations:
-              summary: "mq uses 90% of limits.maxQueues"
-              description: "Reduce the use, or raise the limit. See docs/reference/limits.md."
-          - exp_labels: {severity: warning, job: mq, instance: a, limit: budgets.diskBytes}
-            exp_annotations:
-              summary: "a uses 95% of budgets.diskBytes"
-              description: "Reduce the use, or raise the limit. See docs/reference/limits.md."
 
   - name: A disk is slow
     interval: 1m
@@ -454,22 +377,6 @@ tests:
             exp_annotations:
               summary: "mq refuses many logins"
               description: "The audit log names the addresses. A token may have expired, or somebody guesses passwords."
-
-  - name: A certificate expires soon
-    interval: 1m
-    input_series:
-      - {series: 'raftmq_tls_certificate_days_left{job="mq",instance="a"}', values: 30 29}
-      - {series: 'raftmq_tls_certificate_days_left{job="mq",instance="b"}', values: 300 300}
-      - {series: 'raftmq_tls_certificate_days_left{job="mq",instance="c"}', values: 300 300}
-    alert_rule_test:
-      - {eval_time: 0m, alertname: RaftMQCertificateExpires}
-      - eval_time: 1m
-        alertname: RaftMQCertificateExpires
-        exp_alerts:
-          - exp_labels: {severity: warning, job: mq, instance: a}
-            exp_annotations:
-              summary: "A certificate of a expires in less than 30 days"
-              description: "Renew it with raftmq secure node. See docs/operations/secure-a-cluster.md."
 
   # Messages. In the tests of diagnoses, node a restarts at minute 7, and the election makes b and c not ready.
   # The alert must not end.

@@ -1,31 +1,55 @@
 # Alert rules for Prometheus (docs/operations/monitoring.md). Give each cluster a job of its own.
 # Each rule has a test in alerts.test.yml. Run scripts/alert-tests after a change.
 groups:
+  # Clients that stand still must page within two minutes, so this group does not wait for the global interval.
   - name: raftmq
+    interval: 15s
     rules:
       - alert: RaftMQNodeDown
-        expr: up == 0 and on (job) max by (job) (last_over_time(raftmq_node_info[1d]))
+        expr: up == 0 and on (job, instance) last_over_time(raftmq_node_info[1d])
         for: 1m
         labels: {severity: warning}
         annotations:
           summary: "Prometheus cannot read the metrics of {{ $labels.instance }}"
           description: "Check that the node runs, and that the token of Prometheus has not expired."
 
+      # The job may have targets that are no nodes. Pods without an address are no targets at all. A cluster that was removed
+      # on purpose looks the same, so a missing target counts only for an hour.
       - alert: RaftMQClusterDown
-        expr: max by (job) (up) == 0 and on (job) max by (job) (last_over_time(raftmq_node_info[1d]))
+        expr: max by (job) (last_over_time(raftmq_node_info[1h]) or (up and on (job, instance) last_over_time(raftmq_node_info[1d]))) unless on (job) raftmq_node_info
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: "Prometheus cannot read the metrics of any node of {{ $labels.job }}"
           description: "Run raftmq cluster status. If the cluster works, check the token of Prometheus."
 
-      - alert: RaftMQNoLeader
-        expr: max by (job) (raftmq_raft_role{role="leader"}) == 0 and max by (job) (raftmq_raft_has_leader) == 0
+      # The average also finds a cluster that is ready only for moments. A standby is never ready. If Prometheus reaches
+      # only standbys, it counts whether they hear a leader.
+      - alert: RaftMQNoNodeReady
+        expr: avg_over_time((max by (job) (raftmq_node_ready unless raftmq_node_standby == 1) or max by (job) (raftmq_raft_has_leader))[1m:5s]) < 0.5
         for: 30s
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.job }} has no leader and serves no clients"
-          description: "Run raftmq cluster status. Start the missing nodes, or repair the network between them."
+          summary: "No node of {{ $labels.job }} can serve clients"
+          description: "Run raftmq top, which says why. Usually a majority of the nodes is down or cut off, or their disks hang."
+
+      # Every ready node reports the problems of the whole cluster. The problems of a node that is not ready only say why it is
+      # not. The subquery keeps a short gap from ending the alert.
+      - alert: RaftMQCriticalProblem
+        expr: max by (job, code) (max_over_time((raftmq_problems{severity="critical"} and on (job, instance) raftmq_node_ready == 1)[30s:5s])) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.job }} has the critical problem {{ $labels.code }}"
+          description: "Run raftmq top, which describes the problem and says what to do."
+
+      - alert: RaftMQProblem
+        expr: max by (job, code, member) (max_over_time((raftmq_problems{severity="warning"} and on (job, instance) raftmq_node_ready == 1)[30s:5s])) > 0
+        for: 3m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }} has the problem {{ $labels.code }}{{ with $labels.member }} at node {{ . }}{{ end }}"
+          description: "Run raftmq top, which describes the problem and says what to do."
 
       - alert: RaftMQTwoClusters
         expr: sum by (job) (raftmq_raft_role{role="leader"}) > 1
@@ -35,14 +59,6 @@ groups:
           summary: "{{ $labels.job }} has several leaders, so its nodes are not one cluster"
           description: "Run raftmq cluster status at each node, and stop the nodes of the old cluster."
 
-      - alert: RaftMQPublishesRefused
-        expr: max by (job) (raftmq_nodes_full) == 1
-        for: 1m
-        labels: {severity: critical}
-        annotations:
-          summary: "{{ $labels.job }} refuses publishes, because disks or memory are full"
-          description: "Consume or purge messages, or give the nodes more space. See docs/operations/full-disks.md."
-
       - alert: RaftMQNodeNotReady
         expr: raftmq_node_ready == 0 unless raftmq_node_standby == 1
         for: 5m
@@ -51,68 +67,12 @@ groups:
           summary: "{{ $labels.instance }} runs, but cannot serve clients"
           description: "GET /healthz/ready on this node says why."
 
-      - alert: RaftMQMemberUnreachable
-        expr: min by (job, peer) (raftmq_peer_up) == 0
-        for: 1m
-        labels: {severity: warning}
-        annotations:
-          summary: "Node {{ $labels.peer }} of {{ $labels.job }} does not respond to the leader"
-          description: "Check that the node runs, and that the other nodes reach its peer address."
-
-      - alert: RaftMQMemberLags
-        expr: max by (job, peer) (raftmq_peer_lag) > 10000
-        for: 5m
-        labels: {severity: warning}
-        annotations:
-          summary: "Node {{ $labels.peer }} of {{ $labels.job }} is {{ $value }} entries behind"
-          description: "Check its disk and its network. Do not stop another node until it has caught up."
-
-      - alert: RaftMQStandbyLags
-        expr: max by (job, peer) (raftmq_standby_lag_seconds) >= 60
-        for: 1m
-        labels: {severity: warning}
-        annotations:
-          summary: "Standby {{ $labels.peer }} of {{ $labels.job }} is {{ $value | humanizeDuration }} behind"
-          description: "If the site of the voters were lost now, all changes that the standby has not stored would be lost. Check the standby, its disk, and the link to it."
-
       - alert: RaftMQFrequentElections
         expr: max by (job) (increase(raftmq_raft_leader_changes_total[15m])) > 5
         labels: {severity: warning}
         annotations:
           summary: "The leader of {{ $labels.job }} changes often"
           description: "Look for slow disks, busy processors and lost packets."
-
-      - alert: RaftMQNodeFull
-        expr: raftmq_node_full == 1
-        for: 1m
-        labels: {severity: warning}
-        annotations:
-          summary: "The disk or the memory of {{ $labels.instance }} is full"
-          description: "Consume or purge messages, or give the node more space. See docs/operations/full-disks.md."
-
-      - alert: RaftMQNodeShedsLoad
-        expr: max_over_time(raftmq_node_shedding[5m]) == 1
-        labels: {severity: warning}
-        annotations:
-          summary: "{{ $labels.instance }} sheds load, because its heap is nearly full"
-          description: "Consume messages, lower the settings budgets.*, or give the node more memory. See docs/reference/limits.md."
-
-      - alert: RaftMQDiskAlmostFull
-        expr: raftmq_disk_free_bytes < 0.15 * (raftmq_disk_free_bytes + raftmq_disk_usage_bytes) and (raftmq_node_ready == 1 or raftmq_node_standby == 1)
-        for: 10m
-        labels: {severity: warning}
-        annotations:
-          summary: "{{ $labels.instance }} has {{ $value | humanize1024 }}B left for messages"
-          description: "Consume or purge messages, or enlarge the disk."
-
-      # The settings limits.* belong to the cluster, and give one alert. The others belong to a node.
-      - alert: RaftMQLimitAlmostReached
-        expr: max by (job, limit) (raftmq_limit_used{limit=~"limits.+"} / raftmq_limit_max) > 0.85 or raftmq_limit_used{limit!~"limits.+"} / raftmq_limit_max > 0.85
-        for: 10m
-        labels: {severity: warning}
-        annotations:
-          summary: "{{ or $labels.instance $labels.job }} uses {{ $value | humanizePercentage }} of {{ $labels.limit }}"
-          description: "Reduce the use, or raise the limit. See docs/reference/limits.md."
 
       - alert: RaftMQSlowDisk
         expr: histogram_quantile(0.99, rate(raftmq_publish_stage_duration_seconds_bucket{stage="sync"}[5m])) > 0.25
@@ -151,13 +111,6 @@ groups:
         annotations:
           summary: "{{ $labels.job }} refuses many logins"
           description: "The audit log names the addresses. A token may have expired, or somebody guesses passwords."
-
-      - alert: RaftMQCertificateExpires
-        expr: raftmq_tls_certificate_days_left < 30
-        labels: {severity: warning}
-        annotations:
-          summary: "A certificate of {{ $labels.instance }} expires in less than 30 days"
-          description: "Renew it with raftmq secure node. See docs/operations/secure-a-cluster.md."
 
   # Every node reports the whole cluster, so these rules take the maximum. A node that is cut off has old values, so a node
   # counts only if it was ready in the last minute. The minute keeps an election from ending an alert.

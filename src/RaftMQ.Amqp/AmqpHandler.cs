@@ -60,9 +60,9 @@ public sealed class AmqpHandler(MessageBroker broker, AmqpOptions options, ILogg
     {
         using ConnectionGate.Handshake counted = Gate.BeginHandshake(connection.RemoteEndPoint, () =>
         {
-            const string Reason = "too many clients have not logged in yet";
-            broker.ClientErrors.RecordClosed("amqp", connection.RemoteEndPoint, Reason);
-            connection.Abort(new ConnectionAbortedException(Reason));
+            const string Why = "too many clients have not logged in yet";
+            RecordRefusal(connection, Why);
+            connection.Abort(new ConnectionAbortedException(Why));
         });
         connection.Features.Set(counted);
         await next(connection);
@@ -80,7 +80,13 @@ public sealed class AmqpHandler(MessageBroker broker, AmqpOptions options, ILogg
         }
         else
         {
-            broker.ClientErrors.RecordClosed("amqp", connection.RemoteEndPoint, "the node is full (http.maxConnections)");
+            RecordRefusal(connection, "the node is full (http.maxConnections)");
         }
+    }
+
+    private void RecordRefusal(ConnectionContext connection, string why)
+    {
+        broker.ClientErrors.RecordClosed("amqp", connection.RemoteEndPoint, why);
+        broker.Backpressure.OnRefused(Reason.Overloaded);
     }
 }

@@ -46,7 +46,7 @@ public sealed partial class MessageBroker
     private async Task WaitForSetupAsync(Credentials credentials, CancellationToken cancellation)
     {
         // The setup needs a leader, and an operator must be able to ask a node why it has none. A standby has no setup.
-        if (Accounts.IsStandby || (credentials.NeedsNoLeader && !Accounts.HasLeader))
+        if (Accounts.IsStandby || (credentials.NeedsNoLeader && !Accounts.CanRead))
         {
             return;
         }

@@ -13,7 +13,7 @@ public sealed partial class MessageBroker
 
     private readonly Logins _logins;
     private readonly FirstAccounts _firstAccounts;
-    private readonly WeakHashes _weakHashes;
+    private readonly OutdatedHashes _outdatedHashes;
 
     public MessageBroker(IQueueService node, NodeOptions configuration, AccessOptions options, ILoggerFactory logs)
     {
@@ -27,12 +27,13 @@ public sealed partial class MessageBroker
         ClientErrors = new ClientErrors(
             logs.CreateLogger(ClientErrors.Category), logs.CreateLogger(ClientErrors.AuditCategory), Clock,
             configuration.Node.Value);
-        Passwords = new Passwords(options.PasswordIterations);
+        Backpressure = new Backpressure(logs.CreateLogger(ClientErrors.Category), Clock);
+        Passwords = new Passwords(node, options.PasswordCost);
         _firstAccounts = new FirstAccounts(this, options);
         Accounts = new KnownAccounts(node, _firstAccounts);
         LoginTokens = new LoginTokens(this);
         _logins = new Logins(options, Accounts, Passwords, Clock);
-        _weakHashes = new WeakHashes(this);
+        _outdatedHashes = new OutdatedHashes(this);
     }
 
     public AccessOptions Options { get; }
@@ -44,6 +45,8 @@ public sealed partial class MessageBroker
 
     /// <summary><see cref="LogInAsync"/> records refused logins here. The protocols record all other errors.</summary>
     public ClientErrors ClientErrors { get; }
+
+    public Backpressure Backpressure { get; }
 
     /// <summary>The clients that keep a connection to this node.</summary>
     public ClientDirectory Clients { get; } = new();
@@ -114,7 +117,7 @@ public sealed partial class MessageBroker
         {
             Login login = await _logins.VerifyAsync(credentials, connection.Aborted);
             var caller = new Caller(this, login, credentials.Address);
-            _weakHashes.OnLogin(caller);
+            _outdatedHashes.OnLogin(caller, credentials.Secret);
             return new BrokerSession(this, caller, connection);
         }
         catch (ProblemException refused) when (refused.Problem.IsAccessDenied && Node.Status.IsStaleStandby)

@@ -33,4 +33,5 @@ global using RaftMQ.Queues.Settings;
 global using RaftMQ.Queues.Users;
 global using RaftMQ.Queues.Views;
 global using RaftMQ.Replica.Capacity;
+global using RaftMQ.Replica.Peers;
 global using RaftMQ.Replica.Requests;

@@ -66,6 +66,8 @@ public sealed class NodeMonitor
 
     internal bool IsShedding => _broker.Memory.IsUnderPressure;
 
+    internal int BlockedConnections => _broker.Backpressure.BlockedConnections;
+
     internal NodeStatus Status => _broker.Node.Status;
 
     public int AmqpConnections => _broker.Clients.Count;
@@ -143,7 +145,8 @@ public sealed class NodeMonitor
             IsCurrent: Readiness.WhyNotReady(status, forwards: true, isStopping: false) is null,
             status.AcceptsPublishes, status.Gauges, Options.Replica.MemoryBudgetBytes, MeasureProcess(), AmqpConnections,
             Version, WholeCertificateDays, LimitUse.OfNode(_broker.Clients.Counts, Node), status.DiskShare, IsShedding,
-            status.FailedSnapshotCheck);
+            status.FailedSnapshotCheck, status.Stall, status.AreRequestsStuck && status.Permit?.HasEnded == false,
+            _broker.Backpressure.Lasting());
     }
 
     /// <summary>The limits with their usage. Omits the limits whose usage only a scan could find.</summary>
@@ -190,7 +193,9 @@ public interface IHttpLoad
 /// <param name="AcceptsPublishes">False if the node's disk is full.</param>
 /// <param name="Connections">The number of AMQP connections.</param>
 /// <param name="Limits">The virtual hosts that use nearly their whole share of this node's connections or channels.</param>
+/// <param name="AreRequestsStuck">Whether the node keeps its clients, although their requests are not executed.</param>
 internal sealed record NodeFacts(
     ClusterReport Cluster, string Role, bool IsCurrent, bool AcceptsPublishes, NodeGauges Gauges, long? MemoryBudgetBytes,
     ProcessFacts Process, int Connections, string Version, int? CertificateDaysLeft, LimitUse[]? Limits = null,
-    DiskShare? DiskShare = null, bool IsShedding = false, string? FailedSnapshotCheck = null);
+    DiskShare? DiskShare = null, bool IsShedding = false, string? FailedSnapshotCheck = null, Stall Stall = Stall.None,
+    bool AreRequestsStuck = false, LastingBackpressure[]? Backpressure = null);

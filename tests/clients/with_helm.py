@@ -48,6 +48,9 @@ REFUSED = {
     "loadDefinition.enabled=true": "contradicts",
     "loadDefinition.enabled=false,loadDefinition.existingSecret=d": "contradicts",
     "metrics.serviceMonitor.enabled=true": "needs the metrics port",
+    "metrics.prometheusRule.enabled=true": "needs the metrics port",
+    "podLabels.app\\.kubernetes\\.io/name=other": "selects its pods by",
+    "affinity.nodeAfinity.a=b": "nodeAfinity",
     "nameOverride=Queue": "cannot name pods",
     f"fullnameOverride={'a' * 46},backup.schedule=@daily": "at most 45",
     "backup.keep=0": "keep",
@@ -165,6 +168,33 @@ def check_selectors(objects, name, other):
             assert not selector.items() <= stranger["labels"].items(), f"{selector} selects {stranger}"
 
 
+def check_values_of_bitnami():
+    affinity = {"nodeAffinity": {"preferredDuringSchedulingIgnoredDuringExecution": []}}
+    rules = {"enabled": True, "additionalLabels": {"release": "kps"}, "rules": [{"alert": "{{ .Release.Name }}", "expr": "up"}]}
+    own = {"podLabels": {"team": "shop"}, "affinity": affinity, "podSecurityContext": {"fsGroup": 1001}}
+    own |= {"serviceAccount": {"create": True, "annotations": {"a": "b"}}, "podAnnotations": {"prometheus.io/port": "1"}}
+    own |= {"metrics": {"enabled": True, "serviceMonitor": {"enabled": True}, "prometheusRule": rules}}
+    other = {"podSecurityContext": {"enabled": False}, "serviceAccount": {"name": "mine"}, "oneNodePerMachine": False}
+    objects = render_parent({"own": own, "other": other})
+
+    pod = pod_of(objects, "shop-own")
+    assert pod["metadata"]["labels"]["team"] == "shop"
+    assert pod["metadata"]["annotations"].items() >= {"prometheus.io/scrape": "true", "prometheus.io/port": "1"}.items()
+    assert pod["spec"]["affinity"].keys() == {"nodeAffinity", "podAntiAffinity"}
+    assert pod["spec"]["securityContext"].items() >= {"fsGroup": 1001, "runAsUser": 999, "runAsNonRoot": True}.items()
+    assert objects["ServiceAccount", pod["spec"]["serviceAccountName"]]["metadata"]["annotations"] == {"a": "b"}
+    rule = objects["PrometheusRule", "shop-own"]
+    *ours, theirs = rule["spec"]["groups"]
+    assert (rule["metadata"]["labels"]["release"], theirs["rules"]) == ("kps", [{"alert": "shop", "expr": "up"}])
+    expressions = {each["alert"]: each["expr"] for group in ours for each in group["rules"]}
+    assert "RaftMQNoNodeReady" in expressions and all('job="default/shop-own"' in each for each in expressions.values())
+
+    pod = pod_of(objects, "shop-other")
+    assert "prometheus.io/scrape" not in pod["metadata"]["annotations"] and "affinity" not in pod["spec"]
+    assert not pod["spec"]["securityContext"].keys() & {"runAsUser", "fsGroup"}
+    assert pod["spec"]["serviceAccountName"] == "mine" and ("ServiceAccount", "mine") not in objects
+
+
 def check_names():
     for release, options, name in [("raftmq", "", "raftmq"), ("a", "--set nameOverride=mq", "a-mq")]:
         assert ("StatefulSet", name) in render(release, options)
@@ -219,6 +249,7 @@ def inside(command):
 def check_cluster(three):
     pods.update({node: start_pod(three, node) for node in [1, 2, 3]})
     for node in pods:
+        wait_for_probe(three, node, "startupProbe")
         wait_for_probe(three, node, "readinessProbe")
         wait_for_probe(three, node, "livenessProbe")
     assert "5000000000000" in inside("cluster limits --json")
@@ -246,6 +277,7 @@ check_values()
 check_known_keys()
 check_names()
 check_dependencies()
+check_values_of_bitnami()
 cell = render("cell-a", "-f values.yaml")
 check_two_cells(cell, render("cell-b", "--set virtualHosts={billing}"))
 shell(f"""raftmq secure init {",".join(names)} --password-file password; mv secrets/cell-a cell-a-tls

@@ -50,12 +50,22 @@ tls:
 
 metrics:
   # Opens port 15692 of each pod, without a login and in clear text. It shows the names of queues and virtual hosts.
+  # The pods get the annotations prometheus.io/scrape and prometheus.io/port.
   enabled: false
   serviceMonitor:
     # Needs the Prometheus Operator.
     enabled: false
     # The labels by which your Prometheus selects its ServiceMonitors.
     labels: {}
+  prometheusRule:
+    # Installs RaftMQ's alert rules. Needs the Prometheus Operator.
+    enabled: false
+    # The labels by which your Prometheus selects its PrometheusRules.
+    additionalLabels: {}
+    # The default is the namespace of the release.
+    namespace: ""
+    # Your own rules, in addition. They are templates, as in Bitnami's chart.
+    rules: []
 
 backup:
   # The times of the CronJob NAME-backup, such as "17 3 * * *". Empty for no backups.
@@ -111,7 +121,24 @@ topologySpreadConstraints:
     maxSkew: 1
     whenUnsatisfiable: ScheduleAnyway
 
+# Is added to the rule of oneNodePerMachine. Your own podAntiAffinity replaces that rule.
+affinity: {}
+
+serviceAccount:
+  # Creates the ServiceAccount. RaftMQ itself needs none.
+  create: false
+  # The default is NAME if the chart creates the account, and otherwise the default account of the namespace.
+  name: ""
+  annotations: {}
+  automountServiceAccountToken: false
+
+# Its keys replace those of the default, which runs the pod as the user and group 999. With enabled: false, the pod names no
+# user and no group, so that OpenShift can choose them.
+podSecurityContext:
+  enabled: true
+
 # These are copied into the pod, and into its container.
+podLabels: {}
 podAnnotations: {}
 priorityClassName: ""
 nodeSelector: {}

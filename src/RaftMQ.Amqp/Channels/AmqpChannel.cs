@@ -74,7 +74,10 @@ internal sealed class AmqpChannel
     /// <inheritdoc cref="IListedClient.DescribeChannel"/>
     public ChannelDetails Describe() => new(
         Number, _publishes.HasConfirms, _transaction.IsOn, _consumers.Prefetch, Prefetch?.Limit ?? 0, Unsettled.Count,
-        _consumers.Subscribed().Length, []);
+        _consumers.Subscribed().Length, [])
+    {
+        HasPublished = _publishes.HasPublished,
+    };
 
     /// <inheritdoc cref="IListedClient.ConsumersOf"/>
     public IEnumerable<ConsumerDetails> DescribeConsumers(uint fromId) => _consumers.Describe(fromId);

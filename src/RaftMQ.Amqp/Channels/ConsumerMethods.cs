@@ -311,6 +311,7 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues)
             }
             else
             {
+                channel.Connection.Counters.Add(ClientEvent.EmptyGet);
                 channel.Reply(AmqpMethod.BasicGetEmpty, writer => writer.Octet(0));
             }
 

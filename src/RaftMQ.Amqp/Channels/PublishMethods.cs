@@ -71,6 +71,8 @@ internal sealed class PublishMethods : IPublishListener
     /// <summary>Whether the client has sent <c>confirm.select</c>.</summary>
     public bool HasConfirms { get; private set; }
 
+    public bool HasPublished { get; private set; }
+
     /// <summary>Whether the client still waits for a confirm. Thread-safe.</summary>
     public bool HasPendingConfirms => HasConfirms && !Publisher.IsIdle;
 
@@ -132,7 +134,7 @@ internal sealed class PublishMethods : IPublishListener
         }
 
         _next = FrameType.Method;
-        _channel.Connection.Traffic.OnPublished();
+        CountPublish();
         NewMessage message = ToMessage();
         ReleaseProperties();
         (_exchange, _routingKey, _body) = (default, default, default);
@@ -160,7 +162,13 @@ internal sealed class PublishMethods : IPublishListener
         return ValueTask.CompletedTask;
     }
 
-    public void OnStored(int count) => _dueTag = _lastTag += HasConfirms ? (ulong)count : 0;
+    public void OnStored(int count)
+    {
+        int confirms = HasConfirms ? count : 0;
+        _lastTag += (ulong)confirms;
+        _dueTag = _lastTag;
+        _channel.Connection.Counters.Add(ClientEvent.Confirm, confirms);
+    }
 
     public void OnUnroutable(in MessageContent message)
     {
@@ -173,6 +181,7 @@ internal sealed class PublishMethods : IPublishListener
         Flush();
         ulong tag = HasConfirms ? ++_lastTag : 0;
         AmqpConnection connection = _channel.Connection;
+        connection.Counters.Add(ClientEvent.Confirm, HasConfirms ? 1 : 0);
         RefusalCounters.RecordAmqpPublish(problem.Reason);
         if (ChannelErrors.Contains(problem.Reason))
         {
@@ -214,6 +223,17 @@ internal sealed class PublishMethods : IPublishListener
         }
 
         _dueTag = 0;
+    }
+
+    private void CountPublish()
+    {
+        HasPublished = true;
+        _channel.Connection.Traffic.OnPublished();
+        _channel.Connection.Counters.OnPublished(_size);
+        if (HasConfirms)
+        {
+            _channel.Connection.Counters.Add(ClientEvent.PublishWithConfirm);
+        }
     }
 
     private void SendResult(AmqpMethod method, ulong tag, bool isMultiple) => _channel.Reply(method, writer =>

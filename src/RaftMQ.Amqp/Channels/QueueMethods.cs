@@ -72,6 +72,7 @@ internal sealed class QueueMethods(AmqpChannel channel, ExchangeMethods exchange
             : isPassive ? await RequireAsync(name, isProbe: true)
             : await Session.Queues.FindAsync(name);
         _last = name;
+        channel.Connection.Counters.Add(ClientEvent.QueueDeclaration);
         if ((flags & NoWait) == 0)
         {
             channel.Reply(AmqpMethod.QueueDeclareOk, writer =>

@@ -11,6 +11,8 @@ public sealed class ClientDirectory
     /// <summary>The connections and channels of the clients, by user and by virtual host.</summary>
     public ClientCounts Counts { get; } = new();
 
+    public ClientCounters Counters { get; } = new();
+
     public int Count => _clients.Count;
 
     public void Add(IListedClient client) => _clients[client.Name] = client;
@@ -81,7 +83,10 @@ public interface IListedClient
 /// <param name="Unsettled">The messages that were sent to the client and are not settled.</param>
 public sealed record ChannelDetails(
     int Number, bool HasConfirms, bool IsTransactional, int Prefetch, int SharedPrefetch, int Unsettled, int ConsumerCount,
-    List<ConsumerDetails> Consumers);
+    List<ConsumerDetails> Consumers)
+{
+    public bool HasPublished { get; init; }
+}
 
 /// <param name="Id">The id of the consumer within the run of its node.</param>
 /// <param name="Prefetch">The prefetch count that the client has set; 0 for none.</param>

@@ -61,8 +61,10 @@ internal sealed class RemoteClients
             Reason.NoSuchConnection, $"no connection '{close.Id}'{channel}{unreached}", Reason.NoSuchConnection.Advice));
     }
 
+    /// <summary>A node that responds too late may have the address, so it counts as if it had.</summary>
     public async Task<bool> HasReplyAddressAsync(string routingKey) => ReplyAddresses.ContainsKey(routingKey)
-        || (await _findReplyAddress.CallAllAsync(new(routingKey), CountTimeout)).Any(reply => reply.Value?.Exists == true);
+        || (await _findReplyAddress.CallAllAsync(new(routingKey), CountTimeout))
+            .Any(reply => reply.Value?.Exists ?? reply.WasSent);
 
     private static bool CloseHere(ClientDirectory clients, uint self, ConnectionClose close)
     {

@@ -6,6 +6,12 @@ namespace RaftMQ.Broker.Publishing;
 /// </summary>
 internal sealed class PublishPause(ConnectedSession session)
 {
+    /// <summary>The shortage of a virtual host that has reached a limit of its own.</summary>
+    public const string LimitOfVirtualHost = "space within the limits of the virtual host";
+
+    /// <summary>The shortage of a publisher that must wait because other publishes are paused, for whatever reason.</summary>
+    public const string FullBuffer = "memory for paused publishes";
+
     /// <summary>How often a paused publisher checks for space.</summary>
     public static readonly TimeSpan Tick = TimeSpan.FromMilliseconds(100);
 
@@ -21,7 +27,7 @@ internal sealed class PublishPause(ConnectedSession session)
     /// <summary>
     /// The memory that must be free before a retry, in bytes. It is a margin for a message that goes to several queues.
     /// </summary>
-    private const int MemoryMarginBytes = 16 * 1024;
+    public const int MemoryMarginBytes = 16 * 1024;
 
     private readonly Lock _gate = new();
     private long _bytes;
@@ -58,7 +64,8 @@ internal sealed class PublishPause(ConnectedSession session)
         RequestOutcome.Overloaded => "capacity of this node",
         _ when !reply.LacksSpace => null,
         _ when reply.Resource == Resource.MemoryBytes => "memory",
-        _ => $"space within the limits of the {(reply.Scope == LimitScope.VirtualHost ? "virtual host" : "cluster")}",
+        _ when reply.Scope == LimitScope.VirtualHost => LimitOfVirtualHost,
+        _ => "space within the limits of the cluster",
     };
 
     /// <summary>The exponential backoff after another failed attempt, in milliseconds.</summary>
@@ -81,6 +88,7 @@ internal sealed class PublishPause(ConnectedSession session)
         {
             if (++_blocked == 1)
             {
+                session.Broker.Backpressure.OnBlocked(this, shortage);
                 session.Client.OnBlocked(shortage);
             }
         }
@@ -92,6 +100,7 @@ internal sealed class PublishPause(ConnectedSession session)
         {
             if (--_blocked == 0)
             {
+                session.Broker.Backpressure.OnUnblocked(this);
                 session.Client.OnUnblocked();
             }
         }

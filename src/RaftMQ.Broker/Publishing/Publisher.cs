@@ -74,7 +74,7 @@ public sealed class Publisher
         bool isFull = _pause.IsBufferFull;
         if (isFull)
         {
-            _pause.Block("memory");
+            _pause.Block(PublishPause.FullBuffer);
         }
 
         while (MustWait

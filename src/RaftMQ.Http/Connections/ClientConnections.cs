@@ -12,6 +12,8 @@ public sealed class ClientConnections(HttpOptions options, ByteBudget memory)
 
     public ClientErrors? Errors { get; init; }
 
+    public Backpressure? Backpressure { get; init; }
+
     public HttpOptions Options => options;
 
     /// <summary>
@@ -129,6 +131,7 @@ public sealed class ClientConnections(HttpOptions options, ByteBudget memory)
     private byte[] Refusal(ApiDialect dialect)
     {
         RefusalCounters.RecordHttp(Reason.Overloaded);
+        Backpressure?.OnRefused(Reason.Overloaded);
         var problem = new Problem(Reason.Overloaded, $"{options.MaxConnections} connections are open (http.maxConnections)")
         {
             Limit = options.MaxConnections,

@@ -31,6 +31,7 @@ internal static class ProblemWriter
         RefusalCounters.RecordHttp(problem.Reason);
         ApiRequest request = ApiRequest.Of(response.HttpContext);
         request.RecordIfDenied(problem);
+        response.HttpContext.Service().Access.Backpressure.OnRefused(problem.Reason);
         response.Headers[HeaderNames.Reason] = problem.Reason.Token;
         response.Headers[HeaderNames.Leader] = problem.LeaderAddress;
         if (problem.Reason == Reason.NotAuthenticated)

@@ -1,9 +1,10 @@
 using System.Diagnostics.CodeAnalysis;
+using RaftMQ.Broker.Publishing;
 
 namespace RaftMQ.Monitoring.Metrics;
 
-/// <summary>The metrics of all queues together, from the state of this node.</summary>
-internal sealed class MessageTotals(IQueueService queues, Func<QueueEngine, Observation> observe)
+/// <summary>The metrics that need a survey of all queues: totals, findings, and the problems of the overview.</summary>
+internal sealed class MessageTotals(IQueueService queues, ClusterPoll poll, Func<QueueEngine, Observation> observe)
 {
     /// <summary>How long a read is cached, so that all instruments of one collection share one read.</summary>
     private const int FreshMs = 1_000;
@@ -12,6 +13,8 @@ internal sealed class MessageTotals(IQueueService queues, Func<QueueEngine, Obse
 
     /// <summary>Scrapes of one kind read one after another. Many reads at once would all miss their timeout.</summary>
     private readonly FairSemaphore _readers = new(permits: 2, permitsOfUser: 1);
+
+    private readonly MessageFlows _flows = new();
 
     private volatile Reading? _last;
     private long _begunRefreshes;
@@ -43,6 +46,8 @@ internal sealed class MessageTotals(IQueueService queues, Func<QueueEngine, Obse
         MetricTable.StreamLag.ObserveSeries<long>(
             meter, () => Current() is { Totals: not null } last ? [new(last.StreamLag)] : []);
         MetricTable.Diagnoses.ObserveSeries(meter, () => Current().Diagnoses);
+        MetricTable.Problems.ObserveSeries(meter, () => Current().Problems);
+        MetricTable.NodesFull.Observe(meter, () => queues.Status.IsClusterFull || Current().LacksMemory ? 1L : 0);
     }
 
     /// <summary>Reads the totals, so that the next collection need not wait for them.</summary>
@@ -57,10 +62,21 @@ internal sealed class MessageTotals(IQueueService queues, Func<QueueEngine, Obse
         }
 
         _begunRefreshes++;
-        QueueSurvey? survey =
-            queues.Status.BehindMs is null ? null : (await QueueSurvey.ReadAsync(_reads, observe, withTexts: false)).Survey;
+        Task<ClusterSurvey> polling = poll.GetAsync(TimeSpan.Zero, CancellationToken.None);
+        (QueueSurvey? survey, bool isLate) =
+            queues.Status.BehindMs is null ? default : await QueueSurvey.ReadAsync(_reads, observe, withTexts: false);
         Reading? reading = survey is null ? null : (await _reads.ReadAsync(state => Reading.Of(survey, state)))?.Value;
-        _last = (reading ?? new Reading(null)) with { AtMs = queues.Clock.NowMs() };
+        var overview = new OverviewSample(timeMs: 0, await polling, queues.Status, survey, isHanging: isLate);
+        _last = (reading ?? new Reading(null)) with
+        {
+            AtMs = queues.Clock.NowMs(),
+            Flows = survey is null ? null : _flows.Add(survey.Hosts.Values.Select(host => host.Statistics)),
+            Problems =
+            [
+                .. overview.Problems.CountBy(problem => (problem.Code, problem.Severity, problem.Node))
+                    .Select(same => new Metric.Sample<long>(same.Value, same.Key.Code, same.Key.Severity, $"{same.Key.Node}")),
+            ],
+        };
     }
 
     /// <summary>
@@ -89,12 +105,23 @@ internal sealed class MessageTotals(IQueueService queues, Func<QueueEngine, Obse
 
         public IEnumerable<Metric.Sample<long>> Diagnoses { get; init; } = [];
 
+        public IEnumerable<Metric.Sample<long>> Problems { get; init; } = [];
+
+        /// <summary>The result of <see cref="MessageFlows.Add"/>; null if the state could not be read.</summary>
+        public Func<Figure, long>? Flows { get; init; }
+
+        /// <summary>By how many bytes the state may grow before publishes are refused.</summary>
+        public long FreeMemoryBytes { get; init; } = long.MaxValue;
+
         public static Reading Of(QueueSurvey survey, QueueEngine state)
         {
-            bool lacksMemory = survey.Limits.Any(use => use is { Resource: Resource.MemoryBytes, IsAlarm: true });
+            long mostBytes = Math.Min(SharedLimit.ShareOf(state.Limits.MaxMemoryBytes, 0), state.Limits.MemoryCeilingBytes);
+            bool lacksMemory = survey.Limits.Any(use => use is { Resource: Resource.MemoryBytes, IsAlarm: true })
+                || state.MemoryBytes >= state.Limits.MemoryCeilingBytes - PublishPause.MemoryMarginBytes;
             return new(survey.Sum(maySee: null).Counts, state.Unroutable, state.Returned, lacksMemory)
             {
                 StreamLag = survey.StreamLag,
+                FreeMemoryBytes = lacksMemory ? 0 : Math.Max(0, mostBytes - state.MemoryBytes),
                 Diagnoses =
                     from rule in RuleTable.Alarming
                     from severity in (Severity[])[Severity.Notice, Severity.Warning]
@@ -104,5 +131,33 @@ internal sealed class MessageTotals(IQueueService queues, Func<QueueEngine, Obse
                         rule.State, verdict.SeverityName),
             };
         }
+    }
+}
+
+/// <summary>
+/// Adds up the counters of all virtual hosts. The sums never decrease, although a virtual host is deleted with its counters, and
+/// a snapshot resets them. Prometheus would read a decrease as a restart, and show a huge rate.
+/// </summary>
+internal sealed class MessageFlows
+{
+    private Dictionary<uint, Figures> _ofHosts = [];
+    private long[] _sums = new long[Enum.GetValues<Figure>().Length];
+
+    /// <summary>Adds what has happened since the last call.</summary>
+    /// <returns>The sum of each counter.</returns>
+    public Func<Figure, long> Add(IEnumerable<HostStatistics> hosts)
+    {
+        var current = hosts.ToDictionary(host => host.Id, host => Figures.Of(host).Item2);
+        long[] sums = [.. _sums];
+        foreach ((uint host, Figures figures) in current)
+        {
+            foreach (Figure figure in Enum.GetValues<Figure>())
+            {
+                sums[(int)figure] += Math.Max(0, figures[figure] - _ofHosts.GetValueOrDefault(host)[figure]);
+            }
+        }
+
+        (_ofHosts, _sums) = (current, sums);
+        return figure => sums[(int)figure];
     }
 }

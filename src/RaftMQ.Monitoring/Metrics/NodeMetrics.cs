@@ -11,7 +11,7 @@ internal sealed class NodeMetrics : IDisposable
     {
         _store = new MetricStore(scope: this);
         _meter = new Meter(new MeterOptions(Signals.Name) { Scope = this });
-        _totals = new MessageTotals(queues, monitor.Observe);
+        _totals = new MessageTotals(queues, monitor.Poll, monitor.Observe);
         _totals.AddTo(_meter);
         RabbitMq = withRabbitMqNames ? new RabbitMqMetrics(_totals, monitor, clients) : null;
         new StatusMetrics(monitor, _meter).Add();

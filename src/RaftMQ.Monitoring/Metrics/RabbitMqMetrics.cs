@@ -1,8 +1,8 @@
 namespace RaftMQ.Monitoring.Metrics;
 
 /// <summary>
-/// The metrics of RabbitMQ's Prometheus plugin that common alert rules use. In RabbitMQ only the node that leads a queue reports
-/// the queue, and rules add up all nodes. So here only the leader reports the values of the cluster.
+/// The metrics of RabbitMQ's Prometheus plugin that its overview dashboard and common alert rules use. In RabbitMQ only the node
+/// that leads a queue reports the queue, and rules add up all nodes. So here only the leader reports the values of the cluster.
 /// </summary>
 internal sealed class RabbitMqMetrics(MessageTotals totals, NodeMonitor monitor, ClientDirectory clients)
 {
@@ -13,6 +13,33 @@ internal sealed class RabbitMqMetrics(MessageTotals totals, NodeMonitor monitor,
         ("queue_messages_ready", "Messages that wait for their delivery", counts => counts.Depth.Ready),
         ("queue_messages_unacked", "Messages that were delivered and are not acked yet", counts => counts.Held),
         ("queue_consumers", "Consumers of the queues", counts => counts.Consumers),
+    ];
+
+    /// <summary>The counters of the cluster.</summary>
+    private static readonly (string Name, string Help, Figure Figure)[] OfCluster =
+    [
+        ("global_messages_received_total", "Messages that clients have published", Figure.Published),
+        ("global_messages_routed_total", "Messages that entered a queue, once for each queue", Figure.Enqueued),
+        ("global_messages_unroutable_dropped_total", "Messages that matched no queue and were dropped", Figure.Unroutable),
+        ("global_messages_unroutable_returned_total", "Messages that matched no queue and were returned", Figure.Returned),
+        ("global_messages_delivered_total", "Deliveries of all kinds", Figure.Delivered),
+        ("global_messages_delivered_consume_manual_ack_total", "Deliveries to consumers that ack", Figure.Pushed),
+        ("global_messages_delivered_consume_auto_ack_total", "Deliveries to consumers that do not ack", Figure.PushedAutoAck),
+        ("global_messages_delivered_get_manual_ack_total", "Messages that were polled with an ack", Figure.Pulled),
+        ("global_messages_delivered_get_auto_ack_total", "Messages that were polled without an ack", Figure.PulledAutoAck),
+        ("global_messages_redelivered_total", "Deliveries of a message that was delivered before", Figure.Redelivered),
+        ("global_messages_acknowledged_total", "Messages that a client has acked", Figure.Acknowledged),
+        ("queues_created_total", "Queues that were created", Figure.QueuesCreated),
+        ("queues_deleted_total", "Queues that were deleted", Figure.QueuesDeleted),
+    ];
+
+    /// <summary>The counters of this node's AMQP clients.</summary>
+    private static readonly (string Name, string Help, ClientEvent Event)[] OfClients =
+    [
+        ("global_messages_received_confirm_total", "Messages that were published with confirms", ClientEvent.PublishWithConfirm),
+        ("global_messages_confirmed_total", "Messages that got their confirm", ClientEvent.Confirm),
+        ("global_messages_get_empty_total", "Calls of basic.get that found no message", ClientEvent.EmptyGet),
+        ("queues_declared_total", "Calls of queue.declare", ClientEvent.QueueDeclaration),
     ];
 
     /// <summary>A former leader that is cut off is not ready, so it does not report beside its successor.</summary>
@@ -85,6 +112,7 @@ internal sealed class RabbitMqMetrics(MessageTotals totals, NodeMonitor monitor,
     {
         WriteIdentity(output, endpoint);
         WriteClients(output);
+        WriteMessageSizes(output);
         WriteResources(output, state);
         NodeStatus status = monitor.Status;
         Write(output, "queues", "Queues on the leader, 0 on other nodes", ReportsCluster ? status.Gauges.Queues : 0);
@@ -96,6 +124,7 @@ internal sealed class RabbitMqMetrics(MessageTotals totals, NodeMonitor monitor,
                 state?.Totals is null ? null : state.Unroutable);
             Write(output, "channel_messages_unroutable_returned_total", "Messages that matched no queue and were returned",
                 state?.Totals is null ? null : state.Returned);
+            Array.ForEach(OfCluster, counter => Write(output, counter.Name, counter.Help, state?.Flows?.Invoke(counter.Figure)));
         }
     }
 
@@ -110,15 +139,48 @@ internal sealed class RabbitMqMetrics(MessageTotals totals, NodeMonitor monitor,
             Write(output, $"{name}_closed_total", $"AMQP {name} that were closed on this node", closed);
         }
 
-        Write(output, "consumers", "AMQP consumers on this node", clients.All.Sum(
-            client => client.Channels.Sum(number => (long)(client.DescribeChannel(number)?.ConsumerCount ?? 0))));
+        (long consumers, long publishers) = (0, 0);
+        foreach (ChannelDetails? channel in clients.All.SelectMany(client => client.Channels.Select(client.DescribeChannel)))
+        {
+            consumers += channel?.ConsumerCount ?? 0;
+            publishers += channel is { HasPublished: true } ? 1 : 0;
+        }
+
+        Write(output, "consumers", "AMQP consumers on this node", consumers);
+        Write(output, "global_consumers", "AMQP consumers on this node", consumers);
+        Write(output, "global_publishers", "Open channels on this node that have published", publishers);
+        Array.ForEach(OfClients, counter => Write(output, counter.Name, counter.Help, clients.Counters[counter.Event]));
+    }
+
+    private void WriteMessageSizes(IBufferWriter<byte> output)
+    {
+        const string Name = "rabbitmq_message_size_bytes";
+        PrometheusText.WriteHead(output, Name, "histogram", "Size of the bodies that AMQP clients have published on this node");
+        long count = 0;
+        foreach ((long maxBytes, long messages) in clients.Counters.Sizes())
+        {
+            // RabbitMQ's dashboard selects these bounds as Prometheus 3 stores them, so they are written that way for version 2.
+            string bound = maxBytes.ToString(maxBytes < 1_000_000 ? "0.0" : "0e+00", CultureInfo.InvariantCulture);
+            PrometheusText.WriteSample(output, $"{Name}_bucket", $"le=\"{bound}\"", messages);
+            count = messages;
+        }
+
+        PrometheusText.WriteSample(output, $"{Name}_bucket", "le=\"+Inf\"", count);
+        PrometheusText.WriteSample(output, $"{Name}_sum", "", clients.Counters.BodyBytes);
+        PrometheusText.WriteSample(output, $"{Name}_count", "", count);
     }
 
     private void WriteResources(IBufferWriter<byte> output, MessageTotals.Reading? state)
     {
         ProcessFacts process = monitor.MeasureProcess();
         Write(output, "process_resident_memory_bytes", "Resident memory of the process", process.Memory.Used);
-        Write(output, "resident_memory_limit_bytes", "Memory that the process may use", process.Memory.Limit);
+
+        // In RabbitMQ, the difference between these two is what publishers may still fill. Alerts and dashboards rely on that.
+        long freeOfProcess = (process.Memory.Limit ?? long.MaxValue) - process.Memory.Used;
+        long free = Math.Min(state?.FreeMemoryBytes ?? long.MaxValue, freeOfProcess);
+        Write(output, "resident_memory_limit_bytes", "Resident memory at which publishes are expected to be refused",
+            process.Memory.Used + Math.Max(0, free));
+        Write(output, "erlang_uptime_seconds", "Time since the start of the process", process.UptimeMs / 1_000);
         Write(output, "process_open_fds", "Open files and sockets", process.Files.Used);
         Write(output, "process_max_fds", "Limit of open files and sockets", process.Files.Limit);
         Write(output, "disk_space_available_bytes", "Space that is left for publishes", process.DiskFreeBytes);

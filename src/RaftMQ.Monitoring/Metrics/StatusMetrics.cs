@@ -19,7 +19,7 @@ internal sealed class StatusMetrics(NodeMonitor monitor, Meter meter)
         Flag(MetricTable.NodeStandby, () => monitor.IsStandby);
         Flag(MetricTable.NodeFull, () => !Status.AcceptsPublishes);
         Flag(MetricTable.NodeShedding, () => monitor.IsShedding);
-        Flag(MetricTable.NodesFull, () => Status.IsClusterFull);
+        Gauge(MetricTable.BlockedConnections, () => monitor.BlockedConnections);
         Gauge(MetricTable.Queues, () => Status.Gauges.Queues);
         Series(
             MetricTable.Connections,
@@ -37,7 +37,8 @@ internal sealed class StatusMetrics(NodeMonitor monitor, Meter meter)
             new((long)Status.LastLog.Index.Value, "last"), new((long)Status.CommitIndex.Value, "committed"),
             new((long)Status.AppliedIndex.Value, "applied"),
         ]);
-        Peers(MetricTable.PeerLag, (status, peer) => Math.Max(0, (long)status.LastLog.Index.Value - (long)peer.MatchIndex.Value));
+        Peers(MetricTable.PeerLag, (status, peer) =>
+            Math.Max(0, (long)status.LastLog.Index.Value - (long)LogIndex.Max(peer.MatchIndex, status.LogBase).Value));
         Peers(MetricTable.PeerUp, (_, peer) => peer.SilentMs is null ? 1 : 0);
         MetricTable.StandbyLag.ObserveSeries(meter, () => Status.Standbys.Select(
             standby => new Metric.Sample<double>(standby.LagMs / 1_000.0 ?? double.PositiveInfinity, $"{standby.Node}")));

@@ -33,7 +33,7 @@ public static class ClusterProblems
     private const string OtherClusterAdvice =
         "decide which cluster you keep, and stop all nodes of the other one; after a recovery or restore, keep the new cluster";
 
-    /// <summary>The lag at which the overview warns of a standby. The alert RaftMQStandbyLags has the same threshold.</summary>
+    /// <summary>The lag at which the overview warns of a standby.</summary>
     private const int StandbyWarningMs = 60_000;
 
     private const string Replace = "raftmq cluster replace";
@@ -89,12 +89,14 @@ public static class ClusterProblems
     /// </summary>
     public static IReadOnlyList<string> Progress(ClusterMember member, ClusterReport report)
     {
-        // The total size of a snapshot is unknown until the transfer ends.
+        // No index is shown, because after a recovery the indexes begin in the trillions.
         FormattableString received = member switch
         {
-            { SnapshotBytes: { } bytes } => (FormattableString)$"receives a snapshot: {bytes >> 20:N0} MiB so far",
-            _ when report.Node != report.Leader => $"receives the log",
-            _ => $"receives the log: {member.MatchIndex ?? 0:N0} of {report.CommitIndex:N0} entries",
+            { SnapshotBytes: { } bytes, SnapshotTotalBytes: { } total } =>
+                (FormattableString)$"receives a snapshot: {bytes >> 20:N0} of {Math.Max(bytes, total) >> 20:N0} MiB",
+            { SnapshotBytes: { } bytes } => $"receives a snapshot: {bytes >> 20:N0} MiB so far",
+            _ when LagOf(member, report) is { } lag => $"receives the log: {Plural.Of((long)lag, "entry", "entries")} to go",
+            _ => $"receives the log",
         };
         string text = received.ToString(CultureInfo.InvariantCulture);
         return Fullness(member) is { } full ? [text, full] : [text];
@@ -142,6 +144,11 @@ public static class ClusterProblems
 
     internal static IEnumerable<OverviewProblem> Of(ClusterSurvey survey)
     {
+        if (WhyStalled(survey) is { } stalled)
+        {
+            yield return new(Critical, "stalled", stalled, "check the disks of these nodes, and the links between them");
+        }
+
         foreach (OverviewNode node in survey.Nodes)
         {
             NodeFacts? facts = survey.Facts.GetValueOrDefault(node.Node);
@@ -149,6 +156,14 @@ public static class ClusterProblems
             {
                 string text = $"node {node.Node} belongs to another cluster, {other}, so clients may reach two clusters";
                 yield return new(Critical, "other-cluster", text, OtherClusterAdvice, node.Node);
+            }
+            else if (facts is { Stall: Stall.Writes or Stall.Reads })
+            {
+                string text = $"node {node.Node}: {StallText.Of(facts.Stall)}";
+                yield return new(Warning, "member-stalled", text, $"check its disk; if it is broken: {Replace}", node.Node)
+                {
+                    Commands = [Replace],
+                };
             }
             else if (FaultOf(node, facts, survey) is var (code, defaultText, advice))
             {
@@ -169,6 +184,34 @@ public static class ClusterProblems
         {
             yield return new(Warning, "upgrade", delay, "run the same program on all nodes (docs/operations/upgrade.md)");
         }
+    }
+
+    /// <summary>
+    /// Why clients stand still although there is a leader; null if they do not. While a majority makes progress, a stalled node
+    /// sends its clients to the others. Without such a majority, only an operator can help (docs/decisions/0071).
+    /// </summary>
+    private static string? WhyStalled(ClusterSurvey survey)
+    {
+        if (survey.Report.Leader is null)
+        {
+            return null;
+        }
+
+        OverviewNode[] voters = [.. survey.Nodes.Where(member => member.Suffrage != ClusterMember.Learner)];
+        uint[] stalled =
+            [.. voters.Select(voter => voter.Node).Where(node => survey.Facts.GetValueOrDefault(node)?.Stall > Stall.None)];
+        int working = voters.Count(voter =>
+            !stalled.Contains(voter.Node) && IsLinked(voter, survey.Report) && voter.SilentMs is null && voter.OlderCopy != true);
+
+        // A node that only catches up is no outage: the others commit without it, or else requests are stuck.
+        bool isDiskTheCause = stalled.Any(node => survey.Facts[node].Stall != Stall.Apply);
+        if (isDiskTheCause && working <= voters.Length / 2)
+        {
+            return $"clients wait, because no majority of the voters makes progress; stalled: {Plural.Nodes(stalled)}";
+        }
+
+        uint[] stuck = [.. survey.Facts.Where(node => node.Value.AreRequestsStuck).Select(node => node.Key).Order()];
+        return stuck.Length == 0 ? null : $"clients wait, because the requests of {Plural.Nodes(stuck)} are not executed";
     }
 
     /// <summary>

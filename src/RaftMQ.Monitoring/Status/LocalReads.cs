@@ -7,8 +7,6 @@ namespace RaftMQ.Monitoring.Status;
 /// <param name="timeout">How long a read may take, including the wait for its turn.</param>
 internal sealed class LocalReads(IQueueService queues, TimeSpan timeout)
 {
-    private const int TimeoutsOfAllSteps = 4;
-
     private readonly FairSemaphore _turns = new(permits: 1, permitsOfUser: 1);
 
     /// <returns>Null after the timeout. The result has no value while the node starts.</returns>
@@ -28,13 +26,9 @@ internal sealed class LocalReads(IQueueService queues, TimeSpan timeout)
 
     /// <summary>Reads many items in <see cref="Steps"/>.</summary>
     /// <param name="use">Gets each item, but not on the replica's thread.</param>
-    /// <returns>
-    /// Whether all items were read. Null if a step has timed out, or all steps together have taken four times the timeout.
-    /// </returns>
+    /// <returns>Whether all items were read. Null if a step has timed out.</returns>
     public async Task<bool?> ReadInStepsAsync<T>(Func<QueueEngine, IEnumerable<T>> items, Action<T> use)
     {
-        TimeProvider clock = queues.StatusClock;
-        long began = clock.GetTimestamp();
         Func<QueueEngine, T[]?> step = Steps.Over(items);
         bool isLate = false;
         ReadResult<T[]?> last = await Steps.RunAsync(ReadStepAsync, use);
@@ -42,7 +36,7 @@ internal sealed class LocalReads(IQueueService queues, TimeSpan timeout)
 
         async ValueTask<ReadResult<T[]?>> ReadStepAsync()
         {
-            ReadResult<T[]?>? read = clock.GetElapsedTime(began) > TimeoutsOfAllSteps * timeout ? null : await ReadAsync(step);
+            ReadResult<T[]?>? read = await ReadAsync(step);
             isLate = read is null;
             return read ?? default;
         }

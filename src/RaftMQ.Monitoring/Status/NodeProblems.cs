@@ -38,7 +38,7 @@ internal static class NodeProblems
         _ => null,
     };
 
-    /// <summary>Warns of memory, disk and certificates that will soon run out.</summary>
+    /// <summary>Warns of memory, disk and certificates that have run out, or soon will.</summary>
     public static IEnumerable<OverviewProblem> OfResources(uint node, NodeFacts facts)
     {
         NodeGauges used = facts.Gauges;
@@ -47,6 +47,13 @@ internal static class NodeProblems
             yield return new(
                 Critical, "snapshot-check", $"node {node} cannot compact its log, because its snapshots fail the check: {reason}",
                 $"nothing is lost, but the disk fills; report this bug ({SnapshotCheckFailed.Guide})", node);
+        }
+
+        foreach (LastingBackpressure pressure in facts.Backpressure ?? [])
+        {
+            yield return new(
+                pressure.IsOutage ? Critical : Warning, "backpressure", $"node {node} {pressure.Text}",
+                "if no other problem names the cause, compare the load with the limits (docs/reference/limits.md)", node);
         }
 
         if (facts.IsShedding)

@@ -63,6 +63,10 @@ internal sealed class OverviewSample(long timeMs, ClusterSurvey cluster, NodeSta
 
     public bool IsStale => isHanging || !cluster.Own.IsCurrent;
 
+    /// <summary>All problems except the findings of queues and exchanges, as a user with the role monitor sees them.</summary>
+    public IEnumerable<OverviewProblem> Problems =>
+        _ofMembers.Prepend(_refusal).OfType<OverviewProblem>().Concat(LimitsFor(_ => true).Select(each => each.Problem));
+
     public List<HistoryPoint> HistoryFor(Caller caller) => queues?.Sum(caller.MaySee).Trend.Points() ?? [];
 
     public Overview For(Caller caller)
@@ -72,7 +76,7 @@ internal sealed class OverviewSample(long timeMs, ClusterSurvey cluster, NodeSta
         Reading? now = queues?.Sum(maySee);
         IEnumerable<OverviewProblem?> problems =
         [
-            _refusal, .. seesAll ? _ofMembers : [], .. LimitsFor(caller).Select(each => each.Problem),
+            _refusal, .. seesAll ? _ofMembers : [], .. LimitsFor(caller.MaySee).Select(each => each.Problem),
             .. queues?.Summarize(caller, maySee, Severity.Warning) ?? [],
         ];
         ClusterReport own = cluster.Own.Cluster;
@@ -100,12 +104,12 @@ internal sealed class OverviewSample(long timeMs, ClusterSurvey cluster, NodeSta
     /// </summary>
     public IReadOnlyList<LimitAlarm> AlarmsFor(Caller caller) =>
     [
-        .. LimitsFor(caller).Where(each => each.Use.IsAlarm).Select(each => new LimitAlarm(
+        .. LimitsFor(caller.MaySee).Where(each => each.Use.IsAlarm).Select(each => new LimitAlarm(
             each.Use.Node, ResourceRow.Of(each.Use.Resource).Name, each.Problem.Vhost!, each.Use.Used, each.Use.Limit,
             each.Problem.Text)),
     ];
 
-    private IEnumerable<(LimitUse Use, OverviewProblem Problem)> LimitsFor(Caller caller)
+    private IEnumerable<(LimitUse Use, OverviewProblem Problem)> LimitsFor(Func<uint, bool> maySee)
     {
         if (queues is null)
         {
@@ -115,7 +119,7 @@ internal sealed class OverviewSample(long timeMs, ClusterSurvey cluster, NodeSta
         IEnumerable<LimitUse> ofNodes = cluster.Facts.SelectMany(node =>
             LimitUse.OfDisk(node.Value.DiskShare ?? default, node.Key, queues.Hosts.Values).Concat(node.Value.Limits ?? []));
         IEnumerable<LimitUse> visible = queues.Limits.Concat(ofNodes)
-            .Where(use => queues.Hosts.ContainsKey(use.VirtualHost) && caller.MaySee(use.VirtualHost));
+            .Where(use => queues.Hosts.ContainsKey(use.VirtualHost) && maySee(use.VirtualHost));
         return LimitUse.Largest(visible).Select(use => (use, use.ToProblem(queues.Hosts[use.VirtualHost].Host.Name.ToString())));
     }
 }

@@ -87,6 +87,7 @@ public static class StatusReports
             NewestClusterVersion = isSelf ? status.Understands.Newest
                 : status.UnderstoodByLinked.TryGetValue(member.Node, out ClusterVersions supported) ? supported.Newest : null,
             SnapshotBytes = progress?.SnapshotBytes,
+            SnapshotTotalBytes = progress?.SnapshotTotalBytes,
             SilentMs = progress?.SilentMs,
             AcceptsPublishes = isSelf ? status.AcceptsPublishes : progress?.AcceptsPublishes,
             OlderCopy = progress?.HasOlderCopy,

@@ -59,7 +59,11 @@ internal sealed partial class NodeHost : IAsyncDisposable
             Threads = Node.Threads,
             MaxOpenFiles = OpenFileLimit.OfProcess(),
         };
-        _connections = new ClientConnections(plan.Http, Broker.Memory) { Errors = Broker.ClientErrors };
+        _connections = new ClientConnections(plan.Http, Broker.Memory)
+        {
+            Errors = Broker.ClientErrors,
+            Backpressure = Broker.Backpressure,
+        };
         Http = new HttpService(Broker, Monitor, _connections);
         Amqp = new AmqpHandler(
             Broker,
@@ -89,7 +93,7 @@ internal sealed partial class NodeHost : IAsyncDisposable
         _export = _plan.Otlp is { } otlp ? OtlpExport.Start(otlp, _plan.Node.Node, _logger) : null;
         _metrics = _plan.MetricsEnabled ? Monitor.StartMetrics(_plan.RabbitMqMetrics) : null;
         _history = _plan.SamplesRates ? Monitor.StartHistory(error => LogSampleFailed(_logger, error)) : null;
-        var ports = new PortSecurity(_plan, Broker.ClientErrors) { Killed = killed };
+        var ports = new PortSecurity(_plan, Broker.ClientErrors) { Killed = killed, Backpressure = Broker.Backpressure };
         _listener = await ClientListener.StartAsync(
             _plan.ListenersOf(Protocol.Http), _connections, UseApi, _logs,
             SharesPort ? new SharedPort(_connections, _network.AcceptAsync, _logger).Route : null, ports);

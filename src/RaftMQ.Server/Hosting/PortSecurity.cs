@@ -8,6 +8,8 @@ internal sealed class PortSecurity(NodePlan plan, ClientErrors errors)
     /// <summary>The TLS setup of the client ports; null if all ports use clear text.</summary>
     public ClientTls? Tls { get; } = plan.Certificates is null ? null : new ClientTls(plan.Certificates, errors);
 
+    public Backpressure? Backpressure { get; init; }
+
     /// <summary>Aborts all connections of an embedded node. A node that owns its process has the default.</summary>
     public CancellationToken Killed { get; init; }
 
@@ -38,6 +40,7 @@ internal sealed class PortSecurity(NodePlan plan, ClientErrors errors)
         }
         else
         {
+            Backpressure?.OnRefused(Reason.Overloaded);
             errors.RecordClosed(
                 protocol.ToString().ToLowerInvariant(), connection.RemoteEndPoint,
                 $"its address has {_gate.MaxPerAddress} other connections; if it is a proxy, use the PROXY protocol or raise "

@@ -11,10 +11,11 @@
 {{- define "raftmq.knownKeys" -}}
 "": [global, enabled, parentValues, nameOverride, fullnameOverride, image, replicaCount, join, auth, loadDefinition, virtualHosts,
   tls, metrics, backup, proxyProtocol, settings, service, persistence, resources, oneNodePerMachine, topologySpreadConstraints,
-  podAnnotations, priorityClassName, nodeSelector, tolerations, env, volumes, volumeMounts]
+  affinity, serviceAccount, podSecurityContext, podLabels, podAnnotations, priorityClassName, nodeSelector, tolerations, env,
+  volumes, volumeMounts]
 image.: [repository, tag, pullSecrets]
 auth.: [username, password, existingPasswordSecret, existingSecretPasswordKey]
-metrics.: [enabled, serviceMonitor]
+metrics.: [enabled, serviceMonitor, prometheusRule]
 metrics.serviceMonitor.: [enabled, labels]
 service.: [type, annotations, ports]
 service.ports.: [amqp, amqpTls, manager]
@@ -131,6 +132,14 @@ persistence.existingClaim: each pod gets its own claim, and RaftMQ cannot read R
 {{- end }}
 {{- if and .Values.metrics.serviceMonitor.enabled (not .Values.metrics.enabled) }}
   {{- fail "metrics.serviceMonitor.enabled needs the metrics port; set metrics.enabled to true" }}
+{{- end }}
+{{- if and .Values.metrics.prometheusRule.enabled (not .Values.metrics.enabled) }}
+  {{- fail "metrics.prometheusRule.enabled needs the metrics port; set metrics.enabled to true" }}
+{{- end }}
+{{- range $key, $_ := include "raftmq.labels" . | fromYaml }}
+  {{- if hasKey ($.Values.podLabels | default dict) $key }}
+    {{- fail (printf "podLabels: the chart selects its pods by %s; remove that label" $key) }}
+  {{- end }}
 {{- end }}
 {{- end }}
 

@@ -68,20 +68,34 @@ secretKeyRef:
 {{- .Values.backup.existingClaim | default (printf "%s-backup" (include "raftmq.fullname" .)) }}
 {{- end }}
 
+{{/* The name of the ServiceAccount; empty for the default account of the namespace. */}}
+{{- define "raftmq.serviceAccount" -}}
+{{- .Values.serviceAccount.name | default (.Values.serviceAccount.create | ternary (include "raftmq.fullname" .) "") }}
+{{- end }}
+
+{{/* The job of Prometheus. The alerts need one job for each cluster, also if two namespaces have the same release. */}}
+{{- define "raftmq.job" -}}
+{{- printf "%s/%s" .Release.Namespace (include "raftmq.fullname" .) }}
+{{- end }}
+
 {{/* What the pods of the nodes and of the backups have in common. */}}
 {{- define "raftmq.pod" -}}
 # Otherwise Kubernetes sets variables that begin with RAFTMQ_ or RABBITMQ_, and the node warns about them.
 enableServiceLinks: false
-automountServiceAccountToken: false
-securityContext:
-  runAsNonRoot: true
-  runAsUser: 999
-  runAsGroup: 999
-  fsGroup: 999
-  # Otherwise Kubernetes opens the data folder to the group at each start.
-  fsGroupChangePolicy: OnRootMismatch
-  seccompProfile:
-    type: RuntimeDefault
+automountServiceAccountToken: {{ .Values.serviceAccount.automountServiceAccountToken | default false }}
+{{- with include "raftmq.serviceAccount" . }}
+serviceAccountName: {{ quote . }}
+{{- end }}
+{{- $security := dict "runAsNonRoot" true "seccompProfile" (dict "type" "RuntimeDefault") }}
+{{- /* Without OnRootMismatch, Kubernetes opens the data folder to the group at each start. */}}
+{{- $_ := set $security "fsGroupChangePolicy" "OnRootMismatch" }}
+{{- if .Values.podSecurityContext.enabled }}
+  {{- $_ := merge $security (dict "runAsUser" 999 "runAsGroup" 999 "fsGroup" 999) }}
+  {{- range $key, $value := omit .Values.podSecurityContext "enabled" }}
+    {{- $_ := set $security $key $value }}
+  {{- end }}
+{{- end }}
+securityContext: {{ toJson $security }}
 {{- range $key, $value := pick .Values "nodeSelector" "tolerations" "priorityClassName" }}
 {{- if $value }}
 {{ $key }}: {{ toJson $value }}

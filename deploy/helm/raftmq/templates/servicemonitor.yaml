@@ -10,8 +10,7 @@ spec:
     matchLabels: {{- include "raftmq.labels" . | nindent 6 }}
   endpoints:
     - port: metrics
-      # The alerts need one job for each cluster, also if two namespaces have the same release.
       relabelings:
         - targetLabel: job
-          replacement: {{ printf "%s/%s" .Release.Namespace (include "raftmq.fullname" .) | quote }}
+          replacement: {{ include "raftmq.job" . | quote }}
 {{- end }}

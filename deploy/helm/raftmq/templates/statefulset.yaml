@@ -23,23 +23,28 @@ spec:
   template:
     metadata:
       labels: {{- include "raftmq.labels" . | nindent 8 }}
+        {{- with .Values.podLabels }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
       annotations:
         kubectl.kubernetes.io/default-container: raftmq
         # A node reads its settings only at its start.
         checksum/settings: {{ include "raftmq.settings" . | sha256sum | quote }}
-        {{- with .Values.podAnnotations }}
+        {{- $scrape := .Values.metrics.enabled | ternary (dict "prometheus.io/scrape" "true" "prometheus.io/port" "15692") dict }}
+        {{- with merge (deepCopy (.Values.podAnnotations | default dict)) $scrape }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
     spec:
       {{- include "raftmq.pod" . | nindent 6 }}
       terminationGracePeriodSeconds: 30
-      {{- if .Values.oneNodePerMachine }}
-      affinity:
-        podAntiAffinity:
-          requiredDuringSchedulingIgnoredDuringExecution:
-            - topologyKey: kubernetes.io/hostname
-              labelSelector:
-                matchLabels: {{- include "raftmq.labels" . | nindent 18 }}
+      {{- $affinity := deepCopy (.Values.affinity | default dict) }}
+      {{- if and .Values.oneNodePerMachine (not $affinity.podAntiAffinity) }}
+      {{- $selector := dict "matchLabels" (include "raftmq.labels" . | fromYaml) }}
+      {{- $rule := dict "topologyKey" "kubernetes.io/hostname" "labelSelector" $selector }}
+      {{- $_ := set $affinity "podAntiAffinity" (dict "requiredDuringSchedulingIgnoredDuringExecution" (list $rule)) }}
+      {{- end }}
+      {{- with $affinity }}
+      affinity: {{- toYaml . | nindent 8 }}
       {{- end }}
       {{- with .Values.topologySpreadConstraints }}
       topologySpreadConstraints:
@@ -91,6 +96,15 @@ spec:
             periodSeconds: 2
             timeoutSeconds: 2
             failureThreshold: 2
+          # A joining node opens its ports only when it has reached the cluster, which takes long with a slow name service.
+          startupProbe:
+            httpGet:
+              path: /healthz/live
+              port: 8080
+              scheme: {{ $scheme }}
+            periodSeconds: 2
+            timeoutSeconds: 5
+            failureThreshold: 300
           livenessProbe:
             httpGet:
               path: /healthz/live

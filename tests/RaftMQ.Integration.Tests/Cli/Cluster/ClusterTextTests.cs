@@ -194,8 +194,8 @@ public sealed class ClusterTextTests
         0, null, null,
         "node 3 has not connected yet: start it; the other nodes must reach it at p:1; if a node already runs at that address, "
         + "the log of node 1 says why there is no connection", "not there yet")]
-    [InlineData(1, null, null, "node 3 receives the log: 0 of 2,345 entries", "receives the log: 0 of 2,345 entries")]
-    [InlineData(1, 1_000, null, "node 3 receives the log: 1,000 of 2,345 entries", "receives the log: 1,000 of 2,345 entries")]
+    [InlineData(1, null, null, "node 3 receives the log", "receives the log")]
+    [InlineData(1, 1_000, null, "node 3 receives the log: 1,345 entries to go", "receives the log: 1,345 entries to go")]
     [InlineData(1, null, 5_500_000, "node 3 receives a snapshot: 5 MiB so far", "receives a snapshot: 5 MiB so far")]
     [InlineData(
         0, 1_000, null, "node 3 is no longer connected to node 1: check that it runs, "
@@ -226,6 +226,8 @@ public sealed class ClusterTextTests
 
         ClusterText.Table(report with { Members = [.. report.Members.Take(2), behind] })
             .ShouldEndWith("p:1  receives a snapshot: 2,861 MiB so far");
+        ClusterText.Table(report with { Members = [.. report.Members.Take(2), behind with { SnapshotTotalBytes = 4L << 30 }] })
+            .ShouldEndWith("p:1  receives a snapshot: 2,861 of 4,096 MiB");
     }
 
     /// <summary>

@@ -28,7 +28,7 @@ public sealed class UserCommandTests
         (int code, string output, string error) = await api.RunAsync("user", "add", "shop", "--all", "--role", "monitor");
 
         (code, error).ShouldBe((0, "added; the password of shop is shown only now:\n"));
-        output.ShouldMatch("^[A-Za-z0-9]{24}\n$");
+        output.ShouldMatch("^[A-Za-z0-9]{30}\n$");
         api.Requests.ShouldBe(
         [
             $"GET {Path}", $$"""PUT {{Path}} {"password":"{{output.TrimEnd()}}","role":"monitor"}""",

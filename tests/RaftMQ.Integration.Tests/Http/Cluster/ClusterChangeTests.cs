@@ -182,15 +182,18 @@ public sealed class ClusterChangeTests
             .ShouldBe([
                 """{"node":1,"client":"127.0.0.1:8081","peer":"127.0.0.1:7001","suffrage":"voter","standby":false"""
                 + ""","otherCluster":null,"lagMs":null,"lacksMemory":null,"replaces":null"""
-                + ""","matchIndex":null,"newestClusterVersion":4,"snapshotBytes":null,"silentMs":null,"acceptsPublishes":true"""
+                + ""","matchIndex":null,"newestClusterVersion":4,"snapshotBytes":null,"snapshotTotalBytes":null"""
+                + ""","silentMs":null,"acceptsPublishes":true"""
                 + ""","olderCopy":null}""",
                 """{"node":2,"client":"127.0.0.1:8082","peer":"127.0.0.1:7002","suffrage":"voter","standby":false"""
                 + ""","otherCluster":null,"lagMs":null,"lacksMemory":null,"replaces":null"""
-                + ""","matchIndex":39,"newestClusterVersion":3,"snapshotBytes":null,"silentMs":45200,"acceptsPublishes":true"""
+                + ""","matchIndex":39,"newestClusterVersion":3,"snapshotBytes":null,"snapshotTotalBytes":null"""
+                + ""","silentMs":45200,"acceptsPublishes":true"""
                 + ""","olderCopy":true}""",
                 """{"node":4,"client":"10.0.0.4:8080","peer":"10.0.0.4:7001","suffrage":"learner","standby":false"""
                 + ""","otherCluster":null,"lagMs":null,"lacksMemory":null,"replaces":2,"matchIndex":17"""
-                + ""","newestClusterVersion":null,"snapshotBytes":5000,"silentMs":null,"acceptsPublishes":false"""
+                + ""","newestClusterVersion":null,"snapshotBytes":5000,"snapshotTotalBytes":null"""
+                + ""","silentMs":null,"acceptsPublishes":false"""
                 + ""","olderCopy":false}""",
             ]);
     }

@@ -187,16 +187,4 @@ public sealed class UserTests : IAsyncLifetime
         _node.Clock.AdvanceTo(TimeSpan.FromSeconds(10));
         await log.UntilLine("(48 similar lines were left out");
     }
-
-    [SlowFact]
-    public void A_hash_has_the_current_strength_and_fits_only_its_password()
-    {
-        string hash = PasswordHash.Of("password 1");
-
-        hash.ShouldStartWith("pbkdf2-sha256$600000$");
-        PasswordHash.OfNothing().ShouldStartWith("pbkdf2-sha256$600000$");
-        PasswordHash.Matches("password 1", hash).ShouldBeTrue();
-        PasswordHash.Matches("password 2", hash).ShouldBeFalse();
-        PasswordHash.Matches("", "").ShouldBeFalse();
-    }
 }

@@ -135,8 +135,8 @@ public sealed partial class MetricTableTests(MetricTableTests.Scrape scrape) : I
     private static partial Regex Word();
 
     /// <summary>
-    /// The metrics of a leader and of each queue, after a redelivery, a purge, and a stored offset, with a standby. So every
-    /// metric has a series.
+    /// The metrics of a leader and of each queue, after a redelivery, a purge, and a stored offset, with a standby and a critical
+    /// problem. So every metric has a series.
     /// </summary>
     public sealed class Scrape : IAsyncLifetime
     {
@@ -158,6 +158,7 @@ public sealed partial class MetricTableTests(MetricTableTests.Scrape scrape) : I
             await leader.Put("/v1/queues/log/offsets/audit", """{"offset":0}""");
             await leader.Put("/v1/cluster/members/9", """{"client":"127.0.0.1:1","peer":"127.0.0.1:2","standby":true}""");
             await TestCluster.EventuallyAsync(() => leader.Node.Status.Standbys.Count > 0);
+            leader.Node.Status = leader.Node.Status with { AreRequestsStuck = true };
 
             string text = (await leader.Get("/metrics")).Body + (await leader.Get("/metrics?queue=*")).Body;
             Lines = [.. text.Split('\n').Where(line => line.Length > 0 && !line.Contains("rabbitmq_", StringComparison.Ordinal))];

@@ -18,6 +18,12 @@ public sealed class DeployFileTests
 {
     private const string ConfigurationPath = "/etc/raftmq/node.json";
 
+    /// <summary>Helm reads only files inside the chart.</summary>
+    [Fact]
+    [Trait("Category", "Generated")]
+    public void The_chart_has_a_copy_of_the_alert_rules() => GeneratedFile.ShouldHave(
+        Path.Combine(ReferencePages.Root(), "deploy/helm/raftmq/alerts.yml"), Read("monitoring/alerts.yml"));
+
     [Fact]
     public void The_systemd_unit_starts_a_node_that_writes_to_its_state_directory()
     {

@@ -2,6 +2,7 @@ using System.Net;
 using System.Text;
 using Microsoft.Extensions.Logging;
 using RabbitMQ.Client;
+using RaftMQ.Broker.Security;
 using RaftMQ.Cli.Serve;
 using RaftMQ.Contracts;
 using RaftMQ.Integration.Tests.Cli;
@@ -211,7 +212,7 @@ public sealed class NodeStartupTests : IDisposable
         string[] ports = ["CLIENT", "PEER", "AMQP", "MANAGEMENT", "METRICS"];
         string[] all = [.. variables, FakeRoot.Container, .. ports.Select(p => $"RAFTMQ_{p}_LISTEN={FreePorts.TakeAddress()}")];
         NodePlan plan = await ServeCommand.PlanAsync(_root.Load([.. all.DistinctBy(each => each.Split('=')[0])]).Configuration);
-        return new RunningNode(plan with { Access = plan.Access with { PasswordIterations = 10 } });
+        return new RunningNode(plan with { Access = plan.Access with { PasswordCost = HashCost.Fast } });
     }
 
     private sealed class RunningNode : IAsyncDisposable, ILoggerFactory

@@ -26,7 +26,7 @@ public sealed partial class ReplicaLogTests
         "refused", 1, 2L, true, new NodeId(3), new Term(4), new LogIndex(5), new LogPosition(new LogIndex(5), new Term(4)),
         new ServerId(new NodeId(3), 6), new ClusterId(7), 8UL, MovedMember, SampleOlderCopy, new LostData(1, 2, 3),
         new EventList<NodeId>([new NodeId(1), new NodeId(2)]), new EventList<Member>([MovedMember]), new LeadershipTransfer(null),
-        new InvalidOperationException(),
+        new InvalidOperationException(), Replica.Peers.Stall.Writes,
     ];
 
     public static TheoryData<Type> Kinds =>
@@ -46,7 +46,7 @@ public sealed partial class ReplicaLogTests
             text.ShouldNotMatch(@"[\r\n]|[.;:, ]$", "it is one line without punctuation at its end");
             char.IsUpper(text[0]).ShouldBeFalse();
             if (level == LogLevel.Warning
-                && sample is not (PeerReachable or NodeHeardAgain or ClusterAbandoned or OtherDataDiscarded))
+                && sample is not (PeerReachable or NodeHeardAgain or DiskWorksAgain or ClusterAbandoned or OtherDataDiscarded))
             {
                 Advice().IsMatch(text).ShouldBeTrue($"a warning says what to do: {text}");
             }

@@ -92,7 +92,7 @@ public sealed class TlsFolderTests : IDisposable
     {
         var intermediate = new TestAuthority(_authority, days: 40);
         _authority.WriteFolder(Folder, intermediate.Node(days: 50, isRsa: true), intermediate.Certificate);
-        string hash = PasswordHash.Of("password", iterations: 1);
+        string hash = PasswordHash.Of("password", HashCost.Fast);
         File.WriteAllText(Path.Combine(Folder, "admin.hash"), hash + "\n");
         var measured = new List<double>();
         using var listener = new MeterListener();

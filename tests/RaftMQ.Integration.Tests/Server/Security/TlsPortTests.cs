@@ -158,6 +158,26 @@ public sealed class TlsPortTests : IAsyncDisposable
         Task ConnectAsync() => serve(new DefaultConnectionContext { RemoteEndPoint = IPEndPoint.Parse("10.0.0.1:5000") });
     }
 
+    [Fact]
+    public void By_default_one_address_may_have_as_many_connections_as_a_whole_cluster_of_clients()
+    {
+        int served = 0;
+        ConnectionDelegate serve = new PortSecurity(Plan, Errors).LimitPerAddress(
+            _ =>
+            {
+                served++;
+                return new TaskCompletionSource().Task;
+            },
+            Protocol.Http);
+
+        for (int i = 0; i < 20_000; i++)
+        {
+            _ = serve(new DefaultConnectionContext { RemoteEndPoint = IPEndPoint.Parse($"[fd00::{i:x}]:5000") });
+        }
+
+        served.ShouldBe(20_000);
+    }
+
     private async Task<ClientConnections> StartAsync(string? publicFolder = null, int maxConnections = 100)
     {
         string folder = _authority.WriteFolder(Path.Combine(_root, "node"), _authority.Node());

@@ -362,7 +362,7 @@ public sealed class DefinitionImportTests : IAsyncLifetime
 
     private static async Task<Service> StartAsync(EngineLimits? limits = null)
     {
-        var access = new AccessOptions { PasswordIterations = 1 };
+        var access = new AccessOptions { PasswordCost = HashCost.Fast };
         Service service = await Service.StartAsync(limits ?? EngineLimits.Default, access: access);
         service.Login = "guest:guest";
         return service;
