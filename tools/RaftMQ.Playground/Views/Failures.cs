@@ -48,6 +48,7 @@ internal static class Failures
         "I24" => "The cluster version rises only when all members support the new version",
         "I25" => "A node stops serving before others get the messages of its consumers",
         "I26" => "Groups keep their order, and all nodes read the same stream",
+        "I27" => "A node whose disk hangs loses its consumers to the healthy majority",
         _ => null,
     };
 }

@@ -45,6 +45,9 @@ internal sealed class Link
     /// </summary>
     public long StalledUntil { get; set; }
 
+    /// <summary>The time at which a link with limited bandwidth has sent the last byte that it was given.</summary>
+    public long BusyUntil { get; set; }
+
     /// <summary>An extra delay for each message, in microseconds.</summary>
     public long ExtraDelayUs { get; set; }
 

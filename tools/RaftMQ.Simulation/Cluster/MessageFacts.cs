@@ -5,15 +5,26 @@ using RaftMQ.Simulation.Traces;
 
 namespace RaftMQ.Simulation.Cluster;
 
-/// <summary>Extracts the values that the trace records for a message between nodes.</summary>
+/// <summary>The size of a message between nodes, and the values that the trace records for it.</summary>
 internal static class MessageFacts
 {
+    private const int HeaderBytes = 40;
+
     public static (TraceKind Kind, long Term, long C, long D) Of(PeerMessage message) => message switch
     {
         RaftPeerMessage raft => Of(raft.Message),
         BatchMessage batch => OfBatch(batch),
         StatusReport report => (TraceKind.StatusReport, 0, (long)report.Refusal, 0),
         _ => (TraceKind.Bootstrap, 1, 0, 0),
+    };
+
+    /// <summary>The approximate size of a message on the wire.</summary>
+    public static long BytesOf(PeerMessage message) => HeaderBytes + message switch
+    {
+        RaftPeerMessage { Message: AppendEntries append } => append.Entries.ToArray().Sum(entry => entry.Payload.Length),
+        RaftPeerMessage { Message: InstallSnapshot install } => install.Data.Length,
+        BatchMessage batch => batch.Entry.Length,
+        _ => 0,
     };
 
     private static (TraceKind Kind, long Term, long C, long D) OfBatch(BatchMessage message)

@@ -26,6 +26,9 @@ internal sealed record NetworkConditions
     /// <summary>How many messages in a million arrive twice.</summary>
     public int DuplicatesPerMillion { get; init; }
 
+    /// <summary>The bandwidth of each link; null if it is unlimited.</summary>
+    public int? BytesPerMs { get; init; }
+
     /// <summary>The node whose links are 20 times slower; 0 if there is none.</summary>
     public int SlowNode { get; init; }
 }

@@ -30,6 +30,9 @@ internal sealed class SimulatedDiskThread(
     private bool _wakesForWork;
     private long _nextTickAt;
 
+    /// <summary>The work items that the thread has not begun.</summary>
+    public IReadOnlyList<DiskWork> Waiting => _waiting;
+
     /// <summary>The work items that the last call of <see cref="Run"/> executed.</summary>
     public List<DiskWork> Taken { get; } = [];
 

@@ -1,5 +1,6 @@
 using RaftMQ.Replica;
 using RaftMQ.Replica.Disk;
+using RaftMQ.Replica.Peers;
 using RaftMQ.Simulation.Disk;
 using RaftMQ.Simulation.Runs;
 using RaftMQ.Storage;
@@ -41,7 +42,15 @@ internal sealed class SimulatedDiskThreads : IDisposable
     }
 
     /// <summary>Whether the log has been idle for so long that its end is marked as synced.</summary>
-    public bool LogIsIdle => !_process.IsPaused && _logThread.IsIdle && _cluster.Now - _logThread.RestsSince > RestUs;
+    public bool LogIsIdle => MayRun(_logThread) && _logThread.IsIdle && _cluster.Now - _logThread.RestsSince > RestUs;
+
+    /// <summary>Whether the replica waits for a write of the log, or for a read, that hangs.</summary>
+    public bool HasHungWork => _process.Node.Hang switch
+    {
+        Stall.Writes => _logThread.Waiting.Any(work => work is LogWrite),
+        Stall.Reads => _diskThread.Waiting.Any(work => work is ApplyLoad or ContentLoad or PeerLoad or SnapshotRead),
+        _ => false,
+    };
 
     public void Post(DiskWork work) => (work is LogWrite ? _logThread : _diskThread).Post(work);
 
@@ -62,7 +71,7 @@ internal sealed class SimulatedDiskThreads : IDisposable
     public void Run(in ScheduledEvent due)
     {
         SimulatedDiskThread thread = ThreadOf(due);
-        if (!_process.IsPaused && thread.IsNext(due))
+        if (MayRun(thread) && thread.IsNext(due))
         {
             Run(thread);
         }
@@ -78,6 +87,9 @@ internal sealed class SimulatedDiskThreads : IDisposable
     }
 
     public void Dispose() => _diskWorker.Dispose();
+
+    private bool MayRun(SimulatedDiskThread thread) =>
+        !_process.IsPaused && _process.Node.Hang != (thread == _logThread ? Stall.Writes : Stall.Reads);
 
     private SimulatedDiskThread ThreadOf(in ScheduledEvent due) => due.Other == 0 ? _logThread : _diskThread;
 

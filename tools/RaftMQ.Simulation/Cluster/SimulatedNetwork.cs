@@ -18,6 +18,12 @@ internal sealed partial class SimulatedNetwork
     /// </summary>
     private const int LateDeliveryOneIn = 8;
 
+    /// <summary>A link refuses messages while it needs longer than this to send what it has, like a full send queue.</summary>
+    private const long MaxBacklogUs = 1_000_000;
+
+    /// <summary>How often a receiver notices the bytes of an incomplete message.</summary>
+    private const long BytesNoticeUs = 20_000;
+
     private readonly SimulatedCluster _cluster;
     private readonly RandomSource _random;
     private readonly Link[] _links;
@@ -63,7 +69,7 @@ internal sealed partial class SimulatedNetwork
             return false;
         }
 
-        if (_random.PerMillion(conditions.RefusedPerMillion))
+        if (_random.PerMillion(conditions.RefusedPerMillion) || link.BusyUntil - _cluster.Now > MaxBacklogUs)
         {
             return false;
         }
@@ -116,7 +122,8 @@ internal sealed partial class SimulatedNetwork
     {
         long delay = conditions.MinDelayUs + _random.Exponential(conditions.MeanDelayUs) + link.ExtraDelayUs;
         bool isSlow = conditions.SlowNode != 0 && (conditions.SlowNode == from.Id || conditions.SlowNode == to);
-        long arrival = Math.Max(_cluster.Now + (isSlow ? delay * SlowFactor : delay), link.StalledUntil);
+        long sentAt = conditions.BytesPerMs is { } bytesPerMs ? Transmit(link, input.Message, bytesPerMs) : _cluster.Now;
+        long arrival = Math.Max(sentAt + (isSlow ? delay * SlowFactor : delay), link.StalledUntil);
         if (!conditions.Reorders)
         {
             arrival = Math.Max(arrival, link.LastArrivalAt);
@@ -125,6 +132,27 @@ internal sealed partial class SimulatedNetwork
         link.LastArrivalAt = Math.Max(link.LastArrivalAt, arrival);
         _cluster.Schedule.Add(arrival, EventKind.Deliver, to, from.Id, link.ConnectedProcess, from.ProcessNumber, input);
         OnSent?.Invoke(input.Message, arrival);
+    }
+
+    /// <summary>Sends the bytes of a message after all earlier bytes. Returns the time at which the last byte is sent.</summary>
+    private long Transmit(Link link, PeerMessage message, int bytesPerMs)
+    {
+        long begin = Math.Max(_cluster.Now, link.BusyUntil);
+        link.BusyUntil = begin + (MessageFacts.BytesOf(message) * 1_000 / bytesPerMs);
+        (SimulatedNode to, ulong process) = (_cluster.Nodes[(int)message.To.Node.Value], link.ConnectedProcess);
+        for (long time = begin + BytesNoticeUs; time < link.BusyUntil; time += BytesNoticeUs)
+        {
+            _cluster.At(time, () =>
+            {
+                if (!link.IsCut && to.ProcessNumber == process && link.StalledUntil <= _cluster.Now)
+                {
+                    _cluster.Situations.Count(Runs.Situation.BytesAsContact);
+                    to.Post(new PeerBytesInput(message.From));
+                }
+            });
+        }
+
+        return link.BusyUntil;
     }
 
     private NetworkConditions ConditionsOf(int from, int to) =>

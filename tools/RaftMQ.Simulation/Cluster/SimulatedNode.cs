@@ -1,4 +1,5 @@
 using RaftMQ.Replica;
+using RaftMQ.Replica.Peers;
 using RaftMQ.Simulation.Disk;
 using RaftMQ.Simulation.Invariants;
 using RaftMQ.Simulation.Runs;
@@ -76,6 +77,9 @@ internal sealed partial class SimulatedNode
     /// <summary>The end of the disk stall, in microseconds of simulated time.</summary>
     public long StalledUntil { get; private set; }
 
+    /// <summary>What the disk does not complete: <see cref="Stall.Writes"/>, <see cref="Stall.Reads"/> or nothing.</summary>
+    public Stall Hang { get; private set; }
+
     /// <summary>
     /// The highest byte offset in a snapshot that the node has ever received. A restarted transfer raises this value only when it
     /// gets further than all earlier transfers.
@@ -121,6 +125,17 @@ internal sealed partial class SimulatedNode
 
     /// <summary>Stalls the disk for a while. When the stall ends, the disk writes all queued work at once.</summary>
     public void StallDisk(long length) => StalledUntil = _cluster.Now + length;
+
+    /// <summary>Sets <see cref="Hang"/>. The work that has hung so far is executed now.</summary>
+    public void SetHang(Stall hang)
+    {
+        bool hasHung = Hang != Stall.None;
+        Hang = hang;
+        if (hasHung && Process is { IsPaused: false } process)
+        {
+            process.DiskThreads.Begin();
+        }
+    }
 
     /// <summary>Ends a disk stall, and gives the pending disk work the latency of a healthy disk.</summary>
     public void ShortenDiskLatency()

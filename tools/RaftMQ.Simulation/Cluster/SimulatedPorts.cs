@@ -177,6 +177,9 @@ internal sealed class SimulatedPorts(SimulatedProcess process, SimulatedCluster 
             case PeerMessageInput peer:
                 cluster.Model.Messages.OnHandling(_node, peer.Message);
                 break;
+            case PeerBytesInput bytes:
+                cluster.Model.Leaders.OnBytes(_node, bytes.From);
+                break;
             case PersistedInput persisted:
                 cluster.Model.Disks.OnReported(_node, persisted.WriteId);
                 Trace(TraceKind.Persisted, (long)persisted.WriteId);

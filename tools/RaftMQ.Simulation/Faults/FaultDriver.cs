@@ -45,6 +45,7 @@ internal sealed class FaultDriver(SimulatedCluster cluster, Plan plan)
         Partitions.Plan(cluster, plan);
         LinkStalls.Plan(cluster, plan, events);
         SlowDisks.Plan(cluster, plan);
+        HungDisks.Plan(cluster, plan, events);
         FullDisks.Plan(cluster, plan, events);
         DiskDamage.Plan(cluster, plan, events);
         LostDisks.Plan(cluster, plan, events);

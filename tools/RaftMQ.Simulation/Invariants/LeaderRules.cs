@@ -74,6 +74,13 @@ internal sealed class LeaderRules(SimulatedCluster cluster, Observations observa
         }
     }
 
+    /// <summary>A batch, or a part of a large message, counts as a response, because responses may wait behind it.</summary>
+    public void OnBytes(SimulatedNode node, ServerId from)
+    {
+        ObservedServer observed = observations.StateOf(node);
+        observed.Leader?.RecordResponse(from, observed.Ticks);
+    }
+
     public void RequireMajority(RaftCore core, ObservedServer observed)
     {
         bool hasTicked = observed.Ticks != observed.TicksSeen;

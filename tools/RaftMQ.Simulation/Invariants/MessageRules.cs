@@ -25,6 +25,7 @@ internal sealed class MessageRules(SimulatedCluster cluster, Observations observ
                 break;
             case BatchMessage batch:
                 _batches.OnReceived(node.Replica!, batch);
+                leaders.OnBytes(node, batch.From);
                 break;
             case RaftPeerMessage { Message: (AppendEntriesResponse or InstallSnapshotResponse) and var response }:
                 leaders.OnResponse(node, response);

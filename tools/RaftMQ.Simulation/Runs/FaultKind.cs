@@ -61,4 +61,10 @@ public enum FaultKind
 
     /// <summary>Nodes are upgraded one after the other, and the cluster version rises.</summary>
     Upgrade,
+
+    /// <summary>Disks complete no writes, or no reads, while their nodes keep contact.</summary>
+    HungDisk,
+
+    /// <summary>Links carry few bytes a second, so that heartbeats wait behind large messages.</summary>
+    Bandwidth,
 }

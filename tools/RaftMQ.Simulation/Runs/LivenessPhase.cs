@@ -1,5 +1,6 @@
 using RaftMQ.Consensus;
 using RaftMQ.Replica;
+using RaftMQ.Replica.Peers;
 using RaftMQ.Simulation.Cluster;
 using RaftMQ.Simulation.Faults;
 using RaftMQ.Simulation.Invariants;
@@ -32,6 +33,7 @@ internal sealed class LivenessPhase
     /// <summary>The nodes of the core that stay members. A change in progress may remove the other nodes.</summary>
     private readonly List<SimulatedNode> _staying = [];
     private Membership[] _inForce = [];
+    private SickNode? _sick;
     private bool _isAsExpected = true;
 
     public LivenessPhase(SimulatedCluster cluster, Plan plan)
@@ -51,9 +53,11 @@ internal sealed class LivenessPhase
         }
 
         Record("liveness, core " + string.Join(' ', _core.Select(node => node.Id)));
+        _staying.AddRange(_core.Where(WillStay));
+        _sick = PickSickNode();
         foreach (SimulatedNode node in _cluster.Nodes)
         {
-            if (_core.Contains(node))
+            if (_core.Contains(node) || node == _sick?.Node)
             {
                 Heal(node);
             }
@@ -63,8 +67,8 @@ internal sealed class LivenessPhase
             }
         }
 
+        _sick?.Node.SetHang(HungDisks.DrawHang(_random));
         HealLinks();
-        _staying.AddRange(_core.Where(WillStay));
         SimulatedNode[] leaving = [.. _newcomers.Where(node => !WillStay(node))];
         _newcomers.RemoveAll(leaving.Contains);
         _outsiders.AddRange(leaving);
@@ -128,6 +132,12 @@ internal sealed class LivenessPhase
         yield return Expect(() => !_cluster.Clients.AnyWaits, TimeoutsToTheEnd, "a request does not end");
         _cluster.Clients.BeginProbes(ForwardsToLeader ? _staying.Select(node => node.Id) : [Probe.Leader]);
         yield return Expect(() => _cluster.Clients.Probes.Left == 0, TimeoutsToTheEnd, "a request gets no response");
+        if (_sick is not null)
+        {
+            yield return _sick.ExpectEndOfRun();
+            yield return Expect(HasLeader, TimeoutsToALeader, "no leader after the node with the hung disk was stopped");
+        }
+
         _cluster.Clients.BeginDrain();
         yield return Expect(() => IsDrained() && !_cluster.Clients.AnyWaits, TimeoutsToTheEnd, "the queues are not empty");
         yield return Expect(() => _newcomers.TrueForAll(HasArrived), TimeoutsToTheEnd, "a new node is not a voter");
@@ -166,6 +176,16 @@ internal sealed class LivenessPhase
     }
 
     /// <summary>
+    /// Picks a voter outside the core, whose disk will hang. Nodes report a stall only in the newest cluster version, so a
+    /// simulation with an upgrade has no such node.
+    /// </summary>
+    private SickNode? PickSickNode() =>
+        _plan.IsOn(FaultKind.HungDisk) && !_plan.IsOn(FaultKind.Upgrade) && ForwardsToLeader && _inForce.Length > 0
+        && _cluster.Nodes.FirstOrDefault(node => !_core.Contains(node) && MayVote(node) && WillStay(node)) is { } sick
+            ? new SickNode(_cluster, sick)
+            : null;
+
+    /// <summary>
     /// Whether these nodes are a majority in every configuration that may be in force. A change in progress may be completed or
     /// reverted. Before the first commit, all initial nodes are needed.
     /// </summary>
@@ -195,6 +215,7 @@ internal sealed class LivenessPhase
     private void Heal(SimulatedNode node)
     {
         node.SyncUs = Plan.HealthySyncUs;
+        node.SetHang(Stall.None);
         node.Disk.EndFaults();
         node.CrashAfterSteps(0);
         node.Process?.Resume();
@@ -265,6 +286,7 @@ internal sealed class LivenessPhase
                     link.Cuts = 0;
                     link.StalledUntil = 0;
                     link.LastArrivalAt = 0;
+                    link.BusyUntil = 0;
                 }
             }
         }
@@ -279,8 +301,8 @@ internal sealed class LivenessPhase
         return reference?.Machine.State.Queues.InOrder.All(queue => queue.Messages.Count == 0 || queue.Owner != 0) != false;
     }
 
-    /// <summary>The leader with the highest term among the healthy nodes, or null.</summary>
-    private SimulatedNode? Leader => SimulatedCluster.LeaderOf([.. _core, .. _newcomers, .. _outsiders]);
+    /// <summary>The leader with the highest term among the nodes with healthy links, or null.</summary>
+    private SimulatedNode? Leader => SimulatedCluster.LeaderOf(_sick is null ? HealthyNodes : HealthyNodes.Append(_sick.Node));
 
     private bool HasLeader() =>
         Leader is { } leader && _staying.TrueForAll(node => node.Replica?.Core.Leader == leader.Replica!.Identity.Server);

@@ -161,12 +161,12 @@ internal sealed class Plan
                 Profile.NoFaults => false,
                 Profile.Disks =>
                     isDrawn && kind is FaultKind.Crash or FaultKind.PowerLoss or FaultKind.SlowDisk or FaultKind.FailingDisk
-                    or FaultKind.FullDisk
+                    or FaultKind.FullDisk or FaultKind.HungDisk
                     or FaultKind.Corruption or FaultKind.Settings or FaultKind.Clients,
                 Profile.Network =>
                     isDrawn && kind is not (
                         FaultKind.SlowDisk or FaultKind.FailingDisk or FaultKind.FullDisk or FaultKind.Corruption
-                        or FaultKind.LostDisk),
+                        or FaultKind.LostDisk or FaultKind.HungDisk),
                 Profile.Formation => kind == FaultKind.LostDisk
                     || (isDrawn && kind is not (FaultKind.FullDisk or FaultKind.Corruption or FaultKind.WallClock)),
                 _ => isDrawn,
@@ -219,6 +219,7 @@ internal sealed class Plan
             LossPerMillion = isLossy ? loss : 0,
             RefusedPerMillion = isLossy ? refused : 0,
             DuplicatesPerMillion = IsOn(FaultKind.Duplication) ? twice : 0,
+            BytesPerMs = IsOn(FaultKind.Bandwidth) ? RandomFor(FaultKind.Bandwidth).OneOf<int>([50, 200, 1_000]) : null,
         };
     }
 
@@ -230,7 +231,8 @@ internal sealed class Plan
     {
         if (Settings.HasShortKeyWindow)
         {
-            _on.ExceptWith([FaultKind.WallClock, FaultKind.LinkStall, FaultKind.Pause]);
+            _on.ExceptWith(
+                [FaultKind.WallClock, FaultKind.LinkStall, FaultKind.Pause, FaultKind.HungDisk, FaultKind.Bandwidth]);
         }
     }
 }

@@ -303,4 +303,10 @@ public enum Situation
 
     /// <summary>A node read messages of a stream that were no longer in its memory.</summary>
     StreamReadFromDisk,
+
+    /// <summary>The run of a node was ended, because the node's disk hung.</summary>
+    RunEndedByHungDisk,
+
+    /// <summary>A node noticed the bytes of a message that was still arriving.</summary>
+    BytesAsContact,
 }

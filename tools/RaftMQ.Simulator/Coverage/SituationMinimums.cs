@@ -107,6 +107,8 @@ internal static class SituationMinimums
         new(Situation.IdleCluster, "idle cluster with slow ticks", Usual),
         new(Situation.RedeliveredBeforeBlocked, "redelivery before blocked messages", Usual),
         new(Situation.StreamReadFromDisk, "stream read from the disk", Usual),
+        new(Situation.RunEndedByHungDisk, "run ended because its disk hung", Usual),
+        new(Situation.BytesAsContact, "bytes of a message on a slow link noticed", Usual),
     ];
 }
 
