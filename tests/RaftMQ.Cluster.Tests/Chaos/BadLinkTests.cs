@@ -35,7 +35,7 @@ public sealed class BadLinkTests : IDisposable
         Assert.SkipWhen(
             _whyUnavailable is not null,
             $"no network can be created here ({_whyUnavailable}): run as root, with iproute2, to test bad links");
-        _testBed = new TestBed(Nodes, ChaosSettings.Seed);
+        _testBed = await TestBed.CreateAsync(Nodes, ChaosSettings.Seed);
         await _testBed.StartAsync();
         foreach (Link link in _testBed.Network.Proxy.Links)
         {

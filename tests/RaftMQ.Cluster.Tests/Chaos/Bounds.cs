@@ -57,7 +57,7 @@ internal sealed class Bounds(Episode episode, TimeSpan electionTimeout)
     /// <summary>Describes the exceeded time limits. The limits hold only on a machine that is not overloaded.</summary>
     public IEnumerable<string> DelaysIn(EpisodeReport report)
     {
-        TimeSpan maxSilence = IsSingle ? UntilLed : MaxOfSeveral;
+        TimeSpan maxSilence = IsSingle && !episode.PlannedFaults[0].Fault.SlowsAll ? UntilLed : MaxOfSeveral;
         if (!report.StopsTheMajority && report.Silence >= maxSilence)
         {
             yield return

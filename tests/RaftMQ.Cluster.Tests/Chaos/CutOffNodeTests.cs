@@ -22,7 +22,7 @@ public sealed class CutOffNodeTests
         Assert.SkipWhen(whyUnavailable is not null, $"no network can be created here ({whyUnavailable}): run as root");
         using var network = new Network(Nodes, seed: 1);
         Machine[] machines = [.. Enumerable.Range(1, Nodes)
-            .Select(id => network.Machine(id) with { Environment = SingleActiveConsumers.Settings })];
+            .Select(id => network.Machine(id) with { Amqp = SingleActiveConsumers.Port })];
         using var cluster = new ServeCluster(
             Nodes, machines: machines, timeouts: new { cutOffMs = CutOffMs, lostNodeMs = LostNodeMs });
         await cluster.StartAllAsync();

@@ -34,6 +34,9 @@ internal enum Impact
 
     /// <summary>A majority may be unavailable. No node loses data.</summary>
     Majority,
+
+    /// <summary>No client is served, for so long that an operator must be paged. The fault overlaps with no other.</summary>
+    Outage,
 }
 
 /// <summary>A temporary fault of a cluster. Durations are in seconds.</summary>
@@ -56,6 +59,9 @@ internal sealed record Fault(
 
     /// <summary>Whether the fault drops packets. TCP keeps doubling its retransmission timeout during the fault.</summary>
     public bool DropsPackets { get; init; }
+
+    /// <summary>Whether all clients may wait for seconds, although no leader has failed.</summary>
+    public bool SlowsAll { get; init; }
 
     /// <summary>Whether the fault ends the process of its target.</summary>
     public bool EndsTheProcess { get; init; }

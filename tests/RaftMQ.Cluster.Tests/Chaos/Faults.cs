@@ -33,6 +33,18 @@ internal static class Faults
         new("erase", Impact.DataLoss, 0, 3, 5, One, DiskFaults.EraseAsync) { EndsTheProcess = true },
         new("add-and-remove", Impact.MembershipChange, 1, 3, 10, Everybody, MemberFaults.AddAndRemoveAsync),
         new("replace", Impact.MembershipChange, 1, 3, 15, AFollower, MemberFaults.ReplaceAsync) { EndsTheProcess = true },
+        new("slow-syncs", Impact.None, 3, 20, 2, Everybody, GreyFaults.SlowSyncsAsync),
+        new("hung-writes", Impact.Node, 40, 50, 5, One, GreyFaults.HangWritesAsync) { Deposes = true },
+        new("hung-reads", Impact.Node, 40, 50, 5, One, GreyFaults.HangReadsAsync),
+        new("all-writes-hang", Impact.Outage, 130, 140, 5, Everybody, GreyFaults.HangAllWritesAsync),
+        new("all-reads-hang", Impact.Outage, 130, 140, 5, Everybody, GreyFaults.HangAllReadsAsync),
+        new("slow-links", Impact.None, 5, 15, 8, Everybody, GreyFaults.SlowLinksAsync) { NeedsTraffic = true, SlowsAll = true },
+        new("slow-lookups", Impact.Node, 2, 10, 8, One, GreyFaults.SlowLookupsAsync) { EndsTheProcess = true },
+        new("failing-lookups", Impact.Node, 2, 15, 3, One, GreyFaults.FailLookupsAsync),
+        new("dead-address", Impact.Node, 2, 10, 4, One, GreyFaults.DeadAddressAsync) { EndsTheProcess = true },
+        new("quarter-core", Impact.Node, 5, 30, 3, One, GreyFaults.QuarterCoreAsync) { SlowsAll = true },
+        new("slow-client", Impact.None, 4, 30, 3, One, GreyFaults.SlowClientAsync),
+        new("reconnect-all", Impact.None, 0, 0, 5, Everybody, GreyFaults.ReconnectAllAsync),
     ];
 
     public static Fault Named(string name) => All.Single(fault => fault.Name == name);

@@ -6,7 +6,7 @@ namespace RaftMQ.Cluster.Tests.Chaos;
 /// <summary>
 /// Applies faults of networks, disks, clocks, processes and operators to a cluster while 15 clients use it. The cluster must
 /// recover within bounds, and no message may be lost or delivered twice. Each node also has an AMQP consumer of one queue, and
-/// only one of them may be active.
+/// only one of them may be active. The <see cref="ProgressRules"/> must hold.
 /// </summary>
 [Collection(QuietMachine.Name)]
 public sealed class FaultsUnderLoadTests : IDisposable
@@ -29,7 +29,7 @@ public sealed class FaultsUnderLoadTests : IDisposable
         Assert.SkipWhen(
             _whyUnavailable is not null,
             $"no network can be created here ({_whyUnavailable}): run as root, with iproute2, to test faults of the network");
-        _testBed = new TestBed(_plan.Nodes, ChaosSettings.Seed);
+        _testBed = await TestBed.CreateAsync(_plan.Nodes, ChaosSettings.Seed);
         TestLength.Print($"seed {ChaosSettings.Seed}; {_plan}");
         if (!SteppedClock.IsAvailable)
         {
@@ -38,10 +38,11 @@ public sealed class FaultsUnderLoadTests : IDisposable
 
         await _testBed.StartAsync();
         _began = Stopwatch.GetTimestamp();
+        int before = _testBed.Accounting.Acknowledged + _testBed.Accounting.Popped;
         await RunEpisodesAsync(_testBed);
         TimeSpan took = Stopwatch.GetElapsedTime(_began);
-        TimeSpan silent = _testBed.RequestRate.Silent;
-        double rate = (_testBed.Accounting.Acknowledged + _testBed.Accounting.Popped) / (took - silent).TotalSeconds;
+        TimeSpan silent = _testBed.RequestRate.SilenceSince(_began);
+        double rate = (_testBed.Accounting.Acknowledged + _testBed.Accounting.Popped - before) / (took - silent).TotalSeconds;
         await VerifyAsync(_testBed, took, silent, rate);
         _episodes.Where(episode => episode.IsRepeated)
             .SelectMany(episode => episode.Violations.Select(violation => $"{violation}: {episode}"))
@@ -64,7 +65,8 @@ public sealed class FaultsUnderLoadTests : IDisposable
 
     private async Task RunEpisodesAsync(TestBed testBed)
     {
-        await using var consumers = new SingleActiveConsumers(testBed.Network, _plan.Nodes);
+        await using var consumers =
+            new SingleActiveConsumers(testBed.Network, _plan.Nodes, "admin", testBed.Certificates.AdminPassword);
         testBed.OnPause = consumers.OnPaused;
         await consumers.ActivateAsync(1);
         Recovery well = await Recovery.AwaitAsync(testBed, _began);
@@ -77,8 +79,10 @@ public sealed class FaultsUnderLoadTests : IDisposable
             }
 
             consumers.Overlaps.ShouldBeEmpty($"{episode}");
+            testBed.Rules.Require($"{episode}");
         }
 
+        TestLength.Print($"{testBed.Rules}");
         TestLength.Print($"the single active consumer changed {consumers.HandOvers - 1} times, without an overlap");
     }
 
@@ -97,10 +101,8 @@ public sealed class FaultsUnderLoadTests : IDisposable
         Random[] randomSources =
             [.. episode.PlannedFaults.Select(
                 (_, i) => new Random(unchecked((31 * ((31 * ChaosSettings.Seed) + _episodes.Count)) + i)))];
-        string[] seen = await Task.WhenAll(
-            episode.PlannedFaults.Select(
-                (plannedFault, i) =>
-                    plannedFault.ApplyAsync(testBed, Chosen(plannedFault.Target, before.Leader, followers), randomSources[i])));
+        string[] seen = await testBed.Rules.DuringAsync(episode, () => Task.WhenAll(episode.PlannedFaults.Select(
+            (planned, i) => planned.ApplyAsync(testBed, Chosen(planned.Target, before.Leader, followers), randomSources[i]))));
         long to = Stopwatch.GetTimestamp();
         Recovery well = await Recovery.AwaitAsync(testBed, to);
         await testBed.Accounting.Failures.UntilRespondedAsync();

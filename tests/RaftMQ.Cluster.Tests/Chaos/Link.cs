@@ -3,7 +3,8 @@ using System.Collections.Immutable;
 namespace RaftMQ.Cluster.Tests.Chaos;
 
 /// <summary>One direction of the connection between two nodes, with its current conditions.</summary>
-internal sealed class Link(int seed)
+/// <param name="usualDelay">The delay of all data, also without a fault.</param>
+internal sealed class Link(int seed, TimeSpan usualDelay = default)
 {
     private readonly Lock _gate = new();
     private readonly Random _random = new(seed);
@@ -14,7 +15,7 @@ internal sealed class Link(int seed)
     /// <summary>The number of chunks that the sending node has sent.</summary>
     public int Taken { get; private set; }
 
-    /// <summary>The number of chunks that were delayed.</summary>
+    /// <summary>The number of chunks that a fault has delayed.</summary>
     public int DelayedCount { get; private set; }
 
     /// <summary>Applies conditions until they are changed again.</summary>
@@ -48,9 +49,13 @@ internal sealed class Link(int seed)
             Taken++;
             TimeSpan late = _conditions.Aggregate(TimeSpan.Zero, (sum, conditions) => sum + conditions.Draw(_random));
             DelayedCount += late > TimeSpan.Zero ? 1 : 0;
-            return late;
+            return usualDelay + late;
         }
     }
+
+    /// <summary>For how long a chunk occupies the link.</summary>
+    public TimeSpan TransferTime(int bytes) =>
+        _conditions.Min(conditions => conditions.BytesPerSecond) is { } rate ? TimeSpan.FromSeconds(bytes) / rate : TimeSpan.Zero;
 
     /// <summary>Waits while the link is closed.</summary>
     public Task WhileClosedAsync(CancellationToken stop)

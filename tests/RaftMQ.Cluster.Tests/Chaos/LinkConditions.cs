@@ -14,6 +14,9 @@ internal sealed record LinkConditions(TimeSpan Delay, TimeSpan Jitter, double Lo
     private static readonly TimeSpan RetransmissionTimeout = TimeSpan.FromMilliseconds(200);
     private const int MaxLossesInARow = 4;
 
+    /// <summary>Null if the bandwidth is unlimited.</summary>
+    public int? BytesPerSecond { get; init; }
+
     public static LinkConditions Closed { get; } = new(TimeSpan.Zero, TimeSpan.Zero, IsClosed: true);
 
     /// <summary>The delay of a chunk.</summary>

@@ -13,11 +13,11 @@ internal sealed class Network : IDisposable
     public const int ClientPort = 8080;
     public const int PeerPort = 7000;
     public const int AmqpsPort = 5671;
+    public const int MetricsPort = 15692;
 
     /// <summary>How long a client waits before it uses another node.</summary>
     private static readonly TimeSpan ClientPatience = TimeSpan.FromSeconds(2);
 
-    private readonly NetworkNamespace _hub;
     private readonly NetworkNamespace[] _nodes;
     private readonly HttpClient[] _clients;
     private readonly ConcurrentDictionary<(int From, int To), int> _cuts = [];
@@ -25,23 +25,28 @@ internal sealed class Network : IDisposable
 
     public Network(int nodes, int seed, Certificates? certificates = null)
     {
-        _hub = NetworkNamespace.Create("hub");
-        _hub.Configure("link add name bridge0 type bridge");
-        _hub.Configure("link set bridge0 up");
+        Hub = NetworkNamespace.Create("hub");
+        Hub.Configure("link add name bridge0 type bridge");
+        Hub.Configure("link set bridge0 up");
+
+        // The first address is the source of the hub's own connections. No cut affects it.
+        Hub.Configure("address add 10.77.2.1/16 dev bridge0");
         _nodes = [.. Enumerable.Range(1, nodes).Select(id => NetworkNamespace.Create($"{id}"))];
         _clients = [.. _nodes.Select(node => node.Client(ClientPatience, certificates?.ClientOptions()))];
         for (int id = 1; id <= nodes; id++)
         {
             NetworkNamespace node = _nodes[id - 1];
-            NetworkNamespace.Connect(node, "eth0", _hub, $"n{id}");
-            _hub.Configure($"link set n{id} master bridge0 up");
-            _hub.Configure($"address add {ProxyAddress(id)}/16 dev bridge0");
+            NetworkNamespace.Connect(node, "eth0", Hub, $"n{id}");
+            Hub.Configure($"link set n{id} master bridge0 up");
+            Hub.Configure($"address add {ProxyAddress(id)}/16 dev bridge0");
             node.Configure($"address add {OwnAddress(id)}/16 dev eth0");
             node.Configure("link set eth0 up");
         }
 
-        Proxy = new PeerProxy(_hub, nodes, seed);
+        Proxy = new PeerProxy(Hub, nodes, seed);
     }
+
+    public NetworkNamespace Hub { get; }
 
     public PeerProxy Proxy { get; }
 
@@ -58,6 +63,21 @@ internal sealed class Network : IDisposable
         Network = _nodes[id - 1],
         Http = _clients[id - 1],
     };
+
+    /// <summary>Limits what each node sends, and what it receives (tc-tbf(8)).</summary>
+    /// <param name="rate">A rate such as <c>100mbit</c>; null to end the limit.</param>
+    public void LimitBandwidth(string? rate)
+    {
+        foreach ((int index, NetworkNamespace node) in _nodes.Index())
+        {
+            node.ControlTraffic(CommandFor("eth0"));
+            Hub.ControlTraffic(CommandFor($"n{index + 1}"));
+        }
+
+        string CommandFor(string device) => rate is null
+            ? $"qdisc del dev {device} root"
+            : $"qdisc add dev {device} root tbf rate {rate} burst 128kb latency 20ms";
+    }
 
     /// <summary>Blocks all traffic from one node to another. Each call must be undone by a call of <see cref="Heal"/>.</summary>
     public void Cut(int from, int to)
@@ -87,6 +107,6 @@ internal sealed class Network : IDisposable
         Proxy.Dispose();
         Array.ForEach(_clients, client => client.Dispose());
         Array.ForEach(_nodes, node => node.Dispose());
-        _hub.Dispose();
+        Hub.Dispose();
     }
 }

@@ -12,6 +12,9 @@ internal sealed class PeerProxy : IDisposable
     /// <summary>The timeout for a connection to a node, as in the nodes themselves.</summary>
     private static readonly TimeSpan ConnectPatience = TimeSpan.FromSeconds(2);
 
+    /// <summary>The round trip between zones of a cloud is 2 ms. The timers of .NET may add a few milliseconds.</summary>
+    private static readonly TimeSpan OneWayDelay = TimeSpan.FromMilliseconds(1);
+
     private readonly NetworkNamespace _hub;
     private readonly Socket[] _listeners;
     private readonly Link[,] _links;
@@ -26,7 +29,7 @@ internal sealed class PeerProxy : IDisposable
         {
             for (int to = 1; to <= nodes; to++)
             {
-                _links[from, to] = new Link(unchecked((seed * 31) + (from * nodes) + to));
+                _links[from, to] = new Link(unchecked((seed * 31) + (from * nodes) + to), OneWayDelay);
             }
         }
 

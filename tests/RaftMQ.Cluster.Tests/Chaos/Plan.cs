@@ -45,7 +45,7 @@ internal sealed record Episode(TimeSpan Start, IReadOnlyList<PlannedFault> Plann
 {
     /// <summary>Whether a majority may be unavailable during the episode.</summary>
     public bool MayStopTheMajority(int nodes) =>
-        PlannedFaults.Any(plannedFault => plannedFault.Fault.Impact == Impact.Majority)
+        PlannedFaults.Any(plannedFault => plannedFault.Fault.Impact is Impact.Majority or Impact.Outage)
         || PlannedFaults.Count(plannedFault => plannedFault.Fault.StopsANode) > (nodes - 1) / 2;
 
     /// <summary>Whether the episode contains only planned changes by an operator. They must not cause failed requests.</summary>
@@ -76,8 +76,8 @@ internal sealed record Plan(string Name, int Nodes, IReadOnlyList<Episode> Episo
     public int Minority => (Nodes - 1) / 2;
 
     /// <summary>
-    /// The plan that runs with every <c>dotnet test</c>. It contains every type of fault, as short as possible. One fault
-    /// overlaps with a membership change, and one pair leaves no majority for a moment.
+    /// The plan that runs with every <c>dotnet test</c>. It contains every type of fault except the outages, as short as
+    /// possible. One fault overlaps with a membership change, and one pair leaves no majority for a moment.
     /// </summary>
     public static Plan Short()
     {
@@ -100,6 +100,16 @@ internal sealed record Plan(string Name, int Nodes, IReadOnlyList<Episode> Episo
             [Once("rolling-restart", Target.Everybody, 0)],
             [Once("add-and-remove", Target.Everybody, 0)],
             [Once("replace", Target.Follower, 0)],
+            [Once("slow-links", Target.Everybody, 0)],
+            [Once("slow-lookups", Target.Follower, 0)],
+            [Once("failing-lookups", Target.Leader, 1)],
+            [Once("dead-address", Target.OtherFollower, 0)],
+            [
+                Once("hung-reads", Target.Follower, 35), Once("slow-syncs", Target.Everybody, 5),
+                Once("slow-client", Target.Leader, 4),
+            ],
+            [Once("quarter-core", Target.Leader, 3), Once("reconnect-all", Target.Everybody, 0)],
+            [Once("hung-writes", Target.Leader, 3)],
             [Once("replace", Target.Follower, 0), Once("kill", Target.Leader, 2, after: 1)],
             [Once("erase", Target.Follower, 0), Once("kill", Target.OtherFollower, 1)],
             [
@@ -154,7 +164,7 @@ internal sealed record Plan(string Name, int Nodes, IReadOnlyList<Episode> Episo
         bool cannotComplete = impacts.Contains(Impact.MembershipChange)
             && !(impacts.Contains(Impact.None) || one.StopsANode || other.StopsANode);
         bool hasNoEffect = impacts.Contains(Impact.Majority) && (one.NeedsTraffic || other.NeedsTraffic);
-        return !isOneForAll && !needsAllNodes && !cannotComplete && !hasNoEffect
+        return !isOneForAll && !needsAllNodes && !cannotComplete && !hasNoEffect && !impacts.Contains(Impact.Outage)
             && impacts.Count(impact => impact == Impact.DataLoss) <= Minority;
     }
 

@@ -20,7 +20,7 @@ public sealed class PlanTests
     {
         string[] all = [.. Faults.All.Select(fault => fault.Name).Order(StringComparer.Ordinal)];
 
-        KindsOf(Plan.Short()).ShouldBe(all);
+        KindsOf(Plan.Short()).ShouldBe(all.Where(name => Faults.Named(name).Impact != Impact.Outage));
         KindsOf(Plan.Long(1, Length, 3)).ShouldBe(all);
     }
 
@@ -36,7 +36,10 @@ public sealed class PlanTests
                 plannedFault.IsLongForAnyLink && plannedFault.Duration >= TimeSpan.FromSeconds(2)
                 && (plannedFault.Target == Target.Leader || plannedFault.Target == Target.Everybody));
         plannedFaults.Select(plannedFault => plannedFault.Fault.Name).ShouldBe(
-            ["pause", "disk-stall", "isolate", "block-outgoing", "block-incoming", "stall-outgoing", "disconnect-all", "pause"]);
+        [
+            "pause", "disk-stall", "isolate", "block-outgoing", "block-incoming", "stall-outgoing", "disconnect-all",
+            "hung-writes", "pause",
+        ]);
     }
 
     [SlowTheory]
@@ -96,7 +99,7 @@ public sealed class PlanTests
 
         episodes.Count(episode => episode.PlannedFaults.Count == 2).ShouldBeInRange(episodes.Length / 3, episodes.Length / 2);
         episodes.Select(episode => episode.Start).ShouldBeInOrder();
-        episodes[^1].Start.ShouldBeInRange(Length - TimeSpan.FromMinutes(1), Length);
+        episodes[^1].Start.ShouldBeInRange(Length - TimeSpan.FromSeconds(150), Length, "the outage is that long");
     }
 
     private static IEnumerable<Fault> PartnersOfMembershipChanges(Episode episode) =>

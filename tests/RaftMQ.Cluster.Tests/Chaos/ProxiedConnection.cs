@@ -83,6 +83,7 @@ internal sealed class ProxiedConnection(Socket dialler, Socket dialled, Link for
                 }
 
                 due = Math.Max(due, Stopwatch.GetTimestamp() + (long)(link.Draw().TotalSeconds * Stopwatch.Frequency));
+                due += (long)(link.TransferTime(length).TotalSeconds * Stopwatch.Frequency);
                 await inFlight.WriteAsync(new Chunk(bytes, length, due), _end.Token);
             }
         }

@@ -3,7 +3,6 @@ using System.Diagnostics;
 using System.Net;
 using RabbitMQ.Client;
 using RabbitMQ.Client.Events;
-using RaftMQ.Cluster.Tests.Soaks;
 
 namespace RaftMQ.Cluster.Tests.Chaos;
 
@@ -17,25 +16,25 @@ internal sealed class SingleActiveConsumers : IAsyncDisposable
 
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(200);
 
-    /// <summary>The guest may log in only from the machine of the node.</summary>
-    private static readonly IPEndPoint Port = new(IPAddress.Loopback, 5672);
-
     private readonly AmqpForwarder[] _forwarders;
     private readonly CancellationTokenSource _stop = new();
     private readonly Lock _gate = new();
     private readonly ConcurrentQueue<string> _overlaps = new();
     private readonly ConcurrentDictionary<int, Client> _clients = [];
+    private readonly string _user;
+    private readonly string _password;
     private readonly Task _running;
     private Client? _active;
 
-    public SingleActiveConsumers(Network network, int nodes)
+    public SingleActiveConsumers(Network network, int nodes, string user = "guest", string password = "guest")
     {
+        (_user, _password) = (user, password);
         _forwarders = [.. Enumerable.Range(1, nodes).Select(id => new AmqpForwarder(network.Machine(id), Port))];
         _running = Task.WhenAll(Enumerable.Range(1, nodes).Select(id => Task.Run(() => RunAsync(id))));
     }
 
-    /// <summary>The environment of a node that these clients use.</summary>
-    public static Dictionary<string, string> Settings => new() { ["RAFTMQ_AMQP_LISTEN"] = Port.ToString() };
+    /// <summary>Where each node must accept AMQP without TLS. The guest may log in only from the machine of the node.</summary>
+    public static IPEndPoint Port { get; } = new(IPAddress.Loopback, 5672);
 
     /// <summary>The client that has received the latest message.</summary>
     public Client? Active => Volatile.Read(ref _active);
@@ -87,6 +86,8 @@ internal sealed class SingleActiveConsumers : IAsyncDisposable
         {
             HostName = "127.0.0.1",
             Port = _forwarders[node - 1].Address.Port,
+            UserName = _user,
+            Password = _password,
             AutomaticRecoveryEnabled = false,
         };
         while (!_stop.IsCancellationRequested)

@@ -12,27 +12,27 @@ internal sealed class SteppedClock : IDisposable
     private static readonly string[] Places =
         ["/usr/lib/x86_64-linux-gnu/faketime", "/usr/lib/aarch64-linux-gnu/faketime", "/usr/lib64/faketime", "/usr/lib/faketime",
         "/usr/local/lib/faketime"];
-    private static readonly string? Library = Places.Select(place => Path.Combine(place, "libfaketime.so.1"))
-        .FirstOrDefault(File.Exists);
 
     private readonly string _file = Path.GetTempFileName();
 
     public SteppedClock() => Step(TimeSpan.Zero);
 
+    /// <summary>The path for <c>LD_PRELOAD</c>; null if the library is not installed.</summary>
+    public static string? Library { get; } =
+        Places.Select(place => Path.Combine(place, "libfaketime.so.1")).FirstOrDefault(File.Exists);
+
     /// <summary>Whether the library is installed. Clocks cannot be changed without it.</summary>
     public static bool IsAvailable => Library is not null;
 
-    /// <summary>The environment variables that make a process use this clock.</summary>
-    public IReadOnlyDictionary<string, string> Environment =>
-        Library is null ? new Dictionary<string, string>() : new Dictionary<string, string>
-        {
-            ["LD_PRELOAD"] = Library,
-            ["FAKETIME_TIMESTAMP_FILE"] = _file,
-            ["FAKETIME_NO_CACHE"] = "1",
-            ["FAKETIME_DONT_FAKE_MONOTONIC"] = "1",
-            ["FAKETIME_FORCE_MONOTONIC_FIX"] = "0",
-            ["NO_FAKE_STAT"] = "1",
-        };
+    /// <summary>The variables that the library needs.</summary>
+    public IReadOnlyDictionary<string, string> Environment => new Dictionary<string, string>
+    {
+        ["FAKETIME_TIMESTAMP_FILE"] = _file,
+        ["FAKETIME_NO_CACHE"] = "1",
+        ["FAKETIME_DONT_FAKE_MONOTONIC"] = "1",
+        ["FAKETIME_FORCE_MONOTONIC_FIX"] = "0",
+        ["NO_FAKE_STAT"] = "1",
+    };
 
     /// <summary>Sets the clock to the correct time plus an offset.</summary>
     public void Step(TimeSpan offset)

@@ -1,15 +1,18 @@
 using System.Diagnostics;
+using System.Net;
 using RaftMQ.Cluster.Tests.Support;
 
 namespace RaftMQ.Cluster.Tests.Chaos;
 
 /// <summary>
 /// The cluster that the faults are applied to. Each node has its own network, disk and clock. One node is a spare. Clients use
-/// the cluster all the time.
+/// the cluster all the time. The conditions are those of a cloud: names and TLS between the nodes, a round trip and a sync of
+/// 2 ms, and the processor count and heap limit of the Helm chart's pod.
 /// </summary>
 internal sealed class TestBed : IDisposable
 {
     public const string Topic = "orders";
+    public const int LargestMessageBytes = 16 * 1024 * 1024;
 
     private const int DiskBytes = 512 * 1024 * 1024;
     private const int BulkBytes = 8 * 1024 * 1024;
@@ -28,26 +31,26 @@ internal sealed class TestBed : IDisposable
     };
 
     /// <summary>
-    /// Idempotency keys are kept for twice the duration of the longest fault, because a clock jump may halve this time.
+    /// Idempotency keys are kept for twice the duration of the longest pair of faults, because a clock jump may halve this time.
+    /// The default of the largest message would be 12 MiB with the heap of these nodes.
     /// </summary>
-    private static readonly object LongKeyWindow = new
+    private static readonly object Limits = new
     {
         idempotencyKeyWindowMs = 240_000,
+        maxMessageBytes = LargestMessageBytes,
     };
 
     private readonly List<SteppedClock> _clocks = [];
     private readonly List<MountedDisk> _disks = [];
+    private readonly List<SlowMachine> _slowMachines = [];
     private readonly CancellationTokenSource _stop = new();
+    private readonly CancellationTokenSource _stopPublishing = new();
     private readonly Bulk _bulk;
     private Task _load = Task.CompletedTask;
 
-    /// <summary>Creates the machines and the configuration.</summary>
-    /// <param name="initialMembers">The number of nodes without the spare node.</param>
-    /// <param name="seed">The seed for the conditions of the links.</param>
-    /// <param name="certificates">With certificates, all ports use TLS.</param>
-    /// <param name="hasStandby">Whether there is one more machine, for <see cref="Standby"/>.</param>
-    public TestBed(int initialMembers, int seed, Certificates? certificates = null, bool hasStandby = false)
+    private TestBed(int initialMembers, int seed, Certificates certificates, bool hasStandby)
     {
+        Certificates = certificates;
         InitialMembers = initialMembers;
         Spare = initialMembers + 1;
         Standby = hasStandby ? Spare + 1 : null;
@@ -59,6 +62,7 @@ internal sealed class TestBed : IDisposable
             {
                 _clocks.Add(new SteppedClock());
                 _disks.Add(MountedDisk.InFile(DiskBytes));
+                _slowMachines.Add(new SlowMachine(_disks[^1]));
             }
         }
         catch
@@ -70,12 +74,18 @@ internal sealed class TestBed : IDisposable
         Machine[] machines = [.. Enumerable.Range(1, nodes).Select(id => Network.Machine(id) with
         {
             Disk = _disks[id - 1],
-            Scheme = certificates is null ? Uri.UriSchemeHttp : Uri.UriSchemeHttps,
-            Environment = _clocks[id - 1].Environment.Concat(PortSettings(certificates, id)).ToDictionary(),
+            PeerName = $"node{id}.test",
+            Scheme = Uri.UriSchemeHttps,
+            Amqp = new IPEndPoint(Network.OwnAddress(id), Network.AmqpsPort),
+            PlainAmqp = SingleActiveConsumers.Port,
+            Environment = EnvironmentOf(id),
         })];
-        Cluster = new ServeCluster(nodes, LongKeyWindow, FrequentSnapshots, initialMembers: initialMembers, machines: machines);
+        Cluster = new ServeCluster(nodes, Limits, FrequentSnapshots, initialMembers: initialMembers, machines: machines);
         Accounting = new Accounting(Cluster, Topic, requestRate: RequestRate);
         _bulk = new Bulk(Cluster, BulkBytes);
+        Connections = new AmqpConnections(this);
+        Services = new Services(this);
+        Rules = new ProgressRules(this);
     }
 
     /// <summary>The number of initial members. Their ids are 1 to this number.</summary>
@@ -96,13 +106,13 @@ internal sealed class TestBed : IDisposable
     /// <summary>
     /// Whether the faults verify that they had their effect in time. This needs a machine that is not overloaded.
     /// </summary>
-    public bool ChecksTiming { get; init; } = true;
+    public bool ChecksTiming { get; set; } = true;
 
     /// <summary>
     /// The number of HTTP consumers. All clients get the same share of the request rate. So the backlog grows unless there are
     /// more consumers than the eight publishers.
     /// </summary>
-    public int Consumers { get; init; } = 7;
+    public int Consumers { get; set; } = 7;
 
     /// <summary>The id of a node that a rolling restart leaves out, or null.</summary>
     public int? SteadyNode { get; set; }
@@ -114,9 +124,31 @@ internal sealed class TestBed : IDisposable
 
     public ServeCluster Cluster { get; }
 
+    public Certificates Certificates { get; }
+
     public Accounting Accounting { get; }
 
+    public AmqpConnections Connections { get; }
+
+    public Services Services { get; }
+
+    public ProgressRules Rules { get; }
+
+    /// <summary>The disk and the name service of each node, in the order of the ids.</summary>
+    public IReadOnlyList<SlowMachine> SlowMachines => _slowMachines;
+
     public RequestRate RequestRate { get; } = new(RequestsPerSecond);
+
+    /// <summary>Creates the machines and the configuration.</summary>
+    /// <param name="initialMembers">The number of nodes without the spare node.</param>
+    /// <param name="seed">The seed for the conditions of the links.</param>
+    /// <param name="hasStandby">Whether there is one more machine, for <see cref="Standby"/>.</param>
+    public static async Task<TestBed> CreateAsync(int initialMembers, int seed, bool hasStandby = false)
+    {
+        var certificates = new Certificates();
+        await certificates.CreateAsync([.. Enumerable.Range(1, initialMembers + 2).Select(Network.OwnAddress)]);
+        return new TestBed(initialMembers, seed, certificates, hasStandby);
+    }
 
     /// <summary>All initial members except one.</summary>
     public IEnumerable<int> Others(int than) => Enumerable.Range(1, InitialMembers).Where(id => id != than);
@@ -148,13 +180,22 @@ internal sealed class TestBed : IDisposable
             await Accounting.ExcludeAsync(outsider);
         }
 
+        await Services.StartAsync(leader);
         _load = Task.WhenAll(
-            Accounting.RunAsync(Publishers, _stop.Token), Accounting.ConsumeAsync(Consumers, _stop.Token, Backlog));
+            Accounting.RunAsync(Publishers, _stopPublishing.Token), Accounting.ConsumeAsync(Consumers, _stop.Token, Backlog));
+        await Rules.StartAsync();
     }
 
     /// <summary>Stops the clients and compares all messages with the acknowledged ones.</summary>
     public async Task VerifyAsync()
     {
+        await Rules.StopAsync();
+        await Services.StopAsync();
+
+        // The consumers reduce the backlog first, because the verification pops only one message at a time.
+        await _stopPublishing.CancelAsync();
+        await Eventually.TrueAsync(
+            () => Accounting.Backlog <= Backlog, () => $"the backlog stays\n{Cluster.Outputs()}", 10 * Eventually.Patience);
         await _stop.CancelAsync();
         await _load;
         await Cluster.LeaderAsync();
@@ -197,28 +238,38 @@ internal sealed class TestBed : IDisposable
 
     public void Dispose()
     {
+        _stopPublishing.Cancel();
         _stop.Cancel();
+        Rules.Dispose();
+        Services.Dispose();
+        Connections.Dispose();
         Cluster.Dispose();
         Clear();
+        _stopPublishing.Dispose();
         _stop.Dispose();
     }
 
-    private static Dictionary<string, string> PortSettings(Certificates? certificates, int id) =>
-        certificates is null ? SingleActiveConsumers.Settings : TlsSettings(certificates, id);
+    private Dictionary<string, string> EnvironmentOf(int id) =>
+        new([.. _clocks[id - 1].Environment, .. _slowMachines[id - 1].Environment])
+        {
+            ["LD_PRELOAD"] = $"{SteppedClock.Library} {_slowMachines[id - 1].Library}",
 
-    private static Dictionary<string, string> TlsSettings(Certificates certificates, int id) => new()
-    {
-        ["RAFTMQ_TLS_FOLDER"] = certificates.TlsFolderOf(id),
-        ["RAFTMQ_CERTIFICATE"] = certificates.TlsFolderOf(id),
-        ["RAFTMQ_AMQP_LISTEN"] = $"{Network.OwnAddress(id)}:{Network.AmqpsPort}",
-        ["RAFTMQ_ALLOW_INSECURE"] = "false",
-        ["RAFTMQ_SECURITY_GUEST"] = "off",
-    };
+            // What .NET derives from a pod with one core and 1 GiB.
+            ["DOTNET_PROCESSOR_COUNT"] = "1",
+            ["DOTNET_GCHeapHardLimit"] = $"{768 * 1024 * 1024:x}",
+            ["RAFTMQ_TLS_FOLDER"] = Certificates.TlsFolderOf(id),
+            ["RAFTMQ_CERTIFICATE"] = Certificates.TlsFolderOf(id),
+            ["RAFTMQ_METRICS_LISTEN"] = $"{Network.OwnAddress(id)}:{Network.MetricsPort}",
+            ["RAFTMQ_ALLOW_INSECURE"] = "false",
+            ["RAFTMQ_SECURITY_GUEST"] = "off",
+        };
 
     private void Clear()
     {
         Network.Dispose();
         _disks.ForEach(disk => disk.Dispose());
         _clocks.ForEach(clock => clock.Dispose());
+        _slowMachines.ForEach(machine => machine.Dispose());
+        Certificates.Dispose();
     }
 }

@@ -96,7 +96,8 @@ internal sealed class AmqpClients(AmqpConnections connections) : IDisposable
 
     private static bool IsNothingLeft(IEnumerable<QueueResponse> queues) =>
         queues.ToDictionary(queue => queue.Queue) is var named
-        && named.Keys.All(name => name is Queue or TestBed.Topic or Bulk.Topic)
+        && named.Keys.All(
+            name => name is Queue or TestBed.Topic or Bulk.Topic || name.StartsWith(Services.Prefix, StringComparison.Ordinal))
         && named[Queue] is { Ready: 0, Held: 0, Delayed: 0, Parked: 0 };
 
     private static bool Stays(long since, CancellationToken stop) =>

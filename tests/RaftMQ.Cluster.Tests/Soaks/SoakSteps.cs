@@ -4,7 +4,7 @@ using RaftMQ.Cluster.Tests.Chaos;
 namespace RaftMQ.Cluster.Tests.Soaks;
 
 /// <summary>What happens to the cluster. Each step returns a text that says what it did.</summary>
-internal sealed class SoakSteps(TestBed testBed, Certificates certificates, AmqpConnections connections, int seed)
+internal sealed class SoakSteps(TestBed testBed, int seed)
 {
     /// <summary>The node that runs from the upgrade to the end, so that a leak adds up.</summary>
     public const int SteadyNode = 1;
@@ -57,14 +57,14 @@ internal sealed class SoakSteps(TestBed testBed, Certificates certificates, Amqp
     {
         foreach (NodeClient node in testBed.Cluster.Nodes)
         {
-            await certificates.RunAsync("node", $"n{node.Id}");
-            certificates.CopyToNode(node.Id);
+            await testBed.Certificates.RunAsync("node", $"n{node.Id}");
+            testBed.Certificates.CopyToNode(node.Id);
         }
 
         for (int id = 1; id <= testBed.InitialMembers; id++)
         {
             await Eventually.TrueAsync(
-                () => certificates.IsInUseAsync(id, connections.AddressOf(id)),
+                () => testBed.Certificates.IsInUseAsync(id, testBed.Connections.AddressOf(id)),
                 () => $"node {id} keeps its old certificate\n{testBed.Cluster.Outputs()}");
         }
 
@@ -90,8 +90,8 @@ internal sealed class SoakSteps(TestBed testBed, Certificates certificates, Amqp
             await TransferAsync(nodes[0]);
         }
 
-        string[] seen = await Task.WhenAll(episode.PlannedFaults.Select(planned =>
-            planned.ApplyAsync(testBed, nodes[Math.Max(0, Array.IndexOf(Roles, planned.Target))], new Random(_random.Next()))));
+        string[] seen = await testBed.Rules.DuringAsync(episode, () => Task.WhenAll(episode.PlannedFaults.Select(planned =>
+            planned.ApplyAsync(testBed, nodes[Math.Max(0, Array.IndexOf(Roles, planned.Target))], new Random(_random.Next())))));
         return string.Join(" + ", seen);
 
         bool IsSafe(Target role) => !episode.PlannedFaults.Any(planned => planned.Target == role && planned.Fault.EndsTheProcess);

@@ -28,19 +28,14 @@ public sealed class SoakTests
             whyUnavailable is not null, $"no network can be created here ({whyUnavailable}): run as root, with iproute2");
         TestLength.Print(
             $"seed {SoakSettings.Seed}, {SoakSettings.Length.TotalMinutes} minutes, from {SoakSettings.FirstProgram}");
-        using var certificates = new Certificates();
-        await certificates.CreateAsync([.. Enumerable.Range(1, Members + 2).Select(Network.OwnAddress)]);
-        using var testBed = new TestBed(Members, SoakSettings.Seed, certificates, hasStandby: true)
-        {
-            ChecksTiming = false,
-            Consumers = 12,
-        };
-        using var connections = new AmqpConnections(testBed, certificates);
-        using var amqp = new AmqpClients(connections);
+        using TestBed testBed = await TestBed.CreateAsync(Members, SoakSettings.Seed, hasStandby: true);
+        testBed.ChecksTiming = false;
+        testBed.Consumers = 12;
+        using var amqp = new AmqpClients(testBed.Connections);
         var resources = new ResourceUse(testBed.Cluster, Members);
         try
         {
-            await RunAsync(testBed, new SoakSteps(testBed, certificates, connections, SoakSettings.Seed), amqp, resources);
+            await RunAsync(testBed, new SoakSteps(testBed, SoakSettings.Seed), amqp, resources);
             await amqp.VerifyAsync(testBed.Cluster[SoakSteps.SteadyNode]);
             await testBed.Cluster.UntilPhaseAsync(testBed.Standby!.Value, "standby");
             await testBed.VerifyAsync();
@@ -49,7 +44,8 @@ public sealed class SoakTests
         }
         finally
         {
-            PrintSummary(testBed.Accounting, amqp, connections, resources);
+            PrintSummary(testBed.Accounting, amqp, testBed.Connections, resources);
+            TestLength.Print($"{testBed.Rules}");
             if (SoakSettings.LogFile is { } file)
             {
                 await File.WriteAllTextAsync(file, testBed.Cluster.Outputs(), CancellationToken.None);
@@ -99,6 +95,7 @@ public sealed class SoakTests
                 $@"{++_steps,3}  {_clock.Elapsed:h\:mm\:ss}  {resources.Sample(SoakSteps.SteadyNode),-11}  {stable.Leader}  "
                 + $"HTTP {testBed.Accounting.Acknowledged} ({testBed.Accounting.Backlog} waiting) "
                 + $"AMQP {amqp.Ledger.Confirmed}  {step}");
+            testBed.Rules.Require(step);
             return stable.Leader;
         }
     }

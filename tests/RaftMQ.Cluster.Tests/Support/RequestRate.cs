@@ -23,6 +23,9 @@ internal sealed class RequestRate(int requestsPerSecond)
     private long _next = Stopwatch.GetTimestamp();
     private long _last = Stopwatch.GetTimestamp();
 
+    /// <summary>When the last publish was acknowledged, as a timestamp of the stopwatch.</summary>
+    public long LastAcknowledged => Volatile.Read(ref _last);
+
     /// <summary>Waits until the next request may start.</summary>
     public async Task WaitForTurnAsync()
     {
@@ -74,16 +77,13 @@ internal sealed class RequestRate(int requestsPerSecond)
         }
     }
 
-    /// <summary>The total duration of all interruptions.</summary>
-    public TimeSpan Silent
+    /// <summary>The total duration of the interruptions that began after this moment.</summary>
+    public TimeSpan SilenceSince(long moment)
     {
-        get
+        lock (_gate)
         {
-            lock (_gate)
-            {
-                return _pauses.Select(pause => Stopwatch.GetElapsedTime(pause.From, pause.To)).Where(pause => pause > Silence)
-                    .Aggregate(TimeSpan.Zero, (sum, pause) => sum + pause);
-            }
+            return _pauses.Where(pause => pause.From >= moment).Select(pause => Stopwatch.GetElapsedTime(pause.From, pause.To))
+                .Where(pause => pause > Silence).Aggregate(TimeSpan.Zero, (sum, pause) => sum + pause);
         }
     }
 

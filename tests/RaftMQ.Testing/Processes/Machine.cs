@@ -9,6 +9,12 @@ namespace RaftMQ.Testing.Processes;
 /// <param name="Peer">The address for the other nodes.</param>
 public sealed record Machine(IPEndPoint Client, IPEndPoint Peer)
 {
+    /// <summary>A name of <see cref="Peer"/> that the other nodes use; null if they use the address.</summary>
+    public string? PeerName { get; init; }
+
+    /// <summary>The peer address as the configuration has it.</summary>
+    public string PeerText => PeerName is null ? Peer.ToString() : $"{PeerName}:{Peer.Port}";
+
     /// <summary>The listen address for the other nodes, if a proxy stands in front of the peer port.</summary>
     public IPEndPoint? PeerListen { get; init; }
 

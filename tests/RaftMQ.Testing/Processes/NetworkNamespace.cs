@@ -55,6 +55,9 @@ public sealed partial class NetworkNamespace : IDisposable
     /// <summary>Runs <c>ip</c> in this network.</summary>
     public void Configure(string command) => Ip($"-n {_name} {command}");
 
+    /// <summary>Runs <c>tc</c> in this network.</summary>
+    public void ControlTraffic(string command) => Ip($"netns exec {_name} tc {command}");
+
     /// <summary>Runs an action on a thread in this network.</summary>
     public T Run<T>(Func<T> action)
     {

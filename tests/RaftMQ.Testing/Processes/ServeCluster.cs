@@ -200,7 +200,7 @@ public sealed partial class ServeCluster : IDisposable
         {
             node = node.Id,
             client = _machines[node.Id - 1].Client.ToString(),
-            peer = _machines[node.Id - 1].Peer.ToString(),
+            peer = _machines[node.Id - 1].PeerText,
         });
         var configuration = new Dictionary<string, object>
         {
@@ -237,7 +237,7 @@ public sealed partial class ServeCluster : IDisposable
 
     /// <summary>The addresses of a node as arguments of <c>raftmq cluster</c>.</summary>
     public string[] AddressesOf(int id) =>
-        ["--client", _machines[id - 1].Client.ToString(), "--peer", _machines[id - 1].Peer.ToString()];
+        ["--client", _machines[id - 1].Client.ToString(), "--peer", _machines[id - 1].PeerText];
 
     /// <summary>Runs <c>raftmq cluster</c> against a node and waits for its exit.</summary>
     public async Task<(int ExitCode, string Output)> OperateAsync(int at, params string[] arguments)

@@ -1,8 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
-using RaftMQ.Cluster.Tests.Chaos;
 
-namespace RaftMQ.Cluster.Tests.Soaks;
+namespace RaftMQ.Cluster.Tests.Chaos;
 
 /// <summary>
 /// Forwards a loopback port to the AMQP port of a node. RabbitMQ's client creates its own sockets, so it cannot enter the network
@@ -17,8 +16,14 @@ internal sealed class AmqpForwarder : IDisposable
 
     /// <param name="machine">The machine of the node.</param>
     /// <param name="target">The port as that machine sees it; null for the port with TLS.</param>
-    public AmqpForwarder(Machine machine, IPEndPoint? target = null)
+    /// <param name="conditions">The conditions between the client and the node; null for a perfect link.</param>
+    public AmqpForwarder(Machine machine, IPEndPoint? target = null, LinkConditions? conditions = null)
     {
+        if (conditions is not null)
+        {
+            _link.Begin(conditions);
+        }
+
         (_machine, _target) = (machine, target ?? new IPEndPoint(machine.Client.Address, Network.AmqpsPort));
         _listener.Bind(new IPEndPoint(IPAddress.Loopback, 0));
         _listener.Listen();

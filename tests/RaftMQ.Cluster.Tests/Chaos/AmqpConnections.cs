@@ -4,12 +4,11 @@ using System.Net.Security;
 using System.Security.Cryptography.X509Certificates;
 using RabbitMQ.Client;
 using RabbitMQ.Client.Exceptions;
-using RaftMQ.Cluster.Tests.Chaos;
 
-namespace RaftMQ.Cluster.Tests.Soaks;
+namespace RaftMQ.Cluster.Tests.Chaos;
 
 /// <summary>Connects RabbitMQ's client over TLS to one node after the other.</summary>
-internal sealed class AmqpConnections(TestBed testBed, Certificates certificates) : IDisposable
+internal sealed class AmqpConnections(TestBed testBed) : IDisposable
 {
     /// <summary>How long a client waits before it uses another node.</summary>
     public static readonly TimeSpan Patience = TimeSpan.FromSeconds(8);
@@ -46,29 +45,14 @@ internal sealed class AmqpConnections(TestBed testBed, Certificates certificates
         }
     }
 
-    public async Task<IConnection> OpenAsync(int id)
-    {
-        var factory = new ConnectionFactory
-        {
-            HostName = AddressOf(id).Address.ToString(),
-            Port = AddressOf(id).Port,
-            UserName = "admin",
-            Password = certificates.AdminPassword,
-            AutomaticRecoveryEnabled = false,
-            ContinuationTimeout = Patience,
-            Ssl = new SslOption("localhost", enabled: true)
-            {
-                CertificateValidationCallback = (_, shown, chain, errors) =>
-                {
-                    chain!.ChainPolicy = certificates.ClientOptions().CertificateChainPolicy!;
-                    return !errors.HasFlag(SslPolicyErrors.RemoteCertificateNameMismatch)
-                        && chain.Build((X509Certificate2)shown!);
-                },
-            },
-        };
-        using var patience = new CancellationTokenSource(Patience);
-        return await factory.CreateConnectionAsync(patience.Token);
-    }
+    public Task<IConnection> OpenAsync(int id) => OpenAsync(id, "admin", testBed.Certificates.AdminPassword);
+
+    public Task<IConnection> OpenAsync(int id, string user, string password) =>
+        OpenAsync(AddressOf(id), user, password, Patience);
+
+    /// <summary>Opens a connection of the administrator, for a client that expects a slow link.</summary>
+    public Task<IConnection> OpenPatientAsync(IPEndPoint address) =>
+        OpenAsync(address, "admin", testBed.Certificates.AdminPassword, Eventually.Patience);
 
     public override string ToString() =>
         $"{_opened} connections; failures: {string.Join(", ", _failures.Select(failure => $"{failure.Value} {failure.Key}"))}";
@@ -83,4 +67,28 @@ internal sealed class AmqpConnections(TestBed testBed, Certificates certificates
             why is { Initiator: ShutdownInitiator.Peer, ReplyCode: Constants.InternalError },
         _ => false,
     };
+
+    private async Task<IConnection> OpenAsync(IPEndPoint address, string user, string password, TimeSpan patience)
+    {
+        var factory = new ConnectionFactory
+        {
+            HostName = address.Address.ToString(),
+            Port = address.Port,
+            UserName = user,
+            Password = password,
+            AutomaticRecoveryEnabled = false,
+            ContinuationTimeout = patience,
+            Ssl = new SslOption("localhost", enabled: true)
+            {
+                CertificateValidationCallback = (_, shown, chain, errors) =>
+                {
+                    chain!.ChainPolicy = testBed.Certificates.ClientOptions().CertificateChainPolicy!;
+                    return !errors.HasFlag(SslPolicyErrors.RemoteCertificateNameMismatch)
+                        && chain.Build((X509Certificate2)shown!);
+                },
+            },
+        };
+        using var limit = new CancellationTokenSource(patience);
+        return await factory.CreateConnectionAsync(limit.Token);
+    }
 }
