@@ -32,7 +32,7 @@ internal static class ChaosSettings
     public static bool JudgesSpeed => IsLong;
 
     /// <summary>The lowest accepted number of operations per second.</summary>
-    public static int MinOperationsPerSecond => 500;
+    public static int MinOperationsPerSecond => 250;
 
     /// <summary>If set, the plan is written to this file and not executed.</summary>
     public static string? PlanFile { get; } = Variable("PLAN");

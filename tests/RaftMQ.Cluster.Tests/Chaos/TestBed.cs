@@ -18,9 +18,15 @@ internal sealed class TestBed : IDisposable
     private const int BulkBytes = 8 * 1024 * 1024;
     private const int BulkClients = 2;
 
-    /// <summary>The target rate. It is higher than the required rate, because faults reduce the rate.</summary>
-    private const int RequestsPerSecond = 800;
-    private const int Publishers = 8;
+    /// <summary>
+    /// The target rate. It is higher than the required rate, because faults reduce the rate. With TLS and the services, twice
+    /// this rate would use up two cores.
+    /// </summary>
+    private const int RequestsPerSecond = 400;
+    private const int Publishers = 7;
+
+    /// <summary>All clients get the same share of the request rate. So with fewer consumers, the backlog would grow.</summary>
+    private const int Consumers = 8;
     private const int Backlog = 200;
 
     private static readonly object FrequentSnapshots = new
@@ -107,12 +113,6 @@ internal sealed class TestBed : IDisposable
     /// Whether the faults verify that they had their effect in time. This needs a machine that is not overloaded.
     /// </summary>
     public bool ChecksTiming { get; set; } = true;
-
-    /// <summary>
-    /// The number of HTTP consumers. All clients get the same share of the request rate. So the backlog grows unless there are
-    /// more consumers than the eight publishers.
-    /// </summary>
-    public int Consumers { get; set; } = 7;
 
     /// <summary>The id of a node that a rolling restart leaves out, or null.</summary>
     public int? SteadyNode { get; set; }

@@ -30,7 +30,6 @@ public sealed class SoakTests
             $"seed {SoakSettings.Seed}, {SoakSettings.Length.TotalMinutes} minutes, from {SoakSettings.FirstProgram}");
         using TestBed testBed = await TestBed.CreateAsync(Members, SoakSettings.Seed, hasStandby: true);
         testBed.ChecksTiming = false;
-        testBed.Consumers = 12;
         using var amqp = new AmqpClients(testBed.Connections);
         var resources = new ResourceUse(testBed.Cluster, Members);
         try

@@ -10,8 +10,8 @@ namespace RaftMQ.Cluster.Tests.Support;
 internal sealed record Failure(int Node, string Reason, bool IsUnknown);
 
 /// <summary>
-/// The failed requests of all clients, including those that are retried. A refused connection does not count: the client knows at
-/// once that nothing happened and uses another node.
+/// The failed requests of all clients, including those that are retried. A connection that is refused, or ends in its TLS
+/// handshake, does not count: the client knows at once that nothing happened and uses another node.
 /// </summary>
 internal sealed class Failures
 {
@@ -42,9 +42,10 @@ internal sealed class Failures
 
             return response;
         }
-        catch (Exception gone) when (
-            gone is HttpRequestException { HttpRequestError: not HttpRequestError.ConnectionError } or OperationCanceledException
-            or IOException)
+        catch (Exception gone) when (gone is OperationCanceledException or IOException or HttpRequestException
+        {
+            HttpRequestError: not (HttpRequestError.ConnectionError or HttpRequestError.SecureConnectionError),
+        })
         {
             _all.Enqueue(
                 new Failure(node.Id, gone is OperationCanceledException ? "no answer" : "connection lost", IsUnknown: true));
