@@ -129,6 +129,9 @@ public sealed record ReplicaOptions
     /// </summary>
     internal int ReportMilliseconds => Math.Min(1_000, CutOffMilliseconds / 4);
 
+    /// <summary>How long a wait must last to count as a stall (docs/decisions/0071).</summary>
+    internal int StallMilliseconds => CutOffMilliseconds / 2;
+
     internal bool HasMember(NodeId node)
     {
         for (int i = 0; i < Members.Count; i++)

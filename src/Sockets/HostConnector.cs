@@ -1,3 +1,4 @@
+#pragma warning disable IDE0005 // Only one of the two projects that compile this file has these usings as global ones.
 using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Sockets;

@@ -73,7 +73,8 @@ internal static class Refusals
     public static AmqpException Of(SessionEnd end, ConnectedSession session) => end switch
     {
         SessionEnd.Lost => new(ReplyCode.ConnectionForced, NoLeader),
-        SessionEnd.CutOff => new(ReplyCode.ConnectionForced, "this node is cut off from the cluster; connect to another one"),
+        SessionEnd.CutOff =>
+            new(ReplyCode.ConnectionForced, "this node is cut off from the cluster, or stalls; connect to another one"),
         SessionEnd.LoginEnded =>
             new(ReplyCode.ConnectionForced, $"the login of user '{session.Caller.Login.User}' has ended; log in again"),
         SessionEnd.VirtualHostDeleted => new(ReplyCode.ConnectionForced, $"vhost '{session.VirtualHost.Name}' is deleted"),

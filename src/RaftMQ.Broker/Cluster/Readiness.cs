@@ -19,7 +19,8 @@ internal static class Readiness
             Outcomes.NoLeader(status),
         { Stall: Stall.Writes or Stall.Reads } => Problem.Of(
             Reason.NotReady, $"this node stalls, because {StallText.Of(status.Stall)}", "use another node, and check that disk"),
-        { Stall: Stall.Apply } => new Problem(Reason.NotReady),
+        { Stall: Stall.Apply } =>
+            Problem.Of(Reason.NotReady, $"this node is not ready, because {StallText.Of(status.Stall)}", "use another node"),
         { Phase: NodePhase.Member, Permit.HasEnded: true } =>
             new Problem(Reason.NoLeader, "this node is cut off: no leader has recently confirmed that it can reach this node"),
         { Role: not Role.Leader } when !forwards => new Problem(Reason.NotLeader),

@@ -247,9 +247,10 @@ public static class ClusterProblems
                 member.SnapshotBytes is null ? NodeProblems.FreeSpace : SnapshotNotStored.NoSpaceAdvice($"node {member.Node}"));
         }
 
-        return facts is { IsCurrent: false } && hasLeader
+        // Behind a slow link, the reply of a member is as late as its entries.
+        return hasLeader && (facts is null ? LagOf(member, all.Report) > 0 : !facts.IsCurrent)
             ? ("member-behind", "is not caught up",
-                "do not stop another node until this node has caught up; if that takes long, check its disk")
+                "do not stop another node until this node has caught up; if that takes long, check its disk and its link")
             : null;
     }
 

@@ -14,6 +14,12 @@ internal sealed class LeaderContacts(ReplicaContext context)
     /// The heartbeat round and the time at each recent tick. A round with a higher number began after the recorded time.
     /// </summary>
     private readonly Queue<(ulong Round, long Ms)> _ticks = new();
+
+    /// <summary>The commit index at each tick within <see cref="ReplicaOptions.StallMilliseconds"/>.</summary>
+    private readonly Queue<(LogIndex Index, long Ms)> _commits = new();
+
+    /// <summary>The commit index before <see cref="_commits"/>. A node that still lacks this entry stalls.</summary>
+    private LogIndex _dueIndex;
     private Term _term;
     private Func<ServerId, bool>? _makesProgress;
 
@@ -70,7 +76,8 @@ internal sealed class LeaderContacts(ReplicaContext context)
         HasUrgentConfirmation = false;
         if (context.Core.Role != Role.Leader || context.Core.CurrentTerm != _term)
         {
-            (_term, LedMs) = (context.Core.CurrentTerm, null);
+            (_term, LedMs, _dueIndex) = (context.Core.CurrentTerm, null, LogIndex.Zero);
+            _commits.Clear();
             _contacts.Clear();
             _ticks.Clear();
         }
@@ -78,6 +85,7 @@ internal sealed class LeaderContacts(ReplicaContext context)
         if (context.Core.Role == Role.Leader)
         {
             UpdateLed();
+            UpdateDueIndex();
             foreach (PeerProgress peer in context.Core.Peers)
             {
                 // A standby gets no confirmation, and counts as silent. So its run ends, if it opened one before it knew that
@@ -106,13 +114,22 @@ internal sealed class LeaderContacts(ReplicaContext context)
         }
     }
 
+    private void UpdateDueIndex()
+    {
+        _commits.Enqueue((context.Core.CommitIndex, context.NowMs));
+        while (context.NowMs - _commits.Peek().Ms > context.Options.StallMilliseconds)
+        {
+            _dueIndex = _commits.Dequeue().Index;
+        }
+    }
+
     /// <summary>
     /// Updates when a node was last heard. A status report counts only while its node also replies to heartbeats. A node that can
     /// send but not receive gets no confirmation, so it must not keep its consumers.
     /// </summary>
     private void Update(PeerProgress peer, Contact contact)
     {
-        if (contact.IsStalled == true && Quorum.IsMajority(context.Core.Membership!, _makesProgress ??= MakesProgress))
+        if (Stalls(peer, contact) && Quorum.IsMajority(context.Core.Membership!, _makesProgress ??= MakesProgress))
         {
             return;
         }
@@ -131,10 +148,14 @@ internal sealed class LeaderContacts(ReplicaContext context)
             && (contact.ConfirmedMs is not { } beforeMs || confirmableMs - beforeMs >= 2 * context.Options.ReportMilliseconds);
     }
 
+    /// <summary>A node behind a slow link cannot report its stall, because it also learns the commit index late.</summary>
+    private bool Stalls(PeerProgress peer, Contact contact) => contact.IsStalled == true || peer.MatchIndex < _dueIndex;
+
     private bool MakesProgress(ServerId voter) => voter == context.Identity.Server
         ? context.Stalls.Current == Stall.None
-        : _contacts.GetValueOrDefault(voter.Node) is { IsStalled: false }
-            && context.Core.Peers.TryGetValue(voter.Node, out PeerProgress? peer) && context.Core.IsActive(peer);
+        : _contacts.GetValueOrDefault(voter.Node) is { IsStalled: not null } contact
+            && context.Core.Peers.TryGetValue(voter.Node, out PeerProgress? peer) && context.Core.IsActive(peer)
+            && !Stalls(peer, contact);
 
     private long? ConfirmableMs(Contact contact) =>
         contact.Stamp != 0 && LedMs is { } ledMs ? Math.Min(contact.StampMs, ledMs) : null;

@@ -32,6 +32,11 @@ internal sealed class StallDetector(ReplicaContext context)
     /// <summary>The last tick at which this node was not <see cref="ReplicaContext.IsLagging"/>.</summary>
     private long _notLaggingMs = context.NowMs;
 
+    /// <summary>
+    /// Grows while writes are late, and shrinks while they are not. So a disk that works only for moments also stalls.
+    /// </summary>
+    private long _lateWritesMs;
+
     /// <summary>An entry that this node must apply, and when the node learned that the entry is committed.</summary>
     private (LogIndex Index, long SinceMs) _due;
     private long _lastTickMs = context.NowMs;
@@ -39,8 +44,7 @@ internal sealed class StallDetector(ReplicaContext context)
     /// <summary>The stall at the last tick.</summary>
     public Stall Current { get; private set; }
 
-    /// <summary>How long a wait must last to count as a stall.</summary>
-    private int LimitMs => context.Options.CutOffMilliseconds / 2;
+    private int LimitMs => context.Options.StallMilliseconds;
 
     /// <summary>Gives the disk a read, and watches for its reply.</summary>
     public void Read(DiskWork read)
@@ -62,8 +66,11 @@ internal sealed class StallDetector(ReplicaContext context)
     public void OnTick(bool isDiskFull)
     {
         // After a pause of the process, the replies of the disk may still be on their way. So all waits begin again.
-        bool wasPaused = context.NowMs - _lastTickMs >= LimitMs;
+        long elapsedMs = context.NowMs - _lastTickMs;
+        bool wasPaused = elapsedMs >= LimitMs;
+        bool areWritesLate = context.AreWritesLate && !isDiskFull && !wasPaused;
         _lastTickMs = context.NowMs;
+        _lateWritesMs = Math.Clamp(_lateWritesMs + (areWritesLate ? elapsedMs : -elapsedMs), 0, 3 * LimitMs / 2);
         _notLaggingMs = wasPaused || !context.IsLagging ? context.NowMs : _notLaggingMs;
         _readProgressMs = wasPaused || _openReads == 0 ? context.NowMs : _readProgressMs;
         if (wasPaused || context.Applied.Index >= _due.Index)
@@ -72,7 +79,7 @@ internal sealed class StallDetector(ReplicaContext context)
         }
 
         Stall before = Current;
-        Current = Find(isDiskFull);
+        Current = Find();
         if (IsOfDisk(Current) != IsOfDisk(before))
         {
             context.Ports.Report(IsOfDisk(Current) ? new DiskStalled(Current) : new DiskWorksAgain());
@@ -81,10 +88,10 @@ internal sealed class StallDetector(ReplicaContext context)
 
     private static bool IsOfDisk(Stall stall) => stall is Stall.Writes or Stall.Reads;
 
-    private Stall Find(bool isDiskFull)
+    private Stall Find()
     {
-        bool lags = context.NowMs - _notLaggingMs >= LimitMs;
-        if (lags && context.AreWritesLate && !isDiskFull)
+        // A stall ends at a lower level than it begins, so that it does not flap.
+        if (_lateWritesMs >= (Current == Stall.Writes ? LimitMs / 2 : LimitMs))
         {
             return Stall.Writes;
         }
@@ -95,6 +102,6 @@ internal sealed class StallDetector(ReplicaContext context)
             return Stall.Reads;
         }
 
-        return lags || context.NowMs - _due.SinceMs >= LimitMs ? Stall.Apply : Stall.None;
+        return context.NowMs - Math.Min(_notLaggingMs, _due.SinceMs) >= LimitMs ? Stall.Apply : Stall.None;
     }
 }

@@ -69,6 +69,64 @@ public sealed class StallDetectorTests
         cluster.Nodes.ShouldAllBe(node => node.Replica.Stall == Stall.Reads && !node.IsCutOff && !HasLostRun(cluster, node));
     }
 
+    [Theory]
+    [InlineData(8_000)]
+    [InlineData(20_000)]
+    public void A_node_behind_a_link_that_delivers_late_loses_its_run_although_the_leader_hears_it(int delayMs)
+    {
+        TestCluster cluster = Started();
+        TestNode node = cluster.Follower;
+        var link = new Queue<(long SentMs, PeerMessage Message)>();
+        cluster.Changes = message =>
+        {
+            if (message.To.Node.Value != node.Id)
+            {
+                return [message];
+            }
+
+            link.Enqueue((cluster.NowMs, message));
+            return [];
+        };
+
+        // The delay grows slowly, as the queue of a slow link does, so the node is never silent.
+        long beganMs = cluster.NowMs;
+        for (int tick = 0; tick < PromisedTicks && !HasLostRun(cluster, node); tick++)
+        {
+            cluster.Submit(cluster.Leader!.Id, Ask.Publish("orders", "m"u8));
+            cluster.Pass();
+            while (link.TryPeek(out (long SentMs, PeerMessage Message) first)
+                && cluster.NowMs - first.SentMs >= Math.Min(delayMs, (cluster.NowMs - beganMs) / 2))
+            {
+                node.Handle(new PeerMessageInput(node.Replica.Identity.Cluster, link.Dequeue().Message));
+            }
+        }
+
+        HasLostRun(cluster, node).ShouldBeTrue();
+        node.IsCutOff.ShouldBeTrue();
+    }
+
+    [Theory]
+    [InlineData(300, 0)]
+    [InlineData(800, 200)]
+    public void A_disk_that_works_only_for_moments_stalls_all_the_time(int hungTicks, int workingTicks)
+    {
+        TestCluster cluster = Started();
+        TestNode node = cluster.Follower;
+
+        for (int round = 0; round < 8; round++)
+        {
+            node.DiskIsHeld = true;
+            cluster.Do(cluster.Leader!.Id, Ask.Publish("orders", "m"u8));
+            cluster.Pass(hungTicks);
+            node.DiskIsHeld = false;
+            cluster.Settle();
+            cluster.Pass(workingTicks);
+        }
+
+        node.Reports.Where(report => report is DiskStalled or DiskWorksAgain).ShouldHaveSingleItem();
+        HasLostRun(cluster, node).ShouldBeTrue();
+    }
+
     [Fact]
     public void A_slow_disk_that_completes_its_writes_is_no_stall()
     {
@@ -79,7 +137,7 @@ public sealed class StallDetectorTests
         for (int i = 0; i < 20; i++)
         {
             cluster.Do(cluster.Leader!.Id, Ask.Publish("orders", "m"u8));
-            cluster.Pass(200);
+            cluster.Pass(180);
             node.DoDiskWork();
         }
 

@@ -65,7 +65,7 @@ public sealed class MessageBodyTests
 
         pop.Result.Outcome.ShouldBe(RequestOutcome.OutcomeUnknown);
         cluster[1].DiskIsHeld = false;
-        cluster.Pass(5);
+        cluster.Until(() => cluster[1].Replica.Stall == RaftMQ.Replica.Peers.Stall.None);
         cluster.Do(1, PopOrders).Text().ShouldBe(TextOf(0));
     }
 

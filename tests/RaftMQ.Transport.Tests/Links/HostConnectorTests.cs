@@ -21,6 +21,8 @@ public sealed class HostConnectorTests : IDisposable
         _name = new DnsEndPoint("node", ((IPEndPoint)Listen(Working, port: 0).LocalEndPoint!).Port);
     }
 
+    private static CancellationToken Cancelled => TestContext.Current.CancellationToken;
+
     [Fact]
     public async Task A_lookup_goes_on_when_its_caller_gives_up()
     {
@@ -68,7 +70,7 @@ public sealed class HostConnectorTests : IDisposable
         {
             // A listener whose backlog is full drops further attempts without a reply.
             Listen(Other, _name.Port, backlog: 0);
-            _sockets.Add(await _connector.ConnectAsync(new IPEndPoint(Other, _name.Port), Eventually.Patience, default));
+            _sockets.Add(await _connector.ConnectAsync(new IPEndPoint(Other, _name.Port), Eventually.Patience, Cancelled));
         }
 
         _lookUp = () => Task.FromResult<IPAddress[]>([Other, Working]);

@@ -1,4 +1,3 @@
-using RaftMQ.Broker.Security;
 using RaftMQ.Contracts;
 using RaftMQ.Testing.Http;
 
