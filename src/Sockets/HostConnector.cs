@@ -45,7 +45,17 @@ internal sealed class HostConnector(Func<string, Task<IPAddress[]>>? lookUp = nu
     /// <summary>For <see cref="SocketsHttpHandler.ConnectCallback"/>. The handler sets the timeout.</summary>
     public async ValueTask<Stream> ConnectAsync(SocketsHttpConnectionContext context, CancellationToken cancellation)
     {
-        Socket socket = await ConnectAsync(context.DnsEndPoint, Timeout.InfiniteTimeSpan, cancellation).ConfigureAwait(false);
+        Socket socket;
+        try
+        {
+            socket = await ConnectAsync(context.DnsEndPoint, Timeout.InfiniteTimeSpan, cancellation).ConfigureAwait(false);
+        }
+        catch (OperationCanceledException) when (cancellation.IsCancellationRequested)
+        {
+            // The handler recognizes its timeout only by its own token, not by a linked one.
+            throw new OperationCanceledException(cancellation);
+        }
+
         var stream = new NetworkStream(socket, ownsSocket: true);
         socket.NoDelay = true;
         LimitUnsentBytes(socket);

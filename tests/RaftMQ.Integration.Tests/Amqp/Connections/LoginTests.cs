@@ -171,12 +171,17 @@ public sealed class LoginTests
     [Fact]
     public async Task Silent_strangers_do_not_keep_a_user_out()
     {
-        await using TestCluster cluster = await SecuredCluster.StartAsync(maxHandshakes: 1);
+        // The start of the cluster has probed the port. With one place, that connection could still evict the first login.
+        await using TestCluster cluster = await SecuredCluster.StartAsync(maxHandshakes: 2);
         await using IConnection before = await cluster.LogInAsync("guest", "guest");
         using var stranger = new TcpClient();
-        await stranger.ConnectAsync("127.0.0.1", cluster.PortOf(1));
-        await stranger.GetStream().WriteAsync("AMQP\0\0\u0009\u0001"u8.ToArray());
-        (await stranger.GetStream().ReadAsync(new byte[1])).ShouldBe(1);
+        using var laterStranger = new TcpClient();
+        foreach (TcpClient silent in new[] { stranger, laterStranger })
+        {
+            await silent.ConnectAsync("127.0.0.1", cluster.PortOf(1));
+            await silent.GetStream().WriteAsync("AMQP\0\0\u0009\u0001"u8.ToArray());
+            (await silent.GetStream().ReadAsync(new byte[1])).ShouldBe(1);
+        }
 
         await using IConnection after = await cluster.LogInAsync("guest", "guest");
 
