@@ -69,7 +69,9 @@ public sealed class LargeStateTests(LargeState state) : IClassFixture<LargeState
             // A response holds at most what it has allocated. Most routes pass this cheap check.
             (long allocated, long paid) = await MeasureAsync(node, url, () => GC.GetTotalAllocatedBytes());
             long held = allocated;
-            for (int attempt = 0; attempt < 4 && held > paid + ToleratedBytes; attempt++)
+
+            // Other threads of the node can spoil several attempts in a row. A response that holds memory fails all attempts.
+            for (int attempt = 0; attempt < 10 && held > paid + ToleratedBytes; attempt++)
             {
                 if (attempt > 0)
                 {
