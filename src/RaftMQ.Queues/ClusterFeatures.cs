@@ -50,4 +50,10 @@ public readonly record struct ClusterFeatures(int Version)
 
     /// <summary>Whether passwords are hashed with Argon2id. Release 0.1.0 can verify only hashes of PBKDF2.</summary>
     public bool HashesWithArgon2 => Version >= 2;
+
+    /// <summary>
+    /// Whether consumers can share a prefetch (<see cref="SharePrefetch"/>, <see cref="Subscribe.Pool"/>). Release 0.1.0 cannot
+    /// read such a request, so in version 1 a node gives each consumer the whole limit.
+    /// </summary>
+    public bool HasPrefetchPools => Version >= 2;
 }

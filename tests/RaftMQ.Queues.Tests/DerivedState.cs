@@ -25,6 +25,7 @@ internal static class DerivedState
                 Next = consumers.Next(queue, idle: false),
                 Idle = consumers.Next(queue, idle: true),
                 consumers.FirstEnded,
+                consumers.FirstCalled,
             };
         }
 
@@ -36,6 +37,7 @@ internal static class DerivedState
         foreach (Consumer consumer in state.Consumers.InOrder())
         {
             yield return new { consumer.Id, consumer.Held, consumer.HoldsAlone, consumer.States };
+            yield return new { consumer.Pool?.Consumers, consumer.Pool?.Held, Called = consumer.Pool?.Called?.Id };
         }
 
         yield return new { Keys = state.Memory.RequestKeys.Items, Ids = state.Memory.MessageIds.Items };

@@ -45,6 +45,7 @@ internal sealed class EngineInvariants
             CheckQueue(queue, engine.State);
         }
 
+        CheckPools(engine.State);
         CheckDeliveryCounts(engine, results);
         CheckDeliveries(engine, results);
         CheckBudget(engine, payload, results);
@@ -138,6 +139,19 @@ internal sealed class EngineInvariants
         queue.Indexed.DueMs.ShouldBeLessThanOrEqualTo(due, "Q10: the engine wakes up for the first deadline");
     }
 
+    private static void CheckPools(EngineState state)
+    {
+        foreach (PrefetchPool pool in state.Pools.Unordered)
+        {
+            Consumer[] consumers = [.. state.Consumers.InOrder().Where(consumer => consumer.Pool == pool)];
+            consumers.ShouldNotBeEmpty("Q19: a pool has a consumer");
+            pool.Held.ShouldBe(consumers.Sum(consumer => consumer.HeldInPool), "Q19: a pool counts what its consumers hold");
+            (!pool.IsFull && consumers.Any(consumer => consumer.IsWaiting))
+                .ShouldBe(consumers.Any(consumer => consumer.IsCalled && state.Queues.Find(consumer.Queue)!.Indexed.HasWork),
+                    "Q19: a pool with space calls a waiting consumer");
+        }
+    }
+
     private void CheckDeliveryCounts(QueueEngine engine, EngineResults results)
     {
         if (!results.Requests.Any(result => result.IsDuplicate))
@@ -175,6 +189,8 @@ internal sealed class EngineInvariants
                 (consumer is null || consumer.IsCancelled || consumer.IsMetered || consumer.Held <= consumer.Prefetch)
                     .ShouldBeTrue(
                     "Q5: no consumer gets more than its credit");
+                (consumer is { IsCancelled: false, Pool: { Limit: > 0 } pool } && pool.Held > pool.Limit)
+                    .ShouldBeFalse("Q5: no pool gets more than its limit");
             }
         }
     }

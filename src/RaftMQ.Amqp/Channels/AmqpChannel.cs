@@ -45,11 +45,6 @@ internal sealed class AmqpChannel
 
     public CancelNotices Cancels { get; }
 
-    /// <summary>
-    /// The prefetch limit that all consumers of the channel share; null if the client has never set such a limit.
-    /// </summary>
-    public SharedPrefetch? Prefetch { get; set; }
-
     /// <summary>Whether the client gets no more messages.</summary>
     public bool HasEnded => _hasEnded || _isClosing || Connection.HasEnded || Connection.Outbox.IsBroken || Session.IsCutOff
         || Connection.Memory.IsEvicted;
@@ -73,7 +68,7 @@ internal sealed class AmqpChannel
 
     /// <inheritdoc cref="IListedClient.DescribeChannel"/>
     public ChannelDetails Describe() => new(
-        Number, _publishes.HasConfirms, _transaction.IsOn, _consumers.Prefetch, Prefetch?.Limit ?? 0, Unsettled.Count,
+        Number, _publishes.HasConfirms, _transaction.IsOn, _consumers.Prefetch, _consumers.GlobalPrefetch, Unsettled.Count,
         _consumers.Subscribed().Length, [])
     {
         HasPublished = _publishes.HasPublished,
@@ -99,7 +94,6 @@ internal sealed class AmqpChannel
     public void SendSettlements()
     {
         Settlements.Send(MaxLingering);
-        Prefetch?.Resume();
         GrantWithheldPrefetch();
     }
 
@@ -246,12 +240,7 @@ internal sealed class AmqpChannel
     }
 
     /// <summary>Stops new deliveries. The task completes when all deliveries that are not sent yet are in the outbox.</summary>
-    public async Task StopDeliveriesAsync()
-    {
-        await _consumers.StopDeliveriesAsync();
-        Prefetch?.Limit = 0;
-        Prefetch?.Resume();
-    }
+    public Task StopDeliveriesAsync() => _consumers.StopDeliveriesAsync();
 
     /// <summary>Returns all messages that the client has not settled to their queues.</summary>
     public void ReturnAll(SettleOutcome outcome = SettleOutcome.Close)
@@ -379,7 +368,7 @@ internal sealed class AmqpChannel
 
         if (_transaction.IsOn)
         {
-            _transaction.Add(outcome, Unsettled.TakeForTransaction(tag, isMultiple));
+            _transaction.Add(outcome, isMultiple ? Unsettled.TakeUpTo(tag) : [Unsettled.Take(tag)]);
             return;
         }
 

@@ -49,8 +49,11 @@ internal sealed class AmqpConsumer : IConsumer, IRecipient
     /// <summary>The consumer's own prefetch count; 0 for none.</summary>
     public required int PrefetchCount { get; set; }
 
-    /// <summary>Whether the channel's <see cref="SharedPrefetch"/> applies to the consumer.</summary>
-    public bool SharesPrefetch { get; set; } = true;
+    /// <summary>The type of the queue. It is read only when the channel has a shared prefetch, and is null until then.</summary>
+    public QueueType? QueueType { get; set; }
+
+    /// <summary>Whether the shared prefetch of the channel applies to the consumer.</summary>
+    public bool SharesPrefetch { get; set; }
 
     /// <summary>The prefetch of the subscription.</summary>
     public Prefetch Prefetch { get; private set; }
@@ -73,14 +76,22 @@ internal sealed class AmqpConsumer : IConsumer, IRecipient
     public bool IsCancelled { get; private set; }
 
     /// <summary>
-    /// Sets <see cref="Prefetch"/> to the lower of the consumer's own count and the shared count. Without both, only the speed of
-    /// the socket limits the deliveries.
+    /// Sets <see cref="Prefetch"/> from the consumer's own count and the shared count. Without both, only the speed of the socket
+    /// limits the deliveries.
     /// </summary>
+    /// <param name="own">The count that limits this consumer alone; 0 for none.</param>
+    /// <param name="shared">The shared prefetch of the channel; 0 for none.</param>
     /// <returns>Whether the prefetch has changed.</returns>
-    public bool UpdatePrefetch()
+    public bool UpdatePrefetch(int own, int shared)
     {
-        int own = NeedsNoAck ? 0 : PrefetchCount;
-        int shared = SharesPrefetch ? Channel.Prefetch?.Limit ?? 0 : 0;
+        own = NeedsNoAck ? 0 : own;
+        shared = SharesPrefetch ? shared : 0;
+        if (shared > 0 && Subscription.Pool is not null)
+        {
+            // The pool enforces the shared count. So a new count needs no request for each consumer.
+            shared = NeedsNoAck ? 0 : ushort.MaxValue;
+        }
+
         int count = own == 0 || shared == 0 ? Math.Max(own, shared) : Math.Min(own, shared);
         _isMetered = count == 0 && !NeedsNoAck;
         (Prefetch before, Prefetch) = (Prefetch, new Prefetch(count == 0 ? Window : count, _isMetered));
@@ -105,7 +116,7 @@ internal sealed class AmqpConsumer : IConsumer, IRecipient
             }
         }
 
-        return Channel.Prefetch?.Begin(this, message, frames) ?? message.WriteHead(frames);
+        return message.WriteHead(frames);
     }
 
     public void OnAllWritten(bool isWritten)
@@ -147,14 +158,10 @@ internal sealed class AmqpConsumer : IConsumer, IRecipient
         }
     }
 
-    public void OnCancelled()
-    {
-        IsCancelled = true;
-        Channel.Prefetch?.OnCancelled(this);
-    }
+    public void OnCancelled() => IsCancelled = true;
 
     public ulong NextDeliveryTag(in Delivery delivery) =>
-        NeedsNoAck ? Channel.Unsettled.NextTag() : Channel.Unsettled.Add(Subscription.ReceiptOf(delivery), SharesPrefetch);
+        NeedsNoAck ? Channel.Unsettled.NextTag() : Channel.Unsettled.Add(Subscription.ReceiptOf(delivery));
 }
 
 /// <summary>

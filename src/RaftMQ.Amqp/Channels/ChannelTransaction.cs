@@ -138,7 +138,6 @@ internal sealed class ChannelTransaction(AmqpChannel channel)
         (_bytes, _reservedBytes) = (0, 0);
         _publishes.Clear();
         _settled.Clear();
-        channel.Unsettled.EndTransaction();
         (_publishes.Capacity, _settled.Capacity) = (0, 0);
     }
 }

@@ -17,11 +17,22 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues)
     /// </summary>
     private readonly Dictionary<string, AmqpConsumer> _consumers = [];
 
+    /// <summary>Null until the client sets a prefetch that its consumers share.</summary>
+    private SubscriptionPool? _pool;
+
+    /// <summary>Whether the last <c>basic.qos</c> had the flag <c>global</c>.</summary>
+    private bool _isGlobal;
+
     /// <summary>The prefetch count that the client has set for each new consumer; 0 for none.</summary>
     public int Prefetch { get; private set; }
 
+    /// <summary>The prefetch count that the client has set with <c>global</c>; 0 for none.</summary>
+    public int GlobalPrefetch => _isGlobal ? SharedCount : 0;
+
     /// <summary>No consumer of the channel has a lower prefetch than this count. Null if there was no consumer.</summary>
     public int? LowestPrefetch { get; private set; }
+
+    private int SharedCount => _pool?.Limit ?? 0;
 
     public ValueTask HandleAsync(AmqpMethod method, ReadOnlyMemory<byte> payload) => method switch
     {
@@ -63,6 +74,7 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues)
             await consumer.Subscription.EndAsync();
         }
 
+        _pool?.Release();
         lock (_consumers)
         {
             _consumers.Clear();
@@ -71,7 +83,7 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues)
 
     /// <summary>
     /// Handles <c>basic.qos</c>. As in RabbitMQ, a running consumer keeps its own prefetch count, and a global count also limits
-    /// the running consumers of classic queues.
+    /// the running consumers of classic queues. For py-amqp, each count is shared.
     /// </summary>
     private async ValueTask SetPrefetchAsync(ReadOnlyMemory<byte> payload)
     {
@@ -82,53 +94,67 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues)
         }
 
         int count = reader.Short();
-        bool isGlobal = (reader.Octet() & 1) != 0;
-        if (isGlobal)
+        _isGlobal = (reader.Octet() & 1) != 0;
+        Prefetch = _isGlobal ? Prefetch : count;
+        int shared = _isGlobal || channel.Connection.AlwaysSharesPrefetch ? count : 0;
+
+        // A new limit starts before the old one ends, so that no consumer is unlimited in between.
+        if (shared > 0)
         {
-            await SetSharedPrefetchAsync(count);
-        }
-        else
-        {
-            Prefetch = count;
-            channel.Prefetch?.Limit = 0;
+            await (_pool ??= channel.Session.Consumers.CreatePool()).SetLimitAsync(shared);
+            foreach (AmqpConsumer consumer in _consumers.Values)
+            {
+                await ShareAsync(consumer, shared);
+            }
         }
 
         LowestPrefetch = null;
         foreach (AmqpConsumer consumer in _consumers.Values)
         {
-            if (!isGlobal && channel.Connection.WantsPrefetchUpdates)
-            {
-                consumer.PrefetchCount = count;
-            }
-
-            if (UpdatePrefetch(consumer))
+            consumer.PrefetchCount = !_isGlobal && channel.Connection.AlwaysSharesPrefetch ? count : consumer.PrefetchCount;
+            if (UpdatePrefetch(consumer, shared))
             {
                 await consumer.Subscription.SetPrefetchAsync(consumer.Prefetch);
             }
         }
 
+        await (_pool?.SetLimitAsync(shared) ?? ValueTask.CompletedTask);
         channel.Reply(AmqpMethod.BasicQosOk);
     }
 
-    private async ValueTask SetSharedPrefetchAsync(int count)
+    /// <summary>
+    /// Applies the shared prefetch to a consumer. A consumer of a stream, and any consumer in cluster version 1, cannot join the
+    /// pool. Such a consumer gets the shared count as a limit of its own.
+    /// </summary>
+    private async ValueTask ShareAsync(AmqpConsumer consumer, int shared)
     {
-        if (count > 0 && channel.Prefetch is not { Limit: > 0 })
+        if (shared == 0)
         {
-            foreach (AmqpConsumer consumer in _consumers.Values)
-            {
-                QueueInfo? queue = await channel.Session.Queues.FindAsync(consumer.Queue);
-                consumer.SharesPrefetch = queue?.Settings is not ({ Type: QueueType.Quorum } or { IsStream: true });
-            }
+            return;
         }
 
-        (channel.Prefetch ??= new SharedPrefetch(channel)).Limit = count;
+        // As in RabbitMQ, only a global prefetch stops a no-ack consumer. It limits running consumers only in classic queues.
+        consumer.QueueType ??= await TypeOfAsync(consumer.Queue);
+        consumer.SharesPrefetch |= _isGlobal
+            ? consumer.QueueType == QueueType.Classic || !consumer.IsSubscribed
+            : !consumer.NeedsNoAck;
+        if (consumer is { SharesPrefetch: true, Subscription.Pool: null, QueueType: QueueType.Classic or QueueType.Quorum }
+            && channel.Session.Features.HasPrefetchPools)
+        {
+            await consumer.Subscription.JoinAsync(_pool!);
+        }
     }
 
+    private async ValueTask<QueueType?> TypeOfAsync(QueueName queue) =>
+        (await channel.Session.Queues.FindAsync(queue))?.Settings.Type;
+
     /// <inheritdoc cref="AmqpConsumer.UpdatePrefetch"/>
-    private bool UpdatePrefetch(AmqpConsumer consumer)
+    private bool UpdatePrefetch(AmqpConsumer consumer, int shared)
     {
-        bool hasChanged = consumer.UpdatePrefetch();
-        LowestPrefetch = Math.Min(LowestPrefetch ?? int.MaxValue, consumer.Prefetch.Messages);
+        // A shared count without the flag global replaces the counts of the consumers.
+        bool hasChanged = consumer.UpdatePrefetch(own: shared > 0 && !_isGlobal ? 0 : consumer.PrefetchCount, shared);
+        int lowest = Math.Min(consumer.Prefetch.Messages, shared > 0 && consumer.SharesPrefetch ? shared : int.MaxValue);
+        LowestPrefetch = Math.Min(LowestPrefetch ?? int.MaxValue, lowest);
         return hasChanged;
     }
 
@@ -155,8 +181,8 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues)
                 ReplyCode.PreconditionFailed, $"invalid arg 'x-priority' for queue '{queue}': expected integer");
         }
 
-        if (channel.Prefetch is { Limit: > 0 }
-            && (await channel.Session.Queues.FindAsync(queue))?.Settings.Type == QueueType.Quorum)
+        QueueType? type = SharedCount > 0 ? await TypeOfAsync(queue) : null;
+        if (_isGlobal && type == QueueType.Quorum)
         {
             throw new AmqpException(
                 ReplyCode.NotImplemented,
@@ -172,6 +198,7 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues)
             IsExclusive = (flags & Exclusive) != 0,
             Arguments = arguments,
             PrefetchCount = Prefetch,
+            QueueType = type,
         };
         await SubscribeAsync(consumer, priority.Value, stream);
     }
@@ -201,7 +228,8 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues)
         channel.Memory.Add(consumer.Bytes);
         try
         {
-            UpdatePrefetch(consumer);
+            await ShareAsync(consumer, SharedCount);
+            UpdatePrefetch(consumer, SharedCount);
             await consumer.Subscription.StartAsync(
                 consumer.Queue, consumer.Prefetch, priority, consumer.IsExclusive, consumer.NeedsNoAck, stream);
             channel.Memory.Add(consumer.Subscription.StreamBytes);

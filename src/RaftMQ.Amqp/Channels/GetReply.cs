@@ -31,7 +31,7 @@ internal sealed class GetReply(AmqpChannel channel, QueueName queue, bool needsN
     public DeliveryReceipt ReceiptOf(in Delivery delivery) => new(delivery.Queue, ReceivedMessage.ReceiptOf(delivery));
 
     public ulong NextDeliveryTag(in Delivery delivery) =>
-        needsNoAck ? channel.Unsettled.NextTag() : channel.Unsettled.Add(ReceiptOf(delivery), isShared: false);
+        needsNoAck ? channel.Unsettled.NextTag() : channel.Unsettled.Add(ReceiptOf(delivery));
 
     public bool Begin(ConsumerMessage message, FrameWriter frames)
     {

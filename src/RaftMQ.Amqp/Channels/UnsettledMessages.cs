@@ -24,8 +24,6 @@ internal sealed class UnsettledMessages(ChannelMemory memory, TimeProvider clock
     private readonly Lock _gate = new();
     private readonly Dictionary<ulong, UnsettledMessage> _byTag = new(KeyedHash.ComparerOf<ulong>());
     private ulong _last;
-    private int _shared;
-    private int _uncommitted;
     private int _countedCapacity;
 
     /// <summary>The lowest delivery tag that may be unsettled. All lower tags are settled.</summary>
@@ -38,21 +36,6 @@ internal sealed class UnsettledMessages(ChannelMemory memory, TimeProvider clock
             lock (_gate)
             {
                 return _byTag.Count;
-            }
-        }
-    }
-
-    /// <summary>
-    /// The number of messages that count for the shared prefetch. Messages from <c>basic.get</c> do not count. Messages that the
-    /// open transaction has settled still count.
-    /// </summary>
-    public int OfConsumers
-    {
-        get
-        {
-            lock (_gate)
-            {
-                return _shared + _uncommitted;
             }
         }
     }
@@ -77,14 +60,12 @@ internal sealed class UnsettledMessages(ChannelMemory memory, TimeProvider clock
     }
 
     /// <summary>Gives a message the next tag, and remembers the message until the client settles it.</summary>
-    /// <param name="isShared">Whether the message counts for the shared prefetch.</param>
-    public ulong Add(in DeliveryReceipt receipt, bool isShared)
+    public ulong Add(in DeliveryReceipt receipt)
     {
         lock (_gate)
         {
             _last++;
-            _byTag.Add(_last, new UnsettledMessage(_last, isShared, receipt, clock.NowMs()));
-            _shared += isShared ? 1 : 0;
+            _byTag.Add(_last, new UnsettledMessage(_last, receipt, clock.NowMs()));
             CountCapacity();
             return _last;
         }
@@ -127,22 +108,6 @@ internal sealed class UnsettledMessages(ChannelMemory memory, TimeProvider clock
         }
     }
 
-    /// <summary>
-    /// Removes the messages that a transaction settles. They count for the shared prefetch until <see cref="EndTransaction"/>.
-    /// </summary>
-    /// <exception cref="AmqpException">The tag is unknown.</exception>
-    public List<UnsettledMessage> TakeForTransaction(ulong tag, bool isMultiple)
-    {
-        lock (_gate)
-        {
-            List<UnsettledMessage> taken = isMultiple ? TakeUpTo(tag) : [Take(tag)];
-            _uncommitted += taken.Count(message => message.IsShared);
-            return taken;
-        }
-    }
-
-    public void EndTransaction() => Volatile.Write(ref _uncommitted, 0);
-
     /// <summary>Puts back the messages of a transaction that was rolled back.</summary>
     public void Return(IEnumerable<UnsettledMessage> messages)
     {
@@ -151,7 +116,6 @@ internal sealed class UnsettledMessages(ChannelMemory memory, TimeProvider clock
             foreach (UnsettledMessage message in messages)
             {
                 _byTag.Add(message.Tag, message);
-                _shared += message.IsShared ? 1 : 0;
                 _lowest = Math.Min(_lowest, message.Tag);
             }
 
@@ -162,7 +126,6 @@ internal sealed class UnsettledMessages(ChannelMemory memory, TimeProvider clock
     private bool Remove(ulong tag, out UnsettledMessage message)
     {
         bool isFound = _byTag.Remove(tag, out message);
-        _shared -= isFound && message.IsShared ? 1 : 0;
         int capacity = _byTag.Capacity;
         if (_byTag.Count < capacity / 4 && capacity > ScarceKeptCapacity && (capacity > KeptCapacity || memory.IsScarce))
         {
@@ -194,9 +157,8 @@ internal sealed class UnsettledMessages(ChannelMemory memory, TimeProvider clock
 }
 
 /// <summary>A message that the client has received and not settled.</summary>
-/// <param name="IsShared">Whether the message counts for the shared prefetch.</param>
 /// <param name="SentMs">The <see cref="Clocks.NowMs"/> at which the message was sent.</param>
-internal readonly record struct UnsettledMessage(ulong Tag, bool IsShared, DeliveryReceipt Receipt, long SentMs)
+internal readonly record struct UnsettledMessage(ulong Tag, DeliveryReceipt Receipt, long SentMs)
 {
     public uint Queue => Receipt.Queue;
 }

@@ -87,11 +87,10 @@ internal sealed class AmqpConnection : IConnectedClient, IDisposable
     public bool WantsToImpersonate { get; set; }
 
     /// <summary>
-    /// Whether <c>basic.qos</c> without <c>global</c> also changes running consumers. Celery's library py-amqp expects that of
-    /// every server whose product is not RabbitMQ (<c>qos_semantics_matches_spec</c> in kombu). Celery raises its prefetch for
-    /// each countdown task that it holds, and would otherwise get no other task.
+    /// Whether <c>basic.qos</c> without <c>global</c> also sets a prefetch for the whole channel. Celery's library py-amqp
+    /// expects that of every server whose product is not RabbitMQ (<c>qos_semantics_matches_spec</c> in kombu).
     /// </summary>
-    public bool WantsPrefetchUpdates { get; set; }
+    public bool AlwaysSharesPrefetch { get; set; }
 
     /// <inheritdoc cref="IListedClient.PublishesWithoutConfirms"/>
     public bool PublishesWithoutConfirms { get; private set; }

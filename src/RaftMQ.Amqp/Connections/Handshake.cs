@@ -105,7 +105,7 @@ internal sealed class Handshake(AmqpConnection connection, FrameReader frames, C
         connection.WantsCancels = HasCapability(properties, "consumer_cancel_notify");
         connection.WantsBlocked = HasCapability(properties, "connection.blocked");
         connection.WantsToImpersonate = ValueOf(properties, HeaderNames.Impersonate) is true;
-        connection.WantsPrefetchUpdates = ValueOf(properties, "product") is "py-amqp";
+        connection.AlwaysSharesPrefetch = ValueOf(properties, "product") is "py-amqp";
         return (_sasl.Read(Mechanism, response), HasCapability(properties, "authentication_failure_close"));
     }
 

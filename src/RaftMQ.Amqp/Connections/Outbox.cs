@@ -104,15 +104,6 @@ internal sealed class Outbox(ByteBudget.Holder memory)
         }
     }
 
-    /// <summary>Queues a delivery again, after the shared prefetch has held it back.</summary>
-    public void SendAgain(ConsumerMessage message)
-    {
-        lock (_gate)
-        {
-            Enqueue(message, message.ObjectBytes);
-        }
-    }
-
     /// <summary>
     /// Backpressure: the task completes when the waiting replies are within their limit. Deliveries do not count.
     /// </summary>

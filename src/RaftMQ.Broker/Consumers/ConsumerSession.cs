@@ -14,6 +14,8 @@ public sealed class ConsumerSession(ConnectedSession session)
 
     public Settlements CreateSettlements() => new(session);
 
+    public SubscriptionPool CreatePool() => new(session);
+
     /// <summary>Loads the payloads of deliveries from the disk. Retries until the connection has ended.</summary>
     /// <returns>One element for each delivery: its payload, or null if the consumer no longer holds the message.</returns>
     public async Task<MessageContent?[]> LoadPayloadsAsync(Delivery[] deliveries)

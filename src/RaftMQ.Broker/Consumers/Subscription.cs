@@ -13,6 +13,7 @@ public sealed class Subscription
     private Target _target;
     private uint _cursorId;
     private Task? _stopping;
+    private bool _hasStarted;
 
     internal Subscription(ConnectedSession session, IConsumer consumer, Settlements settlements)
     {
@@ -26,6 +27,24 @@ public sealed class Subscription
     /// <summary>The memory that <see cref="StartAsync"/> has added for the filter of a stream, in bytes; otherwise 0.</summary>
     public int StreamBytes { get; private set; }
 
+    /// <summary>The prefetch that the subscription shares with others; null for none.</summary>
+    public SubscriptionPool? Pool { get; private set; }
+
+    /// <summary>
+    /// Lets the subscription share the prefetch of a pool until it ends. The queue must not be a stream. Before
+    /// <see cref="StartAsync"/>, this method needs no request.
+    /// </summary>
+    /// <exception cref="ProblemException">The cluster cannot execute the request now.</exception>
+    public async ValueTask JoinAsync(SubscriptionPool pool)
+    {
+        if (_hasStarted)
+        {
+            await ExecuteIfSubscribedAsync(new SharePrefetch(pool.ReserveId(), pool.Limit) { Consumer = _target.Id }, null);
+        }
+
+        Pool = pool;
+    }
+
     /// <param name="priority">Consumers with a higher priority are served first.</param>
     /// <param name="isExclusive">Whether the queue may have no other consumer.</param>
     /// <param name="autoAck">Whether the protocol accepts each message for the client.</param>
@@ -34,6 +53,7 @@ public sealed class Subscription
     public async Task StartAsync(
         QueueName queue, Prefetch prefetch, long priority, bool isExclusive, bool autoAck, StreamArguments stream)
     {
+        _hasStarted = true;
         _session.Client.Memory.IsEssential = true;
         await _settlements.StoreStoppedAsync();
         Subscribed? subscribed = null;
@@ -46,6 +66,8 @@ public sealed class Subscription
                 Priority = priority,
                 Exclusive = isExclusive,
                 AutoAck = autoAck,
+                Pool = Pool?.ReserveId() ?? 0,
+                PoolLimit = Pool?.Limit ?? 0,
             };
             try
             {

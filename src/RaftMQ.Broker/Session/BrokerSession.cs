@@ -359,7 +359,8 @@ public class BrokerSession
     /// has ended.
     /// </summary>
     private protected virtual bool WasCheckedBefore(in QueueRequest request) => request.ListCount > 0
-        || request.Kind is OperationKind.Settle or OperationKind.SetPrefetch or OperationKind.Cancel or OperationKind.EndSession;
+        || request.Kind is OperationKind.Settle or OperationKind.SetPrefetch or OperationKind.SharePrefetch
+            or OperationKind.Cancel or OperationKind.EndSession;
 
     /// <summary>
     /// The memory of a row with its places in the arrays of a list. A row only refers to the names and arguments in the state,

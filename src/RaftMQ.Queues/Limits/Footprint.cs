@@ -62,6 +62,9 @@ internal static class Footprint
     /// </summary>
     public const int FirstConsumer = 700;
 
+    /// <summary>The extra bytes for a consumer in a prefetch pool. They also cover the pool itself.</summary>
+    public const int PoolMember = 400;
+
     /// <summary>The bytes for an idempotency key or a deduplication id.</summary>
     public const int Key = 64;
 

@@ -43,6 +43,7 @@ public enum OperationKind : byte
     SkipIds = 38,
     MuteWarnings = 39,
     ForwardDeadLetters = 40,
+    SharePrefetch = 41,
 }
 
 /// <summary>
@@ -113,6 +114,7 @@ internal abstract class OperationType(OperationTraits traits)
         OperationKind.SkipIds => new Of<SkipIds>(),
         OperationKind.MuteWarnings => new Of<MuteWarnings>(),
         OperationKind.ForwardDeadLetters => new Of<ForwardDeadLetters>(),
+        OperationKind.SharePrefetch => new Of<SharePrefetch>(),
     };
 #pragma warning restore CS8524
 

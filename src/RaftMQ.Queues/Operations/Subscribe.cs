@@ -8,6 +8,9 @@ public readonly record struct Subscribe(QueueName Queue, uint Consumer, uint Ses
 {
     public const int MaxPrefetch = ushort.MaxValue;
 
+    /// <summary>Set in the byte of the mode if a pool follows the other fields.</summary>
+    private const int HasPoolBit = 0x10;
+
     /// <summary>
     /// What <see cref="Prefetch"/> limits: <see cref="PrefetchMode.Held"/> or <see cref="PrefetchMode.Metered"/>.
     /// </summary>
@@ -20,7 +23,8 @@ public readonly record struct Subscribe(QueueName Queue, uint Consumer, uint Ses
     public bool Exclusive { get; init; }
 
     /// <summary>
-    /// Whether the node accepts each message for the client, because the client does not acknowledge. Only statistics use this.
+    /// Whether the node accepts each message for the client, because the client does not acknowledge. The messages of such a
+    /// consumer do not count in its <see cref="Pool"/>.
     /// </summary>
     public bool AutoAck { get; init; }
 
@@ -29,6 +33,12 @@ public readonly record struct Subscribe(QueueName Queue, uint Consumer, uint Ses
     /// user's share of the consumer limit.
     /// </summary>
     public ulong User { get; init; }
+
+    /// <summary>The prefetch pool that the consumer joins; 0 for none. See <see cref="SharePrefetch"/>.</summary>
+    public uint Pool { get; init; }
+
+    /// <summary>The new limit of the <see cref="Pool"/>; 0 for no limit.</summary>
+    public int PoolLimit { get; init; }
 
     public OperationKind Kind => OperationKind.Subscribe;
 
@@ -52,22 +62,32 @@ public readonly record struct Subscribe(QueueName Queue, uint Consumer, uint Ses
         writer.Number(Consumer);
         writer.Number(Session);
         writer.Number(Prefetch);
-        writer.Byte((byte)Mode);
+        writer.Byte((byte)((int)Mode | (Pool == 0 ? 0 : HasPoolBit)));
         writer.SignedNumber(Priority);
         writer.Flags(Exclusive, AutoAck);
         writer.UInt64(User);
+        if (Pool != 0)
+        {
+            writer.Number(Pool);
+            writer.Number(PoolLimit);
+        }
     }
 
     static Subscribe IOperation<Subscribe>.Read(ref PayloadReader reader)
     {
         QueueName queue = reader.Name();
-        var subscribe = new Subscribe(queue, reader.SmallNumber(), reader.SmallNumber(), (int)reader.Number(MaxPrefetch))
-        {
-            Mode = (PrefetchMode)reader.Number((long)PrefetchMode.Metered),
-            Priority = reader.SignedNumber(),
-        };
+        var subscribe = new Subscribe(queue, reader.SmallNumber(), reader.SmallNumber(), (int)reader.Number(MaxPrefetch));
+        byte mode = reader.Byte();
+        subscribe = subscribe with { Mode = (PrefetchMode)(mode & ~HasPoolBit), Priority = reader.SignedNumber() };
         (bool isExclusive, bool autoAck) = reader.Flags();
-        reader.Require(subscribe.Consumer != 0);
-        return subscribe with { Exclusive = isExclusive, AutoAck = autoAck, User = reader.UInt64() };
+        reader.Require(subscribe is { Consumer: not 0, Mode: <= PrefetchMode.Metered });
+        subscribe = subscribe with { Exclusive = isExclusive, AutoAck = autoAck, User = reader.UInt64() };
+        if ((mode & HasPoolBit) != 0)
+        {
+            subscribe = subscribe with { Pool = reader.SmallNumber(), PoolLimit = (int)reader.Number(MaxPrefetch) };
+            reader.Require(subscribe.Pool != 0);
+        }
+
+        return subscribe;
     }
 }

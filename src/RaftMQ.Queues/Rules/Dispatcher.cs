@@ -4,7 +4,8 @@ namespace RaftMQ.Queues.Rules;
 /// Serves queues: delivers messages to consumers, then drops or dead-letters messages over the length limit. Each queue that a
 /// request changed is served after the request.
 /// </summary>
-internal sealed class Dispatcher(EngineState state, RequestScope scope, MessageMoves moves, QueueRemoval removal)
+internal sealed class Dispatcher(
+    EngineState state, RequestScope scope, MessageMoves moves, QueueRemoval removal, PrefetchSharing sharing)
 {
     public void ServeChanged(int work)
     {
@@ -80,6 +81,14 @@ internal sealed class Dispatcher(EngineState state, RequestScope scope, MessageM
             return true;
         }
 
+        if (queue.Consumers.FirstCalled is not 0 and var called)
+        {
+            Consumer consumer = state.Consumers.Find(called)!;
+            sharing.StopWaiting(consumer);
+            RoundRobin.OnStoppedWaiting(state, queue, consumer);
+            return true;
+        }
+
         return TryGiveUpOne(queue);
     }
 
@@ -126,9 +135,10 @@ internal sealed class Dispatcher(EngineState state, RequestScope scope, MessageM
     private void Deliver(Queue queue, in StoredMessage stored, ulong to, Message.Flag flags)
     {
         Consumer consumer = state.Consumers.Find(to)!;
-        if (moves.TryDeliver(queue, stored, to, consumer, long.MaxValue, flags))
+        if (!sharing.TryWait(consumer) && moves.TryDeliver(queue, stored, to, consumer, long.MaxValue, flags))
         {
             RoundRobin.OnServed(state, queue, consumer);
+            sharing.OnDelivered(consumer);
         }
     }
 

@@ -4,7 +4,8 @@ namespace RaftMQ.Queues.Rules;
 /// Moves messages between the ready state and their holders. All rules use these methods, so a message is never in two places,
 /// and a consumer's count of held messages is always right.
 /// </summary>
-internal sealed class MessageMoves(EngineState state, RequestScope scope, DeadLetters deadLetters, Grouping grouping)
+internal sealed class MessageMoves(
+    EngineState state, RequestScope scope, DeadLetters deadLetters, Grouping grouping, PrefetchSharing sharing)
 {
     /// <summary>
     /// Removes a message from the ready set or from its holder. The message is then <em>detached</em>: the caller must add it
@@ -30,6 +31,7 @@ internal sealed class MessageMoves(EngineState state, RequestScope scope, DeadLe
         consumer.Held--;
         consumer.ProgressAtMs = state.NowMs;
         consumer.HoldsAlone = false;
+        sharing.OnReleased(consumer);
         if (consumer.Held == 0 && !consumer.IsSubscribed)
         {
             RemoveConsumer(queue, consumer);
@@ -43,6 +45,7 @@ internal sealed class MessageMoves(EngineState state, RequestScope scope, DeadLe
     /// <summary>Removes a consumer that holds nothing.</summary>
     public void RemoveConsumer(Queue queue, Consumer consumer)
     {
+        sharing.Leave(consumer);
         queue.Consumers.Remove(consumer);
         state.Consumers.Remove(consumer);
         queue.UsedAtMs = queue.Settings.Type == QueueType.Classic ? queue.UsedAtMs : state.NowMs;

@@ -5,7 +5,7 @@ namespace RaftMQ.Queues.Rules;
 /// Two things are left for <see cref="Cleanup"/>: the messages, if any of them shares its body with another queue, and the
 /// bindings, if there are too many to remove in one request.
 /// </summary>
-internal sealed class QueueRemoval(EngineState state, RequestScope scope)
+internal sealed class QueueRemoval(EngineState state, RequestScope scope, PrefetchSharing sharing)
 {
     public void Remove(Queue queue, DropReason reason = DropReason.QueueDeleted)
     {
@@ -13,6 +13,7 @@ internal sealed class QueueRemoval(EngineState state, RequestScope scope)
         foreach (ulong id in queue.Consumers.Ids())
         {
             Consumer consumer = state.Consumers.Find(id)!;
+            sharing.Leave(consumer);
             state.Consumers.Remove(consumer);
             queue.Host.Count(consumer, -1);
             if (consumer.IsSubscribed)

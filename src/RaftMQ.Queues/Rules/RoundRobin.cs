@@ -32,6 +32,7 @@ internal static class RoundRobin
         // A classic queue notices that a consumer has reached its prefetch only when the consumer's turn comes. A consumer that
         // becomes free before its turn keeps its place in the line.
         if (consumer.IsFree && (consumer.States & ConsumerStates.Free) == 0 && queue.Consumers.Subscribed > 1
+            && !consumer.IsWaiting
             && (queue.Settings.Type == QueueType.Quorum || queue.LastServed > consumer.Turn || queue.Messages.Ready > 0))
         {
             MoveToEnd(state, queue, consumer);
@@ -39,6 +40,15 @@ internal static class RoundRobin
         else
         {
             queue.Consumers.Update(consumer);
+        }
+    }
+
+    /// <summary>A consumer that has missed its turn while it waited in its prefetch pool goes to the end of the line.</summary>
+    public static void OnStoppedWaiting(EngineState state, Queue queue, Consumer consumer)
+    {
+        if (queue.Consumers.Subscribed > 1 && queue.LastServed > consumer.Turn)
+        {
+            MoveToEnd(state, queue, consumer);
         }
     }
 

@@ -1,6 +1,6 @@
 namespace RaftMQ.Queues.Rules;
 
-internal sealed class Subscribing(EngineState state, RequestScope scope, MessageMoves moves)
+internal sealed class Subscribing(EngineState state, RequestScope scope, MessageMoves moves, PrefetchSharing sharing)
 {
     public RequestResult Execute(in Subscribe subscribe)
     {
@@ -31,6 +31,11 @@ internal sealed class Subscribing(EngineState state, RequestScope scope, Message
         };
         state.Consumers.Add(consumer);
         queue.Consumers.Add(consumer);
+        if (JoinsPool(queue, subscribe))
+        {
+            sharing.Join(queue, consumer, subscribe.Pool, subscribe.PoolLimit);
+        }
+
         (queue.HadConsumer, queue.KeptUntilMs) = (true, 0);
         if (queue.Active is not { } active || (queue.Settings.Type != QueueType.Classic && consumer.Priority > active.Priority))
         {
@@ -64,6 +69,27 @@ internal sealed class Subscribing(EngineState state, RequestScope scope, Message
         }
 
         Changed(consumer);
+        return default;
+    }
+
+    public RequestResult Execute(in SharePrefetch share)
+    {
+        Consumer? consumer = state.Consumers.Find(Holder.Of(scope.Run, share.Consumer));
+        if (consumer is null && share.Consumer != 0)
+        {
+            return new RequestResult { Refusal = Refusal.NoSuchConsumer };
+        }
+
+        if (consumer is { Pool: null })
+        {
+            return Join(consumer, share);
+        }
+
+        if (state.Pools.Find(Holder.Of(scope.Run, share.Pool)) is { } pool)
+        {
+            sharing.SetLimit(pool, share.Messages);
+        }
+
         return default;
     }
 
@@ -112,8 +138,24 @@ internal sealed class Subscribing(EngineState state, RequestScope scope, Message
 
         return IsShutOut(queue, subscribe)
             ? new RequestResult { Refusal = Refusal.ExclusiveConsumer }
-            : state.CheckConsumer(queue, subscribe.User);
+            : state.CheckConsumer(queue, subscribe.User, JoinsPool(queue, subscribe));
     }
+
+    private RequestResult Join(Consumer consumer, in SharePrefetch share)
+    {
+        Queue queue = state.Queues.Find(consumer.Queue)!;
+        RequestResult result = queue.IsStream ? new RequestResult { Refusal = Refusal.IsStream }
+            : state.CheckConsuming(
+                queue.Host, Resource.Consumers, Footprint.Consumer + Footprint.FirstConsumer, Footprint.PoolMember);
+        if (result.Refusal == Refusal.None)
+        {
+            sharing.Join(queue, consumer, share.Pool, share.Messages);
+        }
+
+        return result;
+    }
+
+    private static bool JoinsPool(Queue queue, in Subscribe subscribe) => subscribe.Pool != 0 && !queue.IsStream;
 
     private static bool IsMetered(Queue queue, PrefetchMode mode) =>
         mode == PrefetchMode.Metered && queue.Settings.Type != QueueType.Quorum;
@@ -129,6 +171,11 @@ internal sealed class Subscribing(EngineState state, RequestScope scope, Message
         scope.Work += Work.Consumer;
         Queue queue = state.Queues.Find(consumer.Queue)!;
         bool hasLeft = (consumer.States & ConsumerStates.Subscribed) != 0 && !consumer.IsSubscribed;
+        if (hasLeft)
+        {
+            sharing.StopWaiting(consumer);
+        }
+
         if (consumer.Held == 0 && !consumer.IsSubscribed)
         {
             moves.RemoveConsumer(queue, consumer);

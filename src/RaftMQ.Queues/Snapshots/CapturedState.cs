@@ -8,6 +8,7 @@ internal sealed class CapturedState
         Engine = SnapshotScalars.Of(state);
         Runs = [.. state.Runs.InOrder];
         Consumers = state.Consumers.Capture();
+        Pools = state.Pools.Capture();
 
         // With many queues, most have not changed since the last capture. Reuse their cached captures.
         IEnumerable<Queue> queues = state.Queues.InOrder.Concat(state.Queues.PendingCleanup);
@@ -22,6 +23,8 @@ internal sealed class CapturedState
     public NodeRunInfo[] Runs { get; }
 
     public CapturedPages<ulong, ConsumerRecord> Consumers { get; }
+
+    public CapturedPages<ulong, PrefetchPoolRecord> Pools { get; }
 
     public CapturedQueue[] Queues { get; }
 

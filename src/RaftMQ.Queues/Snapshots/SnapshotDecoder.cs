@@ -73,7 +73,8 @@ internal sealed class SnapshotDecoder(ClusterFeatures features, bool isDryRun, A
     private IEnumerable<Step> Records()
     {
         byte format = Next((ref PayloadReader reader) => reader.Byte());
-        Require(format == SnapshotEncoder.Format, "its format is not known to this program");
+        bool isExtended = format == SnapshotEncoder.ExtendedFormat;
+        Require(format == SnapshotEncoder.Format || isExtended, "its format is not known to this program");
         SnapshotScalars engine = Next(SnapshotScalars.Read);
         checkSize?.Invoke(engine.MemoryBytes, engine.Limits);
         engine.Restore(_state);
@@ -84,6 +85,7 @@ internal sealed class SnapshotDecoder(ClusterFeatures features, bool isDryRun, A
         long consumerCount = NextCount();
         long queues = NextCount();
         long bindings = NextCount();
+        long pools = isExtended ? NextCount() : 0;
         yield return default;
 
         IEnumerable<Step>[] sections =
@@ -92,6 +94,7 @@ internal sealed class SnapshotDecoder(ClusterFeatures features, bool isDryRun, A
             Repeat(hosts, ReadHost),
             Repeat(policies, ReadPolicy),
             Repeat(exchanges, ReadExchange),
+            Repeat(pools, ReadPool),
             Repeat(consumerCount, ReadConsumer),
             Queues(queues),
             Bindings(bindings),
@@ -105,6 +108,7 @@ internal sealed class SnapshotDecoder(ClusterFeatures features, bool isDryRun, A
 
         Require(_state.VirtualHosts.Used(Resource.Consumers) == consumerCount, "a consumer has no queue");
         Require(_state.MemoryBytes == engine.MemoryBytes, "its size is not the one that it states");
+        RestorePools();
     }
 
     private void ReadHost()
@@ -160,15 +164,51 @@ internal sealed class SnapshotDecoder(ClusterFeatures features, bool isDryRun, A
         }
     }
 
+    private void ReadPool()
+    {
+        (ulong id, PrefetchPoolRecord record) = Next((ref PayloadReader reader) =>
+            (reader.UInt64(), new PrefetchPoolRecord(reader.Number(Subscribe.MaxPrefetch), reader.UInt64())));
+        Require(_state.Pools.Find(id) is null, "a prefetch pool is there twice");
+        _state.Pools.Add(id, record);
+    }
+
+    /// <summary>Derives the state of the prefetch pools, which depends on the messages of several queues.</summary>
+    private void RestorePools()
+    {
+        foreach (Consumer consumer in _state.Consumers.Unordered.Where(each => each.Pool is not null))
+        {
+            consumer.Pool!.Consumers++;
+            consumer.Pool.Held += consumer.HeldInPool;
+            if (consumer.IsWaiting)
+            {
+                _state.Pools.IndexWaiting(consumer);
+            }
+        }
+
+        foreach (PrefetchPool pool in _state.Pools.Unordered)
+        {
+            Require(pool.Consumers > 0, "a prefetch pool has no consumer");
+            pool.Called = pool.IsFull || isDryRun ? null : _state.Pools.NextWaiting(pool);
+            if (pool.Called is { } called)
+            {
+                Queue queue = _state.Queues.Find(called.Queue)!;
+                queue.Consumers.Update(called);
+                _state.Queues.Reindex(queue);
+            }
+        }
+    }
+
     private void ReadConsumer()
     {
         PayloadReader reader = Begin();
         ulong id = reader.UInt64();
         var record = new ConsumerRecord(
             reader.UInt64(), reader.UInt64(), reader.UInt64(), (long)reader.UInt64(), reader.UInt64(), reader.UInt64(),
-            reader.UInt64());
+            reader.UInt32(), reader.UInt32());
         End(reader);
         Consumer consumer = record.Restore(id);
+        consumer.Pool = record.Pool == 0 ? null : _state.Pools.Find(Holder.Of(Holder.RunOf(id), record.Pool));
+        Require(consumer is not { IsWaiting: true, Pool: null }, "a consumer waits in no prefetch pool");
         Require(ConsumerRecord.Of(consumer) == record, "a consumer has unknown bits");
         Require(_state.Consumers.Find(consumer.Id) is null, "a consumer is there twice");
         _state.Consumers.Add(consumer);

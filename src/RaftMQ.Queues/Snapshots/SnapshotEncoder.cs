@@ -11,6 +11,12 @@ internal sealed class SnapshotEncoder(CapturedState state, int chunkBytes)
 {
     public const byte Format = 1;
 
+    /// <summary>
+    /// The format of a state that has prefetch pools, which needs cluster version 2. Their count follows the other counts, and
+    /// their records come before the consumers.
+    /// </summary>
+    public const byte ExtendedFormat = 2;
+
     private readonly PayloadWriter _writer = new(chunkBytes);
 
     public IEnumerable<ReadOnlyMemory<byte>> Encode()
@@ -33,7 +39,8 @@ internal sealed class SnapshotEncoder(CapturedState state, int chunkBytes)
     /// <summary>Writes all records lazily: each step of the enumeration writes one record.</summary>
     private IEnumerable<Step> Records()
     {
-        _writer.Byte(Format);
+        bool isExtended = state.Pools.Count > 0;
+        _writer.Byte(isExtended ? ExtendedFormat : Format);
         state.Engine.Write(_writer);
         TopologyRecord topology = state.Topology;
         _writer.Number(state.Runs.Length);
@@ -43,6 +50,11 @@ internal sealed class SnapshotEncoder(CapturedState state, int chunkBytes)
         _writer.Number(state.Consumers.Count);
         _writer.Number(state.Queues.Length);
         _writer.Number(topology.Bindings.Length);
+        if (isExtended)
+        {
+            _writer.Number(state.Pools.Count);
+        }
+
         yield return default;
         foreach (NodeRunInfo run in state.Runs)
         {
@@ -68,17 +80,9 @@ internal sealed class SnapshotEncoder(CapturedState state, int chunkBytes)
             yield return default;
         }
 
-        foreach ((ulong id, ConsumerRecord consumer) in state.Consumers.Items())
+        foreach (Step step in ConsumerRecords())
         {
-            _writer.UInt64(id);
-            _writer.UInt64(consumer.Session);
-            _writer.UInt64(consumer.Since);
-            _writer.UInt64(consumer.User);
-            _writer.UInt64((ulong)consumer.Priority);
-            _writer.UInt64(consumer.Turn);
-            _writer.UInt64(consumer.Bits);
-            _writer.UInt64(consumer.Queue);
-            yield return default;
+            yield return step;
         }
 
         foreach (CapturedQueue queue in state.Queues)
@@ -98,6 +102,31 @@ internal sealed class SnapshotEncoder(CapturedState state, int chunkBytes)
         foreach (Step step in Records(state.RequestKeys).Concat(Records(state.Accounts)))
         {
             yield return step;
+        }
+    }
+
+    private IEnumerable<Step> ConsumerRecords()
+    {
+        foreach ((ulong id, PrefetchPoolRecord pool) in state.Pools.Items())
+        {
+            _writer.UInt64(id);
+            _writer.Number(pool.Limit);
+            _writer.UInt64(pool.LastServed);
+            yield return default;
+        }
+
+        foreach ((ulong id, ConsumerRecord consumer) in state.Consumers.Items())
+        {
+            _writer.UInt64(id);
+            _writer.UInt64(consumer.Session);
+            _writer.UInt64(consumer.Since);
+            _writer.UInt64(consumer.User);
+            _writer.UInt64((ulong)consumer.Priority);
+            _writer.UInt64(consumer.Turn);
+            _writer.UInt64(consumer.Bits);
+            _writer.UInt32(consumer.Queue);
+            _writer.UInt32(consumer.Pool);
+            yield return default;
         }
     }
 

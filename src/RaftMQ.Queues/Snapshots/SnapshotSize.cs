@@ -25,6 +25,9 @@ internal static class SnapshotSize
 
     public const int Consumer = 64;
 
+    /// <summary>With the count of the pools, because any pool may be the first.</summary>
+    public const int Pool = 8 + 3 + 8 + 3;
+
     /// <summary>Without its name, its arguments, and the names in its overrides and of its policies.</summary>
     public const int Queue = 481 + OffsetGaps.MaxEncodedBytes;
 

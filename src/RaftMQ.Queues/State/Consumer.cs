@@ -49,6 +49,12 @@ internal sealed class Consumer(ulong id, ulong session, ulong since, uint queue,
     /// <inheritdoc cref="Operations.Subscribe.AutoAck"/>
     public bool AutoAck { get; init; }
 
+    /// <summary>The prefetch that the consumer shares with others, in addition to its own prefetch; null for none.</summary>
+    public PrefetchPool? Pool { get; set; }
+
+    /// <summary>Whether the consumer waits for its turn in its <see cref="Pool"/>.</summary>
+    public bool IsWaiting { get; set; }
+
     public bool IsCancelled { get; set; }
 
     /// <summary>Whether the channel, the session or the run has ended, so that the messages return.</summary>
@@ -77,12 +83,27 @@ internal sealed class Consumer(ulong id, ulong session, ulong since, uint queue,
 
     public bool IsSubscribed => !IsCancelled && !HasEnded;
 
+    /// <inheritdoc cref="PrefetchPool.Called"/>
+    public bool IsCalled => IsWaiting && Pool!.Called == this;
+
+    /// <summary>How many messages of the consumer count in its <see cref="Pool"/>.</summary>
+    public int HeldInPool => AutoAck ? 0 : Held;
+
     /// <summary>
     /// Whether the consumer can get a message. The property ignores whether the queue has a single active consumer.
     /// </summary>
-    public bool IsFree => IsSubscribed && (IsMetered ? 0 : Held) < Prefetch && !HoldsAlone;
+    public bool IsFree => IsSubscribed && (IsMetered ? 0 : Held) < Prefetch && !HoldsAlone && (!IsWaiting || IsCalled);
 
     private ulong Descending => (ulong)priority ^ long.MaxValue;
 
-    public ConsumerInfo ToInfo() => new(id, session, IsSubscribed, Held, IsMetered ? 0 : Prefetch, priority, isExclusive);
+    public ConsumerInfo ToInfo()
+    {
+        int limit = IsMetered ? 0 : Prefetch;
+        if (Pool is { Limit: > 0 } && !AutoAck && (IsMetered || Pool.Limit < limit))
+        {
+            limit = Pool.Limit;
+        }
+
+        return new(id, session, IsSubscribed, Held, limit, priority, isExclusive);
+    }
 }

@@ -4,12 +4,11 @@ namespace RaftMQ.Queues.State;
 /// The replicated fields of a consumer, in 56 bytes. The other fields of <see cref="Consumer"/> are derived. There may be 50,000
 /// consumers, so the records are in a collection that is captured in constant time.
 /// </summary>
-/// <param name="Bits">16 bits each for the prefetch and the rank, 1 each for exclusive, cancelled, metered, ended and
-/// automatic acknowledgement.</param>
-/// <param name="Queue">The id of the queue. The field has 64 bits so that the struct has no padding bytes, which would be
-/// hashed.</param>
+/// <param name="Bits">16 bits each for the prefetch and the rank, 1 each for exclusive, cancelled, metered, ended,
+/// automatic acknowledgement and waiting.</param>
+/// <param name="Pool">The id of the prefetch pool within the consumer's run; 0 for none.</param>
 internal readonly record struct ConsumerRecord(
-    ulong Session, ulong Since, ulong User, long Priority, ulong Turn, ulong Bits, ulong Queue) : IPageValue
+    ulong Session, ulong Since, ulong User, long Priority, ulong Turn, ulong Bits, uint Queue, uint Pool) : IPageValue
 {
     private const int RankShift = 16;
     private const int ExclusiveShift = 32;
@@ -17,6 +16,7 @@ internal readonly record struct ConsumerRecord(
     private const int MeteredShift = 34;
     private const int EndedShift = 35;
     private const int AutoAckShift = 36;
+    private const int WaitingShift = 37;
 
     public uint Bytes => 0;
 
@@ -32,10 +32,12 @@ internal readonly record struct ConsumerRecord(
             | ((consumer.IsCancelled ? 1UL : 0) << CancelledShift)
             | ((consumer.IsMetered ? 1UL : 0) << MeteredShift)
             | ((consumer.HasEnded ? 1UL : 0) << EndedShift)
-            | ((consumer.AutoAck ? 1UL : 0) << AutoAckShift),
-        consumer.Queue);
+            | ((consumer.AutoAck ? 1UL : 0) << AutoAckShift)
+            | ((consumer.IsWaiting ? 1UL : 0) << WaitingShift),
+        consumer.Queue,
+        (uint)(consumer.Pool?.Id ?? 0));
 
-    public Consumer Restore(ulong id) => new(id, Session, Since, (uint)Queue, Priority, ((Bits >> ExclusiveShift) & 1) != 0)
+    public Consumer Restore(ulong id) => new(id, Session, Since, Queue, Priority, ((Bits >> ExclusiveShift) & 1) != 0)
     {
         User = User,
         Turn = Turn,
@@ -45,5 +47,6 @@ internal readonly record struct ConsumerRecord(
         IsMetered = ((Bits >> MeteredShift) & 1) != 0,
         HasEnded = ((Bits >> EndedShift) & 1) != 0,
         AutoAck = ((Bits >> AutoAckShift) & 1) != 0,
+        IsWaiting = ((Bits >> WaitingShift) & 1) != 0,
     };
 }

@@ -12,4 +12,7 @@ internal enum ConsumerStates : byte
 
     /// <summary>The consumer is subscribed and holds messages.</summary>
     Busy = 16,
+
+    /// <summary>See <see cref="PrefetchPool.Called"/>.</summary>
+    Called = 32,
 }

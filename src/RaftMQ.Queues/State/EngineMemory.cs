@@ -18,6 +18,8 @@ internal sealed class EngineMemory(CaptureVersions versions, bool storesItems)
 
     public PageStore<ulong, ConsumerRecord> Consumers { get; } = new(versions, MaxFreeItems / 2, storesItems);
 
+    public PageStore<ulong, PrefetchPoolRecord> Pools { get; } = new(versions, MaxFreeItems / 16, storesItems);
+
     public PageStore<Pair, QueueConsumers.Member> ConsumerOrders { get; } = new(versions, MaxFreeItems / 4);
 
     public PageStore<ulong, OriginPages.Reference> Origins { get; } = new(versions, MaxFreeItems, storesItems);

@@ -17,6 +17,7 @@ internal sealed class EngineState
         Memory = new EngineMemory(new CaptureVersions(), storesItems);
         Queues = new QueueTable(Memory);
         Consumers = new ConsumerTable(Memory);
+        Pools = new PrefetchPoolTable(Memory, Consumers);
         RequestKeys = new KeyTable(Memory.RequestKeys, HashSeeds.Of(HashSeeds.RequestKeys, 0), Resource.IdempotencyKeys);
         Topology = new Topology(Memory);
         Policies = new PolicyTable(VirtualHosts);
@@ -60,6 +61,8 @@ internal sealed class EngineState
     public QueueTable Queues { get; }
 
     public ConsumerTable Consumers { get; }
+
+    public PrefetchPoolTable Pools { get; }
 
     public RunTable Runs { get; } = new();
 
@@ -192,13 +195,14 @@ internal sealed class EngineState
     /// the consumers that the virtual host may have. The rule for this share is the same as for the shares of virtual hosts.
     /// </summary>
     /// <param name="user">See <see cref="Consumer.User"/>.</param>
-    public RequestResult CheckConsumer(Queue queue, ulong user)
+    public RequestResult CheckConsumer(Queue queue, ulong user, bool joinsPool = false)
     {
         VirtualHostState host = queue.Host;
         RequestResult refused = Check(host, Resource.Consumers, 1);
         if (refused.Refusal == Refusal.None)
         {
             int bytes = Footprint.Consumer + (queue.Consumers.Count == 0 ? Footprint.FirstConsumer : 0);
+            bytes += joinsPool ? Footprint.PoolMember : 0;
             refused = CheckConsuming(host, Resource.Consumers, Footprint.Consumer + Footprint.FirstConsumer, bytes);
         }
 

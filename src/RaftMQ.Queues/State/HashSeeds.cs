@@ -26,6 +26,7 @@ internal static class HashSeeds
     public const int Groups = 19;
     public const int Offset = 20;
     public const int Version = 21;
+    public const int Pool = 22;
 
     private const int KindBits = 8;
 

@@ -206,7 +206,7 @@ internal sealed class Queue(
     public long? StoredTimeToLiveMs => IsStream ? Settings.TimeToLiveMs : null;
 
     /// <summary>Whether serving the queue would change something.</summary>
-    public bool HasWork => Consumers.FirstEnded != 0
+    public bool HasWork => Consumers.FirstEnded != 0 || Consumers.FirstCalled != 0
         || (Messages.Isolated > 0 && Consumers.Next(this, idle: true) != 0)
         || (Messages.Ready > 0 && Consumers.Next(this, idle: false) != 0)
         || IsOverfull || NextDeadLetterMs == 0 || HasTooManyParked || (Settings.Type == QueueType.Classic && HeadCannotWait);

@@ -12,6 +12,9 @@ internal sealed class QueueConsumers(EngineMemory memory, VirtualHostState host)
     private readonly SortedPages<Pair, Member> _free = new(memory.ConsumerOrders, seed: 0);
     private readonly SortedPages<Pair, Member> _idle = new(memory.ConsumerOrders, seed: 0);
     private readonly SortedPages<Pair, Member> _ended = new(memory.ConsumerOrders, seed: 0);
+
+    /// <summary>Created on demand, because most queues have no consumer in a prefetch pool.</summary>
+    private SortedPages<Pair, Member>? _called;
     private int _busy;
 
     /// <summary>The number of consumers, including cancelled consumers that still hold messages.</summary>
@@ -38,6 +41,7 @@ internal sealed class QueueConsumers(EngineMemory memory, VirtualHostState host)
         _all.Remove(consumer.Order);
         host.Count(consumer, -1);
         CountIndexes(Count == 0 ? -1 : 0);
+        _called = FirstCalled == 0 ? null : _called;
     }
 
     /// <summary>Removes all consumers at once. The caller subtracts each consumer from the usage of the virtual host.</summary>
@@ -49,6 +53,7 @@ internal sealed class QueueConsumers(EngineMemory memory, VirtualHostState host)
         _free.Clear();
         _idle.Clear();
         _ended.Clear();
+        _called = null;
     }
 
     /// <summary>Moves a consumer into the sets that match its state. Call after each change of the consumer.</summary>
@@ -67,6 +72,9 @@ internal sealed class QueueConsumers(EngineMemory memory, VirtualHostState host)
 
     /// <summary>The id of the first consumer that has ended and still holds messages to return, or 0.</summary>
     public ulong FirstEnded => FirstOf(_ended);
+
+    /// <summary>The id of the first consumer that its prefetch pool has called, or 0.</summary>
+    public ulong FirstCalled => _called is null ? 0 : FirstOf(_called);
 
     /// <summary>The id of the consumer that gets the next message, or 0.</summary>
     /// <param name="idle">Whether only a consumer that holds nothing qualifies.</param>
@@ -101,6 +109,11 @@ internal sealed class QueueConsumers(EngineMemory memory, VirtualHostState host)
         Set(_free, ConsumerStates.Free, consumer.TurnOrder);
         Set(_idle, ConsumerStates.Idle, consumer.TurnOrder);
         Set(_ended, ConsumerStates.Ended, consumer.Order);
+        if ((changed & ConsumerStates.Called) != 0)
+        {
+            Set(_called ??= new(memory.ConsumerOrders, seed: 0), ConsumerStates.Called, consumer.Order);
+        }
+
         if ((changed & ConsumerStates.Busy) != 0)
         {
             _busy += (states & ConsumerStates.Busy) != 0 ? 1 : -1;
@@ -136,6 +149,7 @@ internal sealed class QueueConsumers(EngineMemory memory, VirtualHostState host)
         return ConsumerStates.Subscribed
             | (consumer.IsFree ? ConsumerStates.Free : 0)
             | (consumer.IsFree && consumer.Held == 0 ? ConsumerStates.Idle : 0)
+            | (consumer.IsCalled ? ConsumerStates.Called : 0)
             | (consumer.Held > 0 ? ConsumerStates.Busy : 0);
     }
 

@@ -179,6 +179,11 @@ internal sealed class VirtualHostState(VirtualHostInfo info, VirtualHostTable cl
     {
         Count(Resource.Consumers, sign);
         CountSize(sign * Footprint.Consumer, sign * SnapshotSize.Consumer);
+        if (consumer.Pool is not null)
+        {
+            CountSize(sign * Footprint.PoolMember, sign * SnapshotSize.Pool);
+        }
+
         if ((_consumersByUser[consumer.User] = ConsumersOf(consumer.User) + sign) == 0)
         {
             _consumersByUser.RemoveAndShrink(consumer.User);

@@ -38,7 +38,9 @@ public sealed class EntryFormatTests
             DelayMs = 0,
         },
         new Subscribe(Name, 1, 2, Subscribe.MaxPrefetch) { Priority = 255, Exclusive = true, User = 3 },
+        new Subscribe(Name, 1, 2, 3) { Mode = PrefetchMode.Metered, Pool = uint.MaxValue, PoolLimit = Subscribe.MaxPrefetch },
         new SetPrefetch(3, 4),
+        new SharePrefetch(3, 4) { Consumer = 5 },
         new Cancel(5, true),
         new EndSession(6),
         new DeclareQueue(

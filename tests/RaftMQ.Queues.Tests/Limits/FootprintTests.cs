@@ -138,6 +138,18 @@ public sealed class FootprintTests
     }
 
     [Fact]
+    public void The_engine_estimates_the_memory_of_prefetch_pools()
+    {
+        const int Pools = 5_000;
+        Fill(queues: Pools, messages: Pools, held: 0, keys: 0, consumers: Pools);
+        long before = GC.GetTotalMemory(forceFullCollection: true) - _engine.MemoryBytes;
+
+        Send(Pools, i => Request.Encode(new SharePrefetch((uint)i + 1, 1) { Consumer = (uint)i + 1 }));
+
+        GC.GetTotalMemory(forceFullCollection: true).ShouldBeLessThan(before + _engine.MemoryBytes);
+    }
+
+    [Fact]
     public void A_long_header_is_not_decoded_for_each_binding()
     {
         Fill(queues: 1, messages: 0, held: 0, keys: 0, consumers: 0);

@@ -28,6 +28,7 @@ internal sealed class RandomHistory
         {
             HasSmallLimits = seed % 2 == 0,
             HasLongQueues = seed % 50 == 7,
+            HasPools = seed % 9 is 2 or 6,
         };
     }
 

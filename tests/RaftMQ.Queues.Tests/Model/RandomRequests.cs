@@ -22,6 +22,9 @@ internal sealed class RandomRequests(RandomChoices random, RandomTopology topolo
     /// <summary>Few histories have queues of several pages, because the model is slow with them.</summary>
     public bool HasLongQueues { get; init; }
 
+    /// <summary>Whether most consumers share a prefetch.</summary>
+    public bool HasPools { get; init; }
+
     /// <summary>Keeps the receipts of the last entry, to settle them late.</summary>
     public void RememberReceipts()
     {
@@ -120,6 +123,12 @@ internal sealed class RandomRequests(RandomChoices random, RandomTopology topolo
         if (topology.HasCircle && random.OneIn(3))
         {
             return random.OneIn(2) ? NextReceive(queue, session) : NextSettle();
+        }
+
+        if (HasPools && random.OneIn(8))
+        {
+            return random.OneIn(2) ? NextSubscribe(queue, session)
+                : new SharePrefetch(NextPool(), random.Next(4)) { Consumer = random.OneIn(2) ? PickConsumer() : 0 };
         }
 
         return random.Next(HasLongQueues ? 90 : 48) switch
@@ -230,8 +239,13 @@ internal sealed class RandomRequests(RandomChoices random, RandomTopology topolo
         };
     }
 
+    private uint NextPool() => random.OneIn(5) ? 2U : 1U;
+
     private Subscribe NextSubscribe(QueueName queue, uint session) => new(queue, NewConsumer(), session, random.Next(5))
     {
+        Pool = HasPools && !random.OneIn(4) ? NextPool() : 0,
+        PoolLimit = HasPools ? random.Next(1, 3) : 0,
+        AutoAck = HasPools && random.OneIn(6),
         Priority = random.Next(2) * (random.OneIn(4) ? long.MinValue : 1),
         Mode = random.OneIn(4) ? PrefetchMode.Metered : PrefetchMode.Held,
         User = (ulong)random.Next(3),

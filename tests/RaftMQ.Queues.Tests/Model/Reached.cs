@@ -77,6 +77,7 @@ internal sealed class Reached
         "Publish delays in an exchange", "Transaction delays in an exchange", "RouteDeadLetters delays in an exchange",
         "ForwardDeadLetters delays in an exchange",
         "keeps a due message for a full queue", "makes a message due", "deletes waiting messages", "leaves waiting messages",
+        "waits in a pool", "passes a turn in a pool", "Settle calls a waiting consumer", "SharePrefetch calls a waiting consumer",
         "alone", "redelivered", "to a receive", "to a consumer", "several pages", "skipped", "returned to a full queue",
     ];
 

@@ -34,7 +34,7 @@ internal sealed record AllowedDifference(string Name, string Reason, params Func
         {
             EndsProgram = false,
         },
-        new("`basic.qos`", "an exception: the engine knows only the prefetch of each consumer", ReservesForEachConsumer),
+        new("`basic.qos`", "an exception: Celery chooses its behaviour by the name of the server"),
         new("what RaftMQ refuses", "refused loudly", RefusesType, RefusesPattern, RefusesLargeWeight, RefusesHashHeader),
         new("lost messages", "stronger: nothing is lost", IgnoresTagOfDeletedQueue),
         new("a full broker", "stronger: consumers can free space"),

@@ -261,16 +261,6 @@ internal static class Causes
             && pair.First.Headers.Integer("x-delivery-count") != pair.Second.Headers.Integer("x-delivery-count")
             && WithoutReturns(pair.First) == WithoutReturns(pair.Second));
 
-    /// <summary>
-    /// Recognises that RaftMQ reserves messages for each consumer that shares a global prefetch. The queue of such a consumer has
-    /// fewer ready messages in RaftMQ, or RaftMQ delivers a message that it had reserved.
-    /// </summary>
-    public static bool ReservesForEachConsumer(Difference difference, History history) =>
-        difference.OtherCounts.Any(other =>
-            other.Surplus < 0 && -other.Surplus <= history.MaxReserved(other.Queue) && history.HasSharedPrefetch(other.Queue))
-        || (difference.IsOnlyInMessages && difference.Extra.Any(seen => seen.Name == "basic.deliver"
-            && history.SubscriptionOf(seen) is { } consumer && history.HasSharedPrefetch(consumer.Queue)));
-
     public static bool RefusesType(Difference difference, History history) =>
         difference.Step.Fields.Text("type") == "x-local-random" && History.IsRefusal(difference.Extra);
 

@@ -106,12 +106,6 @@ internal sealed class History(Recording recording)
 
     public bool Rejects(string queue) => Has(queue, "overflow", "reject-publish") || Has(queue, "overflow", "reject-publish-dlx");
 
-    /// <summary>
-    /// The maximum number of messages that RaftMQ reserves for the consumers of a queue under a global prefetch.
-    /// </summary>
-    public long MaxReserved(string queue) => _accepted.Count(step => step.Name == "basic.consume" && step.Queue == queue)
-        * _accepted.Max(step => step.Fields.Integer("prefetch-count"));
-
     public bool HasLimit(string queue) => Has(queue, "max-length") || Has(queue, "max-length-bytes");
 
     /// <summary>Whether messages of this queue may expire during the program.</summary>
@@ -202,15 +196,6 @@ internal sealed class History(Recording recording)
         _ => step.ChangesPolicy
             && _accepted.Exists(policy => policy.Fields.Nested("definition").ContainsKey("alternate-exchange")),
     };
-
-    /// <summary>
-    /// Whether a consumer of the queue has shared a global prefetch with another consumer or <c>basic.get</c> on the same
-    /// channel.
-    /// </summary>
-    public bool HasSharedPrefetch(string queue) => _accepted.GroupBy(step => step.Channel).Any(steps =>
-        steps.Any(step => step.Fields.Flag("global") && step.Fields.Integer("prefetch-count") > 0)
-        && steps.Any(step => step.Name == "basic.consume" && step.Queue == queue)
-        && steps.Count(step => step.Name is "basic.consume" or "basic.get") > 1);
 
     /// <summary>The <c>basic.consume</c> that a delivery belongs to.</summary>
     public Method? SubscriptionOf(Method delivery) =>

@@ -8,13 +8,14 @@ using RaftMQ.Simulation.Histories;
 namespace RaftMQ.Simulation.Cluster;
 
 /// <summary>
-/// A session like an AMQP connection. Its consumers share one queue, which may be a temporary queue of the session. The session
-/// ends at the latest with the process of its node.
+/// A session like an AMQP connection. Its consumers share one queue, which may be a temporary queue of the session. A session
+/// whose consumers share a prefetch also reads other queues. The session ends at the latest with the process of its node.
 /// </summary>
 internal sealed class SimulatedSession
 {
     private const int MaxPrefetch = 5;
     private const int MaxAttempts = 5;
+    private const int MaxConsumersInPool = 3;
 
     private readonly SimulatedCluster _cluster;
     private readonly SimulatedProcess _process;
@@ -25,6 +26,7 @@ internal sealed class SimulatedSession
     private readonly List<SimulatedConsumer> _consumers = [];
     private readonly List<Delivery> _unsettled = [];
     private readonly Queue<ClientRequest> _planned = new();
+    private readonly bool _wantsPool;
     private int _attempts;
     private bool _isEnding;
 
@@ -33,6 +35,7 @@ internal sealed class SimulatedSession
         (_cluster, _process, _random) = (cluster, process, random);
         _outbox = new SimulatedOutbox(cluster, process);
         _id = NextId();
+        _wantsPool = _id % 3 == 0;
         RequestMix requests = cluster.Clients.Requests;
         bool hasOwnQueue = random.Percent(15);
         _queue = hasOwnQueue ? QueueName.Of($"s{_id}") : requests.DrawWorkQueue(random);
@@ -42,7 +45,7 @@ internal sealed class SimulatedSession
             _planned.Enqueue(ClientRequest.Of(ExchangeMix.DrawBinding(random, _queue) with { Session = _id }));
         }
 
-        PlanSubscribe();
+        PlanSubscribe(_queue);
     }
 
     /// <summary>The node to which all requests of the session go.</summary>
@@ -51,6 +54,9 @@ internal sealed class SimulatedSession
     public bool IsOpen => _process.Node.Process == _process && (!_isEnding || _planned.Count > 0);
 
     private SimulatedConsumer Newest => _consumers[^1];
+
+    /// <summary>The id of the session's prefetch pool; 0 for none.</summary>
+    private uint Pool => _wantsPool && new ClusterFeatures(_process.Replica.ClusterVersion).HasPrefetchPools ? _id : 0;
 
     /// <summary>Returns the next request of the session.</summary>
     public ClientRequest Next()
@@ -95,6 +101,14 @@ internal sealed class SimulatedSession
             PlanSettles(_unsettled[..count], ClientSettles.DrawOutcome(_random));
             _unsettled.RemoveRange(0, count);
         }
+        else if (kind < 72 && Pool != 0 && _consumers.Count < MaxConsumersInPool)
+        {
+            PlanSubscribe(_cluster.Clients.Requests.DrawWorkQueue(_random));
+        }
+        else if (kind < 75 && Pool != 0)
+        {
+            _planned.Enqueue(ClientRequest.Of(new SharePrefetch(Pool, _random.Below(MaxPrefetch)) { Consumer = Newest.Id }));
+        }
         else if (kind < 78 && Newest.End is null)
         {
             _planned.Enqueue(ClientRequest.Of(new SetPrefetch(Newest.Id, _random.Below(MaxPrefetch))));
@@ -106,7 +120,7 @@ internal sealed class SimulatedSession
         else if (kind < 92)
         {
             PlanCancel(returnHeld: _random.Percent(50));
-            PlanSubscribe();
+            PlanSubscribe(_queue);
         }
         else
         {
@@ -114,13 +128,15 @@ internal sealed class SimulatedSession
         }
     }
 
-    private void PlanSubscribe()
+    private void PlanSubscribe(QueueName queue)
     {
         _consumers.Add(new SimulatedConsumer(NextId(), _id, _outbox));
-        var subscribe = new Subscribe(_queue, Newest.Id, _id, _random.Below(MaxPrefetch))
+        var subscribe = new Subscribe(queue, Newest.Id, _id, _random.Below(MaxPrefetch))
         {
             Priority = _random.Below(2),
             Exclusive = _random.Percent(10),
+            Pool = Pool,
+            PoolLimit = Pool == 0 ? 0 : 1 + _random.Below(2),
         };
         _planned.Enqueue(ClientRequest.Of(subscribe) with { Consumer = Newest });
     }

@@ -28,6 +28,15 @@ internal sealed class ModelConsumer
 
     public bool IsMetered { get; set; }
 
+    public bool AutoAck { get; init; }
+
+    public ModelPool? Pool { get; set; }
+
+    /// <summary>Whether the consumer waits for its turn in its pool.</summary>
+    public bool IsWaiting { get; set; }
+
+    public bool IsCalled => IsWaiting && Pool!.Called == this;
+
     public bool IsCancelled { get; set; }
 
     public bool HasEnded { get; set; }

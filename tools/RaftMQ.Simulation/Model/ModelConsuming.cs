@@ -39,6 +39,7 @@ internal sealed class ModelConsuming(ModelEngine engine)
                 Session = engine.SessionOf(receive.Session),
                 Since = ++_lastConsumer,
                 User = receive.User,
+                AutoAck = receive.AutoAck,
                 IsCancelled = true,
             });
         }
@@ -99,6 +100,9 @@ internal sealed class ModelConsuming(ModelEngine engine)
             Prefetch = queue.Settings.IsStream ? 0 : subscribe.Prefetch,
             FirstPrefetch = isQuorum ? subscribe.Prefetch : 0,
             IsMetered = subscribe.Mode == PrefetchMode.Metered && !isQuorum,
+            AutoAck = subscribe.AutoAck,
+            Pool = subscribe.Pool == 0 || queue.Settings.IsStream ? null
+                : engine.Pools.SetLimit(subscribe.Pool, subscribe.PoolLimit),
         });
         engine.MarkChanged(queue);
         return new RequestResult { Subscribed = new(queue.Id, queue.Settings.IsStream ? (long)queue.NextSequence - 1 : null) };
@@ -125,6 +129,19 @@ internal sealed class ModelConsuming(ModelEngine engine)
 
         queue.Rejoin(consumer, hadSpace, queue.HasReady);
         engine.MarkChanged(queue);
+        return default;
+    }
+
+    public RequestResult Do(SharePrefetch share)
+    {
+        (ModelQueue? queue, ModelConsumer? consumer) = FindConsumer(share.Consumer);
+        if (share.Consumer != 0 && (consumer is null || queue!.Settings.IsStream))
+        {
+            return new RequestResult { Refusal = consumer is null ? Refusal.NoSuchConsumer : Refusal.IsStream };
+        }
+
+        ModelPool pool = engine.Pools.SetLimit(share.Pool, share.Messages);
+        consumer?.Pool ??= pool;
         return default;
     }
 

@@ -27,7 +27,7 @@ internal sealed class ModelEngine
     {
         (_runs, _time, _consuming, _transactions) = (new(this), new(this), new(this), new(this));
         (Exchanges, Policies, QueueChanges) = (new(this), new(this), new(this));
-        (Shared, Delays) = (new(this), new(this));
+        (Shared, Delays, Pools) = (new(this), new(this), new(this));
         (Publishing, DeadLetters, Keys) = (new(this), new(this), new(this, _consuming));
     }
 
@@ -42,6 +42,8 @@ internal sealed class ModelEngine
     public ModelDeadLetters DeadLetters { get; }
 
     public ModelDelays Delays { get; }
+
+    public ModelPools Pools { get; }
 
     public ModelKeyedRequests Keys { get; }
 
@@ -153,6 +155,7 @@ internal sealed class ModelEngine
         Transaction transaction => _transactions.Do(transaction),
         Subscribe subscribe => _consuming.Do(subscribe),
         SetPrefetch prefetch => _consuming.Do(prefetch),
+        SharePrefetch share => _consuming.Do(share),
         Cancel cancel => _consuming.Do(cancel),
         DeclareQueue declare => QueueChanges.Do(declare),
         ChangeQueue change => QueueChanges.Do(change),
@@ -223,10 +226,12 @@ internal sealed class ModelEngine
 
         RequestResult result = request.Key.IsEmpty ? Do(operation) : Keys.DoOnce(request, operation);
         int work = Work;
+        Pools.MarkCalledQueues();
         while (_changed.MinBy(queue => queue.Id) is { } queue)
         {
             _changed.Remove(queue);
             queue.DeleteIfAbandoned();
+            Pools.MarkCalledQueues();
             for (; work > 0 && queue.HasWork; work--)
             {
                 queue.Serve();

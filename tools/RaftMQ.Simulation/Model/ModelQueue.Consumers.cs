@@ -37,6 +37,7 @@ internal sealed partial class ModelQueue
     {
         bool wasSubscribed = consumer.IsActive;
         consumer.IsCancelled = true;
+        consumer.IsWaiting = false;
         consumer.HasEnded |= ends;
         if (wasSubscribed)
         {
@@ -58,7 +59,7 @@ internal sealed partial class ModelQueue
     /// </summary>
     public void Rejoin(ModelConsumer? consumer, bool hadSpace, bool hadReady)
     {
-        if (consumer is not null && !hadSpace && HasSpace(consumer) && Subscribers > 1
+        if (consumer is not null && !hadSpace && HasSpace(consumer) && !consumer.IsWaiting && Subscribers > 1
             && (Settings.Type == QueueType.Quorum || _lastServedTurn > consumer.Turn || hadReady))
         {
             consumer.Turn = ++_lastTurn;
@@ -90,6 +91,25 @@ internal sealed partial class ModelQueue
         {
             (_lastServedTurn, consumer.Turn) = (Math.Max(_lastServedTurn, consumer.Turn), ++_lastTurn);
         }
+
+        if (consumer.Pool is { } pool)
+        {
+            pool.LastServed = consumer.Id;
+            consumer.IsWaiting = pool.IsFull || pool.Waiting.Any(other => other != consumer);
+        }
+    }
+
+    private ModelConsumer? FirstCalled => InOrder.FirstOrDefault(consumer => consumer.IsCalled);
+
+    /// <summary>A called consumer that gets no message stops waiting, so that its pool calls the next consumer.</summary>
+    private void PassTurn(ModelConsumer consumer)
+    {
+        engine.Record("passes a turn in a pool");
+        consumer.IsWaiting = false;
+        if (Subscribers > 1 && _lastServedTurn > consumer.Turn)
+        {
+            consumer.Turn = ++_lastTurn;
+        }
     }
 
     /// <summary>
@@ -101,6 +121,7 @@ internal sealed partial class ModelQueue
         .OrderByDescending(consumer => consumer.Priority).ThenBy(consumer => consumer.Turn)
         .FirstOrDefault();
 
-    private bool IsFree(ModelConsumer consumer) => !IsPaused && HasSpace(consumer) && (!Settings.SingleActiveConsumer
+    private bool IsFree(ModelConsumer consumer) => !IsPaused && HasSpace(consumer) && (!consumer.IsWaiting || consumer.IsCalled)
+        && (!Settings.SingleActiveConsumer
         || (consumer == _singleActive && !Consumers.Any(other => other.IsActive && other != consumer && HeldBy(other.Id).Any())));
 }

@@ -158,7 +158,7 @@ internal sealed partial class ModelQueue(ModelEngine engine, uint id, DeclareQue
 
     public bool IsAboutToDeliver => Ready.Any() && Next(idle: false) is not null;
 
-    public bool HasWork => NextEnded is not null
+    public bool HasWork => NextEnded is not null || FirstCalled is not null
         || (Isolated.Any() && Next(idle: true) is not null) || IsAboutToDeliver
         || IsOverfull || NextDeadLetterMs == 0 || HasTooManyParked || CannotWait(Head);
 
@@ -172,6 +172,7 @@ internal sealed partial class ModelQueue(ModelEngine engine, uint id, DeclareQue
     /// <summary>Executes one unit of work.</summary>
     public void Serve()
     {
+        engine.Pools.MarkCalledQueues();
         if (NextEnded is { } ended)
         {
             ModelMessage message = HeldBy(ended.Id).First();
@@ -185,6 +186,10 @@ internal sealed partial class ModelQueue(ModelEngine engine, uint id, DeclareQue
             && !(Settings.Type == QueueType.Classic && IsOverfull && Head!.IsRedelivered))
         {
             Deliver(Head!, free, isAlone: false);
+        }
+        else if (!IsAboutToDeliver && FirstCalled is { } called)
+        {
+            PassTurn(called);
         }
         else if (IsOverfull)
         {
@@ -208,6 +213,7 @@ internal sealed partial class ModelQueue(ModelEngine engine, uint id, DeclareQue
 
         RemoveConsumersWithoutMessages();
         DeleteIfAbandoned();
+        engine.Pools.MarkCalledQueues();
     }
 
     /// <summary>Delivers messages to a receive request. Returns the number of delivered messages.</summary>
@@ -266,7 +272,12 @@ internal sealed partial class ModelQueue(ModelEngine engine, uint id, DeclareQue
 
     private void Deliver(ModelMessage message, ModelConsumer consumer, bool isAlone)
     {
-        if (Deliver(message, consumer.Id, long.MaxValue, isAlone, isRemovedAtDeadline: false))
+        if (consumer.Pool is { } pool && (pool.IsFull || (pool.Waiting.Any() && !consumer.IsCalled)))
+        {
+            engine.Record("waits in a pool");
+            consumer.IsWaiting = true;
+        }
+        else if (Deliver(message, consumer.Id, long.MaxValue, isAlone, isRemovedAtDeadline: false))
         {
             OnServed(consumer);
         }

@@ -76,16 +76,53 @@ public sealed class PrefetchAndTimeoutTests : ChannelTest
     [Theory]
     [InlineData("classic")]
     [InlineData("quorum")]
-    public async Task Celery_changes_the_prefetch_of_its_running_consumers(string type)
+    public async Task Celery_raises_and_lowers_a_prefetch_that_its_running_consumers_share(string type)
     {
         await ConnectAsCeleryAsync();
         await StartConsumerAsync("a", type, 1);
         await StartConsumerAsync("b", type, 1);
         await PublishAsync("a", "b");
+        await HeldShouldBeAsync(1, 0);
 
-        await Channel.BasicQosAsync(0, 3, global: false);
+        await Channel.BasicQosAsync(0, 4, global: false);
+        await HeldShouldBeAsync(2, 2);
 
-        await HeldShouldBeAsync(3, 3);
+        await Channel.BasicQosAsync(0, 1, global: false);
+        await Channel.BasicAckAsync(4, multiple: true);
+        await HeldShouldBeAsync(3, 2);
+    }
+
+    [Fact]
+    public async Task The_prefetch_of_Celery_does_not_stop_a_consumer_without_acknowledgements()
+    {
+        await ConnectAsCeleryAsync();
+        await StartConsumerAsync("a", "classic", 1);
+        await PublishAsync("a");
+        await FillAsync("replies", 2);
+
+        await Channel.BasicConsumeAsync("replies", autoAck: true, new AsyncEventingBasicConsumer(Channel));
+
+        await WhenReadyAsync("replies", 0);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_channel_at_its_global_prefetch_leaves_the_other_messages_in_their_queues(bool isSetFirst)
+    {
+        await DeclareAsync("a");
+        await DeclareAsync("b");
+        await Channel.BasicQosAsync(0, (ushort)(isSetFirst ? 2 : 0), global: true);
+        await ConsumeAsync("a", "a");
+        await ConsumeAsync("b", "b");
+        await Channel.BasicQosAsync(0, 2, global: true);
+
+        await PublishAsync("a", "b");
+
+        await HeldShouldBeAsync(2, 0);
+        (await Channel.MessageCountAsync("b")).ShouldBe((uint)Published);
+        await Channel.BasicQosAsync(0, 0, global: true);
+        await HeldShouldBeAsync(Published, Published);
     }
 
     [Theory]
@@ -100,6 +137,25 @@ public sealed class PrefetchAndTimeoutTests : ChannelTest
         await PublishAsync("a", "b");
 
         await HeldShouldBeAsync(5, 2);
+    }
+
+    [Fact]
+    public async Task In_cluster_version_1_each_consumer_gets_the_whole_global_prefetch()
+    {
+        await using TestCluster old = await TestCluster.StartAsync(
+            configure: node => node with { Replica = node.Replica with { Understands = new(1, 1) } });
+        await using IConnection connection = await old.ConnectAsync();
+        Channel = await connection.CreateChannelAsync();
+        await Channel.BasicQosAsync(0, 2, global: true);
+        foreach (string queue in (string[])["a", "b"])
+        {
+            await DeclareAsync(queue);
+            await ConsumeAsync(queue, queue);
+        }
+
+        await PublishAsync("a", "b");
+
+        await HeldShouldBeAsync(2, 2);
     }
 
     [Fact]

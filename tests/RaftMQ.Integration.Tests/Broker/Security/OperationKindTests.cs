@@ -29,7 +29,8 @@ public sealed class OperationKindTests
     [
         new Publish(MessageContent.For(Queue, new byte[1])), new Receive(Queue, 1, 1),
         new Settle(1, SettleOutcome.Accept, ReceiptList.Of(new Receipt(1, 1))), new Transaction([], []),
-        new Subscribe(Queue, 1, 1, 1), new SetPrefetch(1, 1), new Cancel(1, true), new EndSession(1),
+        new Subscribe(Queue, 1, 1, 1), new SetPrefetch(1, 1), new SharePrefetch(1, 1),
+        new Cancel(1, true), new EndSession(1),
         new DeclareQueue(Queue, QueueSettings.Default), new ChangeQueue(Queue, new SettingChanges()),
         new DeleteQueue(Queue), new PurgeQueue(Queue), new RedriveQueue(Queue),
         new ChangeMessage(Queue, default, MessageAction.Move, Name), new PauseQueue(Queue, IsPaused: true),
