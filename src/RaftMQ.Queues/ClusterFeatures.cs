@@ -48,6 +48,9 @@ public readonly record struct ClusterFeatures(int Version)
     /// </summary>
     public bool ReportsStalls => Version >= 2;
 
+    /// <summary>Whether a request may have a <see cref="Entries.Request.Fence"/>. Release 0.1.0 cannot read one.</summary>
+    public bool HasFences => Version >= 2;
+
     /// <summary>Whether passwords are hashed with Argon2id. Release 0.1.0 can verify only hashes of PBKDF2.</summary>
     public bool HashesWithArgon2 => Version >= 2;
 

@@ -21,6 +21,7 @@ internal sealed class EngineInvariants
     /// <summary>The snapshot after the previous entry.</summary>
     private byte[][]? _before;
     private SnapshotScalars? _recordBefore;
+    private (uint, FenceSet)[] _fencesBefore = [];
     private NodeRunInfo[] _runsBefore = [];
     private long _publishedBefore;
 
@@ -28,6 +29,7 @@ internal sealed class EngineInvariants
     {
         _before ??= Encode(engine);
         _recordBefore = SnapshotScalars.Of(engine.State);
+        _fencesBefore = [.. engine.VirtualHosts().Select(FencesOf)];
         _runsBefore = [.. engine.State.Runs.InOrder];
         _publishedBefore = Published(engine);
     }
@@ -221,9 +223,13 @@ internal sealed class EngineInvariants
     private static long Published(QueueEngine engine) =>
         engine.CountsOfDeleted.Counters.Published + engine.State.Queues.InOrder.Sum(queue => queue.Counters.Published);
 
+    private static (uint, FenceSet) FencesOf(VirtualHostInfo host) => (host.Epoch, host.BrokenFences);
+
     private void CheckUnchanged(QueueEngine engine, EngineResults results, byte[][] chunks)
     {
-        bool hasNewEpoch = results.Requests.Any(result => result is { LacksSpace: true, NextEpoch: not 0 });
+        bool hasNewEpoch = results.Requests.Any(result => result is { LacksSpace: true, NextEpoch: not 0 })
+            || (results.Requests.Any(result => result.IsInvalidMessage)
+                && !engine.VirtualHosts().Select(FencesOf).SequenceEqual(_fencesBefore));
         if (results.IsSkipped || (!hasNewEpoch && results.Requests.All(result => result.Refusal != Refusal.None)))
         {
             SnapshotScalars record = SnapshotScalars.Of(engine.State);

@@ -1,8 +1,8 @@
 namespace RaftMQ.Queues.Entries;
 
 /// <summary>
-/// A request in a batch: flags (1 byte), an optional idempotency key or epoch, and one operation. A request is applied
-/// atomically.
+/// A request in a batch: flags (1 byte), an optional idempotency key, or an epoch with an optional fence, and one operation. A
+/// request is applied atomically.
 /// </summary>
 public readonly struct Request
 {
@@ -11,6 +11,7 @@ public readonly struct Request
 
     private const byte HasKey = 1;
     private const byte HasEpoch = 2;
+    private const byte HasEpochAndFence = 6;
 
     private readonly ReadOnlyMemory<byte> _payload;
     private readonly int _start;
@@ -36,6 +37,13 @@ public readonly struct Request
     /// </summary>
     public uint? Epoch { get; private init; }
 
+    /// <summary>
+    /// Names the pipelined requests of one channel (docs/decisions/0074); 0 for none. After a publish with this id was refused as
+    /// invalid, each later request with this id is refused with <see cref="Results.Refusal.StaleEpoch"/>. Needs an
+    /// <see cref="Epoch"/>, and <see cref="ClusterFeatures.HasFences"/>.
+    /// </summary>
+    public uint Fence { get; private init; }
+
     /// <summary>The encoded operation.</summary>
     internal ReadOnlySpan<byte> OperationBytes => _payload.Span[_start..];
 
@@ -45,13 +53,14 @@ public readonly struct Request
 
     /// <summary>Encodes a request for <see cref="BatchWriter.TryAdd"/>.</summary>
     /// <param name="key">The idempotency key, at most 255 bytes; empty for none.</param>
-    /// <param name="epoch">See <see cref="Epoch"/>. Only a publish without a key may have an epoch.</param>
+    /// <param name="epoch">See <see cref="Epoch"/>. Only a publish without a key, or a settlement with a fence, has one.</param>
+    /// <param name="fence">See <see cref="Fence"/>.</param>
     /// <exception cref="ArgumentException">A field is outside its limits, or the operation allows no key.</exception>
-    public static byte[] Encode<T>(in T operation, ReadOnlySpan<byte> key = default, uint? epoch = null)
+    public static byte[] Encode<T>(in T operation, ReadOnlySpan<byte> key = default, uint? epoch = null, uint fence = 0)
         where T : IOperation
     {
         var writer = new PayloadWriter();
-        Write(writer, operation, key, epoch);
+        Write(writer, operation, key, epoch, fence);
         return writer.Complete();
     }
 
@@ -63,11 +72,11 @@ public readonly struct Request
     }
 
     /// <summary>Appends a request to a writer, and checks its fields.</summary>
-    internal static void Write<T>(PayloadWriter writer, in T operation, ReadOnlySpan<byte> key, uint? epoch)
+    internal static void Write<T>(PayloadWriter writer, in T operation, ReadOnlySpan<byte> key, uint? epoch, uint fence)
         where T : IOperation
     {
         int start = writer.Count;
-        writer.Byte((byte)((key.IsEmpty ? 0 : HasKey) | (epoch is null ? 0 : HasEpoch)));
+        writer.Byte((byte)((key.IsEmpty ? 0 : HasKey) | (epoch is null ? 0 : HasEpoch) | (fence == 0 ? 0 : HasEpochAndFence)));
         if (!key.IsEmpty)
         {
             writer.ShortBytes(key);
@@ -76,6 +85,12 @@ public readonly struct Request
         if (epoch is { } id)
         {
             writer.Number(id);
+        }
+
+        if (fence != 0)
+        {
+            ArgumentNullException.ThrowIfNull(epoch);
+            writer.Number(fence);
         }
 
         writer.Byte((byte)operation.Kind);
@@ -140,11 +155,12 @@ public readonly struct Request
         var reader = new PayloadReader(payload, start);
         byte flags = reader.Byte();
         ReadOnlyMemory<byte> key = (flags & HasKey) != 0 ? reader.ShortBytes() : default;
-        uint? epoch = flags == HasEpoch ? reader.SmallNumber() : null;
-        reader.Require(flags <= HasEpoch && key.IsEmpty == (flags != HasKey));
+        uint? epoch = flags is HasEpoch or HasEpochAndFence ? reader.SmallNumber() : null;
+        uint fence = flags == HasEpochAndFence ? reader.SmallNumber() : 0;
+        reader.Require((flags <= HasEpoch || fence != 0) && key.IsEmpty == (flags != HasKey));
         int operation = reader.Offset;
         var kind = (OperationKind)reader.Byte();
-        request = new Request(payload, operation, place, kind, key) { Epoch = epoch };
+        request = new Request(payload, operation, place, kind, key) { Epoch = epoch, Fence = fence };
         if (isChecked)
         {
             return true;
@@ -156,7 +172,7 @@ public readonly struct Request
         }
 
         reader.Require(key.IsEmpty || type.Traits.MayHaveKey);
-        reader.Require(epoch is null || kind == OperationKind.Publish);
+        reader.Require(epoch is null || kind == OperationKind.Publish || (kind == OperationKind.Settle && fence != 0));
         type.Check(ref reader);
         return reader.IsValid && reader.IsAtEnd;
     }

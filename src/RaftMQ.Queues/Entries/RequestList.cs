@@ -24,8 +24,9 @@ public sealed class RequestList
     /// <summary>Adds a request. The list keeps no reference to the memory of the operation.</summary>
     /// <param name="epoch">See <see cref="Request.Epoch"/>.</param>
     /// <param name="key">The idempotency key; empty for none. A request with an epoch has no key.</param>
+    /// <param name="fence">See <see cref="Request.Fence"/>.</param>
     /// <exception cref="ArgumentException">A field is outside its limits.</exception>
-    public void Add<T>(in T operation, uint? epoch = null, ReadOnlySpan<byte> key = default)
+    public void Add<T>(in T operation, uint? epoch = null, ReadOnlySpan<byte> key = default, uint fence = 0)
         where T : IOperation
     {
         ArgumentOutOfRangeException.ThrowIfEqual(Count, BatchWriter.MaxRequests);
@@ -33,7 +34,7 @@ public sealed class RequestList
         try
         {
             int start = _requests.BeginSized();
-            Request.Write(_requests, operation, key, epoch);
+            Request.Write(_requests, operation, key, epoch, fence);
             _requests.EndSized(start);
         }
         catch

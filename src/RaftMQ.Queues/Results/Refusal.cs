@@ -114,8 +114,8 @@ public enum Refusal : byte
     VirtualHostBeingDeleted,
 
     /// <summary>
-    /// The publish carries an outdated epoch. An earlier publish may have been refused for lack of space, and this publish must
-    /// not overtake it. See <see cref="Entries.Request.Epoch"/>.
+    /// The request carries an outdated epoch or a broken fence. An earlier publish may have been refused, and this request must
+    /// not overtake it. See <see cref="Entries.Request.Epoch"/> and <see cref="Entries.Request.Fence"/>.
     /// </summary>
     StaleEpoch,
 

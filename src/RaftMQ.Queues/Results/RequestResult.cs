@@ -44,6 +44,10 @@ public readonly record struct RequestResult
     /// </summary>
     public bool LacksSpace => Refusal == Refusal.LimitReached && ResourceRow.Of(Resource).IsSpace;
 
+    /// <summary>Whether a publish was refused for a mistake of its client. This breaks its <see cref="Request.Fence"/>.</summary>
+    public bool IsInvalidMessage => Refusal is Refusal.NoSuchExchange or Refusal.InternalExchange or Refusal.MessageTooLarge
+        or Refusal.TooMuchWork or Refusal.InvalidGroup or Refusal.IdleOption;
+
     /// <summary>
     /// The name of a queue that had no space for the message. If the publish was not refused, the other target queues have stored
     /// the message; see <see cref="Operations.Publish.MayBePartial"/>.

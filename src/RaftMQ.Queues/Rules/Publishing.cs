@@ -61,7 +61,7 @@ internal sealed class Publishing(
     public RequestResult Execute(in Publish publish)
     {
         VirtualHostState? host = scope.Epoch is null ? null : state.VirtualHosts.Find(publish.VirtualHost);
-        if (host is not null && host.Info.Epoch != scope.Epoch)
+        if (host is not null && host.Info.IsStale(scope.Epoch!.Value, scope.Fence))
         {
             return new RequestResult { Refusal = Refusal.StaleEpoch, NextEpoch = host.Info.Epoch };
         }
@@ -72,6 +72,15 @@ internal sealed class Publishing(
             scope.Work += state.VirtualHosts.All.Count;
             state.VirtualHosts.Set(host.Info with { Epoch = host.Info.Epoch + 1 });
             return refused with { NextEpoch = host.Info.Epoch };
+        }
+
+        if (host is not null && scope.Fence != 0 && refused.IsInvalidMessage)
+        {
+            // A new epoch refuses all requests in flight, so it can stand for all earlier fences.
+            scope.Work += state.VirtualHosts.All.Count;
+            state.VirtualHosts.Set(host.Info.BrokenFences.Count < FenceSet.MaxCount
+                ? host.Info with { BrokenFences = host.Info.BrokenFences.With(scope.Fence) }
+                : host.Info with { BrokenFences = default, Epoch = host.Info.Epoch + 1 });
         }
 
         if (refused.Refusal == Refusal.NoRoute)

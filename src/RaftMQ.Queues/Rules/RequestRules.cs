@@ -70,7 +70,7 @@ internal sealed class RequestRules
     /// <param name="work">The steps of <see cref="Work"/> that the request took.</param>
     public RequestResult Apply(in Request request, out long work)
     {
-        _scope.Begin(request.Place, request.Epoch);
+        _scope.Begin(request.Place, request.Epoch, request.Fence);
         _scope.AllowDeadLetters(Math.Max(1, _state.Limits.DeadLetterWork));
         _state.Topology.BeginRequest();
         long topologyWork = _state.Topology.Work;

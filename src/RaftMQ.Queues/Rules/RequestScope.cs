@@ -13,6 +13,9 @@ internal sealed class RequestScope
     /// <inheritdoc cref="Entries.Request.Epoch"/>
     public uint? Epoch { get; private set; }
 
+    /// <inheritdoc cref="Entries.Request.Fence"/>
+    public uint Fence { get; private set; }
+
     /// <summary>
     /// Whether the request ends a session or a run. Such a request gets the same large budget as AdvanceTime, because it may
     /// return many messages.
@@ -35,9 +38,12 @@ internal sealed class RequestScope
 
     public EngineResults Results { get; set; } = new();
 
-    public void Begin(int place, uint? epoch)
+    public void Begin(int place, uint? epoch, uint fence = 0)
     {
-        (Place, Epoch, EndsSessions) = (place, epoch, false);
+        Place = place;
+        Epoch = epoch;
+        Fence = fence;
+        EndsSessions = false;
         Messages = 0;
         Work = Limits.Work.Request;
         _changed.Clear();

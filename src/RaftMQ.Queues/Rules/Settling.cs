@@ -1,12 +1,17 @@
 namespace RaftMQ.Queues.Rules;
 
-/// <summary>Executes <see cref="Settle"/>. A settle request is never refused: each receipt has its own result.</summary>
+/// <summary>Executes <see cref="Settle"/>. Only a stale fence refuses the request. Each receipt has its own result.</summary>
 internal sealed class Settling(EngineState state, RequestScope scope, MessageMoves moves, Subscribing subscribing)
 {
     public RequestResult Execute(in Settle settle)
     {
         int first = scope.Results.Settled.Count;
         Queue? queue = state.Queues.Find(settle.Queue);
+        if (scope.Epoch is { } epoch && queue?.Host.Info.IsStale(epoch, scope.Fence) == true)
+        {
+            return new RequestResult { Refusal = Refusal.StaleEpoch, NextEpoch = queue.Host.Info.Epoch };
+        }
+
         foreach (Receipt receipt in settle.Receipts)
         {
             scope.Results.Add(queue is null ? SettleResult.Gone : SettleOne(queue, settle, receipt));

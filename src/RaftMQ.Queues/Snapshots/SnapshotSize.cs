@@ -45,6 +45,7 @@ internal static class SnapshotSize
     public static long Of(EngineState state) => Head
         + (state.Runs.InOrder.Count * Run)
         + (state.VirtualHosts.All.Count * VirtualHost) + state.VirtualHosts.TextBytes
+        + state.VirtualHosts.FenceBytes
         + (state.Accounts.Version == 0 ? 0 : AccountHead + state.Accounts.EncodedBytes)
         + state.VirtualHosts.SnapshotBytes;
 }

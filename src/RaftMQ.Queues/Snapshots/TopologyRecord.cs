@@ -17,7 +17,12 @@ internal sealed class TopologyRecord(EngineState state)
     {
         writer.Number(host.Id);
         writer.Text(host.Name);
-        writer.Flag(host.IsDeleted);
+        writer.Flags(host.IsDeleted, host.BrokenFences.Count > 0);
+        if (host.BrokenFences.Count > 0)
+        {
+            host.BrokenFences.Write(writer);
+        }
+
         writer.Number((long?)host.DefaultQueueType + 1 ?? 0);
         writer.Number(host.Epoch);
         host.Limits.Write(writer);
@@ -27,18 +32,23 @@ internal sealed class TopologyRecord(EngineState state)
         writer.Number(servedLast);
     }
 
-    public static (VirtualHostInfo Info, uint ServedLast) ReadHost(ref PayloadReader reader) => (
-        new VirtualHostInfo(reader.SmallNumber(), reader.Text().Copy())
+    public static (VirtualHostInfo Info, uint ServedLast) ReadHost(ref PayloadReader reader)
+    {
+        var host = new VirtualHostInfo(reader.SmallNumber(), reader.Text().Copy());
+        (bool isDeleted, bool hasBrokenFences) = reader.Flags();
+        host = host with
         {
-            IsDeleted = reader.Flag(),
+            IsDeleted = isDeleted,
+            BrokenFences = hasBrokenFences ? FenceSet.Read(ref reader) : default,
             DefaultQueueType = VirtualHostInfo.ReadQueueType(ref reader),
             Epoch = reader.SmallNumber(),
             Limits = ResourceLimits.Read(ref reader),
             Description = reader.String(VirtualHostInfo.MaxDescriptionBytes),
             Tags = reader.String(),
             MutedOfDefaultExchange = reader.SmallNumber(),
-        },
-        reader.SmallNumber());
+        };
+        return (host, reader.SmallNumber());
+    }
 }
 
 /// <summary>A <see cref="Binding"/> that names its source and its target by their ids.</summary>

@@ -57,12 +57,16 @@ internal sealed class VirtualHostTable
     public VirtualHostState FindOrDeleted(uint id) =>
         Find(id) ?? new VirtualHostState(new VirtualHostInfo(id, default) { IsDeleted = true }, this);
 
+    /// <summary>The bytes of all <see cref="VirtualHostInfo.BrokenFences"/> in a snapshot.</summary>
+    public long FenceBytes { get; private set; }
+
     /// <summary>Appends a virtual host, or updates the virtual host with the same id.</summary>
     public VirtualHostState Set(VirtualHostInfo info)
     {
         if (_byId.TryGetValue(info.Id, out VirtualHostState? host))
         {
             TextBytes -= TextBytesOf(host.Info);
+            FenceBytes -= FenceBytesOf(host.Info);
             Hash -= HashOf(host);
             host.Info = info;
             All = new([.. All.Select(each => each.Id == info.Id ? info : each)]);
@@ -74,6 +78,7 @@ internal sealed class VirtualHostTable
         }
 
         TextBytes += TextBytesOf(info);
+        FenceBytes += FenceBytesOf(info);
         Hash += HashOf(host);
         if (info.IsDeleted)
         {
@@ -97,6 +102,7 @@ internal sealed class VirtualHostTable
     {
         Hash -= HashOf(host);
         TextBytes -= TextBytesOf(host.Info);
+        FenceBytes -= FenceBytesOf(host.Info);
         _byId.Remove(host.Id);
         _byName.Remove(host.Info.Name);
         _deleted.Remove(host.Id);
@@ -108,6 +114,10 @@ internal sealed class VirtualHostTable
         TopologyRecord.Write(_writer, host.Info, host.ServedLast);
         return RecordHash.Take(HashSeeds.VirtualHost, _writer);
     }
+
+    /// <summary>One more id stands for the count.</summary>
+    private static int FenceBytesOf(VirtualHostInfo host) =>
+        host.BrokenFences.Count == 0 ? 0 : (host.BrokenFences.Count + 1) * sizeof(uint);
 
     private static int TextBytesOf(VirtualHostInfo host) =>
         Encoding.UTF8.GetByteCount(host.Description) + Encoding.UTF8.GetByteCount(host.Tags);

@@ -31,8 +31,14 @@ public readonly record struct VirtualHostInfo(uint Id, Utf8Text Name)
     /// </summary>
     public uint Epoch { get; init; }
 
+    /// <summary>The fences that an invalid message has broken. The set is emptied by raising the <see cref="Epoch"/>.</summary>
+    public FenceSet BrokenFences { get; init; }
+
     /// <inheritdoc cref="Operations.MuteWarnings.Warnings"/>
     public uint MutedOfDefaultExchange { get; init; }
+
+    /// <summary>Whether a request with this epoch and fence would overtake an earlier request that was refused.</summary>
+    internal bool IsStale(uint epoch, uint fence) => epoch != Epoch || BrokenFences.Contains(fence);
 
     /// <summary>Reads the number of a type plus one, or 0 for none.</summary>
     internal static QueueType? ReadQueueType(ref Entries.PayloadReader reader) =>

@@ -46,8 +46,10 @@ internal sealed class RandomRequests(RandomChoices random, RandomTopology topolo
         IOperation operation = NextOperation();
         bool isRare = operation is DeleteVirtualHost or PauseQueue or MuteWarnings;
         bool hasKey = OperationTraits.Of(operation.Kind).MayHaveKey && (isRare || random.OneIn(5));
-        uint? epoch = operation is Publish && !hasKey && random.OneIn(10) ? (uint)random.Next(3) : null;
-        byte[] request = Request.Encode(operation, hasKey ? Encoding.UTF8.GetBytes($"k{random.Next(5)}") : default, epoch);
+        uint? epoch = operation is Publish or Settle && !hasKey && random.OneIn(10) ? (uint)random.Next(3) : null;
+        uint fence = epoch is null ? 0 : (uint)random.Next(operation is Settle ? 1 : 0, 4);
+        byte[] request =
+            Request.Encode(operation, hasKey ? Encoding.UTF8.GetBytes($"k{random.Next(5)}") : default, epoch, fence);
         _withKeys.AddRange(hasKey ? [request] : []);
         return request;
     }

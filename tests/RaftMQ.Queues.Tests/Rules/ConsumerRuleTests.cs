@@ -152,6 +152,37 @@ public sealed class ConsumerRuleTests
             .ShouldBe([(Refusal.LimitReached, 1u), (Refusal.StaleEpoch, 1u), (Refusal.None, 0u), (Refusal.None, 0u)]);
     }
 
+    /// <param name="otherErrors">With 256 or more, the set of broken fences overflows.</param>
+    [Theory]
+    [InlineData(0)]
+    [InlineData(255)]
+    [InlineData(256)]
+    [InlineData(600)]
+    public void An_invalid_publish_stops_the_later_requests_of_its_fence_however_many_other_fences_break(int otherErrors)
+    {
+        _engine.Declare("a");
+        _engine.Publish("a", "input");
+        Delivery input = _engine.Receive("a").Single();
+        Publish valid = TestEngine.Message("a", "m");
+        Publish invalid = valid with { Content = valid.Content with { Exchange = "missing"u8.ToArray() } };
+        var accept = new Settle(input.Queue, SettleOutcome.Accept, ReceiptList.Of(TestEngine.ReceiptOf(input)));
+        uint Epoch() => _engine.Engine.VirtualHosts()[0].Epoch;
+
+        _engine.DoTogether(Request.Encode(invalid, epoch: 0, fence: 1));
+        for (uint other = 0; other < otherErrors; other++)
+        {
+            _engine.DoTogether(Request.Encode(invalid, epoch: Epoch(), fence: 10 + other));
+        }
+
+        _engine.DoTogether(
+            Request.Encode(valid, epoch: 0, fence: 1), Request.Encode(accept, epoch: 0, fence: 1),
+            Request.Encode(valid, epoch: Epoch(), fence: 2), Request.Encode(accept, epoch: Epoch(), fence: 2));
+
+        _engine.Results.Requests.Select(result => result.Refusal)
+            .ShouldBe([Refusal.StaleEpoch, Refusal.StaleEpoch, Refusal.None, Refusal.None]);
+        Epoch().ShouldBe((uint)(otherErrors + 1) / (FenceSet.MaxCount + 1));
+    }
+
     private void Declare(QueueType type, bool singleActive = false, bool autoDelete = false, long expiresMs = 0) =>
         _engine.Declare(
             "a",

@@ -197,20 +197,33 @@ internal sealed class ModelEngine
         Work = Limits.WorkPerRequest;
         IOperation operation = request.ReadOperation();
         Results.Operations.Add(operation);
-        int host = Exchanges.VirtualHosts.FindIndex(
-            each => request.Epoch is not null && each.Id == ((Publish)operation).VirtualHost);
+        uint? hostId = operation switch
+        {
+            Publish publish => publish.VirtualHost,
+            Settle settle => Queues.Find(queue => queue.Id == settle.Queue)?.Name.VirtualHost,
+            _ => null,
+        };
+        int host = Exchanges.VirtualHosts.FindIndex(each => request.Epoch is not null && each.Id == hostId);
         if (host < 0)
         {
             return Apply(request, operation);
         }
 
         VirtualHostInfo before = Exchanges.VirtualHosts[host];
-        RequestResult result = before.Epoch == request.Epoch ? Apply(request, operation)
+        RequestResult result = before.Epoch == request.Epoch && !before.BrokenFences.Contains(request.Fence)
+            ? Apply(request, operation)
             : new RequestResult { Refusal = Refusal.StaleEpoch, NextEpoch = before.Epoch };
         if (result.LacksSpace)
         {
             Exchanges.VirtualHosts[host] = before with { Epoch = before.Epoch + 1 };
             return result with { NextEpoch = before.Epoch + 1 };
+        }
+
+        if (request.Fence != 0 && result.IsInvalidMessage)
+        {
+            Exchanges.VirtualHosts[host] = before.BrokenFences.Count == FenceSet.MaxCount
+                ? before with { Epoch = before.Epoch + 1, BrokenFences = default }
+                : before with { BrokenFences = before.BrokenFences.With(request.Fence) };
         }
 
         return result;
