@@ -152,10 +152,12 @@ public interface IClientConnection
 
     /// <summary>
     /// Identifies the connection: all sessions of one connection return an equal object. The node uses it to keep the requests of
-    /// a connection in order, and to slow down only the connection that sends expensive requests. If the object is a
-    /// <see cref="ByteBudget.Holder"/>, the messages that the client receives count there.
+    /// a connection in order, and to slow down only the connection that sends expensive requests.
     /// </summary>
     object Id { get; }
+
+    /// <summary>Everything that the session keeps for the client counts here. Null for the node's own sessions.</summary>
+    ByteBudget.Holder? Memory => null;
 
     /// <summary>
     /// Cancelled when the client no longer waits for results. The session's methods then throw

@@ -6,7 +6,7 @@ public sealed class HttpService : IHttpLoad
     public HttpService(MessageBroker broker, NodeMonitor monitor, ClientConnections connections)
     {
         (Access, Monitor, Connections) = (broker, monitor, connections);
-        Bodies = new RequestReader(broker.Memory.Limit);
+        Bodies = new RequestReader(broker.Memory.GuaranteedBytes);
         monitor.Http = this;
     }
 
@@ -41,7 +41,7 @@ public sealed class HttpService : IHttpLoad
     /// The maximum size of a JSON body in bytes. On a node with little memory, this is only about twice the size of the largest
     /// message.
     /// </summary>
-    internal int MaxJsonBytes => HttpLimits.MaxJsonBytes(Limits, Access.Memory.Limit);
+    internal int MaxJsonBytes => HttpLimits.MaxJsonBytes(Limits, Access.Memory.GuaranteedBytes);
 
     /// <inheritdoc cref="MessageBroker.Limits"/>
     internal EngineLimits Limits => Access.Limits;

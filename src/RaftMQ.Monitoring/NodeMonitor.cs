@@ -70,7 +70,10 @@ public sealed class NodeMonitor
 
     internal NodeStatus Status => _broker.Node.Status;
 
-    public int AmqpConnections => _broker.Clients.Count;
+    /// <summary>The clients of all protocols that keep a session, so without those of HTTP.</summary>
+    public int ConnectedClients => _broker.Clients.Count;
+
+    internal IReadOnlyDictionary<string, int> ClientsByProtocol => _broker.Clients.CountsByProtocol;
 
     internal int? WholeCertificateDays => CertificateDaysLeft() is { } days ? (int)Math.Floor(days) : null;
 
@@ -118,7 +121,8 @@ public sealed class NodeMonitor
         using var process = Process.GetCurrentProcess();
         ThreadPool.GetMaxThreads(out int maxThreads, out _);
         NodeGauges gauges = Status.Gauges;
-        int protocols = Ports.Any(port => port.Use == PortUse.Amqp) ? 2 : 1;
+        int protocols = Ports.Select(port => port.Use).Append(PortUse.Http)
+            .Except([PortUse.Management, PortUse.Peers, PortUse.Metrics]).Count();
         return new ProcessFacts
         {
             Pid = process.Id,
@@ -128,7 +132,7 @@ public sealed class NodeMonitor
             Memory = new(Environment.WorkingSet, GC.GetGCMemoryInfo().TotalAvailableMemoryBytes),
             StateBytes = gauges.MemoryBytes,
             Files = new(process.HandleCount, MaxOpenFiles),
-            Sockets = new(AmqpConnections + (Http?.ConnectionCount ?? 0), (long?)Http?.MaxConnections * protocols),
+            Sockets = new(ConnectedClients + (Http?.ConnectionCount ?? 0), (long?)Http?.MaxConnections * protocols),
             Threads = new(ThreadPool.ThreadCount, maxThreads),
             WaitingWork = ThreadPool.PendingWorkItemCount,
             DiskFreeBytes = gauges.FreeBytes,
@@ -143,7 +147,7 @@ public sealed class NodeMonitor
         return new NodeFacts(
             StatusReports.OfCluster(status), StatusReports.NameOf(status.Role),
             IsCurrent: Readiness.WhyNotReady(status, forwards: true, isStopping: false) is null,
-            status.AcceptsPublishes, status.Gauges, Options.Replica.MemoryBudgetBytes, MeasureProcess(), AmqpConnections,
+            status.AcceptsPublishes, status.Gauges, Options.Replica.MemoryBudgetBytes, MeasureProcess(), ConnectedClients,
             Version, WholeCertificateDays, LimitUse.OfNode(_broker.Clients.Counts, Node), status.DiskShare, IsShedding,
             status.FailedSnapshotCheck, status.Stall, status.AreRequestsStuck && status.Permit?.HasEnded == false,
             _broker.Backpressure.Lasting());

@@ -27,9 +27,8 @@ public interface IQueueService
     ValueTask<IDisposable> ReserveAsync(QueueRequest list, CancellationToken cancellation);
 
     /// <summary>
-    /// Executes a request. The task ends at the latest at the request timeout, or when a long poll expires. Received messages
-    /// count for the request's connection until <see cref="Release"/>, if that is a <see cref="ByteBudget.Holder"/>. A request
-    /// without a reservation is refused while the <see cref="RequestWindow"/> is full.
+    /// Executes a request. The task ends at the latest at the request timeout, or when a long poll expires. A request without a
+    /// reservation is refused while the <see cref="RequestWindow"/> is full.
     /// </summary>
     /// <param name="request">The request. The caller must not change its bytes afterwards.</param>
     /// <param name="consumer">The consumer that the request subscribes or cancels, if any.</param>
@@ -38,12 +37,6 @@ public interface IQueueService
     /// return to their queue.
     /// </param>
     ValueTask<OperationResult> SubmitAsync(QueueRequest request, IDeliveryTarget? consumer, CancellationToken cancellation);
-
-    /// <summary>
-    /// Frees the memory budget that the messages of a result use. Call this method after the messages were sent, or after the
-    /// client has disconnected.
-    /// </summary>
-    void Release(in OperationResult result);
 
     /// <summary>Receives the direct replies to one client, until <see cref="EndReplies"/>.</summary>
     /// <param name="name">The name of the client in <see cref="DirectReply"/>.</param>

@@ -36,8 +36,11 @@ public sealed record NodeOptions
 
     public long MaxRequestBytes { get; init; } = 64L * 1024 * 1024;
 
-    /// <summary>The limit of the <see cref="ByteBudget"/>.</summary>
+    /// <inheritdoc cref="ByteBudget.GuaranteedBytes"/>
     public long ClientBytes { get; init; } = 256L * 1024 * 1024;
+
+    /// <summary>Whether clients may use more than <see cref="ClientBytes"/> while the queues leave the heap free.</summary>
+    public bool LendsFreeHeap { get; init; } = true;
 
     /// <summary>The maximum size of the data folder; null if the folder may use the whole disk.</summary>
     public long? DiskBudgetBytes { get; init; }

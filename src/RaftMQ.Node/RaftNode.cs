@@ -98,29 +98,9 @@ public sealed class RaftNode : IQueueService, IAsyncDisposable, IPeerEvents
             });
         }
 
-        ReceivedBytes? reservation =
-            request is { Kind: OperationKind.Receive, SkipsContents: false, Client.Connection: ByteBudget.Holder holder }
-                ? new ReceivedBytes(holder) : null;
-        var operation = new PendingOperation(request) { BodyReservation = reservation, Consumer = consumer };
-        ValueTask<OperationResult> result =
-            request.Reservation is null ? PostLimitedAsync(operation, bytes, cancellation) : PostAsync(operation, cancellation);
-        return reservation is null ? result : SettleAsync(reservation, result);
-
-        static async ValueTask<OperationResult> SettleAsync(ReceivedBytes reservation, ValueTask<OperationResult> receive)
-        {
-            OperationResult received = await receive.ConfigureAwait(false);
-            if (received.Messages.Count > 0)
-            {
-                return received with { Reservation = reservation };
-            }
-
-            reservation.Dispose();
-            return received;
-        }
+        var operation = new PendingOperation(request) { Consumer = consumer };
+        return request.Reservation is null ? PostLimitedAsync(operation, bytes, cancellation) : PostAsync(operation, cancellation);
     }
-
-    /// <inheritdoc/>
-    public void Release(in OperationResult result) => result.Reservation?.Dispose();
 
     /// <inheritdoc/>
     public string BeginReplies(Utf8Text name, Action<MessageContent> receive)

@@ -32,7 +32,6 @@ internal static class Ask
         await node.SubmitAsync(
             QueueRequest.Of(new Settle(message.Delivery.Queue, SettleOutcome.Accept, ReceiptList.Of(message.Receipt))),
             CancellationToken.None);
-        node.Release(received);
         return message.Content.Body.ToArray();
     }
 }

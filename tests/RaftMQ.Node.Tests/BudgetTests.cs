@@ -149,16 +149,20 @@ public sealed class BudgetTests
             await cluster[1].SubmitAsync(Ask.Publish("small", new byte[500]), Never);
         }
 
-        using var client = new RaftMQ.Node.Limits.ByteBudget(120_000, TimeProvider.System).Open(0, () => { });
-        QueueRequest receive = Ask.Receive("large") with { Client = new RequestClient(0, client) };
-        OperationResult first = await cluster[1].SubmitAsync(receive, Never);
-        await cluster[1].SubmitAsync(receive, Never);
-        OperationResult refused = await cluster[1].SubmitAsync(receive, Never);
+        // The first message fits into the half of the share that is for receives, and the second one is borrowed.
+        var budget = new ByteBudget(120_000, TimeProvider.System);
+        ReceivedBytes[] memory =
+            [.. Enumerable.Range(0, 4).Select(_ => new ReceivedBytes(budget, budget.Open(1_000, new MeteredClient())))];
+        ValueTask<OperationResult> ReceiveAsync(string queue, int client) =>
+            cluster[1].SubmitAsync(Ask.Receive(queue) with { BodyReservation = memory[client] }, Never);
+        await ReceiveAsync("large", 0);
+        await ReceiveAsync("large", 1);
+        OperationResult refused = await ReceiveAsync("large", 2);
 
         (refused.Outcome, refused.Limit)
             .ShouldBe((RequestOutcome.Overloaded, new LimitReached(NodeLimit.ReceivedBytes, 120_000)));
-        (await cluster[1].ConsumeAsync("small")).Length.ShouldBe(500);
-        cluster[1].Release(first);
-        (await cluster[1].ConsumeAsync("large")).Length.ShouldBe(50_000);
+        (await ReceiveAsync("small", 3)).Messages.ShouldHaveSingleItem();
+        memory[1].Dispose();
+        (await ReceiveAsync("large", 2)).Messages.ShouldHaveSingleItem();
     }
 }

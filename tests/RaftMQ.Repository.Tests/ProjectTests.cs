@@ -22,11 +22,12 @@ public sealed partial class ProjectTests
         ["Broker"] = ["Node", "Replica", "Queues", "Contracts", "Consensus"],
         ["Monitoring"] = ["Broker", "Node", "Replica", "Queues", "Contracts", "Consensus"],
         ["Http"] = ["Monitoring", "Broker", "Node", "Queues", "Contracts"],
-        ["Amqp"] = ["Broker", "Node", "Queues", "Contracts"],
+        ["Connections"] = ["Broker", "Node", "Queues", "Contracts"],
+        ["Amqp"] = ["Connections", "Broker", "Node", "Queues", "Contracts"],
         ["Client"] = ["Contracts"],
         ["Server"] =
         [
-            "Client", "Amqp", "Http", "Monitoring", "Broker", "Node", "Transport", "Contracts",
+            "Client", "Amqp", "Connections", "Http", "Monitoring", "Broker", "Node", "Transport", "Contracts",
             "Replica", "Storage", "Queues", "Consensus",
         ],
         ["Cli"] =

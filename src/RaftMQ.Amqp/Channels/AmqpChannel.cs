@@ -2,9 +2,16 @@ using System.Collections.Immutable;
 
 namespace RaftMQ.Amqp.Channels;
 
-/// <summary>Executes the methods of a channel in order. A channel error closes only this channel.</summary>
-internal sealed class AmqpChannel
+/// <summary>
+/// Executes the methods of a channel in order. A channel error closes only this channel, and nothing after it takes effect. The
+/// <see cref="ChannelDispatcher"/> awaits each call before it makes the next one.
+/// </summary>
+internal sealed class AmqpChannel : IDisposable
 {
+    /// <summary>The fixed cost of a channel. After the channel is closed, no limit on channels bounds it any more.</summary>
+    private const int ChannelBytes = 4 * 1024;
+
+    private readonly Reservation _ownMemory;
     private readonly PublishMethods _publishes;
     private readonly QueueMethods _queues;
     private readonly ExchangeMethods _exchanges;
@@ -16,10 +23,14 @@ internal sealed class AmqpChannel
 
     public AmqpChannel(ushort number, AmqpConnection connection)
     {
-        (Number, Connection, Session) = (number, connection, connection.Session);
-        Memory = new ChannelMemory(connection);
-        Unsettled = new UnsettledMessages(Memory, connection.Clock);
+        Number = number;
+        Connection = connection;
+        Session = connection.Session;
+        _ownMemory = connection.Memory.Reserve(MemoryUse.Fixed);
+        _ownMemory.Add(ChannelBytes);
+        Unsettled = new UnsettledMessages(connection.Memory, connection.Clock);
         Settlements = Session.Consumers.CreateSettlements();
+        AutoAcks = new AutoAcks(Settlements);
         Replies = new DirectReplies(this);
         Cancels = new CancelNotices(this);
         _transaction = new ChannelTransaction(this);
@@ -35,19 +46,22 @@ internal sealed class AmqpChannel
 
     public ConnectedSession Session { get; }
 
-    public ChannelMemory Memory { get; }
-
     public UnsettledMessages Unsettled { get; }
 
     public Settlements Settlements { get; }
+
+    public AutoAcks AutoAcks { get; }
 
     public DirectReplies Replies { get; }
 
     public CancelNotices Cancels { get; }
 
     /// <summary>Whether the client gets no more messages.</summary>
-    public bool HasEnded => _hasEnded || _isClosing || Connection.HasEnded || Connection.Outbox.IsBroken || Session.IsCutOff
-        || Connection.Memory.IsEvicted;
+    public bool HasEnded => _isClosing || DropsReplies;
+
+    /// <summary>Whether the reply to an earlier <c>basic.get</c> is not sent either. It still precedes a channel error.</summary>
+    public bool DropsReplies =>
+        _hasEnded || Connection.HasEnded || Connection.Outbox.IsBroken || Session.IsCutOff || Connection.IsEvicted;
 
     /// <summary>Whether the node has sent <c>channel.close</c>.</summary>
     public bool IsClosing => _isClosing;
@@ -61,10 +75,15 @@ internal sealed class AmqpChannel
     /// <summary>Acknowledgements linger only while half of the prefetch is free. Otherwise they could delay a delivery.</summary>
     public int MaxLingering => ((_consumers.LowestPrefetch ?? AmqpConsumer.Window) / 2) - Unsettled.Count;
 
-    private bool HoldsTooMuch => Memory.IsScarce && Unsettled.Count >= AmqpConsumer.Window;
+    private bool HoldsTooMuch => Connection.Memory.Level >= MemoryLevel.Scarce && Unsettled.Count >= AmqpConsumer.Window;
 
-    /// <inheritdoc cref="PublishMethods.CountTick"/>
-    public int CountPublishTick() => _hasEnded ? 0 : _publishes.CountTick();
+    /// <summary>
+    /// Whether <see cref="HandleAsync(in Frame)"/> needs the payload of a frame only until it returns. This holds for the frames
+    /// of each message: those of publishes and settlements.
+    /// </summary>
+    public static bool CopiesBeforeWaiting(in Frame frame) => frame.Type != FrameType.Method
+        || ArgumentReader.MethodOf(frame) is AmqpMethod.BasicPublish or AmqpMethod.BasicAck or AmqpMethod.BasicNack
+            or AmqpMethod.BasicReject;
 
     /// <inheritdoc cref="IListedClient.DescribeChannel"/>
     public ChannelDetails Describe() => new(
@@ -83,13 +102,14 @@ internal sealed class AmqpChannel
     /// <summary>Submits the messages that the client has published or settled since the last call.</summary>
     public ValueTask SendCollectedAsync()
     {
-        ValueTask published = _publishes.Publisher.SendAsync();
-        SendSettlements();
-        return published;
+        ValueTask sent = _publishes.Publisher.SendAsync(MaxLingering);
+        GrantWithheldPrefetch();
+        return sent;
     }
 
     /// <summary>
-    /// Submits the collected settlements, and resumes the deliveries that were held back by too many unsettled messages.
+    /// Submits the settlements that wait for no publish, and resumes the deliveries that were held back by too many unsettled
+    /// messages. Thread-safe.
     /// </summary>
     public void SendSettlements()
     {
@@ -124,64 +144,33 @@ internal sealed class AmqpChannel
         }
     }
 
-    /// <returns>False when the channel has ended.</returns>
-    public async ValueTask<bool> HandleAsync(Frame frame)
+    /// <summary>Executes any frame except <c>channel.close</c> and <c>channel.close-ok</c>.</summary>
+    /// <exception cref="AmqpException">An error closes the connection.</exception>
+    public ValueTask HandleAsync(in Frame frame)
     {
-        AmqpMethod method = ArgumentReader.MethodOf(frame);
-        if (method is AmqpMethod.ChannelClose or AmqpMethod.ChannelCloseOk)
-        {
-            await Connection.WhenWrittenAsync(LastGet);
-            await EndAsync();
-            if (LastGet is not null)
-            {
-                // The reply may have begun while the node was closing the channel.
-                ReturnAll();
-                Settlements.Send();
-            }
-
-            if (method == AmqpMethod.ChannelClose)
-            {
-                Reply(AmqpMethod.ChannelCloseOk);
-            }
-
-            return false;
-        }
-
         if (_isClosing)
         {
-            return true;
+            return ValueTask.CompletedTask;
         }
 
+        bool isContent = frame.Type != FrameType.Method || _publishes.IsInProgress;
+        AmqpMethod method = isContent ? AmqpMethod.BasicPublish : ArgumentReader.MethodOf(frame);
         try
         {
-            if (frame.Type != FrameType.Method || _publishes.IsInProgress)
-            {
-                method = AmqpMethod.BasicPublish;
-                await _publishes.AddAsync(frame);
-            }
-            else
-            {
-                await HandleAsync(method, frame.Payload[sizeof(uint)..]);
-            }
+            ValueTask handled = isContent ? _publishes.AddAsync(frame) : HandleAsync(method, frame.Payload[sizeof(uint)..]);
+            return handled.IsCompletedSuccessfully ? handled : CloseIfRefusedAsync(handled, method);
         }
         catch (Exception refused) when (refused is AmqpException or ProblemException)
         {
-            // Most methods translate their own problems, because only the method knows which queue or exchange is concerned. A
-            // problem that arrives here concerns an exchange, or no object at all.
-            AmqpException wrong = refused is ProblemException { Problem: var problem }
-                ? Connection.RefusalOf(problem, $"exchange '{problem.Exchange}'")
-                : (AmqpException)refused;
-            if (wrong.ClosesConnection)
-            {
-                wrong.Method = method;
-                throw wrong;
-            }
-
-            await EndAsync();
-            Close(wrong, method);
+            return CloseIfRefusedAsync(ValueTask.FromException(refused), method);
         }
+    }
 
-        return true;
+    /// <summary>Ends the channel, and then sends <c>channel.close</c>.</summary>
+    public async ValueTask CloseAsync(AmqpException reason, AmqpMethod method)
+    {
+        await EndAsync();
+        Close(reason, method);
     }
 
     /// <summary>Sends <c>channel.close</c>, at most once.</summary>
@@ -193,47 +182,41 @@ internal sealed class AmqpChannel
         }
 
         _isClosing = true;
-        Connection.Errors.Record(ClientErrorReport.ChannelClosed, reason);
+        Connection.RecordError(ClientErrorReport.ChannelClosed, reason);
         Connection.Outbox.Send(reason.ToCloseFrame(Number, method));
     }
 
-    /// <summary>Returns the unsettled messages to their queues, and ends the consumers.</summary>
-    public async Task EndAsync()
+    /// <summary>Ends the channel after the client's <c>channel.close</c> or <c>channel.close-ok</c>.</summary>
+    public async Task EndForClientAsync()
     {
-        if (_hasEnded)
+        await Connection.WhenWrittenAsync(LastGet);
+        await EndAsync();
+        if (LastGet is not null)
         {
-            return;
-        }
-
-        await EndWithConnectionAsync();
-        if (Unsettled.Count > 0)
-        {
-            // The messages of all consumers return together, so that they keep their order. Deliveries stop first, so that no
-            // consumer of this channel receives the messages again.
-            await _consumers.StopDeliveriesAsync();
+            // The reply may have begun while the node was closing the channel.
             ReturnAll();
             Settlements.Send();
         }
-
-        await _consumers.EndAsync();
-        ReturnAll();
-        Settlements.Send();
-        await Settlements.Returned;
-        await Settlements.StopLingeringAsync();
     }
 
     /// <summary>
     /// Ends the channel: flushes the client's publishes and settlements, and frees the memory. The unsettled messages are not
     /// returned here; the end of the session returns them.
     /// </summary>
-    public async Task EndWithConnectionAsync()
+    /// <param name="isRead">Whether the client reads all that the node has written, because the connection is not lost.</param>
+    public async Task EndWithConnectionAsync(bool isRead)
     {
         _hasEnded = true;
-        _publishes.Release();
+        _publishes.DropMessage();
         _transaction.Rollback();
         Replies.End();
         await _publishes.Publisher.FlushAsync();
         _publishes.Publisher.Complete();
+        if (isRead)
+        {
+            AutoAcks.AcceptAll();
+        }
+
         Settlements.Send();
         await Settlements.EndStreamsAsync();
         await Session.Consumers.WaitForDeadLettersAsync();
@@ -271,6 +254,67 @@ internal sealed class AmqpChannel
         Connection.Outbox.Send(frames.Written);
     }
 
+    /// <summary>Frees the memory. The messages in the outbox keep the channel's objects, so these count until they are sent.</summary>
+    public void Dispose()
+    {
+        long bytes = ChannelBytes + _consumers.Bytes;
+        _ownMemory.Dispose();
+        Unsettled.Dispose();
+        _consumers.Dispose();
+        _publishes.Dispose();
+        _transaction.Dispose();
+        Connection.Outbox.CountUntilSent(bytes);
+    }
+
+    /// <summary>Returns the unsettled messages to their queues, and ends the consumers.</summary>
+    private async Task EndAsync()
+    {
+        if (_hasEnded)
+        {
+            return;
+        }
+
+        await EndWithConnectionAsync(isRead: true);
+        if (Unsettled.Count > 0)
+        {
+            // The messages of all consumers return together, so that they keep their order. Deliveries stop first, so that no
+            // consumer of this channel receives the messages again.
+            await _consumers.StopDeliveriesAsync();
+            ReturnAll();
+            Settlements.Send();
+        }
+
+        await _consumers.EndAsync();
+        ReturnAll();
+        Settlements.Send();
+        await Settlements.Returned;
+        await Settlements.StopLingeringAsync();
+    }
+
+    private async ValueTask CloseIfRefusedAsync(ValueTask handled, AmqpMethod method)
+    {
+        try
+        {
+            await handled;
+        }
+        catch (Exception refused) when (refused is AmqpException or ProblemException)
+        {
+            // Most methods translate their own problems, because only the method knows which queue or exchange is concerned. A
+            // problem that arrives here concerns an exchange, or no object at all.
+            AmqpException wrong = refused is ProblemException { Problem: var problem }
+                ? Connection.RefusalOf(problem, $"exchange '{problem.Exchange}'")
+                : (AmqpException)refused;
+            if (wrong.ClosesConnection)
+            {
+                wrong.Method = method;
+                throw wrong;
+            }
+
+            await Connection.WhenWrittenAsync(LastGet);
+            await CloseAsync(wrong, method);
+        }
+    }
+
     private ValueTask HandleAsync(AmqpMethod method, ReadOnlyMemory<byte> payload)
     {
         var arguments = new ArgumentReader(payload);
@@ -283,7 +327,7 @@ internal sealed class AmqpChannel
                 Reply(AmqpMethod.AccessRequestOk, writer => writer.Short(1));
                 return ValueTask.CompletedTask;
             case AmqpMethod.BasicAck or AmqpMethod.BasicNack or AmqpMethod.BasicReject:
-                return SettleAsync(method, payload);
+                return SettleAsync(method, tag: arguments.LongLong(), flags: arguments.Octet());
             case AmqpMethod.ChannelOpen:
                 throw new AmqpException(ReplyCode.ChannelError, $"channel {Number} is open already");
             case AmqpMethod.ChannelFlow when arguments.Octet() != 0:
@@ -299,10 +343,9 @@ internal sealed class AmqpChannel
     {
         bool mayTakeMessage = method is AmqpMethod.QueueDelete or AmqpMethod.BasicCancel or AmqpMethod.BasicRecover;
         await Connection.WhenWrittenAsync(mayTakeMessage || LastGet is { HasBegun: true } ? LastGet : null);
-        Settlements.Send();
         if (!await _publishes.Publisher.FlushAsync())
         {
-            throw Connection.Memory.IsEvicted ? Refusals.Of(Connection.Memory)
+            throw Connection.IsEvicted ? Refusals.Of(Connection.Memory)
                 : new OperationCanceledException("the client has disconnected while its publishes were paused");
         }
 
@@ -337,19 +380,15 @@ internal sealed class AmqpChannel
         });
     }
 
-    /// <summary>
-    /// Handles <c>basic.ack</c>, <c>basic.nack</c> and <c>basic.reject</c>. Earlier publishes are submitted first: a worker
-    /// publishes its result and then acknowledges its input, and a crash must not keep only the acknowledgement. The
-    /// acknowledgement overtakes only a paused publish, because the acknowledgement may free the space that the publish waits
-    /// for.
-    /// </summary>
-    private async ValueTask SettleAsync(AmqpMethod method, ReadOnlyMemory<byte> payload)
+    /// <summary>Handles <c>basic.ack</c>, <c>basic.nack</c> and <c>basic.reject</c>.</summary>
+    private async ValueTask SettleAsync(AmqpMethod method, ulong tag, byte flags)
     {
-        await _publishes.Publisher.SendAsync();
-        await Settlements.WhenSpaceAsync();
-        var arguments = new ArgumentReader(payload);
-        ulong tag = arguments.LongLong();
-        byte flags = arguments.Octet();
+        if (Settlements.MustWait)
+        {
+            await SendCollectedAsync();
+            await Session.PauseReadingUntilAsync(() => !Settlements.MustWait);
+        }
+
         bool isMultiple = method != AmqpMethod.BasicReject && (flags & 1) != 0;
         bool requeues = (flags & (method == AmqpMethod.BasicReject ? 1 : 2)) != 0;
         SettleOutcome outcome = method switch
@@ -361,8 +400,7 @@ internal sealed class AmqpChannel
         };
         if (!isMultiple && !_transaction.IsOn)
         {
-            UnsettledMessage settled = Unsettled.Take(tag);
-            Settlements.Add(settled.Receipt, outcome);
+            _publishes.Publisher.Settle(Unsettled.Take(tag).Receipt, outcome);
             return;
         }
 
@@ -374,7 +412,7 @@ internal sealed class AmqpChannel
 
         foreach (UnsettledMessage message in Unsettled.TakeUpTo(tag))
         {
-            Settlements.Add(message.Receipt, outcome);
+            _publishes.Publisher.Settle(message.Receipt, outcome);
         }
     }
 }

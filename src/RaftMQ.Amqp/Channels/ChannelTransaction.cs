@@ -1,7 +1,10 @@
 namespace RaftMQ.Amqp.Channels;
 
-/// <summary>Collects the publishes and settlements of a transaction. The commit submits them as one atomic request.</summary>
-internal sealed class ChannelTransaction(AmqpChannel channel)
+/// <summary>
+/// Collects the publishes and settlements of a transaction. The commit submits them as one atomic request. Only a transaction
+/// that publishes nothing may be larger than a request, and is then committed in parts.
+/// </summary>
+internal sealed class ChannelTransaction(AmqpChannel channel) : IDisposable
 {
     /// <summary>
     /// The memory overhead of one published message: its slot in a list that grows by doubling, and the headers of its arrays.
@@ -12,34 +15,31 @@ internal sealed class ChannelTransaction(AmqpChannel channel)
     private readonly List<NewMessage> _publishes = [];
     private readonly List<(SettleOutcome Outcome, UnsettledMessage Message)> _settled = [];
 
+    private Reservation? _memory;
     private long _bytes;
-    private long _reservedBytes;
 
     /// <summary>Whether the client has sent <c>tx.select</c>.</summary>
-    public bool IsOn { get; private set; }
+    public bool IsOn => _memory is not null;
 
-    /// <summary>Checks a published message, and keeps a copy of the message until the client commits.</summary>
-    public async ValueTask AddAsync(NewMessage message)
+    /// <summary>Checks a published message. Its body is not read.</summary>
+    public ValueTask CheckAsync(in NewMessage message) => _publishes.Count < MessageSession.MaxTransactionMessages
+        ? channel.Session.Messages.CheckTransactionMessageAsync(message, earlierBytes: _bytes)
+        : throw new AmqpException(
+            ReplyCode.PreconditionFailed,
+            $"a transaction may publish {MessageSession.MaxTransactionMessages} messages; commit earlier");
+
+    /// <summary>Keeps a copy of a checked message until the client commits.</summary>
+    public void Add(in NewMessage message)
     {
-        await channel.Session.Messages.CheckTransactionMessageAsync(message, earlierBytes: _bytes);
-        if (_publishes.Count == MessageSession.MaxTransactionMessages)
-        {
-            throw new AmqpException(
-                ReplyCode.PreconditionFailed,
-                $"a transaction may publish {MessageSession.MaxTransactionMessages} messages; commit earlier");
-        }
-
-        MessageContent content = message.Content;
-        Reserve(content.EncodedBytes + message.Id.Length + PublishBytes);
-        _bytes += content.EncodedBytes;
+        _memory!.Add(message.Content.EncodedBytes + message.Id.Length + PublishBytes);
+        _bytes += message.Content.EncodedBytes;
         _publishes.Add(message.Copy());
     }
 
     public void Add(SettleOutcome outcome, List<UnsettledMessage> messages)
     {
-        // Add the messages before reserving memory: if the reservation is refused, the rollback must find them in the list.
+        _memory!.Add((long)messages.Count * SettlementBytes);
         _settled.AddRange(messages.Select(message => (outcome, message)));
-        Reserve((long)messages.Count * SettlementBytes);
     }
 
     public async ValueTask HandleAsync(AmqpMethod method)
@@ -52,11 +52,11 @@ internal sealed class ChannelTransaction(AmqpChannel channel)
         switch (method)
         {
             case AmqpMethod.TxSelect:
-                IsOn = true;
+                _memory ??= channel.Connection.Memory.Reserve(MemoryUse.Incoming);
                 channel.Reply(AmqpMethod.TxSelectOk);
                 break;
             case AmqpMethod.TxCommit:
-                await CommitAsync();
+                await (_publishes.Count == 0 ? CommitSettlementsAsync() : CommitAsync());
                 channel.Reply(AmqpMethod.TxCommitOk);
                 break;
             default:
@@ -73,29 +73,54 @@ internal sealed class ChannelTransaction(AmqpChannel channel)
         Clear();
     }
 
+    public void Dispose() => _memory?.Dispose();
+
+    /// <summary>The engine does not track the messages of streams, so they are left out.</summary>
+    private static SettledReceipts[] ByQueue(IEnumerable<(SettleOutcome Outcome, UnsettledMessage Message)> messages) =>
+    [
+        .. from settled in messages
+           where !settled.Message.Receipt.IsOfStream
+           group settled.Message.Receipt.Receipt by (settled.Message.Queue, settled.Outcome) into receipts
+           select new SettledReceipts(receipts.Key.Queue, receipts.Key.Outcome, [.. receipts]),
+    ];
+
+    /// <summary>A checkpoint of a stream processor may acknowledge millions of messages, and one log entry must stay small.</summary>
+    private async ValueTask CommitSettlementsAsync()
+    {
+        int committed = 0;
+        foreach (SettledReceipts[] part in _settled.Chunk(MessageSession.MaxTransactionReceipts)
+            .SelectMany(messages => ByQueue(messages).Chunk(MessageSession.MaxTransactionParts)))
+        {
+            try
+            {
+                await channel.Session.CommitAsync(part, []);
+            }
+            catch (ProblemException refused) when (committed > 0 && refused.Problem.Reason == Reason.StaleReceipt)
+            {
+                throw new AmqpException(
+                    ReplyCode.PreconditionFailed,
+                    $"the transaction settles a message that has left its queue; {committed} of its {_settled.Count} settlements "
+                        + "were committed");
+            }
+
+            committed += part.Sum(settled => settled.Receipts.Length);
+        }
+
+        OnCommitted();
+    }
+
     private async ValueTask CommitAsync()
     {
-        SettledReceipts[] settlements =
-        [
-            .. from settled in _settled
-               where !settled.Message.Receipt.IsOfStream
-               group settled.Message.Receipt.Receipt by (settled.Message.Queue, settled.Outcome) into receipts
-               select new SettledReceipts(receipts.Key.Queue, receipts.Key.Outcome, [.. receipts]),
-        ];
+        SettledReceipts[] settlements = ByQueue(_settled);
         if (_settled.Count > MessageSession.MaxTransactionReceipts || settlements.Length > MessageSession.MaxTransactionParts)
         {
             throw new AmqpException(
                 ReplyCode.PreconditionFailed,
-                $"a transaction may settle {MessageSession.MaxTransactionReceipts} messages of "
+                $"a transaction that publishes may settle {MessageSession.MaxTransactionReceipts} messages of "
                     + $"{MessageSession.MaxTransactionParts} queues; commit earlier");
         }
 
         NewMessage[] messages = [.. _publishes];
-        if (settlements.Length + messages.Length == 0)
-        {
-            OnCommitted();
-            return;
-        }
 
         // An unroutable message is returned, and does not fail the transaction.
         NewMessage[] optional = [.. messages.Select(message => message with { MustRoute = false, MayBePartial = false })];
@@ -126,16 +151,10 @@ internal sealed class ChannelTransaction(AmqpChannel channel)
         Clear();
     }
 
-    private void Reserve(long bytes)
-    {
-        channel.Memory.Reserve(bytes);
-        _reservedBytes += bytes;
-    }
-
     private void Clear()
     {
-        channel.Memory.Release(_reservedBytes);
-        (_bytes, _reservedBytes) = (0, 0);
+        _memory?.Resize(0);
+        _bytes = 0;
         _publishes.Clear();
         _settled.Clear();
         (_publishes.Capacity, _settled.Capacity) = (0, 0);

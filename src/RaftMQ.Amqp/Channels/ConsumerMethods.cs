@@ -3,7 +3,7 @@ using RaftMQ.Broker.Streams;
 namespace RaftMQ.Amqp.Channels;
 
 /// <summary>The methods of the class <c>basic</c> by which a client receives messages.</summary>
-internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues)
+internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues) : IDisposable
 {
     private const int MaxListedArgumentBytes = 1_024;
 
@@ -12,10 +12,10 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues)
     private const int NoWait = 8;
 
     /// <summary>
-    /// Only the reader of the connection changes this table. The reader locks the table for a change, and other threads lock it
-    /// to read it.
+    /// Only the methods of the channel change this table. They lock the table for a change, and other threads lock it to read it.
     /// </summary>
     private readonly Dictionary<string, AmqpConsumer> _consumers = [];
+    private readonly Reservation _memory = channel.Connection.Memory.Reserve(MemoryUse.Buffered);
 
     /// <summary>Null until the client sets a prefetch that its consumers share.</summary>
     private SubscriptionPool? _pool;
@@ -31,6 +31,9 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues)
 
     /// <summary>No consumer of the channel has a lower prefetch than this count. Null if there was no consumer.</summary>
     public int? LowestPrefetch { get; private set; }
+
+    /// <summary>The memory of the consumers.</summary>
+    public long Bytes => _memory.Bytes;
 
     private int SharedCount => _pool?.Limit ?? 0;
 
@@ -80,6 +83,8 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues)
             _consumers.Clear();
         }
     }
+
+    public void Dispose() => _memory.Dispose();
 
     /// <summary>
     /// Handles <c>basic.qos</c>. As in RabbitMQ, a running consumer keeps its own prefetch count, and a global count also limits
@@ -225,14 +230,14 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues)
             _consumers.Add(consumer.Tag, consumer);
         }
 
-        channel.Memory.Add(consumer.Bytes);
+        _memory.Add(consumer.Bytes);
         try
         {
             await ShareAsync(consumer, SharedCount);
             UpdatePrefetch(consumer, SharedCount);
             await consumer.Subscription.StartAsync(
                 consumer.Queue, consumer.Prefetch, priority, consumer.IsExclusive, consumer.NeedsNoAck, stream);
-            channel.Memory.Add(consumer.Subscription.StreamBytes);
+            _memory.Add(consumer.Subscription.StreamBytes);
         }
         catch (ProblemException refused)
         {
@@ -253,7 +258,9 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues)
 
     private void Forget(AmqpConsumer consumer)
     {
-        channel.Memory.FreeAfterOutbox(consumer.Bytes);
+        // The messages in the outbox may still refer to the consumer.
+        _memory.Release(consumer.Bytes);
+        channel.Connection.Outbox.CountUntilSent(consumer.Bytes);
         lock (_consumers)
         {
             _consumers.Remove(consumer.Tag);

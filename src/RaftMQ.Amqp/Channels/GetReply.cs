@@ -14,6 +14,8 @@ internal sealed class GetReply(AmqpChannel channel, QueueName queue, bool needsN
 
     public bool NeedsNoAck => needsNoAck;
 
+    public bool HasEnded => channel.DropsReplies;
+
     public DeliveryFrames Frames => new(channel, ConsumerTag: null, ready);
 
     /// <summary>Whether the client may have seen the reply.</summary>
@@ -36,7 +38,7 @@ internal sealed class GetReply(AmqpChannel channel, QueueName queue, bool needsN
     public bool Begin(ConsumerMessage message, FrameWriter frames)
     {
         HasBegun = true;
-        if (channel.HasEnded)
+        if (HasEnded)
         {
             message.ReturnUnseen();
             return false;

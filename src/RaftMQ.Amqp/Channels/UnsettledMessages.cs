@@ -9,7 +9,7 @@ namespace RaftMQ.Amqp.Channels;
 /// Counts the memory of the table. No other limit bounds the table, because a delivery tag stays here even after its queue is
 /// deleted.
 /// </param>
-internal sealed class UnsettledMessages(ChannelMemory memory, TimeProvider clock)
+internal sealed class UnsettledMessages(ByteBudget.Holder memory, TimeProvider clock) : IDisposable
 {
     /// <summary>The memory of one entry of the table, including its hash bucket.</summary>
     private const int PlaceBytes = 72;
@@ -23,8 +23,8 @@ internal sealed class UnsettledMessages(ChannelMemory memory, TimeProvider clock
 
     private readonly Lock _gate = new();
     private readonly Dictionary<ulong, UnsettledMessage> _byTag = new(KeyedHash.ComparerOf<ulong>());
+    private readonly Reservation _memory = memory.Reserve(MemoryUse.Buffered);
     private ulong _last;
-    private int _countedCapacity;
 
     /// <summary>The lowest delivery tag that may be unsettled. All lower tags are settled.</summary>
     private ulong _lowest = 1;
@@ -123,11 +123,23 @@ internal sealed class UnsettledMessages(ChannelMemory memory, TimeProvider clock
         }
     }
 
+    /// <summary>Forgets all messages. Paused publishes and the outbox may keep the channel in memory after its end.</summary>
+    public void Dispose()
+    {
+        lock (_gate)
+        {
+            _byTag.Clear();
+            _byTag.TrimExcess();
+            _memory.Dispose();
+        }
+    }
+
     private bool Remove(ulong tag, out UnsettledMessage message)
     {
         bool isFound = _byTag.Remove(tag, out message);
         int capacity = _byTag.Capacity;
-        if (_byTag.Count < capacity / 4 && capacity > ScarceKeptCapacity && (capacity > KeptCapacity || memory.IsScarce))
+        if (_byTag.Count < capacity / 4 && capacity > ScarceKeptCapacity
+            && (capacity > KeptCapacity || memory.Level >= MemoryLevel.Scarce))
         {
             _byTag.TrimExcess(2 * _byTag.Count);
             CountCapacity();
@@ -136,14 +148,7 @@ internal sealed class UnsettledMessages(ChannelMemory memory, TimeProvider clock
         return isFound;
     }
 
-    private void CountCapacity()
-    {
-        if (_byTag.Capacity != _countedCapacity)
-        {
-            memory.Add((long)(_byTag.Capacity - _countedCapacity) * PlaceBytes);
-            _countedCapacity = _byTag.Capacity;
-        }
-    }
+    private void CountCapacity() => _memory.Resize((long)_byTag.Capacity * PlaceBytes);
 
     /// <summary>
     /// The tags up to <paramref name="last"/> that may be unsettled, in order. A long range is not enumerated, because the client

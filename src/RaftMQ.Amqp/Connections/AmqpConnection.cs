@@ -1,7 +1,7 @@
 namespace RaftMQ.Amqp.Connections;
 
 /// <summary>The connection of one client. Opens and closes the connection, and holds the state that its channels share.</summary>
-internal sealed class AmqpConnection : IConnectedClient, IDisposable
+internal sealed class AmqpConnection : ClientConnection
 {
     private const int ConfirmsPollMs = 5;
 
@@ -11,21 +11,15 @@ internal sealed class AmqpConnection : IConnectedClient, IDisposable
     /// </summary>
     private const int EndSessionMs = 500;
 
-    private static readonly byte[] ProtocolHeader = [(byte)'A', (byte)'M', (byte)'Q', (byte)'P', 0, 0, 9, 1];
+    /// <summary>The maximum number of ticks without input from the client. Four ticks are two heartbeat intervals.</summary>
+    private const int MaxSilentTicks = 4;
+
+    private static readonly byte[] Heartbeat = [(byte)FrameType.Heartbeat, 0, 0, 0, 0, 0, 0, Frame.End];
     private static readonly ReadOnlyMemory<byte> CloseOkFrame = FrameWriter.Method(0, AmqpMethod.ConnectionCloseOk);
 
-    private readonly ConnectionContext _socket;
-    private readonly CancellationToken _socketClosed;
-    private volatile bool _hasCloseOk;
-    private readonly ILogger _logger;
     private readonly FrameReader _frames;
-    private readonly Lock _gate = new();
-
-    /// <summary>Aborts a client that takes too long to log in or to disconnect.</summary>
-    private readonly ITimer _deadline;
-
-    /// <summary>The loop of the outbox.</summary>
-    private Task _sending = Task.CompletedTask;
+    private volatile bool _hasCloseOk;
+    private int _unconfirmedPublishes;
 
     /// <summary>Completes when the node's <c>connection.close</c> is in the outbox.</summary>
     private Task _closing = Task.CompletedTask;
@@ -36,44 +30,22 @@ internal sealed class AmqpConnection : IConnectedClient, IDisposable
     /// <summary>The entry in the broker's list of clients. Null until the connection is open and counts for the limits.</summary>
     private ListedClient? _listed;
 
-    /// <summary>
-    /// When the handshake began, plus the time in which the client has waited for this node. See <see cref="Clocks.NowMs"/>.
-    /// </summary>
-    private long _handshakeBeganMs;
-
-    public AmqpConnection(ConnectionContext socket, AmqpHandler handler, ILogger logger)
+    public AmqpConnection(ConnectionContext socket, AmqpHandler handler)
+        : base(socket, handler)
     {
-        (_socket, _socketClosed, Handler, _logger) = (socket, socket.ConnectionClosed, handler, logger);
-        Errors = new ConnectionErrors(handler.Broker.ClientErrors, socket.RemoteEndPoint);
-        Traffic = new Traffic(Clock);
-        Memory = handler.Broker.Memory.Open(Options.ConnectionBytes, OnEvicted);
-        Outbox = new Outbox(Memory);
-        _frames = new FrameReader(socket.Transport.Input, this);
-        _handshakeBeganMs = Clock.NowMs();
-        _deadline = Clock.CreateTimer(
-            _ => Abort("the client took too long to open the connection", isRoutine: Errors.User is null), null,
-            TimeSpan.FromMilliseconds(Options.HandshakeMs), Timeout.InfiniteTimeSpan);
+        Handler = handler;
+        Channels = new ChannelDispatcher(this);
+        _frames = new FrameReader(this);
     }
 
     public AmqpHandler Handler { get; }
 
     public AmqpOptions Options => Handler.Options;
 
-    public TimeProvider Clock => Handler.Broker.Clock;
-
-    public Outbox Outbox { get; }
-
-    public ByteBudget.Holder Memory { get; }
-
-    public ConnectionErrors Errors { get; }
-
-    public Traffic Traffic { get; }
+    public ChannelDispatcher Channels { get; }
 
     /// <summary>The counters of all clients of this node.</summary>
     public ClientCounters Counters => Handler.Broker.Clients.Counters;
-
-    /// <summary>The session with the broker. Null until the handshake has opened the virtual host.</summary>
-    public ConnectedSession Session { get; set; } = null!;
 
     public int MaxFrameBytes { get; set; }
 
@@ -93,38 +65,19 @@ internal sealed class AmqpConnection : IConnectedClient, IDisposable
     public bool AlwaysSharesPrefetch { get; set; }
 
     /// <inheritdoc cref="IListedClient.PublishesWithoutConfirms"/>
-    public bool PublishesWithoutConfirms { get; private set; }
-
-    public bool HasEnded { get; private set; }
-
-    bool IConnectedClient.IsDisconnected => HasEnded || Outbox.IsBroken || _socketClosed.IsCancellationRequested;
-
-    string IClientConnection.Protocol => "amqp";
-
-    object IClientConnection.Id => Memory;
-
-    /// <summary>Never cancelled: a method that the client has sent is executed even if the client disconnects.</summary>
-    CancellationToken IClientConnection.Aborted => CancellationToken.None;
-
-    public void Dispose()
-    {
-        _deadline.Dispose();
-        _frames.RemoveChannels();
-        Memory.Dispose();
-        Session?.Close();
-    }
+    public bool PublishesWithoutConfirms => _unconfirmedPublishes != 0;
 
     /// <param name="stopping">Cancelled when the node accepts no more clients.</param>
     public async Task RunAsync(CancellationToken stopping)
     {
-        _sending = SendAsync();
+        StartSending();
         using CancellationTokenRegistration stop = stopping.Register(
-            () => Close(new AmqpException(ReplyCode.ConnectionForced, Refusals.Stopping) { IsRoutine = true }));
+            () => Close(new AmqpException(ReplyCode.ConnectionForced, ProtocolHandler.Stopping) { IsRoutine = true }));
         try
         {
             // Without a leader, close the socket before connection.start. If the socket closes later in the handshake, clients
             // report a wrong password.
-            if (await IsAmqpAsync() && await StopHandshakeClockAsync(Handler.Broker.ReachesLeaderAsync))
+            if (await Handshake.IsAmqpAsync(this) && await StopHandshakeClockAsync(Handler.Broker.ReachesLeaderAsync))
             {
                 await ServeAsync();
             }
@@ -145,17 +98,6 @@ internal sealed class AmqpConnection : IConnectedClient, IDisposable
         {
             await EndAsync();
         }
-    }
-
-    /// <summary>Awaits work of this node during the handshake. That time does not count against the client.</summary>
-    public async Task<T> StopHandshakeClockAsync<T>(Func<Task<T>> work)
-    {
-        long usedMs = Clock.NowMs() - _handshakeBeganMs;
-        AbortAfterIfOpen(Timeout.Infinite);
-        T result = await work();
-        _handshakeBeganMs = Clock.NowMs() - usedMs;
-        AbortAfterIfOpen((int)Math.Max(0, Options.HandshakeMs - usedMs));
-        return result;
     }
 
     /// <summary>Awaits a request of the session. If the request is refused, translates the refusal into an AMQP error.</summary>
@@ -195,15 +137,22 @@ internal sealed class AmqpConnection : IConnectedClient, IDisposable
         }
     }
 
-    /// <summary>Lets the reader wait until a reply is written, or nothing more can be.</summary>
-    public Task WhenWrittenAsync(GetReply? reply) => reply is { Written.IsCompleted: false }
-        ? _frames.WaitForClientAsync(Task.WhenAny(reply.Written, _sending)) : Task.CompletedTask;
+    /// <summary>Lets a busy channel wait until a reply is written, or nothing more can be. Only the client can end that.</summary>
+    public async ValueTask WhenWrittenAsync(GetReply? reply)
+    {
+        if (reply is { Written.IsCompleted: false })
+        {
+            EndWaitingForNode();
+            await Task.WhenAny(reply.Written, Sending);
+            BeginWaitingForNode();
+        }
+    }
 
     /// <summary>Waits for the replies to the gets of a client that has closed the connection, for a limited time.</summary>
     public async Task WhenLastGetsWrittenAsync()
     {
-        IEnumerable<Task> replies = _frames.Channels.Select(channel => channel.LastGet?.Written).OfType<Task>();
-        Task written = Task.WhenAny(Task.WhenAll(replies), _sending);
+        IEnumerable<Task> replies = Channels.Open.Select(channel => channel.LastGet?.Written).OfType<Task>();
+        Task written = Task.WhenAny(Task.WhenAll(replies), Sending);
         await written.WaitAsync(TimeSpan.FromMilliseconds(Options.LeaveMs), Clock)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (!written.IsCompleted)
@@ -212,8 +161,18 @@ internal sealed class AmqpConnection : IConnectedClient, IDisposable
         }
     }
 
-    /// <inheritdoc cref="FrameReader.BeginUploadAsync"/>
-    public ValueTask<Upload> BeginUploadAsync(long bytes) => _frames.BeginUploadAsync(bytes);
+    /// <summary>Counts this connection, or a new channel of it, against the quotas.</summary>
+    /// <exception cref="AmqpException">A limit is reached.</exception>
+    public async ValueTask AddToQuotaAsync(Resource resource)
+    {
+        if (await Handler.Quotas.TryAddAsync(Session, resource) is { } refusal)
+        {
+            throw new AmqpException(ReplyCode.NotAllowed, refusal)
+            {
+                Method = resource == Resource.Channels ? AmqpMethod.ChannelOpen : AmqpMethod.ConnectionOpen,
+            };
+        }
+    }
 
     /// <param name="what">The subject of the request, for example "queue 'a'".</param>
     public AmqpException RefusalOf(Problem problem, string what) =>
@@ -222,59 +181,44 @@ internal sealed class AmqpConnection : IConnectedClient, IDisposable
     /// <summary>Warns that the client publishes without confirms, and so would not notice a lost message.</summary>
     public void RecordUnconfirmedPublish()
     {
-        PublishesWithoutConfirms = true;
-        if (Handler.UnconfirmedWarnings.TryTake(out int suppressed))
+        if (Interlocked.Exchange(ref _unconfirmedPublishes, 1) == 0 && Handler.UnconfirmedWarnings.TryTake(out int suppressed))
         {
-            Log.WithoutConfirms(_logger, _listed!.Remote, Session.Caller.Login.User, suppressed);
+            Log.WithoutConfirms(Handler.Logger, _listed!.Remote, Session.Caller.Login.User, suppressed);
+        }
+    }
+
+    /// <summary>Records a <c>channel.close</c> or a <c>connection.close</c> of the node.</summary>
+    public void RecordError(string kind, AmqpException reason)
+    {
+        RefusalCounters.RecordAmqpError((int)reason.Code);
+        if (!reason.IsRecorded)
+        {
+            Errors.Record(Describe(kind, reason) with { Routine = reason.IsRoutine });
         }
     }
 
     /// <summary>Sends <c>connection.close</c>, at most once. Thread-safe.</summary>
-    public void Close(AmqpException reason)
+    public void Close(AmqpException reason) => End(() =>
     {
-        lock (_gate)
-        {
-            if (!HasEnded)
-            {
-                Errors.Record(ClientErrorReport.ConnectionClosed, reason);
-                (HasEnded, _closedWith) = (true, reason.Code);
-                _closing = SendCloseAsync(reason);
-            }
-        }
-    }
+        RecordError(ClientErrorReport.ConnectionClosed, reason);
+        _closedWith = reason.Code;
+        _closing = SendCloseAsync(reason);
+    });
 
-    public void Close(SessionEnd reason) => Close(Refusals.Of(reason, Session));
+    public override void Close(SessionEnd reason) => Close(Refusals.Of(reason, Session));
 
-    /// <summary>Closes the socket. The client does not learn the reason.</summary>
-    public void Abort(string reason, bool isRoutine = false)
-    {
-        if (!HasEnded)
-        {
-            Errors.RecordAbort(reason, isRoutine);
-        }
+    public override ClientErrorReport DescribeRefusedLogin(in Credentials shown, Problem problem) =>
+        Describe(ClientErrorReport.LoginRefused, new AmqpException(ReplyCode.AccessRefused, problem.What ?? problem.Text));
 
-        _socket.Abort(new ConnectionAbortedException(reason));
-    }
-
-    public void Fail(Exception error)
-    {
-        Log.InternalError(_logger, error);
-        Close(new AmqpException(ReplyCode.InternalError, Refusals.InternalError));
-    }
-
-    ClientErrorReport IClientConnection.DescribeRefusedLogin(in Credentials shown, Problem problem) =>
-        Errors.Describe(ClientErrorReport.LoginRefused, new AmqpException(ReplyCode.AccessRefused, problem.What ?? problem.Text));
-
-    void IConnectedClient.OnBlocked(string shortage)
+    public override void OnBlocked(string reason)
     {
         if (WantsBlocked)
         {
-            string reason = $"low on {shortage}; empty some queues, or lower the retention of streams";
             Outbox.Send(FrameWriter.Method(0, AmqpMethod.ConnectionBlocked, writer => writer.ShortText(reason)));
         }
     }
 
-    void IConnectedClient.OnUnblocked()
+    public override void OnUnblocked()
     {
         if (WantsBlocked && !HasEnded)
         {
@@ -282,73 +226,40 @@ internal sealed class AmqpConnection : IConnectedClient, IDisposable
         }
     }
 
-    void IConnectedClient.OnUnread()
+    protected override void CloseForLackOfMemory() => Close(Refusals.Of(Memory));
+
+    protected override void CloseAfterInternalError() => Close(new AmqpException(ReplyCode.InternalError, Refusals.InternalError));
+
+    protected override void Dispose(bool disposing)
     {
-        _frames.GiveUpGrant();
-        foreach (AmqpChannel channel in _frames.Channels)
-        {
-            channel.SendSettlements();
-        }
+        Channels.Dispose();
+        base.Dispose(disposing);
     }
 
-    private static bool IsDisconnect(Exception error) =>
-        error is IOException or ConnectionAbortedException or OperationCanceledException;
-
-    private async Task SendAsync()
-    {
-        try
-        {
-            await Outbox.RunAsync(_socket.Transport.Output, LoadPayloadsAsync, reason => Abort(reason));
-        }
-        catch (Exception error) when (error is not (IOException or OperationCanceledException))
-        {
-            Log.InternalError(_logger, error);
-            Abort("an internal error");
-        }
-    }
-
-    private async Task LoadPayloadsAsync(List<ConsumerMessage> messages)
-    {
-        MessageContent?[] payloads = await Session.Consumers.LoadPayloadsAsync([.. messages.Select(message => message.Delivery)]);
-        for (int i = 0; i < payloads.Length; i++)
-        {
-            messages[i].SetPayload(payloads[i]);
-        }
-    }
-
-    /// <summary>
-    /// Reads the protocol header, and returns whether it is that of AMQP 0-9-1. If not, sends the correct header to the client,
-    /// as the specification requires.
-    /// </summary>
-    private async Task<bool> IsAmqpAsync()
-    {
-        PipeReader input = _socket.Transport.Input;
-        ReadResult read = await input.ReadAtLeastAsync(ProtocolHeader.Length);
-        byte[] first = read.Buffer.Slice(0, Math.Min(read.Buffer.Length, ProtocolHeader.Length)).ToArray();
-        bool isAmqp = first.SequenceEqual(ProtocolHeader);
-        input.AdvanceTo(isAmqp ? read.Buffer.GetPosition(ProtocolHeader.Length) : read.Buffer.End);
-        if (!isAmqp)
-        {
-            Outbox.Send(ProtocolHeader);
-            Errors.RecordWrongHeader(first);
-        }
-
-        return isAmqp;
-    }
+    private ClientErrorReport Describe(string kind, AmqpException reason) =>
+        Errors.Describe(kind, reason.ReplyText) with { Code = (int)reason.Code };
 
     private async Task ServeAsync()
     {
-        var handshake = new Handshake(this, _frames, _socket);
+        var handshake = new Handshake(this, _frames, Socket);
         await handshake.RunAsync();
         Outbox.Time = Memory.Time;
         using CancellationTokenRegistration cutOff = Session.CloseWhenCutOff();
         AbortAfterIfOpen(Timeout.Infinite);
-        await Handler.Quotas.AddAsync(Session, Resource.Connections);
-        _listed = new ListedClient(this, handshake, _socket, _frames);
-        _socket.Features.Get<ConnectionGate.Handshake>()?.Dispose();
+        await AddToQuotaAsync(Resource.Connections);
+        _listed = new ListedClient(this, handshake, Socket);
+        Socket.Features.Get<ConnectionGate.Handshake>()?.Dispose();
         Outbox.Send(FrameWriter.Method(0, AmqpMethod.ConnectionOpenOk, writer => writer.Octet(0)));
+        await using var timers = new ConnectionTimers(this, new ConsumerTimeouts(this).CheckAsync);
+        if (handshake.HeartbeatSeconds is > 0 and int seconds)
+        {
+            timers.KeepAlive(
+                TimeSpan.FromSeconds(seconds / 2.0), MaxSilentTicks, Heartbeat,
+                $"missed heartbeats from client, timeout: {seconds}s; the network has failed, or the client is too busy "
+                + "to send heartbeats");
+        }
+
         Handler.Broker.Clients.Add(_listed);
-        await using var timers = new ConnectionTimers(this, _frames, handshake.HeartbeatSeconds);
         try
         {
             await _frames.RunAsync();
@@ -360,35 +271,19 @@ internal sealed class AmqpConnection : IConnectedClient, IDisposable
     }
 
     /// <summary>
-    /// Closes the connection to free its memory. A client that does not read is aborted at once: it cannot receive the reason,
-    /// and would keep its memory until the deadline.
-    /// </summary>
-    private void OnEvicted()
-    {
-        Close(Refusals.Of(Memory));
-        _socket.Transport.Input.CancelPendingRead();
-        if (Memory.BlockedSince != 0)
-        {
-            Abort(Outbox.NotRead);
-        }
-    }
-
-    /// <summary>
     /// Sends <c>connection.close</c>. With the code 320 (connection-forced), waits briefly for the pending confirms first.
     /// Otherwise the client would publish those messages again.
     /// </summary>
     private async Task SendCloseAsync(AmqpException reason)
     {
         long began = Clock.GetTimestamp();
-        while (reason.Code == ReplyCode.ConnectionForced && _frames.Channels.Any(channel => channel.HasPendingConfirms)
+        while (reason.Code == ReplyCode.ConnectionForced && Channels.Open.Any(channel => channel.HasPendingConfirms)
             && !Session.IsCutOff && Clock.GetElapsedTime(began).TotalMilliseconds < Options.LastConfirmsMs)
         {
             await Task.Delay(TimeSpan.FromMilliseconds(ConfirmsPollMs), Clock);
         }
 
-        // While a method waits for the cluster, nobody reads the client's connection.close-ok.
-        bool isStuck = _listed is not null && Session.IsCutOff && !_frames.WaitsForClient;
-        AbortAfter(isStuck ? EndSessionMs : Options.LeaveMs);
+        AbortAfter(Options.LeaveMs);
         Outbox.Send(reason.ToCloseFrame(0, reason.Method));
     }
 
@@ -401,12 +296,11 @@ internal sealed class AmqpConnection : IConnectedClient, IDisposable
             Handler.Quotas.Remove(Session, Resource.Connections);
         }
 
-        await Task.WhenAll(_frames.Channels.Select(channel => channel.EndWithConnectionAsync()));
-        lock (_gate)
-        {
-            HasEnded = true;
-        }
-
+        // A client that has sent connection.close or close-ok reads all that the node has written.
+        await Channels.WhenIdleAsync();
+        bool isRead = _frames.LastMethod != AmqpMethod.None;
+        await Task.WhenAll(Channels.Open.Select(channel => channel.EndWithConnectionAsync(isRead)));
+        End();
         await _closing;
 
         // The connection is lost if the client did not close it. A close with one of the two reply codes below does not count as
@@ -416,15 +310,15 @@ internal sealed class AmqpConnection : IConnectedClient, IDisposable
         if (isLost)
         {
             // The outbox first returns the unsent messages, so that they do not count as failed deliveries.
-            await Task.WhenAll(_frames.Channels.Select(channel => channel.StopDeliveriesAsync()));
+            await Task.WhenAll(Channels.Open.Select(channel => channel.StopDeliveriesAsync()));
             CompleteOutbox();
-            await _sending.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Sending.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
         if (_listed is not null)
         {
             await Session.EndAsync();
-            _frames.RemoveChannels();
+            Channels.Dispose();
         }
 
         if (_frames.LastMethod == AmqpMethod.ConnectionClose)
@@ -433,7 +327,7 @@ internal sealed class AmqpConnection : IConnectedClient, IDisposable
         }
 
         CompleteOutbox();
-        await Task.WhenAll(_sending, lingering).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await Task.WhenAll(Sending, lingering).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
     private void CompleteOutbox()
@@ -449,7 +343,7 @@ internal sealed class AmqpConnection : IConnectedClient, IDisposable
     /// </summary>
     private async Task LingerAsync()
     {
-        PipeReader input = _socket.Transport.Input;
+        PipeReader input = Socket.Transport.Input;
         _hasCloseOk = _frames.LastMethod == AmqpMethod.ConnectionCloseOk;
         bool maySend = _closedWith is not null || _frames.LastMethod == AmqpMethod.ConnectionClose;
         try
@@ -476,22 +370,8 @@ internal sealed class AmqpConnection : IConnectedClient, IDisposable
             // The client has disconnected.
         }
 
-        // Free an incomplete frame now. Its grant has ended, and the end of the session takes a commit.
+        // Free an incomplete frame now. The end of the session takes a commit.
         await input.CompleteAsync();
+        Input.Dispose();
     }
-
-    /// <summary>A connection that is closing keeps its deadline.</summary>
-    private void AbortAfterIfOpen(int milliseconds)
-    {
-        lock (_gate)
-        {
-            if (!HasEnded)
-            {
-                AbortAfter(milliseconds);
-            }
-        }
-    }
-
-    private void AbortAfter(int milliseconds) =>
-        _deadline.Change(TimeSpan.FromMilliseconds(milliseconds), Timeout.InfiniteTimeSpan);
 }

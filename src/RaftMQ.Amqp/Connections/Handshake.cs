@@ -10,6 +10,13 @@ internal sealed class Handshake(AmqpConnection connection, FrameReader frames, C
     /// </summary>
     private const int FirstFrameBytes = 8_192;
 
+    private const byte TlsHandshake = 22;
+
+    private static readonly byte[] ProtocolHeader = [.. "AMQP"u8, 0, 0, 9, 1];
+
+    /// <summary>The header of AMQP 0-9. Perl's clients send it, but speak 0-9-1. RabbitMQ accepts that.</summary>
+    private static readonly byte[] OlderProtocolHeader = [.. "AMQP"u8, 1, 1, 0, 9];
+
     /// <summary>The server's capabilities. Clients look for these names.</summary>
     private static readonly string[] Capabilities =
     [
@@ -27,6 +34,26 @@ internal sealed class Handshake(AmqpConnection connection, FrameReader frames, C
 
     /// <summary>The properties that the client has sent in <c>connection.start-ok</c>.</summary>
     public FieldTable ClientProperties { get; private set; }
+
+    /// <summary>
+    /// Reads the protocol header, and returns whether it is that of AMQP 0-9-1. If not, sends the correct header to the client,
+    /// as the specification requires.
+    /// </summary>
+    public static async Task<bool> IsAmqpAsync(AmqpConnection connection)
+    {
+        PipeReader input = connection.Socket.Transport.Input;
+        ReadResult read = await input.ReadAtLeastAsync(ProtocolHeader.Length);
+        byte[] first = read.Buffer.Slice(0, Math.Min(read.Buffer.Length, ProtocolHeader.Length)).ToArray();
+        bool isAmqp = first.SequenceEqual(ProtocolHeader) || first.SequenceEqual(OlderProtocolHeader);
+        input.AdvanceTo(isAmqp ? read.Buffer.GetPosition(ProtocolHeader.Length) : read.Buffer.End);
+        if (!isAmqp)
+        {
+            connection.Outbox.Send(ProtocolHeader);
+            RecordWrongHeader(connection.Errors, first);
+        }
+
+        return isAmqp;
+    }
 
     /// <summary>Runs the handshake. When the task completes, the caller may send <c>connection.open-ok</c>.</summary>
     /// <exception cref="AmqpException">The client may not connect.</exception>
@@ -60,6 +87,28 @@ internal sealed class Handshake(AmqpConnection connection, FrameReader frames, C
         }
 
         connection.MaxFrameBytes = maxFrameBytes;
+    }
+
+    private static void RecordWrongHeader(ConnectionErrors errors, ReadOnlySpan<byte> first)
+    {
+        if (first.StartsWith("PROXY "u8) || first.StartsWith("\r\n\r\n\0"u8))
+        {
+            errors.RecordAbort(
+                "the client began with a PROXY header; if it is your load balancer, add it to proxyProtocol.amqpFrom");
+        }
+        else if (first.StartsWith("AMQP"u8))
+        {
+            errors.RecordAbort("the client speaks another version of AMQP; use a library for AMQP 0-9-1");
+        }
+        else if (first.StartsWith(TlsHandshake))
+        {
+            errors.RecordAbort("the client began with TLS, but this port has none; use amqp:// instead of amqps://");
+        }
+        else if (!first.IsEmpty)
+        {
+            // Health checks and port scanners do this.
+            errors.RecordAbort("the client does not speak AMQP; check its port", isRoutine: true);
+        }
     }
 
     private FieldTable ServerProperties() => FieldTable.Of(

@@ -3,12 +3,13 @@ using Microsoft.AspNetCore.Connections.Features;
 namespace RaftMQ.Amqp.Connections;
 
 /// <summary>An open connection, as the management API shows it.</summary>
-internal sealed class ListedClient(AmqpConnection connection, Handshake handshake, ConnectionContext socket, FrameReader frames)
-    : IListedClient
+internal sealed class ListedClient(AmqpConnection connection, Handshake handshake, ConnectionContext socket) : IListedClient
 {
     private static readonly IPEndPoint Unknown = new(IPAddress.None, 0);
 
     public string Name => field ??= $"{Remote} -> {Local}";
+
+    public string Protocol => connection.Protocol;
 
     public uint Session => connection.Session.Id;
 
@@ -32,19 +33,19 @@ internal sealed class ListedClient(AmqpConnection connection, Handshake handshak
 
     public int MaxFrameBytes => connection.MaxFrameBytes;
 
-    public IReadOnlyList<int> Channels => [.. frames.Channels.Select(channel => (int)channel.Number).Order()];
+    public IReadOnlyList<int> Channels => [.. connection.Channels.Open.Select(channel => (int)channel.Number).Order()];
 
     public bool PublishesWithoutConfirms => connection.PublishesWithoutConfirms;
 
     public (double Published, double Delivered) Rates => connection.Traffic.Rates;
 
-    public ChannelDetails? DescribeChannel(int number) => frames.Find(number)?.Describe();
+    public ChannelDetails? DescribeChannel(int number) => connection.Channels.Find(number)?.Describe();
 
     public IEnumerable<ConsumerDetails> ConsumersOf(int channel, uint fromId) =>
-        frames.Find(channel)?.DescribeConsumers(fromId) ?? [];
+        connection.Channels.Find(channel)?.DescribeConsumers(fromId) ?? [];
 
     public void Close(string reason) =>
         connection.Close(new AmqpException(ReplyCode.ConnectionForced, reason) { IsRoutine = true });
 
-    public bool CloseChannel(int number, string reason) => frames.RequestClose(number, reason, isRoutine: true);
+    public bool CloseChannel(int number, string reason) => connection.Channels.RequestClose(number, reason, isRoutine: true);
 }

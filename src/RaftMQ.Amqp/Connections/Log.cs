@@ -2,14 +2,6 @@ namespace RaftMQ.Amqp.Connections;
 
 internal static partial class Log
 {
-    [LoggerMessage(LogLevel.Error, "An AMQP connection was closed because of an internal error")]
-    public static partial void InternalError(ILogger logger, Exception error);
-
-    [LoggerMessage(
-        LogLevel.Warning,
-        "the AMQP port {Address} cannot be opened again: {Reason}; stop the process that uses it; this node keeps trying")]
-    public static partial void CannotListenAgain(ILogger logger, EndPoint address, string reason);
-
     [LoggerMessage(
         LogLevel.Warning,
         "the AMQP client at {Remote} (user {User}) publishes without confirms, so it can lose messages without an error when a "

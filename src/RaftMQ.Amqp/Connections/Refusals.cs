@@ -3,7 +3,6 @@ namespace RaftMQ.Amqp.Connections;
 /// <summary>Translates the broker's problems into the reply codes and texts that AMQP clients know.</summary>
 internal static class Refusals
 {
-    public const string Stopping = "this node is stopping; connect to another one";
     public const string InternalError = "an internal error; see the log of the node";
 
     private const string NoLeader = "the cluster has no leader at the moment; connect again";
@@ -49,7 +48,7 @@ internal static class Refusals
         [Reason.NotAMember] = NoLeader,
         [Reason.Standby] = "this node is a standby; connect to another node",
         [Reason.NotLeader] = "the node cannot do this now; try again",
-        [Reason.Stopping] = Stopping,
+        [Reason.Stopping] = ProtocolHandler.Stopping,
         [Reason.OutcomeUnknown] = "timed out; the last method may have been executed",
         [Reason.Overloaded] = "the node is overloaded; try again",
         [Reason.DiskFull] = DiskFull,
@@ -81,7 +80,7 @@ internal static class Refusals
         _ => throw new ArgumentOutOfRangeException(nameof(end)),
     };
 
-    /// <summary>The error for a client that gets no memory, or is evicted.</summary>
+    /// <summary>The error for a client that is evicted, or cannot get in under pressure.</summary>
     public static AmqpException Of(ByteBudget.Holder memory) =>
         new(ReplyCode.ResourceError,
             $"{memory.Shortage}; let the client read deliveries, acknowledge and commit sooner, or try again later");

@@ -60,10 +60,6 @@ internal readonly record struct Frame(FrameType Type, ushort Channel, ReadOnlyMe
         buffer = buffer.Slice(frameBytes);
         return true;
     }
-
-    /// <summary>The size of the payload of an incomplete frame; 0 if its header is incomplete, too.</summary>
-    public static int PayloadBytesOf(in ReadOnlySequence<byte> begun) => begun.Length >= HeaderBytes
-        && new SequenceReader<byte>(begun.Slice(LengthAt)) is var reader && reader.TryReadBigEndian(out int bytes) ? bytes : 0;
 }
 
 /// <summary>The kinds of frames (AMQP 0-9-1, section 4.2.3).</summary>

@@ -4,6 +4,7 @@ namespace RaftMQ.Broker.Cluster;
 public sealed class ClientDirectory
 {
     private readonly ConcurrentDictionary<string, IListedClient> _clients = [];
+    private readonly ConcurrentDictionary<string, int> _countsByProtocol = [];
 
     /// <summary>All clients, in the order of their names.</summary>
     public IReadOnlyList<IListedClient> All => [.. _clients.Values.OrderBy(client => client.Name, StringComparer.Ordinal)];
@@ -15,9 +16,23 @@ public sealed class ClientDirectory
 
     public int Count => _clients.Count;
 
-    public void Add(IListedClient client) => _clients[client.Name] = client;
+    /// <summary>The number of clients of each protocol that <see cref="AddProtocol"/> has named.</summary>
+    public IReadOnlyDictionary<string, int> CountsByProtocol => _countsByProtocol;
 
-    public void Remove(IListedClient client) => _clients.TryRemove(KeyValuePair.Create(client.Name, client));
+    public void AddProtocol(string protocol) => _countsByProtocol.TryAdd(protocol, 0);
+
+    public void Add(IListedClient client)
+    {
+        _clients[client.Name] = client;
+        _countsByProtocol.AddOrUpdate(client.Protocol, 1, static (_, count) => count + 1);
+    }
+
+    /// <summary>Call this once for each <see cref="Add"/>.</summary>
+    public void Remove(IListedClient client)
+    {
+        _clients.TryRemove(KeyValuePair.Create(client.Name, client));
+        _countsByProtocol.AddOrUpdate(client.Protocol, 0, static (_, count) => count - 1);
+    }
 
     internal IListedClient? Find(string name) => _clients.GetValueOrDefault(name);
 }
@@ -27,6 +42,9 @@ public interface IListedClient
 {
     /// <summary>The remote and the local address, for example <c>127.0.0.1:51738 -> 127.0.0.1:5672</c>.</summary>
     string Name { get; }
+
+    /// <inheritdoc cref="IClientConnection.Protocol"/>
+    string Protocol { get; }
 
     /// <summary>The id of the client's session. No other open session of this node has the same id.</summary>
     uint Session { get; }

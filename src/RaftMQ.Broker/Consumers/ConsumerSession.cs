@@ -5,7 +5,7 @@ public sealed class ConsumerSession(ConnectedSession session)
 {
     private const int ReplyNameBytes = 12;
 
-    /// <summary>The ids that are reserved for the consumers. Only the reader of the connection uses this set.</summary>
+    /// <summary>The ids that are reserved for the consumers. Each use locks the set.</summary>
     private readonly HashSet<uint> _ids = new(KeyedHash.ComparerOf<uint>());
 
     /// <summary>Creates a subscription. <see cref="Subscription.StartAsync"/> checks the permission and subscribes.</summary>
@@ -74,15 +74,22 @@ public sealed class ConsumerSession(ConnectedSession session)
     internal uint ReserveId()
     {
         uint id = session.Broker.SessionIds.Reserve();
-        _ids.Add(id);
+        lock (_ids)
+        {
+            _ids.Add(id);
+        }
+
         return id;
     }
 
     internal void ReleaseId(uint id)
     {
-        if (_ids.Remove(id))
+        lock (_ids)
         {
-            session.Broker.SessionIds.Release(id);
+            if (_ids.Remove(id))
+            {
+                session.Broker.SessionIds.Release(id);
+            }
         }
     }
 
@@ -90,9 +97,12 @@ public sealed class ConsumerSession(ConnectedSession session)
 
     internal void ReleaseAllIds()
     {
-        foreach (uint id in _ids)
+        lock (_ids)
         {
-            session.Broker.SessionIds.Release(id);
+            foreach (uint id in _ids)
+            {
+                session.Broker.SessionIds.Release(id);
+            }
         }
     }
 }

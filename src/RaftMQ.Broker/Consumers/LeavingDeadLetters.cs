@@ -3,7 +3,7 @@ namespace RaftMQ.Broker.Consumers;
 /// <summary>
 /// Lets a connection wait until its dead letters have left their queues. Some dead letters leave only with a later log entry, and
 /// deleting the queue before that entry would lose them (docs/decisions/0034). So a connection waits before it does anything that
-/// may delete a queue.
+/// may delete a queue. Thread-safe.
 /// </summary>
 internal sealed class LeavingDeadLetters(IQueueService node)
 {
@@ -14,17 +14,24 @@ internal sealed class LeavingDeadLetters(IQueueService node)
 
     private static readonly TimeSpan CheckInterval = TimeSpan.FromMilliseconds(10);
 
+    private readonly Lock _gate = new();
+
     /// <summary>The ids of the queues in which the client has most recently rejected or returned messages.</summary>
     private uint[] _queues = [];
     private Task _settled = Task.CompletedTask;
+    private volatile int _settlements;
 
     /// <summary>Records a settlement. <paramref name="done"/> completes when the settlement is applied.</summary>
     public void OnSettled(in Settle settle, Task done)
     {
         if (settle.Outcome is not (SettleOutcome.Accept or SettleOutcome.Unseen))
         {
-            _settled = done;
-            _queues = _queues.Contains(settle.Queue) ? _queues : [settle.Queue, .. _queues.Take(MaxQueues - 1)];
+            lock (_gate)
+            {
+                _settled = done;
+                _queues = _queues.Contains(settle.Queue) ? _queues : [settle.Queue, .. _queues.Take(MaxQueues - 1)];
+                _settlements++;
+            }
         }
     }
 
@@ -34,16 +41,23 @@ internal sealed class LeavingDeadLetters(IQueueService node)
     /// </summary>
     public async Task WaitAsync(QueueName? deleted = null)
     {
-        uint[] queues = Interlocked.Exchange(ref _queues, []);
+        int settlements = _settlements;
+        uint[] queues = _queues;
         for (int check = 0; (queues.Length > 0 || deleted is not null) && check < MaxChecks; check++)
         {
             await _settled;
             if (!(await node.ReadAsync(AreLeaving, CancellationToken.None)).Value)
             {
-                return;
+                break;
             }
 
             await Task.Delay(CheckInterval, node.Clock);
+        }
+
+        lock (_gate)
+        {
+            // The queues are forgotten only now, because another channel of the connection may have to wait for them, too.
+            _queues = settlements == _settlements ? [] : _queues;
         }
 
         bool AreLeaving(QueueEngine state) => queues.Any(state.IsSendingDeadLetters)

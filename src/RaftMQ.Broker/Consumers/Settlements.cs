@@ -11,7 +11,9 @@ namespace RaftMQ.Broker.Consumers;
 /// </summary>
 public sealed class Settlements
 {
-    private const int MaxReceipts = 1_000;
+    /// <summary>The maximum number of receipts in one request.</summary>
+    internal const int MaxReceipts = 1_000;
+
     private const int KeptCapacity = 16;
     private const int MaxRetrying = 16;
 
@@ -36,6 +38,7 @@ public sealed class Settlements
     /// <summary>The cursors of streams, by id. The table is replaced for each change, and is read without a lock.</summary>
     private ImmutableDictionary<uint, StreamCursor> _cursors = [];
     private uint _lastCursor;
+    private Reservation? _cursorMemory;
 
     internal Settlements(ConnectedSession session) => _session = session;
 
@@ -50,17 +53,10 @@ public sealed class Settlements
         _lingering is { Count: > 0, Done: var done } ? _session.FlushAsync(done) : Task.CompletedTask;
 
     /// <summary>
-    /// Backpressure: waits while the node has no space for the client's earlier requests. Otherwise their retries would fill the
-    /// memory of the connection, and it would be closed.
+    /// Backpressure: whether the next settlement must wait, because the node has no space for the client's earlier requests.
+    /// Otherwise their retries would fill the memory of the connection, and it would be closed.
     /// </summary>
-    public async ValueTask WhenSpaceAsync()
-    {
-        while (_session.Retrying >= MaxRetrying
-            && await _session.WaitUnreadAsync(Task.Delay(PublishPause.Tick, _session.Clock)))
-        {
-            // The loop condition does the waiting.
-        }
-    }
+    public bool MustWait => _session.Retrying >= MaxRetrying;
 
     /// <summary>Settles a message that this session has received. The permission is not checked again.</summary>
     public void Add(in DeliveryReceipt delivery, SettleOutcome outcome)
@@ -114,21 +110,20 @@ public sealed class Settlements
     public Task EndStreamsAsync()
     {
         StreamCursor[] ended = [.. Interlocked.Exchange(ref _cursors, []).Values];
-        _session.Client.Memory.Add(-ended.Length * CursorBytes);
+        _cursorMemory?.Dispose();
         return Task.WhenAll(ended.Select(cursor => cursor.StopAsync()));
     }
 
     /// <summary>
     /// Returns the id for the receipts of a new cursor. Forgets the stopped cursors that are no longer needed.
-    /// Only the reader of the connection calls this method.
+    /// Calls must not overlap.
     /// </summary>
     internal uint Register(StreamCursor cursor)
     {
         ILookup<bool, uint> isNeeded = _cursors.Where(each => each.Value.IsStopped)
             .ToLookup(each => each.Value.IsNeededBeside(cursor), each => each.Key);
-        int before = _cursors.Count;
         _cursors = _cursors.RemoveRange(isNeeded[false].Concat(isNeeded[true].Order().SkipLast(MaxStoppedCursors)));
-        _session.Client.Memory.Add((_cursors.Count + 1 - before) * CursorBytes);
+        (_cursorMemory ??= _session.Client.Memory.Reserve(MemoryUse.Buffered)).Resize((_cursors.Count + 1) * CursorBytes);
         do
         {
             _lastCursor++;

@@ -66,11 +66,14 @@ public sealed class MessageSession(BrokerSession session)
     {
         OperationResult received;
         int backoffMs = 0;
+        using ReceivedBytes? memory = session is not ConnectedSession && session.Connection.Memory is { } holder
+            ? new ReceivedBytes(session.Broker.Memory, holder)
+            : null;
         do
         {
             // The id of a new consumer is in use only after the ids have wrapped around. A retry soon finds a free id.
             Receive receive = session.ToReceive(queue, options, hasKey: key is not null) with { MaxBytes = MaxReceivedBytes };
-            QueueRequest request = session.Encode(receive, session.StoredKeyOf(key));
+            QueueRequest request = session.Encode(receive, session.StoredKeyOf(key)) with { BodyReservation = memory };
             received = options.WaitMs == 0 || options.StopWaiting.IsCancellationRequested
                 ? await session.SubmitAsync(request, session.Aborted)
                 : await LongPollAsync(
@@ -202,7 +205,6 @@ public sealed class MessageSession(BrokerSession session)
         }
         catch (ProblemException)
         {
-            session.Node.Release(result);
             await SettleForClientAsync(result, SettleOutcome.Unseen);
             throw;
         }
@@ -305,7 +307,6 @@ public sealed class MessageSession(BrokerSession session)
         }
         finally
         {
-            session.Node.Release(received);
             Task requeued = SettleForClientAsync(received, key is null ? lastOutcome : null);
 
             // The client does not wait for an acknowledgement, but its next request must find requeued messages.

@@ -82,8 +82,12 @@ public sealed partial class Backpressure(ILogger logger, TimeProvider clock)
         }
     }
 
-    /// <summary>A full buffer only follows from another shortage, which the paused publishers report themselves.</summary>
-    private static bool IsOutage(string shortage) => shortage is not (PublishPause.LimitOfVirtualHost or PublishPause.FullBuffer);
+    /// <summary>
+    /// A full buffer only follows from another shortage, which the paused publishers report themselves. While large messages wait
+    /// for each other, small messages still pass.
+    /// </summary>
+    private static bool IsOutage(string shortage) =>
+        shortage is not (PublishPause.LimitOfVirtualHost or PublishPause.FullBuffer or PublishPause.IncomingMemory);
 
     private static string TextOfBlock(string shortage) => $"blocks publishers, because it is low on {shortage}";
 

@@ -15,13 +15,14 @@ internal sealed class PausedPublishes : IDisposable
     /// <summary>The memory that is counted for the publisher's loop and its retry, in bytes.</summary>
     private const int OwnerBytes = 16 * 1024;
 
-    private readonly PublishPause _pause;
+    private readonly Reservation _memory;
     private readonly Queue<(Publish Publish, int Bytes)> _messages = new();
 
-    public PausedPublishes(PublishPause pause)
+    /// <param name="memory">The publisher's reservation for <see cref="MemoryUse.Paused"/>.</param>
+    public PausedPublishes(Reservation memory)
     {
-        _pause = pause;
-        pause.Count(OwnerBytes);
+        _memory = memory;
+        memory.Add(OwnerBytes);
     }
 
     public int Count => _messages.Count;
@@ -35,7 +36,7 @@ internal sealed class PausedPublishes : IDisposable
     public void Dispose()
     {
         Remove(Count);
-        _pause.Count(-OwnerBytes);
+        _memory.Release(OwnerBytes);
     }
 
     /// <summary>Adds the messages of a list, except for the first <paramref name="skip"/>.</summary>
@@ -48,7 +49,7 @@ internal sealed class PausedPublishes : IDisposable
         }
 
         // A list that was never submitted is counted already.
-        _pause.Count(list.IsSubmitted ? (long)bytes * (list.Request.ListCount - skip) : 0);
+        _memory.Add(list.IsSubmitted ? (long)bytes * (list.Request.ListCount - skip) : 0);
     }
 
     /// <summary>Fills a list with the oldest messages. They stay paused until <see cref="Remove"/> is called.</summary>
@@ -72,7 +73,7 @@ internal sealed class PausedPublishes : IDisposable
             bytes += _messages.Dequeue().Bytes;
         }
 
-        _pause.Count(-bytes);
+        _memory.Release(bytes);
     }
 
     private static int BytesOfEach(in QueueRequest list) => PlaceBytes + (list.Encoded.Length / list.ListCount);

@@ -6,8 +6,7 @@ namespace RaftMQ.Broker.Publishing;
 /// Messages of one client that go to the node as one request. All protocols publish in the same steps:
 /// <see cref="BrokerSession.CheckPublishAsync"/>, <see cref="TryAdd"/>, <see cref="SendAsync"/>, <see cref="TakeResultAsync"/>.
 /// </summary>
-/// <param name="epoch">See <see cref="PublishPause.Epoch"/>; null for a client that is never paused.</param>
-internal sealed class PublishList(BrokerSession session, RequestClient client, uint? epoch = null)
+internal sealed class PublishList(BrokerSession session, RequestClient client)
 {
     public const int MaxMessages = 256;
 
@@ -22,7 +21,14 @@ internal sealed class PublishList(BrokerSession session, RequestClient client, u
     private QueueRequest _request;
     private ValueTask<OperationResult> _result;
 
+    /// <summary>Keeps the order of a pipeline; null for a client that waits for each result.</summary>
     public PublishFence? Fence { get; init; }
+
+    /// <summary>The size of the encoded messages.</summary>
+    public int Bytes => _encoder?.Bytes ?? _request.Encoded.Length;
+
+    /// <summary>Whether the list has one message that is too large to share a list.</summary>
+    public bool IsOversized => Bytes > MaxBytes;
 
     public bool WantsEachResult { get; init; }
 
@@ -48,7 +54,7 @@ internal sealed class PublishList(BrokerSession session, RequestClient client, u
             return false;
         }
 
-        _encoder.Add(message, epoch, _key = key);
+        _encoder.Add(message, Fence?.Epoch, _key = key, Fence?.Id ?? 0);
         return true;
     }
 

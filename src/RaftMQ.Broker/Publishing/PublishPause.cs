@@ -12,6 +12,9 @@ internal sealed class PublishPause(ConnectedSession session)
     /// <summary>The shortage of a publisher that must wait because other publishes are paused, for whatever reason.</summary>
     public const string FullBuffer = "memory for paused publishes";
 
+    /// <summary>The shortage of a connection that must wait until other large messages have arrived.</summary>
+    public const string IncomingMemory = "memory for incoming messages (budgets.clientBytes)";
+
     /// <summary>How often a paused publisher checks for space.</summary>
     public static readonly TimeSpan Tick = TimeSpan.FromMilliseconds(100);
 
@@ -30,7 +33,6 @@ internal sealed class PublishPause(ConnectedSession session)
     public const int MemoryMarginBytes = 16 * 1024;
 
     private readonly Lock _gate = new();
-    private long _bytes;
     private int _blocked;
 
     /// <summary>
@@ -46,14 +48,7 @@ internal sealed class PublishPause(ConnectedSession session)
     public long LastUnreadMs { get; private set; }
 
     /// <summary>Whether the node ran out of memory for paused messages. The paused messages are then dropped.</summary>
-    public bool HasOverflowed => Memory.IsEvicted;
-
-    /// <summary>
-    /// Whether the node has no memory for another publish. The node then does not read it from the socket. A consumer is read
-    /// under pressure, too, because its acknowledgements may follow the publish.
-    /// </summary>
-    public bool IsBufferFull =>
-        Volatile.Read(ref _bytes) >= MaxBytes || Memory.IsPauseBufferFull || Memory is { MustNotGrow: true, IsEssential: false };
+    public bool HasOverflowed => Memory.Level == MemoryLevel.Evicted;
 
     private ByteBudget.Holder Memory => session.Client.Memory;
 
@@ -71,12 +66,13 @@ internal sealed class PublishPause(ConnectedSession session)
     /// <summary>The exponential backoff after another failed attempt, in milliseconds.</summary>
     public static int NextBackoffMs(int lastMs) => Math.Clamp(2 * lastMs, (int)Tick.TotalMilliseconds, MaxBackoffMs);
 
-    /// <summary>Counts the memory of paused messages. A negative amount frees the memory.</summary>
-    public void Count(long bytes)
-    {
-        Interlocked.Add(ref _bytes, bytes);
-        Memory.Add(bytes, MemoryUse.Paused);
-    }
+    /// <summary>
+    /// Whether the node has no memory for another publish. The channel then executes no further frame. A consumer goes on under
+    /// pressure, too, because its acknowledgements may follow the publish.
+    /// </summary>
+    /// <param name="paused">Any reservation of the connection for <see cref="MemoryUse.Paused"/>.</param>
+    public bool IsBufferFull(Reservation paused) => Memory.BytesOf(MemoryUse.Paused) >= MaxBytes || paused.IsAtLimit
+        || Memory is { Level: MemoryLevel.Stopped, IsEssential: false };
 
     /// <summary>
     /// Tells the client that its publishes are paused, unless it has been told already. Pair each call with
@@ -89,7 +85,9 @@ internal sealed class PublishPause(ConnectedSession session)
             if (++_blocked == 1)
             {
                 session.Broker.Backpressure.OnBlocked(this, shortage);
-                session.Client.OnBlocked(shortage);
+                session.Client.OnBlocked(shortage == IncomingMemory
+                    ? $"low on {shortage}; wait until other clients have sent their messages"
+                    : $"low on {shortage}; empty some queues, or lower the retention of streams");
             }
         }
     }
@@ -107,21 +105,46 @@ internal sealed class PublishPause(ConnectedSession session)
     }
 
     /// <summary>
-    /// Waits for a task, for one <see cref="Tick"/> at most. Records that the node did not read from the client meanwhile.
+    /// Backpressure: waits while the node executes no further frame of the client. This time does not count against the client
+    /// (<see cref="LastUnreadMs"/>).
     /// </summary>
-    /// <returns>False if the client has disconnected or is evicted. The connection's reader must then stop waiting, so that it
-    /// can end the client's consumers and free its memory.</returns>
-    public async ValueTask<bool> WaitUnreadAsync(Task task)
+    /// <param name="isOver">Is checked once in each <see cref="Tick"/>.</param>
+    /// <param name="whenChanged">Returns a task after which <paramref name="isOver"/> is checked at once.</param>
+    /// <returns>False if the client has disconnected or is evicted. The caller must then go on to the end of the connection, so
+    /// that the client's consumers end and its memory is freed.</returns>
+    public async ValueTask<bool> PauseReadingUntilAsync(Func<bool> isOver, Func<Task>? whenChanged = null)
     {
-        if (session.Client.IsDisconnected || Memory.IsEvicted)
+        for (Task? changed = whenChanged?.Invoke(); !isOver(); changed = whenChanged?.Invoke())
         {
-            return false;
+            if (session.Client.IsDisconnected || HasOverflowed)
+            {
+                return false;
+            }
+
+            await (changed?.WaitAsync(Tick, session.Clock) ?? Task.Delay(Tick, session.Clock))
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            LastUnreadMs = session.Clock.NowMs();
         }
 
-        session.Client.OnUnread();
-        await task.WaitAsync(Tick, session.Clock).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        LastUnreadMs = session.Clock.NowMs();
         return true;
+    }
+
+    /// <summary>Pauses reading until a task has completed.</summary>
+    public ValueTask<bool> PauseReadingUntilAsync(Task task) => PauseReadingUntilAsync(() => task.IsCompleted, () => task);
+
+    /// <summary>
+    /// Pauses reading until a reservation is granted, or the client has disconnected. After one <see cref="Tick"/>, the client is
+    /// told that it is blocked.
+    /// </summary>
+    public async ValueTask WaitForMemoryAsync(Task reserved)
+    {
+        await reserved.WaitAsync(Tick, session.Clock).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (!reserved.IsCompleted)
+        {
+            Block(IncomingMemory);
+            await PauseReadingUntilAsync(reserved);
+            Unblock();
+        }
     }
 
     /// <summary>Waits for a backoff, and then until the broker may have space for a retry.</summary>
@@ -141,7 +164,7 @@ internal sealed class PublishPause(ConnectedSession session)
     }
 
     /// <summary>
-    /// Submits a transaction, and retries it until the broker has space. The node does not read from the client meanwhile.
+    /// Submits a transaction, and retries it until the broker has space. Its channel is paused meanwhile.
     /// </summary>
     /// <param name="submit">Makes one attempt.</param>
     /// <param name="bytes">The size of the messages of the transaction.</param>
@@ -159,7 +182,7 @@ internal sealed class PublishPause(ConnectedSession session)
         {
             for (int backoffMs = 0; ShortageOf(result.Outcome, result.Reply) is not null; backoffMs = NextBackoffMs(backoffMs))
             {
-                result = await WaitForSpaceAsync(bytes, backoffMs, WaitUnreadAsync) ? await submit()
+                result = await WaitForSpaceAsync(bytes, backoffMs, PauseReadingUntilAsync) ? await submit()
                     : throw new OperationCanceledException();
             }
 

@@ -5,178 +5,251 @@ namespace RaftMQ.Broker.Publishing;
 /// <summary>
 /// Publishes a stream of messages in order, without waiting for each result. Messages that arrive together form one
 /// <see cref="PublishList"/>. If the broker has no space, messages are paused and retried until they are stored
-/// (docs/decisions/0036). Only the reader of the connection calls the methods. A background loop reports the results to the
-/// listener.
+/// (docs/decisions/0036). After an invalid message, no later message or settlement takes effect (docs/decisions/0074). The caller
+/// must await each method before it calls the next one. A background loop reports the results to the listener.
 /// </summary>
 public sealed class Publisher
 {
     private readonly ConnectedSession _session;
     private readonly PublishPause _pause;
     private readonly IPublishListener _listener;
+    private readonly FencedSettlements _settlements;
     private readonly Lock _gate = new();
     private readonly Channel<PublishList> _pending = Channel.CreateUnbounded<PublishList>(
         new UnboundedChannelOptions { SingleReader = true, SingleWriter = true });
 
+    /// <summary>Pays for the lists that wait for the node's window.</summary>
+    private readonly Reservation _unsentMemory;
+    private readonly Reservation _pausedMemory;
+
     private PublishList? _collected;
-    private PublishFence _fence = new(0);
-    private TaskCompletionSource? _idle;
+    private PublishFence _fence;
+
+    /// <summary>Completes at the next report, or when messages begin to wait for space.</summary>
+    private TaskCompletionSource? _progress;
 
     /// <summary>
     /// Whether paused messages are being stored. New messages wait meanwhile; otherwise the pause would never end.
     /// </summary>
     private volatile bool _isCatchingUp;
 
+    /// <summary>Whether messages are paused because the broker lacks space.</summary>
+    private volatile bool _isBlocked;
+
     /// <summary>Whether the background loop has failed. The connection is closing then, and no result is reported.</summary>
     private volatile bool _hasFailed;
 
-    // The numbers of messages that were added, and that were reported. The connection's reader writes the first number, and the
-    // background loop writes the second.
+    /// <summary>Whether a message has closed the client's channel or connection. It came after <see cref="_endedAt"/>.</summary>
+    private volatile bool _hasEnded;
+    private int _endedAt;
+
+    // The numbers of messages that were added, and that were reported. The caller writes the first number, and the background
+    // loop writes the second. Both may wrap, so only their differences count.
     private volatile int _added;
     private volatile int _reported;
 
-    internal Publisher(ConnectedSession session, PublishPause pause, IPublishListener listener)
+    internal Publisher(ConnectedSession session, PublishPause pause, IPublishListener listener, Settlements settlements)
     {
-        (_session, _pause, _listener) = (session, pause, listener);
+        _session = session;
+        _pause = pause;
+        _listener = listener;
+        _settlements = new FencedSettlements(session, this, settlements);
+        _unsentMemory = session.Client.Memory.Reserve(MemoryUse.Incoming);
+        _pausedMemory = session.Client.Memory.Reserve(MemoryUse.Paused);
+        _fence = NewFence();
         _ = RunAsync();
     }
 
     /// <summary>Whether the listener has all results that it will get. Thread-safe.</summary>
     public bool IsIdle => _reported == _added || _hasFailed;
 
-    /// <summary>Backpressure: whether the next message must stay in the socket until <see cref="WaitAsync"/> completes.</summary>
-    public bool MustWait => _isCatchingUp || _pause.IsBufferFull;
+    /// <summary>Backpressure: whether the next message must stay unread until <see cref="WaitAsync"/> completes.</summary>
+    public bool MustWait => _isCatchingUp || IsBufferFull;
+
+    private bool IsBufferFull => _pause.IsBufferFull(_pausedMemory);
 
     private RequestClient Client => new(_session.VirtualHost.Id, _session.Connection.Id);
 
-    /// <summary>Checks a message, and copies it into the list that <see cref="SendAsync"/> submits.</summary>
-    /// <returns>A task that completes when there is space for more messages. The caller must keep the message's memory valid
-    /// until then.</returns>
+    /// <summary>Checks a message, and waits while the pause buffer is full. The body is not read.</summary>
     /// <inheritdoc cref="ConnectedSession.CheckPublishAsync" path="/exception"/>
-    public ValueTask PublishAsync(in NewMessage message)
+    public ValueTask CheckAsync(in NewMessage message)
     {
         ValueTask check = _session.CheckPublishAsync(message);
 
         // Other publishers may have filled the pause buffer after the caller read MustWait.
-        return check.IsCompletedSuccessfully && !_pause.IsBufferFull ? CollectAsync(message) : CollectLaterAsync(check, message);
+        return check.IsCompletedSuccessfully && !IsBufferFull ? check : WaitAfterAsync(check);
     }
 
-    /// <summary>Submits the collected messages as soon as the node's window has space for them.</summary>
-    public ValueTask SendAsync()
+    /// <summary>Copies a message that has passed <see cref="CheckAsync"/>. <see cref="SendAsync"/> submits the copy.</summary>
+    /// <returns>A task that completes when there is space for more messages. It does not use the message's memory.</returns>
+    public ValueTask AddAsync(in NewMessage message)
     {
-        (PublishList? list, _collected) = (_collected, null);
-        return list is null || _hasFailed ? ValueTask.CompletedTask : SubmitAsync(list);
+        // The loop sets _hasEnded before the publisher becomes idle. So an ended publisher never gets a new fence.
+        bool isIdle = IsIdle;
+        if (_hasEnded)
+        {
+            return ValueTask.CompletedTask;
+        }
+
+        if (isIdle && (_fence.IsBroken || _fence.Epoch != _pause.Epoch || (_fence.Id == 0 && _session.Features.HasFences)))
+        {
+            _fence = NewFence();
+        }
+
+        // TryAdd may throw, so a message counts only afterwards.
+        Publish publish = message.ToOperation();
+        PublishList? full = null;
+        if (_collected?.TryAdd(publish) != true)
+        {
+            var next = new PublishList(_session, Client) { Fence = _fence };
+            next.TryAdd(publish);
+            full = _collected;
+            _collected = next;
+        }
+
+        _added++;
+        return full is null && !_collected.IsOversized ? ValueTask.CompletedTask : SubmitAsync(full ?? TakeCollected()!);
+    }
+
+    /// <summary>
+    /// Settles a message after the messages that were added so far. A worker publishes its result and then acknowledges its
+    /// input, and the acknowledgement must not take effect alone. It overtakes only messages that wait for space, because it may
+    /// free that space.
+    /// </summary>
+    public void Settle(in DeliveryReceipt receipt, SettleOutcome outcome) =>
+        _settlements.Add(receipt, outcome, _added, mayOvertake: IsIdle && !_hasEnded);
+
+    /// <summary>Submits the collected messages as soon as the node's window has space, and then the settlements.</summary>
+    /// <param name="maxLingering">See <see cref="Settlements.Send(int)"/>.</param>
+    public async ValueTask SendAsync(int maxLingering = 0)
+    {
+        if (TakeCollected() is { } list)
+        {
+            await SubmitAsync(list);
+        }
+
+        _settlements.Send(_fence, maxLingering);
     }
 
     /// <summary>Completes when <see cref="MustWait"/> is false, or the client has disconnected.</summary>
     public async ValueTask WaitAsync()
     {
         await SendAsync();
-        bool isFull = _pause.IsBufferFull;
+        bool isFull = IsBufferFull;
         if (isFull)
         {
             _pause.Block(PublishPause.FullBuffer);
         }
 
-        while (MustWait
-            && await _pause.WaitUnreadAsync(IsIdle ? Task.Delay(PublishPause.Tick, _session.Clock) : WhenReportedAsync()))
-        {
-            // The loop condition does the waiting, for one tick at most each time.
-        }
-
+        await _pause.PauseReadingUntilAsync(() => !MustWait, NextProgress);
         if (isFull)
         {
             _pause.Unblock();
         }
     }
 
-    /// <summary>Submits the collected messages, and completes when the listener has the results of all messages.</summary>
+    /// <summary>Submits what is collected, and completes when all messages have results and all settlements are sent.</summary>
     /// <returns>False if the client is evicted, or has disconnected during a pause. Its messages go on without it.</returns>
     public async ValueTask<bool> FlushAsync()
     {
         await SendAsync();
-        while (WhenReportedAsync() is { IsCompleted: false } reported)
+        bool IsPaused() => _fence.IsBroken || _pause.HasOverflowed;
+        for (Task progress = NextProgress(); !IsIdle && !IsPaused(); progress = NextProgress())
         {
-            if (_pause.HasOverflowed)
-            {
-                return false;
-            }
-
-            if (!_fence.IsBroken)
-            {
-                await reported.WaitAsync(PublishPause.Tick, _session.Clock)
-                    .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            }
-            else if (!await _pause.WaitUnreadAsync(reported))
-            {
-                return false;
-            }
+            await progress.WaitAsync(PublishPause.Tick, _session.Clock).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
-        return true;
+        bool isFlushed = IsIdle || await _pause.PauseReadingUntilAsync(() => IsIdle, NextProgress);
+        if (!_pause.HasOverflowed)
+        {
+            await _session.FlushAsync(_settlements.Sent);
+        }
+
+        return isFlushed;
     }
 
-    /// <summary>Signals that no more messages follow. The background loop ends after the last result.</summary>
-    public void Complete() => _pending.Writer.TryComplete();
+    /// <summary>Signals that no more messages follow. The background loop ends after the last result. Idempotent.</summary>
+    public void Complete()
+    {
+        _pending.Writer.TryComplete();
+        _unsentMemory.Dispose();
+        _settlements.Dispose();
+    }
 
-    private async ValueTask CollectLaterAsync(ValueTask check, NewMessage message)
+    /// <summary>Completes when so many messages have their results, or wait for space.</summary>
+    internal async Task WhenDecidedAsync(int count)
+    {
+        for (Task progress = NextProgress(); _reported - count < 0 && !_isBlocked && !_hasFailed; progress = NextProgress())
+        {
+            await progress;
+        }
+    }
+
+    /// <summary>Whether one of the first <paramref name="count"/> messages has closed the channel or the connection.</summary>
+    internal bool HasEndedWithin(int count) => _hasEnded && count - _endedAt > 0;
+
+    /// <summary>
+    /// The id is random, because all nodes draw from the same range. If it happens to equal a broken one, the messages are
+    /// refused as stale, and are retried with another id.
+    /// </summary>
+    private PublishFence NewFence() =>
+        new(_pause.Epoch, _session.Features.HasFences ? (uint)RandomNumberGenerator.GetInt32(1, 1 << 28) : 0);
+
+    private async ValueTask WaitAfterAsync(ValueTask check)
     {
         await check;
-        if (_pause.IsBufferFull)
+        if (IsBufferFull)
         {
             await WaitAsync();
         }
-
-        await CollectAsync(message);
     }
 
-    private ValueTask CollectAsync(in NewMessage message)
+    private PublishList? TakeCollected()
     {
-        if (IsIdle && (_fence.IsBroken || _fence.Epoch != _pause.Epoch))
-        {
-            _fence = new PublishFence(_pause.Epoch);
-        }
-
-        // TryAdd may throw, so a message counts only afterwards.
-        Publish publish = message.ToOperation();
-        if (_collected?.TryAdd(publish) == true)
-        {
-            _added++;
-            return ValueTask.CompletedTask;
-        }
-
-        var next = new PublishList(_session, Client, _fence.Epoch) { Fence = _fence };
-        next.TryAdd(publish);
-        _added++;
-        ValueTask sent = SendAsync();
-        _collected = next;
-        return sent;
+        PublishList? list = _collected;
+        _collected = null;
+        return list;
     }
 
-    private async ValueTask SubmitAsync(PublishList list)
+    /// <summary>Submits a list, and then the collected list if it is oversized. So no large message stays unpaid.</summary>
+    private async ValueTask SubmitAsync(PublishList? list)
     {
-        if (list.Fence!.IsBroken)
+        for (; list is not null && !_hasFailed; list = _collected is { IsOversized: true } ? TakeCollected() : null)
         {
-            // Earlier messages are paused. This list must wait behind those messages.
-            _pause.Count(PausedPublishes.BytesOf(list.Request));
-        }
-        else
-        {
-            await list.SendAsync(CancellationToken.None, CancellationToken.None);
+            if (list.Fence!.IsBroken)
+            {
+                // Earlier messages are paused. This list must wait behind those messages.
+                _pausedMemory.Add(PausedPublishes.BytesOf(list.Request));
+            }
+            else
+            {
+                ValueTask entered = list.SendAsync(CancellationToken.None, CancellationToken.None);
+                _unsentMemory.Resize(entered.IsCompleted ? 0 : list.Bytes + (_collected?.Bytes ?? 0));
+                await entered;
+            }
+
+            _pending.Writer.TryWrite(list);
         }
 
-        _pending.Writer.TryWrite(list);
+        _unsentMemory.Resize(0);
     }
 
-    /// <summary>
-    /// Completes when the listener has the results of all messages. The caller must call <see cref="SendAsync"/> first, because a
-    /// message that is collected but not submitted never gets a result.
-    /// </summary>
-    private Task WhenReportedAsync()
+    /// <summary>Call this before checking a condition, so that no change is missed.</summary>
+    private Task NextProgress()
     {
         lock (_gate)
         {
-            return IsIdle ? Task.CompletedTask
-                : (_idle ??= new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
+            return (_progress ??= new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
+        }
+    }
+
+    /// <param name="messages">How many messages are reported, but not counted in <see cref="_reported"/> yet.</param>
+    private void EndAfter(int messages)
+    {
+        if (!_hasEnded)
+        {
+            _endedAt = _reported + messages;
+            _hasEnded = true;
         }
     }
 
@@ -189,13 +262,19 @@ public sealed class Publisher
         catch (Exception error)
         {
             _session.Client.Fail(error);
-            (_hasFailed, _isCatchingUp) = (true, false);
+            EndAfter(0);
+            _hasFailed = true;
+            _isCatchingUp = false;
             OnReported(0);
             await DropAllAsync();
         }
+        finally
+        {
+            _pausedMemory.Dispose();
+        }
     }
 
-    /// <summary>Frees the lists that the failed loop has left, in the window or in the pause buffer.</summary>
+    /// <summary>Frees the lists that the failed loop has left in the window.</summary>
     private async Task DropAllAsync()
     {
         await foreach (PublishList list in _pending.Reader.ReadAllAsync())
@@ -203,10 +282,6 @@ public sealed class Publisher
             if (list.IsSubmitted)
             {
                 await ((Task)list.TakeResultAsync().AsTask()).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            }
-            else
-            {
-                _pause.Count(-PausedPublishes.BytesOf(list.Request));
             }
         }
     }
@@ -229,7 +304,7 @@ public sealed class Publisher
                 if (isPaused)
                 {
                     next.Fence!.Break();
-                    using var paused = new PausedPublishes(_pause);
+                    using var paused = new PausedPublishes(_pausedMemory);
                     paused.Add(next, skip: done);
                     await RetryAsync(paused, shortage);
                 }
@@ -242,15 +317,17 @@ public sealed class Publisher
     /// epoch.</param>
     private async Task RetryAsync(PausedPublishes paused, string? shortage)
     {
-        (int maxMessages, int backoffMs, bool isBlocked) = (shortage is null ? PublishList.MaxMessages : 1, 0, false);
+        int maxMessages = shortage is null ? PublishList.MaxMessages : 1;
+        int backoffMs = 0;
         bool mustWait = shortage is not null;
         while (await JoinAsync(paused))
         {
             _isCatchingUp = !mustWait;
-            if (shortage is not null && !isBlocked)
+            if (shortage is not null && !_isBlocked)
             {
-                isBlocked = true;
+                _isBlocked = true;
                 _pause.Block(shortage);
+                OnReported(0);
             }
 
             if (mustWait && !await _pause.WaitForSpaceAsync(paused.FirstBytes, backoffMs, JoinAfterAsync))
@@ -258,7 +335,7 @@ public sealed class Publisher
                 break;
             }
 
-            var list = new PublishList(_session, Client, _pause.Epoch);
+            var list = new PublishList(_session, Client) { Fence = NewFence() };
             paused.CopyTo(list, maxMessages);
             OperationResult result = await SubmitRetryAsync(list, paused);
             int done = Report(list, result, isRetry: true, out shortage);
@@ -285,11 +362,14 @@ public sealed class Publisher
         _isCatchingUp = false;
         if (paused.Count > 0)
         {
+            EndAfter(0);
             _listener.OnDropped();
         }
 
+        bool wasBlocked = _isBlocked;
+        _isBlocked = false;
         OnReported(paused.Count);
-        if (isBlocked)
+        if (wasBlocked)
         {
             _pause.Unblock();
         }
@@ -345,11 +425,8 @@ public sealed class Publisher
         lock (_gate)
         {
             _reported += messages;
-            if (IsIdle)
-            {
-                _idle?.SetResult();
-                _idle = null;
-            }
+            _progress?.SetResult();
+            _progress = null;
         }
     }
 
@@ -379,27 +456,40 @@ public sealed class Publisher
                 break;
             }
 
-            Report(((Publish)request.ReadOperation()).Content, own);
+            if (!Report(((Publish)request.ReadOperation()).Content, own))
+            {
+                EndAfter(place);
+            }
+
             place++;
         }
 
         return place;
     }
 
-    private void Report(in MessageContent message, in OperationResult result)
+    /// <returns>False if the result has closed the client's channel or connection.</returns>
+    private bool Report(in MessageContent message, in OperationResult result)
     {
         if (result.IsComplete)
         {
             _listener.OnStored(1);
+            return true;
         }
-        else if (result.Reply.Refusal == Refusal.NoRoute)
+
+        if (result.Reply.Refusal == Refusal.NoRoute)
         {
             _listener.OnUnroutable(message);
+            return true;
         }
-        else
+
+        Problem problem = Outcomes.ProblemOfPublish(result, new(message.Exchange), null, _session.Node.Status)!;
+        if (result.Reply.IsInvalidMessage)
         {
-            _listener.OnRefused(message, Outcomes.ProblemOfPublish(result, new(message.Exchange), null, _session.Node.Status)!);
+            _listener.OnInvalid(message, problem);
+            return false;
         }
+
+        return _listener.OnRefused(problem);
     }
 }
 
@@ -415,11 +505,15 @@ public interface IPublishListener
     /// <summary>Called when the next message was mandatory, and matched no queue.</summary>
     void OnUnroutable(in MessageContent message);
 
+    /// <summary>Called when the next message was refused for a mistake of the client. The listener must close.</summary>
+    void OnInvalid(in MessageContent message, Problem problem);
+
     /// <summary>
-    /// Called when the next message was refused, or its outcome is unknown. After <see cref="Reason.QueueFull"/>, other queues
-    /// may have stored the message.
+    /// Called when the next message was refused for another reason, or its outcome is unknown. After
+    /// <see cref="Reason.QueueFull"/>, other queues may have stored the message.
     /// </summary>
-    void OnRefused(in MessageContent message, Problem problem);
+    /// <returns>False if the listener has closed the connection for that reason.</returns>
+    bool OnRefused(Problem problem);
 
     /// <summary>Called when paused messages were dropped. These messages get no result.</summary>
     void OnDropped();

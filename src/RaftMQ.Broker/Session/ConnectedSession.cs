@@ -3,7 +3,8 @@ namespace RaftMQ.Broker.Session;
 /// <summary>
 /// The session of a client that stays connected to one virtual host. It can also pipeline publishes, subscribe, and own queues.
 /// The session closes the connection when the login ends or the virtual host is deleted. A changed password does not end the
-/// login, as in RabbitMQ. The protocol calls <see cref="EndAsync"/> and then <see cref="Close"/>.
+/// login, as in RabbitMQ. The channels of a connection may use the session at the same time. At the end, the protocol calls
+/// <see cref="EndAsync"/> and then <see cref="Close"/>.
 /// </summary>
 public sealed class ConnectedSession : BrokerSession, IHoldingSession
 {
@@ -18,39 +19,10 @@ public sealed class ConnectedSession : BrokerSession, IHoldingSession
     private const int LockedMs = 2_000;
     private const int LockedRetryMs = 50;
 
-    /// <summary>
-    /// The maximum number of entries in each of the caches <see cref="_permitted"/> and <see cref="_exchanges"/>.
-    /// </summary>
-    private const int MaxCachedTargets = 256;
-
-    /// <summary>The memory of an entry of <see cref="_permitted"/>, without its names.</summary>
-    private const int CachedTargetBytes = 96;
-
-    /// <summary>
-    /// How long an exchange stays cached. A stale entry is harmless, because the engine refuses a message to a deleted exchange.
-    /// </summary>
-    private const int ExchangeCacheMs = 1_000;
-
     private readonly PublishPause _pause;
+    private readonly PublishTargets _targets;
     private readonly ITimer _loginWatch;
     private ServingPermit? _permit;
-
-    /// <summary>
-    /// Caches the exchanges that the client may publish to, with the routing key if that matters. The cache is cleared when
-    /// <see cref="_rightsVersion"/> changes. A cache hit needs no pattern match and no allocation.
-    /// </summary>
-    private HashSet<(Utf8Text Exchange, Utf8Text Key)>? _permitted;
-    private int _permittedBytes;
-    private long _rightsVersion = -1;
-    private bool _mayPublishAnything;
-    private bool _hasTopicPermissions;
-
-    /// <summary>
-    /// Caches the name hashes of existing exchanges. A hash collision is harmless, because the engine refuses a message to a
-    /// missing exchange.
-    /// </summary>
-    private HashSet<int>? _exchanges;
-    private long _exchangesExpireAtMs;
 
     internal ConnectedSession(MessageBroker broker, Caller caller, IConnectedClient client, VirtualHostInfo host)
         : base(broker, caller, client)
@@ -58,6 +30,7 @@ public sealed class ConnectedSession : BrokerSession, IHoldingSession
         (VirtualHost, Client, Id) = (host, client, Broker.SessionIds.Reserve());
         Consumers = new ConsumerSession(this);
         _pause = new PublishPause(this) { Epoch = host.Epoch };
+        _targets = new PublishTargets(this);
         _loginWatch = Clock.CreateTimer(_ => CheckLogin(), null, RightsWatch.Interval, RightsWatch.Interval);
     }
 
@@ -108,7 +81,7 @@ public sealed class ConnectedSession : BrokerSession, IHoldingSession
             return false;
         }
 
-        (Caller, _rightsVersion) = (renewed.ForConnection(), -1);
+        Caller = renewed.ForConnection();
         return true;
     }
 
@@ -121,30 +94,25 @@ public sealed class ConnectedSession : BrokerSession, IHoldingSession
     {
         // The caches are valid for one virtual host only.
         ArgumentOutOfRangeException.ThrowIfNotEqual(message.VirtualHost, VirtualHost.Id);
-        if (Caller.RightsVersion is var version && version != _rightsVersion)
-        {
-            _rightsVersion = version;
-            (_mayPublishAnything, _hasTopicPermissions) = (Caller.MayPublishAnything(VirtualHost.Id), Caller.HasTopicPermissions);
-            ForgetPermittedTargets();
-        }
-
-        // The cache does not know the keys in CC and BCC, which a topic permission restricts, too.
-        return _mayPublishAnything
-            || (!(_hasTopicPermissions && message.HasMoreKeys) && _permitted?.Contains(TargetOf(message)) == true)
-            ? RequireExchangeAsync(new Utf8Text(message.Content.Exchange))
-            : CheckNewTargetAsync(message);
+        return _targets.CheckAsync(message);
     }
 
     /// <summary>
     /// Clears the exchange cache of <see cref="CheckPublishAsync"/>. Call this when the client may delete an exchange.
     /// </summary>
-    public void ForgetExchanges() => _exchanges?.Clear();
+    public void ForgetExchanges() => _targets.ForgetExchanges();
 
     /// <summary>Creates a publisher for one ordered stream of messages. A session may have many publishers.</summary>
-    public Publisher CreatePublisher(IPublishListener listener) => new(this, _pause, listener);
+    /// <param name="settlements">Gets the settlements that pass through <see cref="Publisher.Settle"/>.</param>
+    public Publisher CreatePublisher(IPublishListener listener, Settlements settlements) =>
+        new(this, _pause, listener, settlements);
 
-    /// <inheritdoc cref="PublishPause.WaitUnreadAsync"/>
-    public ValueTask<bool> WaitUnreadAsync(Task task) => _pause.WaitUnreadAsync(task);
+    /// <inheritdoc cref="PublishPause.PauseReadingUntilAsync(Func{bool}, Func{Task})"/>
+    public ValueTask<bool> PauseReadingUntilAsync(Func<bool> isOver, Func<Task>? whenChanged = null) =>
+        _pause.PauseReadingUntilAsync(isOver, whenChanged);
+
+    /// <inheritdoc cref="PublishPause.WaitForMemoryAsync"/>
+    public ValueTask WaitForMemoryAsync(Task reserved) => _pause.WaitForMemoryAsync(reserved);
 
     /// <summary>Declares a queue by RabbitMQ's rules, with RabbitMQ's error texts.</summary>
     /// <param name="exclusive">Whether the queue belongs to this session, and ends with it.</param>
@@ -163,9 +131,11 @@ public sealed class ConnectedSession : BrokerSession, IHoldingSession
     public async Task<PublishResult[]> CommitAsync(IReadOnlyList<SettledReceipts> settled, IReadOnlyList<NewMessage> messages)
     {
         Settle[] settles = [.. settled.Select(each => new Settle(each.Queue, each.Outcome, ReceiptList.Of(each.Receipts)))];
-        QueueRequest request = Encode(MessageSession.ToTransaction(settles, messages) with { SkipsDeletedQueues = true });
+        Transaction transaction = MessageSession.ToTransaction(settles, messages) with { SkipsDeletedQueues = true };
+
+        // Each attempt encodes the transaction anew, so that no second copy of its messages waits between the attempts.
         OperationResult result = await _pause.CommitAsync(
-            () => SubmitAsync(request, Aborted), messages.Sum(message => (long)message.Content.EncodedBytes));
+            () => SubmitAsync(Encode(transaction), Aborted), messages.Sum(message => (long)message.Content.EncodedBytes));
         Accept(result, Messages.OfTransaction([.. settled.Select(each => $"queue {each.Queue}")], messages));
         foreach (Settle settle in settles)
         {
@@ -187,11 +157,15 @@ public sealed class ConnectedSession : BrokerSession, IHoldingSession
     public void Close()
     {
         _loginWatch.Dispose();
+        _targets.Dispose();
         Consumers.ReleaseAllIds();
         Broker.SessionIds.Release(Id);
     }
 
     void IHoldingSession.OnLost() => Client.Close(SessionEnd.Lost);
+
+    /// <summary>Checks the permission and the size of a message without a cache.</summary>
+    internal ValueTask CheckUncachedAsync(in NewMessage message) => base.CheckPublishAsync(message);
 
     /// <summary>The messages are held by a new consumer of this session, and so return when the session ends.</summary>
     internal override Receive ToReceive(QueueName queue, in ReceiveOptions options, bool hasKey)
@@ -211,16 +185,8 @@ public sealed class ConnectedSession : BrokerSession, IHoldingSession
     }
 
     /// <summary>A refusal would cost the client its connection, so the session repeats the request.</summary>
-    internal override async ValueTask<bool> WaitToRetryAsync(int backoffMs)
-    {
-        Task backoff = Task.Delay(TimeSpan.FromMilliseconds(backoffMs), Clock);
-        while (!backoff.IsCompleted && await WaitUnreadAsync(backoff))
-        {
-            // The loop condition does the waiting.
-        }
-
-        return !Client.IsDisconnected && !Client.Memory.IsEvicted;
-    }
+    internal override ValueTask<bool> WaitToRetryAsync(int backoffMs) =>
+        _pause.PauseReadingUntilAsync(Task.Delay(TimeSpan.FromMilliseconds(backoffMs), Clock));
 
     internal override QueueRequest Encode<T>(in T operation, byte[]? storedKey = null)
     {
@@ -266,74 +232,6 @@ public sealed class ConnectedSession : BrokerSession, IHoldingSession
         {
             Client.Close(SessionEnd.VirtualHostDeleted);
         }
-    }
-
-    private (Utf8Text Exchange, Utf8Text Key) TargetOf(in NewMessage message) =>
-    (
-        new(message.Content.Exchange),
-        new(_hasTopicPermissions || (message.Content.Exchange.IsEmpty && !message.HasMoreKeys) ? message.Content.RoutingKey
-            : default));
-
-    private async ValueTask CheckNewTargetAsync(NewMessage message)
-    {
-        await base.CheckPublishAsync(message);
-        if ((_permitted ??= []).Count == MaxCachedTargets)
-        {
-            ForgetPermittedTargets();
-        }
-
-        (Utf8Text exchange, Utf8Text key) = TargetOf(message);
-        if (Caller.MayAlways(message.ToOperation()) && _permitted.Add((new(exchange.Bytes.ToArray()), new(key.Bytes.ToArray()))))
-        {
-            int bytes = CachedTargetBytes + exchange.Bytes.Length + key.Bytes.Length;
-            _permittedBytes += bytes;
-            Client.Memory.Add(bytes);
-        }
-
-        await RequireExchangeAsync(exchange);
-    }
-
-    private void ForgetPermittedTargets()
-    {
-        _permitted?.Clear();
-        Client.Memory.Add(-_permittedBytes);
-        _permittedBytes = 0;
-    }
-
-    private ValueTask RequireExchangeAsync(Utf8Text name)
-    {
-        if (name.IsEmpty)
-        {
-            return ValueTask.CompletedTask;
-        }
-
-        _exchanges ??= [];
-        if (Clock.NowMs() >= _exchangesExpireAtMs)
-        {
-            _exchanges.Clear();
-            _exchangesExpireAtMs = Clock.NowMs() + ExchangeCacheMs;
-        }
-
-        return _exchanges.Count == MaxCachedTargets || _exchanges.Contains(name.GetHashCode()) ? ValueTask.CompletedTask
-            : LookUpExchangeAsync(name);
-    }
-
-    private async ValueTask LookUpExchangeAsync(Utf8Text name)
-    {
-        uint host = VirtualHost.Id;
-        bool? IsInternal(QueueEngine state) => state.FindExchange(host, name)?.Settings.IsInternal;
-
-        // Trust the local state if it shows a usable exchange. Before refusing the message, check again with a linearizable read.
-        ReadResult<bool?> local = await Node.ReadLocalAsync(IsInternal, Aborted);
-        bool? isInternal = local.Outcome != RequestOutcome.Replied || local.Value == false ? false : await ReadAsync(IsInternal);
-        if (isInternal != false)
-        {
-            throw new ProblemException(isInternal is null
-                ? Outcomes.NoSuchExchange($"{name}") with { Refusal = Refusal.NoSuchExchange }
-                : new Problem(Reason.InternalExchange) { Exchange = $"{name}", Refusal = Refusal.InternalExchange });
-        }
-
-        _exchanges!.Add(name.GetHashCode());
     }
 
     /// <summary>Only a <see cref="StreamCursor"/> stores offsets here. Its consumer was checked when it subscribed.</summary>

@@ -9,8 +9,10 @@ public interface IConnectedClient : IClientConnection
     /// <summary>Whether the connection has ended, or its socket is closed or broken.</summary>
     bool IsDisconnected { get; }
 
-    /// <summary>Everything that the session keeps for the client counts here.</summary>
-    ByteBudget.Holder Memory { get; }
+    /// <inheritdoc cref="IClientConnection.Memory"/>
+    new ByteBudget.Holder Memory { get; }
+
+    ByteBudget.Holder? IClientConnection.Memory => Memory;
 
     /// <summary>Closes the connection, and tells the client why. Must not block.</summary>
     void Close(SessionEnd reason);
@@ -19,17 +21,11 @@ public interface IConnectedClient : IClientConnection
     void Fail(Exception error);
 
     /// <summary>Called when the client's publishes are paused. They stay paused until <see cref="OnUnblocked"/>.</summary>
-    /// <param name="shortage">The resource that the broker lacks, for example <c>disk</c>.</param>
-    void OnBlocked(string shortage);
+    /// <param name="reason">What the broker lacks, and what helps.</param>
+    void OnBlocked(string reason);
 
     /// <summary>Called when no publish of the client is paused any more.</summary>
     void OnUnblocked();
-
-    /// <summary>
-    /// Called by the reader while it is paused. Submits all collected <see cref="Settlements"/>, because settling may free space,
-    /// and gives up what other connections could wait for.
-    /// </summary>
-    void OnUnread();
 }
 
 public enum SessionEnd

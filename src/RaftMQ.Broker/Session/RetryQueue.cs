@@ -56,8 +56,9 @@ internal sealed class RetryQueue(BrokerSession session)
     /// <returns>A task that completes when all requests are executed, or when an attempt has failed.</returns>
     private Task AddAsync(in QueueRequest request, IDeliveryTarget? cancelled, long untilMs)
     {
-        var retry = new Retry(request with { MayLinger = false }, cancelled, untilMs);
-        CountMemory(retry, 1);
+        Reservation? memory = (session as ConnectedSession)?.Client.Memory.Reserve(MemoryUse.Buffered);
+        memory?.Add(RequestBytes + request.Encoded.Length);
+        var retry = new Retry(request with { MayLinger = false }, cancelled, untilMs, memory);
         lock (_gate)
         {
             _waiting.Enqueue(retry);
@@ -72,12 +73,11 @@ internal sealed class RetryQueue(BrokerSession session)
         {
             await (mustWait ? Task.Delay(BrokerSession.RetryInterval, session.Clock) : Task.CompletedTask);
             mustWait = await MustRepeatAsync(next);
-            CountMemory(next, mustWait ? 0 : -1);
             lock (_gate)
             {
                 if (!mustWait)
                 {
-                    _waiting.Dequeue();
+                    _waiting.Dequeue().Memory?.Dispose();
                     _waiting.TryPeek(out next);
                 }
 
@@ -105,8 +105,5 @@ internal sealed class RetryQueue(BrokerSession session)
         }
     }
 
-    private void CountMemory(Retry retry, int sign) =>
-        (session as ConnectedSession)?.Client.Memory.Add(sign * (RequestBytes + retry.Request.Encoded.Length));
-
-    private sealed record Retry(QueueRequest Request, IDeliveryTarget? Cancelled, long UntilMs);
+    private sealed record Retry(QueueRequest Request, IDeliveryTarget? Cancelled, long UntilMs, Reservation? Memory);
 }

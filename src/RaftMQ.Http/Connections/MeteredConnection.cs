@@ -6,7 +6,7 @@ namespace RaftMQ.Http.Connections;
 /// The one place where HTTP pays into the <see cref="ByteBudget"/>. Every request of a connection reads its body and writes its
 /// response through this class, so a route cannot escape. HTTP/1.1 serves one request at a time, so one object serves them all.
 /// </summary>
-public sealed class MeteredConnection : IDisposable
+public sealed class MeteredConnection : IMeteredClient, IDisposable
 {
     /// <summary>The fixed cost of a connection: Kestrel's objects, the headers, and a small request or response.</summary>
     internal const int FixedBytes = 16 * 1024;
@@ -16,9 +16,6 @@ public sealed class MeteredConnection : IDisposable
 
     /// <summary>A body is in memory twice: first in its buffer and as parsed JSON, later as JSON and as messages.</summary>
     private const int BodyCopies = 2;
-
-    /// <summary>The most that an essential request gets as <see cref="MemoryUse.Settling"/>. 1,000 receipts fit.</summary>
-    private const int MaxEssentialBytes = 512 * 1024;
 
     /// <summary>What a response that waits for its client pays besides its bytes, for the objects of its handler.</summary>
     private const int HandlerBytes = 64 * 1024;
@@ -30,30 +27,42 @@ public sealed class MeteredConnection : IDisposable
 
     private readonly ConnectionGate.Ticket _ticket;
     private readonly ConnectionGate.Handshake _anonymous;
+    private readonly Action<string> _close;
     private readonly ResponseWriter _response;
     private readonly Lock _gate = new();
+
+    /// <summary>What a list gets in advance.</summary>
+    private readonly long _listBytes;
     private bool _hasServed;
+    private volatile bool _waitsForClient;
+    private long _transferredBytes;
 
     // The fields below belong to the current request.
     private PipeReader? _unmeteredBody;
-    private Task? _grant;
+    private Reservation? _bodyMemory;
+    private Reservation? _listMemory;
+
+    /// <summary>Completes when the list has its <see cref="_listBytes"/>; null if the response has asked for none.</summary>
+    private Task? _listReserved;
     private long _responseBytes;
-    private long _requestBytes;
-    private long _incomingBytes;
-    private long _settlingBytes;
 
     /// <param name="close">Closes the connection for this reason, when its memory is needed.</param>
     internal MeteredConnection(
         ConnectionGate.Ticket ticket, ConnectionGate.Handshake anonymous, ByteBudget budget, Action<string> close)
     {
-        (_ticket, _anonymous) = (ticket, anonymous);
-        Memory = budget.Open(FixedBytes, () => close(Memory!.Shortage));
+        _ticket = ticket;
+        _anonymous = anonymous;
+        _close = close;
+        _listBytes = Math.Min(budget.GuaranteedBytes / 5, MaxListBytes);
         _response = new ResponseWriter(this);
+        Memory = budget.Open(FixedBytes, this);
     }
 
-    internal ByteBudget.Holder Memory { get; }
+    bool IMeteredClient.WaitsForClient => _waitsForClient;
 
-    private long GrantBytes => Math.Min(Memory.Budget.Limit / 5, MaxListBytes);
+    long IMeteredClient.TransferredBytes => _transferredBytes;
+
+    internal ByteBudget.Holder Memory { get; }
 
     /// <summary>The first middleware of a listener.</summary>
     public static async Task HandleAsync(HttpContext context, RequestDelegate next)
@@ -69,8 +78,8 @@ public sealed class MeteredConnection : IDisposable
         connection.BeginRequest(context);
         string target = context.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget;
         int headBytes = BytesOf(context.Request.Headers) + (TargetCopies * sizeof(char) * target.Length);
-        headBytes = headBytes > ByteBudget.SmallBytes ? headBytes : 0;
-        connection.Memory.Add(headBytes);
+        using Reservation? head = headBytes > ByteBudget.SmallBytes ? connection.Memory.Reserve(MemoryUse.Buffered) : null;
+        head?.Add(headBytes);
         try
         {
             await next(context);
@@ -80,7 +89,6 @@ public sealed class MeteredConnection : IDisposable
         finally
         {
             connection.FreeRequest(context);
-            connection.Memory.Add(-headBytes);
         }
     }
 
@@ -89,6 +97,8 @@ public sealed class MeteredConnection : IDisposable
         Memory.Dispose();
         _ticket.Dispose();
     }
+
+    void IMeteredClient.OnEvicted() => _close(Memory.Shortage);
 
     internal static MeteredConnection Of(HttpContext context) => context.Features.GetRequiredFeature<MeteredConnection>();
 
@@ -119,7 +129,7 @@ public sealed class MeteredConnection : IDisposable
 
         // Only during the request: a client whose idle connection is closed loses nothing.
         Memory.IsEssential = RouteConventions.IsEssential(context);
-        if (Memory.MustNotGrow && !Memory.IsEssential)
+        if (Memory is { Level: MemoryLevel.Stopped, IsEssential: false })
         {
             throw Overloaded(Memory.Shortage);
         }
@@ -131,69 +141,50 @@ public sealed class MeteredConnection : IDisposable
         }
     }
 
-    /// <summary>Reserves memory until the handler has ended.</summary>
-    /// <param name="maxEssentialBytes">Up to this total, an essential request gets memory also while the node is short.</param>
-    /// <exception cref="ProblemException">The user has its share of the memory.</exception>
-    internal void Reserve(long bytes, long maxEssentialBytes = MaxEssentialBytes)
+    /// <summary>Backpressure: waits for memory for the request's body, and keeps it until the handler has ended.</summary>
+    /// <exception cref="OperationCanceledException">The client has disconnected, or was evicted.</exception>
+    internal Task ReserveAsync(long bytes, CancellationToken aborted)
     {
-        _requestBytes += bytes;
-        long due = _requestBytes - _incomingBytes - _settlingBytes;
-        if (_requestBytes <= FixedBytes || due == 0)
+        if (bytes == 0)
         {
-            return;
+            return Task.CompletedTask;
         }
 
-        if (Memory.IsEssential && _requestBytes <= maxEssentialBytes
-            && Memory.TryReserve(due, MemoryUse.Settling, _settlingBytes))
-        {
-            _settlingBytes += due;
-        }
-        else if (!Memory.MustNotGrow && Memory.TryReserve(due, MemoryUse.Incoming, _requestBytes - due))
-        {
-            _incomingBytes += due;
-        }
-        else
-        {
-            throw Overloaded(Memory.Shortage);
-        }
+        // The body of a settlement must not wait behind uploads.
+        _bodyMemory ??= Memory.Reserve(Memory.IsEssential ? MemoryUse.Consuming : MemoryUse.Incoming);
+        return _bodyMemory.AddAsync(bytes, aborted);
     }
 
     /// <summary>
     /// Waits for the memory of a response whose size grows with the state, such as a list. Its size is not known before it is
-    /// read, so each such response is granted the same amount in advance: a user can have at least two. A response that needs
-    /// more pays the rest with <see cref="PayForResponse"/>. Idempotent and thread-safe.
+    /// read, so each such response reserves the same amount in advance: a user can have at least two. A response that needs more
+    /// pays the rest with <see cref="PayForResponse"/>. Idempotent and thread-safe.
     /// </summary>
-    internal async Task ReserveListAsync(CancellationToken aborted)
+    /// <inheritdoc cref="ReserveAsync" path="/exception"/>
+    internal Task ReserveListAsync(CancellationToken aborted)
     {
-        Task grant;
         lock (_gate)
         {
-            grant = _grant ??= Memory.WaitForGrantAsync(GrantBytes);
-        }
-
-        await grant.WaitAsync(aborted);
-        if (Memory.IsEvicted)
-        {
-            throw new OperationCanceledException(aborted);
+            return _listReserved ??= (_listMemory ??= Memory.Reserve(MemoryUse.Listing)).AddAsync(_listBytes, aborted);
         }
     }
 
-    /// <summary>Counts what a response keeps, and reserves the part that its grant does not cover. Thread-safe.</summary>
-    /// <exception cref="ProblemException">The user has its share of the memory.</exception>
+    /// <summary>Counts what a response keeps, and reserves the part that it has not reserved in advance. Thread-safe.</summary>
+    /// <exception cref="ProblemException">The user has its share of the memory. A read can be repeated at no risk.</exception>
     internal void PayForResponse(long bytes)
     {
         lock (_gate)
         {
             _responseBytes += bytes;
-            if (_grant is null)
-            {
-                // A scrape has no grant, because it must not wait. One scrape gets through even while the node is short.
-                Reserve(bytes, maxEssentialBytes: long.MaxValue);
-                return;
-            }
+            _listMemory ??= Memory.Reserve(MemoryUse.Listing);
+            long due = _responseBytes - _listMemory.Bytes;
 
-            // A list must not use the memory that is guaranteed for the acknowledgements of its user.
-            Reserve(Math.Clamp(_responseBytes - GrantBytes, 0, bytes), maxEssentialBytes: 0);
+            // A scrape reserves nothing in advance, because it must not wait. One scrape gets through even under pressure.
+            bool isStopped = _listReserved is not null && Memory.Level == MemoryLevel.Stopped;
+            if (due > 0 && (isStopped || !_listMemory.TryAdd(due)))
+            {
+                throw Overloaded(Memory.Shortage);
+            }
         }
     }
 
@@ -203,19 +194,19 @@ public sealed class MeteredConnection : IDisposable
         if (_unmeteredBody is not null)
         {
             context.Features.Set<IRequestBodyPipeFeature>(new BodyFeature(_unmeteredBody));
+            _unmeteredBody = null;
         }
 
-        if (_grant is not null)
-        {
-            Memory.CancelGrant();
-            Memory.EndGrant();
-        }
-
-        Memory.Add(-_incomingBytes, MemoryUse.Incoming);
-        Memory.Add(-_settlingBytes, MemoryUse.Settling);
+        _bodyMemory?.Dispose();
+        _bodyMemory = null;
         Memory.IsEssential = false;
-        _responseBytes = 0;
-        (_unmeteredBody, _grant, _requestBytes, _incomingBytes, _settlingBytes) = (null, null, 0, 0, 0);
+        lock (_gate)
+        {
+            _listMemory?.Dispose();
+            _listMemory = null;
+            _listReserved = null;
+            _responseBytes = 0;
+        }
     }
 
     private static int BytesOf(IHeaderDictionary headers) =>
@@ -230,7 +221,7 @@ public sealed class MeteredConnection : IDisposable
         if (context.Request.ContentLength is not <= ByteBudget.SmallBytes
             && context.Features.Get<IHttpRequestBodyDetectionFeature>() is { CanHaveBody: true })
         {
-            var body = new BodyReader(this, _unmeteredBody = context.Request.BodyReader);
+            var body = new BodyReader(this, _unmeteredBody = context.Request.BodyReader, context.RequestAborted);
             context.Features.Set<IRequestBodyPipeFeature>(new BodyFeature(body));
             context.Request.Body = body.AsStream(leaveOpen: true);
         }
@@ -239,7 +230,7 @@ public sealed class MeteredConnection : IDisposable
     private sealed record BodyFeature(PipeReader Reader) : IRequestBodyPipeFeature;
 
     /// <summary>Reserves memory for the bytes of a body as they arrive, not for the length that the client announces.</summary>
-    private sealed class BodyReader(MeteredConnection connection, PipeReader body) : PipeReader
+    private sealed class BodyReader(MeteredConnection connection, PipeReader body, CancellationToken aborted) : PipeReader
     {
         private ReadOnlySequence<byte> _buffer;
 
@@ -249,25 +240,38 @@ public sealed class MeteredConnection : IDisposable
         public override async ValueTask<ReadResult> ReadAsync(CancellationToken cancellationToken = default)
         {
             ReadResult read;
-            connection.Memory.PartialFrameSince = connection.Memory.Budget.Clock.GetTimestamp();
+            connection._waitsForClient = true;
             try
             {
-                read = Pay(await body.ReadAsync(cancellationToken));
+                read = await body.ReadAsync(cancellationToken);
             }
             finally
             {
-                connection.Memory.PartialFrameSince = 0;
+                connection._waitsForClient = false;
+            }
+
+            _buffer = read.Buffer;
+            long newBytes = _buffer.Length - _paidBytes;
+            connection._transferredBytes += newBytes;
+            try
+            {
+                await connection.ReserveAsync(BodyCopies * newBytes, aborted);
+            }
+            catch (OperationCanceledException)
+            {
+                body.AdvanceTo(_buffer.End);
+                throw;
             }
 
             await TimeSlices.YieldAsync();
             return read;
         }
 
+        /// <summary>Any read may have to wait for memory, so only <see cref="ReadAsync"/> returns bytes.</summary>
         public override bool TryRead(out ReadResult result)
         {
-            bool hasRead = body.TryRead(out result);
-            result = hasRead ? Pay(result) : result;
-            return hasRead;
+            result = default;
+            return false;
         }
 
         public override void AdvanceTo(SequencePosition consumed) => AdvanceTo(consumed, consumed);
@@ -281,21 +285,6 @@ public sealed class MeteredConnection : IDisposable
         public override void CancelPendingRead() => body.CancelPendingRead();
 
         public override void Complete(Exception? exception = null) => body.Complete(exception);
-
-        private ReadResult Pay(ReadResult read)
-        {
-            _buffer = read.Buffer;
-            try
-            {
-                connection.Reserve(BodyCopies * (_buffer.Length - _paidBytes));
-                return read;
-            }
-            catch (ProblemException)
-            {
-                body.AdvanceTo(_buffer.End);
-                throw;
-            }
-        }
     }
 
     /// <summary>Counts what a response holds while it waits for its client.</summary>
@@ -304,7 +293,6 @@ public sealed class MeteredConnection : IDisposable
         private HttpContext _context = null!;
         private IHttpResponseBodyFeature _body = null!;
         private long _unflushedBytes;
-        private TimeSpan _waited;
 
         public override bool CanGetUnflushedBytes => true;
 
@@ -316,7 +304,8 @@ public sealed class MeteredConnection : IDisposable
 
         public void Begin(HttpContext context)
         {
-            (_context, _unflushedBytes, _waited) = (context, 0, TimeSpan.Zero);
+            _context = context;
+            _unflushedBytes = 0;
             _body = context.Features.GetRequiredFeature<IHttpResponseBodyFeature>();
             context.Features.Set<IHttpResponseBodyFeature>(this);
         }
@@ -375,7 +364,9 @@ public sealed class MeteredConnection : IDisposable
         /// <param name="heldBytes">The memory that the caller keeps during the wait.</param>
         private ValueTask<FlushResult> FlushAsync(long heldBytes, CancellationToken cancellation)
         {
-            (heldBytes, _unflushedBytes) = (heldBytes + _unflushedBytes, 0);
+            heldBytes += _unflushedBytes;
+            connection._transferredBytes += _unflushedBytes;
+            _unflushedBytes = 0;
             ValueTask<FlushResult> flush = _body.Writer.FlushAsync(cancellation);
             return flush.IsCompleted ? YieldAsync(flush) : WaitForClientAsync(flush.AsTask(), heldBytes);
 
@@ -389,23 +380,16 @@ public sealed class MeteredConnection : IDisposable
 
         private async ValueTask<FlushResult> WaitForClientAsync(Task<FlushResult> flush, long heldBytes)
         {
-            ByteBudget.Holder memory = connection.Memory;
-            memory.BlockedSince = memory.Budget.Clock.GetTimestamp();
-            heldBytes += BytesOf(_context.Response.Headers);
-            memory.Add(heldBytes);
+            using Reservation memory = connection.Memory.Reserve(MemoryUse.Buffered);
+            memory.Add(heldBytes + BytesOf(_context.Response.Headers));
+            connection._waitsForClient = true;
             try
             {
-                if (connection._grant is not null)
-                {
-                    _waited += await memory.WaitForClientAsync(flush, MemoryUse.Granted, _waited, stalled: TimeSpan.Zero);
-                }
-
                 return await flush;
             }
             finally
             {
-                memory.Add(-heldBytes);
-                memory.BlockedSince = 0;
+                connection._waitsForClient = false;
             }
         }
     }

@@ -87,7 +87,7 @@ internal static class HealthRoutes
     private static string? WhyNotReady(HttpService node) => node.Monitor.WhyNotReady()?.Text;
 
     private static string? WhyNoConnections(HttpService node) =>
-        node.Connections.Options.MaxConnections is var max && node.Monitor.AmqpConnections >= max
+        node.Connections.Options.MaxConnections is var max && node.Monitor.ConnectedClients >= max
             ? $"this node has reached its limit of {max} connections (http.maxConnections)"
             : null;
 

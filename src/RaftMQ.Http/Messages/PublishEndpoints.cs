@@ -97,8 +97,9 @@ internal static class PublishEndpoints
         if (messages.Length > 1)
         {
             // Each message repeats the target and the trace context, so a list can be far larger than its body.
-            MeteredConnection.Of(context).Reserve(
-                messages.Sum(message => BytesPerMessage + (2L * (message.Content.EncodedBytes - message.Content.Body.Length))));
+            await MeteredConnection.Of(context).ReserveAsync(
+                messages.Sum(message => BytesPerMessage + (2L * (message.Content.EncodedBytes - message.Content.Body.Length))),
+                context.RequestAborted);
         }
 
         await NewMessages.RequireNamedQueuesAsync(session, messages);

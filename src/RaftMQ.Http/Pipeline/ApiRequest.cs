@@ -19,8 +19,10 @@ internal sealed class ApiRequest : IClientConnection
 
     public string Protocol => "http";
 
-    // Id and Aborted are copied from the HttpContext, because a publish with confirm=none continues after its request has ended.
-    public object Id { get; private set; } = "";
+    public object Id => Memory!;
+
+    // Memory and Aborted are copied from the HttpContext, because a publish with confirm=none continues after its request.
+    public ByteBudget.Holder? Memory { get; private set; }
 
     public CancellationToken Aborted { get; private set; }
 
@@ -33,7 +35,8 @@ internal sealed class ApiRequest : IClientConnection
     {
         ApiRequest request = context.RequestServices.GetRequiredService<ApiRequest>();
         (request._context, request.Service) = (context, service);
-        (request.Id, request.Aborted) = (MeteredConnection.Of(context).Memory, context.RequestAborted);
+        request.Memory = MeteredConnection.Of(context).Memory;
+        request.Aborted = context.RequestAborted;
         context.Features.Set(request);
         context.Response.OnStarting(static state => ((ApiRequest)state).AddHeadersAsync(), request);
     }

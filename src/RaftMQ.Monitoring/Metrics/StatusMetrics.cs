@@ -23,7 +23,8 @@ internal sealed class StatusMetrics(NodeMonitor monitor, Meter meter)
         Gauge(MetricTable.Queues, () => Status.Gauges.Queues);
         Series(
             MetricTable.Connections,
-            () => [new(monitor.Http?.ConnectionCount ?? 0, "http"), new(monitor.AmqpConnections, "amqp")]);
+            () => monitor.ClientsByProtocol.Prepend(new("http", monitor.Http?.ConnectionCount ?? 0))
+                .Select(count => new Metric.Sample<long>(count.Value, count.Key)));
     }
 
     private void AddRaft()

@@ -1,31 +1,35 @@
 namespace RaftMQ.Node.Limits;
 
 /// <summary>
-/// All memory that clients make one node hold outside of the replicated state (decision 0063). Each connection is a
-/// <see cref="Holder"/>, and belongs to a <see cref="Tenant"/>. A tenant's share is 90 % of what the other tenants leave. A
-/// tenant that needs more takes it from a tenant that holds more, so no tenant can starve another one. Thread-safe.
+/// All memory that clients make one node hold outside of the replicated state (docs/decisions/0075). Each connection is a
+/// <see cref="Holder"/> of <see cref="Reservation"/>s, and belongs to a <see cref="Tenant"/>. Thread-safe.
 /// </summary>
-public sealed partial class ByteBudget(long limit, TimeProvider clock)
+/// <remarks>
+/// When memory runs out, the budget takes three steps, and each only if the one before does not help:
+/// <list type="number">
+/// <item>Large connections wait, while small ones go on (<see cref="Fits"/>).</item>
+/// <item>One waiting connection borrows beyond the limit, so that its message completes (<see cref="TryBorrow"/>).</item>
+/// <item>Connections are evicted: stalled ones, and those whose memory could not wait (ByteBudget.Waiting.cs).</item>
+/// </list>
+/// </remarks>
+/// <param name="guaranteedBytes">The <see cref="Limit"/> while the heap has no bytes to spare.</param>
+public sealed partial class ByteBudget(long guaranteedBytes, TimeProvider clock)
 {
-    /// <summary>Messages and bodies up to this size need no reservation. They are part of a connection's fixed cost.</summary>
+    /// <summary>So many bytes always fit into the fixed cost of a connection.</summary>
     public const int SmallBytes = 4 * 1024;
 
     /// <summary>How many connections a tenant may open under pressure. Consumers and operators must still get in.</summary>
     public const int MaxConnectionsUnderPressure = 32;
 
-    /// <summary>How long a slow client may keep a grant while another connection waits for one.</summary>
-    public static readonly TimeSpan SlowClientTimeout = TimeSpan.FromSeconds(5);
-
-    /// <summary>A client is stalled if the node has waited this long for it to read, or to complete a frame.</summary>
-    private static readonly TimeSpan StallTime = TimeSpan.FromSeconds(1);
+    /// <summary>How many tenants may borrow for the same use at the same time. Under pressure, only one may.</summary>
+    private const int MaxBorrowers = 4;
 
     private readonly Lock _gate = new();
     private readonly Dictionary<Tenant, Account> _accounts = [];
-    private readonly HashSet<Account> _waitingAccounts = [];
+    private readonly List<Loan> _loans = [];
     private readonly MemoryUsage _all = new();
-
-    /// <summary>Evicted connections count only here, because their memory is about to be freed.</summary>
-    private readonly MemoryUsage _evicted = new();
+    private long _chargedBytes;
+    private int _holderCount;
 
     /// <summary>Rises with each change of <see cref="IsUnderPressure"/>, so it is odd under pressure.</summary>
     private volatile int _pressureEpoch;
@@ -33,14 +37,21 @@ public sealed partial class ByteBudget(long limit, TimeProvider clock)
     /// <summary>It never falls during one pressure, because the heap may still have the memory of a tenant that left.</summary>
     private long _largestTenantBytes;
 
-    public long Limit => limit;
+    /// <summary>The memory that clients may use, however full the queues are.</summary>
+    public long GuaranteedBytes => guaranteedBytes;
+
+    /// <summary>The bytes that the tenants share now. The limit is higher while the queues leave much of the heap free.</summary>
+    public long Limit => Math.Max(guaranteedBytes, FreeHeapBytes);
 
     public TimeProvider Clock => clock;
 
-    /// <summary>The bytes that count against <see cref="Limit"/>: all uses except <see cref="MemoryUse.Fixed"/>.</summary>
-    public long UsedBytes => _all.Total + _evicted.Total;
+    /// <summary>The bytes of all connections beyond their fixed costs. Loans and evicted connections count, too.</summary>
+    public long UsedBytes { get; private set; }
 
-    /// <summary>Whether the measured heap is near its limit. See <see cref="Holder.MustNotGrow"/>.</summary>
+    /// <summary>Whether all holders and reservations are disposed.</summary>
+    public bool IsEmpty => _holderCount == 0 && _all.WithFixed == 0 && UsedBytes == 0 && _chargedBytes == 0;
+
+    /// <summary>Whether the measured heap is near its limit. See <see cref="MemoryLevel.Stopped"/>.</summary>
     public bool IsUnderPressure
     {
         get => _pressureEpoch % 2 == 1;
@@ -51,12 +62,25 @@ public sealed partial class ByteBudget(long limit, TimeProvider clock)
                 _pressureEpoch += value == IsUnderPressure ? 0 : 1;
                 long largest = _accounts.Values.Max(account => (long?)account.Usage.WithFixed) ?? 0;
                 _largestTenantBytes = value ? Math.Max(_largestTenantBytes, largest) : 0;
-                GrantToWaiters();
+                ServeWaiters();
             }
         }
     }
 
-    internal long BytesWithFixed => _all.WithFixed;
+    /// <summary>The memory of all connections that are not evicted.</summary>
+    internal long BytesWithFixed
+    {
+        get
+        {
+            lock (_gate)
+            {
+                return _accounts.Values.Sum(account => account.Usage.WithFixed);
+            }
+        }
+    }
+
+    /// <summary>The part of the heap that clients may use because the queues do not need it now.</summary>
+    internal long FreeHeapBytes { get; set; }
 
     /// <summary>A tenant that holds less may always grow: it is hardly what fills the heap.</summary>
     internal long NegligibleBytes { get; set; }
@@ -64,15 +88,15 @@ public sealed partial class ByteBudget(long limit, TimeProvider clock)
     /// <summary>Whether the heap could be exhausted before its next measurement.</summary>
     internal Func<bool> IsHeapAlmostGone { get; set; } = () => false;
 
-    public long BytesOf(MemoryUse use) => _all[use] + _evicted[use];
+    /// <summary>The bytes of all reservations of one use.</summary>
+    public long BytesOf(MemoryUse use) => _all[use];
 
     /// <summary>Adds a new connection. It belongs to the default tenant until <see cref="Holder.TryJoin"/>.</summary>
-    /// <param name="fixedBytes">The cost of the connection itself. It includes as many buffered bytes.</param>
-    /// <param name="onEvicted">Closes the connection. Runs on the thread pool.</param>
-    public Holder Open(int fixedBytes, Action onEvicted) => new(this, fixedBytes, onEvicted);
+    /// <param name="fixedBytes">The cost of the connection itself. For each use, so many bytes never have to wait.</param>
+    public Holder Open(int fixedBytes, IMeteredClient client) => new(this, fixedBytes, client);
 
     /// <summary>
-    /// Closes the largest connections of the one tenant that holds the most, with fixed costs and grants. Choosing the tenant
+    /// Closes the largest connections of the one tenant that holds the most, with fixed costs and loans. Choosing the tenant
     /// first protects a single large connection from a neighbour with thousands of small ones.
     /// </summary>
     /// <param name="count">How many to close. At least a sixteenth of the tenant's connections is closed.</param>
@@ -87,85 +111,190 @@ public sealed partial class ByteBudget(long limit, TimeProvider clock)
             HashSet<Holder> all = tenants.MaxBy(account => account.Usage.WithFixed)?.Holders ?? [];
             Holder[] largest = [.. all.OrderByDescending(holder => holder.Usage.WithFixed).Take(Math.Max(count, all.Count / 16))];
             Array.ForEach(largest, holder => holder.Evict(isShed: true));
+            ServeWaiters();
             return (largest.Length, tenants.Any());
         }
     }
 
-    /// <summary>Grants do not count here. They end soon, and must not cause a refusal or an eviction.</summary>
-    private long ShareOf(Account account) => SharedLimit.ShareOf(limit, _all.Held - account.Usage.Held);
-
-    private bool FitsHalfShare(Account account, long bytes) => !IsUnderPressure
-        && account.Usage.Total + bytes <= SharedLimit.ShareOf(limit, UsedBytes - account.Usage.Total) / 2;
-
-    /// <summary>Each tenant may have one grant of each use beyond half of its share, so that any size gets through.</summary>
-    private bool CanGrant(Account account, Waiter waiter) =>
-        FitsHalfShare(account, waiter.Bytes) || (account.Usage[waiter.Use] == 0 && _all[waiter.Use] < limit);
-
-    private void GrantToWaiters()
+    /// <inheritdoc cref="Reservation.TryAdd"/>
+    internal bool TryAdd(Reservation reservation, long bytes, bool isOptional)
     {
-        foreach (Account account in _waitingAccounts)
+        lock (_gate)
         {
-            Grant(account, account.Waiting);
-            Grant(account, account.WaitingUploads);
-            if (account.Waiting.Count + account.WaitingUploads.Count == 0)
+            bool isAdded = TryBook(reservation, bytes, isOptional);
+            if (!isAdded && !isOptional && reservation.Holder.Account is { } account)
             {
-                _waitingAccounts.Remove(account);
+                _refusedAt[new Demand(account.Tenant, reservation.Use)] = clock.GetTimestamp();
+                StartTimer();
+            }
+
+            return isAdded;
+        }
+    }
+
+    /// <summary>Adds or releases bytes without a check.</summary>
+    internal void Change(Reservation reservation, long bytes)
+    {
+        if (bytes == 0)
+        {
+            return;
+        }
+
+        lock (_gate)
+        {
+            if (reservation.IsDisposed)
+            {
+                return;
+            }
+
+            Book(reservation, bytes);
+            if (bytes > 0 && reservation.Use == MemoryUse.Buffered)
+            {
+                EvictWhileOverdrawn();
+            }
+
+            ServeWaitersIfFreed();
+        }
+    }
+
+    internal void End(Reservation reservation)
+    {
+        lock (_gate)
+        {
+            if (!reservation.IsDisposed)
+            {
+                reservation.IsDisposed = true;
+                Book(reservation, -reservation.Bytes);
+                reservation.Holder.OnReservationEnded();
+                ServeWaitersIfFreed();
             }
         }
     }
 
-    private void Grant(Account account, LinkedList<Waiter> line)
+    private bool TryBook(Reservation reservation, long bytes, bool isOptional)
     {
-        while (line.First?.Value is { } first && CanGrant(account, first))
+        ArgumentOutOfRangeException.ThrowIfNegative(bytes);
+        Holder holder = reservation.Holder;
+        if (reservation.IsDisposed || holder.Account is null)
         {
-            line.RemoveFirst();
-            first.Holder.Count(first.Use, first.Bytes);
-            first.Granted.SetResult();
+            return false;
         }
+
+        bool hasSpace = holder.Usage[reservation.Use] + bytes <= holder.FixedBytes || (isOptional
+            ? holder.Level == MemoryLevel.Ample && LoanOf(holder, reservation.Use) is null && Fits(reservation, bytes, 0)
+            : TryAdmit(reservation, bytes));
+        if (hasSpace)
+        {
+            Book(reservation, bytes);
+        }
+
+        return hasSpace;
     }
 
-    /// <summary>Whether a reservation fits into the share, if need be after evictions.</summary>
-    /// <param name="earlierBytes">See <see cref="Holder.TryReserve"/>.</param>
-    private bool TryMakeRoom(Holder holder, long bytes, long earlierBytes)
+    /// <summary>Whether a reservation may grow, within the share or with a loan.</summary>
+    private bool TryAdmit(Reservation reservation, long bytes)
     {
-        if (_all.Held + _evicted.Held - earlierBytes <= limit / 16)
+        Loan? loan = LoanOf(reservation.Holder, reservation.Use);
+        if (!Fits(reservation, bytes, loan?.Bytes ?? 0))
         {
-            return true;
+            return loan is null ? TryBorrow(reservation) : loan.MayGrow(Limit);
         }
 
-        while (holder.Account is { } account)
+        if (loan is not null)
         {
-            long wanted = account.Usage.Held + bytes;
-            if (wanted <= ShareOf(account))
-            {
-                // The memory of evicted connections is free only when they have ended. That must not stop a small tenant.
-                return wanted <= limit / 16 || _all.Held + _evicted.Held + bytes <= limit + (limit / 2);
-            }
-
-            Account largest = _accounts.Values.MaxBy(each => each.Usage.Held)!;
-            if (!TryEvict(largest, onlyStalled: largest.Usage.Held <= wanted))
-            {
-                break;
-            }
+            EndLoan(loan);
         }
 
-        return false;
+        return true;
     }
 
     /// <summary>
-    /// Evicts one connection of a tenant. If stalled connections hold more than half of the tenant's memory, the largest of them
-    /// is evicted. Otherwise the largest of all is evicted, unless <paramref name="onlyStalled"/> is set.
+    /// Whether more bytes fit into the share of the tenant. A connection must leave a third of its own size free. So however many
+    /// large uploads there are, a smaller message still finds space (Choudhury and Hahne, "Dynamic Queue Length Thresholds for
+    /// Shared-Memory Packet Switches", 1998).
     /// </summary>
-    private static bool TryEvict(Account account, bool onlyStalled)
+    /// <param name="borrowedBytes">The loan of the connection. It must fit, too.</param>
+    private static bool Fits(Reservation reservation, long bytes, long borrowedBytes)
     {
-        Holder[] suspects = [.. account.Holders.Where(holder => holder.Usage.Held > 0 && holder.IsStalled)];
-        if (suspects.Sum(holder => holder.Usage.Held) <= account.Usage.Held / 2)
+        Holder holder = reservation.Holder;
+        Account account = holder.Account!;
+        long moreBytes = bytes + borrowedBytes;
+        return account.Level != MemoryLevel.Stopped
+            && account.FreeBytesOf(reservation.Use) >= bytes
+            && account.ShareBytes - account.ChargedBytes - moreBytes >= (holder.ChargedBytes + moreBytes) / 3;
+    }
+
+    /// <summary>
+    /// Lets one connection of each tenant go beyond the limit. Otherwise half-received messages could fill the memory, and would
+    /// wait for each other forever. A loan counts against no share, so a slow borrower does not stop the small connections.
+    /// </summary>
+    private bool TryBorrow(Reservation reservation)
+    {
+        Holder holder = reservation.Holder;
+        int borrowers = 0;
+        foreach (Loan loan in _loans)
         {
-            suspects = onlyStalled ? [] : [.. account.Holders.Where(holder => holder.Usage.Held > 0)];
+            if (loan.Use == reservation.Use
+                && (loan.Account == holder.Account || ++borrowers >= (IsUnderPressure ? 1 : MaxBorrowers)))
+            {
+                return false;
+            }
         }
 
-        suspects.MaxBy(holder => holder.Usage.Held)?.Evict(isShed: false);
-        return suspects.Length > 0;
+        _loans.Add(new Loan(holder, reservation.Use));
+        holder.Account!.ShortageCount++;
+        return true;
+    }
+
+    private void Book(Reservation reservation, long bytes)
+    {
+        Invariant.Require(reservation.Bytes + bytes >= 0, "a reservation releases at most what it holds");
+        Holder holder = reservation.Holder;
+        long chargedBefore = _chargedBytes;
+        reservation.Bytes += bytes;
+        holder.Change(reservation.Use, bytes);
+        if (LoanOf(holder, reservation.Use) is { } loan)
+        {
+            loan.LargestReservationBytes = Math.Max(loan.LargestReservationBytes, reservation.Bytes);
+            if (loan.Bytes <= 0)
+            {
+                EndLoan(loan);
+            }
+        }
+
+        holder.Recharge();
+        _freedBytes += Math.Max(0, chargedBefore - _chargedBytes);
+    }
+
+    private void EndLoan(Loan loan)
+    {
+        _loans.Remove(loan);
+        loan.Account.ShortageCount--;
+        _hasLoanEnded = true;
+    }
+
+    private Loan? LoanOf(Holder holder, MemoryUse use)
+    {
+        foreach (Loan loan in _loans)
+        {
+            if (loan.Holder == holder && loan.Use == use)
+            {
+                return loan;
+            }
+        }
+
+        return null;
+    }
+
+    private long BorrowedBytesOf(Holder holder)
+    {
+        long bytes = 0;
+        foreach (Loan loan in _loans)
+        {
+            bytes += loan.Holder == holder ? loan.Bytes : 0;
+        }
+
+        return bytes;
     }
 
     /// <summary>The connections of one tenant that are not evicted.</summary>
@@ -179,16 +308,57 @@ public sealed partial class ByteBudget(long limit, TimeProvider clock)
 
         public HashSet<Holder> Holders { get; } = [];
 
-        public LinkedList<Waiter> Waiting { get; } = [];
+        /// <inheritdoc cref="Holder.ChargedBytes"/>
+        public long ChargedBytes { get; set; }
 
-        /// <summary>A line of their own, because a slow upload must not delay deliveries.</summary>
-        public LinkedList<Waiter> WaitingUploads { get; } = [];
+        /// <summary>The number of loans and of waiting reservations.</summary>
+        public int ShortageCount { get; set; }
 
-        public LinkedList<Waiter> LineOf(MemoryUse use) => use == MemoryUse.Granted ? Waiting : WaitingUploads;
+        /// <summary>90 % of what the other tenants leave. A tenant keeps a little, even if the others are overdrawn.</summary>
+        public long ShareBytes =>
+            Math.Max(SharedLimit.ShareOf(budget.Limit, budget._chargedBytes - ChargedBytes), budget.Limit / 64);
+
+        public MemoryLevel Level
+        {
+            get
+            {
+                bool isLarge = Usage.WithFixed >= Math.Max(budget.NegligibleBytes, budget._largestTenantBytes / 2);
+                if ((budget.IsUnderPressure && isLarge)
+                    || (Usage.WithoutFixed > budget.NegligibleBytes && budget.IsHeapAlmostGone()))
+                {
+                    return MemoryLevel.Stopped;
+                }
+
+                bool isScarce = budget.IsUnderPressure || ShortageCount > 0 || ChargedBytes > ShareBytes / 2;
+                return isScarce ? MemoryLevel.Scarce : MemoryLevel.Ample;
+            }
+        }
+
+        /// <summary>What is left of the part of the share that a use may take.</summary>
+        public long FreeBytesOf(MemoryUse use) => use switch
+        {
+            MemoryUse.Paused or MemoryUse.Listing => (ShareBytes / 4) - Usage[use],
+            MemoryUse.Consuming => (ShareBytes / 2) - Usage[use],
+            _ => long.MaxValue,
+        };
     }
 
-    internal sealed record Waiter(Holder Holder, long Bytes, MemoryUse Use)
+    /// <summary>All growth of one use of a connection is borrowed, until that use is back at its earlier size.</summary>
+    private sealed class Loan(Holder holder, MemoryUse use)
     {
-        public TaskCompletionSource Granted { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        private readonly long _ownBytes = holder.Usage[use];
+
+        public Holder Holder => holder;
+
+        public Account Account { get; } = holder.Account!;
+
+        public MemoryUse Use => use;
+
+        public long Bytes => holder.Usage[use] - _ownBytes;
+
+        public long LargestReservationBytes { get; set; }
+
+        /// <summary>One message or transaction of any size fits, and an eighth of the limit for those of other channels.</summary>
+        public bool MayGrow(long limit) => Bytes <= LargestReservationBytes + (limit / 8);
     }
 }

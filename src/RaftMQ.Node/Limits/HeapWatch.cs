@@ -27,6 +27,9 @@ public sealed class HeapWatch : IDisposable
     private const int PatienceMs = 10_000;
     private const int WorthClosing = 10;
 
+    /// <summary>Clients may use what the queues leave of this percentage of the heap. The rest is for requests in flight.</summary>
+    private const int ForClientsAndQueues = 40;
+
     /// <summary>Clients fill the heap at most this fast. So a check comes before the free heap is used up.</summary>
     private const long FilledBytesPerMs = 2 * 1024 * 1024;
 
@@ -55,6 +58,9 @@ public sealed class HeapWatch : IDisposable
         _timer = budget.Clock.CreateTimer(_ => OnTimer(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
         ScheduleCheck();
     }
+
+    /// <summary>The counted size of the state. If this is null, the limit of the budget stays at its guaranteed bytes.</summary>
+    public Func<long>? StateBytes { get; init; }
 
     public void Dispose() => _timer.Dispose();
 
@@ -91,6 +97,7 @@ public sealed class HeapWatch : IDisposable
 
     private void Check()
     {
+        _budget.FreeHeapBytes = Percent(ForClientsAndQueues) - StateBytes?.Invoke() ?? 0;
         (long collection, long liveBytes) = _heap.LastFullCollection;
         (long usedBytes, long nowMs) = (_heap.UsedBytes, _budget.Clock.NowMs());
         if (collection != _lastCollection)

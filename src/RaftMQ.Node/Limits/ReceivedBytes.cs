@@ -1,20 +1,13 @@
 namespace RaftMQ.Node.Limits;
 
 /// <summary>Lets the replica reserve the messages of one receive in the budget, before it loads their payloads.</summary>
-internal sealed class ReceivedBytes(ByteBudget.Holder holder) : IBodyReservation, IDisposable
+public sealed class ReceivedBytes(ByteBudget budget, ByteBudget.Holder holder) : IBodyReservation, IDisposable
 {
-    private long _bytes;
+    private readonly Reservation _memory = holder.Reserve(MemoryUse.Consuming);
 
-    public LimitReached? Reserve(long bytes)
-    {
-        if (bytes <= ByteBudget.SmallBytes)
-        {
-            return null;
-        }
+    /// <inheritdoc/>
+    public LimitReached? Reserve(long bytes) =>
+        _memory.TryAdd(bytes) ? null : new LimitReached(NodeLimit.ReceivedBytes, budget.Limit);
 
-        _bytes = holder.TryReserve(bytes, MemoryUse.Consuming) ? bytes : 0;
-        return _bytes == 0 ? new LimitReached(NodeLimit.ReceivedBytes, holder.Budget.Limit) : null;
-    }
-
-    public void Dispose() => holder.Add(-Interlocked.Exchange(ref _bytes, 0), MemoryUse.Consuming);
+    public void Dispose() => _memory.Dispose();
 }

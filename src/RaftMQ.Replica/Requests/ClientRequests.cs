@@ -363,7 +363,8 @@ internal sealed class ClientRequests(
         {
             EndWith(operation, Array.ConvertAll(operation.Received, delivery => new ReceivedMessage(delivery, default)));
         }
-        else if (operation.BodyReservation?.Reserve(operation.Received.Sum(delivery => delivery.Message.Length)) is { } limit)
+        else if (operation.Request.BodyReservation?.Reserve(operation.Received.Sum(delivery => delivery.Message.Length))
+            is { } limit)
         {
             // There is no memory for the payloads. If the request has a key, its messages stay reserved for a retry. The request
             // has then had an effect, so the outcome must not be "not executed".

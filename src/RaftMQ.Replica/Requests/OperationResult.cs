@@ -20,9 +20,6 @@ public readonly record struct OperationResult(RequestOutcome Outcome, NodeId? Le
     /// <summary>The messages that a receive request got, in the order of the queue.</summary>
     public IReadOnlyList<ReceivedMessage> Messages { get; init; } = [];
 
-    /// <summary>The memory that is reserved for <see cref="Messages"/>, if any. The node sets and frees it.</summary>
-    public IDisposable? Reservation { get; init; }
-
     /// <summary>One result for each receipt of a settle request.</summary>
     public IReadOnlyList<SettleResult> Settled { get; init; } = [];
 

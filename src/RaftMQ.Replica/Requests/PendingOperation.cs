@@ -27,9 +27,6 @@ public sealed class PendingOperation(QueueRequest request) : PendingRequest<Oper
 
     public QueueRequest Request => request;
 
-    /// <summary>Reserves memory for the messages of a receive request; null for no limit.</summary>
-    public IBodyReservation? BodyReservation { get; init; }
-
     /// <summary>The consumer that the request subscribes or cancels.</summary>
     public IDeliveryTarget? Consumer { get; init; }
 

@@ -7,11 +7,14 @@ namespace RaftMQ.Replica.Requests;
 /// </summary>
 /// <param name="epoch">The <see cref="Queues.Entries.Request.Epoch"/> of all its publishes. The epoch keeps their order in the
 /// log.</param>
-public sealed class PublishFence(uint epoch)
+/// <param name="id">The <see cref="Queues.Entries.Request.Fence"/> of all its requests; 0 for none.</param>
+public sealed class PublishFence(uint epoch, uint id = 0)
 {
     private volatile bool _isBroken;
 
     public uint Epoch => epoch;
+
+    public uint Id => id;
 
     /// <summary>Whether a publish was refused, so that all later publishes are refused, too.</summary>
     public bool IsBroken => _isBroken;

@@ -28,6 +28,9 @@ public readonly record struct QueueRequest
     /// <summary>The space that the node has reserved for the request in advance, if any. The replica does not use it.</summary>
     public IDisposable? Reservation { get; init; }
 
+    /// <summary>Pays for the messages that a receive request gets, before they are read; null if nobody pays.</summary>
+    public IBodyReservation? BodyReservation { get; init; }
+
     /// <summary>The number of publishes in a list; 0 for a single request.</summary>
     public int ListCount { get; private init; }
 
@@ -88,11 +91,12 @@ public readonly record struct QueueRequest
 
     /// <summary>Encodes a request.</summary>
     /// <param name="key">The request key, at most 255 bytes; empty for none.</param>
+    /// <param name="behind">For a settlement: the publishes in flight. If one of them is invalid, the request is refused.</param>
     /// <exception cref="ArgumentException">A field is outside its limits, or the operation takes no key.</exception>
-    public static QueueRequest Of<T>(in T operation, ReadOnlyMemory<byte> key = default)
+    public static QueueRequest Of<T>(in T operation, ReadOnlyMemory<byte> key = default, PublishFence? behind = null)
         where T : IOperation => new()
         {
-            Encoded = Request.Encode(operation, key.Span),
+            Encoded = Request.Encode(operation, key.Span, behind?.Epoch, behind?.Id ?? 0),
             Kind = operation.Kind,
             Client = new RequestClient(operation.ChargedVirtualHost, null),
             Messages = operation switch

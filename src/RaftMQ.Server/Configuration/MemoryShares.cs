@@ -118,15 +118,15 @@ internal static class MemoryShares
     public static long RequestBytesOf(long available) => Math.Clamp(available / 32, MinShareBytes, 64 * Megabyte);
 
     /// <summary>
-    /// Returns the maximum size of a message: 1/64 of the available memory, from 1 MiB up to the largest size that RaftMQ
-    /// supports. The share is small because a leader may need ten times the size of a message, for its client, the log and the
+    /// Returns the maximum size of a message: 1/48 of the available memory, from 1 MiB up to the 16 MiB of a container
+    /// with 1 GiB. The share is small because a leader may need ten times the size of a message, for its client, the log and the
     /// other nodes. Also, each protocol may have several messages in flight.
     /// </summary>
     public static int MessageBytesOf(long available) =>
-        (int)Math.Clamp(available / 64, Megabyte, MessageContent.MaxBodyBytes);
+        (int)Math.Clamp(available / 48, Megabyte, MessageContent.MaxBodyBytes);
 
     /// <summary>
-    /// Returns the limit of the <see cref="ByteBudget"/>: 1/8 of the available memory, at least 16 MiB. This is enough for eight
+    /// Returns the <see cref="ByteBudget.GuaranteedBytes"/>: 1/8 of the available memory, at least 16 MiB. This is enough for six
     /// messages of the maximum size.
     /// </summary>
     public static long ClientBytesOf(long available) => Math.Max(available / 8, 2 * MinShareBytes);

@@ -37,7 +37,8 @@ internal sealed record ServeConfiguration : NodeSettings
     public HostPort ClientListen => Listeners.GetValueOrDefault(ListenerKind.Client) ?? Self.Client;
 
     /// <summary>The number of protocols that have <c>http.maxConnections</c> connections each.</summary>
-    public int ProtocolCount => Listeners.Keys.Any(kind => kind.Protocol == Protocol.Amqp) ? 2 : 1;
+    public int ProtocolCount =>
+        Listeners.Keys.Select(kind => kind.Protocol).Append(Protocol.Http).Except([Protocol.Metrics]).Count();
 
     /// <summary>The address to listen on for the other nodes; null for the member's peer address.</summary>
     public HostPort? PeerListen { get; init; }

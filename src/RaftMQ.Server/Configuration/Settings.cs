@@ -105,7 +105,9 @@ internal static class Settings
 
     private static IEnumerable<Setting> BudgetSettings() =>
     [
-        OfNode("budgets.clientBytes", Megabyte, Terabyte, n => n.ClientBytes, (n, v) => n with { ClientBytes = v }),
+        OfNode(
+            "budgets.clientBytes", Megabyte, Terabyte, n => n.ClientBytes,
+            (n, v) => n with { ClientBytes = v, LendsFreeHeap = false }),
         OfNode("budgets.maxRequests", 1, 1_000_000, n => n.MaxRequests, (n, v) => n with { MaxRequests = (int)v }),
         OfNode(
             "budgets.maxRequestBytes", MemoryShares.MinShareBytes, Terabyte, n => n.MaxRequestBytes,

@@ -89,7 +89,10 @@ internal sealed partial class NodeHost : IAsyncDisposable
     public async Task OpenAsync(CancellationToken killed)
     {
         BindPeerPort();
-        _heapWatch = _plan.WatchedHeap is { } heap ? new HeapWatch(heap, Broker.Memory, Node.OnHeapPressure, _logger) : null;
+        _heapWatch = _plan.WatchedHeap is not { } heap ? null : new HeapWatch(heap, Broker.Memory, Node.OnHeapPressure, _logger)
+        {
+            StateBytes = _plan.Node.LendsFreeHeap ? () => Node.Status.Gauges.MemoryBytes : null,
+        };
         _export = _plan.Otlp is { } otlp ? OtlpExport.Start(otlp, _plan.Node.Node, _logger) : null;
         _metrics = _plan.MetricsEnabled ? Monitor.StartMetrics(_plan.RabbitMqMetrics) : null;
         _history = _plan.SamplesRates ? Monitor.StartHistory(error => LogSampleFailed(_logger, error)) : null;

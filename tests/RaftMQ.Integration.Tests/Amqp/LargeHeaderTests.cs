@@ -24,12 +24,12 @@ public sealed class LargeHeaderTests
     [Fact]
     public async Task Large_headers_of_all_channels_share_the_limit_and_free_it_again()
     {
-        await using TestCluster cluster = await StartAsync(maxMemoryBytes: 15_000);
+        await using TestCluster cluster = await StartAsync(maxMemoryBytes: 100_000);
 
-        (await SendOnChannelsAsync(3)).ShouldStartWith("ConnectionClose 506");
-        (await SendOnChannelsAsync(2)).ShouldBe("ConnectionCloseOk");
+        (await SendOnChannelsAsync(100)).ShouldBe((AmqpMethod.ConnectionClose, 506));
+        (await SendOnChannelsAsync(8)).Method.ShouldBe(AmqpMethod.ConnectionCloseOk);
 
-        Task<string> SendOnChannelsAsync(int count)
+        Task<(AmqpMethod Method, int Code)> SendOnChannelsAsync(int count)
         {
             FrameWriter frames = RawClient.WithChannel();
             for (ushort channel = 2; channel < 2 + count; channel++)
@@ -38,8 +38,7 @@ public sealed class LargeHeaderTests
                 AddWithoutBody(frames, channel);
             }
 
-            frames.Add(0, AmqpMethod.ConnectionClose, (ushort)200, "", 0u);
-            return RawClient.SendAsync(cluster, frames.Written.ToArray());
+            return RawConnection.SendAndCloseAsync(cluster, frames);
         }
     }
 

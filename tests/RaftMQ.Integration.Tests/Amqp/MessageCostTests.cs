@@ -27,7 +27,7 @@ public sealed class MessageCostTests : IDisposable
     {
         Costs costs = await MeasureAsync(size: 100, together: 200, rounds: 100, autoAck: false);
 
-        costs.ShouldBeWithin(new(Syncs: 0.05, LogBytes: 118, AllocatedBytes: 1_300));
+        costs.ShouldBeWithin(new(Syncs: 0.05, LogBytes: 122, AllocatedBytes: 1_300));
     }
 
     [Theory]

@@ -9,6 +9,20 @@ internal sealed class RawConnection(TestCluster cluster) : IDisposable
 {
     private readonly TcpClient _client = new("127.0.0.1", cluster.PortOf(1)) { NoDelay = true };
 
+    /// <summary>Sends frames and <c>connection.close</c>, and lets time pass until the server ends the connection.</summary>
+    /// <returns>The server's last method, with its reply code if it has one.</returns>
+    public static async Task<(AmqpMethod Method, int Code)> SendAndCloseAsync(TestCluster cluster, FrameWriter frames)
+    {
+        using var client = new RawConnection(cluster);
+        frames.Add(0, AmqpMethod.ConnectionClose, (ushort)200, "", 0u);
+        Task sent = client.SendAsync(frames.Written).AsTask();
+        await client.ReadAsync(AmqpMethod.ConnectionOpenOk);
+        (AmqpMethod method, ReadOnlyMemory<byte> arguments) = await cluster.Clock.AdvanceUntilAsync(
+            client.ReadAsync(AmqpMethod.ConnectionClose, AmqpMethod.ConnectionCloseOk), TimeSpan.FromMilliseconds(200));
+        await sent.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return (method, arguments.IsEmpty ? 0 : new ArgumentReader(arguments).Short());
+    }
+
     public ValueTask SendAsync(ReadOnlyMemory<byte> bytes) => _client.GetStream().WriteAsync(bytes);
 
     /// <summary>Fills the buffer with the next bytes, and allocates next to nothing.</summary>

@@ -106,7 +106,7 @@ public sealed class TenantTests
     public async Task Open_transactions_of_a_virtual_host_leave_memory_to_others()
     {
         await using TestCluster cluster =
-            await TestCluster.StartAsync(configure: node => node with { ClientBytes = 11_500 });
+            await TestCluster.StartAsync(configure: node => node with { ClientBytes = 1_150_000 });
         await cluster.CreateHostAsync("other");
         async Task<IConnection> HoldAsync(string host, int bytes)
         {
@@ -118,10 +118,16 @@ public sealed class TenantTests
             return connection;
         }
 
-        await using IConnection first = await HoldAsync("/", 3_000), second = await HoldAsync("/", 3_000);
+        await using IConnection first = await HoldAsync("/", 500_000), second = await HoldAsync("/", 900_000);
+        Task<IConnection> third = HoldAsync("/", 900_000);
+        await TestCluster.EventuallyAsync(() => cluster.BrokerOf(1).Backpressure.BlockedConnections == 1);
 
-        (await RefusalAsync(HoldAsync("/", 3_500))).ShouldStartWith("506");
-        await using IConnection other = await HoldAsync("other", 3_500);
+        await using IConnection other = await HoldAsync("other", 900_000);
+
+        third.IsCompleted.ShouldBeFalse();
+        await second.CloseAsync();
+        await other.CloseAsync();
+        await using IConnection last = await third;
     }
 
     [Fact]

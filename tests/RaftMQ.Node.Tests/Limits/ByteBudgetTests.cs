@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using RaftMQ.Consensus;
 using RaftMQ.Node.Limits;
 
 namespace RaftMQ.Node.Tests.Limits;
@@ -6,16 +7,189 @@ namespace RaftMQ.Node.Tests.Limits;
 /// <summary>The limit is 1,000 bytes, so a virtual host that is alone has a share of 900.</summary>
 public sealed class ByteBudgetTests
 {
-    private const long LongAgo = 1;
+    private const long Limit = 1_000;
 
-    private readonly ByteBudget _memory = new(1_000, TimeProvider.System);
+    private readonly ManualClock _clock = new();
+    private readonly ByteBudget _memory;
+
+    public ByteBudgetTests() => _memory = new ByteBudget(Limit, _clock);
 
     [Fact]
-    public void The_largest_connection_is_evicted_and_not_the_one_that_came_last()
+    public void A_small_message_passes_while_large_uploads_wait()
     {
-        ByteBudget.Holder large = Open(1, 600), medium = Open(1, 290), last = Open(1, 20);
+        Upload[] large = FillWithUploads(host: 1, count: 8);
 
-        (large.IsEvicted, medium.IsEvicted, last.IsEvicted).ShouldBe((true, false, false));
+        Begin(1).TryGrow(20).ShouldBeTrue();
+
+        large.Count(upload => upload.IsWaiting).ShouldBe(7, "one has the loan");
+        _memory.UsedBytes.ShouldBeGreaterThan(Limit);
+    }
+
+    [Fact]
+    public void The_uploads_of_one_virtual_host_do_not_stop_a_large_message_of_another()
+    {
+        FillWithUploads(host: 1, count: 8);
+        Upload other = Begin(2);
+
+        Enumerable.Range(0, 300).ShouldAllBe(_ => other.TryGrow(10));
+    }
+
+    [Fact]
+    public void Slow_uploads_that_fill_the_share_do_not_stop_deliveries_and_lists()
+    {
+        FillWithUploads(host: 1, count: 8);
+
+        Begin(1, MemoryUse.Consuming).TryGrow(5_000).ShouldBeTrue();
+        Begin(1, MemoryUse.Listing).TryGrow(5_000).ShouldBeTrue();
+    }
+
+    /// <summary>Half-received messages never wait for each other forever, and the memory stays bounded meanwhile.</summary>
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    [InlineData(3)]
+    [InlineData(4)]
+    public void All_moving_uploads_complete_whatever_their_sizes_and_tenants(int seed)
+    {
+        const int Largest = 700;
+        var random = new Random(seed);
+        List<(Upload Upload, int Bytes)> open =
+            [.. Enumerable.Range(0, 200).Select(_ => (Begin((uint)random.Next(seed * 3)), random.Next(1, Largest)))];
+        for (int step = 0; open.Count > 0; step++)
+        {
+            _memory.IsUnderPressure = seed == 4 && step / 500 % 2 == 1;
+            (Upload Upload, int Bytes)[] ready = [.. open.Where(each => !each.Upload.IsWaiting)];
+            ready.ShouldNotBeEmpty("deadlock");
+            (Upload upload, int bytes) = ready[random.Next(ready.Length)];
+            upload.Holder.IsEvicted().ShouldBeFalse();
+            if (upload.Memory.Bytes < bytes)
+            {
+                upload.TryGrow(Math.Min(random.Next(1, 30), bytes - upload.Memory.Bytes));
+                upload.Client.TransferredBytes += 10_000;
+            }
+            else
+            {
+                open.Remove((upload, bytes));
+                upload.End();
+            }
+
+            _memory.UsedBytes.ShouldBeLessThan(Limit + (Limit / 4) + (4 * Largest));
+        }
+
+        _memory.IsEmpty.ShouldBeTrue();
+    }
+
+    [Theory]
+    [InlineData(0, true)]
+    [InlineData(500, true)]
+    [InlineData(1_000, false)]
+    public void A_borrower_is_evicted_for_a_waiter_only_if_it_has_stalled(int bytesPerSecond, bool isEvicted)
+    {
+        Upload[] uploads = FillWithUploads(host: 1, count: 3);
+        Upload borrower = uploads.Single(upload => !upload.IsWaiting);
+
+        Pass(ByteBudget.StallTime * 1.1, () => borrower.Client.TransferredBytes += bytesPerSecond / 10);
+
+        uploads.Where(upload => upload.Holder.IsEvicted()).ShouldBe(isEvicted ? [borrower] : []);
+    }
+
+    [Fact]
+    public void Time_in_which_a_client_waits_for_the_node_does_not_count()
+    {
+        Upload[] uploads = FillWithUploads(host: 1, count: 3);
+        Upload borrower = uploads.Single(upload => !upload.IsWaiting);
+
+        borrower.Client.WaitsForClient = false;
+        Pass(10 * ByteBudget.StallTime);
+        borrower.Client.WaitsForClient = true;
+        Pass(ByteBudget.StallTime / 2);
+
+        uploads.ShouldAllBe(upload => !upload.Holder.IsEvicted());
+    }
+
+    [Fact]
+    public void A_stalled_client_stays_while_nobody_needs_its_memory()
+    {
+        Upload stalled = Begin(1);
+        stalled.TryGrow(5_000).ShouldBeTrue();
+        Begin(1).TryGrow(300).ShouldBeTrue();
+
+        Pass(10 * ByteBudget.StallTime);
+
+        stalled.Holder.IsEvicted().ShouldBeFalse();
+    }
+
+    [Fact]
+    public void Stalled_connections_that_have_much_of_the_memory_make_room_for_a_larger_publisher()
+    {
+        Upload[] stalled = [.. Enumerable.Range(0, 8).Select(_ => Begin(1))];
+        stalled.ShouldAllBe(upload => upload.TryGrow(100));
+        Upload moving = Begin(1), publisher = Begin(1);
+        (moving.TryGrow(250), publisher.TryGrow(200)).ShouldBe((true, false));
+
+        Pass(ByteBudget.StallTime * 1.1, () => moving.Client.TransferredBytes += 1_000);
+
+        (stalled.Count(upload => upload.Holder.IsEvicted()), publisher.IsWaiting).ShouldBe((2, false));
+    }
+
+    [Fact]
+    public void An_idle_consumer_stays_when_moving_uploads_fill_the_share()
+    {
+        Upload idle = Begin(1, MemoryUse.Buffered);
+        idle.Memory.Add(30);
+        Upload[] uploads = FillWithUploads(host: 1, count: 3);
+
+        Pass(3 * ByteBudget.StallTime, () => Array.ForEach(uploads, upload => upload.Client.TransferredBytes += 1_000));
+
+        idle.Holder.IsEvicted().ShouldBeFalse();
+    }
+
+    [Fact]
+    public void A_stalled_client_is_not_evicted_for_a_larger_tenant()
+    {
+        Upload idle = Begin(2);
+        idle.TryGrow(300).ShouldBeTrue();
+        Upload[] uploads = FillWithUploads(host: 1, count: 3);
+
+        Pass(3 * ByteBudget.StallTime, () => Array.ForEach(uploads, upload => upload.Client.TransferredBytes += 1_000));
+
+        idle.Holder.IsEvicted().ShouldBeFalse();
+    }
+
+    [Fact]
+    public void A_refused_request_gets_the_memory_of_a_stalled_client_when_it_is_repeated()
+    {
+        Upload stalled = Begin(1, MemoryUse.Listing), scrape = Begin(1, MemoryUse.Listing);
+        (stalled.Memory.TryAdd(500), scrape.Memory.TryAdd(500)).ShouldBe((true, false));
+
+        Pass(ByteBudget.StallTime * 1.1);
+
+        (stalled.Holder.IsEvicted(), scrape.Memory.TryAdd(500)).ShouldBe((true, true));
+    }
+
+    [Fact]
+    public async Task A_connection_that_needs_more_than_any_loan_is_evicted()
+    {
+        ByteBudget.Holder holder = Open(1, 0);
+        Task grown = Task.CompletedTask;
+        for (int channels = 0; grown.IsCompleted; channels++)
+        {
+            channels.ShouldBeLessThan(12);
+            grown = holder.Reserve(MemoryUse.Incoming).AddAsync(100, CancellationToken.None);
+        }
+
+        Pass(ByteBudget.StallTime * 1.1);
+
+        await Should.ThrowAsync<OperationCanceledException>(grown.WaitAsync(TimeSpan.FromSeconds(30)));
+        holder.IsEvicted().ShouldBeTrue();
+    }
+
+    [Fact]
+    public void Memory_that_cannot_wait_evicts_the_largest_connection_and_not_the_one_that_came_last()
+    {
+        ByteBudget.Holder large = Open(1, 600), medium = Open(1, 390), last = Open(1, 20);
+
+        (large.IsEvicted(), medium.IsEvicted(), last.IsEvicted()).ShouldBe((true, false, false));
     }
 
     [Fact]
@@ -23,83 +197,82 @@ public sealed class ByteBudgetTests
     {
         ByteBudget.Holder[] many = [.. Enumerable.Range(0, 9).Select(_ => Open(1, 100))];
 
-        Open(2, 150).IsEvicted.ShouldBeFalse();
+        Open(2, 150).IsEvicted().ShouldBeFalse();
 
-        many.Count(account => account.IsEvicted).ShouldBe(1);
+        many.Count(account => account.IsEvicted()).ShouldBe(1);
     }
 
     [Fact]
-    public void Stalled_connections_that_have_most_of_the_memory_make_room_for_a_larger_publisher()
+    public void Uploads_that_have_overshot_the_limit_are_not_evicted_for_a_reply()
     {
-        ByteBudget.Holder[] stalled = [.. Enumerable.Range(0, 8).Select(_ => Open(1, 100))];
-        Array.ForEach(stalled, account => account.PartialFrameSince = LongAgo);
+        Upload[] uploads = [.. Enumerable.Range(0, 30).Select(_ => Begin(1))];
+        Array.ForEach(uploads, upload => upload.Memory.Add(100));
 
-        Open(1, 0).TryReserve(250, MemoryUse.Incoming).ShouldBeTrue();
+        Open(1, 20).IsEvicted().ShouldBeFalse();
 
-        stalled.Count(account => account.IsEvicted).ShouldBe(2);
+        uploads.ShouldAllBe(upload => !upload.Holder.IsEvicted());
     }
 
     [Fact]
-    public void A_slow_consumer_stays_when_publishers_fill_the_share()
+    public void Optional_memory_is_given_only_while_the_tenant_has_half_of_its_share_free()
     {
-        ByteBudget.Holder slow = Open(1, 30);
-        slow.BlockedSince = LongAgo;
-        Open(1, 0).TryReserve(870, MemoryUse.Incoming).ShouldBeTrue();
+        Reservation cache = Open(1, 400).Reserve(MemoryUse.Consuming);
 
-        Open(1, 0).TryReserve(10, MemoryUse.Incoming).ShouldBeFalse();
-        slow.Add(10);
+        (cache.TryAdd(100, isOptional: true), cache.TryAdd(1, isOptional: true)).ShouldBe((true, false));
 
-        slow.IsEvicted.ShouldBeFalse();
-    }
-
-    [Fact]
-    public void A_grant_waits_for_its_own_virtual_host_only()
-    {
-        ByteBudget.Holder holder = Open(1, 0);
-        holder.TryAdd(400, MemoryUse.Granted).ShouldBeTrue();
-        Task waiting = Open(1, 0).WaitForGrantAsync(400);
-
-        (waiting.IsCompleted, holder.IsScarce).ShouldBe((false, true));
-        Open(2, 0).WaitForGrantAsync(400).IsCompleted.ShouldBeTrue();
-
-        holder.Dispose();
-        waiting.IsCompleted.ShouldBeTrue();
-        _memory.UsedBytes.ShouldBe(800);
-    }
-
-    [Fact]
-    public void Two_full_tenants_do_not_starve_a_third_one()
-    {
-        ByteBudget.Holder[] first = [.. Enumerable.Range(0, 9).Select(_ => Open(1, 100))];
-        ByteBudget.Holder second = Open(2, 90);
-
-        Open(3, 0).TryReserve(250, MemoryUse.Incoming).ShouldBeTrue();
-
-        (first.Count(holder => holder.IsEvicted), second.IsEvicted).ShouldBe((3, false));
+        Open(2, 0).Reserve(MemoryUse.Consuming).TryAdd(100, isOptional: true).ShouldBeTrue();
     }
 
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void A_full_tenant_can_always_consume_a_little(bool isUnderPressure)
+    public void A_full_tenant_can_always_consume(bool isUnderPressure)
     {
-        Open(1, 0).TryReserve(900, MemoryUse.Incoming).ShouldBeTrue();
+        FillWithUploads(host: 1, count: 8);
         _memory.IsUnderPressure = isUnderPressure;
 
-        Enumerable.Range(0, 10).Count(_ => Open(1, 0).TryReserve(20, MemoryUse.Consuming)).ShouldBe(3);
+        Open(1, 0).Reserve(MemoryUse.Consuming).TryAdd(400).ShouldBeTrue("a message of any size");
+        Open(1, 0, fixedBytes: 50).Reserve(MemoryUse.Consuming).TryAdd(50).ShouldBeTrue("a small one of each connection");
+    }
+
+    [Fact]
+    public void Receives_leave_space_for_their_buffers()
+    {
+        ByteBudget.Holder[] workers = [.. Enumerable.Range(0, 100).Select(_ => Open(1, 0))];
+
+        ByteBudget.Holder[] served = Array.FindAll(workers, worker => worker.Reserve(MemoryUse.Consuming).TryAdd(20));
+        Array.ForEach(served, worker => worker.Reserve(MemoryUse.Buffered).Add(20));
+
+        (served.Length, workers.Any(worker => worker.IsEvicted())).ShouldBe((23, false));
     }
 
     [Fact]
     public void Paused_publishes_count_with_their_connection_after_it_has_ended()
     {
-        ByteBudget.Holder gone = Open(1, 50);
-        gone.Add(100, MemoryUse.Paused);
+        ByteBudget.Holder gone = Open(1, 0, fixedBytes: 50);
+        Reservation paused = gone.Reserve(MemoryUse.Paused);
         gone.Dispose();
-        gone.Add(130, MemoryUse.Paused);
+        paused.Add(230);
 
-        (_memory.UsedBytes, Open(1, 0).IsPauseBufferFull, Open(2, 0).IsPauseBufferFull).ShouldBe((280, true, false));
-        gone.Add(-230, MemoryUse.Paused);
+        (_memory.UsedBytes, Begin(1, MemoryUse.Paused).Memory.IsAtLimit, Begin(2, MemoryUse.Paused).Memory.IsAtLimit)
+            .ShouldBe((280, true, false));
+        paused.Dispose();
         _memory.UsedBytes.ShouldBe(0);
+    }
+
+    [Fact]
+    public void The_books_notice_a_reservation_that_is_released_twice_or_never_disposed()
+    {
+        Upload upload = Begin(1);
+        upload.Memory.Add(10);
+        upload.Memory.Release(10);
+
+        Should.Throw<InvariantViolatedException>(() => upload.Memory.Release(10));
+        upload.Holder.Dispose();
+        _memory.IsEmpty.ShouldBeFalse();
+        upload.Memory.Dispose();
+        upload.Memory.Add(10);
+        _memory.IsEmpty.ShouldBeTrue();
     }
 
     [Fact]
@@ -116,20 +289,20 @@ public sealed class ByteBudgetTests
         [MethodImpl(MethodImplOptions.NoInlining)]
         (ByteBudget.Holder, WeakReference) Connect()
         {
-            List<int> state = [];
-            return (_memory.Open(0, state.Clear), new WeakReference(state));
+            var client = new MeteredClient();
+            return (_memory.Open(0, client), new WeakReference(client));
         }
     }
 
     [Fact]
     public void Shedding_begins_with_the_largest_tenant_and_counts_fixed_costs()
     {
-        ByteBudget.Holder single = Open(1, 250);
+        ByteBudget.Holder single = Open(1, 0, fixedBytes: 250);
         ByteBudget.Holder[] many = [.. Enumerable.Range(0, 3).Select(i => Open(2, 0, fixedBytes: 100 + i))];
 
         _memory.EndLargestHolders(1).ShouldBe((1, true));
 
-        many.Append(single).Select(holder => holder.IsEvicted).ShouldBe([false, false, true, false]);
+        many.Append(single).Select(holder => holder.IsEvicted()).ShouldBe([false, false, true, false]);
         (_memory.EndLargestHolders(10), _memory.EndLargestHolders(10)).ShouldBe(((1, true), (2, false)));
         Array.ForEach([.. many, single], holder => holder.Dispose());
         (_memory.UsedBytes, _memory.BytesOf(MemoryUse.Fixed)).ShouldBe((0, 0));
@@ -139,7 +312,7 @@ public sealed class ByteBudgetTests
     public void Under_pressure_each_tenant_opens_only_a_few_more_connections()
     {
         int Join(uint host) => Enumerable.Range(0, 100).Count(_ =>
-            _memory.Open(0, () => { }) is var holder && holder.TryJoin(new Tenant(host)) && (holder.IsEssential = true));
+            _memory.Open(0, new MeteredClient()) is var holder && holder.TryJoin(new Tenant(host)) && (holder.IsEssential = true));
         Join(1).ShouldBe(100);
 
         _memory.IsUnderPressure = true;
@@ -161,26 +334,18 @@ public sealed class ByteBudgetTests
             Open(1, 0).IsEssential = true;
         }
 
-        (publishers.Count(holder => holder.IsEvicted), earlier.IsEvicted).ShouldBe((5, false));
-    }
-
-    [Fact]
-    public void Evicted_connections_that_have_not_ended_yet_do_not_stop_a_small_tenant()
-    {
-        Enumerable.Range(0, 30).Select(_ => Open(1, 100)).ToArray().Count(holder => holder.IsEvicted).ShouldBe(21);
-
-        (Open(2, 0).TryReserve(50, MemoryUse.Incoming), Open(3, 0).TryReserve(80, MemoryUse.Incoming)).ShouldBe((true, false));
+        (publishers.Count(holder => holder.IsEvicted()), earlier.IsEvicted()).ShouldBe((5, false));
     }
 
     [Fact]
     public void Under_pressure_only_the_large_tenants_must_not_grow()
     {
         ByteBudget.Holder[] tenants = [Open(1, 0, fixedBytes: 800), Open(2, 0, fixedBytes: 401), Open(3, 0, fixedBytes: 399)];
-        tenants.ShouldAllBe(holder => !holder.MustNotGrow);
+        tenants.ShouldAllBe(holder => !holder.IsStopped());
 
         _memory.IsUnderPressure = true;
 
-        tenants.Select(holder => holder.MustNotGrow).ShouldBe([true, true, false]);
+        tenants.Select(holder => holder.IsStopped()).ShouldBe([true, true, false]);
     }
 
     [Fact]
@@ -191,26 +356,73 @@ public sealed class ByteBudgetTests
 
         _memory.IsUnderPressure = true;
 
-        (equal.Count(holder => holder.MustNotGrow), small.MustNotGrow).ShouldBe((20, false));
+        (equal.Count(holder => holder.IsStopped()), small.IsStopped()).ShouldBe((20, false));
     }
 
-    [Fact]
-    public void Receives_leave_space_for_their_buffers_and_for_settlements()
+    /// <summary>Returns a connection that holds memory that cannot wait.</summary>
+    private ByteBudget.Holder Open(uint virtualHost, long bytes, int fixedBytes = 0, MeteredClient? client = null)
     {
-        ByteBudget.Holder[] workers = [.. Enumerable.Range(0, 100).Select(_ => Open(1, 0))];
-        ByteBudget.Holder[] served = Array.FindAll(workers, worker => worker.TryReserve(20, MemoryUse.Consuming));
-        Array.ForEach(served, worker => worker.Add(10));
-        _memory.IsUnderPressure = true;
-
-        (served.Length, workers.Any(worker => worker.IsEvicted)).ShouldBe((25, false));
-        workers[0].TryReserve(50, MemoryUse.Settling).ShouldBeTrue();
-    }
-
-    private ByteBudget.Holder Open(uint virtualHost, long bytes, int fixedBytes = 0)
-    {
-        ByteBudget.Holder holder = _memory.Open(fixedBytes, () => { });
+        ByteBudget.Holder holder = _memory.Open(fixedBytes, client ?? new MeteredClient());
         holder.TryJoin(new Tenant(virtualHost));
-        holder.Add(bytes);
+        if (bytes > 0)
+        {
+            holder.Reserve(MemoryUse.Buffered).Add(bytes);
+        }
+
         return holder;
+    }
+
+    private Upload Begin(uint virtualHost, MemoryUse use = MemoryUse.Incoming)
+    {
+        var client = new MeteredClient { WaitsForClient = true };
+        ByteBudget.Holder holder = Open(virtualHost, 0, client: client);
+        return new Upload(holder, client, holder.Reserve(use));
+    }
+
+    /// <summary>Lets uploads grow in turn, until all of them wait except for the borrower.</summary>
+    private Upload[] FillWithUploads(uint host, int count)
+    {
+        Upload[] uploads = [.. Enumerable.Range(0, count).Select(_ => Begin(host))];
+        for (int round = 0; round < 60; round++)
+        {
+            Array.ForEach(uploads, upload => _ = upload.IsWaiting || upload.TryGrow(10));
+        }
+
+        return uploads;
+    }
+
+    private void Pass(TimeSpan time, Action? eachTick = null)
+    {
+        for (var tick = TimeSpan.FromMilliseconds(100); time > TimeSpan.Zero; time -= tick)
+        {
+            eachTick?.Invoke();
+            _clock.Advance(tick);
+        }
+    }
+
+    private sealed class Upload(ByteBudget.Holder holder, MeteredClient client, Reservation memory)
+    {
+        private long _wantedBytes;
+
+        public ByteBudget.Holder Holder => holder;
+
+        public MeteredClient Client => client;
+
+        public Reservation Memory => memory;
+
+        public bool IsWaiting => memory.Bytes < _wantedBytes;
+
+        /// <returns>False if the upload must wait for the bytes.</returns>
+        public bool TryGrow(long bytes)
+        {
+            _wantedBytes = memory.Bytes + bytes;
+            return memory.AddAsync(bytes, CancellationToken.None).IsCompleted;
+        }
+
+        public void End()
+        {
+            memory.Dispose();
+            holder.Dispose();
+        }
     }
 }

@@ -48,24 +48,24 @@ public sealed class HeapWatchTests : IDisposable
     {
         ByteBudget.Holder[] tenants = Open(2);
         tenants[0].TryJoin(new Tenant(1));
-        tenants[0].TryReserve(_heap.LimitBytes / 90, MemoryUse.Incoming).ShouldBeTrue();
-        tenants[1].TryReserve(_heap.LimitBytes / 110, MemoryUse.Incoming).ShouldBeTrue();
+        tenants[0].Reserve(MemoryUse.Incoming).Add(_heap.LimitBytes / 90);
+        tenants[1].Reserve(MemoryUse.Incoming).Add(_heap.LimitBytes / 110);
 
         (_heap.LivePercent, _heap.GarbagePercent) = (50, 34);
-        tenants.Select(tenant => tenant.MustNotGrow).ShouldBe([false, false]);
+        tenants.Select(tenant => tenant.IsStopped()).ShouldBe([false, false]);
         _heap.GarbagePercent = 36;
         Pass(10);
-        tenants.Select(tenant => tenant.MustNotGrow).ShouldBe([true, false]);
+        tenants.Select(tenant => tenant.IsStopped()).ShouldBe([true, false]);
     }
 
     [Fact]
     public void A_lone_tenant_with_little_memory_goes_on_while_the_queues_fill_the_heap()
     {
-        ByteBudget.Holder idle = _budget.Open((int)(_heap.LimitBytes / 110), () => { });
+        ByteBudget.Holder idle = _budget.Open((int)(_heap.LimitBytes / 110), new MeteredClient());
 
         Measure(75);
 
-        (_budget.IsUnderPressure, idle.MustNotGrow).ShouldBe((true, false));
+        (_budget.IsUnderPressure, idle.IsStopped()).ShouldBe((true, false));
     }
 
     [Fact]
@@ -81,7 +81,7 @@ public sealed class HeapWatchTests : IDisposable
         Measure(59);
         (_budget.IsUnderPressure, _told[^1].HeadroomBytes).ShouldBe((false, null));
 
-        connections.ShouldAllBe(connection => !connection.IsEvicted);
+        connections.ShouldAllBe(connection => !connection.IsEvicted());
         _log.Lines.Count.ShouldBe(2);
     }
 
@@ -92,17 +92,17 @@ public sealed class HeapWatchTests : IDisposable
         Measure(72);
 
         Pass(9_000);
-        connections.ShouldAllBe(connection => !connection.IsEvicted);
+        connections.ShouldAllBe(connection => !connection.IsEvicted());
         Pass(30_000);
 
-        connections.Select(connection => connection.IsEvicted).ShouldBe([false, false, false, true, true, true]);
+        connections.Select(connection => connection.IsEvicted()).ShouldBe([false, false, false, true, true, true]);
     }
 
     [Fact]
     public void From_80_percent_each_measurement_closes_twice_as_many_of_the_largest_connections()
     {
         ByteBudget.Holder[] connections = Open(20);
-        int Closed() => connections.Count(connection => connection.IsEvicted);
+        int Closed() => connections.Count(connection => connection.IsEvicted());
 
         ((int[])[80, 80, 80, 79, 80]).Select(percent =>
         {
@@ -110,35 +110,35 @@ public sealed class HeapWatchTests : IDisposable
             return Closed();
         }).ShouldBe([1, 3, 7, 7, 8]);
 
-        connections[^8..].ShouldAllBe(connection => connection.IsEvicted);
+        connections[^8..].ShouldAllBe(connection => connection.IsEvicted());
     }
 
     [Fact]
     public void The_doubling_does_not_run_over_into_the_next_tenant()
     {
         ByteBudget.Holder[] neighbours = Open(8);
-        ByteBudget.Holder[] greedy = [.. Enumerable.Range(0, 4).Select(_ => _budget.Open(40 * Unit, () => { }))];
+        ByteBudget.Holder[] greedy = [.. Enumerable.Range(0, 4).Select(_ => _budget.Open(40 * Unit, new MeteredClient()))];
         Array.ForEach(greedy, connection => connection.TryJoin(new Tenant(1)));
 
         Array.ForEach([80, 80, 80, 80], Measure);
 
-        (greedy.Count(each => each.IsEvicted), neighbours.Count(each => each.IsEvicted)).ShouldBe((4, 1));
+        (greedy.Count(each => each.IsEvicted()), neighbours.Count(each => each.IsEvicted())).ShouldBe((4, 1));
     }
 
     [Fact]
     public void A_small_tenant_goes_on_after_the_large_one_has_left_unless_the_heap_still_grows()
     {
         ByteBudget.Holder neighbour = Open(1)[0];
-        ByteBudget.Holder greedy = _budget.Open(900 * Unit, () => { });
+        ByteBudget.Holder greedy = _budget.Open(900 * Unit, new MeteredClient());
         greedy.TryJoin(new Tenant(1));
         Measure(75);
         greedy.Dispose();
 
         Array.ForEach([85, 85, 86], Measure);
-        (neighbour.MustNotGrow, neighbour.IsEvicted).ShouldBe((false, false));
+        (neighbour.IsStopped(), neighbour.IsEvicted()).ShouldBe((false, false));
 
         Measure(88);
-        neighbour.IsEvicted.ShouldBeTrue();
+        neighbour.IsEvicted().ShouldBeTrue();
     }
 
     [Fact]
@@ -147,22 +147,38 @@ public sealed class HeapWatchTests : IDisposable
         ByteBudget.Holder[] first = Open(2);
         Measure(85);
         Measure(85);
-        first.ShouldAllBe(connection => connection.IsEvicted);
+        first.ShouldAllBe(connection => connection.IsEvicted());
 
         ByteBudget.Holder consumer = Open(1)[0];
         Measure(85);
         Measure(86);
-        consumer.IsEvicted.ShouldBeFalse();
+        consumer.IsEvicted().ShouldBeFalse();
 
         Measure(88);
-        consumer.IsEvicted.ShouldBeTrue();
+        consumer.IsEvicted().ShouldBeTrue();
+    }
+
+    [Fact]
+    public void Clients_may_use_the_heap_that_the_queues_leave()
+    {
+        var clock = new ManualClock();
+        var budget = new ByteBudget(_heap.LimitBytes / 8, clock);
+        long stateBytes = 0;
+        using var watch = new HeapWatch(_heap, budget, _told.Add, _log) { StateBytes = () => stateBytes };
+
+        ((int[])[0, 10, 45]).Select(percent =>
+        {
+            stateBytes = _heap.LimitBytes / 100 * percent;
+            clock.Advance(TimeSpan.FromSeconds(1));
+            return Math.Round(100.0 * budget.Limit / _heap.LimitBytes, 1);
+        }).ShouldBe([40, 30, 12.5]);
     }
 
     public void Dispose() => _watch.Dispose();
 
     /// <summary>The last connection is the largest.</summary>
     private ByteBudget.Holder[] Open(int count) =>
-        [.. Enumerable.Range(1, count).Select(i => _budget.Open(i * Unit, () => { }))];
+        [.. Enumerable.Range(1, count).Select(i => _budget.Open(i * Unit, new MeteredClient()))];
 
     /// <summary>Lets time pass until the watch has requested one more collection, and has seen its result.</summary>
     private void Measure(int livePercent)
@@ -181,49 +197,5 @@ public sealed class HeapWatchTests : IDisposable
         {
             _clock.Advance(TimeSpan.FromMilliseconds(10));
         }
-    }
-
-    /// <summary>A clock with one timer, which fires on the thread of the test.</summary>
-    private sealed class ManualClock : TimeProvider
-    {
-        private readonly ManualTimer _timer = new();
-        private TimeSpan _now;
-
-        public override long TimestampFrequency => TimeSpan.TicksPerSecond;
-
-        public override long GetTimestamp() => _now.Ticks;
-
-        public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
-        {
-            _timer.Callback = () => callback(state);
-            return _timer;
-        }
-
-        public void Advance(TimeSpan time)
-        {
-            (_now, _timer.Left) = (_now + time, _timer.Left - time);
-            if (_timer.Left <= TimeSpan.Zero)
-            {
-                _timer.Left = null;
-                _timer.Callback!();
-            }
-        }
-    }
-
-    private sealed class ManualTimer : ITimer
-    {
-        public Action? Callback { get; set; }
-
-        public TimeSpan? Left { get; set; }
-
-        public bool Change(TimeSpan dueTime, TimeSpan period)
-        {
-            Left = dueTime;
-            return true;
-        }
-
-        public void Dispose() => Left = null;
-
-        public ValueTask DisposeAsync() => ValueTask.CompletedTask;
     }
 }

@@ -101,7 +101,7 @@ public sealed class MessageBodyTests
     public void A_message_for_which_its_node_has_no_memory_returns_to_the_queue()
     {
         TestCluster cluster = WithBacklog(seed: 7, messages: 1);
-        var pop = new PendingOperation(PopOrders) { BodyReservation = new NoMemory() };
+        var pop = new PendingOperation(PopOrders with { BodyReservation = new NoMemory() });
         cluster[1].Handle(new RequestInput(pop));
         cluster.Until(() => pop.HasEnded);
 
@@ -115,7 +115,7 @@ public sealed class MessageBodyTests
     {
         TestCluster cluster = WithBacklog(seed: 8, messages: 2);
         QueueRequest keyed = Ask.Pop("orders", "key");
-        var pop = new PendingOperation(keyed) { BodyReservation = new NoMemory() };
+        var pop = new PendingOperation(keyed with { BodyReservation = new NoMemory() });
         cluster[1].Handle(new RequestInput(pop));
         cluster.Until(() => pop.HasEnded);
 

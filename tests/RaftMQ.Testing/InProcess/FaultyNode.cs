@@ -28,7 +28,6 @@ public sealed class FaultyNode(RaftNode node, TimeProvider clock) : IQueueServic
     private (int, long)? _inFlight;
     private int _localReads;
     private int _pausedReads;
-    private int _receivedBytes;
 
     public TimeProvider Clock => clock;
 
@@ -83,6 +82,9 @@ public sealed class FaultyNode(RaftNode node, TimeProvider clock) : IQueueServic
     /// <summary>Requests wait for this task, as for a leader or a commit.</summary>
     public Task Pause { get; set; } = Task.CompletedTask;
 
+    /// <summary>Requests are executed, but their results wait for this task.</summary>
+    public Task HoldsResults { get; set; } = Task.CompletedTask;
+
     /// <summary>The result of every request and linearizable read from now on. They are not executed.</summary>
     public OperationResult? Prescribed { get; set; }
 
@@ -121,9 +123,6 @@ public sealed class FaultyNode(RaftNode node, TimeProvider clock) : IQueueServic
 
     /// <summary>Whether receives and readers of streams never wait for a message.</summary>
     public bool IgnoresWaits { get; set; }
-
-    /// <summary>The bytes of the bodies that were received and are not released yet.</summary>
-    public int ReceivedBytes => Volatile.Read(ref _receivedBytes);
 
     /// <summary>How many clients have stopped receiving direct replies.</summary>
     public int EndedReplies { get; private set; }
@@ -221,14 +220,8 @@ public sealed class FaultyNode(RaftNode node, TimeProvider clock) : IQueueServic
         }
 
         OperationResult result = await submitted;
-        Interlocked.Add(ref _receivedBytes, BytesOf(result));
+        await HoldsResults;
         return losesResult ? new OperationResult(RequestOutcome.OutcomeUnknown, null) : result;
-    }
-
-    public void Release(in OperationResult result)
-    {
-        Interlocked.Add(ref _receivedBytes, -BytesOf(result));
-        node.Release(result);
     }
 
     public string BeginReplies(Utf8Text name, Action<MessageContent> receive) => node.BeginReplies(name, receive);
@@ -290,8 +283,6 @@ public sealed class FaultyNode(RaftNode node, TimeProvider clock) : IQueueServic
             yield return piece ?? throw new BackupEndedException(RequestOutcome.OutcomeUnknown);
         }
     }
-
-    private static int BytesOf(in OperationResult result) => result.Messages.Sum(message => message.Content.Body.Length);
 
     private ReadResult<TValue>? Refusal<TValue>() =>
         Prescribed is { } end && !ReadsSucceed ? new ReadResult<TValue>(end.Outcome, 0, end.Leader) { Limit = end.Limit } : null;

@@ -10,6 +10,7 @@ using RaftMQ.Broker.Security;
 using RaftMQ.Consensus;
 using RaftMQ.Embedded;
 using RaftMQ.Node;
+using RaftMQ.Node.Limits;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Replica.Peers;
@@ -71,7 +72,7 @@ public sealed class TestCluster : IAsyncDisposable, ILoggerFactory
     public long MemoryBytes => BrokerOf(1).Memory.UsedBytes;
 
     /// <summary>The memory of the paused publishes of the first node, in bytes.</summary>
-    public long PausedBytes => BrokerOf(1).Memory.BytesOf(RaftMQ.Node.Limits.MemoryUse.Paused);
+    public long PausedBytes => BrokerOf(1).Memory.BytesOf(MemoryUse.Paused);
 
     public static Task<TestCluster> StartAsync(
         int nodes = 1, Func<NodeOptions, NodeOptions>? configure = null, Func<AmqpOptions, AmqpOptions>? limits = null,
@@ -158,10 +159,26 @@ public sealed class TestCluster : IAsyncDisposable, ILoggerFactory
         _nudges = TimeProvider.System.CreateTimer(_ => node.SkipTime(0), null, TimeSpan.Zero, TimeSpan.FromMilliseconds(20));
     }
 
-    public ValueTask DisposeAsync()
+    /// <summary>Stops the nodes, and checks that their clients have left no memory in the books.</summary>
+    public async ValueTask DisposeAsync()
     {
         _nudges?.Dispose();
-        return Embedded.DisposeAsync();
+        foreach (FaultyNode node in _nodes.Values)
+        {
+            // Otherwise the sessions would never learn that the node has stopped, and would retry forever.
+            node.Prescribed = null;
+        }
+
+        ByteBudget[] budgets = [.. Embedded.Nodes.Select(node => node.Host?.Broker.Memory).OfType<ByteBudget>()];
+        await Embedded.DisposeAsync();
+        foreach (ByteBudget budget in budgets)
+        {
+            await Eventually.TrueAsync(
+                () => budget.IsEmpty,
+                () => "a reservation was not disposed: "
+                    + string.Join(", ", Enum.GetValues<MemoryUse>().Select(use => $"{use} {budget.BytesOf(use)}")),
+                Patience);
+        }
     }
 
     ILogger ILoggerFactory.CreateLogger(string categoryName) => categoryName.Split('.')[^1] switch

@@ -111,7 +111,8 @@ internal static class DefinitionRoutes
     {
         HttpService node = request.HttpContext.Service();
         using RequestBody body =
-            await RequestReader.ReadAsync(request, HttpLimits.MaxDefinitionBytes(node.Limits, node.Access.Memory.Limit));
+            await RequestReader.ReadAsync(
+                request, HttpLimits.MaxDefinitionBytes(node.Limits, node.Access.Memory.GuaranteedBytes));
         Range part = DefinitionImport.WithoutByteOrderMark(body.Bytes, FileIn(body.Bytes, request.ContentType));
         JsonElement document =
             await node.Bodies.ParseAsync(request, body, DefinitionImport.Example, HttpLimits.MaxDefinitionTokens, part);

@@ -3,7 +3,7 @@ using System.Runtime.CompilerServices;
 namespace RaftMQ.Http.Pipeline.Input;
 
 /// <summary>Receives and parses request bodies. <see cref="MeteredConnection"/> counts their bytes.</summary>
-/// <param name="clientBytes">The limit of the <see cref="ByteBudget"/>.</param>
+/// <param name="clientBytes">The <see cref="ByteBudget.GuaranteedBytes"/>.</param>
 internal sealed class RequestReader(long clientBytes)
 {
     /// <summary>
@@ -22,7 +22,7 @@ internal sealed class RequestReader(long clientBytes)
     /// <summary>The maximum number of JSON tokens in a body: as many as fit into half of the budget.</summary>
     public int MaxJsonTokens { get; } = (int)Math.Min(HttpLimits.MaxJsonTokens, clientBytes / 2 / TokenBytes);
 
-    /// <exception cref="ProblemException">The body is too large, or too many large bodies are in memory.</exception>
+    /// <exception cref="ProblemException">The body is too large.</exception>
     /// <exception cref="BadHttpRequestException">The request ended early, was too slow, or broke a rule of HTTP.</exception>
     /// <exception cref="IOException">The client has disconnected.</exception>
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
@@ -63,8 +63,8 @@ internal sealed class RequestReader(long clientBytes)
 
     /// <summary>Parses a body. Its tokens count in the budget until the request ends.</summary>
     /// <param name="part">Where the JSON is in the body; null for the whole body.</param>
-    /// <exception cref="ProblemException">The body is not JSON, has too many tokens, or exceeds the free memory.</exception>
-    public ValueTask<JsonElement> ParseAsync(
+    /// <exception cref="ProblemException">The body is not JSON, or has too many tokens.</exception>
+    public async ValueTask<JsonElement> ParseAsync(
         HttpRequest request, RequestBody body, string example, int maxTokens, Range? part = null)
     {
         Range json = part ?? Range.All;
@@ -72,10 +72,10 @@ internal sealed class RequestReader(long clientBytes)
         // A body has at most as many tokens as bytes, so a very small body needs no counting.
         long tokenBytes = body.Bytes.Length * (1L + TokenBytes) <= MeteredConnection.FixedBytes ? 0
             : (long)TokenBytes * BoundedJson.CountTokens(body.Bytes[json], example, maxTokens);
-        MeteredConnection.Of(request.HttpContext).Reserve(tokenBytes);
+        await MeteredConnection.Of(request.HttpContext).ReserveAsync(tokenBytes, request.HttpContext.RequestAborted);
         return body.Bytes.Length + tokenBytes < UnpooledJsonBytes || clientBytes >= AmpleBytes
-            ? new(BoundedJson.Parse(body.Bytes[json], example))
-            : new(ParseOnOwnThreadAsync(body, json, example));
+            ? BoundedJson.Parse(body.Bytes[json], example)
+            : await ParseOnOwnThreadAsync(body, json, example);
     }
 
     /// <summary>

@@ -161,8 +161,7 @@ public sealed class PausedPublisherTests : ChannelTest
     public async Task A_long_pause_takes_bounded_memory_and_no_log_entries_and_disturbs_no_other_virtual_host()
     {
         await using TestCluster cluster = await TestCluster.StartAsync(
-            configure: node => node with { ClientBytes = 4_000_000, MaxRequests = 8 },
-            limits: options => options with { PublishMs = 500 });
+            configure: node => node with { ClientBytes = 4_000_000, MaxRequests = 8 });
         await cluster.CreateHostAsync("other");
         await cluster.DoAsync(new DeclareQueue(QueueName.Of("a"), QueueSettings.Default));
         await cluster.DoAsync(new ChangeVirtualHostLimits(0, ResourceLimits.None.With(Resource.Messages, 0)));

@@ -1,8 +1,8 @@
 using System.Buffers.Binary;
 using System.Runtime.CompilerServices;
 using RaftMQ.Amqp.Channels;
-using RaftMQ.Amqp.Connections;
 using RaftMQ.Amqp.Wire;
+using RaftMQ.Connections.Sending;
 using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Properties;
@@ -70,27 +70,22 @@ public sealed class ClientLimitTests
     [InlineData(0)]
     [InlineData(10)]
     [InlineData(1_500)]
-    public async Task A_client_that_does_not_complete_a_publish_is_disconnected(int contentBytes)
+    public async Task A_client_may_take_any_time_for_a_publish_while_nobody_needs_its_memory(int contentBytes)
     {
-        await using TestCluster cluster = await TestCluster.StartAsync(limits: options => options with { PublishMs = 100 });
-        using var idle = new RawConnection(cluster);
+        await using TestCluster cluster = await TestCluster.StartAsync();
         using var slow = new RawConnection(cluster);
         var content = new FrameWriter();
         content.Content(1, default, new byte[2_000], 1_000);
         FrameWriter frames = RawClient.WithChannel();
         frames.Add(1, AmqpMethod.ConfirmSelect, (byte)0);
         frames.Add(1, AmqpMethod.BasicPublish, (ushort)0, "", "a", (byte)0);
-        await idle.SendAsync((byte[])[.. frames.Written.Span, .. content.Written.Span]);
-        await idle.ReadAsync(AmqpMethod.BasicAck);
-
         await slow.SendAsync((byte[])[.. frames.Written.Span, .. content.Written.Span[..contentBytes]]);
+        await slow.ReadAsync(AmqpMethod.ConfirmSelectOk);
 
-        ReadOnlyMemory<byte> close = (await slow.ReadAsync(AmqpMethod.ConnectionClose)).Arguments;
-        BinaryPrimitives.ReadUInt16BigEndian(close.Span).ShouldBe((ushort)501);
-        frames.Clear();
-        frames.Add(2, AmqpMethod.ChannelOpen, "");
-        await idle.SendAsync(frames.Written);
-        (await idle.ReadAsync(AmqpMethod.ChannelOpenOk, AmqpMethod.ConnectionClose)).Method.ShouldBe(AmqpMethod.ChannelOpenOk);
+        await cluster.Clock.AdvanceUntilAsync(() => cluster.Clock.Ahead.TotalMinutes >= 10, TimeSpan.FromSeconds(30));
+        await slow.SendAsync(content.Written[contentBytes..]);
+
+        await slow.ReadAsync(AmqpMethod.BasicAck);
     }
 
     [Fact]
@@ -123,12 +118,12 @@ public sealed class ClientLimitTests
     public async Task Unfinished_messages_of_all_channels_share_a_limit_and_free_it_again(bool isTransaction)
     {
         await using TestCluster cluster = await TestCluster.StartAsync(
-            configure: node => node with { ClientBytes = 3_200 });
+            configure: node => node with { ClientBytes = 100_000 }, limits: options => options with { ConnectionBytes = 10_000 });
 
-        (await SendOnChannelsAsync(3)).ShouldStartWith("ConnectionClose 506");
-        (await SendOnChannelsAsync(2)).ShouldBe("ConnectionCloseOk");
+        (await SendOnChannelsAsync(300)).ShouldBe((AmqpMethod.ConnectionClose, 506));
+        (await SendOnChannelsAsync(30)).Method.ShouldBe(AmqpMethod.ConnectionCloseOk);
 
-        Task<string> SendOnChannelsAsync(int count)
+        Task<(AmqpMethod Method, int Code)> SendOnChannelsAsync(int count)
         {
             FrameWriter frames = RawClient.WithChannel();
             for (ushort channel = 2; channel < 2 + count; channel++)
@@ -141,8 +136,7 @@ public sealed class ClientLimitTests
                 frames.Bytes(content.Written.Span[..^(isTransaction ? 0 : 1 + Frame.OverheadBytes)]);
             }
 
-            frames.Add(0, AmqpMethod.ConnectionClose, (ushort)200, "", 0u);
-            return RawClient.SendAsync(cluster, frames.Written.ToArray());
+            return RawConnection.SendAndCloseAsync(cluster, frames);
         }
     }
 
@@ -161,8 +155,8 @@ public sealed class ClientLimitTests
     [Fact]
     public void Small_messages_for_a_stalled_consumer_keep_few_log_entries_in_memory()
     {
-        using ByteBudget.Holder memory = new ByteBudget(int.MaxValue, TimeProvider.System).Open(0, () => { });
-        var outbox = new Outbox(memory);
+        using ByteBudget.Holder memory = new ByteBudget(int.MaxValue, TimeProvider.System).Open(0, new MeteredClient());
+        using var outbox = new Outbox(memory, 1_000, TimeProvider.System);
         WeakReference[] entries = [.. Enumerable.Range(0, 100).Select(_ => SendPartOfLargeEntry(outbox))];
 
         GC.Collect();

@@ -89,7 +89,8 @@ public sealed class ConnectionErrorsTests
         {
             FrameWriter frames = RawClient.WithChannel();
             frames.Add(1, AmqpMethod.BasicPublish, (ushort)0, "", "a", (byte)0);
-            frames.ContentHeader(1, [0, 0], 300_000);
+            frames.ContentHeader(1, [0, 0], 600_000);
+            frames.Body(1, new byte[400_000], 0, 400_000, 131_072);
             await reset.SendAsync(frames.Written);
             await TestCluster.EventuallyAsync(() => cluster.MemoryBytes > 300_000);
             reset.Reset();

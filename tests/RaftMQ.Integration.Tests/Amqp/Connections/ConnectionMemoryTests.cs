@@ -1,10 +1,11 @@
 using System.Buffers.Binary;
+using System.Collections.Concurrent;
 using System.IO.Pipelines;
 using RabbitMQ.Client;
 using RabbitMQ.Client.Events;
-using RaftMQ.Amqp.Connections;
 using RaftMQ.Amqp.Wire;
 using RaftMQ.Broker.Cluster;
+using RaftMQ.Connections.Sending;
 using RaftMQ.Queues.Properties;
 
 namespace RaftMQ.Integration.Tests.Amqp.Connections;
@@ -19,8 +20,8 @@ public sealed class ConnectionMemoryTests
     public async Task Unread_replies_count_with_their_objects_and_stop_the_reader()
     {
         var memory = new ByteBudget(Limit, TimeProvider.System);
-        using ByteBudget.Holder account = memory.Open(1_000, () => { });
-        var outbox = new Outbox(account);
+        using ByteBudget.Holder account = memory.Open(1_000, new MeteredClient());
+        using var outbox = new Outbox(account, 1_000, TimeProvider.System);
         int replies = 0;
         for (; outbox.WhenSpaceAsync().IsCompleted; replies++)
         {
@@ -28,26 +29,27 @@ public sealed class ConnectionMemoryTests
         }
 
         replies.ShouldBeInRange(1_000, Limit / 2 / 100);
-        account.IsEvicted.ShouldBeFalse();
+        account.Level.ShouldBe(MemoryLevel.Scarce);
 
         outbox.Complete();
-        await outbox.RunAsync(PipeWriter.Create(Stream.Null), _ => Task.CompletedTask, _ => { });
+        await outbox.RunAsync(PipeWriter.Create(Stream.Null), _ => throw new NotSupportedException(), _ => { });
         memory.UsedBytes.ShouldBe(0);
     }
 
     [Fact]
     public async Task An_outbox_gives_way_to_other_tenants_between_its_replies()
     {
-        using ByteBudget.Holder account = new ByteBudget(Limit, TimeProvider.System).Open(1_000, () => { });
+        using ByteBudget.Holder account = new ByteBudget(Limit, TimeProvider.System).Open(1_000, new MeteredClient());
         int slices = 0;
-        var outbox = new Outbox(account) { Time = new TimeSlices(isHeapAlmostGone: () => ++slices < 0) };
+        using var outbox = new Outbox(account, 1_000, TimeProvider.System);
+        outbox.Time = new TimeSlices(isHeapAlmostGone: () => ++slices < 0);
         for (int i = 0; i < 5; i++)
         {
             outbox.Send(FrameWriter.Method(1, AmqpMethod.BasicQosOk), complete: WorkForMoreThanASlice);
         }
 
         outbox.Complete();
-        await outbox.RunAsync(PipeWriter.Create(Stream.Null), _ => Task.CompletedTask, _ => { });
+        await outbox.RunAsync(PipeWriter.Create(Stream.Null), _ => throw new NotSupportedException(), _ => { });
 
         slices.ShouldBeGreaterThanOrEqualTo(4);
 
@@ -171,84 +173,96 @@ public sealed class ConnectionMemoryTests
     }
 
     [Fact]
-    public async Task An_announced_body_that_never_comes_gives_way_to_a_waiting_one()
+    public async Task An_announced_body_takes_no_memory()
     {
-        await using TestCluster cluster = await StartAsync(frameBytes: 8_192);
-        using RawConnection silent = await AnnounceBodyAsync(cluster, 300_000);
+        await using TestCluster cluster = await StartAsync();
+        using RawConnection silent = await BeginUploadAsync(cluster, sentBytes: 0);
+
         await using IConnection connection = await cluster.ConnectAsync();
         IChannel channel = await connection.CreateChannelAsync(new CreateChannelOptions(true, true));
+        await channel.BasicPublishAsync("", "a", new byte[Limit]);
 
-        await cluster.Clock.AdvanceUntilAsync(
-            channel.BasicPublishAsync("", "a", new byte[300_000]).AsTask(), TimeSpan.FromMilliseconds(100));
-
-        await silent.ReadAsync(AmqpMethod.ConnectionClose);
+        await TestCluster.EventuallyAsync(() => cluster.MemoryBytes == 0);
+        cluster.ClientErrors.Lines.ShouldBeEmpty();
     }
 
     /// <param name="count">The frames in half a second. With the larger number, the node never waits for the client.</param>
     [Theory]
-    [InlineData((byte)FrameType.Heartbeat, 0, 10_000)]
-    [InlineData((byte)FrameType.Heartbeat, 0, 300_000)]
-    [InlineData((byte)FrameType.Body, 1, 300_000)]
-    public async Task Empty_frames_do_not_keep_the_grant_of_an_upload(byte type, byte channelNumber, int count)
+    [InlineData((byte)FrameType.Heartbeat, 0, 0, 0)]
+    [InlineData((byte)FrameType.Heartbeat, 0, 0, 10_000)]
+    [InlineData((byte)FrameType.Heartbeat, 0, 0, 100_000)]
+    [InlineData((byte)FrameType.Body, 1, 0, 100_000)]
+    [InlineData((byte)FrameType.Body, 1, 1, 200)]
+    public async Task A_stalled_upload_gives_way_to_a_waiting_one_also_if_it_sends_nearly_empty_frames(
+        byte type, byte channelNumber, byte payloadBytes, int count)
     {
         await using TestCluster cluster = await StartAsync(frameBytes: 8_192);
-        using RawConnection idle = await AnnounceBodyAsync(cluster, 300_000);
+        using RawConnection stalled = await BeginUploadAsync(cluster, sentBytes: Limit);
         await using IConnection connection = await cluster.ConnectAsync();
         IChannel channel = await connection.CreateChannelAsync(new CreateChannelOptions(true, true));
-        byte[] empty = [type, 0, channelNumber, 0, 0, 0, 0, Frame.End];
-        byte[] flood = [.. Enumerable.Repeat(empty, count).SelectMany(bytes => bytes)];
+        byte[] frame = [type, 0, channelNumber, 0, 0, 0, payloadBytes, .. new byte[payloadBytes], Frame.End];
+        byte[] flood = [.. Enumerable.Repeat(frame, count).SelectMany(bytes => bytes)];
 
         Task published = channel.BasicPublishAsync("", "a", new byte[300_000]).AsTask();
         await cluster.Clock.AdvanceUntilAsync(
-            () => cluster.ClientErrors.Lines.Count > 0 || !idle.SendAsync(flood).AsTask().Wait(TestCluster.Patience),
+            () => cluster.ClientErrors.Lines.Any(line => line.Contains("506 RESOURCE_ERROR"))
+                || !stalled.SendAsync(flood).AsTask().Wait(TestCluster.Patience),
             TimeSpan.FromMilliseconds(500));
 
-        cluster.ClientErrors.Lines[0].ShouldContain("506 RESOURCE_ERROR");
-
-        // The clock must not race on, or the publisher would look stalled, too.
         await published.WaitAsync(TestCluster.Patience);
     }
 
-    /// <summary>40,000 bytes in 5 s are too few. A flood fills the socket, so the time passes while frames are handled.</summary>
     [Fact]
-    public async Task Body_frames_of_one_byte_do_not_keep_the_grant_of_an_upload()
+    public async Task An_upload_of_10_kB_a_second_stays_while_another_one_is_blocked_and_small_messages_pass()
+    {
+        const int RestBytes = 600_000;
+        await using TestCluster cluster = await StartAsync(frameBytes: 8_192);
+        using RawConnection slow = await BeginUploadAsync(cluster, sentBytes: Limit, RestBytes);
+        await using IConnection large = await cluster.ConnectAsync(), small = await cluster.ConnectAsync();
+        var notices = new ConcurrentQueue<string>();
+        large.ConnectionBlockedAsync += async (_, blocked) => notices.Enqueue(await Task.FromResult(blocked.Reason));
+        large.ConnectionUnblockedAsync += async (_, _) => notices.Enqueue(await Task.FromResult("unblocked"));
+        var confirming = new CreateChannelOptions(true, true);
+        IChannel smallChannel = await small.CreateChannelAsync(confirming);
+        Task blockedPublish = (await large.CreateChannelAsync(confirming)).BasicPublishAsync("", "a", new byte[Limit]).AsTask();
+        await TestCluster.EventuallyAsync(() => !notices.IsEmpty);
+
+        var frames = new FrameWriter();
+        frames.Body(1, new byte[10_000], 0, 10_000, 8_192);
+        for (int sent = 0; sent < RestBytes; sent += 10_000)
+        {
+            blockedPublish.IsCompleted.ShouldBeFalse();
+            await smallChannel.BasicPublishAsync("", "a", new byte[12_000]);
+            await slow.SendAsync(frames.Written);
+            cluster.Clock.Advance(TimeSpan.FromSeconds(1));
+        }
+
+        await slow.ReadAsync(AmqpMethod.BasicAck);
+        await blockedPublish.WaitAsync(TestCluster.Patience);
+        notices.First().ShouldStartWith("low on memory for incoming messages");
+        notices.Last().ShouldBe("unblocked");
+    }
+
+    [Fact]
+    public async Task Transactions_that_exceed_the_memory_together_are_all_committed()
     {
         await using TestCluster cluster = await StartAsync(frameBytes: 8_192);
-        using RawConnection slow = await AnnounceBodyAsync(cluster, 300_000);
-        await using IConnection connection = await cluster.ConnectAsync();
-        IChannel channel = await connection.CreateChannelAsync(new CreateChannelOptions(true, true));
-        byte[] oneByte = [(byte)FrameType.Body, 0, 1, 0, 0, 0, 1, 0, Frame.End];
-        byte[] flood = [.. Enumerable.Repeat(oneByte, 20_000).SelectMany(bytes => bytes)];
 
-        Task published = channel.BasicPublishAsync("", "a", new byte[300_000]).AsTask();
-        await cluster.Clock.AdvanceUntilAsync(
-            () => cluster.ClientErrors.Lines.Count > 0 || !slow.SendAsync(flood).AsTask().Wait(TestCluster.Patience),
-            TimeSpan.FromMilliseconds(2_500));
+        await Task.WhenAll(Enumerable.Range(0, 12).Select(async _ =>
+        {
+            await using IConnection connection = await cluster.ConnectAsync();
+            IChannel channel = await connection.CreateChannelAsync();
+            await channel.QueueDeclareAsync("a", true, false, false);
+            await channel.TxSelectAsync();
+            for (int i = 0; i < 10; i++)
+            {
+                await channel.BasicPublishAsync("", "a", new byte[30_000]);
+            }
 
-        cluster.ClientErrors.Lines[0].ShouldContain("506 RESOURCE_ERROR");
-        await published.WaitAsync(TestCluster.Patience);
-    }
+            await channel.TxCommitAsync();
+        }));
 
-    [Fact]
-    public async Task A_reader_that_is_paused_gives_up_the_grant_of_its_upload()
-    {
-        await using TestCluster cluster = await TestCluster.StartAsync();
-        ByteBudget memory = cluster.BrokerOf(1).Memory;
-        using var client = new RawConnection(cluster);
-        FrameWriter frames = RawClient.WithChannel();
-        frames.Add(2, AmqpMethod.ChannelOpen, "");
-        frames.Add(1, AmqpMethod.BasicPublish, (ushort)0, "", "a", (byte)0);
-        frames.ContentHeader(1, [0, 0], 300_000);
-        await client.SendAsync(frames.Written);
-        await TestCluster.EventuallyAsync(() => memory.BytesOf(MemoryUse.Uploading) > 300_000);
-
-        memory.IsUnderPressure = true;
-        frames.Clear();
-        frames.Add(2, AmqpMethod.BasicPublish, (ushort)0, "", "a", (byte)0);
-        await client.SendAsync(frames.Written);
-
-        await TestCluster.EventuallyAsync(() => memory.BytesOf(MemoryUse.Uploading) == 0);
-        memory.BytesOf(MemoryUse.Incoming).ShouldBeGreaterThan(300_000);
+        await TestCluster.EventuallyAsync(() => cluster.QueuesOf(1).Status.MessageCount == 120);
     }
 
     [Fact]
@@ -273,7 +287,7 @@ public sealed class ConnectionMemoryTests
     {
         await using TestCluster cluster = await StartAsync();
         FrameWriter frames = RawClient.WithChannel();
-        for (ushort channel = 2; channel < 5; channel++)
+        for (ushort channel = 2; channel < 10; channel++)
         {
             frames.Add(channel, AmqpMethod.ChannelOpen, "");
             frames.Add(channel, AmqpMethod.TxSelect);
@@ -284,7 +298,7 @@ public sealed class ConnectionMemoryTests
             }
         }
 
-        (await RawClient.SendAsync(cluster, frames.Written.ToArray())).ShouldStartWith("ConnectionClose 506");
+        (await RawConnection.SendAndCloseAsync(cluster, frames)).ShouldBe((AmqpMethod.ConnectionClose, 506));
     }
 
     [Fact]
@@ -427,19 +441,24 @@ public sealed class ConnectionMemoryTests
         await small.CreateChannelAsync();
     }
 
-    /// <returns>The tag of the first delivery.</returns>
-    /// <summary>Begins a publish, and waits until the node has reserved the memory for the body.</summary>
-    private static async Task<RawConnection> AnnounceBodyAsync(TestCluster cluster, int bytes)
+    /// <summary>Sends the first part of a message, and waits until the node has read that part.</summary>
+    private static async Task<RawConnection> BeginUploadAsync(TestCluster cluster, int sentBytes, int restBytes = 1_000_000)
     {
         var client = new RawConnection(cluster);
         FrameWriter frames = RawClient.WithChannel();
+        frames.Add(1, AmqpMethod.ConfirmSelect, (byte)0);
         frames.Add(1, AmqpMethod.BasicPublish, (ushort)0, "", "a", (byte)0);
-        frames.ContentHeader(1, [0, 0], bytes);
+        frames.ContentHeader(1, [0, 0], sentBytes + restBytes);
+        frames.Body(1, new byte[sentBytes], 0, sentBytes, 8_192);
+        frames.Add(2, AmqpMethod.ChannelOpen, "");
         await client.SendAsync(frames.Written);
-        await TestCluster.EventuallyAsync(() => cluster.MemoryBytes > bytes);
+        await client.ReadAsync(AmqpMethod.ChannelOpenOk);
+        await client.ReadAsync(AmqpMethod.ChannelOpenOk);
+        await TestCluster.EventuallyAsync(() => cluster.BrokerOf(1).Memory.BytesOf(MemoryUse.Incoming) >= sentBytes);
         return client;
     }
 
+    /// <returns>The tag of the first delivery.</returns>
     private static async Task<ulong> ConsumeOneAsync(
         IChannel channel, string queue, string tag, Dictionary<string, object?>? arguments = null)
     {

@@ -9,6 +9,15 @@ namespace RaftMQ.Integration.Tests.Amqp.Connections;
 public sealed class HandshakeTests : ChannelTest
 {
     [Fact]
+    public async Task The_protocol_header_of_Perl_clients_is_accepted()
+    {
+        await using TestCluster cluster = await TestCluster.StartAsync();
+        byte[] bytes = [.. "AMQP"u8, 1, 1, 0, 9, .. RawClient.WithChannel().Written.Span[8..]];
+
+        (await RawClient.SendAsync(cluster, bytes)).ShouldBe("ChannelOpenOk");
+    }
+
+    [Fact]
     public void The_server_announces_the_nine_capabilities_of_RabbitMQ()
     {
         string[] expected =

@@ -129,7 +129,7 @@ public sealed class PermissionTests : IAsyncLifetime
         }
 
         (await waiting.WaitAsync(TimeSpan.FromSeconds(10), TestContext.Current.CancellationToken)).Status.ShouldBe(status);
-        _node.Http.Node.ReceivedBytes.ShouldBe(0);
+        _node.Http.ReceivedBytes.ShouldBe(0);
         (await Admin.Post("/v1/queues/shop.orders/receive")).Json.GetProperty("messages").GetArrayLength()
             .ShouldBe(publishes ? 1 : 0);
     }

@@ -15,7 +15,7 @@ public sealed class GreedyClientTests : IAsyncDisposable
 {
     private const int Bindings = 100;
 
-    /// <summary>Five lists fill this budget. The first user gets two of them.</summary>
+    /// <summary>A list reserves a fifth of this budget. The first user gets two lists: one of its share, and a loan.</summary>
     private const long FiveListsBytes = 64_000_000;
 
     private static readonly string[] Users = ["eve", "bob", "carol", "dan"];
@@ -25,6 +25,8 @@ public sealed class GreedyClientTests : IAsyncDisposable
     private SecuredService _node = null!;
 
     private long UsedBytes => _node.Access.Memory.UsedBytes;
+
+    private long IncomingBytes => _node.Access.Memory.BytesOf(MemoryUse.Incoming);
 
     [SlowTheory]
     [InlineData("/api/bindings/%2F")]
@@ -56,8 +58,8 @@ public sealed class GreedyClientTests : IAsyncDisposable
             await BeginReadingAsync(user, "/v1/bindings");
         }
 
-        _node.Access.Memory.BytesOf(MemoryUse.Granted).ShouldBe(FiveListsBytes);
-        (await _node.Clock.AdvanceUntilAsync(_node.As(waiting).Get("/v1/queues"), ByteBudget.SlowClientTimeout))
+        _node.Access.Memory.BytesOf(MemoryUse.Listing).ShouldBeGreaterThanOrEqualTo(FiveListsBytes);
+        (await _node.Clock.AdvanceUntilAsync(_node.As(waiting).Get("/v1/queues"), TimeSpan.FromSeconds(1)))
             .Status.ShouldBe(200);
     }
 
@@ -85,31 +87,57 @@ public sealed class GreedyClientTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task An_unfinished_upload_leaves_memory_for_a_smaller_body_of_another_user()
+    public async Task An_unfinished_upload_leaves_memory_for_smaller_bodies_and_for_other_users()
     {
         await StartWithFullUploadAsync();
 
-        (await PublishAsync("eve", 100_000)).Reason.ShouldBe("overloaded");
-        (await PublishAsync("bob", 100_000)).Status.ShouldBe(200);
-        await UntilAsync(() => Task.FromResult(UsedBytes == 2 * 999_000));
+        (await PublishAsync("eve", 100_000)).Status.ShouldBe(200);
+        (await PublishAsync("bob", 900_000)).Status.ShouldBe(200);
+
+        await UntilAsync(() => Task.FromResult(IncomingBytes == 2 * 999_000));
     }
 
-    [Fact]
-    public async Task An_unfinished_upload_gives_way_to_a_large_body_of_another_user()
+    [Theory]
+    [InlineData(0)]
+    [InlineData(10_000)]
+    public async Task A_large_body_waits_for_an_upload_that_moves_and_replaces_one_that_has_stalled(int bytesPerSecond)
     {
-        await StartWithFullUploadAsync();
+        const int Seconds = 40;
+        TcpClient upload = await StartWithFullUploadAsync(restBytes: (Seconds * bytesPerSecond) + 1);
+        Task<Reply> waiting = PublishAsync("eve", 900_000);
+        await UntilAsync(() => Task.FromResult(IncomingBytes > 2 * 999_000));
 
-        await UntilAsync(async () => (await PublishAsync("bob", 900_000)).Status == 200);
+        for (int second = 1; second <= Seconds && bytesPerSecond > 0; second++)
+        {
+            long before = IncomingBytes;
+            await upload.GetStream().WriteAsync(new byte[bytesPerSecond], _limit.Token);
+            await UntilAsync(() => Task.FromResult(IncomingBytes >= before + (2 * bytesPerSecond)));
+            _node.Clock.Advance(TimeSpan.FromSeconds(1));
+        }
+
+        if (bytesPerSecond > 0)
+        {
+            waiting.IsCompleted.ShouldBeFalse();
+            await upload.GetStream().WriteAsync(new byte[1], _limit.Token);
+            (await StatusOfAsync(upload)).ShouldBe("400", "the zeros have arrived, and are no JSON");
+        }
+
+        (await _node.Clock.AdvanceUntilAsync(waiting, TimeSpan.FromMilliseconds(500))).Status.ShouldBe(200);
     }
 
     [Fact]
     public async Task A_list_counts_with_the_size_of_its_messages_and_not_only_of_its_body()
     {
-        await StartWithFullUploadAsync();
+        await StartAsync();
         string list = JsonSerializer.Serialize(new { messages = Enumerable.Repeat(new { body = "" }, 500) });
+        var commit = new TaskCompletionSource();
+        _node.Http.Node.Pause = commit.Task;
 
-        (await _node.As("eve").Post("/v1/queues/jobs/messages", """{"body":""}""".PadRight(list.Length))).Status.ShouldBe(200);
-        (await _node.As("eve").Post("/v1/queues/jobs/messages", list)).Reason.ShouldBe("overloaded");
+        Task<Reply> published = _node.As("eve").Post("/v1/queues/jobs/messages", list);
+
+        await UntilAsync(() => Task.FromResult(IncomingBytes > 40 * list.Length));
+        commit.SetResult();
+        (await published).Status.ShouldBe(200);
     }
 
     [Theory]
@@ -329,12 +357,14 @@ public sealed class GreedyClientTests : IAsyncDisposable
         }
     }
 
-    private async Task StartWithFullUploadAsync()
+    /// <summary>A body counts twice, so this upload exceeds what one connection may take, and has its user's loan.</summary>
+    private async Task<TcpClient> StartWithFullUploadAsync(int restBytes = 1_000)
     {
         await StartAsync(clientBytes: 2_400_000);
-        TcpClient upload = await SendAsync("eve", "POST /v1/queues/jobs/messages", contentLength: 1_000_000);
+        TcpClient upload = await SendAsync("eve", "POST /v1/queues/jobs/messages", contentLength: 999_000 + restBytes);
         await upload.GetStream().WriteAsync(new byte[999_000], _limit.Token);
-        await UntilAsync(() => Task.FromResult(UsedBytes == 2 * 999_000));
+        await UntilAsync(() => Task.FromResult(IncomingBytes == 2 * 999_000));
+        return upload;
     }
 
     private Task<Reply> PublishAsync(string user, int bytes) =>

@@ -57,7 +57,7 @@ public sealed class MeteredConnectionTests
             await TestCluster.EventuallyAsync(() => _budget.UsedBytes + MeteredConnection.FixedBytes >= Bytes);
         }
 
-        await TestCluster.EventuallyAsync(() => _budget.UsedBytes + _budget.BytesOf(MemoryUse.Fixed) == 0);
+        await TestCluster.EventuallyAsync(() => _budget.IsEmpty);
     }
 
     [Theory]
@@ -72,9 +72,9 @@ public sealed class MeteredConnectionTests
 
         using TcpClient client = await SendAsync(listener, $"PUT / HTTP/1.1\r\nHost: t\r\n{framing}{new string('x', 100_000)}");
 
-        await TestCluster.EventuallyAsync(() => _budget.UsedBytes == 200_000);
+        await TestCluster.EventuallyAsync(() => _budget.BytesOf(MemoryUse.Incoming) == 200_000);
         _budget.EndLargestHolders(1).Closed.ShouldBe(1);
-        await TestCluster.EventuallyAsync(() => _budget.UsedBytes + _budget.BytesOf(MemoryUse.Fixed) == 0);
+        await TestCluster.EventuallyAsync(() => _budget.IsEmpty);
     }
 
     [Fact]

@@ -62,7 +62,7 @@ public sealed class DeliveryInFlightTests : IDisposable
         // Two requests: the receive, and the release of its messages.
         await UntilAsync(async () =>
             service.Node.Submitted.Count == before + 2 && (await service.Get(Jobs)).Json.GetProperty("ready").GetInt32() == 2);
-        service.Node.ReceivedBytes.ShouldBe(0);
+        await TestCluster.EventuallyAsync(() => service.ReceivedBytes == 0);
         service.Node.ReceivesForDisconnectedClients = false;
         JsonElement message = (await service.Post(Jobs + "/receive")).Json.GetProperty("messages")[0];
         message.GetProperty("body").GetString().ShouldBe("one");

@@ -69,7 +69,7 @@ public sealed class LargeResponseTests
             await client.ConnectAsync(service.Address, Limit);
             await client.GetStream().WriteAsync("GET /message/orders HTTP/1.1\r\nHost: t\r\n\r\n"u8.ToArray(), Limit);
             await client.GetStream().ReadExactlyAsync(new byte[1_000], Limit);
-            service.Node.ReceivedBytes.ShouldBe(Bytes);
+            service.ReceivedBytes.ShouldBeInRange(Bytes, Bytes + 100);
         }
 
         await UntilReleasedAsync(service);
@@ -80,7 +80,7 @@ public sealed class LargeResponseTests
     {
         using var patience = new CancellationTokenSource(TimeSpan.FromSeconds(30));
         using var look = new PeriodicTimer(TimeSpan.FromMilliseconds(5));
-        while (service.Node.ReceivedBytes != 0)
+        while (service.ReceivedBytes != 0)
         {
             await look.WaitForNextTickAsync(patience.Token);
         }

@@ -13,44 +13,33 @@ public sealed class LargeBodyTests
 {
     private const int MaxBytes = 300_000;
 
-    /// <summary>A body counts twice, so the share of 90 % is enough for bodies of 450,000 bytes.</summary>
+    /// <summary>A body counts twice, and must leave a third of its size. So one body of 337,000 bytes fits into the share.</summary>
     private readonly ByteBudget _budget = new(1_000_000, TimeProvider.System);
 
     [Fact]
-    public async Task A_body_beyond_the_budget_is_refused_until_memory_is_released()
+    public async Task A_body_beyond_the_budget_and_the_loan_waits_until_memory_is_released()
     {
-        var first = new Upload(_budget, contentLength: 300_000);
-        await first.WriteAsync(200_000);
-        Task<RequestBody> receiving = first.ReadAsync(MaxBytes);
-        receiving.IsCompleted.ShouldBeFalse();
+        Upload[] uploads = [.. Enumerable.Range(0, 3).Select(_ => new Upload(_budget, contentLength: MaxBytes))];
+        await Task.WhenAll(uploads.Select(upload => upload.WriteAsync(MaxBytes, last: true)));
 
-        var second = new Upload(_budget, contentLength: 300_000);
-        await second.WriteAsync(260_000);
-        (await RefusalOfAsync(second)).ShouldBe(Reason.Overloaded);
+        Task<RequestBody>[] receiving = [.. uploads.Select(upload => upload.ReadAsync(MaxBytes))];
 
-        await first.WriteAsync(100_000, last: true);
-        using (RequestBody whole = await receiving)
-        {
-            whole.Bytes.Length.ShouldBe(300_000);
-        }
-
-        await first.EndAsync();
-        var third = new Upload(_budget, contentLength: 300_000);
-        receiving = third.ReadAsync(MaxBytes);
-        await third.WriteAsync(300_000, last: true);
-        using RequestBody taken = await receiving;
-        taken.Bytes.Length.ShouldBe(300_000);
+        await Task.WhenAll(receiving[..2]);
+        receiving[2].IsCompleted.ShouldBeFalse();
+        await uploads[0].EndAsync();
+        using RequestBody last = await receiving[2].WaitAsync(TestCluster.Patience);
+        last.Bytes.Length.ShouldBe(MaxBytes);
     }
 
     [Fact]
-    public async Task A_body_larger_than_the_budget_is_accepted_alone_and_blocks_others()
+    public async Task A_body_larger_than_the_budget_is_accepted_and_lets_smaller_ones_pass()
     {
         var large = new Upload(_budget, contentLength: 600_000);
         await large.WriteAsync(500_000);
         Task<RequestBody> receiving = large.ReadAsync(600_000);
         var second = new Upload(_budget, contentLength: 70_000);
-        await second.WriteAsync(10_000);
-        (await RefusalOfAsync(second)).ShouldBe(Reason.Overloaded);
+        await second.WriteAsync(70_000, last: true);
+        using RequestBody small = await second.ReadAsync(MaxBytes).WaitAsync(TestCluster.Patience);
 
         await large.WriteAsync(100_000, last: true);
         using RequestBody whole = await receiving;
@@ -58,7 +47,7 @@ public sealed class LargeBodyTests
     }
 
     [Fact]
-    public async Task An_announced_length_takes_no_memory_and_some_of_many_bodies_come_whole()
+    public async Task An_announced_length_takes_no_memory_and_all_of_many_bodies_come_whole()
     {
         Upload[] uploads = [.. Enumerable.Range(0, 19).Select(_ => new Upload(_budget, contentLength: MaxBytes))];
         await Task.WhenAll(uploads.Select(upload => upload.WriteAsync(4_000)));
@@ -67,10 +56,18 @@ public sealed class LargeBodyTests
         receiving.ShouldAllBe(body => !body.IsCompleted);
         _budget.UsedBytes.ShouldBe(0);
 
-        await Task.WhenAll(uploads.Select(upload => upload.WriteAsync(MaxBytes - 4_000, last: true)));
-        await Should.ThrowAsync<ProblemException>(Task.WhenAll(receiving));
-        receiving.Count(body => body.IsCompletedSuccessfully).ShouldBe(1);
-        await TestCluster.EventuallyAsync(() => _budget.UsedBytes == 2 * MaxBytes);
+        for (int part = 1; part <= 8; part++)
+        {
+            await Task.WhenAll(uploads.Select(upload => upload.WriteAsync((MaxBytes - 4_000) / 8, last: part == 8)));
+        }
+
+        await Task.WhenAll(uploads.Select(async (upload, i) =>
+        {
+            using RequestBody body = await receiving[i].WaitAsync(TestCluster.Patience);
+            body.Bytes.Length.ShouldBe(MaxBytes);
+            await upload.EndAsync();
+        }));
+        _budget.UsedBytes.ShouldBe(0);
     }
 
     [Fact]
@@ -131,9 +128,6 @@ public sealed class LargeBodyTests
 
         _budget.UsedBytes.ShouldBe(0);
     }
-
-    private static async Task<Reason> RefusalOfAsync(Upload upload) =>
-        (await Should.ThrowAsync<ProblemException>(upload.ReadAsync(MaxBytes))).Problem.Reason;
 
     /// <summary>A request whose handler keeps its body until <see cref="EndAsync"/>.</summary>
     private sealed class Upload : IRequestBodyPipeFeature, IHttpRequestBodyDetectionFeature

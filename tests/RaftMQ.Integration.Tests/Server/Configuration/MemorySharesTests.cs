@@ -67,7 +67,7 @@ public sealed class MemorySharesTests
     {
         MemoryShares.RequestBytesOf(2048 * Megabyte).ShouldBe(64 * Megabyte);
         MemoryShares.ClientBytesOf(2048 * Megabyte).ShouldBe(256 * Megabyte);
-        MemoryShares.MessageBytesOf(1024 * Megabyte).ShouldBe(MessageContent.MaxBodyBytes);
-        MemoryShares.MessageBytesOf(192 * Megabyte).ShouldBe((int)(3 * Megabyte));
+        MemoryShares.MessageBytesOf(768 * Megabyte).ShouldBe(MessageContent.MaxBodyBytes);
+        MemoryShares.MessageBytesOf(192 * Megabyte).ShouldBe((int)(4 * Megabyte));
     }
 }

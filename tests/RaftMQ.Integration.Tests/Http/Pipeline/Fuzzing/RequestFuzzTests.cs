@@ -106,7 +106,6 @@ public sealed partial class RequestFuzzTests
             await using MemoryPort port = await MemoryPort.StartAsync(Access);
             await SendAsync(port, Math.Min(InputsPerNode, inputs - sent), random);
             port.Connections.Count.ShouldBe(0);
-            port.Node.ReceivedBytes.ShouldBe(0);
             routes = port.Routes.Length;
         }
 

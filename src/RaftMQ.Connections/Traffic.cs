@@ -1,7 +1,7 @@
-namespace RaftMQ.Amqp.Connections;
+namespace RaftMQ.Connections;
 
 /// <summary>Counts the messages of a connection, and measures their rates as for queues: over the last 5 to 10 seconds.</summary>
-internal sealed class Traffic(TimeProvider clock)
+public sealed class Traffic(TimeProvider clock)
 {
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(5);
 
@@ -15,7 +15,7 @@ internal sealed class Traffic(TimeProvider clock)
     {
         get
         {
-            // The first messages of a new connection must not look like a flood.
+            // Divide by at least one second, or a new connection shows a huge rate.
             Sample from = _baseline ?? _latest;
             double seconds = Math.Max(1, clock.GetElapsedTime(from.Timestamp).TotalSeconds);
             return (RateOf(_published - from.Published), RateOf(_delivered - from.Delivered));
@@ -24,8 +24,7 @@ internal sealed class Traffic(TimeProvider clock)
         }
     }
 
-    /// <summary>Only the reader of the connection calls this.</summary>
-    public void OnPublished() => _published++;
+    public void OnPublished() => Interlocked.Increment(ref _published);
 
     public void OnDelivered() => Interlocked.Increment(ref _delivered);
 

@@ -1,13 +1,12 @@
 using System.Net.Sockets;
 
-namespace RaftMQ.Amqp.Connections;
+namespace RaftMQ.Connections.Listening;
 
 /// <summary>
-/// Closes the port while the node is cut off from the leader. A refusal within AMQP is not enough: RabbitMQ.Client and most load
-/// balancers try the next address only if they get no TCP connection.
+/// Closes the port while the node is cut off from the leader. A refusal within the protocol is not enough: most clients and
+/// load balancers try the next address only if they get no TCP connection.
 /// </summary>
-internal sealed class ServingTransport(IConnectionListenerFactory transport, MessageBroker broker, ILogger logger)
-    : IConnectionListenerFactory
+internal sealed class ServingTransport(IConnectionListenerFactory transport, ProtocolHandler handler) : IConnectionListenerFactory
 {
     private static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(250);
 
@@ -23,9 +22,9 @@ internal sealed class ServingTransport(IConnectionListenerFactory transport, Mes
     private async Task<ServingPermit> FirstPermitAsync(CancellationToken unbound)
     {
         ServingPermit? permit;
-        while ((permit = broker.Permit) is null)
+        while ((permit = handler.Broker.Permit) is null)
         {
-            await Task.Delay(RetryInterval, broker.Clock, unbound);
+            await Task.Delay(RetryInterval, handler.Broker.Clock, unbound);
         }
 
         return permit;
@@ -46,11 +45,11 @@ internal sealed class ServingTransport(IConnectionListenerFactory transport, Mes
             {
                 if (!isLogged)
                 {
-                    Log.CannotListenAgain(logger, endPoint, failure.Message);
+                    Log.CannotListenAgain(handler.Logger, handler.Protocol.ToUpperInvariant(), endPoint, failure.Message);
                 }
             }
 
-            await Task.Delay(RetryInterval, broker.Clock, unbound);
+            await Task.Delay(RetryInterval, handler.Broker.Clock, unbound);
         }
     }
 

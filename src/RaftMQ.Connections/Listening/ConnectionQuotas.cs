@@ -1,27 +1,23 @@
-namespace RaftMQ.Amqp.Connections;
+namespace RaftMQ.Connections.Listening;
 
 /// <summary>
 /// Applies the quotas of connections and channels after the login: those of the user and of the virtual host in the whole
 /// cluster, and their shares of this node.
 /// </summary>
-internal sealed class ConnectionQuotas
+public sealed class ConnectionQuotas(MessageBroker broker)
 {
-    private readonly ClientCounts _counts;
+    private readonly ClientCounts _counts = broker.Clients.Counts;
 
-    public ConnectionQuotas(MessageBroker broker, AmqpOptions options)
-    {
-        _counts = broker.Clients.Counts;
-        _counts.Limits[Resource.Connections] = options.MaxConnections;
-        _counts.Limits[Resource.Channels] = options.MaxNodeChannels;
-    }
+    /// <summary>Sets the number of connections or channels that the tenants of this node share.</summary>
+    public void SetLimitOfNode(Resource resource, int limit) => _counts.Limits[resource] = limit;
 
     /// <summary>
     /// Counts a new connection or channel, and checks the limits. This node counts first and then asks the other nodes, so two
     /// nodes never both admit a client to the last free slot. If neither the user nor the virtual host has a limit, no other node
     /// is asked.
     /// </summary>
-    /// <exception cref="AmqpException">A limit is reached. The new connection or channel is not counted.</exception>
-    public async ValueTask AddAsync(ConnectedSession session, Resource resource)
+    /// <returns>Null if the new connection or channel is counted. Otherwise a text that names the limit.</returns>
+    public async ValueTask<string?> TryAddAsync(ConnectedSession session, Resource resource)
     {
         ClientKey key = KeyOf(session, resource);
         (long? ofUser, long? ofHost) = (session.Caller.Limits[resource], session.VirtualHost.Limits[resource]);
@@ -35,11 +31,9 @@ internal sealed class ConnectionQuotas
         if (refusal is not null)
         {
             _counts.Add(key, -1);
-            throw new AmqpException(ReplyCode.NotAllowed, refusal)
-            {
-                Method = resource == Resource.Channels ? AmqpMethod.ChannelOpen : AmqpMethod.ConnectionOpen,
-            };
         }
+
+        return refusal;
 
         // The error texts are the same as in RabbitMQ.
         string? RefusalInCluster(ClientUse use) => resource switch

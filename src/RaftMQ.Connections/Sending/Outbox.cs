@@ -1,15 +1,16 @@
 using System.Runtime.InteropServices;
 
-namespace RaftMQ.Amqp.Connections;
+namespace RaftMQ.Connections.Sending;
 
 /// <summary>
 /// The replies and deliveries for a client, in order. Any thread may add to the outbox, and one loop writes it to the socket in
 /// pieces. All items count in the connection's memory. While memory is scarce, the outbox of a slow client drops its payloads,
 /// and later loads them from the log again.
 /// </summary>
-internal sealed class Outbox(ByteBudget.Holder memory)
+/// <param name="pieceBytes">The size of one write to the socket.</param>
+public sealed class Outbox(ByteBudget.Holder memory, int pieceBytes, TimeProvider clock) : IDisposable
 {
-    public const string NotRead =
+    internal const string NotRead =
         "the client was not reading from its connection, and the node needed the memory of the unsent data";
 
     /// <summary>The maximum number of replies and messages that the loop takes from the queue at once.</summary>
@@ -31,18 +32,19 @@ internal sealed class Outbox(ByteBudget.Holder memory)
     /// <summary>How long a slow client keeps payloads while memory is scarce.</summary>
     private static readonly TimeSpan Turn = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>
-    /// The writer that all connections of a thread share. This is safe, because it is never used across an await.
-    /// </summary>
-    [ThreadStatic]
-    private static FrameWriter? _frames;
-
     private readonly Lock _gate = new();
 
-    /// <summary>Each item is a <see cref="Reply"/> or a <see cref="ConsumerMessage"/>.</summary>
+    /// <summary>Each item is a <see cref="Reply"/> or a <see cref="OutgoingMessage"/>.</summary>
     private readonly Queue<object> _waiting = new();
-    private long _replyBytes;
-    private long _payloadBytes;
+    private readonly Reservation _replies = memory.Reserve(MemoryUse.Buffered);
+
+    /// <summary>Pays for the objects of messages, and for the bytes of a flush that waits.</summary>
+    private readonly Reservation _messages = memory.Reserve(MemoryUse.Buffered);
+
+    /// <summary>Pays for the payloads that came with their deliveries.</summary>
+    private readonly Reservation _keptPayloads = memory.Reserve(MemoryUse.Consuming);
+    private readonly Reservation _loadedPayloads = memory.Reserve(MemoryUse.Consuming);
+    private readonly CancellationTokenSource _completed = new();
     private Origin? _lastOrigin;
     private TaskCompletionSource? _space;
     private TaskCompletionSource? _work;
@@ -51,14 +53,10 @@ internal sealed class Outbox(ByteBudget.Holder memory)
     private readonly List<object?> _taken = [];
     private int _next;
 
-    /// <summary>
-    /// The number of bytes of the current reply or body that have been written so far; null before its first frame.
-    /// </summary>
-    private int? _offset;
-    private int _unflushedBytes;
+    /// <summary>The number of bytes of the current reply or body that have been written so far.</summary>
+    private int _offset;
     private (long Replies, long Messages, long Payloads) _sentBytes;
     private long _turnBegan;
-    private bool _hasGrant;
 
     /// <summary>The time of the client's tenant; null during the handshake.</summary>
     public TimeSlices? Time { get; set; }
@@ -69,7 +67,16 @@ internal sealed class Outbox(ByteBudget.Holder memory)
     /// <summary>Whether the socket accepts no more bytes.</summary>
     public bool IsBroken { get; private set; }
 
-    private bool HasSpace => IsBroken || _replyBytes <= ScarceReplyBytes || (_replyBytes <= MaxWaitingBytes && !memory.IsScarce);
+    /// <summary>Whether the loop waits for the client to read.</summary>
+    public bool IsBlocked { get; private set; }
+
+    /// <summary>The bytes that were passed to the socket so far.</summary>
+    public long SentBytes { get; private set; }
+
+    /// <summary>Whether the waiting replies are within their limit. Deliveries do not count. Lock-free.</summary>
+    public bool HasSpace => IsBroken || _replies.Bytes <= ScarceReplyBytes || (_replies.Bytes <= MaxWaitingBytes && !IsScarce);
+
+    private bool IsScarce => memory.Level >= MemoryLevel.Scarce;
 
     /// <param name="frames">The whole underlying array counts as memory.</param>
     /// <param name="complete">Changes the frames just before they are written.</param>
@@ -83,14 +90,13 @@ internal sealed class Outbox(ByteBudget.Holder memory)
     public void CountUntilSent(long bytes) => Send(new Reply(default, bytes + ReplyObjectBytes, null));
 
     /// <param name="payload">The encoded payload; empty if it must be loaded from disk.</param>
-    public void Send(ConsumerMessage message, ReadOnlyMemory<byte> payload)
+    public void Send(OutgoingMessage message, ReadOnlyMemory<byte> payload)
     {
         lock (_gate)
         {
-            int bytes = ConsumerMessage.BytesToKeep(payload);
-            if (!payload.IsEmpty && _payloadBytes + bytes <= MaxWaitingBytes && memory.TryAdd(bytes))
+            int bytes = OutgoingMessage.BytesToKeep(payload);
+            if (!payload.IsEmpty && _keptPayloads.Bytes + bytes <= MaxWaitingBytes && _keptPayloads.TryAdd(bytes, isOptional: true))
             {
-                _payloadBytes += bytes;
                 message.Keep(payload);
             }
 
@@ -100,13 +106,11 @@ internal sealed class Outbox(ByteBudget.Holder memory)
                 message.CountOrigin();
             }
 
-            Enqueue(message, message.ObjectBytes);
+            Enqueue(message, _messages, message.ObjectBytes);
         }
     }
 
-    /// <summary>
-    /// Backpressure: the task completes when the waiting replies are within their limit. Deliveries do not count.
-    /// </summary>
+    /// <summary>Backpressure: the task completes when <see cref="HasSpace"/> is true.</summary>
     public Task WhenSpaceAsync()
     {
         lock (_gate)
@@ -127,14 +131,15 @@ internal sealed class Outbox(ByteBudget.Holder memory)
             Wake(ref _work);
         }
 
-        memory.CancelGrant();
+        _completed.Cancel();
     }
 
     /// <summary>Writes to the socket until <see cref="Complete"/>.</summary>
-    /// <param name="load">Loads payloads from disk.</param>
+    /// <param name="load">Loads payloads from disk. An element is null if its message has left the queue.</param>
     /// <param name="abort">Closes the socket, for this reason.</param>
-    public async Task RunAsync(PipeWriter output, Func<List<ConsumerMessage>, Task> load, Action<string> abort)
+    public async Task RunAsync(PipeWriter socket, Func<Delivery[], Task<MessageContent?[]>> load, Action<string> abort)
     {
+        var output = new SendBuffer(socket, this);
         try
         {
             while (TakeAsync() is { } work)
@@ -144,35 +149,46 @@ internal sealed class Outbox(ByteBudget.Holder memory)
                 while (_next < _taken.Count)
                 {
                     await TimeSlices.YieldAsync();
-                    if (_taken[_next] is ConsumerMessage { MustLoad: true })
+                    if (_taken[_next] is OutgoingMessage { MustLoad: true })
                     {
                         await FlushAsync(output, abort);
                         await LoadAsync(load);
                     }
 
                     WritePiece(output, abort);
-                    if (_unflushedBytes >= memory.FixedBytes)
+                    if (output.UnflushedBytes >= pieceBytes)
                     {
                         await FlushAsync(output, abort);
                     }
                 }
 
-                EndGrant();
+                _loadedPayloads.Resize(0);
                 await FlushAsync(output, abort);
                 OnAllWritten();
             }
         }
         finally
         {
-            // Nothing more can be sent, so wake the tasks that wait for space in the outbox.
-            lock (_gate)
-            {
-                (IsBroken, HasEnded) = (true, true);
-                Wake(ref _space);
-            }
-
-            EndGrant();
+            Dispose();
         }
+    }
+
+    /// <summary>Drops all items, and wakes the tasks that wait for space. The loop must not be running. Idempotent.</summary>
+    public void Dispose()
+    {
+        lock (_gate)
+        {
+            IsBroken = true;
+            HasEnded = true;
+            _waiting.Clear();
+            _taken.Clear();
+            Wake(ref _space);
+        }
+
+        _replies.Dispose();
+        _messages.Dispose();
+        _keptPayloads.Dispose();
+        _loadedPayloads.Dispose();
     }
 
     private static void Wake(ref TaskCompletionSource? waiter)
@@ -185,17 +201,16 @@ internal sealed class Outbox(ByteBudget.Holder memory)
     {
         lock (_gate)
         {
-            _replyBytes += reply.Bytes;
-            Enqueue(reply, reply.Bytes);
+            Enqueue(reply, _replies, reply.Bytes);
         }
     }
 
-    private void Enqueue(object item, long bytes)
+    private void Enqueue(object item, Reservation payer, long bytes)
     {
         if (!HasEnded)
         {
             _waiting.Enqueue(item);
-            memory.Add(bytes);
+            payer.Add(bytes);
             Wake(ref _work);
         }
     }
@@ -218,10 +233,9 @@ internal sealed class Outbox(ByteBudget.Holder memory)
             while (_taken.Count < MaxAtOnce && bytes < MaxBytesAtOnce && _waiting.TryDequeue(out object? next))
             {
                 _taken.Add(next);
-                bytes += next is ConsumerMessage message ? message.Length : ((Reply)next).Frames.Length;
-                if (next is ConsumerMessage { Recipient: GetReply })
+                bytes += next is OutgoingMessage message ? message.Length : ((Reply)next).Frames.Length;
+                if (next is OutgoingMessage { IsAwaited: true })
                 {
-                    // The client's next method waits until this batch is written.
                     break;
                 }
             }
@@ -231,67 +245,66 @@ internal sealed class Outbox(ByteBudget.Holder memory)
                 _waiting.TrimExcess(Math.Max(2 * _waiting.Count, MaxAtOnce));
             }
 
-            _turnBegan = memory.Budget.Clock.GetTimestamp();
+            _turnBegan = clock.GetTimestamp();
             return Task.CompletedTask;
         }
     }
 
     /// <summary>Loads the payload of the next message, and of as many later messages as the memory allows.</summary>
-    private async Task LoadAsync(Func<List<ConsumerMessage>, Task> load)
+    private async Task LoadAsync(Func<Delivery[], Task<MessageContent?[]>> load)
     {
-        EndGrant();
-        List<ConsumerMessage> missing = [.. _taken.Skip(_next).OfType<ConsumerMessage>().Where(message => message.MustLoad)];
-        _hasGrant = true;
-        if (missing.Count > 0 && !memory.TryAdd(missing.Sum(message => message.BytesToLoad), MemoryUse.Granted))
+        _loadedPayloads.Resize(0);
+        List<OutgoingMessage> missing = [.. _taken.Skip(_next).OfType<OutgoingMessage>().Where(message => message.MustLoad)];
+        if (!_loadedPayloads.TryAdd(missing.Sum(message => message.BytesToLoad), isOptional: true))
         {
-            // Memory is scarce. Load small messages without a grant, so that they do not wait behind the large messages of other
-            // connections.
+            // Memory is scarce. Without other payloads, small messages fit into the fixed cost, and wait for no other connection.
+            DropPayloads();
             long bytes = 0;
             missing = [.. missing.TakeWhile((message, at) => (bytes += message.BytesToLoad) <= ByteBudget.SmallBytes || at == 0)];
-            if (missing[0].BytesToLoad > ByteBudget.SmallBytes)
+            Task reserved = _loadedPayloads.AddAsync(missing.Sum(message => message.BytesToLoad), _completed.Token);
+            await reserved.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (!reserved.IsCompletedSuccessfully)
             {
-                await memory.WaitForGrantAsync(missing[0].BytesToLoad);
+                // The connection ends. Its session returns the messages.
+                missing.ForEach(message => message.SetPayload(null));
             }
         }
 
         if (missing.Exists(message => message.MustLoad))
         {
-            await load(missing);
+            MessageContent?[] payloads = await load([.. missing.Select(message => message.Delivery)]);
+            for (int i = 0; i < payloads.Length; i++)
+            {
+                missing[i].SetPayload(payloads[i]);
+            }
         }
 
-        _turnBegan = memory.Budget.Clock.GetTimestamp();
+        _turnBegan = clock.GetTimestamp();
     }
 
-    private void WritePiece(PipeWriter output, Action<string> abort)
+    private void WritePiece(SendBuffer output, Action<string> abort)
     {
-        FrameWriter frames = _frames ??= new FrameWriter();
-        frames.Clear();
-        int maxBytes = memory.FixedBytes - _unflushedBytes;
-        bool isDone = _taken[_next] is ConsumerMessage message
-            ? WritePiece(message, frames, maxBytes, abort)
-            : WritePiece((Reply)_taken[_next]!, frames, maxBytes);
-        if (!IsBroken)
-        {
-            output.Write(frames.Written.Span);
-            _unflushedBytes += frames.Count;
-        }
-
+        int maxBytes = pieceBytes - output.UnflushedBytes;
+        bool isDone = _taken[_next] is OutgoingMessage message
+            ? WritePiece(message, output, maxBytes, abort)
+            : WritePiece((Reply)_taken[_next]!, output, maxBytes);
         if (isDone)
         {
-            (_next, _offset) = (_next + 1, null);
+            _next++;
+            _offset = 0;
         }
     }
 
-    private bool WritePiece(Reply reply, FrameWriter frames, int maxBytes)
+    private bool WritePiece(Reply reply, SendBuffer output, int maxBytes)
     {
-        if (_offset is null)
+        if (_offset == 0)
         {
             reply.Complete?.Invoke();
         }
 
-        ReadOnlySpan<byte> rest = reply.Frames.Span[(_offset ?? 0)..];
-        frames.Bytes(rest[..Math.Min(rest.Length, maxBytes)]);
-        _offset = (_offset ?? 0) + frames.Count;
+        int bytes = Math.Min(reply.Frames.Length - _offset, maxBytes);
+        output.Write(reply.Frames.Span.Slice(_offset, bytes));
+        _offset += bytes;
         if (_offset < reply.Frames.Length && !IsBroken)
         {
             return false;
@@ -302,23 +315,19 @@ internal sealed class Outbox(ByteBudget.Holder memory)
         return true;
     }
 
-    private bool WritePiece(ConsumerMessage message, FrameWriter frames, int maxBytes, Action<string> abort)
+    private bool WritePiece(OutgoingMessage message, SendBuffer output, int maxBytes, Action<string> abort)
     {
-        if (_offset is not null && !message.HasPayload && !IsBroken)
+        if (message is { HasBegun: true, HasPayload: false } && !IsBroken)
         {
-            // AMQP cannot cancel a message that is partly sent, so the connection must be aborted.
+            // No protocol can cancel a message that is partly sent, so the connection must be aborted.
             IsBroken = true;
             abort("a message was removed from its queue while the client had read only a part of it");
         }
 
-        if (_offset is null ? message.Begin(frames) : !IsBroken)
+        bool goesOn = message.HasBegun ? !IsBroken : message.HasBegun = message.WriteHead(output);
+        if (goesOn && !message.WriteBody(output, ref _offset, maxBytes))
         {
-            int offset = _offset ?? 0;
-            if (!message.WriteBody(frames, ref offset, maxBytes))
-            {
-                _offset = offset;
-                return false;
-            }
+            return false;
         }
 
         _sentBytes.Messages += message.ObjectBytes;
@@ -330,12 +339,12 @@ internal sealed class Outbox(ByteBudget.Holder memory)
     /// Flushes, and waits until the socket accepts more bytes. While waiting, drops the payloads if other clients need the
     /// memory.
     /// </summary>
-    private async ValueTask FlushAsync(PipeWriter output, Action<string> abort)
+    private async ValueTask FlushAsync(SendBuffer output, Action<string> abort)
     {
-        int bytes = _unflushedBytes;
-        _unflushedBytes = 0;
+        int bytes = output.UnflushedBytes;
+        SentBytes += bytes;
         FreeSent();
-        ValueTask<FlushResult> flush = bytes == 0 ? default : output.FlushAsync();
+        ValueTask<FlushResult> flush = output.FlushAsync();
         if (flush.IsCompleted)
         {
             IsBroken |= (await flush).IsCompleted;
@@ -343,9 +352,9 @@ internal sealed class Outbox(ByteBudget.Holder memory)
         }
 
         Task<FlushResult> blocked = flush.AsTask();
-        memory.BlockedSince = memory.Budget.Clock.GetTimestamp();
-        memory.Add(bytes);
-        if (memory.IsEvicted)
+        IsBlocked = true;
+        _messages.Add(bytes);
+        if (memory.Level == MemoryLevel.Evicted)
         {
             // The memory of an evicted connection counts for no tenant, so it must not wait for its client.
             abort(NotRead);
@@ -353,16 +362,16 @@ internal sealed class Outbox(ByteBudget.Holder memory)
 
         while (!blocked.IsCompleted)
         {
-            if (memory.IsScarce && memory.Budget.Clock.GetElapsedTime(_turnBegan) >= Turn)
+            if (IsScarce && clock.GetElapsedTime(_turnBegan) >= Turn)
             {
                 DropPayloads();
             }
 
-            await ((Task)blocked).WaitAsync(Turn, memory.Budget.Clock).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await ((Task)blocked).WaitAsync(Turn, clock).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
-        memory.Add(-bytes);
-        memory.BlockedSince = 0;
+        _messages.Release(bytes);
+        IsBlocked = false;
         IsBroken |= (await blocked).IsCompleted;
     }
 
@@ -370,32 +379,25 @@ internal sealed class Outbox(ByteBudget.Holder memory)
     {
         lock (_gate)
         {
-            if (_payloadBytes > 0 || _hasGrant)
+            bool hasKept = _keptPayloads.Bytes > 0;
+            if (hasKept || _loadedPayloads.Bytes > 0)
             {
-                _sentBytes.Payloads += _taken.Concat(_payloadBytes > 0 ? _waiting : []).OfType<ConsumerMessage>()
+                _sentBytes.Payloads += _taken.Concat(hasKept ? _waiting : []).OfType<OutgoingMessage>()
                     .Sum(message => (long)message.DropPayload());
             }
         }
 
-        EndGrant();
+        _loadedPayloads.Resize(0);
         FreeSent();
-    }
-
-    private void EndGrant()
-    {
-        if (_hasGrant)
-        {
-            _hasGrant = false;
-            memory.EndGrant();
-        }
     }
 
     private void FreeSent()
     {
         lock (_gate)
         {
-            (_replyBytes, _payloadBytes) = (_replyBytes - _sentBytes.Replies, _payloadBytes - _sentBytes.Payloads);
-            memory.Add(-(_sentBytes.Replies + _sentBytes.Messages + _sentBytes.Payloads));
+            _replies.Release(_sentBytes.Replies);
+            _messages.Release(_sentBytes.Messages);
+            _keptPayloads.Release(_sentBytes.Payloads);
             _sentBytes = default;
             if (HasSpace)
             {
@@ -408,12 +410,12 @@ internal sealed class Outbox(ByteBudget.Holder memory)
     {
         // An eviction discards the send buffer, so the messages of an evicted client do not count as written. The end of the
         // session returns them to their queues.
-        if (!IsBroken || !memory.IsEvicted)
+        if (!IsBroken || memory.Level != MemoryLevel.Evicted)
         {
-            _taken.ForEach(static item => (item as ConsumerMessage)?.OnWritten());
+            _taken.ForEach(static item => (item as OutgoingMessage)?.OnWritten());
         }
 
-        _taken.ForEach(static item => (item as ConsumerMessage)?.OnAllWritten());
+        _taken.ForEach(static item => (item as OutgoingMessage)?.OnAllWritten());
         _taken.Clear();
         _next = 0;
     }

@@ -1,0 +1,387 @@
+using System.Collections.Concurrent;
+using System.Collections.Immutable;
+using System.Runtime.ExceptionServices;
+
+namespace RaftMQ.Amqp.Channels;
+
+/// <summary>
+/// Opens and ends the channels of a connection, and executes their frames (docs/decisions/0074). Each channel keeps its order, and
+/// waits for no other channel. The reader executes a frame itself while the frame's channel is idle. If that has to wait, the
+/// channel becomes busy: its later frames are copied into a <see cref="FrameQueue"/>, and a task of its own executes them.
+/// </summary>
+internal sealed class ChannelDispatcher(AmqpConnection connection) : IDisposable
+{
+    /// <summary>The reader pauses while the queues of all busy channels have more bytes.</summary>
+    private const int MaxQueuedBytes = 1024 * 1024;
+    private const int ScarceQueuedBytes = 16 * 1024;
+
+    /// <summary>The memory of a busy channel's queue and tasks.</summary>
+    private const int BusyChannelBytes = 1024;
+    private const int KeptCapacity = 128;
+
+    private readonly ConcurrentDictionary<ushort, AmqpChannel> _open = new(concurrencyLevel: 1, capacity: 1);
+    private readonly Reservation _queuedFrames = connection.Memory.Reserve(MemoryUse.Incoming);
+    private readonly Reservation _busyChannels = connection.Memory.Reserve(MemoryUse.Buffered);
+
+    /// <summary>The idle channels that have had frames in the current read. Only the reader uses this list.</summary>
+    private readonly List<AmqpChannel> _used = [];
+
+    /// <summary>Guards <see cref="_busy"/>, its queues, and <see cref="_progress"/>.</summary>
+    private readonly Lock _gate = new();
+
+    /// <summary>By number, not by channel: a close and the next open of a number keep their order, too.</summary>
+    private readonly Dictionary<ushort, FrameQueue> _busy = [];
+    private volatile int _busyCount;
+    private TaskCompletionSource? _progress;
+
+    /// <summary>The open channels, and those that wait for their quota.</summary>
+    private int _count;
+
+    /// <summary>The first error of a busy channel that ends the connection. The reader throws it.</summary>
+    private ExceptionDispatchInfo? _failure;
+
+    /// <summary>The channels that other threads have asked to close, each with the reason.</summary>
+    private ImmutableDictionary<ushort, AmqpException>? _toClose;
+
+    /// <summary>Thread-safe.</summary>
+    public IEnumerable<AmqpChannel> Open => _open.Select(open => open.Value);
+
+    private bool HasSpace =>
+        _queuedFrames.Bytes <= ScarceQueuedBytes
+        || (_queuedFrames.Bytes <= MaxQueuedBytes && connection.Memory.Level == MemoryLevel.Ample);
+
+    /// <summary>The open channel with a number, or null. Thread-safe.</summary>
+    public AmqpChannel? Find(int number) => _open.GetValueOrDefault((ushort)number);
+
+    /// <summary>Closes a channel, for an operator or after a consumer timeout. Thread-safe.</summary>
+    /// <returns>False if the channel is not open.</returns>
+    public bool RequestClose(int number, string reason, bool isRoutine = false)
+    {
+        if (number is < 0 or > ushort.MaxValue || !_open.ContainsKey((ushort)number))
+        {
+            return false;
+        }
+
+        // Do not use the code connection-forced (320) here: clients would assume that the whole connection is closed.
+        var error = new AmqpException(ReplyCode.PreconditionFailed, reason) { IsRoutine = isRoutine };
+        ImmutableInterlocked.Update(ref _toClose, asked => (asked ?? []).SetItem((ushort)number, error));
+        connection.Input.Wake();
+        return true;
+    }
+
+    /// <summary>Executes a frame, or queues a copy of it. Only the reader calls this.</summary>
+    /// <exception cref="AmqpException">An error closes the connection.</exception>
+    public void Dispatch(in Frame frame)
+    {
+        // The specification says to discard all methods after the node's connection.close. That includes acknowledgements: an
+        // acknowledgement must not take effect if the publish before it was discarded.
+        if (connection.HasEnded || (_busyCount > 0 && TryEnqueue(frame)))
+        {
+            return;
+        }
+
+        _failure?.Throw();
+        if (!_open.TryGetValue(frame.Channel, out AmqpChannel? channel) || !AmqpChannel.CopiesBeforeWaiting(frame))
+        {
+            FrameQueue queue = BeginBusy(frame.Channel);
+            queue.Enqueue(frame);
+            _ = RunAsync(frame.Channel, queue, ValueTask.CompletedTask);
+            _failure?.Throw();
+            return;
+        }
+
+        if (_used.Count == 0 || _used[^1] != channel)
+        {
+            _used.Add(channel);
+        }
+
+        Continue(channel, channel.HandleAsync(frame));
+    }
+
+    /// <summary>
+    /// Submits the publishes and settlements of one read, and closes the channels that other threads have asked to close. The
+    /// task completes when the connection has space for more frames and for their replies. Only the reader calls this.
+    /// </summary>
+    /// <exception cref="AmqpException">An error closes the connection.</exception>
+    public async ValueTask OnReadAsync()
+    {
+        SendCollected();
+        foreach ((ushort number, AmqpException reason) in Interlocked.Exchange(ref _toClose, null) ?? [])
+        {
+            Close(number, reason);
+        }
+
+        if (!HasSpace)
+        {
+            await connection.Session.PauseReadingUntilAsync(() => HasSpace || _failure is not null, NextProgress);
+        }
+
+        _failure?.Throw();
+        await connection.Outbox.WhenSpaceAsync();
+    }
+
+    /// <summary>Waits until all frames are executed, or the node has closed the connection. Call this after the last frame.</summary>
+    /// <exception cref="AmqpException">An error closes the connection.</exception>
+    public async Task DrainAsync()
+    {
+        SendCollected();
+        await connection.Session.PauseReadingUntilAsync(() => _busyCount == 0, NextProgress);
+        await (connection.HasEnded ? Task.CompletedTask : WhenIdleAsync());
+        _failure?.Throw();
+    }
+
+    /// <summary>Completes when no channel is busy. The caller may then use all channels, if it dispatches no frame.</summary>
+    public async Task WhenIdleAsync()
+    {
+        for (Task progress = NextProgress(); _busyCount > 0; progress = NextProgress())
+        {
+            await progress;
+        }
+    }
+
+    /// <summary>
+    /// Frees the channels of an ended session. Their quota bounds their memory, so both end together, also if the socket stays.
+    /// Idempotent.
+    /// </summary>
+    public void Dispose()
+    {
+        foreach (AmqpChannel channel in Open)
+        {
+            Remove(channel);
+        }
+
+        _used.Clear();
+        _queuedFrames.Dispose();
+        _busyChannels.Dispose();
+    }
+
+    private bool TryEnqueue(in Frame frame)
+    {
+        lock (_gate)
+        {
+            _busy.TryGetValue(frame.Channel, out FrameQueue? queue);
+            queue?.Enqueue(frame);
+            return queue is not null;
+        }
+    }
+
+    /// <summary>Only the reader makes a channel busy. So a channel stays idle until the reader's next call.</summary>
+    private bool IsIdle(ushort number)
+    {
+        if (_busyCount == 0)
+        {
+            return true;
+        }
+
+        lock (_gate)
+        {
+            return !_busy.ContainsKey(number);
+        }
+    }
+
+    /// <summary>A busy channel submits what it has collected itself.</summary>
+    private void SendCollected()
+    {
+        foreach (AmqpChannel channel in _used)
+        {
+            if (IsIdle(channel.Number))
+            {
+                Continue(channel, channel.SendCollectedAsync());
+            }
+        }
+
+        _used.Clear();
+        _used.Capacity = Math.Min(_used.Capacity, KeptCapacity);
+    }
+
+    private void Close(ushort number, AmqpException reason)
+    {
+        lock (_gate)
+        {
+            if (_busy.TryGetValue(number, out FrameQueue? queue))
+            {
+                queue.CloseRequest = _open.TryGetValue(number, out AmqpChannel? busy) ? new CloseRequest(busy, reason) : null;
+                return;
+            }
+        }
+
+        if (!connection.HasEnded && _open.TryGetValue(number, out AmqpChannel? channel))
+        {
+            Continue(channel, channel.CloseAsync(reason, AmqpMethod.None));
+        }
+    }
+
+    /// <summary>Makes an idle channel busy, unless its work is complete already.</summary>
+    private void Continue(AmqpChannel channel, ValueTask work)
+    {
+        if (work.IsCompleted)
+        {
+            work.GetAwaiter().GetResult();
+        }
+        else
+        {
+            _ = RunAsync(channel.Number, BeginBusy(channel.Number), work);
+        }
+    }
+
+    private FrameQueue BeginBusy(ushort number)
+    {
+        var queue = new FrameQueue(_queuedFrames);
+        connection.BeginWaitingForNode();
+        _busyChannels.Add(BusyChannelBytes);
+        lock (_gate)
+        {
+            _busy.Add(number, queue);
+            _busyCount++;
+        }
+
+        return queue;
+    }
+
+    /// <summary>The task of a busy channel. After an error that ends the connection, it discards the later frames.</summary>
+    /// <param name="begun">What the reader has begun for the channel.</param>
+    private async Task RunAsync(ushort number, FrameQueue queue, ValueTask begun)
+    {
+        bool goesOn = await TryAsync(ExecuteAsync(number, begun, default));
+        while (TryTakeOrBecomeIdle(number, queue, out ArraySegment<byte> block, out CloseRequest? close))
+        {
+            if (goesOn && !connection.HasEnded)
+            {
+                ValueTask closed = close is not null && close.Channel == Find(number)
+                    ? close.Channel.CloseAsync(close.Reason, AmqpMethod.None)
+                    : ValueTask.CompletedTask;
+                goesOn = await TryAsync(ExecuteAsync(number, closed, block));
+            }
+
+            queue.Return(block);
+        }
+    }
+
+    private async ValueTask<bool> TryAsync(ValueTask work)
+    {
+        try
+        {
+            await work;
+            return true;
+        }
+        catch (Exception error)
+        {
+            Interlocked.CompareExchange(ref _failure, ExceptionDispatchInfo.Capture(error), null);
+            connection.Input.Wake();
+            return false;
+        }
+    }
+
+    /// <summary>Finishes earlier work, executes a block of frames, and submits what they have collected.</summary>
+    private async ValueTask ExecuteAsync(ushort number, ValueTask begun, ReadOnlyMemory<byte> block)
+    {
+        await WhileSettling(number, begun);
+        while (!connection.HasEnded && FrameQueue.TryRead(ref block, number, out Frame frame))
+        {
+            await TimeSlices.YieldAsync();
+            await WhileSettling(number, HandleAsync(frame));
+        }
+
+        await WhileSettling(number, Find(number)?.SendCollectedAsync() ?? ValueTask.CompletedTask);
+    }
+
+    /// <summary>Submits the channel's settlements if its work has to wait. They may free the space that it waits for.</summary>
+    private ValueTask WhileSettling(ushort number, ValueTask work)
+    {
+        if (!work.IsCompleted)
+        {
+            Find(number)?.SendSettlements();
+        }
+
+        return work;
+    }
+
+    /// <returns>False if nothing is left to do. The reader owns the channel from then on.</returns>
+    private bool TryTakeOrBecomeIdle(ushort number, FrameQueue queue, out ArraySegment<byte> block, out CloseRequest? close)
+    {
+        lock (_gate)
+        {
+            close = queue.CloseRequest;
+            queue.CloseRequest = null;
+            bool hasWork = queue.TryTake(out block) || close is not null;
+            if (!hasWork)
+            {
+                _busy.Remove(number);
+                _busy.TrimExcess(_busy.Count == 0 ? KeptCapacity : _busy.Capacity);
+                _busyChannels.Release(BusyChannelBytes);
+                connection.EndWaitingForNode();
+                _busyCount--;
+            }
+
+            _progress?.SetResult();
+            _progress = null;
+            return hasWork;
+        }
+    }
+
+    /// <summary>Completes when a busy channel has freed a block, or has become idle.</summary>
+    private Task NextProgress()
+    {
+        lock (_gate)
+        {
+            return (_progress ??= new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
+        }
+    }
+
+    private ValueTask HandleAsync(in Frame frame)
+    {
+        AmqpMethod method = ArgumentReader.MethodOf(frame);
+        if (!_open.TryGetValue(frame.Channel, out AmqpChannel? channel))
+        {
+            return OpenAsync(frame.Channel, method);
+        }
+
+        return method is AmqpMethod.ChannelClose or AmqpMethod.ChannelCloseOk ? EndAsync(channel, method)
+            : channel.HandleAsync(frame);
+    }
+
+    private async ValueTask OpenAsync(ushort number, AmqpMethod method)
+    {
+        if (method == AmqpMethod.ChannelCloseOk)
+        {
+            // Both sides have closed the channel at the same time.
+            return;
+        }
+
+        if (method != AmqpMethod.ChannelOpen)
+        {
+            throw new AmqpException(ReplyCode.ChannelError, $"channel {number} is not open") { Method = method };
+        }
+
+        int maxChannels = connection.Options.MaxChannels;
+        if (Interlocked.Increment(ref _count) > maxChannels)
+        {
+            throw new AmqpException(ReplyCode.NotAllowed, $"{maxChannels} channels are open, the limit of a connection");
+        }
+
+        await connection.AddToQuotaAsync(Resource.Channels);
+        var channel = new AmqpChannel(number, connection);
+        _open[number] = channel;
+        channel.Reply(AmqpMethod.ChannelOpenOk, writer => writer.Long(0));
+    }
+
+    private async ValueTask EndAsync(AmqpChannel channel, AmqpMethod method)
+    {
+        await channel.EndForClientAsync();
+
+        // Update the counts before channel.close-ok, so that a client at its limit can open a channel again at once.
+        Remove(channel);
+        if (method == AmqpMethod.ChannelClose)
+        {
+            channel.Reply(AmqpMethod.ChannelCloseOk);
+        }
+    }
+
+    private void Remove(AmqpChannel channel)
+    {
+        _open.TryRemove(channel.Number, out _);
+        Interlocked.Decrement(ref _count);
+        connection.Handler.Quotas.Remove(connection.Session, Resource.Channels);
+        channel.Dispose();
+    }
+}

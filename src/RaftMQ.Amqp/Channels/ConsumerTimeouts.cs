@@ -1,0 +1,62 @@
+namespace RaftMQ.Amqp.Channels;
+
+/// <summary>
+/// Closes a channel that leaves a message unsettled beyond the queue's <see cref="QueueSettings.ConsumerTimeoutMs"/>. Each check
+/// reads the current setting, so a new policy also ends a consumer that hangs already.
+/// </summary>
+internal sealed class ConsumerTimeouts(AmqpConnection connection)
+{
+    /// <summary>
+    /// The number of unsettled messages that delays the next check by one second. A check reads all unsettled messages, so checks
+    /// must be less frequent when there are many.
+    /// </summary>
+    private const int MessagesPerSkippedCheck = 20_000;
+
+    /// <summary>For a younger message, the timeout of its queue is not read.</summary>
+    private const int MinAgeMs = 1_000;
+
+    private int _skippedChecks;
+
+    /// <summary>Call this once a second. It also resumes the consumers that were paused while memory was scarce.</summary>
+    public Task CheckAsync(CancellationToken ended)
+    {
+        if (_skippedChecks-- > 0)
+        {
+            return Task.CompletedTask;
+        }
+
+        // While the node does not execute the client's frames, acknowledgements may wait among them. So the age of a message
+        // counts only from the end of that pause.
+        long readSinceMs = connection.Session.LastUnreadMs;
+        List<(ushort Channel, uint Queue, long AgeMs)> oldest = [];
+        int messages = 0;
+        foreach (AmqpChannel channel in connection.Channels.Open)
+        {
+            channel.GrantWithheldPrefetch();
+            messages += channel.Unsettled.Count;
+            oldest.AddRange(channel.Unsettled.OldestOfEachQueue()
+                .Select(each => (channel.Number, each.Key, connection.Clock.NowMs() - Math.Max(each.Value, readSinceMs))));
+        }
+
+        _skippedChecks = messages / MessagesPerSkippedCheck;
+        oldest.RemoveAll(each => each.AgeMs < MinAgeMs);
+        return oldest.Count == 0 ? Task.CompletedTask : CloseLateChannelsAsync(oldest, ended);
+    }
+
+    private async Task CloseLateChannelsAsync(List<(ushort Channel, uint Queue, long AgeMs)> oldest, CancellationToken ended)
+    {
+        long?[] timeouts =
+            await connection.Session.Consumers.ReadTimeoutsMsAsync([.. oldest.Select(each => each.Queue)], ended);
+        foreach (((ushort channel, _, long ageMs), long? timeoutMs) in oldest.Zip(timeouts))
+        {
+            if (ageMs > timeoutMs)
+            {
+                // The first two sentences of the error text are the same as in RabbitMQ, because users search for that text.
+                connection.Channels.RequestClose(
+                    channel,
+                    $"delivery acknowledgement on channel {channel} timed out. Timeout value used: {timeoutMs} ms. "
+                    + "Acknowledge earlier, or raise x-consumer-timeout or the policy key consumer-timeout");
+            }
+        }
+    }
+}

@@ -1,0 +1,88 @@
+namespace RaftMQ.Amqp.Channels;
+
+/// <summary>
+/// The frames that wait for a busy channel. They are copied into pooled blocks, so a frame needs no allocation. In a block, each
+/// frame is its type (1 byte), its length (4) and its payload. Not thread-safe, except for <see cref="Return"/>.
+/// </summary>
+/// <param name="memory">Pays for each block until it is returned.</param>
+internal sealed class FrameQueue(Reservation memory)
+{
+    private const int HeadBytes = 1 + sizeof(int);
+
+    /// <summary>Most busy channels have one small method. So the blocks begin small, and double.</summary>
+    private const int MinBlockBytes = 128;
+    private const int MaxBlockBytes = 16 * 1024;
+
+    private readonly Queue<ArraySegment<byte>> _fullBlocks = new();
+    private byte[] _block = [];
+    private int _length;
+    private int _nextBlockBytes = MinBlockBytes;
+
+    /// <summary>Takes effect before the frames that are still in the queue.</summary>
+    public CloseRequest? CloseRequest { get; set; }
+
+    /// <summary>Reads the next frame of a block from <see cref="TryTake"/>, and removes it from the block.</summary>
+    public static bool TryRead(ref ReadOnlyMemory<byte> block, ushort channel, out Frame frame)
+    {
+        if (block.IsEmpty)
+        {
+            frame = default;
+            return false;
+        }
+
+        int length = BinaryPrimitives.ReadInt32BigEndian(block.Span[1..]);
+        frame = new Frame((FrameType)block.Span[0], channel, block.Slice(HeadBytes, length));
+        block = block[(HeadBytes + length)..];
+        return true;
+    }
+
+    public void Enqueue(in Frame frame)
+    {
+        int bytes = HeadBytes + frame.Payload.Length;
+        if (bytes > _block.Length - _length)
+        {
+            CloseBlock();
+            _block = ByteBuffers.Rent(Math.Max(bytes, _nextBlockBytes));
+            _nextBlockBytes = Math.Min(2 * _nextBlockBytes, MaxBlockBytes);
+            memory.Add(_block.Length);
+        }
+
+        _block[_length] = (byte)frame.Type;
+        BinaryPrimitives.WriteInt32BigEndian(_block.AsSpan(_length + 1), frame.Payload.Length);
+        frame.Payload.Span.CopyTo(_block.AsSpan(_length + HeadBytes));
+        _length += bytes;
+    }
+
+    /// <summary>Takes the oldest block. The caller must <see cref="Return"/> it.</summary>
+    public bool TryTake(out ArraySegment<byte> block)
+    {
+        if (_fullBlocks.Count == 0)
+        {
+            CloseBlock();
+        }
+
+        return _fullBlocks.TryDequeue(out block);
+    }
+
+    public void Return(ArraySegment<byte> block)
+    {
+        if (block.Array is { } array)
+        {
+            memory.Release(array.Length);
+            ByteBuffers.Return(array);
+        }
+    }
+
+    private void CloseBlock()
+    {
+        if (_length > 0)
+        {
+            _fullBlocks.Enqueue(new ArraySegment<byte>(_block, 0, _length));
+            _block = [];
+            _length = 0;
+        }
+    }
+}
+
+/// <summary>The wish of an operator or a timeout to close a busy channel.</summary>
+internal sealed record CloseRequest(AmqpChannel Channel, AmqpException Reason);

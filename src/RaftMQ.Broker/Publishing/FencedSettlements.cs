@@ -1,0 +1,93 @@
+namespace RaftMQ.Broker.Publishing;
+
+/// <summary>
+/// The settlements that a client has sent behind publishes without a result (docs/decisions/0074). They are submitted at once,
+/// with the fence of those publishes, so that both can share a log entry. If the engine refuses them as stale, or the cluster has
+/// no fences yet, they wait for the results. Then those behind an invalid message return their messages instead.
+/// </summary>
+internal sealed class FencedSettlements(ConnectedSession session, Publisher publisher, Settlements settlements) : IDisposable
+{
+    /// <summary>The memory of a settlement in a list that grows by doubling.</summary>
+    private const int SettlementBytes = 80;
+
+    private readonly Reservation _memory = session.Client.Memory.Reserve(MemoryUse.Buffered);
+    private List<Fenced>? _collected;
+
+    /// <summary>Completes when each submitted settlement is executed, or has gone to the channel's settlements.</summary>
+    public Task Sent { get; private set; } = Task.CompletedTask;
+
+    /// <param name="publishes">How many messages the client has published before.</param>
+    /// <param name="mayOvertake">Whether all those messages have results that let the client go on.</param>
+    public void Add(in DeliveryReceipt receipt, SettleOutcome outcome, int publishes, bool mayOvertake)
+    {
+        if (mayOvertake && _collected is null && Sent.IsCompleted)
+        {
+            settlements.Add(receipt, outcome);
+        }
+        else
+        {
+            (_collected ??= []).Add(new Fenced(receipt, outcome, publishes));
+        }
+    }
+
+    /// <summary>Submits all collected settlements. The publishes before them must be submitted or paused.</summary>
+    public void Send(PublishFence fence, int maxLingering)
+    {
+        settlements.Send(maxLingering);
+        if (_collected is { } batch)
+        {
+            _collected = null;
+            _memory.Add((long)batch.Count * SettlementBytes);
+            Sent = SendAsync(batch, fence, batch.Count <= maxLingering, earlier: Sent);
+        }
+    }
+
+    public void Dispose() => _memory.Dispose();
+
+    private async Task SendAsync(List<Fenced> batch, PublishFence fence, bool mayLinger, Task earlier)
+    {
+        // The engine does not track the messages of streams.
+        bool mayFence = fence is { Id: not 0, IsBroken: false } && !batch.Exists(each => each.Receipt.IsOfStream);
+        try
+        {
+            bool isDone = mayFence && !(await Task.WhenAll(Submit(batch, fence, mayLinger))).Contains(false);
+            await earlier;
+            if (!isDone)
+            {
+                // A part may be executed already. Its receipts are stale now, so repeating them changes nothing.
+                await publisher.WhenDecidedAsync(batch[^1].Publishes);
+                batch.ForEach(each =>
+                    settlements.Add(each.Receipt, publisher.HasEndedWithin(each.Publishes) ? SettleOutcome.Close : each.Outcome));
+                settlements.Send();
+            }
+        }
+        catch (Exception error)
+        {
+            session.Client.Fail(error);
+        }
+
+        _memory.Release((long)batch.Count * SettlementBytes);
+    }
+
+    private IEnumerable<Task<bool>> Submit(List<Fenced> batch, PublishFence fence, bool mayLinger) =>
+        from each in batch
+        group each.Receipt.Receipt by (each.Receipt.Queue, each.Outcome) into receipts
+        from part in receipts.Chunk(Settlements.MaxReceipts)
+        select SubmitAsync(new Settle(receipts.Key.Queue, receipts.Key.Outcome, ReceiptList.Of(part)), fence, mayLinger);
+
+    /// <returns>Whether the settlement was executed.</returns>
+    private async Task<bool> SubmitAsync(Settle settle, PublishFence fence, bool mayLinger)
+    {
+        QueueRequest request = QueueRequest.Of(settle, behind: fence) with
+        {
+            Client = new RequestClient(session.VirtualHost.Id, session.Connection.Id),
+            MayLinger = mayLinger && settle.Outcome == SettleOutcome.Accept,
+        };
+        OperationResult result = await session.SubmitAsync(request, CancellationToken.None);
+        session.Consumers.DeadLetters.OnSettled(settle, Task.CompletedTask);
+        return result.IsComplete;
+    }
+
+    /// <param name="Publishes">How many messages the client has published before this settlement.</param>
+    private readonly record struct Fenced(DeliveryReceipt Receipt, SettleOutcome Outcome, int Publishes);
+}

@@ -1,0 +1,152 @@
+namespace RaftMQ.Broker.Publishing;
+
+/// <summary>
+/// Checks that a connected client may publish to an exchange, and that the exchange exists. Both results are cached, so the usual
+/// message needs no pattern match, no read and no allocation. Thread-safe.
+/// </summary>
+internal sealed class PublishTargets(ConnectedSession session) : IDisposable
+{
+    /// <summary>The maximum number of entries in each of the two caches.</summary>
+    private const int MaxCachedTargets = 256;
+
+    /// <summary>The memory of an entry of <see cref="_permitted"/>, without its names.</summary>
+    private const int CachedTargetBytes = 96;
+
+    /// <summary>
+    /// How long an exchange stays cached. A stale entry is harmless, because the engine refuses a message to a deleted exchange.
+    /// </summary>
+    private const int ExchangeCacheMs = 1_000;
+
+    private readonly Lock _gate = new();
+    private readonly Reservation _memory = session.Client.Memory.Reserve(MemoryUse.Buffered);
+
+    /// <summary>The exchanges that the client may publish to, with the routing key if that matters.</summary>
+    private readonly HashSet<(Utf8Text Exchange, Utf8Text Key)> _permitted = [];
+
+    /// <summary>
+    /// The name hashes of existing exchanges. A collision is harmless, because the engine refuses a message to a missing
+    /// exchange.
+    /// </summary>
+    private readonly HashSet<int> _exchanges = [];
+    private long _exchangesExpireAtMs;
+
+    /// <summary>The login and the version of its rights, for which <see cref="_permitted"/> and the two flags hold.</summary>
+    private (Caller? Caller, long Version) _rights;
+    private bool _mayPublishAnything;
+    private bool _hasTopicPermissions;
+
+    /// <inheritdoc cref="ConnectedSession.CheckPublishAsync" path="/exception"/>
+    public ValueTask CheckAsync(in NewMessage message)
+    {
+        var exchange = new Utf8Text(message.Content.Exchange);
+        (Caller, long) rights = (session.Caller, session.Caller.RightsVersion);
+        bool isPermitted, isKnown;
+        lock (_gate)
+        {
+            if (rights != _rights)
+            {
+                _rights = rights;
+                _mayPublishAnything = session.Caller.MayPublishAnything(session.VirtualHost.Id);
+                _hasTopicPermissions = session.Caller.HasTopicPermissions;
+                ForgetPermitted();
+            }
+
+            // The cache does not know the keys in CC and BCC, which a topic permission restricts, too.
+            isPermitted = _mayPublishAnything
+                || (!(_hasTopicPermissions && message.HasMoreKeys) && _permitted.Contains(TargetOf(message)));
+            isKnown = IsKnown(exchange);
+        }
+
+        if (!isPermitted)
+        {
+            return CheckNewTargetAsync(message, rights, isKnown);
+        }
+
+        return isKnown ? ValueTask.CompletedTask : RequireExchangeAsync(exchange);
+    }
+
+    public void ForgetExchanges()
+    {
+        lock (_gate)
+        {
+            _exchanges.Clear();
+        }
+    }
+
+    public void Dispose() => _memory.Dispose();
+
+    private (Utf8Text Exchange, Utf8Text Key) TargetOf(in NewMessage message)
+    {
+        bool needsKey = _hasTopicPermissions || (message.Content.Exchange.IsEmpty && !message.HasMoreKeys);
+        return (new(message.Content.Exchange), new(needsKey ? message.Content.RoutingKey : default));
+    }
+
+    private async ValueTask CheckNewTargetAsync(NewMessage message, (Caller, long) rights, bool isKnown)
+    {
+        await session.CheckUncachedAsync(message);
+        bool mayCache = session.Caller.MayAlways(message.ToOperation());
+        lock (_gate)
+        {
+            if (_permitted.Count == MaxCachedTargets)
+            {
+                ForgetPermitted();
+            }
+
+            (Utf8Text exchange, Utf8Text key) = TargetOf(message);
+            if (mayCache && rights == _rights && _permitted.Add((new(exchange.Bytes.ToArray()), new(key.Bytes.ToArray()))))
+            {
+                _memory.Add(CachedTargetBytes + exchange.Bytes.Length + key.Bytes.Length);
+            }
+        }
+
+        if (!isKnown)
+        {
+            await RequireExchangeAsync(new Utf8Text(message.Content.Exchange));
+        }
+    }
+
+    private void ForgetPermitted()
+    {
+        _permitted.Clear();
+        _memory.Resize(0);
+    }
+
+    /// <summary>Whether the exchange needs no lookup. With a full cache, the engine alone finds missing exchanges.</summary>
+    private bool IsKnown(Utf8Text exchange)
+    {
+        if (exchange.IsEmpty)
+        {
+            return true;
+        }
+
+        if (session.Clock.NowMs() >= _exchangesExpireAtMs)
+        {
+            _exchanges.Clear();
+            _exchangesExpireAtMs = session.Clock.NowMs() + ExchangeCacheMs;
+        }
+
+        return _exchanges.Count >= MaxCachedTargets || _exchanges.Contains(exchange.GetHashCode());
+    }
+
+    private async ValueTask RequireExchangeAsync(Utf8Text name)
+    {
+        uint host = session.VirtualHost.Id;
+        bool? IsInternal(QueueEngine state) => state.FindExchange(host, name)?.Settings.IsInternal;
+
+        // Trust the local state if it shows a usable exchange. Before refusing the message, check again with a linearizable read.
+        ReadResult<bool?> local = await session.Node.ReadLocalAsync(IsInternal, session.Aborted);
+        bool? isInternal = local.Outcome != RequestOutcome.Replied || local.Value == false ? false
+            : await session.ReadAsync(IsInternal);
+        if (isInternal != false)
+        {
+            throw new ProblemException(isInternal is null
+                ? Outcomes.NoSuchExchange($"{name}") with { Refusal = Refusal.NoSuchExchange }
+                : new Problem(Reason.InternalExchange) { Exchange = $"{name}", Refusal = Refusal.InternalExchange });
+        }
+
+        lock (_gate)
+        {
+            _exchanges.Add(name.GetHashCode());
+        }
+    }
+}

@@ -1,0 +1,213 @@
+namespace RaftMQ.Connections;
+
+/// <summary>
+/// The connection of a client that stays connected, without its wire format: the socket, its memory, the reader, the outbox and
+/// the deadline. A protocol derives from this class, and translates between bytes and the <see cref="Session"/>.
+/// </summary>
+public abstract class ClientConnection : IConnectedClient, IMeteredClient, IDisposable
+{
+    private readonly CancellationToken _socketClosed;
+    private readonly ProtocolHandler _handler;
+    private readonly Lock _gate = new();
+
+    /// <summary>Aborts a client that takes too long to log in or to disconnect.</summary>
+    private readonly ITimer _deadline;
+
+    /// <summary>
+    /// When the handshake began, plus the time in which the client has waited for this node. See <see cref="Clocks.NowMs"/>.
+    /// </summary>
+    private long _handshakeBeganMs;
+
+    /// <summary>The calls of <see cref="BeginWaitingForNode"/> that have not ended.</summary>
+    private int _waitsForNode;
+
+    protected ClientConnection(ConnectionContext socket, ProtocolHandler handler)
+    {
+        Socket = socket;
+        _socketClosed = socket.ConnectionClosed;
+        _handler = handler;
+        Errors = new ConnectionErrors(handler.Broker.ClientErrors, handler.Protocol, socket.RemoteEndPoint);
+        Traffic = new Traffic(Clock);
+        Memory = handler.Broker.Memory.Open(handler.Options.ConnectionBytes, this);
+        Outbox = new Outbox(Memory, handler.Options.ConnectionBytes, Clock);
+        Input = new MeteredReader(socket.Transport.Input, this);
+        _handshakeBeganMs = Clock.NowMs();
+        _deadline = Clock.CreateTimer(
+            _ => Abort("the client took too long to open the connection", isRoutine: Errors.User is null), null,
+            TimeSpan.FromMilliseconds(handler.Options.HandshakeMs), Timeout.InfiniteTimeSpan);
+    }
+
+    public ConnectionContext Socket { get; }
+
+    public TimeProvider Clock => _handler.Broker.Clock;
+
+    public ByteBudget.Holder Memory { get; }
+
+    public MeteredReader Input { get; }
+
+    public Outbox Outbox { get; }
+
+    public ConnectionErrors Errors { get; }
+
+    public Traffic Traffic { get; }
+
+    /// <summary>The session with the broker. Null until the handshake has opened the virtual host.</summary>
+    public ConnectedSession Session { get; set; } = null!;
+
+    /// <inheritdoc/>
+    public bool HasEnded { get; private set; }
+
+    /// <inheritdoc/>
+    public bool IsDisconnected => HasEnded || Outbox.IsBroken || _socketClosed.IsCancellationRequested;
+
+    public bool IsEvicted => Memory.Level == MemoryLevel.Evicted;
+
+    /// <inheritdoc/>
+    public bool WaitsForClient => Volatile.Read(ref _waitsForNode) == 0 || !Outbox.HasSpace;
+
+    /// <inheritdoc/>
+    public long TransferredBytes => Input.PayloadBytes + Outbox.SentBytes;
+
+    /// <inheritdoc/>
+    public string Protocol => _handler.Protocol;
+
+    /// <inheritdoc/>
+    public object Id => Memory;
+
+    /// <summary>Never cancelled: what the client has sent is executed even if the client disconnects.</summary>
+    public CancellationToken Aborted => CancellationToken.None;
+
+    /// <summary>The loop of the outbox, after <see cref="StartSending"/>.</summary>
+    protected Task Sending { get; private set; } = Task.CompletedTask;
+
+    /// <summary>Whether an exception only means that the socket is closed, or that the node closes it.</summary>
+    public static bool IsDisconnect(Exception error) =>
+        error is IOException or ConnectionAbortedException or OperationCanceledException;
+
+    /// <summary>Until <see cref="EndWaitingForNode"/>, the client does not count as silent or stalled. Thread-safe.</summary>
+    public void BeginWaitingForNode() => Interlocked.Increment(ref _waitsForNode);
+
+    public void EndWaitingForNode() => Interlocked.Decrement(ref _waitsForNode);
+
+    /// <summary>Awaits work of this node during the handshake. That time does not count against the client.</summary>
+    public async Task<T> StopHandshakeClockAsync<T>(Func<Task<T>> work)
+    {
+        long usedMs = Clock.NowMs() - _handshakeBeganMs;
+        AbortAfterIfOpen(Timeout.Infinite);
+        T result = await work();
+        _handshakeBeganMs = Clock.NowMs() - usedMs;
+        AbortAfterIfOpen((int)Math.Max(0, _handler.Options.HandshakeMs - usedMs));
+        return result;
+    }
+
+    /// <summary>Closes the socket. The client does not learn the reason.</summary>
+    public void Abort(string reason, bool isRoutine = false)
+    {
+        if (!HasEnded)
+        {
+            Errors.RecordAbort(reason, isRoutine);
+        }
+
+        Socket.Abort(new ConnectionAbortedException(reason));
+    }
+
+    /// <inheritdoc/>
+    public void Fail(Exception error)
+    {
+        LogInternalError(error);
+        CloseAfterInternalError();
+    }
+
+    /// <summary>
+    /// Closes the connection to free its memory. A client that does not read is aborted at once: it cannot receive the reason,
+    /// and would keep its memory until the deadline.
+    /// </summary>
+    public void OnEvicted()
+    {
+        CloseForLackOfMemory();
+        Input.Wake();
+        if (Outbox.IsBlocked)
+        {
+            Abort(Outbox.NotRead);
+        }
+    }
+
+    /// <inheritdoc/>
+    public abstract void Close(SessionEnd reason);
+
+    /// <inheritdoc/>
+    public abstract void OnBlocked(string reason);
+
+    /// <inheritdoc/>
+    public abstract void OnUnblocked();
+
+    /// <inheritdoc/>
+    public abstract ClientErrorReport DescribeRefusedLogin(in Credentials shown, Problem problem);
+
+    public void Dispose()
+    {
+        Dispose(disposing: true);
+        GC.SuppressFinalize(this);
+    }
+
+    protected virtual void Dispose(bool disposing)
+    {
+        _deadline.Dispose();
+        Session?.Close();
+        Input.Dispose();
+        Outbox.Dispose();
+        Memory.Dispose();
+    }
+
+    /// <summary>Tells the client <see cref="ByteBudget.Holder.Shortage"/>, if the protocol can, and closes.</summary>
+    protected abstract void CloseForLackOfMemory();
+
+    protected abstract void CloseAfterInternalError();
+
+    protected void StartSending() => Sending = SendAsync();
+
+    /// <summary>Sets <see cref="HasEnded"/>. Thread-safe.</summary>
+    /// <param name="announce">Runs only in the first call. No later call returns before it has finished.</param>
+    protected void End(Action? announce = null)
+    {
+        lock (_gate)
+        {
+            if (!HasEnded)
+            {
+                HasEnded = true;
+                announce?.Invoke();
+            }
+        }
+    }
+
+    /// <summary>Sets the deadline. A connection that is closing keeps the deadline that it has.</summary>
+    protected void AbortAfterIfOpen(int milliseconds)
+    {
+        lock (_gate)
+        {
+            if (!HasEnded)
+            {
+                AbortAfter(milliseconds);
+            }
+        }
+    }
+
+    protected void AbortAfter(int milliseconds) =>
+        _deadline.Change(TimeSpan.FromMilliseconds(milliseconds), Timeout.InfiniteTimeSpan);
+
+    private async Task SendAsync()
+    {
+        try
+        {
+            await Outbox.RunAsync(
+                Socket.Transport.Output, deliveries => Session.Consumers.LoadPayloadsAsync(deliveries), reason => Abort(reason));
+        }
+        catch (Exception error) when (error is not (IOException or OperationCanceledException))
+        {
+            LogInternalError(error);
+            Abort("an internal error");
+        }
+    }
+
+    private void LogInternalError(Exception error) => Log.InternalError(_handler.Logger, Protocol.ToUpperInvariant(), error);
+}

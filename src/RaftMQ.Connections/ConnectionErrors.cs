@@ -1,0 +1,29 @@
+namespace RaftMQ.Connections;
+
+/// <summary>Reports the errors of one connection, with what the handshake has found out about the client so far.</summary>
+public sealed class ConnectionErrors(ClientErrors errors, string protocol, EndPoint? remote)
+{
+    private int _hasEnded;
+
+    public string? ClientName { get; set; }
+
+    public string? User { get; set; }
+
+    public VirtualHostInfo? VirtualHost { get; set; }
+
+    /// <summary>Records an error that the client is told.</summary>
+    public void Record(ClientErrorReport error) => errors.Record(error, VirtualHost);
+
+    /// <summary>Records that the node closes the socket without telling the client why. Only the first call counts.</summary>
+    public void RecordAbort(string reason, bool isRoutine = false)
+    {
+        if (Interlocked.Exchange(ref _hasEnded, 1) == 0)
+        {
+            Record(Describe(ClientErrorReport.ConnectionClosed, reason) with { Routine = isRoutine });
+        }
+    }
+
+    /// <param name="kind">One of the constants of <see cref="ClientErrorReport"/>.</param>
+    public ClientErrorReport Describe(string kind, string text) =>
+        new(kind, protocol, text, User: User, Address: $"{remote}", ClientName: ClientName);
+}

@@ -1,0 +1,21 @@
+namespace RaftMQ.Connections;
+
+/// <summary>The limits that the connections of each protocol have.</summary>
+public record ConnectionOptions
+{
+    public int MaxConnections { get; init; } = 4_096;
+
+    /// <summary>The maximum number of connections that have not logged in yet.</summary>
+    public int MaxHandshakes { get; init; } = 1_024;
+
+    /// <summary>
+    /// The <see cref="MemoryUse.Fixed">fixed cost</see> of a connection, and the size of one write to the socket.
+    /// </summary>
+    public int ConnectionBytes { get; init; } = 64 * 1024;
+
+    /// <summary>How long a client may take to open the connection. Time in which it waits for the node does not count.</summary>
+    public int HandshakeMs { get; init; } = 10_000;
+
+    /// <summary>How long a client may take to disconnect after either side has announced the end.</summary>
+    public int LeaveMs { get; init; } = 3_000;
+}

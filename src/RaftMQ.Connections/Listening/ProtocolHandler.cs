@@ -1,0 +1,110 @@
+namespace RaftMQ.Connections.Listening;
+
+/// <summary>Admits the connections of one protocol, and drains them when the node stops.</summary>
+public abstract class ProtocolHandler : ConnectionHandler
+{
+    /// <summary>What the clients of a stopping node are told.</summary>
+    public const string Stopping = "this node is stopping; connect to another one";
+
+    /// <summary>
+    /// With at least this many clients, <see cref="StopAsync"/> uses its full time. With fewer clients, the shutdown is shorter
+    /// in proportion.
+    /// </summary>
+    private const int ManyClients = 100;
+
+    private readonly CancellationTokenSource _stopping = new();
+
+    /// <summary>
+    /// The connections that have not logged in yet. They must not fill the connection slots that are kept for other virtual
+    /// hosts, so they get only half of the free slots.
+    /// </summary>
+    private readonly ConnectionGate _gate;
+
+    /// <param name="protocol">The name in logs and metrics, for example <c>amqp</c>.</param>
+    protected ProtocolHandler(string protocol, MessageBroker broker, ConnectionOptions options, ILogger logger)
+    {
+        Protocol = protocol;
+        Broker = broker;
+        Options = options;
+        Logger = logger;
+        Quotas = new ConnectionQuotas(broker);
+        Quotas.SetLimitOfNode(Resource.Connections, options.MaxConnections);
+        broker.Clients.AddProtocol(protocol);
+        _gate = new ConnectionGate
+        {
+            MaxHandshakes = () => Math.Min(options.MaxHandshakes, (options.MaxConnections - broker.Clients.Count + 1) / 2),
+        };
+    }
+
+    public string Protocol { get; }
+
+    public MessageBroker Broker { get; }
+
+    public ConnectionOptions Options { get; }
+
+    public ILogger Logger { get; }
+
+    public ConnectionQuotas Quotas { get; }
+
+    /// <summary>Drains a stopping node. The clients are closed one by one, so that they do not all reconnect at once.</summary>
+    /// <param name="time">The time over which the closing of the clients is spread.</param>
+    public async Task StopAsync(TimeSpan time)
+    {
+        IReadOnlyList<IListedClient> clients = [.. Broker.Clients.All.Where(client => client.Protocol == Protocol)];
+        long began = Broker.Clock.GetTimestamp();
+        for (int i = 0; i < clients.Count; i++)
+        {
+            clients[i].Close(Stopping);
+            TimeSpan early = (time * (i + 1) / Math.Max(clients.Count, ManyClients)) - Broker.Clock.GetElapsedTime(began);
+            if (early > TimeSpan.Zero)
+            {
+                await Task.Delay(early, Broker.Clock);
+            }
+        }
+
+        // Closes the clients that have connected while the earlier clients were being closed.
+        await _stopping.CancelAsync();
+    }
+
+    /// <summary>Returns a transport whose ports are closed while the node is cut off.</summary>
+    public IConnectionListenerFactory ListenWhileServing(IConnectionListenerFactory transport) =>
+        new ServingTransport(transport, this);
+
+    /// <summary>Middleware that applies <see cref="ConnectionOptions.MaxHandshakes"/>. Put it before TLS.</summary>
+    public ConnectionDelegate LimitHandshakes(ConnectionDelegate next) => async connection =>
+    {
+        using ConnectionGate.Handshake counted = _gate.BeginHandshake(connection.RemoteEndPoint, () =>
+        {
+            const string Why = "too many clients have not logged in yet";
+            RecordRefusal(connection, Why);
+            connection.Abort(new ConnectionAbortedException(Why));
+        });
+        connection.Features.Set(counted);
+        await next(connection);
+    };
+
+    /// <summary>Serves one client until it disconnects. If the node is full, the connection is closed at once.</summary>
+    public override async Task OnConnectedAsync(ConnectionContext connection)
+    {
+        // Only clients that have logged in count here. An evicted connection may still be closing, and must not keep out the
+        // client that has evicted it. ConnectionQuotas enforces the exact limit at the login.
+        if (Broker.Clients.Count < Options.MaxConnections)
+        {
+            await ServeAsync(connection, _stopping.Token);
+        }
+        else
+        {
+            RecordRefusal(connection, "the node is full (http.maxConnections)");
+        }
+    }
+
+    /// <summary>Runs a <see cref="ClientConnection"/> of the protocol to its end.</summary>
+    /// <param name="stopping">Cancelled when the node accepts no more clients.</param>
+    protected abstract Task ServeAsync(ConnectionContext socket, CancellationToken stopping);
+
+    private void RecordRefusal(ConnectionContext connection, string why)
+    {
+        Broker.ClientErrors.RecordClosed(Protocol, connection.RemoteEndPoint, why);
+        Broker.Backpressure.OnRefused(Reason.Overloaded);
+    }
+}

@@ -1,0 +1,87 @@
+using System.Runtime.CompilerServices;
+
+namespace RaftMQ.Connections.Reading;
+
+/// <summary>
+/// Reads from the socket of a client, and is the one place where a connection waits for <see cref="MemoryUse.Incoming"/> memory.
+/// Whoever keeps bytes of a read adds them to a reservation without waiting, and the next read then waits for them. So only bytes
+/// that have arrived count, and a connection exceeds its limit by little more than one frame.
+/// </summary>
+public sealed class MeteredReader(PipeReader input, ClientConnection connection) : IDisposable
+{
+    /// <summary>Pays for the incomplete frame that the last read has left in the socket's buffers.</summary>
+    private readonly Reservation _memory = connection.Memory.Reserve(MemoryUse.Incoming);
+    private readonly CancellationTokenSource _disconnected = new();
+    private volatile int _reads;
+    private long _handledBytes;
+    private long _partialBytes;
+    private long _incomingBytesAtRead;
+
+    /// <summary>The number of reads so far. The number rises while the client is alive.</summary>
+    public int Reads => _reads;
+
+    /// <summary>The payloads of all handled frames, and the received part of the next frame. Heartbeats do not count.</summary>
+    public long PayloadBytes => _handledBytes + _partialBytes;
+
+    /// <summary>
+    /// Whether the caller must read again before it handles the next frame, because memory is scarce. What is kept of a frame can
+    /// be many times as large as the frame.
+    /// </summary>
+    public bool MustReadAgain => connection.Memory.BytesOf(MemoryUse.Incoming) > _incomingBytesAtRead + ByteBudget.SmallBytes
+        && connection.Memory.Level != MemoryLevel.Ample;
+
+    /// <summary>
+    /// Waits for more bytes, and then until there is memory to keep them. A client that has disconnected or is evicted does not
+    /// wait, because the socket's buffers bound the rest of its bytes. Call <see cref="AdvanceTo"/> afterwards.
+    /// </summary>
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
+    public async ValueTask<ReadResult> ReadAsync()
+    {
+        ReadResult read = await input.ReadAsync();
+        _reads++;
+
+        // The handshake has only small frames. The size of the deposit does not matter: what is kept counts at the next read.
+        if (connection.Session is not null
+            && _memory.AddAsync(ByteBudget.SmallBytes, _disconnected.Token) is { IsCompleted: false } reserved)
+        {
+            await WaitForMemoryAsync(reserved);
+        }
+
+        _incomingBytesAtRead = connection.Memory.BytesOf(MemoryUse.Incoming);
+        return read;
+    }
+
+    /// <summary>Counts the payload of a handled frame as progress of the client.</summary>
+    public void OnFrame(int payloadBytes) => _handledBytes += payloadBytes;
+
+    /// <param name="rest">The bytes of the read that are not handled.</param>
+    /// <param name="needsMore">Whether those bytes are an incomplete frame. Otherwise the next read returns at once.</param>
+    public void AdvanceTo(in ReadOnlySequence<byte> rest, bool needsMore)
+    {
+        // Count the bytes twice, because the socket begins a new buffer block when the last block is half full.
+        _partialBytes = needsMore ? rest.Length : 0;
+        _memory.Resize(2 * _partialBytes);
+        input.AdvanceTo(rest.Start, needsMore ? rest.End : rest.Start);
+    }
+
+    /// <summary>Lets the current or the next read return, even without new bytes. Thread-safe.</summary>
+    public void Wake() => input.CancelPendingRead();
+
+    /// <summary>Frees the memory of an incomplete frame.</summary>
+    public void Dispose()
+    {
+        _memory.Dispose();
+        _disconnected.Dispose();
+    }
+
+    private async Task WaitForMemoryAsync(Task reserved)
+    {
+        connection.BeginWaitingForNode();
+        await connection.Session.WaitForMemoryAsync(reserved);
+        connection.EndWaitingForNode();
+        if (!reserved.IsCompleted)
+        {
+            await _disconnected.CancelAsync();
+        }
+    }
+}
