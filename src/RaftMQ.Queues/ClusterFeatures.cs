@@ -59,4 +59,10 @@ public readonly record struct ClusterFeatures(int Version)
     /// read such a request, so in version 1 a node gives each consumer the whole limit.
     /// </summary>
     public bool HasPrefetchPools => Version >= 2;
+
+    /// <summary>
+    /// Whether a full queue fetches the due messages and dead letters that it has refused, as soon as it has space. In version 1,
+    /// only their timer retries them.
+    /// </summary>
+    public bool HasWaitingLists => Version >= 2;
 }

@@ -12,7 +12,7 @@ internal static class DerivedState
         foreach (Queue queue in state.Queues.InOrder)
         {
             (QueueMessages messages, QueueConsumers consumers) = (queue.Messages, queue.Consumers);
-            yield return new { queue.Id, queue.Indexed, messages.Bytes };
+            yield return new { queue.Id, queue.Indexed, messages.Bytes, queue.NextWaiter };
             yield return new { messages.Ready, messages.Held, messages.Delayed, messages.Isolated, messages.Parked };
             yield return new
             {

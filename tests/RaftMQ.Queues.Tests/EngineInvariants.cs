@@ -48,6 +48,7 @@ internal sealed class EngineInvariants
         }
 
         CheckPools(engine.State);
+        CheckWaitingLists(engine.State);
         CheckDeliveryCounts(engine, results);
         CheckDeliveries(engine, results);
         CheckBudget(engine, payload, results);
@@ -151,6 +152,16 @@ internal sealed class EngineInvariants
             (!pool.IsFull && consumers.Any(consumer => consumer.IsWaiting))
                 .ShouldBe(consumers.Any(consumer => consumer.IsCalled && state.Queues.Find(consumer.Queue)!.Indexed.HasWork),
                     "Q19: a pool with space calls a waiting consumer");
+        }
+    }
+
+    private static void CheckWaitingLists(EngineState state)
+    {
+        foreach (((ulong id, ulong position), _) in state.Memory.WaitingLists.Capture().Items())
+        {
+            Queue source = (state.Queues.Find((uint)id) ?? state.Queues.FindPendingCleanup((uint)id)).ShouldNotBeNull();
+            source.Messages.TryGet(position, out StoredMessage stored);
+            stored.Holder.ShouldBe(Holder.Retried, "Q20: a message on a waiting list is retried");
         }
     }
 

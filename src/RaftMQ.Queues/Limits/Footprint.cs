@@ -34,6 +34,9 @@ internal static class Footprint
     /// <summary>The extra bytes for the indexes of a queue in which any message has a group.</summary>
     public const int Groups = 2_048;
 
+    /// <summary>The extra bytes for a message on the waiting list of a full queue.</summary>
+    public const int Waiter = 80;
+
     /// <summary>The bytes for the stored offset of a named reader, not counting the name.</summary>
     public const int Offset = 128;
 

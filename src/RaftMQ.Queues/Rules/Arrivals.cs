@@ -1,6 +1,6 @@
 namespace RaftMQ.Queues.Rules;
 
-internal sealed class Arrivals(EngineState state, RequestScope scope, Grouping grouping)
+internal sealed class Arrivals(EngineState state, RequestScope scope, Grouping grouping, WaitingLists waiting)
 {
     /// <summary>A quorum queue has 32 strict priorities, as in RabbitMQ 4.3.</summary>
     private const int HighestQuorumPriority = 31;
@@ -75,6 +75,10 @@ internal sealed class Arrivals(EngineState state, RequestScope scope, Grouping g
                 break;
             case Holder.DeadLetter:
                 queue.AddDeadLetter(position, message, DeathReason.QueueFull);
+                break;
+            case Holder.Retried:
+                queue.Messages.AddHeld(position, message, holder, untilMs);
+                waiting.Add(queue, position, message, state.Queues.Find(origin!.RetryTarget));
                 break;
             default:
                 queue.Messages.AddHeld(position, message, holder, untilMs);

@@ -4,7 +4,7 @@ namespace RaftMQ.Queues.Rules;
 /// Removes the contents of deleted virtual hosts, and the messages and bindings that deleted queues and exchanges have left
 /// behind. Each call does a bounded amount of work.
 /// </summary>
-internal sealed class Cleanup(EngineState state, RequestScope scope, QueueRemoval removal)
+internal sealed class Cleanup(EngineState state, RequestScope scope, QueueRemoval removal, WaitingLists waiting)
 {
     /// <summary>Continues the cleanup, within the budget of one <see cref="Operations.AdvanceTime"/>.</summary>
     public void Continue()
@@ -29,6 +29,7 @@ internal sealed class Cleanup(EngineState state, RequestScope scope, QueueRemova
             {
                 scope.Work += Work.Message;
                 queue.Messages.Remove(stored);
+                waiting.Remove(queue, stored);
                 queue.Messages.Forget(stored.Position, stored.Message);
             }
 

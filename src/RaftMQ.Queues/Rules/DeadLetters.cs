@@ -5,7 +5,8 @@ namespace RaftMQ.Queues.Rules;
 /// its exchange (docs/decisions/0061).
 /// </summary>
 internal sealed class DeadLetters(
-    EngineState state, RequestScope scope, Router router, Space space, Arrivals arrivals, Deduplication deduplication)
+    EngineState state, RequestScope scope, Router router, Space space, Arrivals arrivals, Deduplication deduplication,
+    WaitingLists waiting)
 {
     /// <summary>
     /// The retry interval for a dead letter whose route depends on its headers. The interval is long, because each attempt costs
@@ -44,6 +45,9 @@ internal sealed class DeadLetters(
     /// <summary>Whether the last dead letter had a route. If it was refused anyway, its targets were full or a cycle.</summary>
     public bool HadRoute { get; private set; }
 
+    /// <summary>The first full target of the last message, if that message must wait as a whole; otherwise null.</summary>
+    public Queue? AwaitedTarget { get; private set; }
+
     /// <summary>
     /// The log time of the next retry. The time is rounded, so that one entry retries all waiting dead letters.
     /// </summary>
@@ -57,6 +61,7 @@ internal sealed class DeadLetters(
     /// <returns>The outcome. If the message was not sent, nothing has changed.</returns>
     public DeadLetterOutcome Send(Queue queue, ulong position, in Message message, DeadLetterRoute? known)
     {
+        AwaitedTarget = null;
         scope.HasPostponed |= scope.DeadLetterWork <= 0;
         DeadLetterOutcome outcome = scope.HasPostponed ? DeadLetterOutcome.NoWorkLeft : SendNow(queue, position, message, known);
         scope.Results.DeadLetters.Add(outcome);
@@ -127,6 +132,7 @@ internal sealed class DeadLetters(
 
     public void ForgetTargets()
     {
+        AwaitedTarget = null;
         _targets.Clear();
         _fullTargets.Clear();
         _refusing.Clear();
@@ -220,6 +226,8 @@ internal sealed class DeadLetters(
             : DeadLetterOutcome.Refused;
         if (obstacle is not null)
         {
+            AwaitedTarget = obstacle == DeadLetterOutcome.Refused && (_isRetryCopy || !queue.IsDelayQueue)
+                ? _fullTargets.MinBy(full => full.Id) : null;
             return obstacle.Value;
         }
 
@@ -229,7 +237,8 @@ internal sealed class DeadLetters(
         _targets.AddRange(Enumerable.Repeat(queue, _fullTargets.Count));
         Origin largest = _delayMs > 0 ? origin.Delayed() : origin;
         largest = _fullTargets.Count == 0 ? largest : largest.WithRetryTarget(uint.MaxValue);
-        if (space.CheckMove(_targets, message, largest, idBytes, queue.IsDelayQueue) is { Refusal: not Refusal.None } refused)
+        long moreBytes = idBytes + (_fullTargets.Count * waiting.BytesOfEach);
+        if (space.CheckMove(_targets, message, largest, moreBytes, queue.IsDelayQueue) is { Refusal: not Refusal.None } refused)
         {
             return OutcomeOf(refused);
         }

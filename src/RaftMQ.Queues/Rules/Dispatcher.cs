@@ -89,7 +89,18 @@ internal sealed class Dispatcher(
             return true;
         }
 
-        return TryGiveUpOne(queue);
+        return TryGiveUpOne(queue) || TryFetchWaiter(queue);
+    }
+
+    private bool TryFetchWaiter(Queue queue)
+    {
+        if (queue.NextWaiter is not { } waiter)
+        {
+            return false;
+        }
+
+        moves.SendWaiter(waiter);
+        return true;
     }
 
     private bool TryGiveUpOne(Queue queue)

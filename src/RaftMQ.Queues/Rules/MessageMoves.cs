@@ -5,7 +5,8 @@ namespace RaftMQ.Queues.Rules;
 /// and a consumer's count of held messages is always right.
 /// </summary>
 internal sealed class MessageMoves(
-    EngineState state, RequestScope scope, DeadLetters deadLetters, Grouping grouping, PrefetchSharing sharing)
+    EngineState state, RequestScope scope, DeadLetters deadLetters, Grouping grouping, PrefetchSharing sharing,
+    WaitingLists waiting)
 {
     /// <summary>
     /// Removes a message from the ready set or from its holder. The message is then <em>detached</em>: the caller must add it
@@ -17,6 +18,7 @@ internal sealed class MessageMoves(
         queue.Messages.Remove(stored);
         if (Holder.IsQueue(stored.Holder))
         {
+            waiting.Remove(queue, stored);
             return;
         }
 
@@ -152,6 +154,24 @@ internal sealed class MessageMoves(
     {
         queue.Messages.TryGetFirstOf(Holder.DeadLetter, 0, out StoredMessage first);
         SendDeadLetter(queue, first);
+    }
+
+    /// <summary>Retries a message now, because the queue for which it waits has space.</summary>
+    public void SendWaiter(in Waiter waiter)
+    {
+        Queue source = state.Queues.Find(waiter.Source) ?? state.Queues.FindPendingCleanup(waiter.Source)!;
+        source.Messages.TryGet(waiter.Position, out StoredMessage letter);
+        if (source.IsDeleted)
+        {
+            waiting.Remove(source, letter);
+            return;
+        }
+
+        // The message stays due if this request has no budget left for it.
+        source.Messages.Extend(letter, state.NowMs);
+        SendDeadLetter(source, letter with { UntilMs = state.NowMs });
+        state.Queues.Reindex(source);
+        scope.Change(source);
     }
 
     /// <summary>
@@ -344,7 +364,7 @@ internal sealed class MessageMoves(
                     : state.NowMs + 1;
                 break;
             case DeadLetterOutcome.Refused when strategy == DeadLetterStrategy.AtLeastOnce:
-                queue.Messages.AddHeld(position, message, Holder.Retried, deadLetters.NextRetryMs(queue, route is not null));
+                RetryLater(queue, position, message, route);
                 break;
             case DeadLetterOutcome.Refused when mayDrop:
                 Drop(queue, position, message, DropReason.DeadLetterLost);
@@ -393,12 +413,19 @@ internal sealed class MessageMoves(
                 queue.DeadLettersDueMs = long.MaxValue;
                 break;
             case DeadLetterOutcome.Refused or DeadLetterOutcome.NoSpace:
-                queue.Messages.AddHeld(position, message, Holder.Retried, deadLetters.NextRetryMs(queue, route is not null));
+                RetryLater(queue, position, message, route);
                 break;
             case DeadLetterOutcome.TooMuchWork or DeadLetterOutcome.TooManyDeaths:
                 Park(queue, position, message);
                 break;
         }
+    }
+
+    /// <summary>Keeps a detached message until its next retry, or until its full target has space.</summary>
+    private void RetryLater(Queue queue, ulong position, in Message message, DeadLetterRoute? route)
+    {
+        queue.Messages.AddHeld(position, message, Holder.Retried, deadLetters.NextRetryMs(queue, route is not null));
+        waiting.Add(queue, position, message, deadLetters.AwaitedTarget);
     }
 
     /// <summary>Keeps a detached message until it is redriven.</summary>

@@ -2,8 +2,8 @@ namespace RaftMQ.Queues.Rules;
 
 /// <summary>
 /// Deletes queues. The collections of messages are dropped as a whole, so the time does not depend on the length of the queue.
-/// Two things are left for <see cref="Cleanup"/>: the messages, if any of them shares its body with another queue, and the
-/// bindings, if there are too many to remove in one request.
+/// Two things are left for <see cref="Cleanup"/>: the messages, if any of them shares its body with another queue or is on a
+/// waiting list, and the bindings, if there are too many to remove in one request.
 /// </summary>
 internal sealed class QueueRemoval(EngineState state, RequestScope scope, PrefetchSharing sharing)
 {
@@ -32,7 +32,7 @@ internal sealed class QueueRemoval(EngineState state, RequestScope scope, Prefet
         state.Deleted = state.Deleted.Plus(counters);
         state.DeliveredByDeleted = state.DeliveredByDeleted.Plus(queue.Deliveries);
         queue.Host.Counters.QueuesDeleted += queue.IsDelayQueue ? 0 : 1;
-        if (queue.Messages.Shared == 0)
+        if (queue.Messages.Shared == 0 && !state.Memory.WaitingLists.HasMessagesOf(queue.Id))
         {
             queue.Messages.Clear();
         }

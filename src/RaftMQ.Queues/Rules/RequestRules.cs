@@ -17,13 +17,14 @@ internal sealed class RequestRules
     {
         (_state, _scope) = (state, scope);
         var grouping = new Grouping(state, scope);
-        (_router, var space, var arrivals) = (new Router(state), new Space(state), new Arrivals(state, scope, grouping));
+        var waiting = new WaitingLists(state, scope);
+        (_router, var space, var arrivals) = (new Router(state), new Space(state), new Arrivals(state, scope, grouping, waiting));
         var deduplication = new Deduplication(state, scope);
-        _deadLetters = new DeadLetters(state, scope, _router, space, arrivals, deduplication);
+        _deadLetters = new DeadLetters(state, scope, _router, space, arrivals, deduplication, waiting);
         var sharing = new PrefetchSharing(state, scope);
         var removal = new QueueRemoval(state, scope, sharing);
-        var cleanup = new Cleanup(state, scope, removal);
-        Moves = new MessageMoves(state, scope, _deadLetters, grouping, sharing);
+        var cleanup = new Cleanup(state, scope, removal, waiting);
+        Moves = new MessageMoves(state, scope, _deadLetters, grouping, sharing, waiting);
         _dispatcher = new Dispatcher(state, scope, Moves, removal, sharing);
         _keys = new KeyedRequests(state, scope);
         Publishing = new Publishing(state, scope, _router, space, arrivals, deduplication);

@@ -53,11 +53,7 @@ internal sealed class Space(EngineState state)
             return Full(queue, Refusal.MessageTooLarge, QueueSetting.MaxBytes);
         }
 
-        // A quorum queue refuses messages only when it is over its limit already.
-        (long messages, long bytes) = _planned.Count == 0 ? default : _planned.GetValueOrDefault(queue);
-        QueueSetting limit = !queue.Rejects ? QueueSetting.None
-            : queue.Settings.Type == QueueType.Quorum ? queue.ExceededLimit(messages, bytes)
-            : queue.ExceededLimit(messages + 1, bytes + bodyLength);
+        QueueSetting limit = queue.RefusingLimit(bodyLength, _planned.Count == 0 ? default : _planned.GetValueOrDefault(queue));
         return limit == QueueSetting.None ? default : Full(queue, Refusal.QueueFull, limit);
     }
 
@@ -91,14 +87,14 @@ internal sealed class Space(EngineState state)
     /// <param name="queues">The target queues, at least one.</param>
     /// <param name="message">The message before the move.</param>
     /// <param name="origin">The origin of the message in the target queues.</param>
-    /// <param name="idBytes">The memory that the target queues need for the deduplication id.</param>
+    /// <param name="moreBytes">The memory for the deduplication id, and for places on waiting lists.</param>
     /// <param name="isDue">Whether the message comes from a delay queue.</param>
     /// <remarks>
     /// All messages could wait for space in a retry queue or in an exchange, while no consumer gets a message and frees space.
     /// Two rules prevent this deadlock. Due messages may slightly exceed the limit of messages. And a move to queues that have
     /// no message for their consumers may use more of the memory reserve.
     /// </remarks>
-    public RequestResult CheckMove(List<Queue> queues, in Message message, Origin? origin, long idBytes = 0, bool isDue = false)
+    public RequestResult CheckMove(List<Queue> queues, in Message message, Origin? origin, long moreBytes = 0, bool isDue = false)
     {
         VirtualHostState host = queues[0].Host;
         bool areIdle = (isDue || queues.Count == 1)
@@ -106,7 +102,7 @@ internal sealed class Space(EngineState state)
         RequestResult refused = host.Info.IsDeleted ? new RequestResult { Refusal = Refusal.NoSuchVirtualHost }
             : CheckCopies(host, queues, isDue);
         long freed = Footprint.Message + (message.HasOrigin ? Footprint.OriginReference : 0);
-        long bytes = MemoryBytesOf(queues, origin) + idBytes - freed + _plannedMemory.Added;
+        long bytes = MemoryBytesOf(queues, origin) + moreBytes - freed + _plannedMemory.Added;
         return refused.Refusal != Refusal.None ? refused
             : state.CheckMemory(host, bytes, areIdle ? Growth.Definition : Growth.Move);
     }

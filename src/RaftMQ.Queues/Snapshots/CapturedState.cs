@@ -9,6 +9,7 @@ internal sealed class CapturedState
         Runs = [.. state.Runs.InOrder];
         Consumers = state.Consumers.Capture();
         Pools = state.Pools.Capture();
+        Waiters = state.Memory.WaitingLists.Capture();
 
         // With many queues, most have not changed since the last capture. Reuse their cached captures.
         IEnumerable<Queue> queues = state.Queues.InOrder.Concat(state.Queues.PendingCleanup);
@@ -25,6 +26,8 @@ internal sealed class CapturedState
     public CapturedPages<ulong, ConsumerRecord> Consumers { get; }
 
     public CapturedPages<ulong, PrefetchPoolRecord> Pools { get; }
+
+    public CapturedPages<Pair, AwaitedQueue> Waiters { get; }
 
     public CapturedQueue[] Queues { get; }
 

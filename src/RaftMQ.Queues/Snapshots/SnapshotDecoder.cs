@@ -18,6 +18,7 @@ internal sealed class SnapshotDecoder(ClusterFeatures features, bool isDryRun, A
 
     /// <summary>The part of the state hash that belongs to the queues, offsets and bindings of a dry run.</summary>
     private ulong _hashOfForgotten;
+    private Pair _lastWaiter;
 
     private delegate T Read<T>(ref PayloadReader reader);
 
@@ -86,6 +87,7 @@ internal sealed class SnapshotDecoder(ClusterFeatures features, bool isDryRun, A
         long queues = NextCount();
         long bindings = NextCount();
         long pools = isExtended ? NextCount() : 0;
+        long waiters = isExtended ? NextCount() : 0;
         yield return default;
 
         IEnumerable<Step>[] sections =
@@ -97,6 +99,7 @@ internal sealed class SnapshotDecoder(ClusterFeatures features, bool isDryRun, A
             Repeat(pools, ReadPool),
             Repeat(consumerCount, ReadConsumer),
             Queues(queues),
+            Repeat(waiters, ReadWaiter),
             Bindings(bindings),
             Keys(_state.RequestKeys),
             AccountRecords(),
@@ -292,6 +295,30 @@ internal sealed class SnapshotDecoder(ClusterFeatures features, bool isDryRun, A
         else
         {
             queue.Offsets = offsets;
+        }
+    }
+
+    private void ReadWaiter()
+    {
+        (uint id, ulong position, uint target) =
+            Next((ref PayloadReader reader) => (reader.SmallNumber(), reader.UInt64(), reader.SmallNumber()));
+        Require(_queues.Contains(id) && target != 0, "a waiting list names no queue");
+        var key = new Pair(id, position);
+        Require(key.CompareTo(_lastWaiter) > 0, "a message is on a waiting list twice, or out of order");
+        _lastWaiter = key;
+        if (isDryRun)
+        {
+            _state.Memory.WaitingLists.AddRecord(id, position, target);
+            _state.VirtualHosts.CountForCluster(Resource.MemoryBytes, Footprint.Waiter);
+            return;
+        }
+
+        Queue source = _state.Queues.Find(id) ?? _state.Queues.FindPendingCleanup(id)!;
+        source.Messages.TryGet(position, out StoredMessage stored);
+        _state.Memory.WaitingLists.Add(source, position, stored.Message, target);
+        if (_state.Queues.Find(target) is { } awaited)
+        {
+            _state.Queues.Reindex(awaited);
         }
     }
 

@@ -12,8 +12,8 @@ internal sealed class SnapshotEncoder(CapturedState state, int chunkBytes)
     public const byte Format = 1;
 
     /// <summary>
-    /// The format of a state that has prefetch pools, which needs cluster version 2. Their count follows the other counts, and
-    /// their records come before the consumers.
+    /// The format of a state that has prefetch pools or waiting lists, which need cluster version 2. Their two counts follow the
+    /// other counts. The pools come before the consumers, and the messages on waiting lists after the queues.
     /// </summary>
     public const byte ExtendedFormat = 2;
 
@@ -39,7 +39,7 @@ internal sealed class SnapshotEncoder(CapturedState state, int chunkBytes)
     /// <summary>Writes all records lazily: each step of the enumeration writes one record.</summary>
     private IEnumerable<Step> Records()
     {
-        bool isExtended = state.Pools.Count > 0;
+        bool isExtended = state.Pools.Count + state.Waiters.Count > 0;
         _writer.Byte(isExtended ? ExtendedFormat : Format);
         state.Engine.Write(_writer);
         TopologyRecord topology = state.Topology;
@@ -53,6 +53,7 @@ internal sealed class SnapshotEncoder(CapturedState state, int chunkBytes)
         if (isExtended)
         {
             _writer.Number(state.Pools.Count);
+            _writer.Number(state.Waiters.Count);
         }
 
         yield return default;
@@ -91,6 +92,14 @@ internal sealed class SnapshotEncoder(CapturedState state, int chunkBytes)
             {
                 yield return step;
             }
+        }
+
+        foreach ((Pair message, AwaitedQueue target) in state.Waiters.Items())
+        {
+            _writer.Number((long)message.First);
+            _writer.UInt64(message.Second);
+            _writer.Number(target.Id);
+            yield return default;
         }
 
         foreach (Binding binding in topology.Bindings)

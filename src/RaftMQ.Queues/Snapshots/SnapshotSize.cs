@@ -25,8 +25,11 @@ internal static class SnapshotSize
 
     public const int Consumer = 64;
 
-    /// <summary>With the count of the pools, because any pool may be the first.</summary>
-    public const int Pool = 8 + 3 + 8 + 3;
+    /// <summary>With the counts of the extended format, because any pool may be the first.</summary>
+    public const int Pool = 8 + 3 + 8 + 4;
+
+    /// <summary>A message on a waiting list. Like <see cref="Pool"/>, the size includes the counts.</summary>
+    public const int Waiter = 5 + 8 + 5 + 6;
 
     /// <summary>Without its name, its arguments, and the names in its overrides and of its policies.</summary>
     public const int Queue = 481 + OffsetGaps.MaxEncodedBytes;

@@ -32,5 +32,7 @@ internal sealed class EngineMemory(CaptureVersions versions, bool storesItems)
 
     public PageStore<ulong, MessageDecoder.Bitmap> Bitmaps { get; } = new(versions, maxFreeItems: 0);
 
+    public WaitingListTable WaitingLists { get; } = new(versions, MaxFreeItems / 16, storesItems);
+
     public SharedBodies SharedBodies { get; } = new(new PageStore<Pair, SharedBodies.Copies>(versions, MaxFreeItems / 4));
 }

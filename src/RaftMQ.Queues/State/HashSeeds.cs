@@ -27,6 +27,7 @@ internal static class HashSeeds
     public const int Offset = 20;
     public const int Version = 21;
     public const int Pool = 22;
+    public const int WaitingList = 23;
 
     private const int KindBits = 8;
 

@@ -209,7 +209,13 @@ internal sealed class Queue(
     public bool HasWork => Consumers.FirstEnded != 0 || Consumers.FirstCalled != 0
         || (Messages.Isolated > 0 && Consumers.Next(this, idle: true) != 0)
         || (Messages.Ready > 0 && Consumers.Next(this, idle: false) != 0)
-        || IsOverfull || NextDeadLetterMs == 0 || HasTooManyParked || (Settings.Type == QueueType.Classic && HeadCannotWait);
+        || IsOverfull || NextDeadLetterMs == 0 || HasTooManyParked || (Settings.Type == QueueType.Classic && HeadCannotWait)
+        || NextWaiter is not null;
+
+    /// <summary>The first message on the waiting list of this queue, if the queue has space for it.</summary>
+    public Waiter? NextWaiter => memory.WaitingLists.TryGetFirst(id, out Waiter first, out long bodyLength)
+        && RefusingLimit(bodyLength, planned: default) == QueueSetting.None && !(IsStream && bodyLength > Settings.MaxBytes)
+        ? first : null;
 
     /// <summary>Whether the head has a time to live of 0. Such a message expires unless it is delivered on arrival.</summary>
     public bool HeadCannotWait =>
@@ -220,6 +226,15 @@ internal sealed class Queue(
         Settings.MaxMessages is { } maxMessages && Load.Messages + messages > maxMessages ? QueueSetting.MaxMessages
         : Settings.MaxBytes is { } maxBytes && Load.Bytes + bytes > maxBytes ? QueueSetting.MaxBytes
         : QueueSetting.None;
+
+    /// <summary>The limit because of which the queue refuses a message, or none.</summary>
+    /// <param name="planned">What a transaction will add before this message.</param>
+    public QueueSetting RefusingLimit(long bodyLength, (long Messages, long Bytes) planned) =>
+        !Rejects ? QueueSetting.None
+
+        // A quorum queue refuses messages only when it is over its limit already.
+        : Settings.Type == QueueType.Quorum ? ExceededLimit(planned.Messages, planned.Bytes)
+        : ExceededLimit(planned.Messages + 1, planned.Bytes + bodyLength);
 
     /// <summary>
     /// Replaces the layers. If the expiry of the queue changes, the queue counts as used now. Otherwise the new setting could

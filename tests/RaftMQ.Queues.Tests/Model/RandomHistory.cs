@@ -64,6 +64,10 @@ internal sealed class RandomHistory
         {
             PlanDueMessagesWithObstacles();
         }
+        else if (_seed % 20 == 3 && !_hasPlanned)
+        {
+            PlanMessagesThatWaitForSpace();
+        }
         else if (_seed % 200 == 59 && !_hasPlanned)
         {
             PlanDeadLettersForDelayedExchange();
@@ -190,6 +194,31 @@ internal sealed class RandomHistory
         void Limit(EngineLimits limits) => _planned.Enqueue(HistoryStep.Alone(new ChangeLimits(LimitChanges.To(limits))));
         void Advance(long waitMs) => Array.ForEach(
             [waitMs, 1, 1, 1, 1, 1], each => _planned.Enqueue(HistoryStep.Alone(default(AdvanceTime), each)));
+    }
+
+    /// <summary>Another rare start: due messages and dead letters wait for the same full queue.</summary>
+    private void PlanMessagesThatWaitForSpace()
+    {
+        (Utf8Text x, Utf8Text a) = (Utf8Text.Of("x"), Utf8Text.Of("a"));
+        QueueSettings expiring = QueueSettings.Default with
+        {
+            TimeToLiveMs = 5,
+            DeadLetters = new(default, a),
+            DeadLetterStrategy = DeadLetterStrategy.AtLeastOnce,
+        };
+        IOperation[] operations =
+        [
+            new ChangeLimits(LimitChanges.To(new EngineLimits { MaxWorkPerEntry = 1_000_000, WorkPerRequest = _random.Next(9) })),
+            new DeclareExchange(0, x, new ExchangeSettings(ExchangeType.Fanout) { IsDelayed = true }),
+            new DeclareQueue(QueueName.Of("a"), QueueSettings.Default with { MaxMessages = 2, MaxBytes = 12 }),
+            new DeclareQueue(QueueName.Of("b"), expiring),
+            new Bind(0, x, a, default),
+            .. Enumerable.Range(0, 12).Select(_ => new string('m', _random.Next(14))).Select(body => _random.OneIn(2)
+                ? TestEngine.Message("b", body)
+                : new Publish(new MessageContent(x.Bytes, default, Utf8Text.Of(body).Bytes)) { DelayMs = 5 }).Cast<IOperation>(),
+        ];
+        _planned.Enqueue(new HistoryStep(0, _model.Runs[0].Id, 0, [.. operations.Select(each => Request.Encode(each, []))]));
+        _planned.Enqueue(HistoryStep.Alone(default(AdvanceTime), 10));
     }
 
     private void PlanBatch(int count)

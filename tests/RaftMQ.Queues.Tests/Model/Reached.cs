@@ -78,6 +78,7 @@ internal sealed class Reached
         "ForwardDeadLetters delays in an exchange",
         "keeps a due message for a full queue", "makes a message due", "deletes waiting messages", "leaves waiting messages",
         "waits in a pool", "passes a turn in a pool", "Settle calls a waiting consumer", "SharePrefetch calls a waiting consumer",
+        "fetches a due message", "fetches a dead letter", "Receive fetches a due message", "Receive fetches a dead letter",
         "alone", "redelivered", "to a receive", "to a consumer", "several pages", "skipped", "returned to a full queue",
     ];
 

@@ -21,6 +21,9 @@ internal sealed class ModelDeadLetters(ModelEngine engine)
     private const string TooManyDeaths = "too many deaths";
     private const string TargetGone = "its queue is gone";
 
+    /// <summary>The first full queue that has refused the current dead letter, if no queue has accepted it.</summary>
+    private ModelQueue? _awaited;
+
     /// <summary>Whether a dead letter was postponed, because the work budget was used up.</summary>
     public bool HasPostponed { get; set; }
 
@@ -35,6 +38,8 @@ internal sealed class ModelDeadLetters(ModelEngine engine)
         ModelQueue queue, ModelMessage message, DeathReason reason, bool isDiscarded = false, bool isRetry = false,
         ReadOnlyMemory<byte>? properties = null)
     {
+        engine.WaitingLists.Remove(message);
+
         // Park the message first, so that it blocks no other message. The message stays parked unless one of the cases below
         // removes or forwards it.
         queue.Park(message);
@@ -138,6 +143,7 @@ internal sealed class ModelDeadLetters(ModelEngine engine)
 
     private void Send(ModelQueue queue, ModelMessage message, DeathReason reason, ReadOnlyMemory<byte>? properties)
     {
+        _awaited = null;
         DeadLetterOutcome outcome = engine.NextDeadLetter();
         DeadLetterStrategy strategy = queue.Settings.DeadLetterStrategy;
         string? obstacle = outcome == DeadLetterOutcome.NoWorkLeft ? NoWorkLeft
@@ -160,6 +166,7 @@ internal sealed class ModelDeadLetters(ModelEngine engine)
             case not (TooMuchWork or TooManyDeaths or TargetGone) when strategy == DeadLetterStrategy.AtLeastOnce:
                 engine.Record($"keeps a dead letter: {obstacle}");
                 queue.RetryLater(message, reason, retryMs);
+                engine.WaitingLists.Add(queue, message, _awaited);
                 break;
             case TargetGone:
             case not (TooMuchWork or TooManyDeaths)
@@ -260,6 +267,7 @@ internal sealed class ModelDeadLetters(ModelEngine engine)
         ModelQueue[] owed = strategy == DeadLetterStrategy.AtLeastOnce ? full : [];
         if (targets.Length == 0 || (strategy == DeadLetterStrategy.Park && targets.Length < routed.Length))
         {
+            _awaited = owed.MinBy(queue => queue.Id);
             return open.Length < routed.Length ? "a cycle" : "a full queue";
         }
 

@@ -38,6 +38,7 @@ internal sealed class ModelDelays(ModelEngine engine)
     /// <summary>Tries to route a message that is due.</summary>
     public void Send(ModelQueue queue, ModelMessage message, ReadOnlyMemory<byte>? properties = null)
     {
+        engine.WaitingLists.Remove(message);
         DeadLetterOutcome ofEngine = engine.NextDeadLetter();
         DeadLetterOutcome outcome = ofEngine is DeadLetterOutcome.NoWorkLeft or DeadLetterOutcome.TooMuchWork ? ofEngine
             : TrySend(queue, message, properties, ofEngine);
@@ -63,6 +64,8 @@ internal sealed class ModelDelays(ModelEngine engine)
                 break;
             case DeadLetterOutcome.Refused or DeadLetterOutcome.NoSpace:
                 (message.Holder, message.UntilMs) = (Holder.Retried, RetryMs(queue, message) + (properties is null ? 0 : 9_000));
+                engine.WaitingLists.Add(queue, message, engine.Queues.Find(
+                    target => outcome == DeadLetterOutcome.Refused && target.Id == message.Origin!.RetryTarget));
                 break;
             default:
                 queue.Park(message);

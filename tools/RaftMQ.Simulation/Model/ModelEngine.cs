@@ -27,7 +27,7 @@ internal sealed class ModelEngine
     {
         (_runs, _time, _consuming, _transactions) = (new(this), new(this), new(this), new(this));
         (Exchanges, Policies, QueueChanges) = (new(this), new(this), new(this));
-        (Shared, Delays, Pools) = (new(this), new(this), new(this));
+        (Shared, Delays, Pools, WaitingLists) = (new(this), new(this), new(this), new(this));
         (Publishing, DeadLetters, Keys) = (new(this), new(this), new(this, _consuming));
     }
 
@@ -44,6 +44,8 @@ internal sealed class ModelEngine
     public ModelDelays Delays { get; }
 
     public ModelPools Pools { get; }
+
+    public ModelWaitingLists WaitingLists { get; }
 
     public ModelKeyedRequests Keys { get; }
 

@@ -230,7 +230,7 @@ internal sealed partial class ModelQueue
         return waits;
     }
 
-    private void EndHold(ModelMessage message)
+    public void EndHold(ModelMessage message)
     {
         UsedMs = Holder.IsReceive(message.Holder) ? engine.NowMs : UsedMs;
         switch (message.Holder)

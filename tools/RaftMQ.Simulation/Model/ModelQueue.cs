@@ -154,13 +154,17 @@ internal sealed partial class ModelQueue(ModelEngine engine, uint id, DeclareQue
         {
             Join(message);
         }
+        else if (message.Holder == Holder.Retried)
+        {
+            engine.WaitingLists.Add(this, message, engine.Queues.Find(target => target.Id == message.Origin!.RetryTarget));
+        }
     }
 
     public bool IsAboutToDeliver => Ready.Any() && Next(idle: false) is not null;
 
     public bool HasWork => NextEnded is not null || FirstCalled is not null
         || (Isolated.Any() && Next(idle: true) is not null) || IsAboutToDeliver
-        || IsOverfull || NextDeadLetterMs == 0 || HasTooManyParked || CannotWait(Head);
+        || IsOverfull || NextDeadLetterMs == 0 || HasTooManyParked || CannotWait(Head) || engine.WaitingLists.HasWorkFor(this);
 
     /// <summary>
     /// Whether a message is in a classic queue and has a time to live of 0. Such a message is delivered at most once, and only on
@@ -203,12 +207,16 @@ internal sealed partial class ModelQueue(ModelEngine engine, uint id, DeclareQue
         {
             SendNextDeadLetter();
         }
-        else
+        else if (HasTooManyParked)
         {
             engine.Record("drops a parked message");
             ModelMessage parked = HeldBy(Holder.Parked).First();
             Drop(parked, Departure.OverLimit);
             LeaveGroup(parked);
+        }
+        else
+        {
+            engine.WaitingLists.Fetch(this);
         }
 
         RemoveConsumersWithoutMessages();

@@ -249,7 +249,7 @@ internal sealed class ModelQueueChanges(ModelEngine engine)
         Deleted = Deleted.Plus(counters);
         engine.Exchanges.RemoveBindingsTo(queue);
         engine.Publishing.Ids.RemoveAll($"{queue.Id} ");
-        if (queue.Messages.Exists(message => message.IsShared))
+        if (queue.Messages.Exists(message => message.IsShared) || engine.WaitingLists.HasMessagesOf(queue))
         {
             engine.Record("leaves remains");
             Remains = [.. Remains.Concat(queue.Messages.Select(message => (Queue: queue, message)))

@@ -1,0 +1,51 @@
+using RaftMQ.Queues.Messages;
+using RaftMQ.Queues.Results;
+using RaftMQ.Queues.Settings;
+
+namespace RaftMQ.Simulation.Model;
+
+/// <summary>The retried messages that wait for space in a full queue.</summary>
+internal sealed class ModelWaitingLists(ModelEngine engine)
+{
+    private readonly List<Waiter> _waiters = [];
+
+    public void Add(ModelQueue source, ModelMessage message, ModelQueue? target)
+    {
+        if (target is not null && engine.Features.HasWaitingLists
+            && (target.Settings.Type == QueueType.Quorum || !(message.BodyLength > target.Settings.MaxBytes)))
+        {
+            _waiters.Add(new Waiter(source, message, target));
+        }
+    }
+
+    /// <summary>Called before each attempt to send a message. Also forgets the messages that have left in another way.</summary>
+    public void Remove(ModelMessage message) =>
+        _waiters.RemoveAll(waiter => ReferenceEquals(waiter.Message, message) || !StillWaits(waiter));
+
+    public bool HasMessagesOf(ModelQueue source) => _waiters.Exists(waiter => waiter.Source == source && StillWaits(waiter));
+
+    public bool HasWorkFor(ModelQueue target) =>
+        First(target) is { } first && ModelPublishing.CheckSpace(target, first.Message, []).Refusal == Refusal.None;
+
+    /// <summary>Retries the first message on the list of a queue.</summary>
+    public void Fetch(ModelQueue target)
+    {
+        (ModelQueue source, ModelMessage message, _) = First(target)!;
+        Remove(message);
+        if (engine.Queues.Contains(source))
+        {
+            engine.Record(source.Name.IsOfExchange ? "fetches a due message" : "fetches a dead letter");
+            message.UntilMs = engine.NowMs;
+            source.EndHold(message);
+            engine.MarkChanged(source);
+        }
+    }
+
+    private Waiter? First(ModelQueue target) => _waiters.Where(waiter => waiter.Target == target && StillWaits(waiter))
+        .OrderBy(waiter => (waiter.Message.PublishedMs, waiter.Source.Id, waiter.Message.Position)).FirstOrDefault();
+
+    private bool StillWaits(Waiter waiter) => waiter.Message.Holder == Holder.Retried && waiter.Source.Messages
+        .Concat(engine.QueueChanges.Remains.Select(each => each.Message)).Any(each => ReferenceEquals(each, waiter.Message));
+
+    private sealed record Waiter(ModelQueue Source, ModelMessage Message, ModelQueue Target);
+}
