@@ -65,4 +65,10 @@ public readonly record struct ClusterFeatures(int Version)
     /// only their timer retries them.
     /// </summary>
     public bool HasWaitingLists => Version >= 2;
+
+    /// <summary>
+    /// Whether a second declaration of a queue must repeat the arguments that only RaftMQ knows. RabbitMQ does not compare them,
+    /// so only version 1 does.
+    /// </summary>
+    public bool ComparesOwnArguments => Version < 2;
 }

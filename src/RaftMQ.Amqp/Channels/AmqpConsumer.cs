@@ -15,7 +15,7 @@ internal sealed class AmqpConsumer : IConsumer, IRecipient
     /// The fixed memory of a consumer: this object, its subscription, the object headers of its names, and its entries in the
     /// tables of the node.
     /// </summary>
-    private const int ObjectBytes = 416;
+    private const int ObjectBytes = 440;
 
     private volatile bool _isMetered;
     private int _sentSinceGrant;
@@ -45,6 +45,9 @@ internal sealed class AmqpConsumer : IConsumer, IRecipient
 
     /// <summary>The arguments of <c>basic.consume</c>, for the list of consumers.</summary>
     public required FieldTable Arguments { get; init; }
+
+    /// <inheritdoc cref="Broker.Streams.StreamArguments.WithoutEffect"/>
+    public string? IdleArgument { get; init; }
 
     /// <summary>The consumer's own prefetch count; 0 for none.</summary>
     public required int PrefetchCount { get; set; }

@@ -63,7 +63,7 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues) 
         orderby consumer.Subscription.Id
         select new ConsumerDetails(
             consumer.Subscription.Id, consumer.Tag, $"{consumer.Queue}", consumer.NeedsNoAck, consumer.IsExclusive,
-            consumer.PrefetchCount, Listed(consumer.Arguments).Encoded);
+            consumer.PrefetchCount, ListedArguments(consumer).Encoded);
 
     /// <inheritdoc cref="Subscription.StopDeliveriesAsync"/>
     public Task StopDeliveriesAsync() =>
@@ -194,7 +194,7 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues) 
                 $"queue '{queue}' in vhost '{channel.Session.VirtualHost.Name}' does not support global qos; turn global off");
         }
 
-        StreamArguments stream = await ReadStreamArgumentsAsync(queue, arguments, ownTag);
+        (StreamArguments stream, string? idle) = await ReadStreamArgumentsAsync(queue, arguments, ownTag);
         var consumer = new AmqpConsumer(channel, tag)
         {
             Queue = queue,
@@ -202,24 +202,28 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues) 
             NoWait = (flags & NoWait) != 0,
             IsExclusive = (flags & Exclusive) != 0,
             Arguments = arguments,
+            IdleArgument = idle,
             PrefetchCount = Prefetch,
             QueueType = type,
         };
         await SubscribeAsync(consumer, priority.Value, stream);
     }
 
-    private async ValueTask<StreamArguments> ReadStreamArgumentsAsync(QueueName queue, FieldTable arguments, string tag)
+    private async ValueTask<(StreamArguments Stream, string? IdleArgument)> ReadStreamArgumentsAsync(
+        QueueName queue, FieldTable arguments, string tag)
     {
         string? name = StreamArguments.FirstIn(arguments);
         QueueInfo? found = name is not null ? await queues.RequireAsync(queue)
-            : StreamArguments.HasPriority(arguments) ? await channel.Session.Queues.FindAsync(queue)
+            : StreamArguments.HasPriority(arguments) || StreamArguments.HasTracking(arguments)
+                ? await channel.Session.Queues.FindAsync(queue)
             : null;
+        string? idle = StreamArguments.WithoutEffect(arguments, found is { Settings.IsStream: true }, tag);
         if (found is { Settings.IsStream: true })
         {
-            return StreamArguments.Read(queue, arguments, tag);
+            return (StreamArguments.Read(queue, arguments, tag), idle);
         }
 
-        return name is null ? StreamArguments.None : throw new AmqpException(
+        return name is null ? (StreamArguments.None, idle) : throw new AmqpException(
             ReplyCode.PreconditionFailed, $"invalid arg '{name}' for queue '{queue}': the queue is not a stream");
     }
 
@@ -370,6 +374,10 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues) 
 
         return ValueTask.CompletedTask;
     }
+
+    private static FieldTable ListedArguments(AmqpConsumer consumer) => consumer.IdleArgument is { } idle
+        ? FieldTable.Join([.. Listed(consumer.Arguments), .. FieldTable.Of([new("raftmq_no_effect", idle)])])
+        : Listed(consumer.Arguments);
 
     /// <summary>Replaces large arguments with their size. Otherwise a client could make each list of consumers huge.</summary>
     private static FieldTable Listed(FieldTable arguments) => arguments.Encoded.Length <= MaxListedArgumentBytes ? arguments

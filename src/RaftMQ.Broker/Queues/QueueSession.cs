@@ -194,7 +194,8 @@ public sealed class QueueSession(BrokerSession session)
         catch (ProblemException refused) when (refused.Problem.Refusal == Refusal.SettingsDiffer)
         {
             QueueInfo? found = await session.ReadAsync(state => state.FindQueue(queue));
-            string? difference = found is null ? null : QueueArguments.Inequivalence(found, declare.Declaration, $"{host.Name}");
+            string? difference = found is null ? null
+                : QueueArguments.Inequivalence(found, declare.Declaration, $"{host.Name}", session.Features);
             throw difference is null ? refused : new ProblemException(Problem.Of(Reason.BadValue, difference));
         }
 

@@ -31,10 +31,24 @@ public sealed record StreamArguments
 
     /// <summary>The first of the arguments that only a stream accepts; null if there is none.</summary>
     public static string? FirstIn(FieldTable arguments) =>
-        Array.Find([Offset, Filter, MatchUnfiltered, Tracking], name => QueueArguments.Find(arguments, name) is not null);
+        Array.Find([Offset, Filter, MatchUnfiltered], name => QueueArguments.Find(arguments, name) is not null);
 
     /// <summary>Whether the arguments have a consumer priority, which a stream refuses.</summary>
     public static bool HasPriority(FieldTable arguments) => QueueArguments.Find(arguments, Priority) is not null;
+
+    /// <summary>Whether the arguments ask for a stored offset. RabbitMQ ignores this argument, so it is never refused.</summary>
+    public static bool HasTracking(FieldTable arguments) => QueueArguments.Find(arguments, Tracking) is not null;
+
+    /// <summary>Names an argument that has no effect, with advice for the user; null if there is none.</summary>
+    /// <param name="consumerTag">The tag that the client has chosen; empty for none.</param>
+    public static string? WithoutEffect(FieldTable arguments, bool isStream, string consumerTag) =>
+        QueueArguments.Find(arguments, Tracking) is not { } tracking ? null : tracking.ToObject() switch
+        {
+            _ when !isStream => Tracking + " (it needs a stream)",
+            not bool => Tracking + " (use true or false)",
+            true when consumerTag.Length == 0 => Tracking + " (set a consumer tag, which names the stored offset)",
+            _ => null,
+        };
 
     /// <param name="consumerTag">The tag that the client has chosen; empty for none.</param>
     /// <exception cref="ProblemException">An argument has a value that is not allowed.</exception>
@@ -53,8 +67,8 @@ public sealed record StreamArguments
             Values = QueueArguments.Find(arguments, Filter) is not { } filter ? null : ValuesOf(filter)
                 ?? throw Invalid(Filter, $"use a text, or a list of 1 to {MaxFilterValues} texts"),
             MatchesUnfiltered = IsOn(MatchUnfiltered),
-            Reader = !IsOn(Tracking) ? null : consumerTag.Length > 0 ? Utf8Text.Of(consumerTag)
-                : throw Invalid(Tracking, "set a consumer tag, which names the stored offset"),
+            Reader = QueueArguments.Find(arguments, Tracking)?.ToObject() is true && consumerTag.Length > 0
+                ? Utf8Text.Of(consumerTag) : null,
         };
 
         bool IsOn(string name) => QueueArguments.Find(arguments, name) is { } flag

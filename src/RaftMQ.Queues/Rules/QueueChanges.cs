@@ -190,7 +190,8 @@ internal sealed class QueueChanges(EngineState state, RequestScope scope, QueueR
 
         (QueueDeclaration current, QueueDeclaration received) = (queue.Layers.Declaration, declare.Declaration);
         scope.Work += current.WorkToRead;
-        if (received.HasPresets ? current.Type != received.Type : current.Difference(received) is not null)
+        if (received.HasPresets ? current.Type != received.Type
+            : current.Difference(received, state.Features.ComparesOwnArguments) is not null)
         {
             return new RequestResult { Refusal = Refusal.SettingsDiffer };
         }

@@ -107,6 +107,7 @@ public sealed class EffectiveSettings
     public IEnumerable<string> Idle =>
     [
         .. _layers.Declaration.ArgumentsWithoutEffect(),
+        .. _layers.Declaration.OwnArgumentsWithInvalidValues(),
         .. _ignored,
         .. SettingTable.Rows.Where(IsIdle).Select(TextOfIdle),
     ];

@@ -62,6 +62,23 @@ public sealed class QueueDeclaration(QueueType type, FieldTable arguments, bool 
             .Select(key => key.Argument).Append(TypeArgument));
 
     /// <summary>
+    /// RaftMQ's own arguments whose values are not valid, each with advice for the user. They have no effect. They are no
+    /// <see cref="Fault"/>, because RabbitMQ ignores them, and programs use the same names for purposes of their own.
+    /// </summary>
+    public IEnumerable<string> OwnArgumentsWithInvalidValues()
+    {
+        Dictionary<string, Field> fields = RabbitKey.Index(arguments);
+        foreach ((RabbitKey key, _) in SettingTable.Keys)
+        {
+            if (key.IsOwn && key.IsArgumentOf(type) && fields.TryGetValue(key.Argument, out Field field)
+                && AdviceOn(key, field) is { } advice)
+            {
+                yield return $"{key.Argument} ({advice})";
+            }
+        }
+    }
+
+    /// <summary>
     /// The first argument that RabbitMQ refuses for a new queue of this type, with advice for the user; null if all arguments are
     /// valid.
     /// </summary>
@@ -70,7 +87,7 @@ public sealed class QueueDeclaration(QueueType type, FieldTable arguments, bool 
         Dictionary<string, Field> fields = RabbitKey.Index(arguments);
         foreach ((RabbitKey key, _) in SettingTable.Keys)
         {
-            if (fields.TryGetValue(key.Argument, out Field field) && AdviceOn(key, field) is { } advice)
+            if (!key.IsOwn && fields.TryGetValue(key.Argument, out Field field) && AdviceOn(key, field) is { } advice)
             {
                 return (key.Argument, advice);
             }
@@ -83,8 +100,9 @@ public sealed class QueueDeclaration(QueueType type, FieldTable arguments, bool 
     /// The first flag or argument in which a second declaration differs, as RabbitMQ compares them. Presets, and arguments that
     /// this type does not have, are not compared.
     /// </summary>
+    /// <param name="comparesOwn">Whether the arguments that only RaftMQ knows are compared, too.</param>
     /// <returns>The name of the flag or argument, and both values as text; null if the declarations are equivalent.</returns>
-    public (string Name, string Received, string Current)? Difference(QueueDeclaration received)
+    public (string Name, string Received, string Current)? Difference(QueueDeclaration received, bool comparesOwn)
     {
         if (durable != received.Durable)
         {
@@ -102,7 +120,7 @@ public sealed class QueueDeclaration(QueueType type, FieldTable arguments, bool 
         {
             bool isOwn = own.TryGetValue(key.Argument, out Field one);
             bool isOther = other.TryGetValue(key.Argument, out Field two);
-            if (key.IsArgumentOf(type) && !key.Use.HasFlag(KeyUse.NotCompared)
+            if (key.IsArgumentOf(type) && !key.Use.HasFlag(KeyUse.NotCompared) && (comparesOwn || !key.IsOwn)
                 && (isOwn != isOther || (isOwn && !Equals(KeyValues.Of(one), KeyValues.Of(two)))))
             {
                 return (key.Argument, isOther ? KeyValues.Show(two) : "none", isOwn ? KeyValues.Show(one) : "none");

@@ -59,6 +59,9 @@ public sealed record RabbitKey(string Name, KeyUse Use, KeyValues Values, Target
 
     public static Targets TargetOf(QueueType type) => (Targets)(1 << (int)type);
 
+    /// <summary>Whether only RaftMQ knows the key.</summary>
+    internal bool IsOwn => Use.HasFlag(KeyUse.Extension);
+
     internal bool IsArgumentOf(QueueType type) => Use.HasFlag(KeyUse.Argument) && Types.HasFlag(TargetOf(type));
 
     /// <summary>The fields of a table by name. If a name occurs twice, the first field wins.</summary>

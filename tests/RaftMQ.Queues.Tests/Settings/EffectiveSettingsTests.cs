@@ -1,3 +1,5 @@
+using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Results;
 using RaftMQ.Queues.Settings;
 using static RaftMQ.Queues.Settings.QueueType;
 
@@ -194,7 +196,7 @@ public sealed class EffectiveSettingsTests
     [InlineData(Classic, "message-ttl=315360000001", "x-message-ttl")]
     [InlineData(Classic, "single-active-consumer=1", "x-single-active-consumer")]
     [InlineData(Classic, "queue-version=3", "x-queue-version")]
-    [InlineData(Classic, "retry-factor=11", "x-retry-factor")]
+    [InlineData(Classic, "retry-factor=11", null)]
     [InlineData(Quorum, "max-priority=3", "x-max-priority")]
     [InlineData(Quorum, "queue-mode=lazy", "x-queue-mode")]
     [InlineData(Quorum, "quorum-initial-group-size=0", "x-quorum-initial-group-size")]
@@ -208,12 +210,44 @@ public sealed class EffectiveSettingsTests
     [Theory]
     [InlineData(Classic, "overflow=drop-head", "", "x-overflow")]
     [InlineData(Classic, "queue-mode=lazy", "queue-mode=default", "x-queue-mode")]
-    [InlineData(Classic, "", "max-failures=3", "x-max-failures")]
+    [InlineData(Classic, "", "max-failures=3", null)]
     [InlineData(Classic, "max-length=1 expires=2", "expires=2 max-length=1", null)]
     [InlineData(Classic, "consumer-timeout=1 unknown=1", "delivery-limit=3", null)]
     [InlineData(Quorum, "", "delivery-limit=20", "x-delivery-limit")]
     public void A_second_declaration_is_compared_by_its_arguments(QueueType type, string first, string second, string? differs) =>
-        (Written.Queue(type, first).Difference(Written.Queue(type, second))?.Name).ShouldBe(differs);
+        (Written.Queue(type, first).Difference(Written.Queue(type, second), comparesOwn: false)?.Name).ShouldBe(differs);
+
+    [Fact]
+    public void No_value_of_an_own_argument_is_refused_and_an_invalid_one_is_named_and_changes_nothing()
+    {
+        IEnumerable<RabbitKey> own = SettingTable.Keys.Select(each => each.Key).Where(key => key.IsOwn);
+        string[] values = ["5s", "-1", "0", "1", "11", "true", $"{long.MaxValue}"];
+        foreach ((QueueType type, RabbitKey key, string value) in
+            from type in Enum.GetValues<QueueType>() from key in own from value in values select (type, key, value))
+        {
+            QueueDeclaration declaration = Written.Queue(type, $"{key.Name}={value}");
+            bool isValid = key.IsArgumentOf(type)
+                && key.Values.Accepts(KeyValues.Of(RabbitKey.Index(declaration.Arguments)[key.Argument]));
+
+            declaration.Fault().ShouldBeNull();
+            new EffectiveSettings(new(declaration)).Idle.Count(text => text.StartsWith(key.Argument, StringComparison.Ordinal))
+                .ShouldBe(isValid ? 0 : 1, $"{key.Name}={value}");
+            (isValid || declaration.Settings == EffectiveSettings.DefaultsOf(type)).ShouldBeTrue();
+        }
+    }
+
+    [Theory]
+    [InlineData(1, Refusal.SettingsDiffer)]
+    [InlineData(2, Refusal.None)]
+    public void Only_version_1_compares_own_arguments_and_the_first_value_stays(int version, Refusal refusal)
+    {
+        var engine = new TestEngine(version);
+        engine.Do(new DeclareQueue(QueueName.Of("a"), Written.Queue(Classic, "retry-delay=5")));
+
+        engine.Do(new DeclareQueue(QueueName.Of("a"), Written.Queue(Classic, "retry-delay=7"))).Refusal.ShouldBe(refusal);
+
+        engine.Queue("a").Settings.RetryDelayMs.ShouldBe(5);
+    }
 
     private static QueueSettings Of(QueueType type, string arguments, string policy, string ofOperator = "") =>
         LayersOf(type, arguments, policy, ofOperator).ToSettings();

@@ -38,7 +38,8 @@ internal sealed class ModelQueueChanges(ModelEngine engine)
             _ when declare.MustBeNew => Refusal.QueueExists,
             _ when queue!.Owner != owner => Refusal.Locked,
             _ when current.Type != received.Type => Refusal.SettingsDiffer,
-            _ => received.HasPresets || current.Difference(received) is null ? Refusal.None : Refusal.SettingsDiffer,
+            _ => received.HasPresets || current.Difference(received, engine.Features.ComparesOwnArguments) is null
+                ? Refusal.None : Refusal.SettingsDiffer,
         };
         if (refusal != Refusal.None)
         {

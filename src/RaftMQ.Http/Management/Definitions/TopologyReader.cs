@@ -180,12 +180,13 @@ internal sealed class TopologyReader
                 $"use {QueueJson.Overrides} for its settings");
     }
 
-    private static string? DifferenceOf(QueueDeclaration current, QueueDeclaration wanted) => current.Difference(wanted) switch
-    {
-        var (name, received, present) => $"{name} is {present}, not {received}",
-        _ when wanted.HasPresets && !current.HasPresets => $"it was created without the flag {DefinitionExport.Presets}",
-        _ => AreEqual(current.Arguments, wanted.Arguments) ? null : "it has other arguments",
-    };
+    private static string? DifferenceOf(QueueDeclaration current, QueueDeclaration wanted) =>
+        current.Difference(wanted, comparesOwn: true) switch
+        {
+            var (name, received, present) => $"{name} is {present}, not {received}",
+            _ when wanted.HasPresets && !current.HasPresets => $"it was created without the flag {DefinitionExport.Presets}",
+            _ => AreEqual(current.Arguments, wanted.Arguments) ? null : "it has other arguments",
+        };
 
     private void WarnOfDifference(ImportItem item, bool isFirst, string? difference)
     {

@@ -130,6 +130,16 @@ public sealed class DeclarationRulesTests : ChannelTest
     }
 
     [Fact]
+    public async Task A_program_may_use_the_name_of_an_own_argument_as_it_does_with_RabbitMQ()
+    {
+        await DeclareAsync("a", ("x-retry-delay", "5s"));
+        await DeclareAsync("a", ("x-retry-delay", 5_000));
+        await DeclareAsync("a");
+
+        Channel.IsOpen.ShouldBeTrue();
+    }
+
+    [Fact]
     public async Task A_queue_with_a_deduplication_window_stores_one_message_for_each_id()
     {
         await DeclareAsync("a", ("x-deduplication-window", 600_000));

@@ -208,8 +208,7 @@ public sealed class StreamConsumerTests : ChannelTest
     [InlineData("x-stream-offset", "yesterday", "use first, last, next")]
     [InlineData("x-stream-offset", 1.5, "use first, last, next")]
     [InlineData("x-stream-filter", 7, "use a text")]
-    [InlineData("x-stream-automatic-offset-tracking", "yes", "use true or false")]
-    [InlineData("x-stream-automatic-offset-tracking", true, "set a consumer tag")]
+    [InlineData("x-stream-match-unfiltered", "yes", "use true or false")]
     public async Task A_wrong_argument_closes_the_channel_and_leaves_no_consumer(string name, object value, string advice)
     {
         await AppendAsync(0);
@@ -217,6 +216,21 @@ public sealed class StreamConsumerTests : ChannelTest
         (await RefusalAsync(ConsumeAsync("s", "", (name, value)))).ShouldMatch($"^406 .*'{name}'.*{advice}");
 
         (await Channel.ConsumerCountAsync("s")).ShouldBe(0U);
+    }
+
+    [Theory]
+    [InlineData("s", "c", "yes", "use true or false")]
+    [InlineData("s", "", true, "set a consumer tag")]
+    [InlineData("classic", "c", true, "it needs a stream")]
+    public async Task Offset_tracking_that_cannot_act_is_accepted_and_named(string queue, string tag, object value, string advice)
+    {
+        await AppendAsync(0);
+        await DeclareAsync("classic");
+
+        await ConsumeAsync(queue, tag, ("x-stream-automatic-offset-tracking", value));
+
+        ReadOnlyMemory<byte> listed = Cluster.Clients.All[0].ConsumersOf(Channel.ChannelNumber, 0).Single().Arguments;
+        System.Text.Encoding.UTF8.GetString(listed.Span).ShouldMatch($"(?s)raftmq_no_effect.*{advice}");
     }
 
     [Fact]

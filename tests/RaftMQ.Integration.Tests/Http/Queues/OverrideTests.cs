@@ -154,6 +154,19 @@ public sealed class OverrideTests
     }
 
     [Fact]
+    public async Task An_own_argument_with_an_invalid_or_a_second_value_is_named()
+    {
+        await using Service service = await StartAsync();
+
+        Reply first = await service.Put(Declared, """{"arguments":{"x-retry-delay":"5s"}}""");
+        Reply second = await service.Put(Declared, """{"arguments":{"x-retry-delay":7}}""");
+
+        first.Header("RaftMQ-Warning").ShouldNotBeNull().ShouldContain("x-retry-delay (use a whole number");
+        second.Header("RaftMQ-Warning").ShouldNotBeNull().ShouldContain("x-retry-delay (the queue was created with '5s'");
+        (await service.Get(Jobs + "?diagnose=true")).Body.ShouldContain("x-retry-delay (use a whole number");
+    }
+
+    [Fact]
     public async Task Looking_with_the_management_API_neither_delays_nor_parks_a_message()
     {
         await using Service service = await StartAsync();
