@@ -99,10 +99,28 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues) 
         }
 
         int count = reader.Short();
-        _isGlobal = (reader.Octet() & 1) != 0;
-        Prefetch = _isGlobal ? Prefetch : count;
-        int shared = _isGlobal || channel.Connection.AlwaysSharesPrefetch ? count : 0;
+        bool isGlobal = (reader.Octet() & 1) != 0;
+        int shared = isGlobal || channel.Connection.AlwaysSharesPrefetch ? count : 0;
 
+        // As in RabbitMQ, the deliveries of a higher count follow the reply. Celery raises its count for each countdown task, and
+        // sleeps for a second if the next task arrives while it waits for the reply.
+        bool onlyRaises = isGlobal == _isGlobal && SharedCount > 0 && shared > SharedCount;
+        if (onlyRaises)
+        {
+            channel.Reply(AmqpMethod.BasicQosOk);
+        }
+
+        _isGlobal = isGlobal;
+        Prefetch = isGlobal ? Prefetch : count;
+        await UpdateConsumersAsync(shared);
+        if (!onlyRaises)
+        {
+            channel.Reply(AmqpMethod.BasicQosOk);
+        }
+    }
+
+    private async ValueTask UpdateConsumersAsync(int shared)
+    {
         // A new limit starts before the old one ends, so that no consumer is unlimited in between.
         if (shared > 0)
         {
@@ -116,7 +134,7 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues) 
         LowestPrefetch = null;
         foreach (AmqpConsumer consumer in _consumers.Values)
         {
-            consumer.PrefetchCount = !_isGlobal && channel.Connection.AlwaysSharesPrefetch ? count : consumer.PrefetchCount;
+            consumer.PrefetchCount = !_isGlobal && channel.Connection.AlwaysSharesPrefetch ? shared : consumer.PrefetchCount;
             if (UpdatePrefetch(consumer, shared))
             {
                 await consumer.Subscription.SetPrefetchAsync(consumer.Prefetch);
@@ -124,7 +142,6 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues) 
         }
 
         await (_pool?.SetLimitAsync(shared) ?? ValueTask.CompletedTask);
-        channel.Reply(AmqpMethod.BasicQosOk);
     }
 
     /// <summary>

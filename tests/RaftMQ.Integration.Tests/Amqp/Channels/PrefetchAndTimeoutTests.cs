@@ -211,6 +211,26 @@ public sealed class PrefetchAndTimeoutTests : ChannelTest
     }
 
     [Fact]
+    public async Task The_deliveries_of_a_higher_shared_prefetch_follow_the_reply()
+    {
+        await FillAsync("a", 2);
+        await WhenReadyAsync("a", 2);
+        using var client = new RawConnection(Cluster);
+        FrameWriter frames = RawClient.WithChannel();
+        frames.Add(1, AmqpMethod.BasicQos, 0u, (ushort)1, (byte)1);
+        frames.Add(1, AmqpMethod.BasicConsume, (ushort)0, "a", "a", (byte)0, default(FieldTable));
+        await client.SendAsync(frames.Written);
+        await client.ReadAsync(AmqpMethod.BasicDeliver);
+        frames.Clear();
+
+        frames.Add(1, AmqpMethod.BasicQos, 0u, (ushort)2, (byte)1);
+        await client.SendAsync(frames.Written);
+
+        (await client.ReadAsync(AmqpMethod.BasicQosOk, AmqpMethod.BasicDeliver)).Method.ShouldBe(AmqpMethod.BasicQosOk);
+        await client.ReadAsync(AmqpMethod.BasicDeliver);
+    }
+
+    [Fact]
     public async Task A_quorum_queue_refuses_a_consumer_with_a_global_prefetch()
     {
         await DeclareAsync("a", ("x-queue-type", "quorum"));
