@@ -9,6 +9,9 @@ internal sealed class MessageTotals(IQueueService queues, ClusterPoll poll, Func
     /// <summary>How long a read is cached, so that all instruments of one collection share one read.</summary>
     private const int FreshMs = 1_000;
 
+    /// <summary>The metrics port needs no login. So many scrapes must not cause many requests to all nodes.</summary>
+    private static readonly TimeSpan MaxAgeOfPoll = TimeSpan.FromSeconds(1);
+
     private readonly LocalReads _reads = new(queues, TimeSpan.FromSeconds(1));
 
     /// <summary>Scrapes of one kind read one after another. Many reads at once would all miss their timeout.</summary>
@@ -62,7 +65,7 @@ internal sealed class MessageTotals(IQueueService queues, ClusterPoll poll, Func
         }
 
         _begunRefreshes++;
-        Task<ClusterSurvey> polling = poll.GetAsync(TimeSpan.Zero, CancellationToken.None);
+        Task<ClusterSurvey> polling = poll.GetAsync(MaxAgeOfPoll, CancellationToken.None);
         (QueueSurvey? survey, bool isLate) =
             queues.Status.BehindMs is null ? default : await QueueSurvey.ReadAsync(_reads, observe, withTexts: false);
         Reading? reading = survey is null ? null : (await _reads.ReadAsync(state => Reading.Of(survey, state)))?.Value;

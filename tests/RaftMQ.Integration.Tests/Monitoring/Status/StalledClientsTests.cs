@@ -38,6 +38,19 @@ public sealed class StalledClientsTests
     }
 
     [Fact]
+    public async Task Scrapes_ask_the_members_at_most_once_a_second()
+    {
+        await using Service node = await Service.StartAsync();
+        node.Cluster.Clock.Freeze();
+        await node.Get("/metrics");
+        node.Node.Status = node.Node.Status with { AreRequestsStuck = true };
+
+        (await node.Get("/metrics")).Body.ShouldNotContain("code=\"stalled\"");
+        node.Cluster.Clock.Advance(TimeSpan.FromSeconds(1));
+        (await node.Get("/metrics")).Body.ShouldContain("code=\"stalled\"");
+    }
+
+    [Fact]
     public async Task A_blocked_publisher_is_critical_only_when_it_has_waited_for_a_while()
     {
         await using Service node = await Service.StartAsync(new EngineLimits { MaxMessages = 2 });
