@@ -115,9 +115,15 @@ internal sealed class ReplicaContext(
     /// or it does not support the version of the entries. A lagging node refuses requests at once. Otherwise the clients would
     /// wait until their deadline, and the outcome would be unknown.
     /// </summary>
-    public bool IsLagging => Core.IsCatchingUpBySnapshot || AreWritesLate || NowMs - VersionRefusedMs < LagLimitMs;
+    public bool IsLagging =>
+        Core.IsCatchingUpBySnapshot || NowMs - WritingSinceMs >= LagLimitMs || NowMs - VersionRefusedMs < LagLimitMs;
 
-    public bool AreWritesLate => NowMs - WritingSinceMs >= LagLimitMs;
+    /// <summary>
+    /// Whether the oldest write takes too long. The limit is the configured election timeout, not the adaptive timeout: a slow
+    /// disk that the majority needs raises the adaptive timeout, and would then never be late.
+    /// </summary>
+    public bool AreWritesLate =>
+        NowMs - WritingSinceMs >= Math.Max(LateWriteMs, Options.Raft.ElectionTimeoutTicks * Options.Raft.TickMilliseconds);
 
     /// <summary>Whether this node is a voter, and <see cref="HasAppliedAll"/>.</summary>
     public bool IsCaughtUp => IsMember && HasAppliedAll;

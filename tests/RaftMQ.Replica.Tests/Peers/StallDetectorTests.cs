@@ -145,6 +145,27 @@ public sealed class StallDetectorTests
     }
 
     [Fact]
+    public void A_needed_disk_with_syncs_of_3_s_stalls_although_it_raises_the_election_timeout()
+    {
+        TestCluster cluster = Started();
+        TestNode node = cluster.Follower;
+        cluster.Running.Single(other => other != node && other != cluster.Leader).Kill();
+        node.DiskIsHeld = true;
+
+        for (int sync = 0; sync < 20; sync++)
+        {
+            cluster.Submit(cluster.Leader?.Id ?? node.Id, Ask.Publish("orders", "m"u8));
+            cluster.Pass(300);
+            node.DoDiskWork();
+            cluster.Settle();
+        }
+
+        node.Replica.Core.ElectionTimeoutTicks.ShouldBeGreaterThan(300);
+        node.Replica.Stall.ShouldBe(Stall.Writes);
+        node.IsCutOff.ShouldBeFalse("no other node would serve its clients better");
+    }
+
+    [Fact]
     public void A_pause_of_the_process_is_not_blamed_on_the_disk()
     {
         TestCluster cluster = Started();
