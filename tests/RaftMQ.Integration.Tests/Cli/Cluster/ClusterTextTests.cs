@@ -215,7 +215,8 @@ public sealed class ClusterTextTests
 
         ClusterText.Arrival(report, 3, "start it").ShouldBe(arrival);
         ClusterText.Table(report).Split(Environment.NewLine)[^1].ShouldBe($"3     learner   c:1                    p:1  {note}");
-        ClusterText.Arrival(report with { Node = 2 }, 3, "start it").ShouldNotBeNull().ShouldNotContain("0 of");
+        ClusterText.Arrival(report with { Node = 2 }, 3, "start it")
+            .ShouldBe(arrival.Replace("node 1", "node 2", StringComparison.Ordinal), "the text names the node that was asked");
     }
 
     [Fact]
