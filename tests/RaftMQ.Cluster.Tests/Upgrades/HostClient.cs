@@ -41,7 +41,7 @@ internal sealed class HostClient(ServeCluster cluster, int node, string host)
         (long)(await SendAsync($"GET /v1/vhosts/{host}/limits"))["limits"]!.AsArray()
             .Single(each => (string?)each!["name"] == limit)!["used"]!;
 
-    public Task<IConnection> ConnectAsync()
+    public Task<IConnection> ConnectAsync(string user = "guest", string password = "guest")
     {
         IPEndPoint address = cluster.MachineOf(node).Amqp!;
         var factory = new ConnectionFactory
@@ -49,6 +49,8 @@ internal sealed class HostClient(ServeCluster cluster, int node, string host)
             HostName = address.Address.ToString(),
             Port = address.Port,
             VirtualHost = host,
+            UserName = user,
+            Password = password,
             AutomaticRecoveryEnabled = false,
         };
         return factory.CreateConnectionAsync();

@@ -3,6 +3,7 @@ namespace RaftMQ.Cluster.Tests.Upgrades;
 /// <summary>
 /// Reaches each rule that <see cref="Queues.ClusterFeatures"/> changes. If a new node used such a rule too early, its state hash
 /// would differ from the hash of an old node, or the old node could not read the log. Each case has its own virtual host.
+/// <c>ReportsStalls</c> has no case, because it needs a disk that hangs; <c>StallDetectorTests</c> covers that rule.
 /// </summary>
 internal sealed class VersionCases(ServeCluster cluster, StateHashes hashes)
 {
@@ -64,6 +65,7 @@ internal sealed class VersionCases(ServeCluster cluster, StateHashes hashes)
         await RouteCopiesByHeadersAsync(new HostClient(cluster, node, "headers"));
         await DeletePolicyOfDeletedExchangeAsync(new HostClient(cluster, node, "cleanup"));
         await RetryPublishAtEachVoterAsync($"retry-{++_retries}");
+        await LogInAtEachVoterAsync(new HostClient(cluster, node, "cleanup"), $"reader-{_retries}");
     }
 
     /// <summary>Raises the version while due messages wait, and their virtual host is far above its limit.</summary>
@@ -109,6 +111,21 @@ internal sealed class VersionCases(ServeCluster cluster, StateHashes hashes)
         for (int node = 1; node <= Voters; node++)
         {
             await new HostClient(cluster, node, "cleanup").SendAsync("POST queues/inbox/messages", message, key: key);
+        }
+    }
+
+    /// <summary>Release 0.1.0 cannot verify a hash of Argon2, so a new node must not store such a hash too early.</summary>
+    private async Task LogInAtEachVoterAsync(HostClient client, string user)
+    {
+        const string Password = "a chosen password";
+        await client.SendAsync($"PUT /v1/users/{user}", new { password = Password });
+        await client.SendAsync($"PUT /v1/users/{user}/permissions/cleanup", new { configure = "^c", write = "^w", read = ".*" });
+        for (int node = 1; node <= Voters; node++)
+        {
+            // Reads are linearizable, so the node knows the user after this request.
+            var voter = new HostClient(cluster, node, "cleanup");
+            await voter.SendAsync($"GET /v1/users/{user}");
+            await (await voter.ConnectAsync(user, Password)).DisposeAsync();
         }
     }
 
