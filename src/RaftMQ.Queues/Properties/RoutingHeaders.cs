@@ -20,10 +20,6 @@ public static class RoutingHeaders
     /// <summary>Whether a header is the list CC or the list BCC.</summary>
     public static bool IsKeyList(Field header) => IsHidden(header) || (header.Type == 'A' && header.Name.Span.SequenceEqual(Cc));
 
-    /// <summary>The headers without the list BCC.</summary>
-    public static FieldTable WithoutHidden(FieldTable headers) => headers.Encoded.Span.IndexOf(Bcc) < 0 ? headers
-        : FieldTable.Join(((List<Field>)[.. headers]).Where(header => !IsHidden(header)));
-
     /// <summary>The texts in the header list with the given name. Values of other types are not routing keys.</summary>
     public static List<Utf8Text> KeysIn(FieldTable headers, ReadOnlySpan<byte> name)
     {

@@ -42,7 +42,7 @@ internal static class ModelHashes
     {
         if (Find(settings.Arguments, "hash-header")?.ToObject() is string name)
         {
-            Field? header = Find(RoutingHeaders.WithoutHidden(headers), name);
+            Field? header = Find(WithoutHidden(headers), name);
             return header?.ToObject() is long number ? TextOf(number) : new Utf8Text(header?.Value ?? default);
         }
 
@@ -54,6 +54,10 @@ internal static class ModelHashes
             _ => read.TimestampSeconds,
         });
     }
+
+    /// <summary>The headers without the list BCC.</summary>
+    private static FieldTable WithoutHidden(FieldTable headers) =>
+        FieldTable.Join(((List<Field>)[.. headers]).Where(header => !RoutingHeaders.IsHidden(header)));
 
     private static Utf8Text TextOf(object? value) => Utf8Text.Of(FormattableString.Invariant($"{value}"));
 
