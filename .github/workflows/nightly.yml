@@ -79,6 +79,7 @@ jobs:
           rabbitmq-server=4.2
       - run: scripts/conformance "$RUNNER_TEMP/rabbitmq" run --programs 5000
       - run: scripts/conformance --no-build "$RUNNER_TEMP/rabbitmq" run --streams
+      - run: scripts/conformance --no-build "$RUNNER_TEMP/rabbitmq" run --concurrent --programs 1000
       - uses: actions/checkout@v5
         with:
           repository: rabbitmq/rabbitmq-delayed-message-exchange

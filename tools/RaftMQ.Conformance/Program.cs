@@ -28,6 +28,11 @@ internal static class Program
         Description = "generate programs with the delayed retries and priorities of quorum queues; only for RabbitMQ 4.3",
     };
 
+    private static readonly Option<bool> Concurrent = new("--concurrent")
+    {
+        Description = "generate programs with pipelined methods, errors among them, and competing workers",
+    };
+
     private static readonly Option<string?> From = new("--from") { Description = "read the programs from this file" };
     private static readonly Option<string?> Save = new("--save") { Description = "write the differing programs to this file" };
     private static readonly Argument<string> Output = new("file") { Description = "compressed if the name ends in .br" };
@@ -42,11 +47,12 @@ internal static class Program
     {
         Command run = new("run", "Compares RaftMQ with RabbitMQ. Recorded programs need no RabbitMQ.")
         {
-            Rabbit, Count, Seed, Streams, Retries, Delays, From, Jobs, Nodes, Examples, Allowed, NoShrink, Events, Save,
+            Rabbit, Count, Seed, Streams, Retries, Delays, Concurrent, From,
+            Jobs, Nodes, Examples, Allowed, NoShrink, Events, Save,
         };
         Command record = new("record", "Writes programs to a file, with what RabbitMQ does.")
         {
-            Output, Rabbit, Count, Seed, Streams, Retries, Delays, From, Jobs, Repeats,
+            Output, Rabbit, Count, Seed, Streams, Retries, Delays, Concurrent, From, Jobs, Repeats,
         };
         run.SetAction(RunAsync);
         record.SetAction(RecordAsync);
@@ -137,6 +143,7 @@ internal static class Program
         Func<int, Recording> generate = line.GetValue(Streams) ? Generator.GenerateWithStreams : Generator.Generate;
         generate = line.GetValue(Retries) ? Generator.GenerateWithRetries : generate;
         generate = line.GetValue(Delays) ? Generator.GenerateWithDelays : generate;
+        generate = line.GetValue(Concurrent) ? Generator.GenerateConcurrent : generate;
         return (Enumerable.InfiniteSequence(seed, 1).Select(generate), line.GetValue(Count));
     }
 

@@ -63,6 +63,35 @@ public sealed class RunnerTests(RunnerTests.Node node) : IClassFixture<RunnerTes
         verdict.Difference.ShouldNotBeNull().Missing.ShouldHaveSingleItem().ToString().ShouldContain(changed);
     }
 
+    [SlowFact]
+    public async Task A_pipeline_is_observed_at_its_last_step_and_the_jobs_of_workers_are_summed_up()
+    {
+        var recording = Recording.Parse("""
+            program workers
+            1 queue.declare queue=jobs0 pipelined
+            1 basic.publish routing-key=jobs0 body=m1 copies=5
+              1 queue.declare-ok queue=jobs0
+              0 queue.state queue=jobs0 total=5
+            10 basic.qos prefetch-count=2 pipelined
+            10 basic.consume queue=jobs0 consumer-tag=busy pipelined
+            11 worker.idle pipelined
+            11 basic.consume queue=jobs0 consumer-tag=idle
+              10 basic.qos-ok
+              10 basic.consume-ok consumer-tag=busy
+              11 basic.consume-ok consumer-tag=idle
+              0 queue.state queue=jobs0 consumers=2 total=5
+            10 socket.kill
+              0 queue.state queue=jobs0 consumers=1 total=5
+            1 basic.get queue=jobs0
+              1 basic.get-empty
+              0 queue.state queue=jobs0 consumers=1 total=5
+            """);
+
+        Verdict verdict = await Runner.ReplayAsync(node.Cluster.NextNode(), recording, Patience);
+
+        (verdict.ComparedSteps, verdict.Difference?.Describe(withEvents: true)).ShouldBe((8, null));
+    }
+
     [Fact]
     public async Task A_difference_is_discarded_if_the_reference_does_not_repeat_it()
     {

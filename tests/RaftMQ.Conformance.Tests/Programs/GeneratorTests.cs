@@ -37,6 +37,18 @@ public sealed class GeneratorTests
             .ShouldBeGreaterThan(190);
     }
 
+    [Fact]
+    public void Concurrent_programs_have_errors_inside_pipelines_and_both_kinds_of_shared_prefetch()
+    {
+        IReadOnlyList<Method>[] programs = [.. Enumerable.Range(1, 50).Select(seed => Generator.GenerateConcurrent(seed).Steps)];
+        int With(Func<Method, bool> step) => programs.Count(steps => steps.Any(step));
+
+        programs.ShouldAllBe(steps => !steps[steps.Count - 1].IsPipelined, "the last pipeline is observed");
+        With(step => step.IsPipelined && step.Fields.Flag("refused")).ShouldBeGreaterThan(15);
+        With(step => step.IsOfWorker && step.Fields.Flag("global")).ShouldBeGreaterThan(5);
+        With(step => step.IsOfCelery).ShouldBeGreaterThan(5);
+    }
+
     [SlowFact]
     public void Programs_use_every_setting_in_every_place_where_it_is_valid()
     {

@@ -31,16 +31,22 @@ internal sealed class AmqpSocket : IDisposable
         _cancellation = cancellation;
     }
 
+    /// <summary>The name that the broker gives itself.</summary>
+    public string ServerProduct { get; private set; } = "";
+
     /// <summary>Connects to a broker, and logs in as guest.</summary>
+    /// <param name="product">The name that the client gives itself, if any.</param>
     /// <exception cref="IOException">The broker refused the connection.</exception>
-    public static async Task<AmqpSocket> OpenAsync(EndPoint address, string virtualHost, CancellationToken cancellation)
+    public static async Task<AmqpSocket> OpenAsync(
+        EndPoint address, string virtualHost, string? product, CancellationToken cancellation)
     {
         var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
         await socket.ConnectAsync(address, cancellation);
         var connection = new AmqpSocket(socket, cancellation);
         connection._output.AddRange("AMQP\0\0\t\u0001"u8);
-        await connection.ExpectAsync("connection.start");
-        connection.Send(0, "connection.start-ok", Login);
+        connection.ServerProduct = (await connection.ExpectAsync("connection.start")).Fields.Nested("properties").Text("product");
+        Table login = product is null ? Login : Login.With("properties", Login.Nested("properties").With("product", product));
+        connection.Send(0, "connection.start-ok", login);
         await connection.ExpectAsync("connection.tune");
         connection.Send(0, "connection.tune-ok", new Table { ["channel-max"] = 2047L, ["frame-max"] = (long)MaxFrameBytes });
         connection.Send(0, "connection.open", new Table { ["virtual-host"] = virtualHost });
@@ -111,12 +117,10 @@ internal sealed class AmqpSocket : IDisposable
 
     public void Dispose() => _stream.Dispose();
 
-    private async Task ExpectAsync(string name)
+    private async Task<Method> ExpectAsync(string name)
     {
-        if (await ReceiveAsync() is var reply && reply.Name != name)
-        {
-            throw new IOException($"the broker sent \"{reply}\" instead of {name}");
-        }
+        Method reply = await ReceiveAsync();
+        return reply.Name == name ? reply : throw new IOException($"the broker sent \"{reply}\" instead of {name}");
     }
 
     private void AddFrame(byte type, int channel, IReadOnlyCollection<byte> payload)

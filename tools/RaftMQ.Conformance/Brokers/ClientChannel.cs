@@ -8,6 +8,9 @@ namespace RaftMQ.Conformance.Brokers;
 /// </summary>
 internal sealed class ClientChannel(AmqpSocket socket, int number)
 {
+    /// <summary>The flag of a confirm for a publish that the broker must have refused or ignored.</summary>
+    public const string AfterError = "after-error";
+
     private readonly List<Delivery> _unsettled = [];
     private readonly List<Delivery> _settledInTransaction = [];
     private readonly SortedSet<long> _unconfirmed = [];
@@ -17,9 +20,14 @@ internal sealed class ClientChannel(AmqpSocket socket, int number)
     /// <c>basic.get</c>.
     /// </summary>
     private readonly Dictionary<string, bool> _acknowledges = [];
-    private Method? _request;
+
+    /// <summary>The requests that have no reply yet, oldest first.</summary>
+    private readonly Queue<Method> _requests = [];
     private long _lastTag;
     private long? _lastPublish;
+
+    /// <summary>The last publish before a step with the flag <c>refused</c>. No later publish may be confirmed.</summary>
+    private long? _lastPublishBeforeError;
     private bool _isTransactional;
 
     public AmqpSocket Socket => socket;
@@ -27,7 +35,7 @@ internal sealed class ClientChannel(AmqpSocket socket, int number)
     public int Number => number;
 
     /// <summary>Whether the channel waits for a reply.</summary>
-    public bool IsWaiting => _request is not null;
+    public bool IsWaiting => _requests.Count > 0;
 
     public Method? LastReply { get; private set; }
 
@@ -37,6 +45,7 @@ internal sealed class ClientChannel(AmqpSocket socket, int number)
     /// </summary>
     public void Send(Method step)
     {
+        _lastPublishBeforeError ??= step.Fields.Flag("refused") ? _lastPublish : null;
         switch (step.Name)
         {
             case "basic.publish":
@@ -49,12 +58,15 @@ internal sealed class ClientChannel(AmqpSocket socket, int number)
             case "basic.recover":
                 _unsettled.Clear();
                 break;
-            case "basic.get":
-                _acknowledges[""] = !step.Fields.Flag("no-ack");
+            case "confirm.select":
+                _lastPublish ??= 0;
+                break;
+            case "tx.select":
+                _isTransactional = true;
                 break;
         }
 
-        _request = step;
+        _requests.Enqueue(step);
         socket.Send(number, step.Name, step.Fields);
     }
 
@@ -89,24 +101,19 @@ internal sealed class ClientChannel(AmqpSocket socket, int number)
 
     private void OnReply(Method reply)
     {
+        _requests.TryDequeue(out Method? request);
         switch (reply.Name)
         {
-            case "confirm.select-ok":
-                _lastPublish ??= 0;
-                break;
-            case "tx.select-ok":
-                _isTransactional = true;
-                break;
             case "tx.commit-ok" or "tx.rollback-ok":
                 _unsettled.AddRange(reply.Name == "tx.rollback-ok" ? _settledInTransaction : []);
                 _settledInTransaction.Clear();
                 break;
-            case "basic.consume-ok":
-                _acknowledges[reply.Fields.Text("consumer-tag")] = _request?.Fields.Flag("no-ack") == false;
+            case "basic.consume-ok" or "basic.get-ok":
+                _acknowledges[reply.Fields.Text("consumer-tag")] = request?.Fields.Flag("no-ack") == false;
                 break;
         }
 
-        (LastReply, _request) = (reply, null);
+        LastReply = reply;
     }
 
     /// <summary>Splits a confirm into one event for each message, because brokers may group their confirms differently.</summary>
@@ -114,8 +121,14 @@ internal sealed class ClientChannel(AmqpSocket socket, int number)
     {
         long last = confirm.Fields.Integer("delivery-tag");
         long[] confirmed = confirm.Fields.Flag("multiple") ? [.. _unconfirmed.Where(each => each < last), last] : [last];
+        Table marks = [];
+        if (confirm.Name == "basic.ack" && last > _lastPublishBeforeError)
+        {
+            marks[AfterError] = true;
+        }
+
         _unconfirmed.ExceptWith(confirmed);
-        return [.. confirmed.Select(sequence => confirm.With(new Table { ["publish"] = sequence }))];
+        return [.. confirmed.Select(sequence => confirm.With(marks.With("publish", sequence)))];
     }
 
     private void Settle(Method step)

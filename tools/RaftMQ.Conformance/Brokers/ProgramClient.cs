@@ -4,8 +4,9 @@ using RaftMQ.Conformance.Programs;
 namespace RaftMQ.Conformance.Brokers;
 
 /// <summary>
-/// Executes the steps of one test program in a new virtual host, and observes the broker. Channel 3 uses a second connection; the
-/// other channels share the first connection. If the channel or the connection of a step is closed, the client opens it first.
+/// Executes the steps of one test program in a new virtual host, and observes the broker. Channel 3 and each worker have their
+/// own connection; the other channels share the first connection. If the channel or the connection of a step is closed, the
+/// client opens it first.
 /// </summary>
 /// <param name="copyPauseMs">
 /// The pause between the messages of a publish step that has the field <c>copies</c>. With 0, the messages are sent together.
@@ -18,6 +19,7 @@ internal sealed class ProgramClient(BrokerAddress broker, int copyPauseMs = 0) :
     /// </summary>
     private const int FirstProbe = 100;
     private const int ProbeConnection = 0;
+    private const int PauseMs = 100;
 
     /// <summary>
     /// A method that has no effect. Its reply shows that the broker has handled all earlier methods of the channel.
@@ -42,8 +44,19 @@ internal sealed class ProgramClient(BrokerAddress broker, int copyPauseMs = 0) :
     /// <summary>The server-named queues: the alias that the program uses, and the name that the broker has chosen.</summary>
     private readonly List<(string Alias, string Name)> _aliases = [];
     private readonly List<Method> _events = [];
+    private readonly Workers _workers = new();
     private int _step;
     private bool _isListing;
+
+    /// <summary>Whether the last step waits in the send buffer for the next step.</summary>
+    private bool _isPipelineOpen;
+
+    /// <summary>Whether the last step is part of a pipeline.</summary>
+    private bool _overlaps;
+    private bool _hasOverlapped;
+
+    /// <summary>The number of jobs that workers have received. The broker is not idle while this number grows.</summary>
+    public int DeliveredJobs => _workers.Deliveries;
 
     /// <exception cref="IOException">The broker does not create the virtual host.</exception>
     public async Task StartAsync()
@@ -54,44 +67,34 @@ internal sealed class ProgramClient(BrokerAddress broker, int copyPauseMs = 0) :
         }
     }
 
-    /// <summary>Executes a step. If the method has a reply, waits for the reply.</summary>
+    /// <summary>Executes a step. Unless the step is pipelined, waits for the replies to all methods that were sent.</summary>
     public async Task ExecuteAsync(Method step)
     {
+        if (!_isPipelineOpen)
+        {
+            _events.Clear();
+        }
+
         _step++;
-        _events.Clear();
         _isListing = step.Name == Method.QueueList;
-        if (step.Channel == 0)
+        _overlaps = _isPipelineOpen || step.IsPipelined;
+        _hasOverlapped |= _overlaps;
+        _isPipelineOpen = step.IsPipelined;
+        await (step switch
         {
-            await (_isListing ? Task.CompletedTask : ChangePolicyAsync(step));
-            return;
-        }
-
-        int connection = step.Channel == 3 ? 2 : 1;
-        if (step.Name is "socket.kill" or "connection.close")
+            { Name: Method.QueueList } => Task.CompletedTask,
+            { Channel: 0 } => ChangePolicyAsync(step),
+            { Name: "socket.kill" or "connection.close" } => CloseAsync(ConnectionOf(step), step.Name),
+            { Name: Method.Pause } => PauseAsync(),
+            _ => SendAsync(step),
+        });
+        if (_overlaps && !_isPipelineOpen)
         {
-            await CloseAsync(connection, step.Name);
-            return;
-        }
-
-        ClientChannel channel = await OpenAsync(connection, step.Channel);
-        var fields = new Table(step.Fields.Select(field => KeyValuePair.Create<string, object?>(
-            field.Key, field is { Key: "queue" or "routing-key", Value: string name } ? RealName(name) : field.Value)));
-        channel.Send(step.With(fields));
-        for (int copy = 1; copy < fields.Integer("copies"); copy++)
-        {
-            if (copyPauseMs > 0)
+            await FlushAllAsync();
+            foreach (AmqpSocket socket in _connections.Values.ToList())
             {
-                await channel.Socket.FlushAsync();
-                await Task.Delay(copyPauseMs);
+                await ReceiveRepliesAsync(socket);
             }
-
-            channel.Send(step.With(fields.With("body", $"{step.Body}-{copy}")));
-        }
-
-        await ReceiveRepliesAsync(channel.Socket);
-        if (step.Name == "queue.declare")
-        {
-            Watch(step, channel.LastReply, connection);
         }
     }
 
@@ -105,7 +108,14 @@ internal sealed class ProgramClient(BrokerAddress broker, int copyPauseMs = 0) :
     /// </returns>
     public async Task<IReadOnlyList<Method>> ObserveAsync()
     {
-        await CallAsync([.. _channels.Where(channel => channel.Number < FirstProbe).Select(channel => (channel, Barrier))]);
+        int delivered;
+        do
+        {
+            delivered = DeliveredJobs;
+            await CallAsync([.. _channels.Where(channel => channel.Number < FirstProbe).Select(channel => (channel, Barrier))]);
+        }
+        while (DeliveredJobs != delivered);
+
         List<(ClientChannel Channel, Method Request)> probes = [];
         foreach ((string queue, Probe probe) in _queues)
         {
@@ -125,13 +135,16 @@ internal sealed class ProgramClient(BrokerAddress broker, int copyPauseMs = 0) :
             }
 
             Table counts = (reply?.Fields ?? []).Without("reply-text", "class", "method");
-            states.Add(new Method(0, Method.QueueState, counts.With("queue", queue)));
+            var state = new Method(0, Method.QueueState, counts.With("queue", queue));
+            states.Add(queue.StartsWith(Method.Jobs, StringComparison.Ordinal) ? _workers.Summarize(state) : state);
         }
 
         return
         [
-            .. _events.OrderBy(seen => seen.Channel).ThenBy(seen => seen.Fields.Text("consumer-tag"), StringComparer.Ordinal)
+            .. (_overlaps ? WithoutRaces(_events) : _events).OrderBy(seen => seen.Channel)
+                .ThenBy(seen => seen.ConsumerTag, StringComparer.Ordinal)
                 .ThenBy(seen => seen.Fields.Integer("publish")).ThenBy(seen => seen.Name != "basic.return")
+                .ThenBy(seen => seen.Name == "basic.deliver" ? seen.Headers.Integer(Method.Publisher) : 0)
                 .Select(seen => WithoutUnequalCounts(seen.With((Table)Normalize(seen.Fields)!))),
             .. states.Where(state => !IsShard(state)).Select(WithoutUnequalCounts),
             .. states.Where(IsShard).GroupBy(_ => Method.Shards, (name, shards) => new Method(
@@ -150,6 +163,23 @@ internal sealed class ProgramClient(BrokerAddress broker, int copyPauseMs = 0) :
         _timeout.Dispose();
         await broker.RequestAsync(HttpMethod.Delete, $"vhosts/{_virtualHost}");
     }
+
+    private static int ConnectionOf(Method step) => step.IsOfWorker || step.Channel == 3 ? step.Channel : 1;
+
+    /// <summary>
+    /// Removes what timing decides in a pipeline. A channel that closes may or may not get its last confirms, deliveries and
+    /// <c>consume-ok</c>. And RabbitMQ's count in a <c>declare-ok</c> may lack the publishes just before the request.
+    /// </summary>
+    private static IEnumerable<Method> WithoutRaces(List<Method> events) =>
+        from seen in events
+        let end = events.Find(each => each.Channel == seen.Channel && each.Name is "channel.close" or "channel.close-ok")
+        where seen.Name switch
+        {
+            "basic.ack" or "basic.nack" or "basic.deliver" => end is null || seen.Fields.Flag(ClientChannel.AfterError),
+            "basic.consume-ok" => end?.Name != "channel.close-ok",
+            _ => true,
+        }
+        select seen.Name == "queue.declare-ok" ? seen.With(seen.Fields.Without("messages")) : seen;
 
     private static bool IsShard(Method seen) => seen.Queue.StartsWith(Method.Shards, StringComparison.Ordinal);
 
@@ -216,17 +246,62 @@ internal sealed class ProgramClient(BrokerAddress broker, int copyPauseMs = 0) :
         _events.Add(new Method(0, "http.response", new Table { ["reply-code"] = status }));
     }
 
-    private async Task<ClientChannel> OpenAsync(int connection, int number)
+    private async Task SendAsync(Method step)
+    {
+        int connection = ConnectionOf(step);
+        ClientChannel channel = await OpenAsync(connection, step.Channel, waits: !_overlaps);
+        var fields = new Table(step.Fields.Select(field => KeyValuePair.Create<string, object?>(
+            field.Key, field is { Key: "queue" or "routing-key", Value: string name } ? RealName(name) : field.Value)));
+        if (step.IsOfWorker)
+        {
+            _workers.Send(channel, step, _overlaps);
+        }
+        else
+        {
+            channel.Send(step.With(fields));
+        }
+
+        for (int copy = 1; copy < fields.Integer("copies"); copy++)
+        {
+            // A pause between many copies would only cost time.
+            if (copyPauseMs > 0 && copy < 5)
+            {
+                await channel.Socket.FlushAsync();
+                await Task.Delay(copyPauseMs);
+            }
+
+            channel.Send(step.With(fields.With("body", $"{step.Body}-{copy}")));
+        }
+
+        await (_overlaps ? Task.CompletedTask : ReceiveRepliesAsync(channel.Socket));
+        if (step.Name == "queue.declare")
+        {
+            Watch(step, _overlaps ? null : channel.LastReply, connection);
+        }
+    }
+
+    private async Task PauseAsync()
+    {
+        await FlushAllAsync();
+        await Task.Delay(PauseMs);
+    }
+
+    private Task FlushAllAsync() => Task.WhenAll(_connections.Values.Select(socket => socket.FlushAsync()));
+
+    /// <param name="waits">Whether to wait for <c>open-ok</c>. That would send the first part of a pipeline too early.</param>
+    private async Task<ClientChannel> OpenAsync(int connection, int number, bool waits = true)
     {
         if (!_connections.TryGetValue(connection, out AmqpSocket? socket))
         {
-            _connections[connection] = socket = await AmqpSocket.OpenAsync(broker.Amqp, _virtualHost, _timeout.Token);
+            string? product = connection >= Method.FirstCeleryWorker ? "py-amqp" : null;
+            _connections[connection] = socket = await AmqpSocket.OpenAsync(broker.Amqp, _virtualHost, product, _timeout.Token);
         }
 
         if (_channels.Find(each => each.Socket == socket && each.Number == number) is not { } channel)
         {
             _channels.Add(channel = new ClientChannel(socket, number));
-            await CallAsync([(channel, new Method(number, "channel.open", []))]);
+            channel.Send(new Method(number, "channel.open", []));
+            await (waits ? ReceiveRepliesAsync(socket) : Task.CompletedTask);
         }
 
         return channel;
@@ -299,7 +374,14 @@ internal sealed class ProgramClient(BrokerAddress broker, int copyPauseMs = 0) :
 
     private void Dispatch(AmqpSocket socket, Method method)
     {
-        if (_channels.Find(each => each.Socket == socket && each.Number == method.Channel) is not { } channel)
+        ClientChannel? channel = _channels.Find(each => each.Socket == socket && each.Number == method.Channel);
+        if (_hasOverlapped && method.Name == "basic.deliver" && channel?.LastReply is null)
+        {
+            // RabbitMQ may send a delivery behind its own channel.close. Client libraries ignore such a delivery.
+            return;
+        }
+
+        if (channel is null)
         {
             _events.Add(method.With(method.Fields.With("on-closed-channel", true)));
             return;
@@ -308,7 +390,8 @@ internal sealed class ProgramClient(BrokerAddress broker, int copyPauseMs = 0) :
         IEnumerable<Method> events = channel.Receive(method, _step);
         if (channel.Number < FirstProbe && method.Name != "channel.open-ok" && method.Fields.Text("consumer-tag") != "barrier")
         {
-            _events.AddRange(events);
+            long tag = method.Fields.Integer("delivery-tag");
+            _events.AddRange(method.IsOfWorker ? events.SelectMany(seen => _workers.Receive(channel, seen, tag)) : events);
         }
 
         if (method.Name == "channel.close")
@@ -319,12 +402,14 @@ internal sealed class ProgramClient(BrokerAddress broker, int copyPauseMs = 0) :
         if (method.Name is "channel.close" or "channel.close-ok")
         {
             _channels.Remove(channel);
+            _workers.Remove(channel);
         }
     }
 
     private void Forget(AmqpSocket socket)
     {
         socket.Dispose();
+        _channels.FindAll(channel => channel.Socket == socket).ForEach(_workers.Remove);
         _channels.RemoveAll(channel => channel.Socket == socket);
         foreach (int connection in _connections.Keys.Where(key => _connections[key] == socket).ToList())
         {

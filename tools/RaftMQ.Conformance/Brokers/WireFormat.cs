@@ -18,7 +18,8 @@ internal static class WireFormat
 
     private static readonly Layout[] Layouts =
     [
-        new(10_010, "connection.start"), new(10_011, "connection.start-ok", "properties:F mechanism:s response:S locale:s"),
+        new(10_010, "connection.start", "major:1 minor:1 properties:F"),
+        new(10_011, "connection.start-ok", "properties:F mechanism:s response:S locale:s"),
         new(10_030, "connection.tune", Tune), new(10_031, "connection.tune-ok", Tune),
         new(10_040, "connection.open", "virtual-host:s _:s _:b"), new(10_041, "connection.open-ok"),
         new(10_050, "connection.close", Close), new(10_051, "connection.close-ok"),

@@ -77,6 +77,12 @@ internal sealed record AllowedDifference(string Name, string Reason, params Func
     /// <summary>Returns the first allowed difference that explains an observed difference, or null if there is none.</summary>
     public static AllowedDifference? Explaining(Difference difference)
     {
+        // The predicates reason about single steps. Concurrent programs avoid the allowed differences instead.
+        if (difference.Recording.Steps.Any(step => step.IsPipelined || step.IsOfWorker))
+        {
+            return null;
+        }
+
         var history = new History(difference.Recording);
 
         // The general predicates accept other orders and counts. They must not excuse a wrong delivery from a stream.

@@ -14,7 +14,9 @@ namespace RaftMQ.Conformance.Comparison;
 internal sealed record Verdict(
     int ComparedSteps, IReadOnlyDictionary<AllowedDifference, Difference> Hits, Difference? Difference);
 
-/// <summary>Runs programs. Waits after each step until the broker is idle, so that the steps do not race.</summary>
+/// <summary>
+/// Runs programs. Waits after each step until the broker is idle, so that only the steps of one pipeline race.
+/// </summary>
 internal static class Runner
 {
     private const int MaxRounds = 60;
@@ -50,14 +52,21 @@ internal static class Runner
         foreach (Method step in program.Steps)
         {
             await client.ExecuteAsync(step);
+            if (step.IsPipelined)
+            {
+                observations.Add([]);
+                continue;
+            }
+
             await Task.Delay(step.Name == Method.QueueList ? StatisticsDelay : TimeSpan.Zero);
             int pauseMs = patience * Math.Max(TimerPauseMs(program, observations.Count), 8);
             IReadOnlyList<Method> seen = await client.ObserveAsync();
             for (int round = 0; ; round++)
             {
+                int jobs = client.DeliveredJobs;
                 await Task.Delay(pauseMs);
                 (IReadOnlyList<Method> before, seen) = (seen, await client.ObserveAsync());
-                if (seen.SequenceEqual(before))
+                if (seen.SequenceEqual(before) && client.DeliveredJobs == jobs)
                 {
                     break;
                 }
@@ -90,7 +99,8 @@ internal static class Runner
             try
             {
                 await client.ExecuteAsync(recording.Steps[index]);
-                difference = await AwaitObservationAsync(client, recording, index, timeout);
+                difference = recording.Steps[index].IsPipelined ? null
+                    : await AwaitObservationAsync(client, recording, index, timeout);
             }
             catch (Exception failure) when (failure is OperationCanceledException or IOException or InvalidDataException
                 or SocketException or HttpRequestException)
@@ -128,7 +138,15 @@ internal static class Runner
         IReadOnlyList<Method> before = [];
         for (int round = 0; ; round++)
         {
+            int jobs = client.DeliveredJobs;
             IReadOnlyList<Method> seen = await client.ObserveAsync();
+            if (client.DeliveredJobs != jobs)
+            {
+                // Workers are still getting jobs, so the timeout begins again.
+                waited.Restart();
+                round = 0;
+            }
+
             bool isStable = round > 0 && seen.SequenceEqual(before);
             if (seen.SequenceEqual(recording.Observations[index]))
             {

@@ -125,10 +125,14 @@ internal sealed partial class Generator
     {
         for (int end = _steps.Count + _random.Next(12, 28); _steps.Count < end;)
         {
-            (int Weight, Action Add)[] choices = currentChoices();
-            int choice = _random.Next(choices.Sum(each => each.Weight));
-            choices.First(each => (choice -= each.Weight) < 0).Add();
+            AddOneOf(currentChoices());
         }
+    }
+
+    private void AddOneOf((int Weight, Action Add)[] choices)
+    {
+        int choice = _random.Next(choices.Sum(each => each.Weight));
+        choices.First(each => (choice -= each.Weight) < 0).Add();
     }
 
     private (int Weight, Action Add)[] Choices() =>

@@ -19,7 +19,31 @@ internal sealed record Method(int Channel, string Name, Table Fields)
     /// </summary>
     public const string Shards = "shard";
 
+    /// <summary>The flag of a step that is sent in one write with the next step. Such a step has no events of its own.</summary>
+    public const string Pipelined = "pipelined";
+
+    /// <summary>The name of the step that sends the pipeline so far, and then reads nothing for a moment.</summary>
+    public const string Pause = "socket.pause";
+
+    /// <summary>The header that names the channel of a message. Only messages of the same publisher have an order.</summary>
+    public const string Publisher = "publisher";
+
+    /// <summary>The beginning of the names of the queues for whose messages workers compete.</summary>
+    public const string Jobs = "jobs";
+
+    /// <summary>From this number on, each channel is a worker with its own connection.</summary>
+    public const int FirstWorker = 10;
+
+    /// <summary>From this number on, a worker calls itself py-amqp, and sets its prefetch as Celery does.</summary>
+    public const int FirstCeleryWorker = 20;
+
     private string? _text;
+
+    public bool IsPipelined => Fields.Flag(Pipelined);
+
+    public bool IsOfWorker => Channel >= FirstWorker;
+
+    public bool IsOfCelery => Channel >= FirstCeleryWorker;
 
     public bool ChangesPolicy => Channel == 0 && Name != QueueList;
 
