@@ -127,6 +127,12 @@ internal sealed class ClientChannel(AmqpSocket socket, int number)
             marks[AfterError] = true;
         }
 
+        // RabbitMQ sets the flag in every nack, but in an ack only if several messages wait for their confirms.
+        if (confirm.Name == "basic.ack" && confirm.Fields.Flag("multiple") && _unconfirmed.Count == 1)
+        {
+            marks["needless-multiple"] = true;
+        }
+
         _unconfirmed.ExceptWith(confirmed);
         return [.. confirmed.Select(sequence => confirm.With(marks.With("publish", sequence)))];
     }
