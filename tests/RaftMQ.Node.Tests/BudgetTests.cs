@@ -1,3 +1,4 @@
+using RaftMQ.Node.Limits;
 using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Node.Tests;
