@@ -27,6 +27,18 @@ public sealed class RandomHistoryTests
         run.Difference.ShouldBeNull();
     }
 
+    [Theory]
+    [InlineData(3_603)]
+    [InlineData(4_083)]
+    public void A_deleted_queue_fetches_no_waiting_message(int seed)
+    {
+        var run = new HistoryCheck(seed);
+
+        run.Run(new Reached());
+
+        run.Difference.ShouldBeNull();
+    }
+
     /// <summary>Fails with the shortest history of the first seeds that show a difference.</summary>
     private static void Compare(int count)
     {

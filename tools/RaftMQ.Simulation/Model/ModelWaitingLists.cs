@@ -24,8 +24,8 @@ internal sealed class ModelWaitingLists(ModelEngine engine)
 
     public bool HasMessagesOf(ModelQueue source) => _waiters.Exists(waiter => waiter.Source == source && StillWaits(waiter));
 
-    public bool HasWorkFor(ModelQueue target) =>
-        First(target) is { } first && ModelPublishing.CheckSpace(target, first.Message, []).Refusal == Refusal.None;
+    public bool HasWorkFor(ModelQueue target) => First(target) is { } first && engine.Queues.Contains(target)
+        && ModelPublishing.CheckSpace(target, first.Message, []).Refusal == Refusal.None;
 
     /// <summary>Retries the first message on the list of a queue.</summary>
     public void Fetch(ModelQueue target)
