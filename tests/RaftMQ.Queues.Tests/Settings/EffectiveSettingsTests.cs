@@ -220,7 +220,8 @@ public sealed class EffectiveSettingsTests
     [Fact]
     public void No_value_of_an_own_argument_is_refused_and_an_invalid_one_is_named_and_changes_nothing()
     {
-        IEnumerable<RabbitKey> own = SettingTable.Keys.Select(each => each.Key).Where(key => key.IsOwn);
+        RabbitKey[] own = [.. SettingTable.Keys.Select(each => each.Key).Where(key => key.IsOwn)];
+        own.ShouldContain(key => key.Argument == "x-retry-delay");
         string[] values = ["5s", "-1", "0", "1", "11", "true", $"{long.MaxValue}"];
         foreach ((QueueType type, RabbitKey key, string value) in
             from type in Enum.GetValues<QueueType>() from key in own from value in values select (type, key, value))
