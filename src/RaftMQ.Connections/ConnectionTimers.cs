@@ -34,7 +34,8 @@ public sealed class ConnectionTimers : IAsyncDisposable
                 _connection.Outbox.Send(heartbeat);
             }
 
-            silentTicks = _connection.WaitsForClient && reads == _connection.Input.Reads ? silentTicks + 1 : 0;
+            bool isAwaited = _connection.WaitsForClient && !_connection.Input.WaitsForMemory;
+            silentTicks = isAwaited && reads == _connection.Input.Reads ? silentTicks + 1 : 0;
             reads = _connection.Input.Reads;
             if (silentTicks > maxSilentTicks)
             {

@@ -20,6 +20,26 @@ internal sealed class HostConnector(Func<string, Task<IPAddress[]>>? lookUp = nu
 
     private readonly ConcurrentDictionary<string, Host> _hosts = new(StringComparer.OrdinalIgnoreCase);
 
+    /// <summary>
+    /// Lets a write complete only when its bytes have nearly left this machine (TCP_NOTSENT_LOWAT). Otherwise megabytes would
+    /// disappear in the send buffer at once, and a slow transfer would look like a stall.
+    /// </summary>
+    public static void LimitUnsentBytes(Socket socket, int bytes = 16 * 1024)
+    {
+        const int LinuxOption = 25;
+        try
+        {
+            if (OperatingSystem.IsLinux())
+            {
+                socket.SetRawSocketOption((int)SocketOptionLevel.Tcp, LinuxOption, BitConverter.GetBytes(bytes));
+            }
+        }
+        catch (SocketException)
+        {
+            // Some sandboxes lack the option. The connection works without it.
+        }
+    }
+
     /// <summary>Connects to an address, or to the first address of a name that accepts the connection.</summary>
     /// <param name="timeout">The timeout for each address. The lookup has none here, because the resolver has its own.</param>
     /// <exception cref="SocketException">The name is unknown, or no address works. Has the error of the first.</exception>
@@ -73,27 +93,6 @@ internal sealed class HostConnector(Func<string, Task<IPAddress[]>>? lookUp = nu
         if (target is DnsEndPoint name)
         {
             _hosts.GetValueOrDefault(name.Host)?.Rotate();
-        }
-    }
-
-    /// <summary>
-    /// Lets a write complete only when its bytes have nearly left this machine (TCP_NOTSENT_LOWAT). Otherwise megabytes would
-    /// disappear in the send buffer at once, and a slow upload would look like a silent node.
-    /// </summary>
-    private static void LimitUnsentBytes(Socket socket)
-    {
-        const int LinuxOption = 25;
-        const int UnsentBytes = 16 * 1024;
-        try
-        {
-            if (OperatingSystem.IsLinux())
-            {
-                socket.SetRawSocketOption((int)SocketOptionLevel.Tcp, LinuxOption, BitConverter.GetBytes(UnsentBytes));
-            }
-        }
-        catch (SocketException)
-        {
-            // Some sandboxes lack the option. The connection works without it.
         }
     }
 

@@ -189,7 +189,7 @@ internal sealed class AmqpChannel : IDisposable
     /// <summary>Ends the channel after the client's <c>channel.close</c> or <c>channel.close-ok</c>.</summary>
     public async Task EndForClientAsync()
     {
-        await Connection.WhenWrittenAsync(LastGet);
+        await WhenGetWrittenAsync();
         await EndAsync();
         if (LastGet is not null)
         {
@@ -291,6 +291,16 @@ internal sealed class AmqpChannel : IDisposable
         await Settlements.StopLingeringAsync();
     }
 
+    /// <summary>Only the client can end this wait. So what the channel has collected must not wait with it.</summary>
+    private async ValueTask WhenGetWrittenAsync()
+    {
+        if (LastGet is { Written.IsCompleted: false } reply)
+        {
+            await SendCollectedAsync();
+            await Connection.WhenWrittenAsync(reply);
+        }
+    }
+
     private async ValueTask CloseIfRefusedAsync(ValueTask handled, AmqpMethod method)
     {
         try
@@ -310,7 +320,7 @@ internal sealed class AmqpChannel : IDisposable
                 throw wrong;
             }
 
-            await Connection.WhenWrittenAsync(LastGet);
+            await WhenGetWrittenAsync();
             await CloseAsync(wrong, method);
         }
     }
@@ -342,7 +352,11 @@ internal sealed class AmqpChannel : IDisposable
     private async ValueTask HandleInOrderAsync(AmqpMethod method, ReadOnlyMemory<byte> payload)
     {
         bool mayTakeMessage = method is AmqpMethod.QueueDelete or AmqpMethod.BasicCancel or AmqpMethod.BasicRecover;
-        await Connection.WhenWrittenAsync(mayTakeMessage || LastGet is { HasBegun: true } ? LastGet : null);
+        if (mayTakeMessage || LastGet is { HasBegun: true })
+        {
+            await WhenGetWrittenAsync();
+        }
+
         if (!await _publishes.Publisher.FlushAsync())
         {
             throw Connection.IsEvicted ? Refusals.Of(Connection.Memory)
@@ -356,7 +370,7 @@ internal sealed class AmqpChannel : IDisposable
         }
 
         await Connection.Outbox.WhenSpaceAsync();
-        if (_isClosing)
+        if (_isClosing || Connection.HasEnded)
         {
             return;
         }

@@ -83,7 +83,7 @@ internal sealed class ChannelDispatcher(AmqpConnection connection) : IDisposable
         _failure?.Throw();
         if (!_open.TryGetValue(frame.Channel, out AmqpChannel? channel) || !AmqpChannel.CopiesBeforeWaiting(frame))
         {
-            FrameQueue queue = BeginBusy(frame.Channel);
+            var queue = new FrameQueue(_queuedFrames);
             queue.Enqueue(frame);
             _ = RunAsync(frame.Channel, queue, ValueTask.CompletedTask);
             _failure?.Throw();
@@ -125,8 +125,20 @@ internal sealed class ChannelDispatcher(AmqpConnection connection) : IDisposable
     public async Task DrainAsync()
     {
         SendCollected();
-        await connection.Session.PauseReadingUntilAsync(() => _busyCount == 0, NextProgress);
-        await (connection.HasEnded ? Task.CompletedTask : WhenIdleAsync());
+        await connection.Session.PauseReadingUntilAsync(() => _busyCount == 0 || _failure is not null, NextProgress);
+        await (connection.HasEnded || _failure is not null ? Task.CompletedTask : WhenIdleAsync());
+        _failure?.Throw();
+    }
+
+    /// <summary>
+    /// Gives the frames before a connection error some time. They may wait for acknowledgements that are no longer read.
+    /// </summary>
+    /// <exception cref="AmqpException">One of those frames has an earlier error.</exception>
+    public async Task DrainBeforeErrorAsync()
+    {
+        SendCollected();
+        await WhenIdleAsync().WaitAsync(TimeSpan.FromMilliseconds(connection.Options.LeaveMs), connection.Clock)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         _failure?.Throw();
     }
 
@@ -220,28 +232,22 @@ internal sealed class ChannelDispatcher(AmqpConnection connection) : IDisposable
         }
         else
         {
-            _ = RunAsync(channel.Number, BeginBusy(channel.Number), work);
+            _ = RunAsync(channel.Number, new FrameQueue(_queuedFrames), work);
         }
-    }
-
-    private FrameQueue BeginBusy(ushort number)
-    {
-        var queue = new FrameQueue(_queuedFrames);
-        connection.BeginWaitingForNode();
-        _busyChannels.Add(BusyChannelBytes);
-        lock (_gate)
-        {
-            _busy.Add(number, queue);
-            _busyCount++;
-        }
-
-        return queue;
     }
 
     /// <summary>The task of a busy channel. After an error that ends the connection, it discards the later frames.</summary>
     /// <param name="begun">What the reader has begun for the channel.</param>
     private async Task RunAsync(ushort number, FrameQueue queue, ValueTask begun)
     {
+        lock (_gate)
+        {
+            _busy.Add(number, queue);
+            _busyCount++;
+        }
+
+        connection.BeginWaitingForNode();
+        _busyChannels.Add(BusyChannelBytes);
         bool goesOn = await TryAsync(ExecuteAsync(number, begun, default));
         while (TryTakeOrBecomeIdle(number, queue, out ArraySegment<byte> block, out CloseRequest? close))
         {
@@ -266,6 +272,12 @@ internal sealed class ChannelDispatcher(AmqpConnection connection) : IDisposable
         }
         catch (Exception error)
         {
+            if (error is not AmqpException && !ClientConnection.IsDisconnect(error))
+            {
+                connection.Fail(error);
+                return false;
+            }
+
             Interlocked.CompareExchange(ref _failure, ExceptionDispatchInfo.Capture(error), null);
             connection.Input.Wake();
             return false;
@@ -307,7 +319,11 @@ internal sealed class ChannelDispatcher(AmqpConnection connection) : IDisposable
             if (!hasWork)
             {
                 _busy.Remove(number);
-                _busy.TrimExcess(_busy.Count == 0 ? KeptCapacity : _busy.Capacity);
+                if (_busy.Count == 0)
+                {
+                    _busy.TrimExcess(KeptCapacity);
+                }
+
                 _busyChannels.Release(BusyChannelBytes);
                 connection.EndWaitingForNode();
                 _busyCount--;

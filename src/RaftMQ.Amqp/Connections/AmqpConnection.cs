@@ -138,14 +138,11 @@ internal sealed class AmqpConnection : ClientConnection
     }
 
     /// <summary>Lets a busy channel wait until a reply is written, or nothing more can be. Only the client can end that.</summary>
-    public async ValueTask WhenWrittenAsync(GetReply? reply)
+    public async ValueTask WhenWrittenAsync(GetReply reply)
     {
-        if (reply is { Written.IsCompleted: false })
-        {
-            EndWaitingForNode();
-            await Task.WhenAny(reply.Written, Sending);
-            BeginWaitingForNode();
-        }
+        EndWaitingForNode();
+        await Task.WhenAny(reply.Written, Sending);
+        BeginWaitingForNode();
     }
 
     /// <summary>Waits for the replies to the gets of a client that has closed the connection, for a limited time.</summary>

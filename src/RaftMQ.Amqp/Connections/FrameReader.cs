@@ -17,15 +17,14 @@ internal sealed class FrameReader(AmqpConnection connection)
         try
         {
             await ReadAsync(HandleAsync, connection.Channels.OnReadAsync);
+            await connection.Channels.DrainAsync();
         }
         catch (AmqpException) when (!connection.IsEvicted)
         {
-            // The frames before the wrong one are executed first. One of them may have an earlier error.
-            await connection.Channels.DrainAsync();
+            await connection.Channels.DrainBeforeErrorAsync();
             throw;
         }
 
-        await connection.Channels.DrainAsync();
         if (LastMethod != AmqpMethod.None)
         {
             await connection.WhenLastGetsWrittenAsync();

@@ -28,7 +28,7 @@ internal sealed class LeavingDeadLetters(IQueueService node)
         {
             lock (_gate)
             {
-                _settled = done;
+                _settled = done.IsCompleted ? _settled : done;
                 _queues = _queues.Contains(settle.Queue) ? _queues : [settle.Queue, .. _queues.Take(MaxQueues - 1)];
                 _settlements++;
             }

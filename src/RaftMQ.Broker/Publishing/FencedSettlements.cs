@@ -38,7 +38,7 @@ internal sealed class FencedSettlements(ConnectedSession session, Publisher publ
         {
             _collected = null;
             _memory.Add((long)batch.Count * SettlementBytes);
-            Sent = SendAsync(batch, fence, batch.Count <= maxLingering, earlier: Sent);
+            Sent = SendAsync(batch, fence, mayLinger: Sent.IsCompleted && batch.Count <= maxLingering, earlier: Sent);
         }
     }
 
@@ -46,8 +46,9 @@ internal sealed class FencedSettlements(ConnectedSession session, Publisher publ
 
     private async Task SendAsync(List<Fenced> batch, PublishFence fence, bool mayLinger, Task earlier)
     {
-        // The engine does not track the messages of streams.
-        bool mayFence = fence is { Id: not 0, IsBroken: false } && !batch.Exists(each => each.Receipt.IsOfStream);
+        // Without a leader, a publish may time out on this node, and break no fence. The engine tracks no message of a stream.
+        bool mayFence = fence is { Id: not 0, IsBroken: false } && session.Node.Status.Leader is not null
+            && !publisher.HasEndedWithin(batch[^1].Publishes) && !batch.Exists(each => each.Receipt.IsOfStream);
         try
         {
             bool isDone = mayFence && !(await Task.WhenAll(Submit(batch, fence, mayLinger))).Contains(false);

@@ -84,16 +84,10 @@ public sealed class Publisher
     /// <returns>A task that completes when there is space for more messages. It does not use the message's memory.</returns>
     public ValueTask AddAsync(in NewMessage message)
     {
-        // The loop sets _hasEnded before the publisher becomes idle. So an ended publisher never gets a new fence.
-        bool isIdle = IsIdle;
+        RenewFenceIfIdle();
         if (_hasEnded)
         {
             return ValueTask.CompletedTask;
-        }
-
-        if (isIdle && (_fence.IsBroken || _fence.Epoch != _pause.Epoch || (_fence.Id == 0 && _session.Features.HasFences)))
-        {
-            _fence = NewFence();
         }
 
         // TryAdd may throw, so a message counts only afterwards.
@@ -128,6 +122,7 @@ public sealed class Publisher
             await SubmitAsync(list);
         }
 
+        RenewFenceIfIdle();
         _settlements.Send(_fence, maxLingering);
     }
 
@@ -187,6 +182,16 @@ public sealed class Publisher
 
     /// <summary>Whether one of the first <paramref name="count"/> messages has closed the channel or the connection.</summary>
     internal bool HasEndedWithin(int count) => _hasEnded && count - _endedAt > 0;
+
+    /// <summary>The loop sets <see cref="_hasEnded"/> before it becomes idle. So an ended publisher gets no new fence.</summary>
+    private void RenewFenceIfIdle()
+    {
+        bool isOutdated = _fence.IsBroken || _fence.Epoch != _pause.Epoch || (_fence.Id == 0 && _session.Features.HasFences);
+        if (isOutdated && IsIdle && !_hasEnded)
+        {
+            _fence = NewFence();
+        }
+    }
 
     /// <summary>
     /// The id is random, because all nodes draw from the same range. If it happens to equal a broken one, the messages are

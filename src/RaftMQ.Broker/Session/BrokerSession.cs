@@ -185,7 +185,20 @@ public class BrokerSession
 
     internal async ValueTask<OperationResult> ExecuteAsync<T>(
         T operation, Explain explain, string? key = null, IDeliveryTarget? consumer = null)
-        where T : IOperation => Accept(await SubmitAsync(Encode(operation, StoredKeyOf(key)), Aborted, consumer), explain);
+        where T : IOperation
+    {
+        QueueRequest request = Encode(operation, StoredKeyOf(key));
+        OperationResult result;
+        int backoffMs = 0;
+        do
+        {
+            result = await SubmitAsync(request, Aborted, consumer);
+        }
+        while (result.Outcome == RequestOutcome.Overloaded
+            && await WaitToRetryAsync(backoffMs = PublishPause.NextBackoffMs(backoffMs)));
+
+        return Accept(result, explain);
+    }
 
     /// <summary>Returns the result if the request was executed. Otherwise throws a <see cref="ProblemException"/>.</summary>
     internal OperationResult Accept(in OperationResult result, Explain explain) =>
@@ -218,8 +231,19 @@ public class BrokerSession
     internal Explain OfExchange(Utf8Text name) => (in result) => Outcomes.ProblemOfExchange(result, $"{name}", Node.Status);
 
     /// <summary>Reads a small part of the state, in a time that does not grow with the state.</summary>
-    internal async ValueTask<TValue> ReadAsync<TValue>(Func<QueueEngine, TValue> read) =>
-        ValueOf(await Node.ReadAsync(read, Aborted));
+    internal async ValueTask<TValue> ReadAsync<TValue>(Func<QueueEngine, TValue> read)
+    {
+        ReadResult<TValue> result;
+        int backoffMs = 0;
+        do
+        {
+            result = await Node.ReadAsync(read, Aborted);
+        }
+        while (result.Outcome == RequestOutcome.Overloaded
+            && await WaitToRetryAsync(backoffMs = PublishPause.NextBackoffMs(backoffMs)));
+
+        return ValueOf(result);
+    }
 
     /// <summary>Runs a read whose time grows with the state. <see cref="ScanPacer"/> slows down these reads.</summary>
     /// <param name="isLarge">Whether the result may be large. The protocol then reserves memory for its response first.</param>

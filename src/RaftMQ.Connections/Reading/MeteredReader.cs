@@ -5,7 +5,7 @@ namespace RaftMQ.Connections.Reading;
 /// <summary>
 /// Reads from the socket of a client, and is the one place where a connection waits for <see cref="MemoryUse.Incoming"/> memory.
 /// Whoever keeps bytes of a read adds them to a reservation without waiting, and the next read then waits for them. So only bytes
-/// that have arrived count, and a connection exceeds its limit by little more than one frame.
+/// that have arrived count, and a connection exceeds its limit only by what is kept of one frame.
 /// </summary>
 public sealed class MeteredReader(PipeReader input, ClientConnection connection) : IDisposable
 {
@@ -19,6 +19,8 @@ public sealed class MeteredReader(PipeReader input, ClientConnection connection)
 
     /// <summary>The number of reads so far. The number rises while the client is alive.</summary>
     public int Reads => _reads;
+
+    public bool WaitsForMemory { get; private set; }
 
     /// <summary>The payloads of all handled frames, and the received part of the next frame. Heartbeats do not count.</summary>
     public long PayloadBytes => _handledBytes + _partialBytes;
@@ -76,9 +78,9 @@ public sealed class MeteredReader(PipeReader input, ClientConnection connection)
 
     private async Task WaitForMemoryAsync(Task reserved)
     {
-        connection.BeginWaitingForNode();
+        WaitsForMemory = true;
         await connection.Session.WaitForMemoryAsync(reserved);
-        connection.EndWaitingForNode();
+        WaitsForMemory = false;
         if (!reserved.IsCompleted)
         {
             await _disconnected.CancelAsync();

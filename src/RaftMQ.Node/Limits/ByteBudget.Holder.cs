@@ -218,7 +218,10 @@ public enum MemoryLevel
 /// <summary>What the <see cref="ByteBudget"/> asks of a connection. The properties must take no lock.</summary>
 public interface IMeteredClient
 {
-    /// <summary>Whether the node waits for the client to send or to read. False while the client waits for the node.</summary>
+    /// <summary>
+    /// Whether the node waits for the client to send or to read. False while the client waits for the node. The budget itself
+    /// knows whether the connection waits for memory.
+    /// </summary>
     bool WaitsForClient { get; }
 
     /// <summary>The payload bytes that were received or sent so far. The number rises while the client makes progress.</summary>

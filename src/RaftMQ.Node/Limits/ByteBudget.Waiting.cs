@@ -152,7 +152,7 @@ public sealed partial class ByteBudget
         var passed = TimeSpan.FromTicks(Math.Min(clock.GetElapsedTime(before, _tickedAt).Ticks, LongestTick.Ticks));
         HashSet<Holder> waiting = [.. _waiters.Select(waiter => waiter.Reservation.Holder)];
 
-        // A connection that waits although it has the loan needs more than it can ever get.
+        // A connection that waits although it has the loan needs more than it can get, unless the node is about to free a part.
         HashSet<Holder> deadlocked =
             [.. _waiters.Select(waiter => LoanOf(waiter.Reservation.Holder, waiter.Reservation.Use)?.Holder).OfType<Holder>()];
         List<Holder> stalled = [];
@@ -160,7 +160,7 @@ public sealed partial class ByteBudget
         {
             if (holder.Client is { } client && (holder.UsedBytes > 0 || BorrowedBytesOf(holder) > 0))
             {
-                bool isItsTurn = waiting.Contains(holder) ? deadlocked.Contains(holder) : client.WaitsForClient;
+                bool isItsTurn = client.WaitsForClient && (!waiting.Contains(holder) || deadlocked.Contains(holder));
                 TimeSpan waited = isItsTurn ? passed : TimeSpan.Zero;
                 if (holder.Stall.Advance(before, _tickedAt, waited, client.TransferredBytes) >= StallTime)
                 {
@@ -181,10 +181,15 @@ public sealed partial class ByteBudget
         long stalledBytes = stalled.Sum(holder => holder.UsedBytes);
         foreach (Holder holder in stalled.OrderByDescending(holder => holder.UsedBytes))
         {
-            bool IsInTheWayOf(Demand demand) => LoanOf(holder, demand.Use) is not null || (stalledBytes >= Limit / 4
-                && (_accounts.GetValueOrDefault(demand.Tenant)?.ChargedBytes ?? 0) <= holder.Account!.ChargedBytes);
+            bool IsInTheWayOf(Demand demand)
+            {
+                Account? other = _accounts.GetValueOrDefault(demand.Tenant);
+                bool hasTheLoan = LoanOf(holder, demand.Use) is not null && (other == holder.Account || AreAllLent(demand.Use));
+                return hasTheLoan || (stalledBytes >= Limit / 4 && (other?.ChargedBytes ?? 0) <= holder.Account!.ChargedBytes);
+            }
 
-            Demand[] refused = [.. _refusedAt.Keys.Where(IsInTheWayOf)];
+            // Only the uses with a part of their own are refused. So only a connection that has such memory can make room.
+            Demand[] refused = [.. _refusedAt.Keys.Where(demand => holder.Usage[demand.Use] > 0 && IsInTheWayOf(demand))];
             if (refused.Length > 0 || _waiters.Any(waiter => IsInTheWayOf(new(waiter.Account.Tenant, waiter.Reservation.Use))))
             {
                 Array.ForEach(refused, demand => _refusedAt.Remove(demand));

@@ -41,7 +41,7 @@ public sealed partial class ByteBudget(long guaranteedBytes, TimeProvider clock)
     public long GuaranteedBytes => guaranteedBytes;
 
     /// <summary>The bytes that the tenants share now. The limit is higher while the queues leave much of the heap free.</summary>
-    public long Limit => Math.Max(guaranteedBytes, FreeHeapBytes);
+    public long Limit => IsUnderPressure ? guaranteedBytes : Math.Max(guaranteedBytes, FreeHeapBytes);
 
     public TimeProvider Clock => clock;
 
@@ -122,10 +122,19 @@ public sealed partial class ByteBudget(long guaranteedBytes, TimeProvider clock)
         lock (_gate)
         {
             bool isAdded = TryBook(reservation, bytes, isOptional);
-            if (!isAdded && !isOptional && reservation.Holder.Account is { } account)
+            Holder holder = reservation.Holder;
+            if (!isOptional && holder.Account is { } account)
             {
-                _refusedAt[new Demand(account.Tenant, reservation.Use)] = clock.GetTimestamp();
-                StartTimer();
+                var demand = new Demand(account.Tenant, reservation.Use);
+                if (!isAdded)
+                {
+                    _refusedAt[demand] = clock.GetTimestamp();
+                    StartTimer();
+                }
+                else if (holder.Usage[reservation.Use] > holder.FixedBytes)
+                {
+                    _refusedAt.Remove(demand);
+                }
             }
 
             return isAdded;
@@ -214,12 +223,15 @@ public sealed partial class ByteBudget(long guaranteedBytes, TimeProvider clock)
     /// Shared-Memory Packet Switches", 1998).
     /// </summary>
     /// <param name="borrowedBytes">The loan of the connection. It must fit, too.</param>
-    private static bool Fits(Reservation reservation, long bytes, long borrowedBytes)
+    private bool Fits(Reservation reservation, long bytes, long borrowedBytes)
     {
         Holder holder = reservation.Holder;
         Account account = holder.Account!;
         long moreBytes = bytes + borrowedBytes;
-        return account.Level != MemoryLevel.Stopped
+
+        // The acknowledgements of a worker, which could end the pressure, may come behind the result that it publishes.
+        bool mayHelp = holder.IsEssential && reservation.Use == MemoryUse.Incoming && !IsHeapAlmostGone();
+        return (account.Level != MemoryLevel.Stopped || mayHelp)
             && account.FreeBytesOf(reservation.Use) >= bytes
             && account.ShareBytes - account.ChargedBytes - moreBytes >= (holder.ChargedBytes + moreBytes) / 3;
     }
@@ -231,20 +243,17 @@ public sealed partial class ByteBudget(long guaranteedBytes, TimeProvider clock)
     private bool TryBorrow(Reservation reservation)
     {
         Holder holder = reservation.Holder;
-        int borrowers = 0;
-        foreach (Loan loan in _loans)
+        if (_loans.Exists(loan => loan.Use == reservation.Use && loan.Account == holder.Account) || AreAllLent(reservation.Use))
         {
-            if (loan.Use == reservation.Use
-                && (loan.Account == holder.Account || ++borrowers >= (IsUnderPressure ? 1 : MaxBorrowers)))
-            {
-                return false;
-            }
+            return false;
         }
 
         _loans.Add(new Loan(holder, reservation.Use));
         holder.Account!.ShortageCount++;
         return true;
     }
+
+    private bool AreAllLent(MemoryUse use) => _loans.Count(loan => loan.Use == use) >= (IsUnderPressure ? 1 : MaxBorrowers);
 
     private void Book(Reservation reservation, long bytes)
     {

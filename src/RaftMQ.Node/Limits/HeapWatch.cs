@@ -97,7 +97,7 @@ public sealed class HeapWatch : IDisposable
 
     private void Check()
     {
-        _budget.FreeHeapBytes = Percent(ForClientsAndQueues) - StateBytes?.Invoke() ?? 0;
+        _budget.FreeHeapBytes = StateBytes is null ? 0 : Percent(ForClientsAndQueues) - StateBytes();
         (long collection, long liveBytes) = _heap.LastFullCollection;
         (long usedBytes, long nowMs) = (_heap.UsedBytes, _budget.Clock.NowMs());
         if (collection != _lastCollection)

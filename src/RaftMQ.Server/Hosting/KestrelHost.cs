@@ -1,12 +1,19 @@
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 using Microsoft.Extensions.DependencyInjection.Extensions;
+using RaftMQ.Sockets;
 
 namespace RaftMQ.Server.Hosting;
 
 /// <summary>Builds and starts the Kestrel server of one protocol, without the unused parts of the framework.</summary>
 internal static class KestrelHost
 {
+    /// <summary>
+    /// A write goes on when half of these bytes are sent. So a client that reads 10 kB/s makes progress well within
+    /// <see cref="ByteBudget.StallTime"/>.
+    /// </summary>
+    private const int MaxUnsentBytes = 64 * 1024;
+
     /// <summary>Returns a builder for a server on some ports.</summary>
     /// <param name="logs">The logger factory. The server does not dispose it.</param>
     /// <param name="wrapSockets">Wraps the socket transport, at least in a <see cref="BoundedTransport"/>.</param>
@@ -23,6 +30,14 @@ internal static class KestrelHost
             // These two sizes limit the memory of a connection. Kestrel's own options for that purpose do not.
             transport.MaxReadBufferSize = MemoryShares.BufferBytes;
             transport.MaxWriteBufferSize = MemoryShares.BufferBytes;
+
+            transport.CreateBoundListenSocket = endPoint =>
+            {
+                // Accepted sockets inherit the option.
+                Socket socket = SocketTransportOptions.CreateDefaultBoundListenSocket(endPoint);
+                HostConnector.LimitUnsentBytes(socket, MaxUnsentBytes);
+                return socket;
+            };
 
             // Inline scheduling saves two thread switches for each request. It is safe, because sockets still complete on the
             // thread pool, and the replica's thread never writes to a client.

@@ -170,7 +170,8 @@ public sealed class ByteBudgetTests
     [Fact]
     public async Task A_connection_that_needs_more_than_any_loan_is_evicted()
     {
-        ByteBudget.Holder holder = Open(1, 0);
+        Upload upload = Begin(1);
+        ByteBudget.Holder holder = upload.Holder;
         Task grown = Task.CompletedTask;
         for (int channels = 0; grown.IsCompleted; channels++)
         {
@@ -178,6 +179,11 @@ public sealed class ByteBudgetTests
             grown = holder.Reserve(MemoryUse.Incoming).AddAsync(100, CancellationToken.None);
         }
 
+        // While the node still works on one of its messages, the connection may get by.
+        upload.Client.WaitsForClient = false;
+        Pass(ByteBudget.StallTime * 3);
+        holder.IsEvicted().ShouldBeFalse();
+        upload.Client.WaitsForClient = true;
         Pass(ByteBudget.StallTime * 1.1);
 
         await Should.ThrowAsync<OperationCanceledException>(grown.WaitAsync(TimeSpan.FromSeconds(30)));
@@ -233,6 +239,28 @@ public sealed class ByteBudgetTests
 
         Open(1, 0).Reserve(MemoryUse.Consuming).TryAdd(400).ShouldBeTrue("a message of any size");
         Open(1, 0, fixedBytes: 50).Reserve(MemoryUse.Consuming).TryAdd(50).ShouldBeTrue("a small one of each connection");
+    }
+
+    [Fact]
+    public void Under_pressure_a_worker_can_send_its_result_while_a_paused_publisher_has_the_loan()
+    {
+        Upload publisher = Begin(1), other = Begin(1), worker = Begin(1);
+        worker.Holder.IsEssential = true;
+        _memory.IsUnderPressure = true;
+
+        (publisher.TryGrow(100), other.TryGrow(100), worker.TryGrow(100)).ShouldBe((true, false, true));
+    }
+
+    [Fact]
+    public void A_refused_list_evicts_no_idle_transaction()
+    {
+        Upload transaction = Begin(1), list = Begin(1, MemoryUse.Listing);
+        list.Client.WaitsForClient = false;
+        (transaction.TryGrow(400), list.TryGrow(500), Begin(1, MemoryUse.Listing).Memory.TryAdd(500)).ShouldBe((true, true, false));
+
+        Pass(3 * ByteBudget.StallTime);
+
+        transaction.Holder.IsEvicted().ShouldBeFalse();
     }
 
     [Fact]

@@ -102,6 +102,56 @@ public sealed class ChannelDispatcherTests : ChannelTest
     }
 
     [Fact]
+    public async Task A_waiting_channel_does_not_hold_back_a_connection_error()
+    {
+        await DeclareAsync("a");
+        using var client = new RawConnection(Cluster);
+        FrameWriter frames = RawClient.WithChannel();
+        frames.Add(1, AmqpMethod.QueueBind, (ushort)0, "a", "amq.direct", "k", (byte)1, default(FieldTable));
+        frames.Add(2, AmqpMethod.TxSelect);
+        TaskCompletionSource commit = await HoldAsync(() => client.SendAsync(frames.Written).AsTask());
+
+        await Cluster.Clock.AdvanceUntilAsync(client.ReadAsync(AmqpMethod.ConnectionClose), TimeSpan.FromMilliseconds(500));
+
+        commit.SetResult();
+    }
+
+    [Fact]
+    public async Task A_publish_does_not_wait_until_the_client_has_read_an_earlier_get()
+    {
+        await FillAsync("a", 1);
+        await WhenReadyAsync("a", 1);
+        var load = new TaskCompletionSource();
+        Cluster.Node.BeforeLoad = () => load.Task;
+        using var client = new RawConnection(Cluster);
+        FrameWriter frames = RawClient.WithChannel();
+        frames.Add(1, AmqpMethod.BasicGet, (ushort)0, "a", (byte)0);
+        await client.SendAsync(frames.Written);
+        await WhenReadyAsync("a", 0);
+
+        frames.Clear();
+        frames.Add(1, AmqpMethod.BasicPublish, (ushort)0, "", "a", (byte)0);
+        frames.Content(1, default, "m"u8, FrameBytes);
+        frames.Add(1, AmqpMethod.BasicCancel, "none", (byte)0);
+        await client.SendAsync(frames.Written);
+
+        await WhenReadyAsync("a", 1);
+        load.SetResult();
+    }
+
+    [Fact]
+    public async Task A_method_waits_while_the_node_is_overloaded()
+    {
+        Cluster.Node.Prescribed = new Replica.Requests.OperationResult(Replica.Requests.RequestOutcome.Overloaded, null);
+
+        Task declared = DeclareAsync("a");
+
+        await Cluster.Clock.AdvanceUntilAsync(() => Cluster.Clock.Ahead.TotalSeconds >= 2, TimeSpan.FromMilliseconds(100));
+        Cluster.Node.Prescribed = null;
+        await Cluster.Clock.AdvanceUntilAsync(declared, TimeSpan.FromMilliseconds(100));
+    }
+
+    [Fact]
     public async Task A_confirm_has_the_flag_multiple_only_if_it_covers_several_messages()
     {
         using var client = new RawConnection(Cluster);
