@@ -172,6 +172,9 @@ internal sealed partial class NodeHost : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
+        // An event stream notices its closed socket only when it writes, and a stopped node may have nothing to write.
+        _connections.BeginDraining();
+
         // Disposed in reverse order. A failure of one part does not keep the other parts open.
         await using PeerNetwork network = _network;
         await using RaftNode node = Node;
