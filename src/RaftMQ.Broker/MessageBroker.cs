@@ -95,6 +95,9 @@ public sealed partial class MessageBroker
     /// </summary>
     internal FairSemaphore StreamReads { get; } = new(16, 12);
 
+    /// <summary>Limits the large transactions that are encoded at the same time. Virtual hosts take turns.</summary>
+    internal FairSemaphore LargeCommits { get; } = new(2, 1);
+
     internal StreamGaps StreamGaps { get; }
 
     /// <summary>Calls other nodes through a channel, and responds to their calls. Call this once the node has started.</summary>

@@ -99,7 +99,8 @@ public sealed class RaftNode : IQueueService, IAsyncDisposable, IPeerEvents
         }
 
         var operation = new PendingOperation(request) { Consumer = consumer };
-        return request.Reservation is null ? PostLimitedAsync(operation, bytes, cancellation) : PostAsync(operation, cancellation);
+        return request.Reservation is null ? PostLimitedAsync(operation, bytes, cancellation)
+            : PostAsync(operation, cancellation);
     }
 
     /// <inheritdoc/>

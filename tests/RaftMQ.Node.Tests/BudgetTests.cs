@@ -150,8 +150,8 @@ public sealed class BudgetTests
             await cluster[1].SubmitAsync(Ask.Publish("small", new byte[500]), Never);
         }
 
-        // The first message fits into the half of the share that is for receives, and the second one is borrowed.
-        var budget = new ByteBudget(120_000, TimeProvider.System);
+        // The first message fits into the share, and the second one is borrowed.
+        var budget = new ByteBudget(150_000, TimeProvider.System);
         ReceivedBytes[] memory =
             [.. Enumerable.Range(0, 4).Select(_ => new ReceivedBytes(budget, budget.Open(1_000, new MeteredClient())))];
         ValueTask<OperationResult> ReceiveAsync(string queue, int client) =>
@@ -161,7 +161,7 @@ public sealed class BudgetTests
         OperationResult refused = await ReceiveAsync("large", 2);
 
         (refused.Outcome, refused.Limit)
-            .ShouldBe((RequestOutcome.Overloaded, new LimitReached(NodeLimit.ReceivedBytes, 120_000)));
+            .ShouldBe((RequestOutcome.Overloaded, new LimitReached(NodeLimit.ReceivedBytes, 150_000)));
         (await ReceiveAsync("small", 3)).Messages.ShouldHaveSingleItem();
         memory[1].Dispose();
         (await ReceiveAsync("large", 2)).Messages.ShouldHaveSingleItem();

@@ -75,7 +75,9 @@ internal sealed class AmqpChannel : IDisposable
     /// <summary>Acknowledgements linger only while half of the prefetch is free. Otherwise they could delay a delivery.</summary>
     public int MaxLingering => ((_consumers.LowestPrefetch ?? AmqpConsumer.Window) / 2) - Unsettled.Count;
 
-    private bool HoldsTooMuch => Connection.Memory.Level >= MemoryLevel.Scarce && Unsettled.Count >= AmqpConsumer.Window;
+    /// <summary>The table of unsettled messages is paid for. So deliveries stop only before it would grow again.</summary>
+    private bool HoldsTooMuch => Connection.Memory.Level >= MemoryLevel.Scarce && Unsettled.Count >= AmqpConsumer.Window
+        && Unsettled.FreePlaces < 2 * AmqpConsumer.Window;
 
     /// <summary>
     /// Whether <see cref="HandleAsync(in Frame)"/> needs the payload of a frame only until it returns. This holds for the frames
@@ -254,7 +256,7 @@ internal sealed class AmqpChannel : IDisposable
         Connection.Outbox.Send(frames.Written);
     }
 
-    /// <summary>Frees the memory. The messages in the outbox keep the channel's objects, so these count until they are sent.</summary>
+    /// <summary>Frees the memory. The channel's objects count on while messages in the outbox refer to them.</summary>
     public void Dispose()
     {
         long bytes = ChannelBytes + _consumers.Bytes;

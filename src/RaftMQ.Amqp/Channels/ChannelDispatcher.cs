@@ -5,8 +5,8 @@ using System.Runtime.ExceptionServices;
 namespace RaftMQ.Amqp.Channels;
 
 /// <summary>
-/// Opens and ends the channels of a connection, and executes their frames (docs/decisions/0074). Each channel keeps its order, and
-/// waits for no other channel. The reader executes a frame itself while the frame's channel is idle. If that has to wait, the
+/// Opens and ends the channels of a connection, and executes their frames (docs/decisions/0074). Each channel keeps its order,
+/// and waits for no other channel. The reader executes a frame itself while the frame's channel is idle. If that has to wait, the
 /// channel becomes busy: its later frames are copied into a <see cref="FrameQueue"/>, and a task of its own executes them.
 /// </summary>
 internal sealed class ChannelDispatcher(AmqpConnection connection) : IDisposable
@@ -113,19 +113,19 @@ internal sealed class ChannelDispatcher(AmqpConnection connection) : IDisposable
 
         if (!HasSpace)
         {
-            await connection.Session.PauseReadingUntilAsync(() => HasSpace || _failure is not null, NextProgress);
+            await connection.Session.PauseReadingUntilAsync(() => HasSpace || _failure is not null, NextProgressAsync);
         }
 
         _failure?.Throw();
         await connection.Outbox.WhenSpaceAsync();
     }
 
-    /// <summary>Waits until all frames are executed, or the node has closed the connection. Call this after the last frame.</summary>
+    /// <summary>After the last frame: waits until all frames are executed, or the node has closed the connection.</summary>
     /// <exception cref="AmqpException">An error closes the connection.</exception>
     public async Task DrainAsync()
     {
         SendCollected();
-        await connection.Session.PauseReadingUntilAsync(() => _busyCount == 0 || _failure is not null, NextProgress);
+        await connection.Session.PauseReadingUntilAsync(() => _busyCount == 0 || _failure is not null, NextProgressAsync);
         await (connection.HasEnded || _failure is not null ? Task.CompletedTask : WhenIdleAsync());
         _failure?.Throw();
     }
@@ -145,7 +145,7 @@ internal sealed class ChannelDispatcher(AmqpConnection connection) : IDisposable
     /// <summary>Completes when no channel is busy. The caller may then use all channels, if it dispatches no frame.</summary>
     public async Task WhenIdleAsync()
     {
-        for (Task progress = NextProgress(); _busyCount > 0; progress = NextProgress())
+        for (Task progress = NextProgressAsync(); _busyCount > 0; progress = NextProgressAsync())
         {
             await progress;
         }
@@ -287,18 +287,18 @@ internal sealed class ChannelDispatcher(AmqpConnection connection) : IDisposable
     /// <summary>Finishes earlier work, executes a block of frames, and submits what they have collected.</summary>
     private async ValueTask ExecuteAsync(ushort number, ValueTask begun, ReadOnlyMemory<byte> block)
     {
-        await WhileSettling(number, begun);
+        await WhileSettlingAsync(number, begun);
         while (!connection.HasEnded && FrameQueue.TryRead(ref block, number, out Frame frame))
         {
             await TimeSlices.YieldAsync();
-            await WhileSettling(number, HandleAsync(frame));
+            await WhileSettlingAsync(number, HandleAsync(frame));
         }
 
-        await WhileSettling(number, Find(number)?.SendCollectedAsync() ?? ValueTask.CompletedTask);
+        await WhileSettlingAsync(number, Find(number)?.SendCollectedAsync() ?? ValueTask.CompletedTask);
     }
 
     /// <summary>Submits the channel's settlements if its work has to wait. They may free the space that it waits for.</summary>
-    private ValueTask WhileSettling(ushort number, ValueTask work)
+    private ValueTask WhileSettlingAsync(ushort number, ValueTask work)
     {
         if (!work.IsCompleted)
         {
@@ -336,7 +336,7 @@ internal sealed class ChannelDispatcher(AmqpConnection connection) : IDisposable
     }
 
     /// <summary>Completes when a busy channel has freed a block, or has become idle.</summary>
-    private Task NextProgress()
+    private Task NextProgressAsync()
     {
         lock (_gate)
         {

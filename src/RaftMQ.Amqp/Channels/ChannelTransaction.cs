@@ -84,7 +84,7 @@ internal sealed class ChannelTransaction(AmqpChannel channel) : IDisposable
            select new SettledReceipts(receipts.Key.Queue, receipts.Key.Outcome, [.. receipts]),
     ];
 
-    /// <summary>A checkpoint of a stream processor may acknowledge millions of messages, and one log entry must stay small.</summary>
+    /// <summary>A checkpoint of a stream processor may acknowledge millions of messages, but a log entry is small.</summary>
     private async ValueTask CommitSettlementsAsync()
     {
         int committed = 0;

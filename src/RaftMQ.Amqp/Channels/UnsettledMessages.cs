@@ -11,8 +11,8 @@ namespace RaftMQ.Amqp.Channels;
 /// </param>
 internal sealed class UnsettledMessages(ByteBudget.Holder memory, TimeProvider clock) : IDisposable
 {
-    /// <summary>The memory of one entry of the table, including its hash bucket.</summary>
-    private const int PlaceBytes = 72;
+    /// <summary>The memory of one entry of the table: 40 bytes of value, and its key, hash, link and bucket.</summary>
+    private const int PlaceBytes = 60;
 
     /// <summary>
     /// The capacity up to which the table is not shrunk, unless memory is scarce. So a consumer with a usual prefetch causes no
@@ -39,6 +39,9 @@ internal sealed class UnsettledMessages(ByteBudget.Holder memory, TimeProvider c
             }
         }
     }
+
+    /// <summary>How many more messages the table takes before it must grow.</summary>
+    public int FreePlaces => _byTag.Capacity - _byTag.Count;
 
     /// <summary>The earliest <see cref="UnsettledMessage.SentMs"/> by queue id.</summary>
     public IEnumerable<KeyValuePair<uint, long>> OldestOfEachQueue()

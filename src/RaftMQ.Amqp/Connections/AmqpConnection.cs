@@ -137,7 +137,7 @@ internal sealed class AmqpConnection : ClientConnection
         }
     }
 
-    /// <summary>Lets a busy channel wait until a reply is written, or nothing more can be. Only the client can end that.</summary>
+    /// <summary>Lets a busy channel wait until a reply is written, or nothing more can be.</summary>
     public async ValueTask WhenWrittenAsync(GetReply reply)
     {
         EndWaitingForNode();
@@ -225,7 +225,8 @@ internal sealed class AmqpConnection : ClientConnection
 
     protected override void CloseForLackOfMemory() => Close(Refusals.Of(Memory));
 
-    protected override void CloseAfterInternalError() => Close(new AmqpException(ReplyCode.InternalError, Refusals.InternalError));
+    protected override void CloseAfterInternalError() =>
+        Close(new AmqpException(ReplyCode.InternalError, Refusals.InternalError));
 
     protected override void Dispose(bool disposing)
     {

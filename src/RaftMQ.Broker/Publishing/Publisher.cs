@@ -127,6 +127,9 @@ public sealed class Publisher
     }
 
     /// <summary>Completes when <see cref="MustWait"/> is false, or the client has disconnected.</summary>
+    /// <exception cref="OperationCanceledException">
+    /// The client has disconnected, and its tenant has no memory for more paused messages. Nothing further may be executed.
+    /// </exception>
     public async ValueTask WaitAsync()
     {
         await SendAsync();
@@ -136,10 +139,16 @@ public sealed class Publisher
             _pause.Block(PublishPause.FullBuffer);
         }
 
-        await _pause.PauseReadingUntilAsync(() => !MustWait, NextProgress);
+        bool isOver = await _pause.PauseReadingUntilAsync(() => !MustWait, NextProgressAsync);
         if (isFull)
         {
             _pause.Unblock();
+        }
+
+        // Paused messages outlive their connection. So clients that come and go could otherwise fill the memory.
+        if (!isOver && _pausedMemory.IsAtLimit)
+        {
+            throw new OperationCanceledException("the client has disconnected while its publishes were blocked");
         }
     }
 
@@ -149,12 +158,12 @@ public sealed class Publisher
     {
         await SendAsync();
         bool IsPaused() => _fence.IsBroken || _pause.HasOverflowed;
-        for (Task progress = NextProgress(); !IsIdle && !IsPaused(); progress = NextProgress())
+        for (Task progress = NextProgressAsync(); !IsIdle && !IsPaused(); progress = NextProgressAsync())
         {
             await progress.WaitAsync(PublishPause.Tick, _session.Clock).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
-        bool isFlushed = IsIdle || await _pause.PauseReadingUntilAsync(() => IsIdle, NextProgress);
+        bool isFlushed = IsIdle || await _pause.PauseReadingUntilAsync(() => IsIdle, NextProgressAsync);
         if (!_pause.HasOverflowed)
         {
             await _session.FlushAsync(_settlements.Sent);
@@ -174,7 +183,8 @@ public sealed class Publisher
     /// <summary>Completes when so many messages have their results, or wait for space.</summary>
     internal async Task WhenDecidedAsync(int count)
     {
-        for (Task progress = NextProgress(); _reported - count < 0 && !_isBlocked && !_hasFailed; progress = NextProgress())
+        bool IsDecided() => _reported - count >= 0 || _isBlocked || _hasFailed;
+        for (Task progress = NextProgressAsync(); !IsDecided(); progress = NextProgressAsync())
         {
             await progress;
         }
@@ -240,7 +250,7 @@ public sealed class Publisher
     }
 
     /// <summary>Call this before checking a condition, so that no change is missed.</summary>
-    private Task NextProgress()
+    private Task NextProgressAsync()
     {
         lock (_gate)
         {

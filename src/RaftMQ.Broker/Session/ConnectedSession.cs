@@ -132,10 +132,8 @@ public sealed class ConnectedSession : BrokerSession, IHoldingSession
     {
         Settle[] settles = [.. settled.Select(each => new Settle(each.Queue, each.Outcome, ReceiptList.Of(each.Receipts)))];
         Transaction transaction = MessageSession.ToTransaction(settles, messages) with { SkipsDeletedQueues = true };
-
-        // Each attempt encodes the transaction anew, so that no second copy of its messages waits between the attempts.
-        OperationResult result = await _pause.CommitAsync(
-            () => SubmitAsync(Encode(transaction), Aborted), messages.Sum(message => (long)message.Content.EncodedBytes));
+        long bytes = messages.Sum(message => (long)message.Content.EncodedBytes);
+        OperationResult result = await _pause.CommitAsync(() => AttemptAsync(transaction, bytes), bytes);
         Accept(result, Messages.OfTransaction([.. settled.Select(each => $"queue {each.Queue}")], messages));
         foreach (Settle settle in settles)
         {
@@ -202,6 +200,17 @@ public sealed class ConnectedSession : BrokerSession, IHoldingSession
             SkipsContents = operation is Receive,
             HoldingSession = operation is DeclareQueue { Owner: not 0 } or Receive { AutoAck: false } ? this : null,
         };
+    }
+
+    /// <summary>
+    /// Each attempt encodes the transaction anew, so that no second copy of its messages waits between the attempts. Large
+    /// transactions take turns, because the node's window would refuse most of their copies.
+    /// </summary>
+    private async ValueTask<OperationResult> AttemptAsync(Transaction transaction, long bytes)
+    {
+        using IDisposable? turn = bytes <= Broker.Configuration.MaxRequestBytes / 32 ? null
+            : await Broker.LargeCommits.TakeAsync($"{VirtualHost.Id}", Aborted);
+        return await SubmitAsync(Encode(transaction), Aborted);
     }
 
     private void CheckLogin()

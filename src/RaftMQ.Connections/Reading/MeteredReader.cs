@@ -53,6 +53,9 @@ public sealed class MeteredReader(PipeReader input, ClientConnection connection)
         return read;
     }
 
+    /// <summary>Sets the <see cref="Reservation.AnnouncedBytes"/> at the head of a message, and to 0 at its end.</summary>
+    public void Announce(long bytes) => _memory.AnnouncedBytes = bytes;
+
     /// <summary>Counts the payload of a handled frame as progress of the client.</summary>
     public void OnFrame(int payloadBytes) => _handledBytes += payloadBytes;
 

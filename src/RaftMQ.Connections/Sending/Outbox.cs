@@ -95,7 +95,8 @@ public sealed class Outbox(ByteBudget.Holder memory, int pieceBytes, TimeProvide
         lock (_gate)
         {
             int bytes = OutgoingMessage.BytesToKeep(payload);
-            if (!payload.IsEmpty && _keptPayloads.Bytes + bytes <= MaxWaitingBytes && _keptPayloads.TryAdd(bytes, isOptional: true))
+            if (!payload.IsEmpty && _keptPayloads.Bytes + bytes <= MaxWaitingBytes
+                && _keptPayloads.TryAdd(bytes, isOptional: true))
             {
                 message.Keep(payload);
             }

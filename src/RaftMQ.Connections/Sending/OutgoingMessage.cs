@@ -127,7 +127,7 @@ public abstract class OutgoingMessage(in Delivery delivery)
         MemoryMarshal.TryGetArray(slice, out ArraySegment<byte> part) ? part.Array!.Length : slice.Length;
 }
 
-/// <summary>The output of a socket. It counts the bytes until the next flush, and discards them if the socket is broken.</summary>
+/// <summary>The output of a socket. It counts the unflushed bytes, and discards all bytes if the socket is broken.</summary>
 public sealed class SendBuffer
 {
     private readonly PipeWriter _output;

@@ -39,6 +39,7 @@ public sealed class MeteredConnection : IMeteredClient, IDisposable
 
     // The fields below belong to the current request.
     private PipeReader? _unmeteredBody;
+    private long _contentLength;
     private Reservation? _bodyMemory;
     private Reservation? _listMemory;
 
@@ -152,6 +153,7 @@ public sealed class MeteredConnection : IMeteredClient, IDisposable
 
         // The body of a settlement must not wait behind uploads.
         _bodyMemory ??= Memory.Reserve(Memory.IsEssential ? MemoryUse.Consuming : MemoryUse.Incoming);
+        _bodyMemory.AnnouncedBytes = BodyCopies * _contentLength;
         return _bodyMemory.AddAsync(bytes, aborted);
     }
 
@@ -217,6 +219,7 @@ public sealed class MeteredConnection : IMeteredClient, IDisposable
     private void BeginRequest(HttpContext context)
     {
         _hasServed = true;
+        _contentLength = Math.Min(context.Request.ContentLength ?? 0, HttpLimits.LargestBodyBytes);
         _response.Begin(context);
         if (context.Request.ContentLength is not <= ByteBudget.SmallBytes
             && context.Features.Get<IHttpRequestBodyDetectionFeature>() is { CanHaveBody: true })
@@ -380,7 +383,9 @@ public sealed class MeteredConnection : IMeteredClient, IDisposable
 
         private async ValueTask<FlushResult> WaitForClientAsync(Task<FlushResult> flush, long heldBytes)
         {
-            using Reservation memory = connection.Memory.Reserve(MemoryUse.Buffered);
+            // A receive that the budget has admitted is not evicted for its buffers. They keep later receives out instead.
+            bool isAdmitted = connection.Memory.BytesOf(MemoryUse.Consuming) > FixedBytes;
+            using Reservation memory = connection.Memory.Reserve(isAdmitted ? MemoryUse.Consuming : MemoryUse.Buffered);
             memory.Add(heldBytes + BytesOf(_context.Response.Headers));
             connection._waitsForClient = true;
             try

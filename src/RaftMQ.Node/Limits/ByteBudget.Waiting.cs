@@ -188,7 +188,7 @@ public sealed partial class ByteBudget
                 return hasTheLoan || (stalledBytes >= Limit / 4 && (other?.ChargedBytes ?? 0) <= holder.Account!.ChargedBytes);
             }
 
-            // Only the uses with a part of their own are refused. So only a connection that has such memory can make room.
+            // A refused list or receive must not cost an idle transaction its connection.
             Demand[] refused = [.. _refusedAt.Keys.Where(demand => holder.Usage[demand.Use] > 0 && IsInTheWayOf(demand))];
             if (refused.Length > 0 || _waiters.Any(waiter => IsInTheWayOf(new(waiter.Account.Tenant, waiter.Reservation.Use))))
             {
@@ -209,7 +209,8 @@ public sealed partial class ByteBudget
         const MemoryUse Use = MemoryUse.Buffered;
         while (_chargedBytes > Limit && _accounts.Values.Sum(account => account.Usage[Use]) > guaranteedBytes / 2)
         {
-            _accounts.Values.MaxBy(account => account.Usage[Use])!.Holders.MaxBy(holder => holder.Usage[Use])!.Evict(isShed: false);
+            Account largest = _accounts.Values.MaxBy(account => account.Usage[Use])!;
+            largest.Holders.MaxBy(holder => holder.Usage[Use])!.Evict(isShed: false);
             ServeWaiters();
         }
     }

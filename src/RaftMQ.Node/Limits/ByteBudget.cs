@@ -206,7 +206,7 @@ public sealed partial class ByteBudget(long guaranteedBytes, TimeProvider clock)
         Loan? loan = LoanOf(reservation.Holder, reservation.Use);
         if (!Fits(reservation, bytes, loan?.Bytes ?? 0))
         {
-            return loan is null ? TryBorrow(reservation) : loan.MayGrow(Limit);
+            return loan is null ? TryBorrow(reservation) : loan.MayGrow(reservation, Limit);
         }
 
         if (loan is not null)
@@ -218,9 +218,9 @@ public sealed partial class ByteBudget(long guaranteedBytes, TimeProvider clock)
     }
 
     /// <summary>
-    /// Whether more bytes fit into the share of the tenant. A connection must leave a third of its own size free. So however many
-    /// large uploads there are, a smaller message still finds space (Choudhury and Hahne, "Dynamic Queue Length Thresholds for
-    /// Shared-Memory Packet Switches", 1998).
+    /// Whether more bytes fit into the share of the tenant. The larger a connection is or will be, the more it must leave free:
+    /// the geometric mean of its size and the share. Of 256 MiB, a message of 16 MiB leaves 64 MiB, and one of 1 MiB leaves
+    /// 16 MiB. So large uploads cannot take the space of smaller messages.
     /// </summary>
     /// <param name="borrowedBytes">The loan of the connection. It must fit, too.</param>
     private bool Fits(Reservation reservation, long bytes, long borrowedBytes)
@@ -228,12 +228,13 @@ public sealed partial class ByteBudget(long guaranteedBytes, TimeProvider clock)
         Holder holder = reservation.Holder;
         Account account = holder.Account!;
         long moreBytes = bytes + borrowedBytes;
+        double size = Math.Max(holder.ChargedBytes + moreBytes, reservation.AnnouncedBytes);
 
         // The acknowledgements of a worker, which could end the pressure, may come behind the result that it publishes.
         bool mayHelp = holder.IsEssential && reservation.Use == MemoryUse.Incoming && !IsHeapAlmostGone();
         return (account.Level != MemoryLevel.Stopped || mayHelp)
             && account.FreeBytesOf(reservation.Use) >= bytes
-            && account.ShareBytes - account.ChargedBytes - moreBytes >= (holder.ChargedBytes + moreBytes) / 3;
+            && account.ShareBytes - account.ChargedBytes - moreBytes >= Math.Sqrt(size * account.ShareBytes);
     }
 
     /// <summary>
@@ -344,12 +345,8 @@ public sealed partial class ByteBudget(long guaranteedBytes, TimeProvider clock)
         }
 
         /// <summary>What is left of the part of the share that a use may take.</summary>
-        public long FreeBytesOf(MemoryUse use) => use switch
-        {
-            MemoryUse.Paused or MemoryUse.Listing => (ShareBytes / 4) - Usage[use],
-            MemoryUse.Consuming => (ShareBytes / 2) - Usage[use],
-            _ => long.MaxValue,
-        };
+        public long FreeBytesOf(MemoryUse use) =>
+            use is MemoryUse.Paused or MemoryUse.Listing ? (ShareBytes / 4) - Usage[use] : long.MaxValue;
     }
 
     /// <summary>All growth of one use of a connection is borrowed, until that use is back at its earlier size.</summary>
@@ -367,7 +364,8 @@ public sealed partial class ByteBudget(long guaranteedBytes, TimeProvider clock)
 
         public long LargestReservationBytes { get; set; }
 
-        /// <summary>One message or transaction of any size fits, and an eighth of the limit for those of other channels.</summary>
-        public bool MayGrow(long limit) => Bytes <= LargestReservationBytes + (limit / 8);
+        /// <summary>One message or transaction of any size fits, and an eighth of the limit for other channels.</summary>
+        /// <param name="growing">The reservation that asks. It holds the frame that is arriving, or a whole request body.</param>
+        public bool MayGrow(Reservation growing, long limit) => Bytes - growing.Bytes <= LargestReservationBytes + (limit / 8);
     }
 }

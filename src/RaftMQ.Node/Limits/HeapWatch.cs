@@ -27,7 +27,7 @@ public sealed class HeapWatch : IDisposable
     private const int PatienceMs = 10_000;
     private const int WorthClosing = 10;
 
-    /// <summary>Clients may use what the queues leave of this percentage of the heap. The rest is for requests in flight.</summary>
+    /// <summary>Clients may use what the queues leave of this percentage of the heap. The rest is for requests.</summary>
     private const int ForClientsAndQueues = 40;
 
     /// <summary>Clients fill the heap at most this fast. So a check comes before the free heap is used up.</summary>

@@ -15,6 +15,12 @@ public sealed class Reservation : IDisposable
 
     public long Bytes { get; internal set; }
 
+    /// <summary>
+    /// The size that the client has announced for what is arriving; 0 for none. It takes no memory. But a large message waits
+    /// earlier than a small one, from its first bytes on.
+    /// </summary>
+    public long AnnouncedBytes { get; set; }
+
     /// <summary>Whether the tenant has used up the part of its share that this use may take. Lock-free.</summary>
     public bool IsAtLimit => Holder.Account is { } account && account.Usage[Use] > 0 && account.FreeBytesOf(Use) <= 0;
 
@@ -53,7 +59,7 @@ public sealed class Reservation : IDisposable
     public void Dispose() => Holder.Budget.End(this);
 }
 
-/// <summary>What a <see cref="Reservation"/> pays for. Each use waits in its own line, so uploads never stop deliveries.</summary>
+/// <summary>What a <see cref="Reservation"/> pays for. Each use has its own loans, so uploads never stop deliveries.</summary>
 public enum MemoryUse
 {
     /// <summary>
@@ -71,10 +77,7 @@ public enum MemoryUse
     /// <summary>Bytes that have arrived and are not submitted yet: frames, messages, transactions and request bodies.</summary>
     Incoming,
 
-    /// <summary>
-    /// What empties the queues: messages on their way to a client, and the bodies of settlements. This use may take half of the
-    /// tenant's share. The other half is left for the buffers of their sockets.
-    /// </summary>
+    /// <summary>What empties the queues: messages on their way to a client, and the bodies of settlements.</summary>
     Consuming,
 
     /// <summary>Responses that grow with the state. They may take a quarter of the tenant's share.</summary>

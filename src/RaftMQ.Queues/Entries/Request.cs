@@ -89,7 +89,7 @@ public readonly struct Request
 
         if (fence != 0)
         {
-            ArgumentNullException.ThrowIfNull(epoch);
+            ArgumentOutOfRangeException.ThrowIfEqual(epoch.HasValue, false);
             writer.Number(fence);
         }
 

@@ -1,6 +1,3 @@
-using System.Buffers.Binary;
-using System.Runtime.InteropServices;
-
 namespace RaftMQ.Queues.Views;
 
 /// <summary>An immutable set of <see cref="Entries.Request.Fence"/> ids, in the order in which they were added.</summary>
@@ -22,8 +19,8 @@ public readonly struct FenceSet : IEquatable<FenceSet>
 
     public static bool operator !=(FenceSet left, FenceSet right) => !left.Equals(right);
 
-    public bool Contains(uint id) =>
-        MemoryMarshal.Cast<byte, uint>(Encoded).Contains(BitConverter.IsLittleEndian ? id : BinaryPrimitives.ReverseEndianness(id));
+    public bool Contains(uint id) => MemoryMarshal.Cast<byte, uint>(Encoded)
+        .Contains(BitConverter.IsLittleEndian ? id : BinaryPrimitives.ReverseEndianness(id));
 
     public FenceSet With(uint id)
     {

@@ -37,7 +37,7 @@ public sealed class MessageCostTests : IDisposable
     {
         Costs costs = await MeasureAsync(size: 100, together: 1, rounds: 300, autoAck);
 
-        costs.ShouldBeWithin(new(Syncs: 1.05, LogBytes: 156, AllocatedBytes: 23_000));
+        costs.ShouldBeWithin(new(Syncs: 1.05, LogBytes: 160, AllocatedBytes: 23_000));
     }
 
     /// <summary>The body is allocated for its frames, for the request, and for the log entry of each node.</summary>

@@ -26,6 +26,22 @@ public sealed class ByteBudgetTests
     }
 
     [Fact]
+    public void Large_uploads_that_come_one_after_the_other_leave_space_for_a_small_message()
+    {
+        for (int i = 0; i < 100; i++)
+        {
+            Upload upload = Begin(1);
+            upload.Memory.AnnouncedBytes = 200;
+            while (upload.Memory.Bytes < 190 && upload.TryGrow(1))
+            {
+                // The upload takes what it can get, and then goes on slowly.
+            }
+        }
+
+        Begin(1).TryGrow(50).ShouldBeTrue();
+    }
+
+    [Fact]
     public void The_uploads_of_one_virtual_host_do_not_stop_a_large_message_of_another()
     {
         FillWithUploads(host: 1, count: 8);
@@ -122,10 +138,10 @@ public sealed class ByteBudgetTests
     [Fact]
     public void Stalled_connections_that_have_much_of_the_memory_make_room_for_a_larger_publisher()
     {
-        Upload[] stalled = [.. Enumerable.Range(0, 8).Select(_ => Begin(1))];
+        Upload[] stalled = [.. Enumerable.Range(0, 6).Select(_ => Begin(1))];
         stalled.ShouldAllBe(upload => upload.TryGrow(100));
         Upload moving = Begin(1), publisher = Begin(1);
-        (moving.TryGrow(250), publisher.TryGrow(200)).ShouldBe((true, false));
+        (moving.TryGrow(250), publisher.TryGrow(120)).ShouldBe((true, false));
 
         Pass(ByteBudget.StallTime * 1.1, () => moving.Client.TransferredBytes += 1_000);
 
@@ -186,8 +202,8 @@ public sealed class ByteBudgetTests
         upload.Client.WaitsForClient = true;
         Pass(ByteBudget.StallTime * 1.1);
 
-        await Should.ThrowAsync<OperationCanceledException>(grown.WaitAsync(TimeSpan.FromSeconds(30)));
         holder.IsEvicted().ShouldBeTrue();
+        await Should.ThrowAsync<OperationCanceledException>(grown);
     }
 
     [Fact]
@@ -222,9 +238,11 @@ public sealed class ByteBudgetTests
     [Fact]
     public void Optional_memory_is_given_only_while_the_tenant_has_half_of_its_share_free()
     {
-        Reservation cache = Open(1, 400).Reserve(MemoryUse.Consuming);
+        Reservation cache = Open(1, 0).Reserve(MemoryUse.Consuming);
+        cache.TryAdd(100, isOptional: true).ShouldBeTrue();
+        Open(1, 360);
 
-        (cache.TryAdd(100, isOptional: true), cache.TryAdd(1, isOptional: true)).ShouldBe((true, false));
+        cache.TryAdd(1, isOptional: true).ShouldBeFalse();
 
         Open(2, 0).Reserve(MemoryUse.Consuming).TryAdd(100, isOptional: true).ShouldBeTrue();
     }
@@ -256,7 +274,8 @@ public sealed class ByteBudgetTests
     {
         Upload transaction = Begin(1), list = Begin(1, MemoryUse.Listing);
         list.Client.WaitsForClient = false;
-        (transaction.TryGrow(400), list.TryGrow(500), Begin(1, MemoryUse.Listing).Memory.TryAdd(500)).ShouldBe((true, true, false));
+        (transaction.TryGrow(400), list.TryGrow(500), Begin(1, MemoryUse.Listing).Memory.TryAdd(500))
+            .ShouldBe((true, true, false));
 
         Pass(3 * ByteBudget.StallTime);
 
@@ -264,14 +283,11 @@ public sealed class ByteBudgetTests
     }
 
     [Fact]
-    public void Receives_leave_space_for_their_buffers()
+    public void Slow_downloads_of_large_messages_leave_space_for_small_ones()
     {
-        ByteBudget.Holder[] workers = [.. Enumerable.Range(0, 100).Select(_ => Open(1, 0))];
+        Enumerable.Range(0, 100).Count(_ => Begin(1, MemoryUse.Consuming).Memory.TryAdd(60)).ShouldBe(12);
 
-        ByteBudget.Holder[] served = Array.FindAll(workers, worker => worker.Reserve(MemoryUse.Consuming).TryAdd(20));
-        Array.ForEach(served, worker => worker.Reserve(MemoryUse.Buffered).Add(20));
-
-        (served.Length, workers.Any(worker => worker.IsEvicted())).ShouldBe((23, false));
+        Enumerable.Range(0, 100).Count(_ => Begin(1, MemoryUse.Consuming).Memory.TryAdd(4)).ShouldBeGreaterThan(40);
     }
 
     [Fact]
@@ -340,7 +356,8 @@ public sealed class ByteBudgetTests
     public void Under_pressure_each_tenant_opens_only_a_few_more_connections()
     {
         int Join(uint host) => Enumerable.Range(0, 100).Count(_ =>
-            _memory.Open(0, new MeteredClient()) is var holder && holder.TryJoin(new Tenant(host)) && (holder.IsEssential = true));
+            _memory.Open(0, new MeteredClient()) is var holder && holder.TryJoin(new Tenant(host))
+            && (holder.IsEssential = true));
         Join(1).ShouldBe(100);
 
         _memory.IsUnderPressure = true;

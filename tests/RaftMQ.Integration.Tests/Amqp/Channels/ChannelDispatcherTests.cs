@@ -196,7 +196,7 @@ public sealed class ChannelDispatcherTests : ChannelTest
         FrameWriter frames = RawClient.WithChannel();
         frames.Add(1, AmqpMethod.BasicConsume, (ushort)0, "a", "tag", (byte)2, default(FieldTable));
         await client.SendAsync(frames.Written);
-        await TestCluster.EventuallyAsync(() => Cluster.Node.Settles > 0);
+        await client.ReadAsync(AmqpMethod.BasicDeliver);
 
         frames.Clear();
         frames.Add(
@@ -204,7 +204,7 @@ public sealed class ChannelDispatcherTests : ChannelTest
             (ushort)200, "", 0u);
         await client.SendAsync(frames.Written);
         await TestCluster.EventuallyAsync(() => Channel.ConsumerCountAsync("a").Result == 0);
-        int read = 0;
+        int read = 1;
         AmqpMethod[] awaited = [AmqpMethod.BasicDeliver, AmqpMethod.ChannelCloseOk, AmqpMethod.ConnectionCloseOk];
         while ((await client.ReadAsync(awaited)).Method == AmqpMethod.BasicDeliver)
         {

@@ -136,6 +136,50 @@ public sealed class PausedPublisherTests : ChannelTest
     }
 
     [Fact]
+    public async Task Blocked_clients_that_come_and_go_do_not_pass_the_pause_buffer()
+    {
+        const int Clients = 30;
+        await using TestCluster cluster = await TestCluster.StartAsync(configure: node => node with { ClientBytes = 400_000 });
+        await cluster.DoAsync(new DeclareQueue(QueueName.Of("a"), QueueSettings.Default));
+        await cluster.DoAsync(new ChangeVirtualHostLimits(0, ResourceLimits.None.With(Resource.Messages, 0)));
+        FrameWriter frames = RawClient.WithChannel();
+        AddPublish(frames, new string('x', 30_000));
+
+        for (int i = 0; i < Clients; i++)
+        {
+            await RawClient.SendAsync(cluster, frames.Written.ToArray());
+        }
+
+        cluster.PausedBytes.ShouldBeInRange(30_000, 150_000);
+    }
+
+    [Fact]
+    public async Task Large_transactions_of_a_virtual_host_are_submitted_one_at_a_time()
+    {
+        await DeclareAsync("a");
+        var commit = new TaskCompletionSource();
+        Cluster.Node.Pause = commit.Task;
+        int Submitted() => Cluster.Node.Submitted.Count(kind => kind == OperationKind.Transaction);
+        async Task CommitAsync(int bytes)
+        {
+            IChannel channel = await Connection.CreateChannelAsync();
+            await channel.TxSelectAsync();
+            await channel.BasicPublishAsync("", "a", new byte[bytes]);
+            await channel.TxCommitAsync();
+        }
+
+        Task large = Task.WhenAll(CommitAsync(3_000_000), CommitAsync(3_000_000));
+        await TestCluster.EventuallyAsync(() => Submitted() == 1 && Cluster.MemoryBytes > 5_900_000);
+        Task small = CommitAsync(1);
+        await TestCluster.EventuallyAsync(() => Submitted() >= 2);
+        await Channel.MessageCountAsync("a");
+
+        Submitted().ShouldBe(2);
+        commit.SetResult();
+        await Task.WhenAll(large, small);
+    }
+
+    [Fact]
     public async Task A_paused_message_that_closes_its_channel_drops_those_behind_it_without_a_confirm()
     {
         await FillAsync("a", 1);

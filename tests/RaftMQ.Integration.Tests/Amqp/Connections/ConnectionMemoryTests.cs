@@ -215,16 +215,17 @@ public sealed class ConnectionMemoryTests
     [Fact]
     public async Task An_upload_of_10_kB_a_second_stays_while_another_one_is_blocked_and_small_messages_pass()
     {
-        const int RestBytes = 600_000;
-        await using TestCluster cluster = await StartAsync(frameBytes: 8_192);
-        using RawConnection slow = await BeginUploadAsync(cluster, sentBytes: Limit, RestBytes);
+        const int Megabyte = 1_000_000, RestBytes = 600_000;
+        await using TestCluster cluster = await TestCluster.StartAsync(configure: node => node with { ClientBytes = Megabyte });
+        using RawConnection slow = await BeginUploadAsync(cluster, sentBytes: Megabyte, RestBytes);
         await using IConnection large = await cluster.ConnectAsync(), small = await cluster.ConnectAsync();
         var notices = new ConcurrentQueue<string>();
         large.ConnectionBlockedAsync += async (_, blocked) => notices.Enqueue(await Task.FromResult(blocked.Reason));
         large.ConnectionUnblockedAsync += async (_, _) => notices.Enqueue(await Task.FromResult("unblocked"));
         var confirming = new CreateChannelOptions(true, true);
         IChannel smallChannel = await small.CreateChannelAsync(confirming);
-        Task blockedPublish = (await large.CreateChannelAsync(confirming)).BasicPublishAsync("", "a", new byte[Limit]).AsTask();
+        Task blockedPublish = (await large.CreateChannelAsync(confirming)).BasicPublishAsync("", "a", new byte[Megabyte])
+            .AsTask();
         await TestCluster.EventuallyAsync(() => !notices.IsEmpty);
 
         var frames = new FrameWriter();
@@ -232,7 +233,7 @@ public sealed class ConnectionMemoryTests
         for (int sent = 0; sent < RestBytes; sent += 10_000)
         {
             blockedPublish.IsCompleted.ShouldBeFalse();
-            await smallChannel.BasicPublishAsync("", "a", new byte[12_000]);
+            await smallChannel.BasicPublishAsync("", "a", new byte[40_000]);
             await slow.SendAsync(frames.Written);
             cluster.Clock.Advance(TimeSpan.FromSeconds(1));
         }
@@ -263,6 +264,26 @@ public sealed class ConnectionMemoryTests
         }));
 
         await TestCluster.EventuallyAsync(() => cluster.QueuesOf(1).Status.MessageCount == 120);
+    }
+
+    [Fact]
+    public async Task A_consumer_without_a_prefetch_fills_the_table_that_has_made_memory_scarce()
+    {
+        // The table grows to 17,519 places of 60 bytes, which is more than half of the share.
+        const int Messages = 13_000;
+        await using TestCluster cluster = await TestCluster.StartAsync(configure: node => node with { ClientBytes = 2_000_000 });
+        await using IConnection connection = await cluster.ConnectAsync();
+        IChannel channel = await connection.CreateChannelAsync();
+        await channel.QueueDeclareAsync("a", true, false, false);
+        for (int i = 0; i < Messages; i++)
+        {
+            await channel.BasicPublishAsync("", "a", new byte[1]);
+        }
+
+        await channel.BasicConsumeAsync("a", autoAck: false, new AsyncEventingBasicConsumer(channel));
+
+        await TestCluster.EventuallyAsync(() => cluster.Clients.All.Single().DescribeChannel(1)!.Unsettled == Messages);
+        cluster.MemoryBytes.ShouldBeGreaterThan(900_000);
     }
 
     [Fact]

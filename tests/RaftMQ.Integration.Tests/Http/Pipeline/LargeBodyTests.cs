@@ -13,8 +13,8 @@ public sealed class LargeBodyTests
 {
     private const int MaxBytes = 300_000;
 
-    /// <summary>A body counts twice, and must leave a third of its size. So one body of 337,000 bytes fits into the share.</summary>
-    private readonly ByteBudget _budget = new(1_000_000, TimeProvider.System);
+    /// <summary>A body counts twice. One of the largest bodies fits into the share, and a second one does not.</summary>
+    private readonly ByteBudget _budget = new(1_800_000, TimeProvider.System);
 
     [Fact]
     public async Task A_body_beyond_the_budget_and_the_loan_waits_until_memory_is_released()
@@ -34,16 +34,16 @@ public sealed class LargeBodyTests
     [Fact]
     public async Task A_body_larger_than_the_budget_is_accepted_and_lets_smaller_ones_pass()
     {
-        var large = new Upload(_budget, contentLength: 600_000);
-        await large.WriteAsync(500_000);
-        Task<RequestBody> receiving = large.ReadAsync(600_000);
+        var large = new Upload(_budget, contentLength: 1_000_000);
+        await large.WriteAsync(900_000);
+        Task<RequestBody> receiving = large.ReadAsync(1_000_000);
         var second = new Upload(_budget, contentLength: 70_000);
         await second.WriteAsync(70_000, last: true);
         using RequestBody small = await second.ReadAsync(MaxBytes).WaitAsync(TestCluster.Patience);
 
         await large.WriteAsync(100_000, last: true);
         using RequestBody whole = await receiving;
-        whole.Bytes.Length.ShouldBe(600_000);
+        whole.Bytes.Length.ShouldBe(1_000_000);
     }
 
     [Fact]

@@ -29,7 +29,12 @@ public sealed class HeapPressureTests
         await TestCluster.EventuallyAsync(() => cluster.QueuesOf(1).Status.Limits!.MemoryCeilingBytes < EngineLimits.Highest);
 
         (await pressed.Post("/v1/queues/q0/messages", """{"body":"m"}""")).Status.ShouldBe(200);
-        (await pressed.Post("/v1/queues/q0/messages", """{"body":"m"}""".PadRight(3_000_000))).Status.ShouldBe(429);
+        using (ByteBudget.Holder large = pressed.Broker.Memory.Open(3_000_000, new MeteredClient()))
+        {
+            large.TryJoin(new Tenant(User: "guest"));
+            (await pressed.Post("/v1/queues/q0/messages", """{"body":"m"}""")).Status.ShouldBe(429);
+        }
+
         (await PublishAsync(healthy, times: 1)).ShouldNotContain("memory-full");
         (await PublishAsync(healthy, times: 3)).ShouldContain("memory-full");
         (await pressed.Post("/v1/queues/q0/receive", "{}", key: "first")).Body.ShouldContain("receipt");
