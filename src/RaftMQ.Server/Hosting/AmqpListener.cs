@@ -1,4 +1,5 @@
 using Microsoft.AspNetCore.Server.Kestrel.Core;
+using RaftMQ.Connections.Listening;
 
 namespace RaftMQ.Server.Hosting;
 
@@ -6,15 +7,15 @@ namespace RaftMQ.Server.Hosting;
 internal sealed class AmqpListener : IAsyncDisposable
 {
     private readonly WebApplication? _app;
-    private readonly AmqpHandler? _handler;
+    private readonly ProtocolHandler? _handler;
 
-    private AmqpListener(WebApplication? app, AmqpHandler? handler) => (_app, _handler) = (app, handler);
+    private AmqpListener(WebApplication? app, ProtocolHandler? handler) => (_app, _handler) = (app, handler);
 
     /// <summary>Starts to listen on the AMQP ports of a plan, if the plan has any.</summary>
     /// <param name="logs">The logger factory. The listener does not dispose it.</param>
     /// <exception cref="CommandFailedException">An address cannot be used.</exception>
     public static async Task<AmqpListener> StartAsync(
-        NodePlan plan, AmqpHandler handler, PortSecurity security, ILoggerFactory logs)
+        NodePlan plan, ProtocolHandler handler, PortSecurity security, ILoggerFactory logs)
     {
         Listener[] listeners = plan.ListenersOf(Protocol.Amqp);
         if (listeners.Length == 0)
