@@ -233,7 +233,7 @@ public sealed partial class ByteBudget(long guaranteedBytes, TimeProvider clock)
         // The acknowledgements of a worker, which could end the pressure, may come behind the result that it publishes.
         bool mayHelp = holder.IsEssential && reservation.Use == MemoryUse.Incoming && !IsHeapAlmostGone();
         return (account.Level != MemoryLevel.Stopped || mayHelp)
-            && account.FreeBytesOf(reservation.Use) >= bytes
+            && account.FreeBytesOf(reservation.Use) >= moreBytes - (LoanOf(account, reservation.Use)?.Bytes ?? 0)
             && account.ShareBytes - account.ChargedBytes - moreBytes >= Math.Sqrt(size * account.ShareBytes);
     }
 
@@ -244,7 +244,7 @@ public sealed partial class ByteBudget(long guaranteedBytes, TimeProvider clock)
     private bool TryBorrow(Reservation reservation)
     {
         Holder holder = reservation.Holder;
-        if (_loans.Exists(loan => loan.Use == reservation.Use && loan.Account == holder.Account) || AreAllLent(reservation.Use))
+        if (LoanOf(holder.Account!, reservation.Use) is not null || AreAllLent(reservation.Use))
         {
             return false;
         }
@@ -288,6 +288,19 @@ public sealed partial class ByteBudget(long guaranteedBytes, TimeProvider clock)
         foreach (Loan loan in _loans)
         {
             if (loan.Holder == holder && loan.Use == use)
+            {
+                return loan;
+            }
+        }
+
+        return null;
+    }
+
+    private Loan? LoanOf(Account account, MemoryUse use)
+    {
+        foreach (Loan loan in _loans)
+        {
+            if (loan.Account == account && loan.Use == use)
             {
                 return loan;
             }
