@@ -29,6 +29,10 @@ public sealed class StartRetryTests : NodeProcessTestBase
         using var far = new TcpListener(IPAddress.Loopback, 0);
         far.Start();
         using var connection = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+
+        // Without a bind, Linux may give the same port to connections of other tests, which would keep it for a minute.
+        connection.Bind(new IPEndPoint(IPAddress.Loopback, 0));
+        connection.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.ReuseAddress, false);
         await connection.ConnectAsync(far.LocalEndpoint, Cancelled);
         int port = ((IPEndPoint)connection.LocalEndPoint!).Port;
 
