@@ -177,6 +177,7 @@ internal sealed class RandomHistory
             BindTo(x, "a"), BindTo(x, "b"), BindTo(x, "c"), BindTo(y, "c"), BindTo(z, "a"), BindTo(z, "c"),
             repeated, repeated, Later(x, 5_000));
         Batch([.. Enumerable.Repeat<IOperation>(Later(x, 5), 8)]);
+        Batch([.. Enumerable.Repeat<IOperation>(Later(x, 1_500), 8)]);
         Advance(10);
         Advance(1_000);
         Limit(new EngineLimits { MaxWorkPerEntry = 300 });
@@ -204,7 +205,7 @@ internal sealed class RandomHistory
         {
             TimeToLiveMs = 5,
             DeadLetters = new(default, a),
-            DeadLetterStrategy = DeadLetterStrategy.AtLeastOnce,
+            DeadLetterStrategy = _seed % 100 == 43 ? DeadLetterStrategy.AtMostOnce : DeadLetterStrategy.AtLeastOnce,
         };
         IOperation[] operations =
         [
