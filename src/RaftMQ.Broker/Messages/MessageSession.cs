@@ -64,24 +64,16 @@ public sealed class MessageSession(BrokerSession session)
     /// </param>
     public async Task ReceiveAsync(QueueName queue, ReceiveOptions options, Func<ReceiveResult, Task> send, string? key = null)
     {
-        OperationResult received;
-        int backoffMs = 0;
         using ReceivedBytes? memory = session is not ConnectedSession && session.Connection.Memory is { } holder
             ? new ReceivedBytes(session.Broker.Memory, holder)
             : null;
-        do
+        OperationResult received = await SubmitReceiveAsync(queue, options, key, memory);
+        while (received.Limit.Limit == NodeLimit.ReceivedBytes)
         {
-            // The id of a new consumer is in use only after the ids have wrapped around. A retry soon finds a free id.
-            Receive receive = session.ToReceive(queue, options, hasKey: key is not null) with { MaxBytes = MaxReceivedBytes };
-            QueueRequest request = session.Encode(receive, session.StoredKeyOf(key)) with { BodyReservation = memory };
-            received = options.WaitMs == 0 || options.StopWaiting.IsCancellationRequested
-                ? await session.SubmitAsync(request, session.Aborted)
-                : await LongPollAsync(
-                    queue, end => session.SubmitAsync(request with { WaitMs = options.WaitMs }, end), options.StopWaiting);
+            // Backpressure. The retry is no long poll, because it would keep the memory while the queue is empty.
+            await memory!.WaitAsync(session.Aborted);
+            received = await SubmitReceiveAsync(queue, options with { WaitMs = 0 }, key, memory);
         }
-        while (received.Reply.Refusal == Refusal.ConsumerExists
-            || (received.Outcome == RequestOutcome.Overloaded
-                && await session.WaitToRetryAsync(backoffMs = PublishPause.NextBackoffMs(backoffMs))));
 
         session.Accept(received, session.Usual($"{queue}"));
         var result = new ReceiveResult(received.Messages, received.Reply.Received.ReadyCount);
@@ -212,6 +204,28 @@ public sealed class MessageSession(BrokerSession session)
         return result.Outcome == RequestOutcome.Cancelled && !session.Aborted.IsCancellationRequested
             ? new OperationResult(RequestOutcome.Stopping, result.Leader)
             : result;
+    }
+
+    private async ValueTask<OperationResult> SubmitReceiveAsync(
+        QueueName queue, ReceiveOptions options, string? key, ReceivedBytes? memory)
+    {
+        OperationResult received;
+        int backoffMs = 0;
+        do
+        {
+            // The id of a new consumer is in use only after the ids have wrapped around. A retry soon finds a free id.
+            Receive receive = session.ToReceive(queue, options, hasKey: key is not null) with { MaxBytes = MaxReceivedBytes };
+            QueueRequest request = session.Encode(receive, session.StoredKeyOf(key)) with { BodyReservation = memory };
+            received = options.WaitMs == 0 || options.StopWaiting.IsCancellationRequested
+                ? await session.SubmitAsync(request, session.Aborted)
+                : await LongPollAsync(
+                    queue, end => session.SubmitAsync(request with { WaitMs = options.WaitMs }, end), options.StopWaiting);
+        }
+        while (received.Reply.Refusal == Refusal.ConsumerExists
+            || (received.Outcome == RequestOutcome.Overloaded
+                && await session.WaitToRetryAsync(backoffMs = PublishPause.NextBackoffMs(backoffMs))));
+
+        return received;
     }
 
     /// <summary>Checks all messages before any is submitted, and packs them into lists.</summary>

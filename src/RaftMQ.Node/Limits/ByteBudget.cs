@@ -206,7 +206,7 @@ public sealed partial class ByteBudget(long guaranteedBytes, TimeProvider clock)
         Loan? loan = LoanOf(reservation.Holder, reservation.Use);
         if (!Fits(reservation, bytes, loan?.Bytes ?? 0))
         {
-            return loan is null ? TryBorrow(reservation) : loan.MayGrow(reservation, Limit);
+            return loan is null ? TryBorrow(reservation) : MayBorrowMore(loan, reservation);
         }
 
         if (loan is not null)
@@ -253,6 +253,15 @@ public sealed partial class ByteBudget(long guaranteedBytes, TimeProvider clock)
         holder.Account!.ShortageCount++;
         return true;
     }
+
+    /// <summary>
+    /// A loan covers one message or transaction of any size, and an eighth of the limit for other channels. It also covers the
+    /// memory that no client uses: a connection that interleaves the frames of many channels completes no message before the end.
+    /// </summary>
+    /// <param name="growing">The reservation that asks. It holds the frame that is arriving, or a whole request body.</param>
+    private bool MayBorrowMore(Loan loan, Reservation growing) =>
+        loan.Bytes - growing.Bytes <= loan.LargestReservationBytes + (Limit / 8)
+        || (UsedBytes < Limit && loan.Account.Level != MemoryLevel.Stopped);
 
     private bool AreAllLent(MemoryUse use) => _loans.Count(loan => loan.Use == use) >= (IsUnderPressure ? 1 : MaxBorrowers);
 
@@ -376,9 +385,5 @@ public sealed partial class ByteBudget(long guaranteedBytes, TimeProvider clock)
         public long Bytes => holder.Usage[use] - _ownBytes;
 
         public long LargestReservationBytes { get; set; }
-
-        /// <summary>One message or transaction of any size fits, and an eighth of the limit for other channels.</summary>
-        /// <param name="growing">The reservation that asks. It holds the frame that is arriving, or a whole request body.</param>
-        public bool MayGrow(Reservation growing, long limit) => Bytes - growing.Bytes <= LargestReservationBytes + (limit / 8);
     }
 }

@@ -184,6 +184,20 @@ public sealed class ByteBudgetTests
     }
 
     [Fact]
+    public void The_interleaved_messages_of_one_connection_may_use_all_memory_that_is_free()
+    {
+        ByteBudget.Holder holder = Begin(1).Holder;
+        Reservation[] channels = [.. Enumerable.Range(0, 19).Select(_ => holder.Reserve(MemoryUse.Incoming))];
+
+        for (int frame = 0; frame < 5; frame++)
+        {
+            Array.ForEach(channels, message => message.TryAdd(10).ShouldBeTrue());
+        }
+
+        Begin(1).TryGrow(20).ShouldBeTrue("a small message still passes");
+    }
+
+    [Fact]
     public async Task A_connection_that_needs_more_than_any_loan_is_evicted()
     {
         Upload upload = Begin(1);

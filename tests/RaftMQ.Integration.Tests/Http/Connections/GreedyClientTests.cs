@@ -125,6 +125,26 @@ public sealed class GreedyClientTests : IAsyncDisposable
         (await _node.Clock.AdvanceUntilAsync(waiting, TimeSpan.FromMilliseconds(500))).Status.ShouldBe(200);
     }
 
+    [Theory]
+    [InlineData(null)]
+    [InlineData("key")]
+    public async Task A_receive_waits_while_unread_messages_fill_the_memory(string? key)
+    {
+        await StartAsync(clientBytes: 2_400_000);
+        (await PublishAsync("eve", 900_000)).Status.ShouldBe(200);
+        using ByteBudget.Holder stalled = _node.Access.Memory.Open(0, new MeteredClient { WaitsForClient = true });
+        stalled.TryJoin(new Tenant(User: "eve"));
+        using Reservation unread = stalled.Reserve(MemoryUse.Consuming);
+        unread.Add(1_000_000);
+        unread.TryAdd(1_000_000).ShouldBeTrue("the stalled client has the loan");
+
+        Task<Reply> receive = _node.As("eve").Post("/v1/queues/jobs/receive", """{"waitMs":1000}""", key);
+
+        Reply reply = await _node.Clock.AdvanceUntilAsync(receive, TimeSpan.FromMilliseconds(500));
+        (reply.Status, stalled.Level).ShouldBe((200, MemoryLevel.Evicted));
+        reply.Json.GetProperty("messages")[0].GetProperty("body").GetString()!.Length.ShouldBe(900_000);
+    }
+
     [Fact]
     public async Task A_list_counts_with_the_size_of_its_messages_and_not_only_of_its_body()
     {
