@@ -26,7 +26,7 @@ internal interface IBatchedRequest
     /// <summary>How many requests of a list were ever sent to the leader. A slow client sends a list in parts.</summary>
     int SentCount { get; set; }
 
-    /// <summary>Whether the request has ended already, and so is left out of the next batch.</summary>
+    /// <summary>Whether the request has ended already or is withdrawn, and so is left out of the next batch.</summary>
     bool HasEnded { get; }
 
     /// <summary>Whether the request is in a batch that was sent. Until then it was certainly not executed.</summary>

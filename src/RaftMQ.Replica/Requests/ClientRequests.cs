@@ -215,6 +215,9 @@ internal sealed class ClientRequests(
             case OperationStage.Reading:
                 Refuse(operation, reads.HasIndex(operation) ? RequestOutcome.NotReady : RequestOutcome.NoLeader);
                 break;
+            case OperationStage.Waiting when operation.IsBehindLostPublish:
+                GiveUp(operation, RequestOutcome.NotReady);
+                break;
             case OperationStage.Waiting when batches.IsSlowedDown(operation):
                 operation.BeginWait(context, deadlines);
                 break;

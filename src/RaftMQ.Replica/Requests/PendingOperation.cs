@@ -34,6 +34,11 @@ public sealed class PendingOperation(QueueRequest request) : PendingRequest<Oper
 
     public override bool HasEnded => Stage == OperationStage.Done;
 
+    /// <summary>Whether the request is a settlement that must not be sent, because a publish before it is lost.</summary>
+    internal bool IsBehindLostPublish => Stage == OperationStage.Waiting && request.Behind is { HasLostPublish: true };
+
+    bool IBatchedRequest.HasEnded => HasEnded || IsBehindLostPublish;
+
     internal OperationStage Stage { get; set; }
 
     /// <summary>
@@ -110,6 +115,10 @@ public sealed class PendingOperation(QueueRequest request) : PendingRequest<Oper
         if (result.Outcome is RequestOutcome.Overloaded or RequestOutcome.DiskFull)
         {
             request.Fence?.Break();
+        }
+        else if (result.Outcome != RequestOutcome.Replied)
+        {
+            request.Fence?.HasLostPublish = true;
         }
 
         (Stage, Received, _result) = (OperationStage.Done, [], result);

@@ -19,6 +19,12 @@ public sealed class PublishFence(uint epoch, uint id = 0)
     /// <summary>Whether a publish was refused, so that all later publishes are refused, too.</summary>
     public bool IsBroken => _isBroken;
 
+    /// <summary>
+    /// Whether the node has given up a publish, for example for lack of a leader. The engine may never see that publish, so the
+    /// node itself must stop the settlements behind it. Only the replica uses this property.
+    /// </summary>
+    internal bool HasLostPublish { get; set; }
+
     /// <summary>Called when one of the publishes was refused, and will be retried.</summary>
     public void Break() => _isBroken = true;
 }

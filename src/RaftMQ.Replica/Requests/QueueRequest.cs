@@ -25,6 +25,9 @@ public readonly record struct QueueRequest
     /// <summary>The earlier publishes that the request must not overtake; null for none.</summary>
     public PublishFence? Fence { get; init; }
 
+    /// <summary>For a settlement: the publishes that must take effect before it; null for none.</summary>
+    internal PublishFence? Behind { get; private init; }
+
     /// <summary>The space that the node has reserved for the request in advance, if any. The replica does not use it.</summary>
     public IDisposable? Reservation { get; init; }
 
@@ -98,6 +101,7 @@ public readonly record struct QueueRequest
         {
             Encoded = Request.Encode(operation, key.Span, behind?.Epoch, behind?.Id ?? 0),
             Kind = operation.Kind,
+            Behind = behind,
             Client = new RequestClient(operation.ChargedVirtualHost, null),
             Messages = operation switch
             {

@@ -1,4 +1,6 @@
 using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Messages;
+using RaftMQ.Queues.Operations;
 using RaftMQ.Replica.Peers;
 using RaftMQ.Replica.Requests;
 
@@ -33,5 +35,27 @@ public sealed class PublishFenceTests
         cluster.Until(() => last.HasEnded);
 
         last.Result.Outcome.ShouldBe(outcome);
+    }
+
+    [Fact]
+    public void A_settlement_is_not_sent_after_the_node_has_given_up_the_publish_before_it()
+    {
+        var cluster = new TestCluster(seed: 1, nodes: 3);
+        cluster.StartAndElect();
+        TestNode follower = cluster.Follower;
+        cluster.Isolate(follower.Id);
+        cluster.Until(() => follower.Replica.Core.Leader is null);
+        var fence = new PublishFence(0, id: 1);
+        PendingOperation result = follower.Submit(Ask.Publish("orders", "m"u8) with { Fence = fence });
+        long began = cluster.NowMs;
+        cluster.Until(() => cluster.NowMs >= began + 4_000);
+        PendingOperation acknowledgement =
+            follower.Submit(QueueRequest.Of(new Settle(1, SettleOutcome.Accept, ReceiptList.Of([new(1, 1)])), behind: fence));
+
+        cluster.Until(() => result.HasEnded);
+        cluster.Heal();
+        cluster.Until(() => acknowledgement.HasEnded);
+
+        (result.Result.Outcome, acknowledgement.Result.Outcome).ShouldBe((RequestOutcome.NoLeader, RequestOutcome.NotReady));
     }
 }
