@@ -62,8 +62,15 @@ public abstract class ClientConnection : IConnectedClient, IMeteredClient, IDisp
 
     public bool IsEvicted => Memory.Level == MemoryLevel.Evicted;
 
-    /// <inheritdoc/>
-    public bool WaitsForClient => Volatile.Read(ref _waitsForNode) == 0 || !Outbox.HasSpace;
+    /// <summary>
+    /// Whether the next step is the client's. A client with paused publishes waits for their confirms. Behind a full outbox, the
+    /// node reads nothing, so the client can only help by reading.
+    /// </summary>
+    public bool IsClientsTurn =>
+        Outbox.HasSpace ? Volatile.Read(ref _waitsForNode) == 0 && Memory.BytesOf(MemoryUse.Paused) == 0 : Outbox.IsBlocked;
+
+    /// <summary>A consumer that is silent while it works on its messages owes the node no bytes.</summary>
+    bool IMeteredClient.WaitsForClient => IsClientsTurn && (Outbox.IsBlocked || Memory.BytesOf(MemoryUse.Incoming) > 0);
 
     /// <inheritdoc/>
     public long TransferredBytes => Input.PayloadBytes + Outbox.SentBytes;

@@ -20,12 +20,14 @@ public sealed class ConnectionTimers : IAsyncDisposable
 
     /// <summary>
     /// Aborts the connection if the client sends nothing for more than <paramref name="maxSilentTicks"/>. A tick in which the
-    /// client waits for the node does not count: many clients cannot send while they wait.
+    /// client waits for the node does not count: many clients cannot send while they wait. While a full outbox stops the
+    /// reader, a client shows that it is alive by reading.
     /// </summary>
     /// <param name="heartbeat">Is sent to the client at each tick, unless it is empty.</param>
     public void KeepAlive(TimeSpan tick, int maxSilentTicks, ReadOnlyMemory<byte> heartbeat, string reasonOfAbort)
     {
         int reads = _connection.Input.Reads;
+        long sentBytes = _connection.Outbox.SentBytes;
         int silentTicks = 0;
         _loops.Add(RepeatAsync(tick, () =>
         {
@@ -34,9 +36,12 @@ public sealed class ConnectionTimers : IAsyncDisposable
                 _connection.Outbox.Send(heartbeat);
             }
 
-            bool isAwaited = _connection.WaitsForClient && !_connection.Input.WaitsForMemory;
-            silentTicks = isAwaited && reads == _connection.Input.Reads ? silentTicks + 1 : 0;
+            bool isAwaited = _connection.IsClientsTurn && !_connection.Input.WaitsForMemory;
+            bool isAlive = reads != _connection.Input.Reads
+                || (!_connection.Outbox.HasSpace && sentBytes != _connection.Outbox.SentBytes);
+            silentTicks = isAwaited && !isAlive ? silentTicks + 1 : 0;
             reads = _connection.Input.Reads;
+            sentBytes = _connection.Outbox.SentBytes;
             if (silentTicks > maxSilentTicks)
             {
                 _connection.Abort(reasonOfAbort);

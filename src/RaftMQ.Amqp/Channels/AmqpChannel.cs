@@ -28,7 +28,7 @@ internal sealed class AmqpChannel : IDisposable
         Session = connection.Session;
         _ownMemory = connection.Memory.Reserve(MemoryUse.Fixed);
         _ownMemory.Add(ChannelBytes);
-        Unsettled = new UnsettledMessages(connection.Memory, connection.Clock);
+        Unsettled = new UnsettledMessages(connection.Memory, Session);
         Settlements = Session.Consumers.CreateSettlements();
         AutoAcks = new AutoAcks(Settlements);
         Replies = new DirectReplies(this);
@@ -402,7 +402,7 @@ internal sealed class AmqpChannel : IDisposable
         if (Settlements.MustWait)
         {
             await SendCollectedAsync();
-            await Session.PauseReadingUntilAsync(() => !Settlements.MustWait);
+            await Session.PauseUntilAsync(() => !Settlements.MustWait);
         }
 
         bool isMultiple = method != AmqpMethod.BasicReject && (flags & 1) != 0;

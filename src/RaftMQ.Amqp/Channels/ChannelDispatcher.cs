@@ -113,7 +113,7 @@ internal sealed class ChannelDispatcher(AmqpConnection connection) : IDisposable
 
         if (!HasSpace)
         {
-            await connection.Session.PauseReadingUntilAsync(() => HasSpace || _failure is not null, NextProgressAsync);
+            await connection.Session.PauseUntilAsync(() => HasSpace || _failure is not null, NextProgressAsync);
         }
 
         _failure?.Throw();
@@ -125,7 +125,7 @@ internal sealed class ChannelDispatcher(AmqpConnection connection) : IDisposable
     public async Task DrainAsync()
     {
         SendCollected();
-        await connection.Session.PauseReadingUntilAsync(() => _busyCount == 0 || _failure is not null, NextProgressAsync);
+        await connection.Session.PauseUntilAsync(() => _busyCount == 0 || _failure is not null, NextProgressAsync);
         await (connection.HasEnded || _failure is not null ? Task.CompletedTask : WhenIdleAsync());
         _failure?.Throw();
     }

@@ -10,12 +10,15 @@ internal sealed class ChannelTransaction(AmqpChannel channel) : IDisposable
     /// The memory overhead of one published message: its slot in a list that grows by doubling, and the headers of its arrays.
     /// </summary>
     private const int PublishBytes = 384;
-    private const int SettlementBytes = 96;
+    private const int SettlementBytes = 48;
 
     private readonly List<NewMessage> _publishes = [];
     private readonly List<(SettleOutcome Outcome, UnsettledMessage Message)> _settled = [];
 
     private Reservation? _memory;
+
+    /// <summary>Settled delivery tags count like unsettled ones. With a loan, they could grow without a bound.</summary>
+    private Reservation? _tagMemory;
     private long _bytes;
 
     /// <summary>Whether the client has sent <c>tx.select</c>.</summary>
@@ -38,7 +41,7 @@ internal sealed class ChannelTransaction(AmqpChannel channel) : IDisposable
 
     public void Add(SettleOutcome outcome, List<UnsettledMessage> messages)
     {
-        _memory!.Add((long)messages.Count * SettlementBytes);
+        _tagMemory!.Resize((long)_settled.EnsureCapacity(_settled.Count + messages.Count) * SettlementBytes);
         _settled.AddRange(messages.Select(message => (outcome, message)));
     }
 
@@ -53,6 +56,7 @@ internal sealed class ChannelTransaction(AmqpChannel channel) : IDisposable
         {
             case AmqpMethod.TxSelect:
                 _memory ??= channel.Connection.Memory.Reserve(MemoryUse.Incoming);
+                _tagMemory ??= channel.Connection.Memory.Reserve(MemoryUse.Buffered);
                 channel.Reply(AmqpMethod.TxSelectOk);
                 break;
             case AmqpMethod.TxCommit:
@@ -69,11 +73,17 @@ internal sealed class ChannelTransaction(AmqpChannel channel) : IDisposable
     /// <summary>Discards the published messages, and makes the settled messages unsettled again.</summary>
     public void Rollback()
     {
+        // The tags must not count twice, because that could evict the connection.
+        _tagMemory?.Resize(0);
         channel.Unsettled.Return(_settled.Select(settled => settled.Message));
         Clear();
     }
 
-    public void Dispose() => _memory?.Dispose();
+    public void Dispose()
+    {
+        _memory?.Dispose();
+        _tagMemory?.Dispose();
+    }
 
     /// <summary>The engine does not track the messages of streams, so they are left out.</summary>
     private static SettledReceipts[] ByQueue(IEnumerable<(SettleOutcome Outcome, UnsettledMessage Message)> messages) =>
@@ -154,6 +164,7 @@ internal sealed class ChannelTransaction(AmqpChannel channel) : IDisposable
     private void Clear()
     {
         _memory?.Resize(0);
+        _tagMemory?.Resize(0);
         _bytes = 0;
         _publishes.Clear();
         _settled.Clear();

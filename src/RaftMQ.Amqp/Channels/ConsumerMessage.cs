@@ -27,7 +27,7 @@ internal sealed class ConsumerMessage(IRecipient recipient, in Delivery delivery
         recipient.Channel.Settlements.Send();
     }
 
-    /// <summary>Writes the method and the header, unless the message has left the queue.</summary>
+    /// <summary>Writes the method and the header, unless the message has left the queue or the channel has ended.</summary>
     /// <returns>Whether the body must follow.</returns>
     public bool WriteHead(FrameWriter frames)
     {
@@ -42,14 +42,15 @@ internal sealed class ConsumerMessage(IRecipient recipient, in Delivery delivery
             return false;
         }
 
+        if (recipient.NeedsNoAck && !recipient.Channel.AutoAcks.TryAdd(Receipt))
+        {
+            ReturnUnseen();
+            return false;
+        }
+
         MessageContent content = Content;
         int tagAt = recipient.Frames.WriteHead(frames, new(Delivery, content));
         frames.SetLongLong(tagAt, recipient.NextDeliveryTag(Delivery));
-        if (recipient.NeedsNoAck)
-        {
-            recipient.Channel.AutoAcks.Add(Receipt);
-        }
-
         recipient.Channel.Connection.Traffic.OnDelivered();
         MessageSpans.RecordDelivery(recipient.Queue, content, "amqp");
         return true;
@@ -99,12 +100,19 @@ internal sealed class AutoAcks(Settlements settlements)
 {
     private readonly Lock _gate = new();
     private readonly Queue<DeliveryReceipt> _begun = new();
+    private bool _hasEnded;
 
-    public void Add(in DeliveryReceipt receipt)
+    /// <returns>False after <see cref="AcceptAll"/>. The message must not be sent, because it may be requeued already.</returns>
+    public bool TryAdd(in DeliveryReceipt receipt)
     {
         lock (_gate)
         {
-            _begun.Enqueue(receipt);
+            if (!_hasEnded)
+            {
+                _begun.Enqueue(receipt);
+            }
+
+            return !_hasEnded;
         }
     }
 
@@ -124,6 +132,7 @@ internal sealed class AutoAcks(Settlements settlements)
     {
         lock (_gate)
         {
+            _hasEnded = true;
             while (_begun.TryDequeue(out DeliveryReceipt receipt))
             {
                 settlements.Add(receipt, SettleOutcome.Accept);

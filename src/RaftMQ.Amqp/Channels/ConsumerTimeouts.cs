@@ -25,17 +25,15 @@ internal sealed class ConsumerTimeouts(AmqpConnection connection)
             return Task.CompletedTask;
         }
 
-        // While the node does not execute the client's frames, acknowledgements may wait among them. So the age of a message
-        // counts only from the end of that pause.
-        long readSinceMs = connection.Session.LastUnreadMs;
+        // While the node does not execute the client's frames, acknowledgements may wait among them. That time does not count.
+        long nowMs = connection.Session.ClientTimeMs;
         List<(ushort Channel, uint Queue, long AgeMs)> oldest = [];
         int messages = 0;
         foreach (AmqpChannel channel in connection.Channels.Open)
         {
             channel.GrantWithheldPrefetch();
             messages += channel.Unsettled.Count;
-            oldest.AddRange(channel.Unsettled.OldestOfEachQueue()
-                .Select(each => (channel.Number, each.Key, connection.Clock.NowMs() - Math.Max(each.Value, readSinceMs))));
+            oldest.AddRange(channel.Unsettled.OldestOfEachQueue().Select(each => (channel.Number, each.Key, nowMs - each.Value)));
         }
 
         _skippedChecks = messages / MessagesPerSkippedCheck;

@@ -126,7 +126,8 @@ internal sealed class PublishMethods : IPublishListener, IDisposable
     /// <summary>Frees the memory of the current message.</summary>
     public void DropMessage()
     {
-        _channel.Connection.Input.Announce(0);
+        _channel.Connection.Input.OnMessageEnded(_size);
+        _size = 0;
         _properties = default;
         _largeProperties.Clear();
         _body.Clear();
@@ -323,7 +324,7 @@ internal sealed class PublishMethods : IPublishListener, IDisposable
         ReadOnlySpan<byte> properties = header.Span[PropertiesAt..];
         _properties = properties.Length <= HeadBytes - _headBytes ? Keep(properties) : KeepLarge(properties);
         _size = (int)size;
-        _channel.Connection.Input.Announce(_size);
+        _channel.Connection.Input.OnMessageBegun(_size);
         _next = FrameType.Body;
     }
 

@@ -9,7 +9,7 @@ namespace RaftMQ.Amqp.Channels;
 /// Counts the memory of the table. No other limit bounds the table, because a delivery tag stays here even after its queue is
 /// deleted.
 /// </param>
-internal sealed class UnsettledMessages(ByteBudget.Holder memory, TimeProvider clock) : IDisposable
+internal sealed class UnsettledMessages(ByteBudget.Holder memory, ConnectedSession session) : IDisposable
 {
     /// <summary>The memory of one entry of the table: 40 bytes of value, and its key, hash, link and bucket.</summary>
     private const int PlaceBytes = 60;
@@ -68,7 +68,7 @@ internal sealed class UnsettledMessages(ByteBudget.Holder memory, TimeProvider c
         lock (_gate)
         {
             _last++;
-            _byTag.Add(_last, new UnsettledMessage(_last, receipt, clock.NowMs()));
+            _byTag.Add(_last, new UnsettledMessage(_last, receipt, session.ClientTimeMs));
             CountCapacity();
             return _last;
         }
@@ -165,7 +165,7 @@ internal sealed class UnsettledMessages(ByteBudget.Holder memory, TimeProvider c
 }
 
 /// <summary>A message that the client has received and not settled.</summary>
-/// <param name="SentMs">The <see cref="Clocks.NowMs"/> at which the message was sent.</param>
+/// <param name="SentMs">The <see cref="ConnectedSession.ClientTimeMs"/> at which the message was sent.</param>
 internal readonly record struct UnsettledMessage(ulong Tag, DeliveryReceipt Receipt, long SentMs)
 {
     public uint Queue => Receipt.Queue;

@@ -51,8 +51,13 @@ public sealed partial class Backpressure(ILogger logger, TimeProvider clock)
     {
         lock (_gate)
         {
-            _blocked[connection] = (shortage, clock.NowMs());
-            TryLog(TextOfBlock(shortage));
+            // The first shortage of a connection is kept, unless it would hide an outage.
+            if (!_blocked.TryGetValue(connection, out (string Shortage, long) first)
+                || (IsOutage(shortage) && !IsOutage(first.Shortage)))
+            {
+                _blocked[connection] = (shortage, clock.NowMs());
+                TryLog(TextOfBlock(shortage));
+            }
         }
     }
 

@@ -35,6 +35,10 @@ internal sealed class PublishPause(ConnectedSession session)
     private readonly Lock _gate = new();
     private int _blocked;
 
+    /// <summary>The length of all pauses up to <see cref="_pausedUntilMs"/>. Overlapping pauses of channels count once.</summary>
+    private long _pausedMs;
+    private long _pausedUntilMs = long.MinValue;
+
     /// <summary>
     /// The last known <see cref="VirtualHostInfo.Epoch"/>. The epoch of the virtual host is sent with each publish. A publish
     /// with a stale epoch is refused, and is then retried with the current epoch.
@@ -42,10 +46,10 @@ internal sealed class PublishPause(ConnectedSession session)
     public uint Epoch { get; set; }
 
     /// <summary>
-    /// The last time at which the node did not read the client's socket because of a pause, on the clock of
-    /// <see cref="Clocks.NowMs"/>.
+    /// A clock that stands still while the node executes no frames of the client because of a pause, in milliseconds. It measures
+    /// the time that may count against the client.
     /// </summary>
-    public long LastUnreadMs { get; private set; }
+    public long ClientTimeMs => session.Clock.NowMs() - Volatile.Read(ref _pausedMs);
 
     /// <summary>Whether the node ran out of memory for paused messages. The paused messages are then dropped.</summary>
     public bool HasOverflowed => Memory.Level == MemoryLevel.Evicted;
@@ -82,9 +86,9 @@ internal sealed class PublishPause(ConnectedSession session)
     {
         lock (_gate)
         {
+            session.Broker.Backpressure.OnBlocked(this, shortage);
             if (++_blocked == 1)
             {
-                session.Broker.Backpressure.OnBlocked(this, shortage);
                 session.Client.OnBlocked(shortage == IncomingMemory
                     ? $"low on {shortage}; wait until other clients have sent their messages"
                     : $"low on {shortage}; empty some queues, or lower the retention of streams");
@@ -106,13 +110,13 @@ internal sealed class PublishPause(ConnectedSession session)
 
     /// <summary>
     /// Backpressure: waits while the node executes no further frame of the client. This time does not count against the client
-    /// (<see cref="LastUnreadMs"/>).
+    /// (<see cref="ClientTimeMs"/>).
     /// </summary>
     /// <param name="isOver">Is checked once in each <see cref="Tick"/>.</param>
     /// <param name="whenChanged">Returns a task after which <paramref name="isOver"/> is checked at once.</param>
     /// <returns>False if the client has disconnected or is evicted. The caller must then go on to the end of the connection, so
     /// that the client's consumers end and its memory is freed.</returns>
-    public async ValueTask<bool> PauseReadingUntilAsync(Func<bool> isOver, Func<Task>? whenChanged = null)
+    public async ValueTask<bool> PauseUntilAsync(Func<bool> isOver, Func<Task>? whenChanged = null)
     {
         for (Task? changed = whenChanged?.Invoke(); !isOver(); changed = whenChanged?.Invoke())
         {
@@ -121,16 +125,17 @@ internal sealed class PublishPause(ConnectedSession session)
                 return false;
             }
 
+            long beganMs = session.Clock.NowMs();
             await (changed?.WaitAsync(Tick, session.Clock) ?? Task.Delay(Tick, session.Clock))
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            LastUnreadMs = session.Clock.NowMs();
+            CountPause(beganMs);
         }
 
         return true;
     }
 
-    /// <summary>Pauses reading until a task has completed.</summary>
-    public ValueTask<bool> PauseReadingUntilAsync(Task task) => PauseReadingUntilAsync(() => task.IsCompleted, () => task);
+    /// <summary>Pauses the client until a task has completed.</summary>
+    public ValueTask<bool> PauseUntilAsync(Task task) => PauseUntilAsync(() => task.IsCompleted, () => task);
 
     /// <summary>
     /// Pauses reading until a reservation is granted, or the client has disconnected. After one <see cref="Tick"/>, the client is
@@ -142,7 +147,7 @@ internal sealed class PublishPause(ConnectedSession session)
         if (!reserved.IsCompleted)
         {
             Block(IncomingMemory);
-            await PauseReadingUntilAsync(reserved);
+            await PauseUntilAsync(reserved);
             Unblock();
         }
     }
@@ -167,7 +172,7 @@ internal sealed class PublishPause(ConnectedSession session)
     /// Submits a transaction, and retries it until the broker has space. Its channel is paused meanwhile.
     /// </summary>
     /// <param name="submit">Makes one attempt.</param>
-    /// <param name="bytes">The size of the messages of the transaction.</param>
+    /// <param name="bytes">The size of the messages of the transaction; 0 if it only settles, and so needs no space.</param>
     /// <exception cref="OperationCanceledException">The client has disconnected. Nothing was committed.</exception>
     public async ValueTask<OperationResult> CommitAsync(Func<ValueTask<OperationResult>> submit, long bytes)
     {
@@ -182,8 +187,9 @@ internal sealed class PublishPause(ConnectedSession session)
         {
             for (int backoffMs = 0; ShortageOf(result.Outcome, result.Reply) is not null; backoffMs = NextBackoffMs(backoffMs))
             {
-                result = await WaitForSpaceAsync(bytes, backoffMs, PauseReadingUntilAsync) ? await submit()
-                    : throw new OperationCanceledException();
+                bool goesOn = bytes == 0 ? await session.WaitToRetryAsync(NextBackoffMs(backoffMs))
+                    : await WaitForSpaceAsync(bytes, backoffMs, PauseUntilAsync);
+                result = goesOn ? await submit() : throw new OperationCanceledException();
             }
 
             return result;
@@ -191,6 +197,16 @@ internal sealed class PublishPause(ConnectedSession session)
         finally
         {
             Unblock();
+        }
+    }
+
+    private void CountPause(long beganMs)
+    {
+        lock (_gate)
+        {
+            long nowMs = session.Clock.NowMs();
+            _pausedMs += nowMs - Math.Max(beganMs, _pausedUntilMs);
+            _pausedUntilMs = nowMs;
         }
     }
 

@@ -139,7 +139,7 @@ public sealed partial class Publisher
             _pause.Block(PublishPause.FullBuffer);
         }
 
-        bool isOver = await _pause.PauseReadingUntilAsync(() => !MustWait, NextProgressAsync);
+        bool isOver = await _pause.PauseUntilAsync(() => !MustWait, NextProgressAsync);
         if (isFull)
         {
             _pause.Unblock();
@@ -163,7 +163,7 @@ public sealed partial class Publisher
             await progress.WaitAsync(PublishPause.Tick, _session.Clock).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
-        bool isFlushed = IsIdle || await _pause.PauseReadingUntilAsync(() => IsIdle, NextProgressAsync);
+        bool isFlushed = IsIdle || await _pause.PauseUntilAsync(() => IsIdle, NextProgressAsync);
         if (!_pause.HasOverflowed)
         {
             await _session.FlushAsync(_settlements.Sent);

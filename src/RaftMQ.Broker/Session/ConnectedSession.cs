@@ -45,8 +45,8 @@ public sealed class ConnectedSession : BrokerSession, IHoldingSession
     /// </summary>
     public bool IsCutOff => _permit is { HasEnded: true };
 
-    /// <inheritdoc cref="PublishPause.LastUnreadMs"/>
-    public long LastUnreadMs => _pause.LastUnreadMs;
+    /// <inheritdoc cref="PublishPause.ClientTimeMs"/>
+    public long ClientTimeMs => _pause.ClientTimeMs;
 
     internal IConnectedClient Client { get; }
 
@@ -107,9 +107,9 @@ public sealed class ConnectedSession : BrokerSession, IHoldingSession
     public Publisher CreatePublisher(IPublishListener listener, Settlements settlements) =>
         new(this, _pause, listener, settlements);
 
-    /// <inheritdoc cref="PublishPause.PauseReadingUntilAsync(Func{bool}, Func{Task})"/>
-    public ValueTask<bool> PauseReadingUntilAsync(Func<bool> isOver, Func<Task>? whenChanged = null) =>
-        _pause.PauseReadingUntilAsync(isOver, whenChanged);
+    /// <inheritdoc cref="PublishPause.PauseUntilAsync(Func{bool}, Func{Task})"/>
+    public ValueTask<bool> PauseUntilAsync(Func<bool> isOver, Func<Task>? whenChanged = null) =>
+        _pause.PauseUntilAsync(isOver, whenChanged);
 
     /// <inheritdoc cref="PublishPause.WaitForMemoryAsync"/>
     public ValueTask WaitForMemoryAsync(Task reserved) => _pause.WaitForMemoryAsync(reserved);
@@ -184,7 +184,7 @@ public sealed class ConnectedSession : BrokerSession, IHoldingSession
 
     /// <summary>A refusal would cost the client its connection, so the session repeats the request.</summary>
     internal override ValueTask<bool> WaitToRetryAsync(int backoffMs) =>
-        _pause.PauseReadingUntilAsync(Task.Delay(TimeSpan.FromMilliseconds(backoffMs), Clock));
+        _pause.PauseUntilAsync(Task.Delay(TimeSpan.FromMilliseconds(backoffMs), Clock));
 
     internal override QueueRequest Encode<T>(in T operation, byte[]? storedKey = null)
     {

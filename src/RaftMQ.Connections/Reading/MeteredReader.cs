@@ -17,6 +17,9 @@ public sealed class MeteredReader(PipeReader input, ClientConnection connection)
     private long _partialBytes;
     private long _incomingBytesAtRead;
 
+    /// <summary>The sizes of all incomplete messages. The frames of several channels may be interleaved.</summary>
+    private long _announcedBytes;
+
     /// <summary>The number of reads so far. The number rises while the client is alive.</summary>
     public int Reads => _reads;
 
@@ -41,6 +44,7 @@ public sealed class MeteredReader(PipeReader input, ClientConnection connection)
     {
         ReadResult read = await input.ReadAsync();
         _reads++;
+        _memory.AnnouncedBytes = Volatile.Read(ref _announcedBytes);
 
         // The handshake has only small frames. The size of the deposit does not matter: what is kept counts at the next read.
         if (connection.Session is not null
@@ -53,8 +57,11 @@ public sealed class MeteredReader(PipeReader input, ClientConnection connection)
         return read;
     }
 
-    /// <summary>Sets the <see cref="Reservation.AnnouncedBytes"/> at the head of a message, and to 0 at its end.</summary>
-    public void Announce(long bytes) => _memory.AnnouncedBytes = bytes;
+    /// <summary>Adds the size of a message to the <see cref="Reservation.AnnouncedBytes"/>. Thread-safe.</summary>
+    public void OnMessageBegun(int bytes) => Interlocked.Add(ref _announcedBytes, bytes);
+
+    /// <summary>Undoes <see cref="OnMessageBegun"/>, when the message is complete or dropped. Thread-safe.</summary>
+    public void OnMessageEnded(int bytes) => Interlocked.Add(ref _announcedBytes, -bytes);
 
     /// <summary>Counts the payload of a handled frame as progress of the client.</summary>
     public void OnFrame(int payloadBytes) => _handledBytes += payloadBytes;
