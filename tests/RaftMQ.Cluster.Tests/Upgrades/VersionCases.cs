@@ -65,6 +65,7 @@ internal sealed class VersionCases(ServeCluster cluster, StateHashes hashes)
         await RouteCopiesByHeadersAsync(new HostClient(cluster, node, "headers"));
         await DeletePolicyOfDeletedExchangeAsync(new HostClient(cluster, node, "cleanup"));
         await RetryPublishAtEachVoterAsync($"retry-{++_retries}");
+        await DeclareWithInvalidOwnArgumentAsync($"idle-{_retries}");
         await LogInAtEachVoterAsync(new HostClient(cluster, node, "cleanup"), $"reader-{_retries}");
     }
 
@@ -111,6 +112,21 @@ internal sealed class VersionCases(ServeCluster cluster, StateHashes hashes)
         for (int node = 1; node <= Voters; node++)
         {
             await new HostClient(cluster, node, "cleanup").SendAsync("POST queues/inbox/messages", message, key: key);
+        }
+    }
+
+    /// <summary>Only a new node accepts such a declaration. An old node must then ignore the argument, too.</summary>
+    private async Task DeclareWithInvalidOwnArgumentAsync(string queue)
+    {
+        HostClient[] voters = [.. Enumerable.Range(1, Voters).Select(node => new HostClient(cluster, node, "cleanup"))];
+        if (voters.Where((_, at) => cluster.MachineOf(at + 1).Program == ProgramUnderTest.Assembly).ToArray() is [var accepts, ..])
+        {
+            var arguments = new Dictionary<string, object> { ["x-retry-delay"] = "soon" };
+            await accepts.SendAsync($"PUT /api/queues/cleanup/{queue}", new { durable = true, arguments });
+            string?[] settings = await Task.WhenAll(
+                voters.Select(async voter => (await voter.SendAsync($"GET queues/{queue}"))["settings"]?.ToJsonString()));
+            settings.Distinct().ShouldHaveSingleItem().ShouldNotBeNull();
+            await hashes.UntilComparedAsync();
         }
     }
 
