@@ -6,6 +6,9 @@ namespace RaftMQ.Queues;
 /// </summary>
 public sealed partial class QueueEngine
 {
+    /// <summary>The size up to which <see cref="ResultOfRepetition"/> compares a request, in bytes.</summary>
+    internal const int MaxRepetitionBytes = 1_024;
+
     private EngineState _state;
     private RequestScope _scope;
     private RequestRules _rules;
@@ -267,6 +270,21 @@ public sealed partial class QueueEngine
     /// expired. After each entry, a node checks this for its long polls.
     /// </summary>
     public bool CanReceiveFrom(QueueName name) => HasMessagesToReceive(_state.Queues.Find(name));
+
+    /// <summary>
+    /// The result of a request that declares a queue, an exchange or a binding that exists as declared. Such a request changes
+    /// nothing, so a linearizable read can serve it (docs/decisions/0077).
+    /// </summary>
+    /// <param name="request">An encoded request without a key.</param>
+    /// <returns>Null for any other request. Also null for a large one, because only the work of a log entry is limited.</returns>
+    public RequestResult? ResultOfRepetition(ReadOnlyMemory<byte> request) =>
+        request.Length > MaxRepetitionBytes ? null : Request.Decode(request) switch
+        {
+            DeclareQueue declare => _rules.Queues.ResultOfRepetition(declare),
+            DeclareExchange declare => _rules.Topology.ResultOfRepetition(declare),
+            Bind bind => _rules.Topology.ResultOfRepetition(bind),
+            _ => null,
+        };
 
     /// <summary>Whether the queue with this id has messages for a receive request. These messages may have expired.</summary>
     public bool CanReceiveFrom(uint id) => HasMessagesToReceive(_state.Queues.Find(id));

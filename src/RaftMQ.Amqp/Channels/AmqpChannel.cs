@@ -359,7 +359,8 @@ internal sealed class AmqpChannel : IDisposable
             await WhenGetWrittenAsync();
         }
 
-        if (!await _publishes.Publisher.FlushAsync())
+        // An acknowledgement shares its log entry with the next get.
+        if (!await _publishes.Publisher.FlushAsync(method == AmqpMethod.BasicGet ? MaxLingering : 0))
         {
             throw Connection.IsEvicted ? Refusals.Of(Connection.Memory)
                 : new OperationCanceledException("the client has disconnected while its publishes were paused");

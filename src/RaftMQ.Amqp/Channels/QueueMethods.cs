@@ -59,6 +59,8 @@ internal sealed class QueueMethods(AmqpChannel channel, ExchangeMethods exchange
         bool isPseudoQueue = name.ToString().StartsWith(DirectReplies.QueueName, StringComparison.Ordinal);
         if (!isPassive && !isPseudoQueue)
         {
+            // The counts in the reply must show the earlier acknowledgements, also if the declaration needs no log entry.
+            await channel.Settlements.FlushAsync();
             await CreateAsync(name, isServerNamed: given.IsEmpty, flags, arguments);
         }
 
@@ -70,7 +72,7 @@ internal sealed class QueueMethods(AmqpChannel channel, ExchangeMethods exchange
         // The declaration has succeeded, even if the queue has expired or was deleted after the declaration.
         QueueInfo? queue = isPseudoQueue ? null
             : isPassive ? await RequireAsync(name, isProbe: true)
-            : await Session.Queues.FindAsync(name);
+            : await Session.Queues.FindDeclaredAsync(name);
         _last = name;
         channel.Connection.Counters.Add(ClientEvent.QueueDeclaration);
         if ((flags & NoWait) == 0)

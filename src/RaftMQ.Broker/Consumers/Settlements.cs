@@ -52,6 +52,9 @@ public sealed class Settlements
     public Task StopLingeringAsync() =>
         _lingering is { Count: > 0, Done: var done } ? _session.FlushAsync(done) : Task.CompletedTask;
 
+    /// <summary>Completes when all submitted settlements are applied, so that a read shows their effects.</summary>
+    public Task FlushAsync() => _session.FlushAsync(_lingering.Done);
+
     /// <summary>
     /// Backpressure: whether the next settlement must wait, because the node has no space for the client's earlier requests.
     /// Otherwise their retries would fill the memory of the connection, and it would be closed.

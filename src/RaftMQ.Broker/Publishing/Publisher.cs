@@ -153,10 +153,11 @@ public sealed partial class Publisher
     }
 
     /// <summary>Submits what is collected, and completes when all messages have results and all settlements are sent.</summary>
+    /// <param name="maxLingering">See <see cref="Settlements.Send(int)"/>.</param>
     /// <returns>False if the client is evicted, or has disconnected during a pause. Its messages go on without it.</returns>
-    public async ValueTask<bool> FlushAsync()
+    public async ValueTask<bool> FlushAsync(int maxLingering = 0)
     {
-        await SendAsync();
+        await SendAsync(maxLingering);
         bool IsPaused() => _fence.IsBroken || _pause.HasOverflowed;
         for (Task progress = NextProgressAsync(); !IsIdle && !IsPaused(); progress = NextProgressAsync())
         {

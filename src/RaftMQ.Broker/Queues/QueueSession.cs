@@ -116,6 +116,16 @@ public sealed class QueueSession(BrokerSession session)
     /// <summary>The settings and counts of a queue; null if the queue does not exist.</summary>
     public async Task<QueueInfo?> FindAsync(QueueName queue) => (await FindWithStatisticsAsync(queue))?.Queue;
 
+    /// <summary>
+    /// Like <see cref="FindAsync"/>, for a queue that this session has just declared. The node's state is then new enough, so
+    /// the read needs no round trip to the leader.
+    /// </summary>
+    public async Task<QueueInfo?> FindDeclaredAsync(QueueName queue) =>
+        await session.Node.ReadLocalAsync(state => state.FindQueue(queue), session.Aborted) is
+        { Outcome: RequestOutcome.Replied } read
+            ? read.Value
+            : await FindAsync(queue);
+
     /// <summary>A queue and its statistics; null if the queue does not exist.</summary>
     public async Task<QueueWithStatistics?> FindWithStatisticsAsync(QueueName queue)
     {

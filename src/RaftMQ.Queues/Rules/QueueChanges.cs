@@ -35,6 +35,17 @@ internal sealed class QueueChanges(EngineState state, RequestScope scope, QueueR
         return new RequestResult { Declared = new(queue.Id, isNew) };
     }
 
+    /// <summary>
+    /// The result of a declaration that would change nothing; otherwise null. A declaration is also a use of its queue, and
+    /// that matters for a queue that expires or is deleted automatically.
+    /// </summary>
+    public RequestResult? ResultOfRepetition(in DeclareQueue declare) =>
+        state.Queues.Find(declare.Queue) is { Owner: 0, Settings: { AutoDelete: false, ExpiresUnusedMs: 0 } } queue
+        && declare.Owner == 0 && queue.Layers.Declaration.Arguments.Encoded.Length <= QueueEngine.MaxRepetitionBytes
+        && Check(declare, out _).Refusal == Refusal.None
+            ? new RequestResult { Declared = new(queue.Id, IsNew: false) }
+            : null;
+
     public RequestResult Check(QueueName name, uint session) => new()
     {
         Refusal = state.Queues.Find(name) is not { } queue ? Refusal.NoSuchQueue

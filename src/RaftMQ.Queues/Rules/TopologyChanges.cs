@@ -157,6 +157,28 @@ internal sealed class TopologyChanges(EngineState state, RequestScope scope, Que
         return existing is null ? Add(binding) : Change(existing, bind.Removes);
     }
 
+    /// <summary>The result of a declaration that would change nothing; otherwise null.</summary>
+    public RequestResult? ResultOfRepetition(in DeclareExchange declare) =>
+        !declare.Exchange.IsEmpty && state.VirtualHosts.Exists(declare.VirtualHost)
+        && Topology.Find(declare.VirtualHost, declare.Exchange)?.Settings.Matches(declare.Settings) == true
+            ? new RequestResult { Declared = new(0, IsNew: false) }
+            : null;
+
+    /// <summary>The result of adding a binding that exists already; otherwise null.</summary>
+    public RequestResult? ResultOfRepetition(in Bind bind)
+    {
+        Exchange? source = Topology.Find(bind.VirtualHost, bind.Exchange);
+        Exchange? exchange = bind.ToExchange ? Topology.Find(bind.VirtualHost, bind.Target) : null;
+        Queue? queue = bind.ToExchange ? null : state.Queues.Find(new QueueName(bind.Target.Bytes, bind.VirtualHost));
+        if (bind.Removes || source is null || (exchange is null && queue is not { Owner: 0 }))
+        {
+            return null;
+        }
+
+        var wanted = new Binding(0, source, bind.RoutingKey, bind.Arguments) { Queue = queue, Exchange = exchange };
+        return Topology.Find(wanted.Identity) is { } existing ? Change(existing, removes: false) : null;
+    }
+
     private void AddDelayQueue(Exchange exchange)
     {
         var queue = new Queue(

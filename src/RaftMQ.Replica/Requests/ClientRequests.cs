@@ -25,16 +25,16 @@ internal sealed class ClientRequests(
     {
         operation.PollUntilMs = context.NowMs + operation.Request.WaitMs;
         operation.BeginWait(context, deadlines);
-        bool looksEmpty = false;
+        bool looksLikeRead = false;
         if (RefusalOf(operation) is var (outcome, limit))
         {
             Refuse(operation, outcome, limit);
         }
-        else if (operation.Request.ReceivesFrom is { } queue && !context.TryRead(queue, LooksEmpty, out looksEmpty))
+        else if (!context.TryRead(operation, LooksLikeRead, out looksLikeRead))
         {
             Refuse(operation, RequestOutcome.ReadFailed);
         }
-        else if (looksEmpty)
+        else if (looksLikeRead)
         {
             operation.Stage = OperationStage.Reading;
             reads.RequestIndex(operation);
@@ -92,7 +92,11 @@ internal sealed class ClientRequests(
     {
         while (reads.TakeNext() is { } request)
         {
-            if (request is PendingOperation receive)
+            if (request is PendingOperation { Request.IsDeclaration: true } declaration)
+            {
+                ServeDeclaration(declaration);
+            }
+            else if (request is PendingOperation receive)
             {
                 Serve(receive);
             }
@@ -265,6 +269,25 @@ internal sealed class ClientRequests(
         }
     }
 
+    /// <summary>Continues a declaration whose read index is applied. Its object may have been deleted meanwhile.</summary>
+    private void ServeDeclaration(PendingOperation declaration)
+    {
+        if (!context.TryRead(declaration, ResultOfRepetition, out RequestResult? reply))
+        {
+            Refuse(declaration, RequestOutcome.ReadFailed);
+        }
+        else if (reply is { } unchanged)
+        {
+            var result = new OperationResult(RequestOutcome.Replied, context.Core.Leader?.Node);
+            End(declaration, result with { Reply = unchanged, Index = context.Applied.Index.Value });
+        }
+        else
+        {
+            declaration.BeginWait(context, deadlines);
+            batches.Add(declaration);
+        }
+    }
+
     /// <summary>Continues a receive request whose read index is applied, so that the state is recent enough.</summary>
     private void Serve(PendingOperation receive)
     {
@@ -323,6 +346,16 @@ internal sealed class ClientRequests(
         // A repeated request gets its stored result, so it needs no disk space.
         return refusal is null || context.Machine.HasRequestKey(operation.Request.Key.Span) ? null : refusal;
     }
+
+    /// <summary>
+    /// Whether an operation would change nothing in this node's state. That state may be stale, so it only decides what to try
+    /// first: a read or a log entry. So a new object does not pay for both.
+    /// </summary>
+    private static bool LooksLikeRead(QueueEngine queues, PendingOperation operation) =>
+        operation.Request.ReceivesFrom is { } queue ? LooksEmpty(queues, queue) : ResultOfRepetition(queues, operation) is not null;
+
+    private static RequestResult? ResultOfRepetition(QueueEngine queues, PendingOperation operation) =>
+        operation.Request.IsDeclaration ? queues.ResultOfRepetition(operation.Request.Encoded) : null;
 
     /// <summary>
     /// Whether the queue looks empty in this node's state, so that a receive request needs no log entry. Always false for a queue

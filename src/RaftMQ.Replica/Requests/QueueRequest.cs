@@ -55,6 +55,10 @@ public readonly record struct QueueRequest
     /// </summary>
     public QueueName? ReceivesFrom { get; private init; }
 
+    /// <summary>Whether the request needs no log entry if its object exists as declared. A request key must be stored.</summary>
+    public bool IsDeclaration =>
+        Kind is OperationKind.DeclareQueue or OperationKind.DeclareExchange or OperationKind.Bind && Key.IsEmpty;
+
     /// <summary>Whether a receive returns its messages without contents, because the caller loads them when it sends.</summary>
     public bool SkipsContents { get; init; }
 

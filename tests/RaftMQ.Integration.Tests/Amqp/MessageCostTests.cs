@@ -51,6 +51,40 @@ public sealed class MessageCostTests : IDisposable
         costs.ShouldBeWithin(new(Syncs: 1.3, LogBytes: size + 100, AllocatedBytes: 5.9 * size));
     }
 
+    [Fact]
+    public async Task Declarations_of_what_exists_need_no_entry_and_an_acknowledgement_shares_that_of_the_next_get()
+    {
+        await using TestCluster cluster = await TestCluster.StartWithAsync(3, WithoutTimeouts, _folder.FullName);
+        using var client = new RawConnection(cluster);
+        FrameWriter frames = RawClient.WithChannel();
+        AddDeclarations();
+        await client.SendAsync(frames.Written);
+        await client.ReadAsync(AmqpMethod.QueueBindOk);
+        await client.SendAsync(Publishing(size: 1, 2, acknowledges: false));
+        await TestCluster.EventuallyAsync(() => cluster.QueuesOf(1).Status.MessageCount == 2);
+        ConcurrentDictionary<LogIndex, int> entries = WatchEntries(cluster);
+        frames.Clear();
+
+        AddDeclarations();
+        frames.Add(1, AmqpMethod.BasicGet, (ushort)0, "q", (byte)0);
+        await client.SendAsync(frames.Written);
+        await client.ReadAsync(AmqpMethod.BasicGetOk);
+        frames.Clear();
+        frames.Add(1, AmqpMethod.BasicAck, 1UL, (byte)0);
+        frames.Add(1, AmqpMethod.BasicGet, (ushort)0, "q", (byte)0);
+        await client.SendAsync(frames.Written);
+        await client.ReadAsync(AmqpMethod.BasicGetOk);
+
+        entries.Count.ShouldBe(2);
+
+        void AddDeclarations()
+        {
+            frames.Add(1, AmqpMethod.ExchangeDeclare, (ushort)0, "x", "direct", (byte)2, default(FieldTable));
+            frames.Add(1, AmqpMethod.QueueDeclare, (ushort)0, "q", (byte)2, default(FieldTable));
+            frames.Add(1, AmqpMethod.QueueBind, (ushort)0, "q", "x", "key", (byte)0, default(FieldTable));
+        }
+    }
+
     private async Task<Costs> MeasureAsync(int size, int together, int rounds, bool autoAck)
     {
         await using TestCluster cluster = await TestCluster.StartWithAsync(3, WithoutTimeouts, _folder.FullName);

@@ -67,6 +67,7 @@ internal sealed class Comparison
         }
 
         var entry = new CommittedEntry(++_index, NowMs, HistoryStep.Pack(_writer, step.Requests, step.Run, (ulong)number));
+        RequestResult? repetition = step.Requests is [var first, ..] ? _engine.ResultOfRepetition(first) : null;
         _invariants.BeforeEntry(_engine);
         _engine.Apply(entry, _results);
         _invariants.AfterEntry(_engine, entry.Payload, _results, _engine);
@@ -81,6 +82,11 @@ internal sealed class Comparison
         Same("batch", (_results.Run, _results.Batch), (step.Run, (ulong)number));
         Same("attempts to send dead letters", _results.DeadLetters.Count, expected.DeadLetters);
         CompareResults(expected);
+        if (repetition is not null && expected.Requests is [var executed, ..] && !HasKey(entry))
+        {
+            Same("the result of a repeated declaration", repetition, executed);
+        }
+
         CheckReadyQueues();
         CompareState(_engine, message => message);
         ApplyUnpacked(step, expected);
@@ -115,6 +121,12 @@ internal sealed class Comparison
         }
 
         Same("hash of the restored state", _restored.ComputeStateHash(), _engine.ComputeStateHash());
+    }
+
+    private static bool HasKey(in CommittedEntry entry)
+    {
+        Batch.Enumerator requests = Batch.RequestsOf(entry.Payload);
+        return requests.MoveNext() && !requests.Current.Key.IsEmpty;
     }
 
     private static void Same<T>(string what, T actual, T expected)

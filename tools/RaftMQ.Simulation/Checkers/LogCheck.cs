@@ -47,7 +47,8 @@ internal static class LogCheck
             applied => applied.Attempt is null && applied.Identity == identity && IsSame(replay, applied, operation));
         if (applied is null)
         {
-            return CheckReadOfEmptyQueue(replay, operation, request, earlier);
+            return replay.RepetitionOf(operation) == operation.Result.Reply ? StaleRead(operation, earlier)
+                : CheckReadOfEmptyQueue(replay, operation, request, earlier);
         }
 
         applied.Attempt = operation;
@@ -55,8 +56,8 @@ internal static class LogCheck
     }
 
     /// <summary>
-    /// Checks a reply that matches no log entry. This is allowed only for a receive request that returned no message, because a
-    /// node serves such a request with a read and writes no entry.
+    /// Checks a reply that matches no log entry, and is no repeated declaration. This is allowed only for a receive request that
+    /// returned no message, because a node serves such a request with a read and writes no entry.
     /// </summary>
     private static Finding? CheckReadOfEmptyQueue(Replay replay, Operation operation, in QueueRequest request, Operation? earlier)
     {

@@ -18,13 +18,18 @@ internal sealed class Replay
     private readonly List<(ulong Index, string[] Names)> _names = [(0, [])];
     private readonly Dictionary<string, List<(ulong Index, long Messages)>> _forReceives = [];
     private readonly List<(uint Run, ulong Batch)> _cuts = [];
+    private readonly Dictionary<Operation, RequestResult?> _repetitions = [];
     private readonly QueueEngine _engine = new();
     private readonly EngineResults _results = new();
 
     public Replay(History history)
     {
+        var declarations = new Queue<Operation>(history.Operations
+            .Where(operation => operation is { Ending: Ending.Replied, Request.IsDeclaration: true })
+            .OrderBy(operation => operation.Index));
         foreach (CommittedEntry entry in history.Entries)
         {
+            RecordRepetitions(declarations, before: entry.Index);
             _entries.Add(entry.Index, entry);
             _engine.Features = history.FeaturesAt(entry.Index);
             Model.Features = _engine.Features;
@@ -35,6 +40,7 @@ internal sealed class Replay
             }
         }
 
+        RecordRepetitions(declarations, before: ulong.MaxValue);
         Problem = CompareMessages();
     }
 
@@ -64,10 +70,21 @@ internal sealed class Replay
     public long? ForReceivesAt(string queue, ulong index) => !NamesAt(index).Contains(queue) ? null
         : _forReceives[queue].Last(count => count.Index <= index).Messages;
 
+    /// <summary>The result of a declaration in the state at its index; null if it would have changed that state.</summary>
+    public RequestResult? RepetitionOf(Operation declaration) => _repetitions.GetValueOrDefault(declaration);
+
     public ReadOnlyMemory<byte> BodyOf(ModelMessage message)
     {
         ReadOnlyMemory<byte> payload = _entries[message.Id.Entry].Payload;
         return MessageContent.Of(payload.Slice((int)message.Id.Offset, (int)message.Length)).Body;
+    }
+
+    private void RecordRepetitions(Queue<Operation> declarations, ulong before)
+    {
+        while (declarations.TryPeek(out Operation? next) && next.Index < before)
+        {
+            _repetitions[declarations.Dequeue()] = _engine.ResultOfRepetition(next.Request!.Value.Encoded);
+        }
     }
 
     private void Apply(in CommittedEntry entry)

@@ -231,6 +231,22 @@ public sealed class PrefetchAndTimeoutTests : ChannelTest
     }
 
     [Fact]
+    public async Task The_count_of_a_repeated_declaration_shows_the_delivery_that_an_earlier_acknowledgement_has_caused()
+    {
+        const int Messages = 50;
+        await FillAsync("a", Messages);
+        await Channel.BasicQosAsync(0, 1, global: false);
+        await ConsumeAsync("a", "a");
+
+        for (int tag = 1; tag < Messages; tag++)
+        {
+            await WhenDeliveredAsync(tag);
+            await Channel.BasicAckAsync((ulong)tag, multiple: false);
+            (await Channel.QueueDeclareAsync("a", true, false, false)).MessageCount.ShouldBe((uint)(Messages - tag - 1));
+        }
+    }
+
+    [Fact]
     public async Task A_quorum_queue_refuses_a_consumer_with_a_global_prefetch()
     {
         await DeclareAsync("a", ("x-queue-type", "quorum"));
