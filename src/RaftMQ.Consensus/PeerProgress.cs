@@ -135,6 +135,9 @@ public sealed class PeerProgress
 
     internal LogIndex SentCommit { get; set; }
 
+    /// <summary>The highest <see cref="AppendEntries.LeaderDurable"/> that was sent over the current connection.</summary>
+    internal LogIndex SentDurable { get; set; }
+
     /// <summary>
     /// The index that a client of the peer is waiting for. The leader tells the peer at once when this index is committed. Other
     /// commits are reported with the next entries or heartbeat (§5.3).
@@ -296,6 +299,7 @@ public sealed class PeerProgress
     {
         // Stop measuring the response time. The response may be lost, and the time without a connection must not count.
         _pendingRound = null;
+        SentDurable = LogIndex.Zero;
         IsLoading = false;
         IsStopping = false;
         HasOlderCopy = false;

@@ -141,6 +141,7 @@ public sealed partial class RaftCore
         _heartbeatsInWindow = 0;
         _transferTarget = null;
         _reception = null;
+        _announcedDurable = LogIndex.Zero;
         _peers.Clear();
         _uncommitted.Clear();
         _uncommittedBytes = 0;

@@ -40,6 +40,10 @@ public sealed partial class RaftCore
             CommitByCounting();
             ReleaseUncommitted();
         }
+        else
+        {
+            CommitAsFollower();
+        }
     }
 
     /// <summary>The highest index that is durable on this server.</summary>

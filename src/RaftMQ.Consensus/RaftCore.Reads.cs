@@ -88,13 +88,15 @@ public sealed partial class RaftCore
             return;
         }
 
-        if (!_roundIsOpen)
+        // The thesis always starts a round, and uses the commit index. For both changes, see RaftCore.FollowerCommit.cs.
+        bool needsRound = !IsConfirmedByRequest(read.From);
+        if (needsRound && !_roundIsOpen)
         {
             _roundIsOpen = true;
             _readRound++;
         }
 
-        _confirming.Enqueue(read with { Round = _readRound, Index = CommitIndex });
+        _confirming.Enqueue(read with { Round = needsRound ? _readRound : 0, Index = PossibleCommitIndex });
     }
 
     private void StartParkedReads()
@@ -115,7 +117,7 @@ public sealed partial class RaftCore
         }
 
         ulong confirmed = ConfirmedRound;
-        while (_confirming.TryPeek(out PendingRead first) && first.Round <= confirmed)
+        while (_confirming.TryPeek(out PendingRead first) && first.Round <= confirmed && first.Index <= CommitIndex)
         {
             _confirming.Dequeue();
             _pendingReads.Remove((first.From, first.Read));

@@ -68,6 +68,7 @@ public sealed partial class RaftCore
         StoreEntries(entries);
         LogIndex lastNew = LogIndex.Max(_log.Base.Index, request.Previous.Index + (ulong)entries.Length);
         AdvanceCommit(LogIndex.Min(request.LeaderCommit, lastNew));
+        OnLeaderDurable(request);
         Acknowledge(request, lastNew);
     }
 
@@ -282,8 +283,9 @@ public sealed partial class RaftCore
             sent = true;
         }
 
-        bool hasNewCommit = peer.IsReplicating && peer.SentCommit < LogIndex.Min(CommitIndex, peer.AwaitedCommit);
-        bool hasNews = peer.SentRound < _readRound || hasNewCommit;
+        var awaited = LogIndex.Min(CommitIndex, peer.AwaitedCommit);
+        bool hasNewCommit = peer.IsReplicating && peer.SentCommit < awaited && !HasCommittedByItself(peer, awaited);
+        bool hasNews = peer.SentRound < _readRound || hasNewCommit || AwaitsDurableIndex(peer);
         bool needsProbe = !peer.IsReplicating && !peer.IsProbeInFlight && !peer.IsLoading;
         if (!sent && (peer.HeartbeatDue || hasNews || needsProbe))
         {
@@ -316,7 +318,10 @@ public sealed partial class RaftCore
         LogIndex previous = peer.NextIndex.Previous;
         var position = new LogPosition(previous, _log.TermAt(previous)!.Value);
         _sendNow.Add(new AppendEntries(
-            _options.Self, peer.Server, CurrentTerm, position, entries, CommitIndex, _readRound, _timeout.Milliseconds));
+            _options.Self, peer.Server, CurrentTerm, position, entries, CommitIndex, _readRound, _timeout.Milliseconds)
+        {
+            LeaderDurable = AnnounceDurableIndex(peer),
+        });
         peer.HeartbeatDue = false;
         peer.SentRound = _readRound;
         peer.SentCommit = CommitIndex;

@@ -51,6 +51,12 @@ public readonly record struct ClusterFeatures(int Version)
     /// <summary>Whether a request may have a <see cref="Entries.Request.Fence"/>. Release 0.1.0 cannot read one.</summary>
     public bool HasFences => Version >= 2;
 
+    /// <summary>
+    /// Whether the leader announces its durable index, so that a follower can commit by itself. Release 0.1.0 cannot read such a
+    /// message.
+    /// </summary>
+    public bool FollowersCommit => Version >= 2;
+
     /// <summary>Whether passwords are hashed with Argon2id. Release 0.1.0 can verify only hashes of PBKDF2.</summary>
     public bool HashesWithArgon2 => Version >= 2;
 

@@ -261,6 +261,7 @@ public sealed partial class QueueReplica
         // propose first, because batches may use up the limit of uncommitted entries. The sender runs before the intake, because
         // the leader's own batches pass through the intake. AnnounceCommit runs last, because it has nothing to send if new
         // entries carry the commit index.
+        Core.UsesMajorityOfTwo = Machine.Features.FollowersCommit && !_context.Options.CommitsAsInPaper;
         _clocks.Update();
         _memory.Update();
         _timer.Update(isWanted: _snapshots.WantsEntry);

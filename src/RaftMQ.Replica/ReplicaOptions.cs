@@ -61,6 +61,11 @@ public sealed record ReplicaOptions
     /// </summary>
     public int MajorityWaitMilliseconds { get; init; } = 1_000;
 
+    /// <summary>
+    /// Whether the replica follows the commit rule of the paper, without our extensions (docs/decisions/0076). For teaching.
+    /// </summary>
+    public bool CommitsAsInPaper { get; init; }
+
     /// <summary>How long a request waits for a leader.</summary>
     public int LeaderWaitMilliseconds { get; init; } = 5_000;
 

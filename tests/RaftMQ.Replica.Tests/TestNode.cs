@@ -82,6 +82,8 @@ internal sealed class TestNode(TestCluster cluster, uint id, ReplicaOptions opti
     /// <summary>While held, the disk completes nothing.</summary>
     public bool DiskIsHeld { get; set; }
 
+    public bool HasDiskWork => _disk!.HasWork;
+
     /// <summary>While held, the disk writes, but completes no read of entries or messages.</summary>
     public bool ReadsAreHeld
     {

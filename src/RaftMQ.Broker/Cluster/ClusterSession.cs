@@ -90,6 +90,12 @@ public sealed class ClusterSession
                 "wait; if the voters are lost, stop this node and run raftmq recover"));
         }
 
+        // After a linearizable read, the backup has every confirmed write. The read may fail: a backup must not need a majority.
+        if (_broker.Node.Status.Leader is not null)
+        {
+            await _broker.Node.ReadAsync(static _ => true, _session.Aborted);
+        }
+
         try
         {
             await foreach (ReadOnlyMemory<byte> chunk in _broker.Node.BackupAsync(_session.Aborted))

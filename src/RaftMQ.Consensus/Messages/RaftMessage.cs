@@ -35,7 +35,14 @@ public sealed record RequestVoteResponse(ServerId From, ServerId To, Term Term, 
 public sealed record AppendEntries(
     ServerId From, ServerId To, Term Term, LogPosition Previous, ReadOnlyMemory<LogEntry> Entries, LogIndex LeaderCommit,
     ulong ReadRound, int ElectionTimeoutMs)
-    : RaftMessage(From, To, Term);
+    : RaftMessage(From, To, Term)
+{
+    /// <summary>
+    /// The leader's log is durable up to this index; zero if the leader does not say. This field is not in the paper
+    /// (docs/decisions/0076).
+    /// </summary>
+    public LogIndex LeaderDurable { get; init; }
+}
 
 /// <summary>The response to <see cref="AppendEntries"/>.</summary>
 /// <param name="Success">

@@ -8,7 +8,7 @@ namespace RaftMQ.Replica.Batches;
 internal sealed class BatchIntake(ReplicaContext context, DiskCapacity capacity)
 {
     private readonly BatchOrder _order = new();
-    private readonly Queue<(ServerId From, ReadOnlyMemory<byte> Entry)> _waiting = new();
+    private readonly Queue<WaitingBatch> _waiting = new();
     private readonly Dictionary<ServerId, long> _waitingBytes = [];
     private Term _term;
 
@@ -50,7 +50,7 @@ internal sealed class BatchIntake(ReplicaContext context, DiskCapacity capacity)
         long bytes = _waitingBytes.GetValueOrDefault(from);
         if (bytes == 0 || bytes + entry.Length <= BatchWindow<PendingOperation>.MaxSentBytes)
         {
-            _waiting.Enqueue((from, entry));
+            _waiting.Enqueue(new WaitingBatch(from, entry, context.Core.PossibleCommitIndex));
             _waitingBytes[from] = bytes + entry.Length;
         }
     }
@@ -67,8 +67,7 @@ internal sealed class BatchIntake(ReplicaContext context, DiskCapacity capacity)
             _order.BeginTerm();
         }
 
-        while (context.MayPropose && _waiting.TryPeek(out (ServerId From, ReadOnlyMemory<byte> Entry) next)
-            && TryAppend(next.From, next.Entry))
+        while (context.MayPropose && _waiting.TryPeek(out WaitingBatch next) && TryAppend(next))
         {
             _waiting.Dequeue();
             _waitingBytes[next.From] -= next.Entry.Length;
@@ -76,14 +75,17 @@ internal sealed class BatchIntake(ReplicaContext context, DiskCapacity capacity)
     }
 
     /// <returns>False if the batch has to wait.</returns>
-    private bool TryAppend(ServerId from, ReadOnlyMemory<byte> entry)
+    private bool TryAppend(in WaitingBatch waiting)
     {
+        (ServerId from, ReadOnlyMemory<byte> entry, LogIndex senderApplied) = waiting;
         (uint id, ulong batch) = Batch.ReadHeader(entry.Span);
         NodeRunInfo? run = id == 0 ? null : context.Machine.FindRun(id);
         bool isNext = id == 0 || (run?.Node == from.Node.Value && _order.IsNext(run, batch));
         if (!isNext)
         {
-            return !BatchOrder.FollowsCut(run, batch) || context.Applied.Index >= context.Core.CommitIndex;
+            // The sender may have applied an entry that opens its run or cuts a batch, and that this leader has not applied yet.
+            bool mayBeAhead = run is null || BatchOrder.FollowsCut(run, batch);
+            return !mayBeAhead || context.Applied.Index >= LogIndex.Max(senderApplied, context.Core.CommitIndex);
         }
 
         if (capacity.IsExhausted)
@@ -108,4 +110,7 @@ internal sealed class BatchIntake(ReplicaContext context, DiskCapacity capacity)
 
     private static bool OpensRunOf(NodeId node, ReadOnlyMemory<byte> entry) => Batch.TryRead(entry, out Batch batch)
         && batch.WithUsers().First().Request.ReadOperation() is OpenRun open && open.Node == node.Value;
+
+    /// <param name="SenderApplied">The highest index that the sender may have applied when it sent the batch.</param>
+    private readonly record struct WaitingBatch(ServerId From, ReadOnlyMemory<byte> Entry, LogIndex SenderApplied);
 }

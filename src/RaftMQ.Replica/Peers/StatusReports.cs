@@ -29,22 +29,23 @@ internal sealed class StatusReports(
         uint EndedNode, bool IsClockSet, bool IsStalled);
 
     /// <summary>
-    /// Sends the commit index at once to the nodes whose clients wait for messages. The other nodes learn the commit index from
-    /// the next entries or heartbeat. Nothing is sent while there are uncommitted entries, because the commit index will be sent
-    /// soon anyway: with the next entries, or when the last entry is committed.
+    /// Lets the nodes whose clients wait for messages commit the last entry at once. The other nodes learn the commit index from
+    /// the next entries or heartbeat. Nothing is sent for earlier entries, because a message will be sent soon anyway: with the
+    /// next entries, or when the last entry is durable or committed.
     /// </summary>
     public void AnnounceCommit()
     {
-        if (context.Core.CommitIndex < context.Core.Log.Last.Index)
+        LogIndex last = context.Core.Log.Last.Index;
+        if (context.Core.AnnounceableIndex < last)
         {
             return;
         }
 
         foreach (PeerProgress peer in context.Core.Peers)
         {
-            if (_received.TryGetValue(peer.Server.Node, out StatusReport? last) && last.AwaitsMessages)
+            if (_received.TryGetValue(peer.Server.Node, out StatusReport? report) && report.AwaitsMessages)
             {
-                context.Core.AwaitCommit(peer.Server, context.Core.CommitIndex);
+                context.Core.AwaitCommit(peer.Server, last);
             }
         }
     }

@@ -12,7 +12,7 @@ internal static class AppendEntriesCodec
     /// </summary>
     public static long Size(AppendEntries message)
     {
-        long size = FixedBytes;
+        long size = FixedBytes + (HasDurableIndex(message) ? sizeof(ulong) : 0);
         foreach (ref readonly LogEntry entry in message.Entries.Span)
         {
             size += EntryCodec.Size(entry);
@@ -35,6 +35,11 @@ internal static class AppendEntriesCodec
             expected = expected.Next;
             Invariant.Require(entry.Index == expected, "the entries of AppendEntries are contiguous after its previous entry");
             EntryCodec.Write(ref writer, entry);
+        }
+
+        if (HasDurableIndex(message))
+        {
+            writer.UInt64(message.LeaderDurable.Value);
         }
     }
 
@@ -64,7 +69,13 @@ internal static class AppendEntriesCodec
             entries[i] = EntryCodec.Read(ref reader, index);
         }
 
-        return new AppendEntries(from, to, term, previous, entries, commit, round, (int)Math.Min(timeout, int.MaxValue));
+        bool hasDurableIndex = reader.Remaining > 0;
+        var message = new AppendEntries(from, to, term, previous, entries, commit, round, (int)Math.Min(timeout, int.MaxValue))
+        {
+            LeaderDurable = hasDurableIndex ? reader.Index() : LogIndex.Zero,
+        };
+        return hasDurableIndex == HasDurableIndex(message) ? message
+            : throw new PeerProtocolException("a durable index of 0, which must be left out");
     }
 
     public static void Write(ref WireWriter writer, AppendEntriesResponse message)
@@ -79,4 +90,7 @@ internal static class AppendEntriesCodec
 
     public static AppendEntriesResponse ReadResponse(ref WireReader reader, ServerId from, ServerId to) =>
         new(from, to, reader.Term(), reader.Bool(), reader.Index(), reader.Position(), reader.UInt64(), reader.Bool());
+
+    /// <summary>The last field is optional, so a message of cluster version 1 stays readable for release 0.1.0.</summary>
+    private static bool HasDurableIndex(AppendEntries message) => message.LeaderDurable > LogIndex.Zero;
 }

@@ -61,6 +61,7 @@ public sealed class ReleasedFrameTests
         ["vote-granted"] = Raft(new RequestVoteResponse(Two, One, Now, PreVote: false, Granted: true)),
         ["pre-vote-refused"] = Raft(new RequestVoteResponse(Two, One, Now, PreVote: true, Granted: false)),
         ["append"] = Raft(new AppendEntries(One, Two, Now, Last, Entries, Known, ReadRound: 5, ElectionTimeoutMs: 200)),
+        ["durable"] = Raft(new AppendEntries(One, Two, Now, Last, Entries, Known, 5, 200) { LeaderDurable = Last.Index }),
         ["appended"] = Raft(new AppendEntriesResponse(Two, One, Now, Success: true, Known, default, 5, AcceptsPublishes: false)),
         ["conflict"] = Raft(new AppendEntriesResponse(Two, One, Now, Success: false, default, Last, 5, AcceptsPublishes: true)),
         ["read"] = Raft(new ReadIndexRequest(Two, One, Now, new ReadId(6))),

@@ -100,8 +100,13 @@ public sealed class FrameReceiverTests
             byte[] body = Frames.Of(ClusterId.None, message)[FrameHeader.Size..];
             FrameType type = PeerMessageCodec.TypeOf(message);
             bool endsAnywhere = type == FrameType.Batch;
-            int optionalBytes = message is StatusReport { IsStalled: true } ? 1 : 0;
-            for (int length = 0; length < body.Length - optionalBytes && !endsAnywhere; length++)
+            int optionalBytes = message switch
+            {
+                StatusReport { IsStalled: true } => 1,
+                RaftPeerMessage { Message: Consensus.Messages.AppendEntries { LeaderDurable.Value: > 0 } } => sizeof(ulong),
+                _ => 0,
+            };
+            foreach (int length in Enumerable.Range(0, endsAnywhere ? 0 : body.Length).Except([body.Length - optionalBytes]))
             {
                 Should.Throw<PeerProtocolException>(() => PeerMessageCodec.Read(type, body.AsSpan(0, length)));
             }

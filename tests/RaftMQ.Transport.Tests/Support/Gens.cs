@@ -97,7 +97,10 @@ internal static class Gens
         previous = previous with { Index = new LogIndex(previous.Index.Value & (ulong.MaxValue >> 1)) };
         LogEntry[] placed = [.. entries.Select((entry, i) => entry(previous.Index + (ulong)(i + 1)))];
         int timeoutMs = (int)(round % 60_000) + 1;
-        return Raft(new AppendEntries(from, to, new Term(term), previous, placed, new LogIndex(commit), round, timeoutMs));
+        return Raft(new AppendEntries(from, to, new Term(term), previous, placed, new LogIndex(commit), round, timeoutMs)
+        {
+            LeaderDurable = new LogIndex(round % 2 == 0 ? 0 : commit ^ round),
+        });
     }
 
     private static PeerMessage Raft(RaftMessage message) => new RaftPeerMessage(message);

@@ -137,6 +137,12 @@ internal sealed partial class Clients
     public void OnEnded(PendingRead<string[]> request, Attempt attempt, SimulatedNode node)
     {
         ReadResult<string[]> result = request.Result;
+        if (result.Outcome == RequestOutcome.Replied && result.Index < attempt.CommittedBefore)
+        {
+            _cluster.Findings.Report(
+                "I13", $"node {node.Id} reads at index {result.Index}; {attempt.CommittedBefore} was committed before the read");
+        }
+
         if (attempt.IsAwaited && result.Outcome == RequestOutcome.Replied)
         {
             (attempt.Operation.Queues, attempt.Operation.Index) = (result.Value, result.Index);

@@ -34,7 +34,7 @@ internal sealed class SimulatedPorts(SimulatedProcess process, SimulatedCluster 
         {
             cluster.Situations.CountIf(process.Replica.IsClusterIdle, Situation.IdleCluster);
             cluster.Model.Leaders.OnClock(_node, now);
-            _cutOffs.Check(process.Replica.Core);
+            _cutOffs.Check();
             return;
         }
 

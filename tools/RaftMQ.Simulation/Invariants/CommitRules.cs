@@ -6,13 +6,19 @@ using RaftMQ.Simulation.Traces;
 namespace RaftMQ.Simulation.Invariants;
 
 /// <summary>
-/// Checks that a committed entry is durable on a majority, and that the commit index never decreases (I6, I7, I9).
+/// Checks that an entry is durable on a majority when any server first commits it, and that the commit index never decreases (I6,
+/// I7, I9).
 /// </summary>
 internal sealed class CommitRules(SimulatedCluster cluster, Observations observations)
 {
+    /// <summary>The highest index that a leader has committed.</summary>
+    private ulong _committedByLeaders;
+
     public void Observe(SimulatedNode node, RaftCore core, ObservedServer observed, ClusterHistory history, ulong ledIn)
     {
         ulong commit = core.CommitIndex.Value;
+        ulong termBefore = observed.TermSeen;
+        observed.TermSeen = core.CurrentTerm.Value;
         if (commit == observed.CommitSeen)
         {
             return;
@@ -28,17 +34,25 @@ internal sealed class CommitRules(SimulatedCluster cluster, Observations observa
         ulong lastBefore = history.Committed.Last;
         ulong from = observed.CommitSeen;
         observed.CommitSeen = commit;
+        _committedByLeaders = ledIn == 0 ? _committedByLeaders : Math.Max(_committedByLeaders, commit);
         history.Committed.Observe(core, observed.Server, from, ledIn);
         cluster.Trace.Record(
             cluster.Now, node.Id, TraceKind.Commit, (long)commit, (long)core.CurrentTerm.Value,
             (long)node.Replica!.AppliedIndex.Value);
-        if (ledIn == 0 || history.Committed.Last == lastBefore || cluster.Findings.First is not null)
+        if (history.Committed.Last == lastBefore || cluster.Findings.First is not null)
         {
             return;
         }
 
         observations.RequireOneCluster(history);
-        RequireDurableOnMajority(core, observed, commit, ledIn);
+        RequireDurableOnMajority(core, observed, commit);
+        RequireCurrentTerm(core, observed, commit, core.Role == Role.Leader ? ledIn : termBefore);
+        if (ledIn == 0)
+        {
+            RequireSettledVoter(observed, commit);
+            cluster.Situations.Count(Situation.FollowerCommittedFirst);
+        }
+
         bool byNoOp = history.Committed.TermAt(lastBefore + 1) < ledIn;
         if (byNoOp)
         {
@@ -50,7 +64,7 @@ internal sealed class CommitRules(SimulatedCluster cluster, Observations observa
     /// Checks that an entry is durable on a majority at the moment of its commit. Only incarnations in the current configuration
     /// count.
     /// </summary>
-    private void RequireDurableOnMajority(RaftCore core, ObservedServer observed, ulong commit, ulong ledIn)
+    private void RequireDurableOnMajority(RaftCore core, ObservedServer observed, ulong commit)
     {
         cluster.Findings.Checks++;
         ulong term = core.Log.TermAt(new LogIndex(commit))!.Value.Value;
@@ -67,14 +81,33 @@ internal sealed class CommitRules(SimulatedCluster cluster, Observations observa
         if (!holds)
         {
             cluster.Findings.Report(
-                "I9", $"leader {observed.Server} of term {ledIn} commits {commit}@{term}, which is not durable on a majority "
-                + "of its configuration");
+                "I9", $"server {observed.Server} commits {commit}@{term}, which is not durable on a majority of its configuration");
         }
+    }
 
-        if (term != ledIn && core.Role == Role.Leader)
+    /// <param name="lowestTerm">The server's term at the commit, or at the start of the turn if the term may have changed.</param>
+    private void RequireCurrentTerm(RaftCore core, ObservedServer observed, ulong commit, ulong lowestTerm)
+    {
+        ulong term = core.Log.TermAt(new LogIndex(commit))!.Value.Value;
+        if (term < lowestTerm)
         {
             cluster.Findings.Report(
-                "I9", $"leader {observed.Server} of term {ledIn} commits with an entry of term {term} (§5.4.2)");
+                "I9", $"server {observed.Server} of term {lowestTerm} commits with an entry of term {term} (§5.4.2)");
+        }
+    }
+
+    /// <summary>
+    /// Checks that a follower commits first only as a voter, and never during a membership change (docs/decisions/0076). The
+    /// configuration at the committed entry counts, because later configurations may have arrived in the same turn.
+    /// </summary>
+    private void RequireSettledVoter(ObservedServer observed, ulong commit)
+    {
+        (ulong index, Membership membership) = observed.Given.Configurations.Last(each => each.Index <= commit);
+        if (membership.IsJoint || !membership.Counts(observed.Server) || index > _committedByLeaders)
+        {
+            cluster.Findings.Report(
+                "I9", $"follower {observed.Server} commits {commit} first, with the configuration at index {index}, which is "
+                + "joint, uncommitted, or without this voter");
         }
     }
 

@@ -5,7 +5,7 @@ namespace RaftMQ.Simulation.Invariants;
 
 /// <summary>
 /// The committed log of the cluster. Committed entries never change and are never removed (I6, I7). An entry was durable on a
-/// majority of the current configuration when its leader committed it (I9). Every later leader has the entry (I5).
+/// majority of the current configuration when the first server committed it (I9). Every later leader has the entry (I5).
 /// </summary>
 internal sealed class CommittedLog(Findings findings, KnownEntries known)
 {
@@ -27,7 +27,7 @@ internal sealed class CommittedLog(Findings findings, KnownEntries known)
     public ulong TermAt(ulong index) =>
         index == 0 ? 0 : index <= Last ? _entries[(int)index - 1].Term.Value : ObservedLog.NoEntry;
 
-    /// <summary>The term in which a leader committed an entry, which may be later than the entry's own term.</summary>
+    /// <summary>The term in which an entry was first committed, which may be later than the entry's own term.</summary>
     public ulong TermOfCommit(ulong index) =>
         _committedIn[_committedIn.FindLastIndex(commit => commit.Index < index) + 1].Term;
 
@@ -65,14 +65,9 @@ internal sealed class CommittedLog(Findings findings, KnownEntries known)
 
         if (Last > lastBefore)
         {
-            if (ledIn == 0)
-            {
-                findings.Report(
-                    "I9", $"server {server}, which is not the leader, considers index {to} committed, and leaders have "
-                    + $"committed only {lastBefore}");
-            }
-
-            _committedIn.Add((Math.Max(ledIn, _committedIn.Count > 0 ? _committedIn[^1].Term : 0), Last));
+            // A follower commits first only with an entry of the term that it follows.
+            ulong term = ledIn != 0 ? ledIn : TermAt(Last);
+            _committedIn.Add((Math.Max(term, _committedIn.Count > 0 ? _committedIn[^1].Term : 0), Last));
         }
     }
 

@@ -7,7 +7,7 @@ namespace RaftMQ.Simulation.Invariants;
 
 /// <summary>
 /// Checks that no leader ends the run of a process that may still serve its connections (I25). A deposed leader may propose an
-/// entry that ends such a run, but must never commit the entry. The rule is checked only if all clocks have the same rate.
+/// entry that ends such a run, but no server must commit the entry. The rule is checked only if all clocks have the same rate.
 /// </summary>
 internal sealed class CutOffRules(SimulatedCluster cluster)
 {
@@ -28,10 +28,9 @@ internal sealed class CutOffRules(SimulatedCluster cluster)
         }
     }
 
-    /// <param name="proposer">The server that has appended the entries.</param>
-    public void Check(RaftCore proposer)
+    public void Check()
     {
-        if (_tooEarly is var (entry, node) && proposer.CommitIndex >= entry.Index && proposer.Log.Holds(entry))
+        if (_tooEarly is var (entry, node) && cluster.Model.Cluster?.Committed.TermAt(entry.Index.Value) == entry.Term.Value)
         {
             cluster.Findings.Report("I25", $"entry {entry.Index} ends the run of node {node}, which still serves its clients");
         }

@@ -46,6 +46,9 @@ internal sealed class ObservedServer(ServerId server, int memoryTicks)
 
     public Role RoleSeen { get; set; }
 
+    /// <summary>The term at the end of the previous turn; 0 in the first turn of a process.</summary>
+    public ulong TermSeen { get; set; }
+
     /// <summary>The current or last leadership of the current process.</summary>
     public ObservedLeader? Leader { get; private set; }
 
@@ -141,6 +144,7 @@ internal sealed class ObservedServer(ServerId server, int memoryTicks)
         Installing = null;
         MembershipSeen = null;
         Leader = null;
+        TermSeen = 0;
         Received.Clear();
         (CommitSeen, AppliedSeen, TermLed, RoleSeen, LastBefore) = (0, 0, 0, Role.Follower, Durable.Last);
         return found;

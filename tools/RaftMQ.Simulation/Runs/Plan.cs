@@ -56,6 +56,7 @@ internal sealed class Plan
             FreshCluster = ClusterId.None,
             FreshSecret = default,
             IdleAfterMilliseconds = null,
+            CommitsAsInPaper = true,
             MaxBatchBytes = Wal.MaxPayloadBytes,
         });
     }

@@ -11,6 +11,9 @@ public enum Situation
     /// <summary>A new leader committed older entries with its first no-op.</summary>
     CommitByNoOpOverOlder,
 
+    /// <summary>A follower committed an entry before its leader did.</summary>
+    FollowerCommittedFirst,
+
     /// <summary>Two servers were leaders at the same time, in different terms.</summary>
     TwoLiveLeaders,
 

@@ -19,6 +19,7 @@ internal static class SituationMinimums
     [
         new(Situation.ConflictTruncation, "conflicting entries removed", Usual),
         new(Situation.CommitByNoOpOverOlder, "older entries committed by a no-op", Usual),
+        new(Situation.FollowerCommittedFirst, "entries that a follower committed first", Usual),
         new(Situation.TwoLiveLeaders, "two leaders in different terms", Usual),
         new(Situation.VoteRefusedStaleLog, "vote refused because of the log", Usual),
         new(Situation.PreVoteRefused, "pre-vote refused", Usual),
