@@ -9,18 +9,27 @@ internal static class JsonText
     private const string HexDigits = "0123456789abcdef";
     private const int LongestEscape = 6;
 
+    /// <summary>So many bytes are escaped at once. Even with the longest escapes, they fit into one block of a pipe.</summary>
+    private const int RunBytes = 512;
+
     private static readonly SearchValues<byte> MustEscape =
         SearchValues.Create([.. Enumerable.Range(0, 0x20).Select(code => (byte)code), (byte)'"', (byte)'\\']);
+
+    /// <summary>The length of each byte after escaping.</summary>
+    private static readonly byte[] Lengths =
+        [.. Enumerable.Range(0, 256).Select(code => (byte)Escape((byte)code, new byte[LongestEscape]))];
 
     /// <summary>The length of the escaped text, without quotes.</summary>
     public static int EscapedLength(ReadOnlySpan<byte> text)
     {
-        int length = text.Length;
-        int next;
-        while ((next = text.IndexOfAny(MustEscape)) >= 0)
+        int length = 0;
+        while (!text.IsEmpty)
         {
-            length += (ShortEscape(text[next]) == 0 ? LongestEscape : 2) - 1;
-            text = text[(next + 1)..];
+            length += TakePlain(ref text).Length;
+            foreach (byte code in TakeRun(ref text))
+            {
+                length += Lengths[code];
+            }
         }
 
         return length;
@@ -29,16 +38,19 @@ internal static class JsonText
     /// <summary>Writes the escaped text, without quotes.</summary>
     public static void WriteEscaped(IBufferWriter<byte> output, ReadOnlySpan<byte> text)
     {
-        int next;
-        while ((next = text.IndexOfAny(MustEscape)) >= 0)
+        while (!text.IsEmpty)
         {
-            output.Write(text[..next]);
-            Span<byte> escape = output.GetSpan(LongestEscape);
-            output.Advance(Escape(text[next], escape));
-            text = text[(next + 1)..];
-        }
+            output.Write(TakePlain(ref text));
+            ReadOnlySpan<byte> run = TakeRun(ref text);
+            Span<byte> escaped = output.GetSpan(run.Length * LongestEscape);
+            int length = 0;
+            foreach (byte code in run)
+            {
+                length += Escape(code, escaped[length..]);
+            }
 
-        output.Write(text);
+            output.Advance(length);
+        }
     }
 
     /// <summary>Decodes Base64 without a copy of the text in UTF-16. Returns null if the text is not Base64.</summary>
@@ -54,8 +66,29 @@ internal static class JsonText
         return bytes;
     }
 
+    /// <summary>Removes the bytes before the first escape from the text, and returns them.</summary>
+    private static ReadOnlySpan<byte> TakePlain(scoped ref ReadOnlySpan<byte> text) =>
+        Take(ref text, text.IndexOfAny(MustEscape) is >= 0 and var first ? first : text.Length);
+
+    /// <summary>A search for each single escape would let a text of control characters occupy a core for seconds.</summary>
+    private static ReadOnlySpan<byte> TakeRun(scoped ref ReadOnlySpan<byte> text) =>
+        Take(ref text, Math.Min(RunBytes, text.Length));
+
+    private static ReadOnlySpan<byte> Take(scoped ref ReadOnlySpan<byte> text, int length)
+    {
+        ReadOnlySpan<byte> taken = text[..length];
+        text = text[length..];
+        return taken;
+    }
+
     private static int Escape(byte code, Span<byte> into)
     {
+        if (!MustEscape.Contains(code))
+        {
+            into[0] = code;
+            return 1;
+        }
+
         into[0] = (byte)'\\';
         byte letter = ShortEscape(code);
         if (letter != 0)
