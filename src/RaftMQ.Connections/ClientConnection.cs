@@ -63,13 +63,11 @@ public abstract class ClientConnection : IConnectedClient, IMeteredClient, IDisp
     public bool IsEvicted => Memory.Level == MemoryLevel.Evicted;
 
     /// <summary>
-    /// Whether the next step is the client's. A client with paused publishes waits for their confirms. Behind a full outbox, the
-    /// node reads nothing, so the client can only help by reading.
+    /// Whether the next step is the client's. Behind a full outbox, the node reads nothing, so the client can only help by reading.
     /// </summary>
-    public bool IsClientsTurn =>
-        Outbox.HasSpace ? Volatile.Read(ref _waitsForNode) == 0 && Memory.BytesOf(MemoryUse.Paused) == 0 : Outbox.IsBlocked;
+    public bool IsClientsTurn => Outbox.HasSpace ? Volatile.Read(ref _waitsForNode) == 0 : Outbox.IsBlocked;
 
-    /// <summary>A consumer that is silent while it works on its messages owes the node no bytes.</summary>
+    /// <summary>A consumer that works on its messages, or a publisher that waits for a confirm, owes the node no bytes.</summary>
     bool IMeteredClient.WaitsForClient => IsClientsTurn && (Outbox.IsBlocked || Memory.BytesOf(MemoryUse.Incoming) > 0);
 
     /// <inheritdoc/>

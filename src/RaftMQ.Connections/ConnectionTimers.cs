@@ -36,7 +36,8 @@ public sealed class ConnectionTimers : IAsyncDisposable
                 _connection.Outbox.Send(heartbeat);
             }
 
-            bool isAwaited = _connection.IsClientsTurn && !_connection.Input.WaitsForMemory;
+            bool isAwaited = _connection.IsClientsTurn && !_connection.Input.WaitsForMemory
+                && _connection.Memory.BytesOf(MemoryUse.Paused) == 0;
             bool isAlive = reads != _connection.Input.Reads
                 || (!_connection.Outbox.HasSpace && sentBytes != _connection.Outbox.SentBytes);
             silentTicks = isAwaited && !isAlive ? silentTicks + 1 : 0;

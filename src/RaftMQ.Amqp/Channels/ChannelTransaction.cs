@@ -41,7 +41,15 @@ internal sealed class ChannelTransaction(AmqpChannel channel) : IDisposable
 
     public void Add(SettleOutcome outcome, List<UnsettledMessage> messages)
     {
-        _tagMemory!.Resize((long)_settled.EnsureCapacity(_settled.Count + messages.Count) * SettlementBytes);
+        int count = _settled.Count + messages.Count;
+        if (count > _settled.Capacity)
+        {
+            // Pay before the list grows, because one step of its growth may exceed the heap.
+            int capacity = Math.Max(2 * _settled.Capacity, count);
+            _tagMemory!.Resize((long)capacity * SettlementBytes);
+            _settled.Capacity = channel.Connection.IsEvicted ? throw Refusals.Of(channel.Connection.Memory) : capacity;
+        }
+
         _settled.AddRange(messages.Select(message => (outcome, message)));
     }
 
@@ -75,7 +83,7 @@ internal sealed class ChannelTransaction(AmqpChannel channel) : IDisposable
     {
         // The tags must not count twice, because that could evict the connection.
         _tagMemory?.Resize(0);
-        channel.Unsettled.Return(_settled.Select(settled => settled.Message));
+        channel.Unsettled.Return(_settled.Select(settled => settled.Message), _settled.Count);
         Clear();
     }
 

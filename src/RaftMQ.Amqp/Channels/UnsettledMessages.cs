@@ -68,8 +68,11 @@ internal sealed class UnsettledMessages(ByteBudget.Holder memory, ConnectedSessi
         lock (_gate)
         {
             _last++;
-            _byTag.Add(_last, new UnsettledMessage(_last, receipt, session.ClientTimeMs));
-            CountCapacity();
+            if (TryMakeRoom(1))
+            {
+                _byTag.Add(_last, new UnsettledMessage(_last, receipt, session.ClientTimeMs));
+            }
+
             return _last;
         }
     }
@@ -96,8 +99,8 @@ internal sealed class UnsettledMessages(ByteBudget.Holder memory, ConnectedSessi
                 throw Unknown(tag);
             }
 
-            var taken = new List<UnsettledMessage>();
             ulong last = tag == 0 ? _last : tag;
+            var taken = new List<UnsettledMessage>((int)Math.Min((ulong)_byTag.Count, last + 1 - _lowest));
             foreach (ulong next in TagsUpTo(last))
             {
                 if (Remove(next, out UnsettledMessage message))
@@ -112,17 +115,15 @@ internal sealed class UnsettledMessages(ByteBudget.Holder memory, ConnectedSessi
     }
 
     /// <summary>Puts back the messages of a transaction that was rolled back.</summary>
-    public void Return(IEnumerable<UnsettledMessage> messages)
+    public void Return(IEnumerable<UnsettledMessage> messages, int count)
     {
         lock (_gate)
         {
-            foreach (UnsettledMessage message in messages)
+            foreach (UnsettledMessage message in TryMakeRoom(count) ? messages : [])
             {
                 _byTag.Add(message.Tag, message);
                 _lowest = Math.Min(_lowest, message.Tag);
             }
-
-            CountCapacity();
         }
     }
 
@@ -149,6 +150,23 @@ internal sealed class UnsettledMessages(ByteBudget.Holder memory, ConnectedSessi
         }
 
         return isFound;
+    }
+
+    /// <summary>Pays for a larger table before it is allocated, because one step of its growth may exceed the heap.</summary>
+    /// <returns>False if the connection is evicted. The end of its session then returns the messages.</returns>
+    private bool TryMakeRoom(int messages)
+    {
+        if (messages <= FreePlaces)
+        {
+            return true;
+        }
+
+        int capacity = Math.Max(2 * _byTag.Count, _byTag.Count + messages);
+        _memory.Resize((long)capacity * PlaceBytes);
+        bool mayGrow = memory.Level != MemoryLevel.Evicted;
+        _byTag.EnsureCapacity(mayGrow ? capacity : 0);
+        CountCapacity();
+        return mayGrow;
     }
 
     private void CountCapacity() => _memory.Resize((long)_byTag.Capacity * PlaceBytes);

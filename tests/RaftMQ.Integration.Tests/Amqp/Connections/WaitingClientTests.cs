@@ -33,6 +33,29 @@ public sealed class WaitingClientTests
     }
 
     [Fact]
+    public async Task A_paused_publish_is_no_excuse_for_a_stalled_upload()
+    {
+        await using TestCluster cluster = await StartAsync();
+        await using IConnection connection = await cluster.ConnectAsync();
+        await OpenWithMessagesAsync(connection, 1);
+        await LimitMessagesAsync(cluster, 1);
+        using var client = new RawConnection(cluster);
+        FrameWriter frames = RawClient.WithChannel();
+        AddEmptyMessages(frames, channel: 1, 1);
+        frames.Add(2, AmqpMethod.ChannelOpen, "");
+        frames.Add(2, AmqpMethod.BasicPublish, (ushort)0, "", "a", (byte)0);
+        frames.ContentHeader(2, [0, 0], ClientBytes);
+        frames.Body(2, new byte[ClientBytes / 2], 0, ClientBytes / 2, FrameBytes);
+        await client.SendAsync(frames.Written);
+        await TestCluster.EventuallyAsync(
+            () => cluster.PausedBytes > 0 && cluster.BrokerOf(1).Memory.BytesOf(MemoryUse.Incoming) >= ClientBytes / 2);
+
+        await LetOthersWaitForMemoryAsync(cluster);
+
+        new ArgumentReader((await client.ReadAsync(AmqpMethod.ConnectionClose)).Arguments).Short().ShouldBe((ushort)506);
+    }
+
+    [Fact]
     public async Task A_consumer_that_is_silent_until_its_checkpoint_is_not_stalled()
     {
         // The table of delivery tags takes half of the memory.
