@@ -17,7 +17,7 @@ namespace RaftMQ.Consensus;
 public sealed partial class RaftCore
 {
     /// <summary>With more voters, two servers are no majority.</summary>
-    private const int MaxVotersOfPair = 3;
+    private const int MaxVoters = 3;
 
     /// <summary>While leading: the highest durable index that was announced in this term.</summary>
     private LogIndex _announcedDurable;
@@ -26,7 +26,7 @@ public sealed partial class RaftCore
     private (Term Term, LogIndex Index) _leaderDurable;
 
     /// <summary>Whether this server uses the rules of this file while it leads. If not, all servers follow the paper.</summary>
-    public bool UsesMajorityOfTwo { get; set; }
+    public bool LetsFollowersCommit { get; set; }
 
     /// <summary>
     /// While leading: the highest index that any server may have committed in this term. The entries after
@@ -35,9 +35,8 @@ public sealed partial class RaftCore
     public LogIndex PossibleCommitIndex => LogIndex.Max(CommitIndex, _announcedDurable);
 
     /// <summary>While leading: up to which index the next message would let a follower commit.</summary>
-    public LogIndex AnnounceableIndex => AnnouncesDurableIndex ? LogIndex.Max(CommitIndex, _durableIndex) : CommitIndex;
-
-    private bool AnnouncesDurableIndex => UsesMajorityOfTwo && Membership?.NewVoters.Count <= MaxVotersOfPair;
+    public LogIndex AnnounceableIndex =>
+        LetsFollowersCommit && Membership?.Voters.Count <= MaxVoters ? LogIndex.Max(CommitIndex, _durableIndex) : CommitIndex;
 
     private void OnLeaderDurable(AppendEntries request)
     {
@@ -65,33 +64,35 @@ public sealed partial class RaftCore
 
     /// <summary>
     /// Whether two servers are a majority of the latest configuration in this log. The leader may have a later configuration,
-    /// but a server with that configuration has all earlier entries, too. During a membership change, only the leader commits.
+    /// but a server with that configuration has all earlier entries, too. A joint or uncommitted configuration does not count.
     /// </summary>
     private bool AreMajority(ServerId leader, ServerId follower) =>
-        IsMembershipCommitted && Membership is { IsJoint: false, Voters.Count: <= MaxVotersOfPair } voters
+        IsMembershipCommitted && Membership is { IsJoint: false, Voters.Count: <= MaxVoters } voters
         && voters.Counts(leader) && voters.Counts(follower);
+
+    private bool FormsMajorityWith(ServerId follower) => LetsFollowersCommit && AreMajority(_options.Self, follower);
 
     /// <summary>
     /// Whether a follower's request for a read index confirms this leader, so that the read needs no round of heartbeats. Both
     /// servers were still in this term after the read had begun. A later leader would have needed the vote of one of them.
     /// </summary>
-    private bool IsConfirmedByRequest(ServerId reader) =>
-        UsesMajorityOfTwo && reader != _options.Self && AreMajority(_options.Self, reader);
+    private bool IsConfirmedByRequest(ServerId reader) => reader != _options.Self && FormsMajorityWith(reader);
 
     /// <summary>
-    /// The <see cref="AppendEntries.LeaderDurable"/> for a peer; zero for none. A peer that is silent or full gets none, because
-    /// reads would then wait for entries that no majority can store.
+    /// The <see cref="AppendEntries.LeaderDurable"/> for a peer; zero for none. Reads wait for each announced entry. So a peer
+    /// hears only of entries that it can commit soon: it is a voter, responds, has disk space, and was sent these entries.
     /// </summary>
-    private LogIndex DurableIndexFor(PeerProgress peer) =>
-        AnnouncesDurableIndex && _durableIndex > CommitIndex && peer is { IsReplicating: true, AcceptsPublishes: true }
-        && IsActive(peer)
-            ? _durableIndex
-            : LogIndex.Zero;
+    private LogIndex DurableIndexFor(PeerProgress peer, LogIndex lastSent)
+    {
+        var durable = LogIndex.Min(_durableIndex, lastSent);
+        bool canCommit = peer is { IsReplicating: true, AcceptsPublishes: true } && IsActive(peer);
+        return durable > CommitIndex && canCommit && FormsMajorityWith(peer.Server) ? durable : LogIndex.Zero;
+    }
 
     /// <summary>Returns the durable index for a message that is about to be sent, and remembers the announcement.</summary>
-    private LogIndex AnnounceDurableIndex(PeerProgress peer)
+    private LogIndex AnnounceDurableIndex(PeerProgress peer, LogIndex lastSent)
     {
-        LogIndex durable = DurableIndexFor(peer);
+        LogIndex durable = DurableIndexFor(peer, lastSent);
         peer.SentDurable = LogIndex.Max(peer.SentDurable, durable);
         _announcedDurable = LogIndex.Max(_announcedDurable, durable);
         return durable;
@@ -99,11 +100,11 @@ public sealed partial class RaftCore
 
     /// <summary>Whether a client of the peer waits for an entry that the peer could commit after an announcement.</summary>
     private bool AwaitsDurableIndex(PeerProgress peer) =>
-        LogIndex.Max(peer.SentCommit, peer.SentDurable) < LogIndex.Min(DurableIndexFor(peer), peer.AwaitedCommit)
-        && AreMajority(_options.Self, peer.Server);
+        LogIndex.Max(peer.SentCommit, peer.SentDurable)
+        < LogIndex.Min(DurableIndexFor(peer, peer.NextIndex.Previous), peer.AwaitedCommit);
 
     /// <summary>Whether the peer has committed an index by itself, so that it needs no message with the commit index.</summary>
     private bool HasCommittedByItself(PeerProgress peer, LogIndex index) =>
         LogIndex.Min(peer.SentDurable, peer.MatchIndex) >= index && _log.TermAt(index) == CurrentTerm
-        && peer.SentCommit >= _memberships[^1].Index && AreMajority(_options.Self, peer.Server);
+        && peer.SentCommit >= _memberships[^1].Index && FormsMajorityWith(peer.Server);
 }

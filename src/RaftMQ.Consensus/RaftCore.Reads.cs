@@ -5,7 +5,7 @@ namespace RaftMQ.Consensus;
 /// records its commit index and starts a round of heartbeats. When a majority has acknowledged that round, the read may use the
 /// recorded index. All reads between two calls of <see cref="Drain"/> share one round.
 /// A follower asks the leader for the index. One request covers all waiting reads of the follower, because an index for the
-/// latest read is also valid for the earlier reads.
+/// latest read is also valid for the earlier reads. RaftCore.FollowerCommit.cs extends these rules for three voters.
 /// </summary>
 public sealed partial class RaftCore
 {

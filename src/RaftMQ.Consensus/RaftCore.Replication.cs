@@ -320,7 +320,7 @@ public sealed partial class RaftCore
         _sendNow.Add(new AppendEntries(
             _options.Self, peer.Server, CurrentTerm, position, entries, CommitIndex, _readRound, _timeout.Milliseconds)
         {
-            LeaderDurable = AnnounceDurableIndex(peer),
+            LeaderDurable = AnnounceDurableIndex(peer, lastSent: previous + (ulong)entries.Length),
         });
         peer.HeartbeatDue = false;
         peer.SentRound = _readRound;

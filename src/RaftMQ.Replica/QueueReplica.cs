@@ -261,7 +261,7 @@ public sealed partial class QueueReplica
         // propose first, because batches may use up the limit of uncommitted entries. The sender runs before the intake, because
         // the leader's own batches pass through the intake. AnnounceCommit runs last, because it has nothing to send if new
         // entries carry the commit index.
-        Core.UsesMajorityOfTwo = Machine.Features.FollowersCommit && !_context.Options.CommitsAsInPaper;
+        Core.LetsFollowersCommit = Machine.Features.FollowersCommit && !_context.Options.CommitsAsInPaper;
         _clocks.Update();
         _memory.Update();
         _timer.Update(isWanted: _snapshots.WantsEntry);
@@ -311,7 +311,7 @@ public sealed partial class QueueReplica
         _requests.ServeReads();
 
         // 7. Report what has changed. Update the monitor first: the update of the links asks it whether this node was removed.
-        HasWork |= _monitor.Update() || _sender.HasWork;
+        HasWork |= _monitor.Update() || _sender.HasWork || _intake.HasWork;
         _version.Report();
         if (_links.Targets.Update())
         {

@@ -59,9 +59,10 @@ internal sealed class QueueMethods(AmqpChannel channel, ExchangeMethods exchange
         bool isPseudoQueue = name.ToString().StartsWith(DirectReplies.QueueName, StringComparison.Ordinal);
         if (!isPassive && !isPseudoQueue)
         {
+            await CreateAsync(name, isServerNamed: given.IsEmpty, flags, arguments);
+
             // The counts in the reply must show the earlier acknowledgements, also if the declaration needs no log entry.
             await channel.Settlements.FlushAsync();
-            await CreateAsync(name, isServerNamed: given.IsEmpty, flags, arguments);
         }
 
         if (isPseudoQueue && $"{name}" != DirectReplies.QueueName && !await Session.Consumers.IsReplyAwaitedAsync($"{name}"))

@@ -157,9 +157,12 @@ internal sealed class TopologyChanges(EngineState state, RequestScope scope, Que
         return existing is null ? Add(binding) : Change(existing, bind.Removes);
     }
 
-    /// <summary>The result of a declaration that would change nothing; otherwise null.</summary>
+    /// <summary>
+    /// The result of a declaration that would change nothing; otherwise null. The declaration of an auto-delete exchange must not
+    /// overtake the end of the client's former connection, which may delete that exchange.
+    /// </summary>
     public RequestResult? ResultOfRepetition(in DeclareExchange declare) =>
-        !declare.Exchange.IsEmpty && state.VirtualHosts.Exists(declare.VirtualHost)
+        !declare.Exchange.IsEmpty && !declare.Settings.AutoDelete && state.VirtualHosts.Exists(declare.VirtualHost)
         && Topology.Find(declare.VirtualHost, declare.Exchange)?.Settings.Matches(declare.Settings) == true
             ? new RequestResult { Declared = new(0, IsNew: false) }
             : null;

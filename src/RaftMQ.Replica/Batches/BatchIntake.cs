@@ -12,6 +12,12 @@ internal sealed class BatchIntake(ReplicaContext context, DiskCapacity capacity)
     private readonly Dictionary<ServerId, long> _waitingBytes = [];
     private Term _term;
 
+    /// <summary>The index that must be applied before the first waiting batch can be judged; null if it waits for none.</summary>
+    private LogIndex? _awaitedIndex;
+
+    /// <summary>Whether a batch has waited for an entry that is applied now.</summary>
+    public bool HasWork => context.Applied.Index >= _awaitedIndex;
+
     /// <summary>Checks an entry that another node has sent for the log, and queues the entry.</summary>
     /// <param name="isReadable">See <see cref="PeerMessageInput.AreBatchesReadable"/>.</param>
     /// <returns>The reason if the entry is invalid and was dropped; otherwise null.</returns>
@@ -58,6 +64,7 @@ internal sealed class BatchIntake(ReplicaContext context, DiskCapacity capacity)
     /// <summary>Appends the batches that the log can accept now.</summary>
     public void Update()
     {
+        _awaitedIndex = null;
         if (context.Core.Role != Role.Leader || context.Core.CurrentTerm != _term)
         {
             // Drop the waiting batches of the old term. Every node sends its batches again to the leader of a new term.
@@ -85,7 +92,9 @@ internal sealed class BatchIntake(ReplicaContext context, DiskCapacity capacity)
         {
             // The sender may have applied an entry that opens its run or cuts a batch, and that this leader has not applied yet.
             bool mayBeAhead = run is null || BatchOrder.FollowsCut(run, batch);
-            return !mayBeAhead || context.Applied.Index >= LogIndex.Max(senderApplied, context.Core.CommitIndex);
+            var known = LogIndex.Max(senderApplied, context.Core.CommitIndex);
+            _awaitedIndex = mayBeAhead && context.Applied.Index < known ? known : null;
+            return _awaitedIndex is null;
         }
 
         if (capacity.IsExhausted)

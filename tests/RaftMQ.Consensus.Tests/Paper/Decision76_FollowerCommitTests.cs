@@ -111,15 +111,31 @@ public sealed class Decision76_FollowerCommitTests
     }
 
     [Fact]
-    public void Reads_do_not_wait_for_entries_that_full_followers_cannot_store()
+    public void Reads_do_not_wait_for_entries_that_only_a_learner_can_store()
     {
-        Server leader = Leading();
-        AppendEntriesResponse IsFull(ServerId follower) =>
-            new(follower, S1, leader.Core.CurrentTerm, true, new LogIndex(2), default, leader.Core.Round, AcceptsPublishes: false);
+        Server leader = LeadingWithLearner();
         leader.Receive(IsFull(S2)).Receive(IsFull(S3)).Propose();
         leader.Ticks(HeartbeatTicks).Core.RequestRead(new ReadId(1));
 
         leader.Receive(IsFull(S2)).ReadsReady.ShouldHaveSingleItem();
+
+        AppendEntriesResponse IsFull(ServerId follower) =>
+            new(follower, S1, leader.Core.CurrentTerm, true, new(3), default, leader.Core.Round, AcceptsPublishes: false);
+    }
+
+    [Fact]
+    public void The_leader_announces_no_entry_that_it_has_not_sent()
+    {
+        Server leader = Leading();
+        for (int i = 0; i < 40; i++)
+        {
+            leader.Propose();
+        }
+
+        leader.Ticks(HeartbeatTicks);
+
+        leader.Core.PossibleCommitIndex.ShouldBe(leader.Peer(S2).NextIndex.Previous);
+        leader.Core.PossibleCommitIndex.ShouldBeLessThan(leader.Core.DurableIndex);
     }
 
     [Theory]
@@ -128,11 +144,7 @@ public sealed class Decision76_FollowerCommitTests
     [InlineData(4, 2, false)]
     public void The_request_of_a_voter_in_the_same_term_confirms_the_leader(uint reader, ulong term, bool isConfirmed)
     {
-        Server leader = Leading();
-        leader.Core.ProposeMembership(default, leader.Core.Membership!.WithLearner(new Member(S4.Node, 0, "a", "b")));
-        leader.Core.OnLinkUp(S4);
-        leader.Sent();
-        leader.Acknowledges(S2, 3).Core.IsMembershipCommitted.ShouldBeTrue();
+        Server leader = LeadingWithLearner();
 
         leader.Receive(new ReadIndexRequest(Id(reader), S1, new Term(term), new ReadId(1)));
 
@@ -147,8 +159,19 @@ public sealed class Decision76_FollowerCommitTests
     private static Server Leading()
     {
         Server leader = WithLog(1).Elected().Acknowledges(S2, 2).Acknowledges(S3, 2);
-        leader.Core.UsesMajorityOfTwo = true;
+        leader.Core.LetsFollowersCommit = true;
         leader.Sent();
+        return leader;
+    }
+
+    /// <summary>Entry 3 adds the learner S4, and is committed.</summary>
+    private static Server LeadingWithLearner()
+    {
+        Server leader = Leading();
+        leader.Core.ProposeMembership(default, leader.Core.Membership!.WithLearner(new Member(S4.Node, 0, "a", "b")));
+        leader.Core.OnLinkUp(S4);
+        leader.Sent();
+        leader.Acknowledges(S2, 3).Acknowledges(S4, 3).Core.IsMembershipCommitted.ShouldBeTrue();
         return leader;
     }
 }

@@ -21,7 +21,6 @@ namespace RaftMQ.Simulation.Cluster;
 internal sealed class SimulatedPorts(SimulatedProcess process, SimulatedCluster cluster) : IReplicaPorts
 {
     private readonly SimulatedNode _node = process.Node;
-    private readonly CutOffRules _cutOffs = new(cluster);
     private bool _savesWork;
 
     /// <summary>See <see cref="SimulatedProcess.ReceivesSnapshot"/>.</summary>
@@ -34,7 +33,6 @@ internal sealed class SimulatedPorts(SimulatedProcess process, SimulatedCluster 
         {
             cluster.Situations.CountIf(process.Replica.IsClusterIdle, Situation.IdleCluster);
             cluster.Model.Leaders.OnClock(_node, now);
-            _cutOffs.Check();
             return;
         }
 
@@ -260,7 +258,7 @@ internal sealed class SimulatedPorts(SimulatedProcess process, SimulatedCluster 
 
                 if (entry.Term == process.Replica.Core.CurrentTerm)
                 {
-                    _cutOffs.OnProposed(entry.Position, run);
+                    cluster.Model.CutOffs.OnProposed(entry.Position, run);
                 }
 
                 if (process.Replica.Core.Peers.TryGetValue(new NodeId(run.Node), out PeerProgress? peer)

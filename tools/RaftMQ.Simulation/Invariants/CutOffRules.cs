@@ -11,7 +11,7 @@ namespace RaftMQ.Simulation.Invariants;
 /// </summary>
 internal sealed class CutOffRules(SimulatedCluster cluster)
 {
-    private (LogPosition Entry, uint Node)? _tooEarly;
+    private readonly List<(LogPosition Entry, uint Node)> _tooEarly = [];
 
     /// <summary>
     /// Called when a leader has appended an entry that ends a run. Remembers the entry if the process of the run still serves
@@ -24,15 +24,18 @@ internal sealed class CutOffRules(SimulatedCluster cluster)
         if (!cluster.Plan.IsOn(FaultKind.ClockRate) && node.Process is { } process && process.Nonce == run.Nonce
             && node.Clock.MonotonicMs(cluster.Now) < process.Replica.ServesUntilMs)
         {
-            _tooEarly = (entry, run.Node);
+            _tooEarly.Add((entry, run.Node));
         }
     }
 
-    public void Check()
+    public void Check(CommittedLog committed)
     {
-        if (_tooEarly is var (entry, node) && cluster.Model.Cluster?.Committed.TermAt(entry.Index.Value) == entry.Term.Value)
+        foreach ((LogPosition entry, uint node) in _tooEarly)
         {
-            cluster.Findings.Report("I25", $"entry {entry.Index} ends the run of node {node}, which still serves its clients");
+            if (committed.TermAt(entry.Index.Value) == entry.Term.Value)
+            {
+                cluster.Findings.Report("I25", $"entry {entry.Index} ends the run of node {node}, which still serves its clients");
+            }
         }
     }
 }

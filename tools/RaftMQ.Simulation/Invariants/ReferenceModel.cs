@@ -26,6 +26,7 @@ internal sealed class ReferenceModel
         Disks = new DiskRules(cluster, _observations, Configurations, Leaders);
         Messages = new MessageRules(cluster, _observations, Leaders);
         Recovery = new RecoveryRules(cluster, _observations);
+        CutOffs = new CutOffRules(cluster);
     }
 
     public DiskRules Disks { get; }
@@ -37,6 +38,8 @@ internal sealed class ReferenceModel
     public ConfigurationRules Configurations { get; }
 
     public RecoveryRules Recovery { get; }
+
+    public CutOffRules CutOffs { get; }
 
     /// <inheritdoc cref="Observations.Cluster"/>
     public ClusterHistory? Cluster => _observations.Cluster;
@@ -64,6 +67,7 @@ internal sealed class ReferenceModel
         ulong ledIn = observed.RoleSeen == Role.Leader ? observed.TermLed : 0;
         Leaders.ObserveRole(node, core, observed, history);
         _commits.Observe(node, core, observed, history, core.Role == Role.Leader ? core.CurrentTerm.Value : ledIn);
+        CutOffs.Check(history.Committed);
         if (isWhole)
         {
             Configurations.RequireInForce(core, observed);
