@@ -9,6 +9,15 @@ public sealed partial class ByteBudget
     /// </summary>
     public static readonly TimeSpan StallTime = TimeSpan.FromSeconds(10);
 
+    /// <summary>
+    /// The <see cref="StallTime"/> of a client that only has to read. If a program reads slowly on a fast link, its TCP window
+    /// opens in steps of about 100 kB, and the node sees no progress between them.
+    /// </summary>
+    public static readonly TimeSpan ReaderStallTime = TimeSpan.FromSeconds(30);
+
+    /// <summary>An upload that is slower than this gives its loan to a waiting upload.</summary>
+    private const int SlowBorrowerBytesPerSecond = 1024 * 1024;
+
     /// <summary>A client that transfers 1 kB/s is slow, but not stalled.</summary>
     private const int ProgressBytes = 8 * 1024;
 
@@ -120,10 +129,11 @@ public sealed partial class ByteBudget
         {
             lock (_gate)
             {
+                RecallSlowLoans();
                 ServeWaiters();
                 foreach ((Demand demand, long refusedAt) in _refusedAt)
                 {
-                    if (clock.GetElapsedTime(refusedAt) > 2 * StallTime)
+                    if (clock.GetElapsedTime(refusedAt) > 2 * ReaderStallTime)
                     {
                         _refusedAt.Remove(demand);
                     }
@@ -140,6 +150,27 @@ public sealed partial class ByteBudget
         catch (OutOfMemoryException)
         {
             // An exception of a timer would end the process. The next tick tries again.
+        }
+    }
+
+    /// <summary>
+    /// Ends the loans of slow uploads while other uploads wait for a loan. The borrowed bytes then count against the share. That
+    /// must leave an eighth of the share to small messages, so the memory stays bounded however often a loan moves.
+    /// </summary>
+    private void RecallSlowLoans()
+    {
+        foreach (Loan loan in _loans.FindAll(loan => loan.Use == MemoryUse.Incoming))
+        {
+            long seconds = (long)clock.GetElapsedTime(loan.BeganAt).TotalSeconds;
+            Account account = loan.Account;
+            bool isAwaited = _waiters.Any(waiter => waiter.Reservation.Use == loan.Use
+                && LoanOf(waiter.Reservation.Holder, loan.Use) is null && (waiter.Account == account || AreAllLent(loan.Use)));
+            if (isAwaited && loan.Bytes < seconds * SlowBorrowerBytesPerSecond && loan.Holder.Client?.WaitsForClient == true
+                && account.ShareBytes - account.ChargedBytes - loan.Bytes >= account.ShareBytes / 8)
+            {
+                EndLoan(loan);
+                loan.Holder.Recharge();
+            }
         }
     }
 
@@ -162,7 +193,8 @@ public sealed partial class ByteBudget
             {
                 bool isItsTurn = client.WaitsForClient && (!waiting.Contains(holder) || deadlocked.Contains(holder));
                 TimeSpan waited = isItsTurn ? passed : TimeSpan.Zero;
-                if (holder.Stall.Advance(before, _tickedAt, waited, client.TransferredBytes) >= StallTime)
+                TimeSpan allowed = holder.Usage[MemoryUse.Incoming] > 0 ? StallTime : ReaderStallTime;
+                if (holder.Stall.Advance(before, _tickedAt, waited, client.TransferredBytes) >= allowed)
                 {
                     stalled.Add(holder);
                 }

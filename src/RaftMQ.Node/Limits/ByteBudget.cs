@@ -382,6 +382,8 @@ public sealed partial class ByteBudget(long guaranteedBytes, TimeProvider clock)
 
         public MemoryUse Use => use;
 
+        public long BeganAt { get; } = holder.Budget.Clock.GetTimestamp();
+
         public long Bytes => holder.Usage[use] - _ownBytes;
 
         public long LargestReservationBytes { get; set; }

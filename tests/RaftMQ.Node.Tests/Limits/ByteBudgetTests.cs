@@ -178,9 +178,41 @@ public sealed class ByteBudgetTests
         Upload stalled = Begin(1, MemoryUse.Listing), scrape = Begin(1, MemoryUse.Listing);
         (stalled.Memory.TryAdd(500), scrape.Memory.TryAdd(500)).ShouldBe((true, false));
 
-        Pass(ByteBudget.StallTime * 1.1);
+        Pass(ByteBudget.ReaderStallTime * 0.9);
+        stalled.Holder.IsEvicted().ShouldBeFalse();
+        Pass(ByteBudget.ReaderStallTime * 0.2);
 
         (stalled.Holder.IsEvicted(), scrape.Memory.TryAdd(500)).ShouldBe((true, true));
+    }
+
+    [Fact]
+    public void A_slow_upload_gives_its_loan_to_a_fast_one_that_waits()
+    {
+        Upload slow = Begin(1), fast = Begin(1);
+        (slow.Memory.AnnouncedBytes, fast.Memory.AnnouncedBytes) = (Limit, Limit);
+        (slow.TryGrow(10), fast.TryGrow(10)).ShouldBe((true, false));
+
+        Pass(TimeSpan.FromSeconds(1));
+
+        (fast.IsWaiting, fast.TryGrow(Limit), slow.TryGrow(10)).ShouldBe((false, true, false));
+        fast.End();
+        (slow.IsWaiting, slow.Holder.IsEvicted()).ShouldBe((false, false));
+    }
+
+    [Fact]
+    public void Slow_uploads_that_take_turns_leave_space_for_small_messages()
+    {
+        Upload[] slow = [Begin(1), Begin(1), Begin(1)];
+        Array.ForEach(slow, upload => upload.Memory.AnnouncedBytes = Limit);
+
+        Pass(TimeSpan.FromMinutes(1), () => Array.ForEach(slow, upload =>
+        {
+            upload.Client.TransferredBytes += 1_000;
+            _ = upload.IsWaiting || upload.TryGrow(2);
+        }));
+
+        slow.ShouldAllBe(upload => upload.Memory.Bytes > 200);
+        Begin(1).TryGrow(10).ShouldBeTrue();
     }
 
     [Fact]
