@@ -63,7 +63,7 @@ public abstract class ClientConnection : IConnectedClient, IMeteredClient, IDisp
     public bool IsEvicted => Memory.Level == MemoryLevel.Evicted;
 
     /// <summary>
-    /// Whether the next step is the client's. Behind a full outbox, the node reads nothing, so the client can only help by reading.
+    /// Whether the next step is the client's. Behind a full outbox, the node reads nothing, so the client must read first.
     /// </summary>
     public bool IsClientsTurn => Outbox.HasSpace ? Volatile.Read(ref _waitsForNode) == 0 : Outbox.IsBlocked;
 

@@ -6,8 +6,8 @@ namespace RaftMQ.Consensus;
 /// commit after half of a round trip.
 /// </summary>
 /// <remarks>
-/// An entry of the current term is committed as soon as it is durable on a majority (§5.4.2). The paper lets only the leader count
-/// the copies, but the proof of §5.4.3 does not depend on who counts. With three voters, the leader and one follower are a
+/// An entry of the current term is committed as soon as it is durable on a majority (§5.4.2). The paper lets only the leader
+/// count the copies, but the proof of §5.4.3 does not depend on who counts. With three voters, the leader and one follower are a
 /// majority. So the leader announces how much of its log is durable, and the follower adds its own copy.
 /// <para>
 /// The leader's commit index may then be lower than that of a follower. Wherever the leader needs every write that was confirmed

@@ -37,7 +37,8 @@ public sealed class WaitCountTests
     {
         IEnumerable<string> rows = Operations.Select(operation => $"| {operation.Name} "
             + $"| {Count(nodes: 1, atLeader: true, operation.Prepare)} | {Count(nodes: 3, atLeader: true, operation.Prepare)} "
-            + $"| {Count(nodes: 3, atLeader: false, operation.Prepare)} | {Count(nodes: 5, atLeader: false, operation.Prepare)} |");
+            + $"| {Count(nodes: 3, atLeader: false, operation.Prepare)} "
+            + $"| {Count(nodes: 5, atLeader: false, operation.Prepare)} |");
 
         string table = string.Join('\n', rows);
         File.ReadAllText(PathOfPage()).Contains($"|---|\n{table}\n\n", StringComparison.Ordinal).ShouldBeTrue(table);
@@ -119,7 +120,8 @@ public sealed class WaitCountTests
     private static Func<Func<bool>> Deliver(TestCluster cluster, TestNode publisher, TestNode consumer)
     {
         var target = new Target();
-        var subscribe = new PendingOperation(QueueRequest.Of(new Subscribe(Orders, target.Id, target.Session, Prefetch: 1))) { Consumer = target };
+        var request = QueueRequest.Of(new Subscribe(Orders, target.Id, target.Session, Prefetch: 1));
+        var subscribe = new PendingOperation(request) { Consumer = target };
         consumer.Handle(new RequestInput(subscribe));
         cluster.Until(() => subscribe.HasEnded);
         return () =>

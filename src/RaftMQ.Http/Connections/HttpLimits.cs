@@ -57,8 +57,14 @@ public static class HttpLimits
     /// <summary>The time that a connection over the limit gets to send its request and to read the refusal.</summary>
     public static readonly TimeSpan RefusalTimeout = TimeSpan.FromSeconds(1);
 
-    /// <summary>How long a body may be slower than <see cref="HttpOptions.MinDataBytesPerSecond"/>.</summary>
+    /// <summary>How long a request body may be slower than <see cref="HttpOptions.MinDataBytesPerSecond"/>.</summary>
     public static readonly TimeSpan DataRateGrace = TimeSpan.FromSeconds(5);
+
+    /// <summary>
+    /// How long one write of a response may wait at least. If a program reads 10 kB/s on a fast link, TCP accepts nothing for
+    /// 13 s at a time. Kestrel gives no credit for earlier bytes that were written through a pipe.
+    /// </summary>
+    public static readonly TimeSpan ResponseGrace = TimeSpan.FromSeconds(60);
 
     /// <summary>
     /// The timeout for the first bytes of a connection on a shared port. These bytes show whether a client or a peer has

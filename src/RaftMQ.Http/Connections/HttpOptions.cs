@@ -15,7 +15,8 @@ public sealed record HttpOptions
     public int KeepAliveMs { get; init; } = 130_000;
 
     /// <summary>
-    /// The minimum transfer rate of a request body or a response body. It applies after <see cref="HttpLimits.DataRateGrace"/>.
+    /// The minimum transfer rate of a request body or a response body. It applies after <see cref="HttpLimits.DataRateGrace"/>
+    /// and <see cref="HttpLimits.ResponseGrace"/>.
     /// </summary>
     public int MinDataBytesPerSecond { get; init; } = 240;
 }

@@ -352,7 +352,8 @@ internal sealed class ClientRequests(
     /// first: a read or a log entry. So a new object does not pay for both.
     /// </summary>
     private static bool LooksLikeRead(QueueEngine queues, PendingOperation operation) =>
-        operation.Request.ReceivesFrom is { } queue ? LooksEmpty(queues, queue) : ResultOfRepetition(queues, operation) is not null;
+        operation.Request.ReceivesFrom is { } queue ? LooksEmpty(queues, queue)
+            : ResultOfRepetition(queues, operation) is not null;
 
     private static RequestResult? ResultOfRepetition(QueueEngine queues, PendingOperation operation) =>
         operation.Request.IsDeclaration ? queues.ResultOfRepetition(operation.Request.Encoded) : null;

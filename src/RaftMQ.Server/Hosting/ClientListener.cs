@@ -97,6 +97,6 @@ internal sealed class ClientListener : IAsyncDisposable
         limits.KeepAliveTimeout = TimeSpan.FromMilliseconds(options.KeepAliveMs);
         limits.RequestHeadersTimeout = TimeSpan.FromMilliseconds(options.HeadersTimeoutMs);
         limits.MinRequestBodyDataRate = new MinDataRate(options.MinDataBytesPerSecond, HttpLimits.DataRateGrace);
-        limits.MinResponseDataRate = new MinDataRate(options.MinDataBytesPerSecond, HttpLimits.DataRateGrace);
+        limits.MinResponseDataRate = new MinDataRate(options.MinDataBytesPerSecond, HttpLimits.ResponseGrace);
     }
 }

@@ -119,7 +119,8 @@ internal sealed class VersionCases(ServeCluster cluster, StateHashes hashes)
     private async Task DeclareWithInvalidOwnArgumentAsync(string queue)
     {
         HostClient[] voters = [.. Enumerable.Range(1, Voters).Select(node => new HostClient(cluster, node, "cleanup"))];
-        if (voters.Where((_, at) => cluster.MachineOf(at + 1).Program == ProgramUnderTest.Assembly).ToArray() is [var accepts, ..])
+        HostClient[] upgraded = [.. voters.Where((_, at) => cluster.MachineOf(at + 1).Program == ProgramUnderTest.Assembly)];
+        if (upgraded is [var accepts, ..])
         {
             var arguments = new Dictionary<string, object> { ["x-retry-delay"] = "soon" };
             await accepts.SendAsync($"PUT /api/queues/cleanup/{queue}", new { durable = true, arguments });

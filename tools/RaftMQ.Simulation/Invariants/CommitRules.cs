@@ -81,11 +81,12 @@ internal sealed class CommitRules(SimulatedCluster cluster, Observations observa
         if (!holds)
         {
             cluster.Findings.Report(
-                "I9", $"server {observed.Server} commits {commit}@{term}, which is not durable on a majority of its configuration");
+                "I9",
+                $"server {observed.Server} commits {commit}@{term}, which is not durable on a majority of its configuration");
         }
     }
 
-    /// <param name="lowestTerm">The server's term at the commit, or at the start of the turn if the term may have changed.</param>
+    /// <param name="lowestTerm">The term of a leader, or the term that any other server had at the start of the turn.</param>
     private void RequireCurrentTerm(RaftCore core, ObservedServer observed, ulong commit, ulong lowestTerm)
     {
         ulong term = core.Log.TermAt(new LogIndex(commit))!.Value.Value;

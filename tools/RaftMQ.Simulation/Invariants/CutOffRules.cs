@@ -34,7 +34,8 @@ internal sealed class CutOffRules(SimulatedCluster cluster)
         {
             if (committed.TermAt(entry.Index.Value) == entry.Term.Value)
             {
-                cluster.Findings.Report("I25", $"entry {entry.Index} ends the run of node {node}, which still serves its clients");
+                cluster.Findings.Report(
+                    "I25", $"entry {entry.Index} ends the run of node {node}, which still serves its clients");
             }
         }
     }

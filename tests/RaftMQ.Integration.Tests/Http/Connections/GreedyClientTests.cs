@@ -63,6 +63,23 @@ public sealed class GreedyClientTests : IAsyncDisposable
             .Status.ShouldBe(200);
     }
 
+    /// <summary>Kestrel measures rates with the real clock. The high rate takes away the credit for the first bytes.</summary>
+    [SlowFact]
+    public async Task A_response_survives_the_pauses_of_a_slow_reader()
+    {
+        await StartAsync(new HttpOptions { MinDataBytesPerSecond = 1_000_000 });
+        (await PublishAsync("eve", 900_000)).Status.ShouldBe(200);
+        TcpClient reader = await BeginReadingAsync("eve", "/message/jobs");
+
+        for (int uploads = 0; uploads < 2; uploads++)
+        {
+            TcpClient silent = await SendAsync("bob", "POST /v1/queues/jobs/messages", contentLength: 100);
+            (await StatusOfAsync(silent)).ShouldBe("408", "the pause is too long for an upload");
+        }
+
+        await reader.GetStream().ReadExactlyAsync(new byte[900_000], _limit.Token);
+    }
+
     [Fact]
     public async Task A_scan_is_followed_by_a_rest()
     {
