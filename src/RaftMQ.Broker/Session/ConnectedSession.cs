@@ -24,6 +24,9 @@ public sealed class ConnectedSession : BrokerSession, IHoldingSession
     private readonly ITimer _loginWatch;
     private ServingPermit? _permit;
 
+    /// <summary>Whether the client has ever asked for a consumer, a message or an exclusive queue.</summary>
+    private volatile bool _mayHoldAnything;
+
     internal ConnectedSession(MessageBroker broker, Caller caller, IConnectedClient client, VirtualHostInfo host)
         : base(broker, caller, client)
     {
@@ -144,9 +147,10 @@ public sealed class ConnectedSession : BrokerSession, IHoldingSession
     }
 
     /// <summary>
-    /// Requeues the unsettled messages and deletes the exclusive queues, in one request. Retries in the background.
+    /// Requeues the unsettled messages and deletes the exclusive queues, in one request. Retries in the background. A
+    /// client that has only declared and published holds nothing, so its end needs no log entry.
     /// </summary>
-    public Task EndAsync() => SubmitWithRetryAsync(Encode(new EndSession(Id)));
+    public Task EndAsync() => _mayHoldAnything ? SubmitWithRetryAsync(Encode(new EndSession(Id))) : Task.CompletedTask;
 
     /// <summary>
     /// Stops the periodic check of the login, and frees the ids of the session and its consumers. Call this only once, as the
@@ -189,6 +193,10 @@ public sealed class ConnectedSession : BrokerSession, IHoldingSession
     internal override QueueRequest Encode<T>(in T operation, byte[]? storedKey = null)
     {
         QueueRequest request = base.Encode(operation, storedKey);
+        if (operation is Subscribe or Receive or DeclareQueue { Owner: not 0 })
+        {
+            _mayHoldAnything = true;
+        }
 
         // A small declaration may use the reserved space of a full disk. Only consumers can free a full disk, and a client
         // usually declares its queue before it consumes.

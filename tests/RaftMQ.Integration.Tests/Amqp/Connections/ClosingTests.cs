@@ -432,6 +432,20 @@ public sealed class ClosingTests
     }
 
     [Fact]
+    public async Task The_close_of_a_client_that_holds_nothing_needs_no_log_entry()
+    {
+        await using TestCluster cluster = await TestCluster.StartAsync();
+        FrameWriter frames = RawClient.WithChannel();
+        frames.Add(1, AmqpMethod.QueueDeclare, (ushort)0, "a", (byte)0, default(FieldTable));
+        frames.Add(1, AmqpMethod.BasicPublish, (ushort)0, "", "a", (byte)0);
+        frames.Content(1, default, "one"u8, 131_072);
+
+        (await RawConnection.SendAndCloseAsync(cluster, frames)).Method.ShouldBe(AmqpMethod.ConnectionCloseOk);
+
+        cluster.Node.Submitted.Last().ShouldBe(OperationKind.Publish);
+    }
+
+    [Fact]
     public async Task The_end_of_a_session_waits_behind_the_settlements_that_are_repeated()
     {
         await using TestCluster cluster = await TestCluster.StartAsync();

@@ -96,7 +96,7 @@ public sealed class ConnectionErrorsTests
             reset.Reset();
         }
 
-        await TestCluster.EventuallyAsync(() => cluster.Node.Submitted.Count(kind => kind == OperationKind.EndSession) == 2);
+        await TestCluster.EventuallyAsync(() => cluster.BrokerOf(1).Memory.IsEmpty);
         cluster.Logs.Lines.Concat(cluster.ClientErrors.Lines).ShouldBeEmpty();
     }
 
