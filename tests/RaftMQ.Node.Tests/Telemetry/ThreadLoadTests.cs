@@ -85,14 +85,17 @@ public sealed class ThreadLoadTests
             async () =>
             {
                 Pass(30_000);
-                OperationResult written = await node.SubmitAsync(Ask.Declare("orders"), CancellationToken.None);
+                OperationResult written = await node.SubmitAsync(NewQueue(), CancellationToken.None);
                 return written.Outcome == RequestOutcome.Replied && !Alerts().Any();
             },
             () => "the alert does not end");
     }
 
     private static async Task WriteAsync(RaftNode node) =>
-        (await node.SubmitAsync(Ask.Declare("orders"), CancellationToken.None)).Outcome.ShouldBe(RequestOutcome.Replied);
+        (await node.SubmitAsync(NewQueue(), CancellationToken.None)).Outcome.ShouldBe(RequestOutcome.Replied);
+
+    /// <summary>The declaration of an existing queue would write nothing.</summary>
+    private static QueueRequest NewQueue() => Ask.Declare($"{Guid.NewGuid()}");
 
     private static TimeSpan ThresholdOfAlert()
     {
