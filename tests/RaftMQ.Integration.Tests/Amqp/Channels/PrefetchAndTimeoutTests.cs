@@ -301,7 +301,7 @@ public sealed class PrefetchAndTimeoutTests : ChannelTest
         await WhenDeliveredAsync(ofA + ofB);
 
         // A round trip through the log, after which a surplus message would have arrived.
-        await DeclareAsync("round trip");
+        await DeclareAsync($"round trip {Guid.NewGuid()}");
         (Delivered.Count(each => each[0] == 'a'), Delivered.Count(each => each[0] == 'b')).ShouldBe((ofA, ofB));
     }
 }
