@@ -73,6 +73,12 @@ public sealed class MessageSession(BrokerSession session)
             // Backpressure. The retry is no long poll, because it would keep the memory while the queue is empty.
             await memory!.WaitAsync(session.Aborted);
             received = await SubmitReceiveAsync(queue, options with { WaitMs = 0 }, key, memory);
+            if (received is { IsComplete: true, Messages.Count: 0 } && options.WaitMs > 0)
+            {
+                // Another client has received the message meanwhile. The long poll goes on, without the memory.
+                memory.Reserve(0);
+                received = await SubmitReceiveAsync(queue, options, key, memory);
+            }
         }
 
         session.Accept(received, session.Usual($"{queue}"));

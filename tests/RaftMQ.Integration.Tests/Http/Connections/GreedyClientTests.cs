@@ -6,6 +6,7 @@ using RaftMQ.Broker;
 using RaftMQ.Broker.Security;
 using RaftMQ.Broker.Session;
 using RaftMQ.Http.Connections;
+using RaftMQ.Queues.Operations;
 using RaftMQ.Testing.Http;
 
 namespace RaftMQ.Integration.Tests.Http.Connections;
@@ -160,6 +161,30 @@ public sealed class GreedyClientTests : IAsyncDisposable
         Reply reply = await _node.Clock.AdvanceUntilAsync(receive, TimeSpan.FromMilliseconds(500));
         (reply.Status, stalled.Level).ShouldBe((200, MemoryLevel.Evicted));
         reply.Json.GetProperty("messages")[0].GetProperty("body").GetString()!.Length.ShouldBe(900_000);
+    }
+
+    [Fact]
+    public async Task A_long_poll_goes_on_if_its_message_is_gone_after_the_wait_for_memory()
+    {
+        await StartAsync(clientBytes: 2_400_000);
+        (await PublishAsync("eve", 900_000)).Status.ShouldBe(200);
+        using ByteBudget.Holder reader = _node.Access.Memory.Open(0, new MeteredClient());
+        reader.TryJoin(new Tenant(User: "eve"));
+        using Reservation unread = reader.Reserve(MemoryUse.Consuming);
+        unread.Add(1_000_000);
+        unread.TryAdd(1_000_000).ShouldBeTrue("the reader has the loan");
+        int Receives() => _node.Http.Node.Submitted.Count(kind => kind == OperationKind.Receive);
+        Task<Reply> poll = _node.As("eve").Post("/v1/queues/jobs/receive", """{"waitMs":20000}""");
+        await UntilAsync(() => Task.FromResult(Receives() == 1));
+        await UntilAsync(async () => (await _node.As("bob").Post("/v1/queues/jobs/receive", """{"autoAccept":true}"""))
+            .Json.GetProperty("messages").GetArrayLength() == 1);
+        int before = Receives();
+
+        unread.Dispose();
+        await UntilAsync(() => Task.FromResult(poll.IsCompleted || Receives() == before + 2));
+        await PublishAsync("bob", 1);
+
+        (await poll).Json.GetProperty("messages").GetArrayLength().ShouldBe(1);
     }
 
     [Fact]
