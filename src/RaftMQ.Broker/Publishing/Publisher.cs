@@ -197,7 +197,8 @@ public sealed partial class Publisher
     /// <summary>The loop sets <see cref="_hasEnded"/> before it becomes idle. So an ended publisher gets no new fence.</summary>
     private void RenewFenceIfIdle()
     {
-        bool isOutdated = _fence.IsBroken || _fence.Epoch != _pause.Epoch || (_fence.Id == 0 && _session.Features.HasFences);
+        bool isOutdated = _fence.IsBroken || _fence.HasLostPublish || _fence.Epoch != _pause.Epoch
+            || (_fence.Id == 0 && _session.Features.HasFences);
         if (isOutdated && IsIdle && !_hasEnded)
         {
             _fence = NewFence();

@@ -11,6 +11,7 @@ namespace RaftMQ.Replica.Requests;
 public sealed class PublishFence(uint epoch, uint id = 0)
 {
     private volatile bool _isBroken;
+    private volatile bool _hasLostPublish;
 
     public uint Epoch => epoch;
 
@@ -21,9 +22,9 @@ public sealed class PublishFence(uint epoch, uint id = 0)
 
     /// <summary>
     /// Whether the node has given up a publish, for example for lack of a leader. The engine may never see that publish, so the
-    /// node itself must stop the settlements behind it. Only the replica uses this property.
+    /// node itself must stop the settlements behind it.
     /// </summary>
-    internal bool HasLostPublish { get; set; }
+    public bool HasLostPublish { get => _hasLostPublish; internal set => _hasLostPublish = value; }
 
     /// <summary>Called when one of the publishes was refused, and will be retried.</summary>
     public void Break() => _isBroken = true;
