@@ -17,7 +17,7 @@ namespace RaftMQ.Consensus;
 public sealed partial class RaftCore
 {
     /// <summary>With more voters, two servers are no majority.</summary>
-    private const int MaxVoters = 3;
+    private const int MaxVotersForTwo = 3;
 
     /// <summary>While leading: the highest durable index that was announced in this term.</summary>
     private LogIndex _announcedDurable;
@@ -35,8 +35,9 @@ public sealed partial class RaftCore
     public LogIndex PossibleCommitIndex => LogIndex.Max(CommitIndex, _announcedDurable);
 
     /// <summary>While leading: up to which index the next message would let a follower commit.</summary>
-    public LogIndex AnnounceableIndex =>
-        LetsFollowersCommit && Membership?.Voters.Count <= MaxVoters ? LogIndex.Max(CommitIndex, _durableIndex) : CommitIndex;
+    public LogIndex AnnounceableIndex => LetsFollowersCommit && Membership?.Voters.Count <= MaxVotersForTwo
+        ? LogIndex.Max(CommitIndex, _durableIndex)
+        : CommitIndex;
 
     private void OnLeaderDurable(AppendEntries request)
     {
@@ -67,7 +68,7 @@ public sealed partial class RaftCore
     /// but a server with that configuration has all earlier entries, too. A joint or uncommitted configuration does not count.
     /// </summary>
     private bool AreMajority(ServerId leader, ServerId follower) =>
-        IsMembershipCommitted && Membership is { IsJoint: false, Voters.Count: <= MaxVoters } voters
+        IsMembershipCommitted && Membership is { IsJoint: false, Voters.Count: <= MaxVotersForTwo } voters
         && voters.Counts(leader) && voters.Counts(follower);
 
     private bool FormsMajorityWith(ServerId follower) => LetsFollowersCommit && AreMajority(_options.Self, follower);

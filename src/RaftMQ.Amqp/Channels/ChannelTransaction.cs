@@ -47,7 +47,12 @@ internal sealed class ChannelTransaction(AmqpChannel channel) : IDisposable
             // Pay before the list grows, because one step of its growth may exceed the heap.
             int capacity = Math.Max(2 * _settled.Capacity, count);
             _tagMemory!.Resize((long)capacity * SettlementBytes);
-            _settled.Capacity = channel.Connection.IsEvicted ? throw Refusals.Of(channel.Connection.Memory) : capacity;
+            if (channel.Connection.IsEvicted)
+            {
+                throw Refusals.Of(channel.Connection.Memory);
+            }
+
+            _settled.Capacity = capacity;
         }
 
         _settled.AddRange(messages.Select(message => (outcome, message)));

@@ -113,9 +113,7 @@ internal sealed class TopologyChanges(EngineState state, RequestScope scope, Que
 
     public RequestResult Execute(in Bind bind)
     {
-        Exchange? source = Topology.Find(bind.VirtualHost, bind.Exchange);
-        Exchange? exchange = bind.ToExchange ? Topology.Find(bind.VirtualHost, bind.Target) : null;
-        Queue? queue = bind.ToExchange ? null : state.Queues.Find(new QueueName(bind.Target.Bytes, bind.VirtualHost));
+        (Exchange? source, Exchange? exchange, Queue? queue) = EndsOf(bind);
         if (bind.Exchange.IsEmpty || (bind.ToExchange && bind.Target.IsEmpty))
         {
             return new RequestResult { Refusal = Refusal.Reserved };
@@ -170,9 +168,7 @@ internal sealed class TopologyChanges(EngineState state, RequestScope scope, Que
     /// <summary>The result of adding a binding that exists already; otherwise null.</summary>
     public RequestResult? ResultOfRepetition(in Bind bind)
     {
-        Exchange? source = Topology.Find(bind.VirtualHost, bind.Exchange);
-        Exchange? exchange = bind.ToExchange ? Topology.Find(bind.VirtualHost, bind.Target) : null;
-        Queue? queue = bind.ToExchange ? null : state.Queues.Find(new QueueName(bind.Target.Bytes, bind.VirtualHost));
+        (Exchange? source, Exchange? exchange, Queue? queue) = EndsOf(bind);
         if (bind.Removes || source is null || (exchange is null && queue is not { Owner: 0 }))
         {
             return null;
@@ -181,6 +177,12 @@ internal sealed class TopologyChanges(EngineState state, RequestScope scope, Que
         var wanted = new Binding(0, source, bind.RoutingKey, bind.Arguments) { Queue = queue, Exchange = exchange };
         return Topology.Find(wanted.Identity) is { } existing ? Change(existing, removes: false) : null;
     }
+
+    /// <summary>The source and the target of a binding. The target is an exchange or a queue. Null for what is missing.</summary>
+    private (Exchange? Source, Exchange? Exchange, Queue? Queue) EndsOf(in Bind bind) => (
+        Topology.Find(bind.VirtualHost, bind.Exchange),
+        bind.ToExchange ? Topology.Find(bind.VirtualHost, bind.Target) : null,
+        bind.ToExchange ? null : state.Queues.Find(new QueueName(bind.Target.Bytes, bind.VirtualHost)));
 
     private void AddDelayQueue(Exchange exchange)
     {
