@@ -54,14 +54,16 @@ public sealed class MessageCostTests : IDisposable
     [Fact]
     public async Task Declarations_of_what_exists_need_no_entry_and_an_acknowledgement_shares_that_of_the_next_get()
     {
+        // Many gets, because two requests that follow each other closely may also share an entry by chance.
+        const int Gets = 200;
         await using TestCluster cluster = await TestCluster.StartWithAsync(3, WithoutTimeouts, _folder.FullName);
         using var client = new RawConnection(cluster);
         FrameWriter frames = RawClient.WithChannel();
         AddDeclarations();
         await client.SendAsync(frames.Written);
         await client.ReadAsync(AmqpMethod.QueueBindOk);
-        await client.SendAsync(Publishing(size: 1, 2, acknowledges: false));
-        await TestCluster.EventuallyAsync(() => cluster.QueuesOf(1).Status.MessageCount == 2);
+        await client.SendAsync(Publishing(size: 1, Gets, acknowledges: false));
+        await TestCluster.EventuallyAsync(() => cluster.QueuesOf(1).Status.MessageCount == Gets);
         ConcurrentDictionary<LogIndex, int> entries = WatchEntries(cluster);
         frames.Clear();
 
@@ -69,13 +71,16 @@ public sealed class MessageCostTests : IDisposable
         frames.Add(1, AmqpMethod.BasicGet, (ushort)0, "q", (byte)0);
         await client.SendAsync(frames.Written);
         await client.ReadAsync(AmqpMethod.BasicGetOk);
-        frames.Clear();
-        frames.Add(1, AmqpMethod.BasicAck, 1UL, (byte)0);
-        frames.Add(1, AmqpMethod.BasicGet, (ushort)0, "q", (byte)0);
-        await client.SendAsync(frames.Written);
-        await client.ReadAsync(AmqpMethod.BasicGetOk);
+        for (ulong tag = 1; tag < Gets; tag++)
+        {
+            frames.Clear();
+            frames.Add(1, AmqpMethod.BasicAck, tag, (byte)0);
+            frames.Add(1, AmqpMethod.BasicGet, (ushort)0, "q", (byte)0);
+            await client.SendAsync(frames.Written);
+            await client.ReadAsync(AmqpMethod.BasicGetOk);
+        }
 
-        entries.Count.ShouldBe(2);
+        entries.Count.ShouldBe(Gets);
 
         void AddDeclarations()
         {

@@ -82,7 +82,10 @@ public sealed class TenantTests
         TcpClient[] silent = [.. Enumerable.Range(0, 8).Select(_ => new TcpClient("127.0.0.1", cluster.PortOf(1)))];
         int Closed() => silent.Count(client => client.Client.Poll(0, SelectMode.SelectRead));
 
-        await Eventually.TrueAsync(() => Closed() == 4, () => $"{Closed()} connections are closed");
+        await Eventually.TrueAsync(
+            () => Closed() == 4,
+            () => $"{Closed()} connections are closed: "
+                + string.Join('\n', cluster.Logs.Lines.Concat(cluster.ClientErrors.Lines)));
 
         await using IConnection connection = await cluster.ConnectAsync();
         await connection.CreateChannelAsync();
