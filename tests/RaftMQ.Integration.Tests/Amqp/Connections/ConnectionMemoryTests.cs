@@ -131,12 +131,20 @@ public sealed class ConnectionMemoryTests
     {
         await using TestCluster cluster = await StartAsync();
         await cluster.CreateHostAsync("other");
-        using RawConnection other = await SendPartialFrameAsync(cluster, "other", 20_000);
+        using RawConnection other = await SendPartialFrameAsync(cluster, "other", 20_000, missingBytes: 1);
         RawConnection[] greedy = await Task.WhenAll(
-            Enumerable.Range(0, 6).Select(_ => SendPartialFrameAsync(cluster, "/", 60_000)));
+            Enumerable.Range(0, 6).Select(_ => SendPartialFrameAsync(cluster, "/", 70_000, missingBytes: 10_000)));
 
-        await cluster.Clock.AdvanceUntilAsync(
-            () => cluster.Clients.All.Count <= 4 && cluster.MemoryBytes <= Limit, TimeSpan.FromMilliseconds(100));
+        // The node evicts only while a connection waits for memory, and a connection waits only when more bytes arrive.
+        await Eventually.TrueAsync(
+            async () =>
+            {
+                Task sent = Task.WhenAll(greedy.Select(async client => await client.SendAsync(new byte[1])));
+                await sent.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                cluster.Clock.Advance(TimeSpan.FromMilliseconds(100));
+                return cluster.Clients.All.Count <= 4 && cluster.MemoryBytes <= Limit;
+            },
+            () => $"{cluster.Clients.All.Count} connections hold {cluster.MemoryBytes} bytes");
 
         await other.SendAsync(new[] { Frame.End });
         await other.ReadAsync(AmqpMethod.BasicAck);
@@ -531,7 +539,8 @@ public sealed class ConnectionMemoryTests
         await client.SendAsync(frames.Written);
     }
 
-    private static async Task<RawConnection> SendPartialFrameAsync(TestCluster cluster, string virtualHost, int bytes)
+    private static async Task<RawConnection> SendPartialFrameAsync(
+        TestCluster cluster, string virtualHost, int bytes, int missingBytes)
     {
         var client = new RawConnection(cluster);
         FrameWriter frames = RawClient.WithChannel(virtualHost: virtualHost);
@@ -541,7 +550,7 @@ public sealed class ConnectionMemoryTests
         frames.Clear();
         frames.Add(1, AmqpMethod.BasicPublish, (ushort)0, "", "a", (byte)0);
         frames.Content(1, default, new byte[bytes], FrameBytes);
-        await client.SendAsync(frames.Written[..^1]);
+        await client.SendAsync(frames.Written[..^missingBytes]);
         return client;
     }
 
