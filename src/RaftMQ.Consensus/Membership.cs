@@ -39,6 +39,7 @@ public sealed partial class Membership
         _members = [.. members.OrderBy(member => member.Node).ThenBy(member => member.Suffrage)];
         Invariant.Require(Validate(_members) is null, "a configuration is valid");
         IsJoint = _members.Any(member => member.Suffrage is Suffrage.Incoming or Suffrage.Outgoing);
+        HasSingleServer = _members.Count(member => !member.IsStandby) == 1;
         _voters = ServersWith(member => member.Suffrage != Suffrage.Learner);
         _newVoters = ServersWith(member => member.Suffrage is Suffrage.Voter or Suffrage.Incoming);
         _oldVoters = ServersWith(member => member.Suffrage is Suffrage.Voter or Suffrage.Outgoing);
@@ -46,6 +47,9 @@ public sealed partial class Membership
 
     /// <summary>All members, ordered by node id. If a node occurs twice, its incoming incarnation is first.</summary>
     public IReadOnlyList<Member> Members => _members;
+
+    /// <summary>Whether all members but one are standbys.</summary>
+    public bool HasSingleServer { get; }
 
     /// <summary>The cluster version, which every member supports (docs/decisions/0014). The version never decreases.</summary>
     public int Version { get; }

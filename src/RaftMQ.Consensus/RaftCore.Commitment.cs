@@ -16,6 +16,15 @@ public sealed partial class RaftCore
     public bool HasCommittedInOwnTerm => Role == Role.Leader && _log.TermAt(CommitIndex) == CurrentTerm;
 
     /// <summary>
+    /// Whether this server leads as the only voter, and no other member is about to become one. Its uncommitted entries are then
+    /// commands of its own term, and its own sync commits them: a new voter is a learner first, in a configuration that must be
+    /// committed. Nobody can replace these entries while this process lives, so they may be applied before their commit. This is
+    /// an extension of the paper (docs/decisions/0078).
+    /// </summary>
+    public bool LeadsAlone => HasCommittedInOwnTerm && IsMembershipCommitted
+        && Membership is { HasSingleServer: true } members && members.Counts(_options.Self);
+
+    /// <summary>
     /// The leader's commit index, from the last AppendEntries. Higher than <see cref="CommitIndex"/> while this server is behind.
     /// Null after a start or an InstallSnapshot, until the next AppendEntries arrives.
     /// </summary>

@@ -10,6 +10,7 @@ public sealed partial class RaftCore
     private Term _durableTerm;
     private LogIndex _durableIndex;
     private LogIndex _lastSentToDisk;
+    private LogIndex _appliedIndex;
 
     /// <summary>A write that was sent to the disk and is not yet durable.</summary>
     /// <param name="Term">The current term when the write was created.</param>
@@ -53,10 +54,11 @@ public sealed partial class RaftCore
     /// Call this when the entries up to this index are applied. Applied and durable entries may be evicted from memory when
     /// <see cref="RaftOptions.TailBytes"/> is exceeded.
     /// </summary>
-    /// <param name="index">The last applied entry.</param>
+    /// <param name="index">The last applied entry. It may be uncommitted only as <see cref="LeadsAlone"/> allows.</param>
     /// <param name="now">The current log time, which gives the age of the entries.</param>
     public void OnApplied(LogIndex index, LogTime now)
     {
+        _appliedIndex = index;
         var last = LogIndex.Min(index, _durableIndex);
         _log.EvictUpTo(last, _options.TailBytes);
         _log.EvictUpTo(last, _options.IdleTailBytes, untilMs: now.Milliseconds - RaftOptions.LargeTailMs);

@@ -33,6 +33,9 @@ public sealed partial class RaftCore
         _ => null,
     };
 
+    /// <summary>The last entry that no real leader replaces: it is committed, or applied (<see cref="LeadsAlone"/>).</summary>
+    private LogIndex FinalIndex => LogIndex.Max(CommitIndex, _appliedIndex);
+
     private Term HighestNextTerm => new(CurrentTerm.Value + MaxTermStep);
 
     /// <summary>
@@ -64,7 +67,7 @@ public sealed partial class RaftCore
     {
         string? error = ValidatePosition(append.Previous);
         ReadOnlySpan<LogEntry> entries = append.Entries.Span;
-        for (int i = 0; i < entries.Length && entries[i].Index <= CommitIndex && error is null; i++)
+        for (int i = 0; i < entries.Length && entries[i].Index <= FinalIndex && error is null; i++)
         {
             error = ValidatePosition(entries[i].Position);
         }
@@ -97,7 +100,7 @@ public sealed partial class RaftCore
         : ValidatePosition(last);
 
     private string? ValidatePosition(LogPosition position) =>
-        position.Index <= CommitIndex && _log.TermAt(position.Index) is { } term && term != position.Term
+        position.Index <= FinalIndex && _log.TermAt(position.Index) is { } term && term != position.Term
         ? $"it contains entry {position.Index} with term {position.Term}, but that entry is committed with term {term}"
         : null;
 

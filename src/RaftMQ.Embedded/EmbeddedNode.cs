@@ -150,6 +150,12 @@ public sealed class EmbeddedNode
 
     internal async Task RemoveAsync()
     {
+        // The folder of a single node may be used again. After a crash, its waiting messages would show as redelivered.
+        if (_disk is null && _broker.Nodes.Count == 1 && Host is { } host)
+        {
+            await host.Node.StopAsync(handOver: false).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
         try
         {
             await EndAsync().ConfigureAwait(false);

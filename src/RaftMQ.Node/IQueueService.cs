@@ -40,11 +40,8 @@ public interface IQueueService
 
     /// <summary>Receives the direct replies to one client, until <see cref="EndReplies"/>.</summary>
     /// <param name="name">The name of the client in <see cref="DirectReply"/>.</param>
-    /// <param name="receive">
-    /// Gets each reply, on the replica thread. It must not block, and must copy any bytes that it keeps.
-    /// </param>
     /// <returns>The routing key on the default exchange that leads to the client.</returns>
-    string BeginReplies(Utf8Text name, Action<MessageContent> receive);
+    string BeginReplies(Utf8Text name, ReplyTarget target);
 
     /// <summary>Stops the direct replies to a client that has disconnected.</summary>
     void EndReplies(Utf8Text name);
@@ -60,13 +57,14 @@ public interface IQueueService
     /// <inheritdoc cref="ReadAsync"/>
     ValueTask<ReadResult<TValue>> ReadLocalAsync<TValue>(Func<QueueEngine, TValue> read, CancellationToken cancellation);
 
+    /// <summary>Like <see cref="ReadLocalAsync"/>, with <see cref="ReadConsistency.Uncommitted"/>.</summary>
+    /// <inheritdoc cref="ReadAsync"/>
+    ValueTask<ReadResult<TValue>> ReadUncommittedAsync<TValue>(Func<QueueEngine, TValue> read, CancellationToken cancellation);
+
     /// <summary>Reads messages with their payloads, and leaves them in their queue.</summary>
     /// <param name="find">Runs on the replica thread. It must be fast, change nothing, and select a few MiB at most.</param>
-    /// <param name="isLocal">
-    /// Whether the local state, which may be stale, is good enough. If false, the read is linearizable.
-    /// </param>
     ValueTask<ReadResult<IReadOnlyList<ReceivedMessage>>> ReadMessagesAsync(
-        Func<QueueEngine, Delivery[]> find, bool isLocal, CancellationToken cancellation);
+        Func<QueueEngine, Delivery[]> find, ReadConsistency consistency, CancellationToken cancellation);
 
     /// <inheritdoc cref="PendingStreamPoll"/>
     ValueTask<RequestOutcome> WaitForAppendAsync(uint stream, long nextOffset, int waitMs, CancellationToken cancellation);
@@ -86,3 +84,8 @@ public interface IQueueService
     /// <exception cref="BackupEndedException">The backup could not begin, or is incomplete.</exception>
     IAsyncEnumerable<ReadOnlyMemory<byte>> BackupAsync(CancellationToken cancellation);
 }
+
+/// <summary>A client that waits for direct replies.</summary>
+/// <param name="Session">The id of the client's session. Its replies and deliveries keep their order.</param>
+/// <param name="Receive">Runs on the replica thread. It must not block, and must copy the data that it keeps.</param>
+public sealed record ReplyTarget(uint Session, Action<MessageContent> Receive);

@@ -24,7 +24,7 @@ public sealed class RaftNode : IQueueService, IAsyncDisposable, IPeerEvents
     private readonly StatusPublisher _status;
     private readonly RequestWindow _window;
     private readonly TaskCompletionSource<NodeEnd> _completion = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly ConcurrentDictionary<Utf8Text, Action<MessageContent>> _replies = [];
+    private readonly ConcurrentDictionary<Utf8Text, ReplyTarget> _replies = [];
     private readonly Lock _gate = new();
     private bool _hasEnded;
     private volatile bool _isStarted;
@@ -104,9 +104,9 @@ public sealed class RaftNode : IQueueService, IAsyncDisposable, IPeerEvents
     }
 
     /// <inheritdoc/>
-    public string BeginReplies(Utf8Text name, Action<MessageContent> receive)
+    public string BeginReplies(Utf8Text name, ReplyTarget target)
     {
-        _replies[name] = receive;
+        _replies[name] = target;
         return DirectReply.KeyOf(_options.Node.Value, name.ToString());
     }
 
@@ -119,14 +119,17 @@ public sealed class RaftNode : IQueueService, IAsyncDisposable, IPeerEvents
 
     /// <inheritdoc/>
     public ValueTask<ReadResult<TValue>> ReadLocalAsync<TValue>(Func<QueueEngine, TValue> read, CancellationToken cancellation) =>
-        Status.Phase == NodePhase.Recovering
-            ? ValueTask.FromResult(new ReadResult<TValue>(RequestOutcome.NotReady, 0, null))
-            : PostAsync(new PendingRead<TValue>(read) { IsLocal = true }, cancellation);
+        ReadLocalAsync(new PendingRead<TValue>(read) { Consistency = ReadConsistency.Local }, cancellation);
+
+    /// <inheritdoc/>
+    public ValueTask<ReadResult<TValue>> ReadUncommittedAsync<TValue>(
+        Func<QueueEngine, TValue> read, CancellationToken cancellation) =>
+        ReadLocalAsync(new PendingRead<TValue>(read) { Consistency = ReadConsistency.Uncommitted }, cancellation);
 
     /// <inheritdoc/>
     public ValueTask<ReadResult<IReadOnlyList<ReceivedMessage>>> ReadMessagesAsync(
-        Func<QueueEngine, Delivery[]> find, bool isLocal, CancellationToken cancellation) =>
-        PostLimitedAsync(new PendingMessages(find, isLocal), 0, cancellation);
+        Func<QueueEngine, Delivery[]> find, ReadConsistency consistency, CancellationToken cancellation) =>
+        PostLimitedAsync(new PendingMessages(find, consistency), 0, cancellation);
 
     /// <inheritdoc/>
     public ValueTask<RequestOutcome> WaitForAppendAsync(
@@ -225,6 +228,11 @@ public sealed class RaftNode : IQueueService, IAsyncDisposable, IPeerEvents
             _inbox.Post(new PeerMessageInput(cluster, message), bytes);
         }
     }
+
+    private ValueTask<ReadResult<TValue>> ReadLocalAsync<TValue>(PendingRead<TValue> read, CancellationToken cancellation) =>
+        Status.Phase == NodePhase.Recovering
+            ? ValueTask.FromResult(new ReadResult<TValue>(RequestOutcome.NotReady, 0, null))
+            : PostAsync(read, cancellation);
 
     private async Task StopAsync(ClientInput stop)
     {

@@ -12,7 +12,7 @@ internal sealed class ReplicaHost : IReplicaPorts
     private readonly Action<ReplicaEvent> _report;
     private readonly Inbox<ReplicaInput> _inbox;
     private readonly StatusPublisher _status;
-    private readonly IReadOnlyDictionary<Utf8Text, Action<MessageContent>> _replies;
+    private readonly IReadOnlyDictionary<Utf8Text, ReplyTarget> _replies;
     private readonly ReplicaFolder _folder;
     private readonly ReplicaDisk _diskWorker;
     private readonly DiskThread _log;
@@ -30,7 +30,7 @@ internal sealed class ReplicaHost : IReplicaPorts
     public ReplicaHost(
         NodeOptions options, BudgetedFileSystem files, IPeerNetwork network, ILogger logger, Action<ReplicaEvent> report,
         Inbox<ReplicaInput> inbox, StatusPublisher status, ThreadLoads loads,
-        IReadOnlyDictionary<Utf8Text, Action<MessageContent>> replies)
+        IReadOnlyDictionary<Utf8Text, ReplyTarget> replies)
     {
         _replies = replies;
         _clock = options.Clock;
@@ -237,17 +237,19 @@ internal sealed class ReplicaHost : IReplicaPorts
             _stages.OnCompleted((PendingOperation)request, ref source.Times);
         }
 
-        _status.BeforeReply(_replica.Machine);
+        _status.BeforeReply(_replica.Definitions);
         source.Complete();
     }
 
     void IReplicaPorts.Reply(in DirectReply reply)
     {
-        if (_replies.TryGetValue(reply.Name, out Action<MessageContent>? receive))
+        if (_replies.TryGetValue(reply.Name, out ReplyTarget? target))
         {
-            receive(reply.Content);
+            target.Receive(reply.Content);
         }
     }
+
+    uint IReplicaPorts.SessionAwaiting(Utf8Text replyName) => _replies.GetValueOrDefault(replyName)?.Session ?? 0;
 
     void IReplicaPorts.Identify(ServerIdentity identity)
     {

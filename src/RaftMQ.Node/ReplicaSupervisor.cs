@@ -7,7 +7,7 @@ namespace RaftMQ.Node;
 internal sealed class ReplicaSupervisor(
     NodeOptions options, BudgetedFileSystem files, IPeerNetwork network, IPeerEvents peerEvents, ILogger logger,
     Action<ReplicaEvent> report, Inbox<ReplicaInput> inbox, StatusPublisher status, ThreadLoads loads,
-    IReadOnlyDictionary<Utf8Text, Action<MessageContent>> replies)
+    IReadOnlyDictionary<Utf8Text, ReplyTarget> replies)
 {
     /// <summary>
     /// The maximum number of times in a row that a damaged folder is set aside, without the node becoming a member in between.

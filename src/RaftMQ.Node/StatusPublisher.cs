@@ -1,3 +1,6 @@
+using RaftMQ.Queues.Users;
+using RaftMQ.Queues.Views;
+
 namespace RaftMQ.Node;
 
 /// <summary>Publishes a new <see cref="NodeStatus"/> after each turn of the replica's loop that has changed the status.</summary>
@@ -12,6 +15,7 @@ internal sealed class StatusPublisher(NodeId node, TimeProvider clock)
     private const long SilenceStepMs = 100;
 
     private readonly TaskCompletionSource _recovered = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private Definitions? _definitions;
     private NodeStatus _status = new()
     {
         Identity = new ServerIdentity(ClusterId.None, new ServerId(node, 0)),
@@ -35,13 +39,13 @@ internal sealed class StatusPublisher(NodeId node, TimeProvider clock)
     /// Publishes changed users, virtual hosts and limits before a reply leaves. Sessions read these from the status, and the next
     /// request of a client can arrive before the turn ends. An old password must not work after its change was confirmed.
     /// </summary>
-    public void BeforeReply(QueueEngine machine)
+    public void BeforeReply(Definitions? definitions)
     {
-        if (Current is { Limits: not null } before
-            && !(ReferenceEquals(before.Accounts, machine.Accounts) && ReferenceEquals(before.Limits, machine.Limits)
-                && ReferenceEquals(before.VirtualHosts, machine.VirtualHosts())))
+        if (Current is { Limits: not null } before && definitions is not null && !ReferenceEquals(definitions, _definitions))
         {
-            Publish(before with { Accounts = machine.Accounts, Limits = machine.Limits, VirtualHosts = machine.VirtualHosts() });
+            _definitions = definitions;
+            (Accounts accounts, EngineLimits limits, VirtualHostList hosts) = definitions;
+            Publish(before with { Accounts = accounts, Limits = limits, VirtualHosts = hosts });
         }
     }
 
@@ -84,6 +88,7 @@ internal sealed class StatusPublisher(NodeId node, TimeProvider clock)
             return;
         }
 
+        _definitions = replica.Definitions;
         Publish(
             new NodeStatus
             {
@@ -126,9 +131,9 @@ internal sealed class StatusPublisher(NodeId node, TimeProvider clock)
                 WaitingFor = replica.WaitingFor,
                 LogSyncs = disk.Syncs,
                 Gauges = NodeGauges.Of(replica, disk.FolderBytes),
-                Limits = replica.AppliedIndex > LogIndex.Zero ? replica.Machine.Limits : null,
-                Accounts = replica.Machine.Accounts,
-                VirtualHosts = replica.Machine.VirtualHosts(),
+                Limits = _definitions?.Limits,
+                Accounts = _definitions?.Accounts ?? replica.Machine.Accounts,
+                VirtualHosts = _definitions?.VirtualHosts ?? replica.Machine.VirtualHosts(),
             });
     }
 

@@ -57,6 +57,12 @@ public readonly record struct ClusterFeatures(int Version)
     /// </summary>
     public bool FollowersCommit => Version >= 2;
 
+    /// <summary>
+    /// Whether the only voter may deliver while it syncs. That needs <see cref="OpenRun.MarksRedelivered"/>, which release 0.1.0
+    /// cannot read.
+    /// </summary>
+    public bool DeliversEarly => Version >= 2;
+
     /// <summary>Whether passwords are hashed with Argon2id. Release 0.1.0 can verify only hashes of PBKDF2.</summary>
     public bool HashesWithArgon2 => Version >= 2;
 

@@ -37,6 +37,12 @@ public sealed partial class QueueEngine
 
     public ulong LastIndex => _state.LastIndex;
 
+    /// <summary>
+    /// The last entry that may have created or changed a queue, an exchange or a binding. Later entries have only moved messages,
+    /// or removed such objects. Not replicated: 0 in a restored state, which has only committed entries.
+    /// </summary>
+    public ulong LastDefiningEntry => _state.LastDefiningEntry;
+
     /// <summary>The log time of the last entry applied, in milliseconds.</summary>
     public long LastTimeMs => _state.NowMs;
 
@@ -366,9 +372,18 @@ public sealed partial class QueueEngine
             && stored.Holder == delivery.Holder
             && stored.Message.DeliveryCount == delivery.Message.DeliveryCount;
 
+    /// <summary>
+    /// Whether a delivery from a queue may leave although the entries after <paramref name="committed"/> may still be lost
+    /// (docs/decisions/0078). The queue must be classic and have no groups. Also, those entries must have added its messages
+    /// only by plain publishes: a transaction or a dead letter would happen again after a crash, and create a second copy. And
+    /// they must not have changed its settings.
+    /// </summary>
+    public bool MayDeliverEarly(uint queue, ulong committed) =>
+        _state.Queues.Find(queue) is { AllowsEarlyDeliveries: true } found && found.LastRepeatableEntry <= committed;
+
     /// <summary>A message as its current holder has got it. The queue must have the message.</summary>
     public Delivery DeliveryOf(QueueName name, in StoredMessage stored) =>
-        _state.Queues.Find(name)!.DeliveryTo(stored.Holder, stored.Position, stored.Message);
+        _state.Queues.Find(name)!.DeliveryTo(stored.Holder, stored.Position, stored.Message, _state.Runs.Watermark);
 
     /// <summary>The message with a handle, in any state; null if the queue does not have it.</summary>
     public StoredMessage? FindMessage(QueueName name, MessageHandle handle) => _state.Queues.Find(name) is { } queue

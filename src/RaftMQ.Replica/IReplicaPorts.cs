@@ -19,6 +19,9 @@ public interface IReplicaPorts
     /// <param name="reply">The reply. It is valid only during the call.</param>
     void Reply(in DirectReply reply);
 
+    /// <summary>The id of the session that gets the direct replies with this name; 0 for none.</summary>
+    uint SessionAwaiting(Utf8Text replyName);
+
     /// <summary>
     /// Called when this node has created or joined a cluster. From now on its messages and handshakes must name the cluster,
     /// because peers drop messages of an uninitialised node.

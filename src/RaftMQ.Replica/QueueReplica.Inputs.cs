@@ -35,7 +35,7 @@ public sealed partial class QueueReplica
                 break;
             case PersistedInput persisted:
                 _snapshots.PaddingBytes = persisted.PaddingBytes;
-                _persister.OnPersisted(persisted.WriteId);
+                _persister.OnPersisted(persisted.WriteId, persisted.AssuredBytes);
                 break;
             case TickInput tick:
                 OnTick(tick);

@@ -103,7 +103,7 @@ public sealed partial class QueueReplica
     /// <summary>The Raft core. Only for reading.</summary>
     public RaftCore Core => _context.Core;
 
-    /// <summary>The state machine. Only for reading.</summary>
+    /// <summary>The state machine. Only for reading. On a single node it may be ahead of the commit index.</summary>
     public QueueEngine Machine => _context.Machine;
 
     public LogIndex AppliedIndex => _context.Applied.Index;
@@ -117,7 +117,7 @@ public sealed partial class QueueReplica
         && (!Core.Membership!.IsJoint || Core.Membership.OldVoters.Contains(_context.Identity.Server));
 
     /// <summary>Whether requests are in flight or wait for their payloads. An orderly stop waits for these requests.</summary>
-    public bool HasRequestsInFlight => _requests.IsBusy;
+    public bool HasRequestsInFlight => _requests.IsBusy || !_context.Ports.IsOpen;
 
     /// <summary>
     /// Until when this node may serve its connections, in monotonic milliseconds. Compare the value with a fresh clock reading
@@ -129,8 +129,11 @@ public sealed partial class QueueReplica
     /// <summary>Why this node makes no progress, if it makes none.</summary>
     public Stall Stall => _context.Stalls.Current;
 
-    /// <inheritdoc cref="BatchSender.IsStuck"/>
-    public bool AreRequestsStuck => _sender.IsStuck;
+    /// <summary>Whether requests have been in flight for longer than their timeout, and none has got its result.</summary>
+    public bool AreRequestsStuck => _sender.IsStuck || _context.Ports.IsStuck;
+
+    /// <inheritdoc cref="OutputGate.Definitions"/>
+    public Definitions? Definitions => _context.Ports.Definitions;
 
     /// <summary>The log time now. It also advances while no entry is appended.</summary>
     public LogTime Now => _context.Clock.Now;
@@ -292,8 +295,9 @@ public sealed partial class QueueReplica
 
         // 4. Apply, which completes operations. An entry may show that a later process of this node has replaced this process. In
         // that case all requests end here, before step 6 can serve a read.
+        _context.Ports.Release();
         _reads.Update(_output);
-        HasWork = _applier.ApplyCommitted();
+        HasWork = _applier.Apply(mayApplyEarly: _context.MayApplyEarly && _persister.HasSpaceForAllWrites);
         if (_sender.IsReplaced && Core.OlderCopy is null)
         {
             Core.OnReplaced();
@@ -329,8 +333,9 @@ public sealed partial class QueueReplica
         // Give the leadership transfer time for two attempts of one election timeout each. Limit the time, because the caller
         // does not wait long for the stop.
         int handOverMs = Math.Clamp(2 * ElectionTimeoutMs, 1_000, 2_000);
+        bool isDone = !HasRequestsInFlight && !_sender.MustEndRun;
         return nowMs - _stopStartedMs is { } elapsedMs
-            && (IsHandingOver ? elapsedMs > handOverMs : !HasRequestsInFlight || elapsedMs > handOverMs + LastRequestsMs);
+            && (IsHandingOver ? elapsedMs > handOverMs : isDone || elapsedMs > handOverMs + LastRequestsMs);
     }
 
     private void OnTick(TickInput tick)
@@ -352,7 +357,7 @@ public sealed partial class QueueReplica
         _timer.OnTick();
         _lostRuns.OnTick();
         _cutOff.OnTick(_lostRuns.Contacts.LedMs);
-        if (_cutOff.IsCutOff)
+        if (_cutOff.IsCutOff && _context.RunEndedMs is null)
         {
             _requests.EndLongPolls();
         }

@@ -15,7 +15,8 @@ internal sealed class ReplicaContext(
 
     public ReplicaOptions Options { get; } = options;
 
-    public IReplicaPorts Ports { get; } = ports;
+    /// <summary>All outputs of the replica.</summary>
+    public OutputGate Ports => field ??= new OutputGate(this, ports);
 
     public RaftCore Core { get; } = core;
 
@@ -59,6 +60,9 @@ internal sealed class ReplicaContext(
     /// <summary>Whether a leader hands leadership over before it stops.</summary>
     public bool HandsOver { get; set; }
 
+    /// <summary>When this stopping node proposed the end of its own run (<see cref="BatchSender.MustEndRun"/>).</summary>
+    public long? RunEndedMs { get; set; }
+
     public ReplicaEnd? End { get; set; }
 
     /// <summary>Whether this node was a member of the cluster and no longer is.</summary>
@@ -89,6 +93,9 @@ internal sealed class ReplicaContext(
 
     /// <summary>Whether this leader may append commands. With a clock that is not set, their deadlines would be wrong.</summary>
     public bool MayPropose => LeadsWithFullState && Clock.IsSet;
+
+    /// <summary>Whether this node may apply entries before their commit (docs/decisions/0078).</summary>
+    public bool MayApplyEarly => Core.LeadsAlone && Machine.Features.DeliversEarly && !Options.CommitsAsInPaper;
 
     /// <summary>Why this node refuses all requests of clients at the moment; null if it does not.</summary>
     public RequestOutcome? Refusal => Core.Role switch

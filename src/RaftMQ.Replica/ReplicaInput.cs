@@ -80,7 +80,8 @@ public sealed record PeerMessageInput(ClusterId Cluster, PeerMessage Message) : 
 
 /// <summary>All writes up to the given id are durable.</summary>
 /// <param name="PaddingBytes">The total padding in the log since it was opened (<see cref="LogWriter.PaddingBytes"/>).</param>
-public sealed record PersistedInput(ulong WriteId, long PaddingBytes) : ReplicaInput;
+/// <param name="AssuredBytes">What the later writes may take together (<see cref="LogWriter.AssuredBytes"/>).</param>
+public sealed record PersistedInput(ulong WriteId, long PaddingBytes, int AssuredBytes) : ReplicaInput;
 
 /// <summary>The reply to a read of the disk. Each read gets exactly one reply.</summary>
 public abstract record ReadResultInput : ReplicaInput;

@@ -62,7 +62,8 @@ public sealed record ReplicaOptions
     public int MajorityWaitMilliseconds { get; init; } = 1_000;
 
     /// <summary>
-    /// Whether the replica follows the commit rule of the paper, without our extensions (docs/decisions/0076). For teaching.
+    /// Whether the replica follows the commit rule of the paper, without our extensions (docs/decisions/0076 and 0078). For
+    /// teaching.
     /// </summary>
     public bool CommitsAsInPaper { get; init; }
 

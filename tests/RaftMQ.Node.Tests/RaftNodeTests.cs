@@ -232,7 +232,7 @@ public sealed class RaftNodeTests
         (await Should.ThrowAsync<BackupEndedException>(node.BackupAsync(Never).ToListAsync(Never).AsTask()))
             .Outcome.ShouldBe(RequestOutcome.Stopping);
         (await node.ChangeAsync(new LeadershipTransfer(null), Never)).Outcome.ShouldBe(ChangeOutcome.NotLeader);
-        (await node.ReadMessagesAsync(_ => [], isLocal: true, Never)).Outcome.ShouldBe(RequestOutcome.Stopping);
+        (await node.ReadMessagesAsync(_ => [], ReadConsistency.Local, Never)).Outcome.ShouldBe(RequestOutcome.Stopping);
     }
 
     private static Task<ReadResult<QueueInfo?>> ReadAsync(RaftNode node, string queue) =>

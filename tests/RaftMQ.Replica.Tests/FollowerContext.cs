@@ -84,6 +84,8 @@ internal sealed class FollowerContext : IReplicaPorts
 
     public void Identify(ServerIdentity identity) => throw new NotSupportedException();
 
+    public uint SessionAwaiting(Utf8Text replyName) => 0;
+
     public void Reply(in DirectReply reply)
     {
     }

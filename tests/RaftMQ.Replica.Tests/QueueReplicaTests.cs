@@ -39,7 +39,8 @@ public sealed class QueueReplicaTests
     [Fact]
     public void A_turn_ends_when_it_has_applied_entries_with_enough_work()
     {
-        var cluster = new TestCluster(seed: 54, nodes: 1, options => options with { MaxWorkPerTurn = 400 });
+        var cluster = new TestCluster(
+            seed: 54, nodes: 1, options => options with { MaxWorkPerTurn = 400, CommitsAsInPaper = true });
         TestNode node = cluster.StartAndElect();
         cluster.Do(1, Ask.Create("orders"));
         node.DiskIsHeld = true;
@@ -109,7 +110,8 @@ public sealed class QueueReplicaTests
         _end.ShouldBeNull("a request waits for the disk");
 
         cluster[1].DiskIsHeld = false;
-        cluster.Until(() => request.HasEnded);
+        cluster.Until(() => cluster[1].HasCompleted(request));
+        cluster.Settle();
         _end = replica.Step(_inputs, cluster.NowMs, wallMs: 0);
         _end.ShouldBe(ReplicaEnd.Stopped);
     }

@@ -89,6 +89,8 @@ internal sealed class SingleNode : IReplicaPorts
     {
     }
 
+    public uint SessionAwaiting(Utf8Text replyName) => 0;
+
     public void Reply(in DirectReply reply)
     {
     }

@@ -237,7 +237,7 @@ internal sealed class TestCluster
     {
         PendingOperation request = Submit(node, asked);
         Settle();
-        Until(() => request.HasEnded);
+        Until(() => this[node].HasCompleted(request));
         return request.Result;
     }
 }

@@ -1,4 +1,7 @@
+using System.Runtime.CompilerServices;
+using System.Text;
 using RaftMQ.Consensus;
+using RaftMQ.Queues;
 using RaftMQ.Queues.Results;
 using RaftMQ.Replica.Capacity;
 using RaftMQ.Replica.Disk;
@@ -26,6 +29,8 @@ internal sealed class TestNode(TestCluster cluster, uint id, ReplicaOptions opti
     private ServerIdentity _identity;
     private bool _dirty;
     private long _lastTickMs;
+    private readonly ConditionalWeakTable<PendingRequest, TestNode> _completed = [];
+    private readonly List<DiskWork> _laterWrites = [];
 
     public static WalOptions WalOptions { get; } = new() { SegmentBytes = 64 * 1024, MaxPayloadBytes = 16 * 1024 };
 
@@ -54,6 +59,9 @@ internal sealed class TestNode(TestCluster cluster, uint id, ReplicaOptions opti
 
     public List<ReplicaEvent> Reports { get; } = [];
 
+    /// <summary>The bodies of the direct replies. They all go to the session with id 1.</summary>
+    public List<string> Replies { get; } = [];
+
     /// <summary>Damage that was found at the start and does not prevent it.</summary>
     public List<string> Damage { get; } = [];
 
@@ -81,6 +89,9 @@ internal sealed class TestNode(TestCluster cluster, uint id, ReplicaOptions opti
 
     /// <summary>While held, the disk completes nothing.</summary>
     public bool DiskIsHeld { get; set; }
+
+    /// <summary>Whether a write misses the sync that an earlier write has begun, as with a real log thread.</summary>
+    public bool SyncBeginsAtOnce { get; set; }
 
     public bool HasDiskWork => _disk!.HasWork;
 
@@ -259,6 +270,9 @@ internal sealed class TestNode(TestCluster cluster, uint id, ReplicaOptions opti
         return request;
     }
 
+    /// <summary>Whether the client has the result. On a single node, a request ends before its result may leave.</summary>
+    public bool HasCompleted(PendingRequest request) => _completed.TryGetValue(request, out _);
+
     public PendingChange Change(ClusterChange change)
     {
         var request = new PendingChange(change);
@@ -299,6 +313,8 @@ internal sealed class TestNode(TestCluster cluster, uint id, ReplicaOptions opti
         {
         }
 
+        _laterWrites.ForEach(_disk.Post);
+        _laterWrites.Clear();
         foreach (ReplicaInput input in done.OrderBy(input => ReportsLogLast && input is PersistedInput))
         {
             Handle(input);
@@ -336,6 +352,10 @@ internal sealed class TestNode(TestCluster cluster, uint id, ReplicaOptions opti
         {
             _heldReads.Enqueue(work);
         }
+        else if (SyncBeginsAtOnce && work is LogWrite && HasDiskWork)
+        {
+            _laterWrites.Add(work);
+        }
         else
         {
             _disk!.Post(work);
@@ -345,6 +365,7 @@ internal sealed class TestNode(TestCluster cluster, uint id, ReplicaOptions opti
     void IReplicaPorts.Complete(PendingRequest request)
     {
         request.HasEnded.ShouldBeTrue();
+        _completed.TryAdd(request, this).ShouldBeTrue("a request is completed once");
         if (request is PendingOperation { Request.Key.IsEmpty: true, Result.Messages: { Count: > 0 } messages })
         {
             _popped.Enqueue(messages);
@@ -355,9 +376,9 @@ internal sealed class TestNode(TestCluster cluster, uint id, ReplicaOptions opti
     {
     }
 
-    void IReplicaPorts.Reply(in DirectReply reply)
-    {
-    }
+    void IReplicaPorts.Reply(in DirectReply reply) => Replies.Add(Encoding.UTF8.GetString(reply.Content.Body.Span));
+
+    uint IReplicaPorts.SessionAwaiting(Utf8Text replyName) => 1;
 
     void IReplicaPorts.Report(ReplicaEvent happened) => Reports.Add(happened);
 }

@@ -1,8 +1,6 @@
 using RaftMQ.Queues;
 using RaftMQ.Queues.Operations;
-using RaftMQ.Queues.Results;
 using RaftMQ.Queues.Settings;
-using RaftMQ.Replica.Consumers;
 using RaftMQ.Replica.Peers;
 using RaftMQ.Replica.Requests;
 
@@ -15,22 +13,29 @@ public sealed class WaitCountTests
     private const int SyncTime = 100;
 
     private static readonly QueueName Orders = QueueName.Of("orders");
+    private static readonly QueueName Quorum = QueueName.Of("quorum");
 
     /// <summary>Each entry prepares a client's node, begins the operation, and returns whether it has ended.</summary>
     private static readonly (string Name, Func<TestCluster, TestNode, Func<Func<bool>>> Prepare)[] Operations =
     [
         ("publish, until the confirm", (_, node) => () => Submit(node, Ask.Publish("orders", "m"u8))),
-        ("publish, until the delivery at the same node", (cluster, node) => Deliver(cluster, publisher: node, consumer: node)),
-        ("publish at the leader, until the delivery", (cluster, node) => Deliver(cluster, cluster.Leader!, consumer: node)),
-        ("`basic.get` or HTTP receive", Receive),
-        ("the same from an empty queue", (_, node) => () => Submit(node, Ask.Pop("orders"))),
+        ("publish, until the delivery at the same node", (cluster, node) => Deliver(cluster, node, node, Orders)),
+        ("the same with a quorum queue", (cluster, node) => Deliver(cluster, node, node, Quorum)),
+        ("publish at the leader, until the delivery", (cluster, node) => Deliver(cluster, cluster.Leader!, node, Orders)),
+        ("acknowledgement with a prefetch of 1, until the next delivery", Acknowledge),
+        ("`basic.get`", (cluster, node) => Receive(cluster, node, Get)),
+        ("HTTP receive", (cluster, node) => Receive(cluster, node, Ask.Pop("orders"))),
+        ("either from an empty queue", (_, node) => () => Submit(node, Ask.Pop("orders"))),
         ("publish, until the response to a long poll at the same node", LongPoll),
         ("declare something new", (_, node) => () => Submit(node, Ask.Create("new"))),
         ("declare something that exists", (_, node) => () => Submit(node, QueueRequest.Of(Declaration))),
-        ("passive declaration, or a read over HTTP", (_, node) => () => Await(node.AskQueues())),
+        ("passive declaration, or a read over HTTP", (_, node) => () => Await(node, node.AskQueues())),
     ];
 
     private static DeclareQueue Declaration => new(Orders, QueueSettings.Default);
+
+    private static QueueRequest Get => QueueRequest.Of(new Receive(Orders, 1, LeaseMs: 0) { Consumer = 1, Session = 1 })
+        with { EarlySession = 1 };
 
     [Fact]
     public void The_performance_page_has_the_waits_of_each_operation()
@@ -50,7 +55,7 @@ public sealed class WaitCountTests
         TestNode leader = cluster.StartAndElect();
         TestNode node = atLeader ? leader : cluster.Follower;
         cluster.Do(leader.Id, QueueRequest.Of(Declaration));
-        cluster.Do(node.Id, Ask.Create("opens the run"));
+        cluster.Do(node.Id, QueueRequest.Of(new DeclareQueue(Quorum, QueueSettings.Default with { Type = QueueType.Quorum })));
         Func<Func<bool>> begin = prepare(cluster, node);
         cluster.Pass(10);
 
@@ -68,7 +73,7 @@ public sealed class WaitCountTests
             sent.Add(message);
             return [];
         };
-        cluster.Nodes.ToList().ForEach(node => node.DiskIsHeld = true);
+        cluster.Nodes.ToList().ForEach(node => node.DiskIsHeld = node.SyncBeginsAtOnce = true);
         Func<bool> hasEnded = begin();
         for (int time = 0; ; time++)
         {
@@ -97,14 +102,14 @@ public sealed class WaitCountTests
         }
     }
 
-    private static Func<bool> Submit(TestNode node, QueueRequest request) => Await(node.Submit(request));
+    private static Func<bool> Submit(TestNode node, QueueRequest request) => Await(node, node.Submit(request));
 
-    private static Func<bool> Await(PendingRequest request) => () => request.HasEnded;
+    private static Func<bool> Await(TestNode node, PendingRequest request) => () => node.HasCompleted(request);
 
-    private static Func<Func<bool>> Receive(TestCluster cluster, TestNode node)
+    private static Func<Func<bool>> Receive(TestCluster cluster, TestNode node, QueueRequest receive)
     {
         cluster.Do(node.Id, Ask.Publish("orders", "m"u8));
-        return () => Submit(node, Ask.Pop("orders"));
+        return () => Submit(node, receive);
     }
 
     private static Func<Func<bool>> LongPoll(TestCluster cluster, TestNode node)
@@ -113,21 +118,31 @@ public sealed class WaitCountTests
         return () =>
         {
             node.Submit(Ask.Publish("orders", "m"u8));
-            return Await(poll);
+            return Await(node, poll);
         };
     }
 
-    private static Func<Func<bool>> Deliver(TestCluster cluster, TestNode publisher, TestNode consumer)
+    private static Func<Func<bool>> Deliver(TestCluster cluster, TestNode publisher, TestNode node, QueueName queue)
     {
-        var target = new Target();
-        var request = QueueRequest.Of(new Subscribe(Orders, target.Id, target.Session, Prefetch: 1));
-        var subscribe = new PendingOperation(request) { Consumer = target };
-        consumer.Handle(new RequestInput(subscribe));
-        cluster.Until(() => subscribe.HasEnded);
+        var consumer = new TestConsumer(id: 1, session: 1);
+        consumer.Subscribe(node, queue, prefetch: 1);
         return () =>
         {
-            publisher.Submit(Ask.Publish("orders", "m"u8));
-            return () => target.HasMessage;
+            publisher.Submit(Ask.Publish($"{queue}", "m"u8));
+            return () => consumer.Deliveries.Count == 1;
+        };
+    }
+
+    private static Func<Func<bool>> Acknowledge(TestCluster cluster, TestNode node)
+    {
+        var consumer = new TestConsumer(id: 1, session: 1);
+        consumer.Subscribe(node, Orders, prefetch: 1);
+        cluster.Do(node.Id, Ask.Publish("orders", "first"u8));
+        cluster.Do(node.Id, Ask.Publish("orders", "second"u8));
+        return () =>
+        {
+            node.Submit(Ask.Accept(consumer.Deliveries));
+            return () => consumer.Deliveries.Count == 2;
         };
     }
 
@@ -140,22 +155,5 @@ public sealed class WaitCountTests
         }
 
         return Path.Combine(folder.FullName, "docs", "internals", "performance.md");
-    }
-
-    private sealed class Target : IDeliveryTarget
-    {
-        public uint Id => 1;
-
-        public uint Session => 1;
-
-        public bool HasMessage { get; private set; }
-
-        public void OnSubscribed(in RequestResult result)
-        {
-        }
-
-        public void Deliver(in Delivery delivery, ReadOnlyMemory<byte> content) => HasMessage = true;
-
-        public void OnEnded(SubscriptionEnd end) => Assert.Fail($"the consumer has ended: {end}");
     }
 }

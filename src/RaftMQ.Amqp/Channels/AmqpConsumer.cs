@@ -61,6 +61,9 @@ internal sealed class AmqpConsumer : IConsumer, IRecipient
     /// <summary>The prefetch of the subscription.</summary>
     public Prefetch Prefetch { get; private set; }
 
+    /// <summary>RabbitMQ's classic queues also deliver a message before they have synced it.</summary>
+    public bool AcceptsEarlyDeliveries => true;
+
     /// <summary>Whether the cluster has added the consumer.</summary>
     public bool IsSubscribed { get; private set; }
 

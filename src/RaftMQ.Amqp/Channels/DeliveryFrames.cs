@@ -22,7 +22,7 @@ internal readonly record struct DeliveryFrames(AmqpChannel Channel, ReadOnlyMemo
         int tagAt = frames.Count;
         (Utf8Text exchange, Utf8Text routingKey) = message.Route;
         frames.LongLong(0);
-        frames.Flag(message.Delivery.Message.IsRedelivered);
+        frames.Flag(message.Delivery.IsRedelivered);
         frames.ShortBytes(exchange.Bytes.Span);
         frames.ShortBytes(routingKey.Bytes.Span);
         if (ConsumerTag is null)

@@ -22,6 +22,7 @@ public sealed class ConsumerSession(ConnectedSession session)
     {
         Delivery[] Find(QueueEngine state) => Array.FindAll(deliveries, delivery => state.IsHeldBy(delivery));
 
+        // The deliveries were allowed to leave already, and a payload never changes.
         IReadOnlyList<ReceivedMessage>? read =
             await session.ReadMessagesWithRetryAsync(Find, givesUp: () => session.Client.HasEnded, session.Aborted);
         IReadOnlyList<ReceivedMessage> found = read ?? [];
@@ -58,7 +59,7 @@ public sealed class ConsumerSession(ConnectedSession session)
     public ReplyAddress BeginReplies(Action<MessageContent> receive)
     {
         var name = Utf8Text.Of(Convert.ToHexString(RandomNumberGenerator.GetBytes(ReplyNameBytes)));
-        string routingKey = session.Node.BeginReplies(name, receive);
+        string routingKey = session.Node.BeginReplies(name, new ReplyTarget(session.Id, receive));
         session.Broker.RemoteClients.ReplyAddresses[routingKey] = true;
         return new ReplyAddress(routingKey, () =>
         {

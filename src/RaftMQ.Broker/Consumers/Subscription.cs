@@ -196,6 +196,8 @@ public sealed class Subscription
 
         public uint Session => session.Id;
 
+        public bool AcceptsEarlyDeliveries => consumer.AcceptsEarlyDeliveries;
+
         /// <summary>Null unless the queue is a stream.</summary>
         public StreamCursor? Cursor { get; private set; }
 
@@ -258,6 +260,9 @@ public readonly record struct Prefetch(int Messages, bool IsMetered)
 /// <summary>Receives the messages of a <see cref="Subscription"/>. Runs on the replica's thread, so it must not block.</summary>
 public interface IConsumer
 {
+    /// <inheritdoc cref="IDeliveryTarget.AcceptsEarlyDeliveries"/>
+    bool AcceptsEarlyDeliveries => false;
+
     /// <summary>Called when the subscription has been created, before the first delivery.</summary>
     void OnSubscribed();
 

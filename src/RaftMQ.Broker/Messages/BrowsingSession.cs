@@ -205,7 +205,7 @@ public sealed class BrowsingSession(BrokerSession session)
         bool[] haveGroups = [];
         BlockingMessage[]? blocking = null;
         IReadOnlyList<ReceivedMessage> messages = await session.ScanAsync(
-            Find, isLarge: true, timed => session.Node.ReadMessagesAsync(timed, isLocal: true, session.Aborted));
+            Find, isLarge: true, timed => session.Node.ReadMessagesAsync(timed, ReadConsistency.Local, session.Aborted));
         return (RequireBrowsable(queue, seen), [.. messages.Select((message, place) => new PeekedMessage(
             message, found[place], haveGroups[place] ? MessageGroup.NameOf(message.Content) : null,
             queue.IsOfExchange ? WhyOverdue(found[place]) : blocking?[place].Why ?? WhyParked(found[place]),

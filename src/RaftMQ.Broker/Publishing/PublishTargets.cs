@@ -133,8 +133,9 @@ internal sealed class PublishTargets(ConnectedSession session) : IDisposable
         uint host = session.VirtualHost.Id;
         bool? IsInternal(QueueEngine state) => state.FindExchange(host, name)?.Settings.IsInternal;
 
-        // Trust the local state if it shows a usable exchange. Before refusing the message, check again with a linearizable read.
-        ReadResult<bool?> local = await session.Node.ReadLocalAsync(IsInternal, session.Aborted);
+        // Trust the local state if it shows a usable exchange, because the engine checks again. Before refusing the message,
+        // check with a linearizable read.
+        ReadResult<bool?> local = await session.Node.ReadUncommittedAsync(IsInternal, session.Aborted);
         bool? isInternal = local.Outcome != RequestOutcome.Replied || local.Value == false ? false
             : await session.ReadAsync(IsInternal);
         if (isInternal != false)

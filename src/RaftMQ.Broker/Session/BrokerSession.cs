@@ -170,7 +170,7 @@ public class BrokerSession
     {
         if (!settling.IsCompleted)
         {
-            await Node.ReadLocalAsync(static _ => true, CancellationToken.None);
+            await Node.ReadUncommittedAsync(static _ => true, CancellationToken.None);
         }
 
         await settling;
@@ -251,9 +251,19 @@ public class BrokerSession
         ScanAsync(scan, isLarge, timed => Node.ReadLocalAsync(timed, Aborted));
 
     /// <summary>Runs a scan of many items in <see cref="Steps"/>. No item is older than the start of the scan.</summary>
-    /// <param name="use">Gets each item, but not on the replica's thread.</param>
-    internal Task ScanInStepsAsync<T>(Func<QueueEngine, IEnumerable<T>> items, Action<T> use, bool isLarge = true) => ScanAsync(
-        Steps.Over(items), isLarge, step => Steps.RunAsync(() => Node.ReadLocalAsync(step, Aborted), use), Steps.IsLast);
+    /// <param name="use">Gets each item, but not on the replica's thread. It must not send the item to the client yet.</param>
+    internal async Task ScanInStepsAsync<T>(Func<QueueEngine, IEnumerable<T>> items, Action<T> use, bool isLarge = true)
+    {
+        // All scans of the node wait for these steps, so only the end waits for a sync.
+        await ScanAsync(
+            Steps.Over(items), isLarge, step => Steps.RunAsync(() => Node.ReadUncommittedAsync(step, Aborted), use),
+            Steps.IsLast);
+        ValueOf(await AwaitCommitAsync(Aborted));
+    }
+
+    /// <summary>Waits until the entries that earlier uncommitted reads have seen are committed.</summary>
+    internal ValueTask<ReadResult<bool>> AwaitCommitAsync(CancellationToken cancellation) =>
+        Node.ReadLocalAsync(static _ => true, cancellation);
 
     internal async Task<TValue> ScanAsync<TFound, TValue>(
         Func<QueueEngine, TFound> scan, bool isLarge, Func<Func<QueueEngine, TFound>, ValueTask<ReadResult<TValue>>> readLocal,
@@ -275,14 +285,15 @@ public class BrokerSession
         return ValueOf(isStale ? new ReadResult<TValue>(RequestOutcome.NotReady, 0, result.Leader) : result);
     }
 
-    /// <summary>Reads messages from this node's state, and retries while the node is busy.</summary>
+    /// <summary>Reads messages from this node's uncommitted state, and retries while the node is busy.</summary>
     /// <returns>Null if the read was cancelled, or <paramref name="givesUp"/> has ended the retries.</returns>
     internal async ValueTask<IReadOnlyList<ReceivedMessage>?> ReadMessagesWithRetryAsync(
         Func<QueueEngine, Delivery[]> find, Func<bool>? givesUp, CancellationToken cancellation)
     {
         while (true)
         {
-            ReadResult<IReadOnlyList<ReceivedMessage>> read = await Node.ReadMessagesAsync(find, isLocal: true, cancellation);
+            ReadResult<IReadOnlyList<ReceivedMessage>> read =
+                await Node.ReadMessagesAsync(find, ReadConsistency.Uncommitted, cancellation);
             if (read.Outcome == RequestOutcome.ReadFailed)
             {
                 throw new ProblemException(new Problem(Reason.Internal));

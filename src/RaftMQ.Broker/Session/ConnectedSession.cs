@@ -206,6 +206,7 @@ public sealed class ConnectedSession : BrokerSession, IHoldingSession
         {
             AddsToQueues = request.AddsToQueues && !isSmallDeclaration,
             SkipsContents = operation is Receive,
+            EarlySession = operation is Receive ? Id : 0,
             HoldingSession = operation is DeclareQueue { Owner: not 0 } or Receive { AutoAck: false } ? this : null,
         };
     }

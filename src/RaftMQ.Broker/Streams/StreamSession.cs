@@ -36,7 +36,7 @@ public sealed class StreamSession(BrokerSession session)
         await session.Connection.ReserveResponseAsync();
         StreamPage? page = null;
         IReadOnlyList<ReceivedMessage> messages = session.ValueOf(await session.Node.ReadMessagesAsync(
-            state => (page = PageOf(state))?.Deliveries ?? [], isLocal: true, session.Aborted));
+            state => (page = PageOf(state))?.Deliveries ?? [], ReadConsistency.Local, session.Aborted));
         long skipped = (page ?? throw new ProblemException(Outcomes.NoSuchQueue($"{queue}"))).Skipped;
         if (!options.IsPeek)
         {
@@ -114,7 +114,7 @@ public sealed class StreamSession(BrokerSession session)
     internal async Task<StreamPage?> ReadPageAsync(
         uint stream, long offset, int maxMessages, StreamArguments arguments, CancellationToken stopped)
     {
-        (StreamPage? page, string user) = (null, session.Caller.Login.User);
+        (StreamPage? page, ulong index, string user) = (null, 0, session.Caller.Login.User);
         FairSemaphore ofConnection = LazyInitializer.EnsureInitialized(ref _pageReads, () => new(permits: 4, permitsOfUser: 4));
         using (await ofConnection.TakeAsync(user, stopped))
         using (await session.Broker.StreamReads.TakeAsync(user, stopped))
@@ -122,15 +122,24 @@ public sealed class StreamSession(BrokerSession session)
             IReadOnlyList<ReceivedMessage> loaded = await session.ReadMessagesWithRetryAsync(FindToFilter, givesUp: null, stopped)
                 ?? throw new OperationCanceledException(stopped);
             session.Broker.StreamGaps.Record(stream, page?.Skipped ?? 0);
-            return page is null || !arguments.HasFilter ? page : page with
+            page = page is null || !arguments.HasFilter ? page : page with
             {
                 Deliveries = [.. loaded.Where(each => arguments.Matches(each.Content)).Select(each => each.Delivery)],
             };
         }
 
+        // A single node may have read entries that it still syncs. Wait without the permits, which all cursors share.
+        while (index > session.Node.Status.CommitIndex.Value
+            && (await session.AwaitCommitAsync(stopped)).Outcome != RequestOutcome.Replied)
+        {
+            await Task.Delay(BrokerSession.RetryInterval, session.Clock, stopped);
+        }
+
+        return page;
+
         Delivery[] FindToFilter(QueueEngine state)
         {
-            page = StreamPage.Read(state, stream, offset, maxMessages);
+            (page, index) = (StreamPage.Read(state, stream, offset, maxMessages), state.LastIndex);
             return page is not null && arguments.HasFilter ? page.Deliveries : [];
         }
     }

@@ -128,13 +128,16 @@ public sealed class VirtualHostSession(BrokerSession session)
                 .ToDictionary(key => key, key => state.Used(key.Id, key.Resource)));
     }
 
-    /// <summary>The session's virtual host, with the default queue type that this node knows now.</summary>
+    /// <summary>
+    /// The session's virtual host, with the default queue type that this node knows now. The read waits for no sync, because the
+    /// declaration that follows does.
+    /// </summary>
     internal async ValueTask<VirtualHostInfo> RefreshedAsync()
     {
         VirtualHostInfo own = session.VirtualHost;
-        return (await session.Node.ReadLocalAsync(state => state.FindVirtualHost(own.Name), session.Aborted)).Value is { } current
-            ? own with { DefaultQueueType = current.DefaultQueueType }
-            : own;
+        ReadResult<VirtualHostInfo?> read =
+            await session.Node.ReadUncommittedAsync(state => state.FindVirtualHost(own.Name), session.Aborted);
+        return read.Value is { } current ? own with { DefaultQueueType = current.DefaultQueueType } : own;
     }
 
     /// <summary>

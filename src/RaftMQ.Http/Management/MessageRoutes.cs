@@ -106,7 +106,7 @@ internal static class MessageRoutes
     private static JsonObject Describe(ReceivedMessage message, long left) => new()
     {
         ["payload_bytes"] = message.Content.Body.Length,
-        ["redelivered"] = message.Delivery.Message.IsRedelivered,
+        ["redelivered"] = message.Delivery.IsRedelivered,
         ["exchange"] = message.Route.Exchange.ToString(),
         ["routing_key"] = message.Route.RoutingKey.ToString(),
         ["message_count"] = left,

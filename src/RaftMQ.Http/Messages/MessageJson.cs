@@ -82,7 +82,7 @@ internal sealed class MessageJson
         writer.WriteString("id", $"{stored.Entry}-{stored.Offset}");
         writer.WriteNumber("publishedMs", _publishedMs);
         writer.WriteNumber("failures", stored.Failures);
-        writer.WriteBoolean("redelivered", stored.IsRedelivered);
+        writer.WriteBoolean("redelivered", message.Delivery.IsRedelivered);
         (Utf8Text exchange, Utf8Text routingKey) = message.Route;
         if (!exchange.IsEmpty)
         {

@@ -78,7 +78,7 @@ public sealed class StatisticsSession
     {
         await _session.RequireVisibleAsync(queue.VirtualHost);
         ReadResult<IReadOnlyList<ReceivedMessage>> read =
-            await _session.Node.ReadMessagesAsync(Find, isLocal: true, Aborted);
+            await _session.Node.ReadMessagesAsync(Find, ReadConsistency.Local, Aborted);
         return read.Value is [var head] && MessageProperties.TryRead(head.Content.Properties, out MessageProperties properties)
             ? properties.TimestampSeconds
             : null;

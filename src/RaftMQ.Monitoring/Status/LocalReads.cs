@@ -2,7 +2,8 @@ namespace RaftMQ.Monitoring.Status;
 
 /// <summary>
 /// Reads the state of this node, one read at a time and with a timeout. Local reads need this limit of their own: the node's
-/// request limit does not count them, and many reads at once would delay the heartbeats of the replica.
+/// request limit does not count them, and many reads at once would delay the heartbeats of the replica. The reads never
+/// wait for a sync, so a node with a hung disk can still be observed.
 /// </summary>
 /// <param name="timeout">How long a read may take, including the wait for its turn.</param>
 internal sealed class LocalReads(IQueueService queues, TimeSpan timeout)
@@ -50,7 +51,7 @@ internal sealed class LocalReads(IQueueService queues, TimeSpan timeout)
     {
         using (turn)
         {
-            return await queues.ReadLocalAsync(read, CancellationToken.None);
+            return await queues.ReadUncommittedAsync(read, CancellationToken.None);
         }
     }
 }

@@ -10,6 +10,12 @@ public readonly record struct OpenRun(uint Node, uint Former, ulong Nonce) : IOp
     /// <inheritdoc cref="NodeRunInfo.LostAfterMs"/>
     public uint LostAfterMs { get; init; }
 
+    /// <summary>
+    /// Whether the former run may have made deliveries whose entries are lost. If that run has not ended, the request then sets
+    /// the <see cref="RedeliveryWatermark"/>. Needs <see cref="ClusterFeatures.DeliversEarly"/>.
+    /// </summary>
+    public bool MarksRedelivered { get; init; }
+
     public OperationKind Kind => OperationKind.OpenRun;
 
     static OperationTraits IOperation<OpenRun>.Traits => new(Placement.Alone, KeyedResult: null, IsAudited: false);
@@ -24,8 +30,22 @@ public readonly record struct OpenRun(uint Node, uint Former, ulong Nonce) : IOp
         writer.Number(Former);
         writer.UInt64(Nonce);
         writer.Number(LostAfterMs);
+        if (MarksRedelivered)
+        {
+            writer.Flag(true);
+        }
     }
 
-    static OpenRun IOperation<OpenRun>.Read(ref PayloadReader reader) =>
-        new(reader.SmallNumber(), reader.SmallNumber(), reader.UInt64()) { LostAfterMs = reader.SmallNumber() };
+    static OpenRun IOperation<OpenRun>.Read(ref PayloadReader reader)
+    {
+        OpenRun open = new(reader.SmallNumber(), reader.SmallNumber(), reader.UInt64()) { LostAfterMs = reader.SmallNumber() };
+        if (reader.IsAtEnd)
+        {
+            return open;
+        }
+
+        // The request is alone in its entry, so a further byte belongs to it.
+        reader.Require(reader.Flag());
+        return open with { MarksRedelivered = true };
+    }
 }

@@ -15,6 +15,9 @@ public readonly record struct Delivery(ulong Holder, uint Queue, ulong Position,
 
     public QueueType QueueType { get; init; }
 
+    /// <summary>The flag that clients see: whether a consumer may have seen the message before.</summary>
+    public bool IsRedelivered { get; init; }
+
     /// <inheritdoc cref="QueueSettings.HidesFailures"/>
     public bool HidesFailures { get; init; }
 

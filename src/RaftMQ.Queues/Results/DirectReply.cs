@@ -11,6 +11,9 @@ public readonly record struct DirectReply(uint Node, Utf8Text Name, MessageConte
     /// <summary>The prefix of a reply's routing key. The node id, a dot and the name follow.</summary>
     public const string Prefix = "amq.rabbitmq.reply-to.";
 
+    /// <summary>Whether the reply is in no transaction, and has neither a key nor a deduplication id.</summary>
+    public bool IsOfPlainPublish { get; init; }
+
     public static string KeyOf(uint node, string name) => $"{Prefix}{node}.{name}";
 
     public static bool HasPrefix(ReadOnlySpan<byte> routingKey) => routingKey.StartsWith("amq.rabbitmq.reply-to."u8);

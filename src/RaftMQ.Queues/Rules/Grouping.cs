@@ -74,6 +74,7 @@ internal sealed class Grouping(EngineState state, RequestScope scope)
     /// </summary>
     private void Offer(Queue queue, ulong position, in Message message)
     {
+        queue.LastRepeatableEntry = scope.IsStoringPlainPublish ? queue.LastRepeatableEntry : state.LastIndex;
         if (queue.Settings is { IsolatePoison: true, MaxFailures: > 0 and var max } && message.Failures * 2 >= max)
         {
             queue.Messages.AddHeld(position, message, Holder.Isolated, state.NowMs + EngineLimits.IsolationMs);

@@ -142,7 +142,7 @@ internal sealed class HostAndPolicyChanges(EngineState state, RequestScope scope
         {
             SettingLayers layers = queue.Layers;
             layers = isOperator ? layers with { OperatorPolicy = found } : layers with { Policy = found };
-            QueueTable.Change(queue, layers, state.NowMs);
+            QueueTable.Change(queue, layers, state);
             scope.Change(queue);
         }
 

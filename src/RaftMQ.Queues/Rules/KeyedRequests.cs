@@ -152,7 +152,7 @@ internal sealed class KeyedRequests(EngineState state, RequestScope scope)
             queue is not null && queue.Messages.TryGetFirstOf(holder, next, out StoredMessage stored);
             next = stored.Position + 1)
         {
-            scope.Results.Add(queue.DeliveryTo(holder, stored.Position, stored.Message));
+            scope.Results.Add(queue.DeliveryTo(holder, stored.Position, stored.Message, state.Runs.Watermark));
         }
 
         return new RequestResult { Received = new(id, first, scope.Results.Deliveries.Count - first) };

@@ -86,8 +86,8 @@ internal sealed class MessageMoves(
             queue.Consumers.Update(consumer);
         }
 
-        queue.Count(CountersOf(message, consumer));
-        Delivery delivery = queue.DeliveryTo(holder, stored.Position, message);
+        Delivery delivery = queue.DeliveryTo(holder, stored.Position, message, state.Runs.Watermark);
+        queue.Count(CountersOf(delivery, consumer));
         Watch(queue, delivery);
         scope.Results.Add(delivery);
         return true;
@@ -334,10 +334,10 @@ internal sealed class MessageMoves(
     }
 
     /// <summary>The counters for one delivery. The consumer of a receive request is cancelled from the beginning.</summary>
-    private static DeliveryCounters CountersOf(in Message message, Consumer? consumer)
+    private static DeliveryCounters CountersOf(in Delivery delivery, Consumer? consumer)
     {
-        DeliveryCounters none = new() { Redelivered = message.IsRedelivered ? 1 : 0 };
-        return (IsPushed: consumer is { IsCancelled: false }, consumer?.AutoAck ?? message.IsRemovedAtDeadline) switch
+        DeliveryCounters none = new() { Redelivered = delivery.IsRedelivered ? 1 : 0 };
+        return (IsPushed: consumer is { IsCancelled: false }, consumer?.AutoAck ?? delivery.Message.IsRemovedAtDeadline) switch
         {
             (true, false) => none with { Pushed = 1 },
             (true, true) => none with { PushedAutoAck = 1 },

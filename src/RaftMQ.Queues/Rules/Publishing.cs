@@ -91,7 +91,15 @@ internal sealed class Publishing(
             AddDrop(publish, DropReason.Returned);
         }
 
-        return refused.Refusal != Refusal.None ? refused : Store(publish);
+        if (refused.Refusal != Refusal.None)
+        {
+            return refused;
+        }
+
+        scope.IsStoringPlainPublish = !scope.HasKey && publish.Id.IsEmpty;
+        RequestResult stored = Store(publish);
+        scope.IsStoringPlainPublish = false;
+        return stored;
     }
 
     public void ForgetTargets() => _targets.Clear();
@@ -186,7 +194,7 @@ internal sealed class Publishing(
         VirtualHostState host = CountPublish(publish);
         if (_reply is { } reply)
         {
-            scope.Results.Add(reply);
+            scope.Results.Add(reply with { IsOfPlainPublish = scope.IsStoringPlainPublish });
             return new RequestResult { Published = new(id, QueueCount: 1) };
         }
 

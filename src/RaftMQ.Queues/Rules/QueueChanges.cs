@@ -100,7 +100,7 @@ internal sealed class QueueChanges(EngineState state, RequestScope scope, QueueR
         }
 
         queue.UsedAtMs = change.IsEmpty ? state.NowMs : queue.UsedAtMs;
-        QueueTable.Change(queue, layers, state.NowMs);
+        QueueTable.Change(queue, layers, state);
         scope.Change(queue);
         return new RequestResult { Declared = new(queue.Id, IsNew: false) };
     }

@@ -74,6 +74,7 @@ internal sealed class RequestRules
         _scope.Begin(request.Place, request.Epoch, request.Fence);
         _scope.AllowDeadLetters(Math.Max(1, _state.Limits.DeadLetterWork));
         _state.Topology.BeginRequest();
+        _state.LastDefiningEntry = DefinesNothing(request.Kind) ? _state.LastDefiningEntry : _state.LastIndex;
         long topologyWork = _state.Topology.Work;
         RequestResult result = ApplyOnce(request);
         work = _scope.Work + _state.Topology.Work - topologyWork;
@@ -85,9 +86,13 @@ internal sealed class RequestRules
         return result;
     }
 
+    private static bool DefinesNothing(OperationKind kind) => kind is OperationKind.Publish or OperationKind.Settle
+        or OperationKind.Receive or OperationKind.Transaction or OperationKind.Subscribe or OperationKind.Cancel
+        or OperationKind.SetPrefetch or OperationKind.StoreOffset or OperationKind.EndSession or OperationKind.AdvanceTime;
+
     private RequestResult ApplyOnce(in Request request)
     {
-        bool hasKey = !request.Key.IsEmpty;
+        bool hasKey = _scope.HasKey = !request.Key.IsEmpty;
         int listed = _scope.Results.Deliveries.Count + _scope.Results.Settled.Count;
         if (hasKey && _keys.TryRespond(request, out RequestResult known))
         {

@@ -22,6 +22,14 @@ internal sealed class RequestScope
     /// </summary>
     public bool EndsSessions { get; set; }
 
+    public bool HasKey { get; set; }
+
+    /// <summary>
+    /// Whether the engine is storing the message of a plain publish: one that is in no transaction, and has neither a key nor a
+    /// deduplication id. False for all that the publish causes afterwards, such as dead letters.
+    /// </summary>
+    public bool IsStoringPlainPublish { get; set; }
+
     /// <summary>How many messages the request added or settled. Each message raises the budget.</summary>
     public int Messages { get; set; }
 

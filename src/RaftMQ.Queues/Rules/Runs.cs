@@ -4,14 +4,18 @@ internal sealed class Runs(EngineState state, RequestScope scope, Subscribing su
 {
     public RequestResult Execute(in OpenRun open)
     {
-        if ((state.Runs.FindNode(open.Node)?.Id ?? 0) != open.Former)
+        NodeRunInfo? former = state.Runs.FindNode(open.Node);
+        if ((former?.Id ?? 0) != open.Former)
         {
             return new RequestResult { Refusal = Refusal.NotLastRun };
         }
 
+        RedeliveryWatermark watermark = open.MarksRedelivered && former is { HasEnded: false }
+            ? new RedeliveryWatermark(state.LastIndex, state.NowMs)
+            : former?.Watermark ?? default;
         Execute(new EndRun(open.Former));
         var run = new NodeRunInfo(open.Node, state.Runs.NextId++, open.Nonce, LastBatch: 0, HasEnded: false);
-        state.Runs.Set(run with { LostAfterMs = open.LostAfterMs });
+        state.Runs.Set(run with { LostAfterMs = open.LostAfterMs, Watermark = watermark });
         return new RequestResult { RunOpened = new(run.Id) };
     }
 

@@ -39,7 +39,7 @@ internal static class SnapshotSize
 
     private const int Head = 309 + LogCalendar.MaxEncodedBytes;
     private const int AccountHead = 24;
-    private const int Run = 27;
+    private const int Run = 42;
 
     /// <summary>Without its description and its tags, but with the longest name and all limits.</summary>
     private static readonly int VirtualHost = 5 + 256 + 3 + 5 + 5 + 5 + (9 * ResourceRow.All.Count) + 4;

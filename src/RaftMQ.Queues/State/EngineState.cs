@@ -50,6 +50,9 @@ internal sealed class EngineState
     /// <summary>The deliveries of all deleted queues. Not replicated.</summary>
     public DeliveryCounters DeliveredByDeleted { get; set; }
 
+    /// <inheritdoc cref="QueueEngine.LastDefiningEntry"/>
+    public ulong LastDefiningEntry { get; set; }
+
     /// <inheritdoc cref="QueueEngine.Unroutable"/>
     public long Unroutable { get; set; }
 

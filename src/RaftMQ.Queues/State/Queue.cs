@@ -103,6 +103,13 @@ internal sealed class Queue(
     /// <summary>Not replicated.</summary>
     public DeliveryCounters Deliveries { get; private set; }
 
+    /// <summary>
+    /// The last entry that has offered a message to consumers by anything but a plain publish, or has changed the settings. If
+    /// a crash loses that entry, the same thing may happen again. Not replicated: a restored state has only
+    /// committed entries.
+    /// </summary>
+    public ulong LastRepeatableEntry { get; set; }
+
     /// <inheritdoc cref="QueueStatistics.Refused"/>
     public long Refused { get; set; }
 
@@ -131,6 +138,9 @@ internal sealed class Queue(
     } = StoredOffsets.None;
 
     public bool IsStream => Settings.IsStream;
+
+    /// <summary>Whether a single node may deliver from the queue while it syncs (docs/decisions/0078).</summary>
+    public bool AllowsEarlyDeliveries => Settings is { Type: QueueType.Classic, MaxPerGroup: 0 };
 
     /// <summary>Whether the queue ends with its client: it is exclusive, auto-delete, or transient with an expiry.</summary>
     public bool IsTemporary => owner != 0 || Settings.AutoDelete || (Settings.ExpiresUnusedMs > 0 && !Layers.Declaration.Durable);
@@ -310,12 +320,14 @@ internal sealed class Queue(
         Counters = Counters,
     };
 
-    public Delivery DeliveryTo(ulong holder, ulong position, in Message message) => new(holder, id, position, message)
-    {
-        Origin = Messages.OriginOf(position, message),
-        QueueType = Settings.Type,
-        HidesFailures = Settings.HidesFailures,
-    };
+    public Delivery DeliveryTo(ulong holder, ulong position, in Message message, in RedeliveryWatermark watermark) =>
+        new(holder, id, position, message)
+        {
+            IsRedelivered = message.IsRedelivered || (AllowsEarlyDeliveries && watermark.Covers(message)),
+            Origin = Messages.OriginOf(position, message),
+            QueueType = Settings.Type,
+            HidesFailures = Settings.HidesFailures,
+        };
 
     /// <summary>Adds to the delivery counters of the queue and of its virtual host.</summary>
     public void Count(in DeliveryCounters more)

@@ -121,10 +121,11 @@ internal sealed class QueueTable(EngineMemory memory)
     }
 
     /// <summary>Gives a queue other overrides or policies.</summary>
-    public static void Change(Queue queue, SettingLayers layers, long nowMs)
+    public static void Change(Queue queue, SettingLayers layers, EngineState state)
     {
         CountSize(queue, -1);
-        queue.Change(layers, nowMs);
+        queue.Change(layers, state.NowMs);
+        queue.LastRepeatableEntry = state.LastIndex;
         CountSize(queue, 1);
     }
 

@@ -13,12 +13,16 @@ internal sealed class RunTable
     /// </summary>
     public IReadOnlyList<NodeRunInfo> InOrder => _runs;
 
+    /// <summary>The latest watermark of all runs; derived.</summary>
+    public RedeliveryWatermark Watermark { get; private set; }
+
     public NodeRunInfo? FindNode(uint node) => At(_runs.FindIndex(run => run.Node == node));
 
     public NodeRunInfo? FindRun(uint id) => At(IndexOf(id));
 
     public void Set(NodeRunInfo run)
     {
+        Watermark = run.Watermark.Entry > Watermark.Entry ? run.Watermark : Watermark;
         int index = _runs.FindIndex(existing => existing.Node == run.Node);
         if (index < 0)
         {

@@ -12,4 +12,19 @@ public readonly record struct NodeRunInfo(uint Node, uint Id, ulong Nonce, ulong
     /// node chooses the timeout, because only the node knows how soon it closes its client connections.
     /// </summary>
     public uint LostAfterMs { get; init; }
+
+    /// <summary>The last watermark that a run of this node has set; the default for none.</summary>
+    public RedeliveryWatermark Watermark { get; init; }
+}
+
+/// <summary>
+/// The point at which a single node came back from a crash (docs/decisions/0078). The node may have delivered any older message
+/// and lost the entry that says so. So clients see these messages as redelivered. No rule of the engine reads the watermark.
+/// </summary>
+/// <param name="Entry">The index of the entry that has set the watermark.</param>
+/// <param name="TimeMs">The log time of that entry.</param>
+public readonly record struct RedeliveryWatermark(ulong Entry, long TimeMs)
+{
+    /// <summary>A dead letter keeps the entry of its publish, so its time tells when it has entered its queue.</summary>
+    internal bool Covers(in Message message) => message.Entry < Entry && message.PublishedMs <= TimeMs;
 }

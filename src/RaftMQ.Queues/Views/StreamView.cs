@@ -73,7 +73,7 @@ public readonly struct StreamView
             }
 
             offset = OffsetOf(stored.Position) + 1;
-            found[i] = _queue.DeliveryTo(holder: 0, stored.Position, stored.Message);
+            found[i] = _queue.DeliveryTo(holder: 0, stored.Position, stored.Message, watermark: default);
         }
 
         return found;
@@ -88,7 +88,7 @@ public readonly struct StreamView
             && TryGetFrom(offset, out StoredMessage stored) && OffsetOf(stored.Position) == offset
             && ((maxBytes -= stored.Message.Length) >= 0 || found.Count == 0))
         {
-            found.Add(_queue.DeliveryTo(holder: 0, stored.Position, stored.Message));
+            found.Add(_queue.DeliveryTo(holder: 0, stored.Position, stored.Message, watermark: default));
         }
 
         return [.. found];

@@ -3,7 +3,7 @@ namespace RaftMQ.Replica.Apply;
 /// <summary>
 /// Brings the state machine up to date, with committed entries or with a snapshot, and passes the results to the requests.
 /// Entries that are no longer in memory are read from disk. The disk reads the next entries while the previous entries are
-/// applied.
+/// applied. A single node also applies the entries that it is still syncing; the <see cref="OutputGate"/> holds their results.
 /// </summary>
 internal sealed class Applier(ReplicaContext context, SnapshotScheduler snapshots, ClientRequests requests)
 {
@@ -24,13 +24,20 @@ internal sealed class Applier(ReplicaContext context, SnapshotScheduler snapshot
     /// <summary>The cost of the last applied entry, in steps of <see cref="Work"/>. At least the cost of one request.</summary>
     private long _work;
 
-    /// <summary>Whether committed entries can be applied without waiting for the disk.</summary>
-    public bool HasWork => context.Applied.Index < context.Core.CommitIndex && (!_isLoading || _loaded.Length > 0);
+    /// <summary>The last entry that may be applied before its commit in this turn.</summary>
+    private LogIndex _earlyUpTo;
 
-    /// <summary>Applies committed entries, up to the limit of work for one turn.</summary>
+    /// <summary>Whether entries can be applied without waiting for the disk.</summary>
+    public bool HasWork => context.Applied.Index < Limit && (!_isLoading || _loaded.Length > 0);
+
+    private LogIndex Limit => LogIndex.Max(context.Core.CommitIndex, context.Ports.IsFull ? LogIndex.Zero : _earlyUpTo);
+
+    /// <summary>Applies entries, up to the limit of work for one turn.</summary>
+    /// <param name="mayApplyEarly">Whether the entries of the log may be applied before their commit.</param>
     /// <returns>Whether more entries can be applied at once.</returns>
-    public bool ApplyCommitted()
+    public bool Apply(bool mayApplyEarly)
     {
+        _earlyUpTo = mayApplyEarly ? context.Core.Log.Last.Index : LogIndex.Zero;
         if (context.Core.IsInstallingSnapshot)
         {
             // Apply nothing now. The snapshot is about to replace the log, so the payload of a delivered message would be lost.
@@ -44,6 +51,7 @@ internal sealed class Applier(ReplicaContext context, SnapshotScheduler snapshot
         {
             context.Options.Heap.Require(context.Machine.MemoryBytes, context.Machine.Limits);
             snapshots.OnApplied(entry);
+            context.Ports.OnApplied();
             if (entry.Kind == EntryKind.Bootstrap)
             {
                 context.Secret = BootstrapEntry.Decode(entry.Payload).Secret;
@@ -79,13 +87,14 @@ internal sealed class Applier(ReplicaContext context, SnapshotScheduler snapshot
         context.Applied = restored.Metadata.Last;
         context.Secret = BootstrapEntry.Decode(restored.Metadata.Configurations[0].Payload).Secret;
         snapshots.Restore(restored);
+        context.Ports.OnApplied();
         CompareLimits();
     }
 
-    /// <summary>Applies the next committed entry.</summary>
+    /// <summary>Applies the next entry.</summary>
     /// <param name="stored">The entry as it is in the log, even if its time is wrong.</param>
     /// <param name="hasResults">Whether the entry had requests, and so has results.</param>
-    /// <returns>False if no committed entry is left, or if the next entry must be read from disk first.</returns>
+    /// <returns>False if no entry may be applied, or if the next entry must be read from disk first.</returns>
     public bool TryApplyNext(out LogEntry stored, out bool hasResults)
     {
         hasResults = false;
@@ -96,7 +105,7 @@ internal sealed class Applier(ReplicaContext context, SnapshotScheduler snapshot
 
         LogEntry entry = stored with { Time = TimeFor(context.Machine, stored.Time) };
         Invariant.Require(entry.Index == context.Applied.Index.Next, "entries are applied once, in order");
-        Invariant.Require(context.Core.Log.TermAt(entry.Index) == entry.Term, "what is applied is what is committed");
+        Invariant.Require(context.Core.Log.TermAt(entry.Index) == entry.Term, "what is applied is what is in the log");
         if (entry.Time != stored.Time)
         {
             context.InvalidMessages.OnApplied(entry.Index, "its time is earlier than that of an entry before it");
@@ -207,7 +216,7 @@ internal sealed class Applier(ReplicaContext context, SnapshotScheduler snapshot
     private bool TryGetNext(out LogEntry entry)
     {
         entry = default;
-        if (context.Applied.Index >= context.Core.CommitIndex)
+        if (context.Applied.Index >= Limit)
         {
             return false;
         }

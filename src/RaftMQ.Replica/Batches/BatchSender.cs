@@ -13,6 +13,9 @@ internal sealed class BatchSender
     private readonly BatchIntake _intake;
     private readonly ProcessRun _run;
     private readonly BatchWindow<PendingOperation> _window;
+
+    /// <summary>Whether the previous process was the only voter, and so may have delivered messages while it synced.</summary>
+    private readonly bool _followsEarlyDeliveries;
     private (ServerId? Leader, Term Term) _sentTo;
     private long _noProposalBeforeMs;
     private long _nextCleaningMs;
@@ -29,6 +32,8 @@ internal sealed class BatchSender
     {
         (_context, _intake) = (context, intake);
         _emptyMs = context.NowMs;
+        _followsEarlyDeliveries = !context.Options.CommitsAsInPaper && context.IsMember
+            && context.Core.Membership is { Voters.Count: 1 } members && new ClusterFeatures(members.Version).DeliversEarly;
         _run = new ProcessRun(context.Identity.Server.Node.Value, context.Options.Seed);
         _window = new BatchWindow<PendingOperation>(Send, context.Options.MaxBatchBytes);
     }
@@ -40,6 +45,12 @@ internal sealed class BatchSender
 
     /// <inheritdoc cref="ProcessRun.IsReplaced"/>
     public bool IsReplaced => _run.IsReplaced;
+
+    /// <summary>
+    /// Whether this node is stopping, and must first end its run. That entry proves to the next process that no entry with an
+    /// early delivery was lost. Without it, the next process marks the waiting messages as redelivered (docs/decisions/0078).
+    /// </summary>
+    public bool MustEndRun => _context is { IsStopping: true, MayApplyEarly: true } && _run.Id != 0;
 
     /// <summary>Whether there is something to send in the next turn.</summary>
     public bool HasWork => _mayHaveMoreToSend && _window.Waiting.Count > 0 && CanSend;
@@ -99,10 +110,21 @@ internal sealed class BatchSender
             _window.SendAgain();
         }
 
-        if (_run.Id == 0 && (_window.Waiting.Count > 0 || HasFormerRun) && _context.NowMs >= _noProposalBeforeMs)
+        bool needsRun = _run.Id == 0 && (_window.Waiting.Count > 0 || HasFormerRun) && _context.RunEndedMs is null;
+        if (needsRun && _context.NowMs >= _noProposalBeforeMs)
         {
             _noProposalBeforeMs = _context.NowMs + _context.ElectionTimeoutMs;
-            Send(BatchWriter.Alone(_run.Proposal(OwnRun) with { LostAfterMs = (uint)_context.Options.LostNodeMilliseconds }));
+            Send(BatchWriter.Alone(_run.Proposal(OwnRun) with
+            {
+                LostAfterMs = (uint)_context.Options.LostNodeMilliseconds,
+                MarksRedelivered = _followsEarlyDeliveries,
+            }));
+        }
+
+        if (MustEndRun && !HasSent && _window.Waiting.Count == 0 && _context.RunEndedMs is null)
+        {
+            _context.RunEndedMs = _context.NowMs;
+            Send(BatchWriter.Alone(new EndRun(_run.Id)));
         }
 
         if (_window.Waiting.Count > _lingering.Count || _context.NowMs >= _lingering.UntilMs)

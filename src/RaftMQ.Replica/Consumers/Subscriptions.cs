@@ -30,7 +30,7 @@ internal sealed class Subscriptions(ReplicaContext context)
             {
                 _targets[Holder.Of(run, consumer.Id)] = consumer;
                 _bySession.Add((consumer.Session, Holder.Of(run, consumer.Id)));
-                consumer.OnSubscribed(results.Requests[place]);
+                OnSubscribed(consumer, results.Requests[place]);
             }
             else if (operation.Request.HoldingSession is { } session && results.Requests[place].Refusal == Refusal.None)
             {
@@ -94,13 +94,16 @@ internal sealed class Subscriptions(ReplicaContext context)
         {
             if (_targets.TryGetValue(delivery.Holder, out IDeliveryTarget? target))
             {
-                target.Deliver(delivery, ContentOf(delivery.Message));
+                context.Ports.Deliver(target, delivery, ContentOf(delivery.Message));
             }
         }
 
         foreach (ConsumerEnd end in results.EndedConsumers)
         {
-            Remove(end.Consumer)?.OnEnded(SubscriptionEnd.QueueDeleted);
+            if (Remove(end.Consumer) is { } ended)
+            {
+                OnEnded(ended, SubscriptionEnd.QueueDeleted);
+            }
         }
     }
 
@@ -111,18 +114,24 @@ internal sealed class Subscriptions(ReplicaContext context)
     {
         foreach (IDeliveryTarget target in _targets.Values)
         {
-            target.OnEnded(SubscriptionEnd.Lost);
+            OnEnded(target, SubscriptionEnd.Lost);
         }
 
         foreach (IHoldingSession session in _sessions.Values)
         {
-            session.OnLost();
+            context.Ports.Notify(session.Id, session.OnLost);
         }
 
         _targets.Clear();
         _bySession.Clear();
         _sessions.Clear();
     }
+
+    private void OnSubscribed(IDeliveryTarget target, RequestResult result) =>
+        context.Ports.Notify(target.Session, () => target.OnSubscribed(result));
+
+    private void OnEnded(IDeliveryTarget target, SubscriptionEnd end) =>
+        context.Ports.Notify(target.Session, () => target.OnEnded(end));
 
     private ReadOnlyMemory<byte> ContentOf(in Message message) =>
         context.Core.Log.TryGet(new LogIndex(message.Entry), out LogEntry entry)

@@ -69,7 +69,7 @@ public sealed class LogWorker : IDiskWorker
             _hasWritten = true;
             RecordCluster(cluster);
             results.Add(new LogWritten(_log.TakeUpdate()));
-            results.Add(new PersistedInput(last.Id, _log.PaddingBytes));
+            results.Add(new PersistedInput(last.Id, _log.PaddingBytes, _log.AssuredBytes));
         }
 
         if (_waiting.TryPeek(out LogWrite? next) && _log.SparesFor(next.Records) is var spares && spares != _requiredSpares)
@@ -116,7 +116,7 @@ public sealed class LogWorker : IDiskWorker
             RecordCluster(_waiting.LastOrDefault(write => write.Cluster is not null)?.Cluster);
             _waiting.Clear();
             _requiredSpares = 0;
-            results.Add(new PersistedInput(last, _log.PaddingBytes));
+            results.Add(new PersistedInput(last, _log.PaddingBytes, _log.AssuredBytes));
         }
 
         results.Add(new LogReplaced(_log.TakeUpdate()));

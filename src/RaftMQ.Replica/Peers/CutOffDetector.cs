@@ -20,9 +20,9 @@ internal sealed class CutOffDetector(ReplicaContext context, PeerDirectory peers
 
     /// <summary>
     /// Until when this node may serve its connections, in monotonic milliseconds. There is no limit if this node is the only
-    /// voter, because no other node can lead.
+    /// voter, because no other node can lead. Such a node serves until it ends its own run.
     /// </summary>
-    public long ServesUntilMs => IsOnlyVoter ? long.MaxValue : _confirmedMs + LimitMs;
+    public long ServesUntilMs => context.RunEndedMs ?? (IsOnlyVoter ? long.MaxValue : _confirmedMs + LimitMs);
 
     public bool IsCutOff => context.NowMs >= ServesUntilMs;
 

@@ -23,6 +23,16 @@ internal sealed class OutputPersister(ReplicaContext context, Bootstrap bootstra
     /// </summary>
     private (LogIndex From, ulong WriteId)? _truncation;
 
+    /// <summary>The bytes of all pending writes, and how many bytes the log can take even on a full disk.</summary>
+    private long _pendingBytes;
+    private long _assuredBytes;
+
+    /// <summary>
+    /// Whether no pending write can have to wait for space. Only then may its entries be applied before their commit: on a full
+    /// disk the write waits for a snapshot, and a snapshot of such entries would wait for the write.
+    /// </summary>
+    public bool HasSpaceForAllWrites => _pendingBytes <= _assuredBytes;
+
     private PendingWrite? Oldest => _writes.TryPeek(out PendingWrite oldest) ? oldest : null;
 
     /// <summary>Stores the output of a turn, and sends the messages that wait for it.</summary>
@@ -42,7 +52,9 @@ internal sealed class OutputPersister(ReplicaContext context, Bootstrap bootstra
                 _truncation = (LogIndex.Min(from, _truncation?.From ?? from), _lastWrite);
             }
 
-            _writes.Enqueue(new PendingWrite(_lastWrite, context.Core.CurrentTerm, context.Core.Log.Last, context.NowMs));
+            long bytes = LogWriter.MaxPaddingBytes + entries.Sum(entry => (long)WriteAheadLog.SpaceFor(entry.Payload.Length));
+            _pendingBytes += bytes;
+            _writes.Enqueue(new PendingWrite(_lastWrite, context.Core.CurrentTerm, context.Core.Log.Last, context.NowMs, bytes));
             context.WritingSinceMs ??= context.NowMs;
             var records = new WalWrite(output.HardState, output.TruncateFrom, entries);
             context.Ports.AskDisk(new LogWrite(_lastWrite, records, bootstrap.TakeClusterToPersist()));
@@ -80,12 +92,14 @@ internal sealed class OutputPersister(ReplicaContext context, Bootstrap bootstra
     public void OnTick() => _stalledLeader.Update(Oldest);
 
     /// <summary>Called when all writes up to the given id are durable.</summary>
-    public void OnPersisted(ulong write)
+    public void OnPersisted(ulong write, int assuredBytes)
     {
+        _assuredBytes = assuredBytes;
         PendingWrite? last = null;
         while (_writes.TryPeek(out PendingWrite next) && next.Number <= write)
         {
             last = _writes.Dequeue();
+            _pendingBytes -= next.Bytes;
         }
 
         Invariant.Require(last is not null, "the disk completes writes in order, and each once");

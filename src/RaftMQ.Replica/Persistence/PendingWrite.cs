@@ -5,4 +5,5 @@ namespace RaftMQ.Replica.Persistence;
 /// <param name="Term">The current term after the write.</param>
 /// <param name="Last">The last entry of the log after the write.</param>
 /// <param name="GivenMs">When the disk got the write, in monotonic milliseconds.</param>
-internal readonly record struct PendingWrite(ulong Number, Term Term, LogPosition Last, long GivenMs);
+/// <param name="Bytes">The most that the write takes in the log.</param>
+internal readonly record struct PendingWrite(ulong Number, Term Term, LogPosition Last, long GivenMs, long Bytes);

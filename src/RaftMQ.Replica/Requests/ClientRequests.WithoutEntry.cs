@@ -33,8 +33,12 @@ internal sealed partial class ClientRequests
         }
         else if (reply is { } unchanged)
         {
+            // If the uncommitted entries of a single node define nothing, the committed state has the same object.
+            LogIndex committed = LogIndex.Min(context.Applied.Index, context.Core.CommitIndex);
+            declaration.IsOfCommittedState = context.Machine.LastDefiningEntry <= committed.Value;
+            LogIndex index = declaration.IsOfCommittedState ? committed : context.Applied.Index;
             var result = new OperationResult(RequestOutcome.Replied, context.Core.Leader?.Node);
-            End(declaration, result with { Reply = unchanged, Index = context.Applied.Index.Value });
+            End(declaration, result with { Reply = unchanged, Index = index.Value });
         }
         else
         {

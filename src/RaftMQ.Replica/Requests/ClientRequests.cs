@@ -65,10 +65,17 @@ internal sealed partial class ClientRequests(
         {
             GiveUp(request, ifNotDone);
         }
+
+        WithdrawResults();
     }
 
     public void OnTick()
     {
+        if (context.Ports.IsStuck)
+        {
+            WithdrawResults();
+        }
+
         while (deadlines.TakeDue(context.NowMs) is { } due)
         {
             if (due is PendingOperation operation)
@@ -268,6 +275,14 @@ internal sealed partial class ClientRequests(
             reads.End(request, ifNotDone);
         }
     }
+
+    private void WithdrawResults() => context.Ports.WithdrawResults(request =>
+    {
+        if (request is PendingOperation operation)
+        {
+            ReturnUnseen(operation);
+        }
+    });
 
     private static bool MayHappen(PendingOperation operation) =>
         operation is { MayBeInSnapshot: true } or { PartResults: not null }

@@ -20,6 +20,9 @@ public sealed class PendingBackup(PendingBackup? previous = null) : PendingReque
 
     public override bool HasEnded => _result is not null;
 
+    /// <summary>A backup reads a snapshot, and that has waited already.</summary>
+    internal override bool MayLeaveEarly => true;
+
     internal bool IsFirst { get; } = previous is null;
 
     /// <summary>The progress of the backup, which all its requests share.</summary>

@@ -43,6 +43,9 @@ public sealed class PendingChange(ClusterChange change) : PendingRequest<ChangeR
 
     public override bool HasEnded => _result is not null;
 
+    /// <summary>A change is judged by the commit index.</summary>
+    internal override bool MayLeaveEarly => true;
+
     /// <summary>Why the last attempt to make the change failed; null if there is no reason.</summary>
     internal ChangeRefusal? Reason { get; set; }
 

@@ -6,10 +6,7 @@ namespace RaftMQ.Replica.Requests;
 /// </summary>
 /// <param name="find">Finds the messages, on the thread of the replica. It must be fast and change nothing. All payloads together
 /// should have a few MiB at most.</param>
-/// <param name="isLocal">
-/// Whether to read this node's state at once, even if it is stale. Otherwise the read is linearizable.
-/// </param>
-public sealed class PendingMessages(Func<QueueEngine, Delivery[]> find, bool isLocal)
+public sealed class PendingMessages(Func<QueueEngine, Delivery[]> find, ReadConsistency consistency)
     : PendingRequest<ReadResult<IReadOnlyList<ReceivedMessage>>>, IContentRequest
 {
     private ReadResult<IReadOnlyList<ReceivedMessage>>? _result;
@@ -20,7 +17,10 @@ public sealed class PendingMessages(Func<QueueEngine, Delivery[]> find, bool isL
     public override bool HasEnded => _result is not null;
 
     /// <summary>Whether the read needs no confirmation by the leader.</summary>
-    internal bool IsLocal => isLocal;
+    internal bool IsLocal => consistency != ReadConsistency.Linearizable;
+
+    internal override bool MayLeaveEarly =>
+        consistency == ReadConsistency.Uncommitted || Result.Outcome != RequestOutcome.Replied;
 
     /// <summary>The index of the state that was read; 0 before the read.</summary>
     internal LogIndex Index { get; private set; }
@@ -31,6 +31,8 @@ public sealed class PendingMessages(Func<QueueEngine, Delivery[]> find, bool isL
 
     public override void Refuse(RequestOutcome outcome, NodeId? leader, LimitReached limit = default) =>
         End(new ReadResult<IReadOnlyList<ReceivedMessage>>(outcome, 0, leader) { Limit = limit });
+
+    internal override void WithdrawResult() => _result = new(RequestOutcome.NotReady, 0, Result.Leader);
 
     internal void Find(QueueEngine queues, LogIndex index) => (_found, Index) = (find(queues), index);
 

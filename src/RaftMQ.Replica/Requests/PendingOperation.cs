@@ -37,6 +37,13 @@ public sealed class PendingOperation(QueueRequest request) : PendingRequest<Oper
     /// <summary>Whether the request is a settlement that must not be sent, because a publish before it is lost.</summary>
     internal bool IsBehindLostPublish => Stage == OperationStage.Waiting && request.Behind is { HasLostPublish: true };
 
+    /// <summary>Whether the result was read from entries that are committed.</summary>
+    internal bool IsOfCommittedState { get; set; }
+
+    /// <summary>A refusal of the node reveals nothing, unless it has the results of the applied part of a list.</summary>
+    internal override bool MayLeaveEarly =>
+        IsOfCommittedState || _result is { Outcome: not RequestOutcome.Replied, Published.Count: 0 };
+
     bool IBatchedRequest.HasEnded => HasEnded || IsBehindLostPublish;
 
     internal OperationStage Stage { get; set; }
@@ -99,6 +106,13 @@ public sealed class PendingOperation(QueueRequest request) : PendingRequest<Oper
 
     public override void Refuse(RequestOutcome outcome, NodeId? leader, LimitReached limit = default) =>
         End(new OperationResult(outcome, leader) { Limit = limit });
+
+    /// <summary>The messages of the result go back to <see cref="Received"/>, because the client will never see them.</summary>
+    internal override void WithdrawResult()
+    {
+        Received = [.. _result.Messages.Select(message => message.Delivery)];
+        _result = new OperationResult(RequestOutcome.OutcomeUnknown, _result.Leader);
+    }
 
     /// <summary>Starts the waits for a leader and for the result.</summary>
     internal void BeginWait(ReplicaContext context, Deadlines deadlines)

@@ -1,5 +1,21 @@
 namespace RaftMQ.Replica.Requests;
 
+/// <summary>Which state a read sees.</summary>
+public enum ReadConsistency
+{
+    /// <summary>All that was confirmed on any node before the read began (thesis §6.4).</summary>
+    Linearizable,
+
+    /// <summary>The state of this node, which may be stale. The read needs no leader.</summary>
+    Local,
+
+    /// <summary>
+    /// Like <see cref="Local"/>, but the result never waits for a sync. On a single node it may show entries that a crash would
+    /// lose (docs/decisions/0078). Only for the diagnosis, and for what no client takes as a result.
+    /// </summary>
+    Uncommitted,
+}
+
 /// <summary>A read of the queues, independent of the type of its result.</summary>
 internal interface IPendingRead
 {
@@ -19,7 +35,7 @@ public readonly record struct ReadResult<TValue>(RequestOutcome Outcome, ulong I
     public LimitReached Limit { get; init; }
 }
 
-/// <summary>A request that reads a value from the state of the queues. The read is linearizable unless it is local.</summary>
+/// <summary>A request that reads a value from the state of the queues.</summary>
 /// <param name="read">
 /// Reads the value, on the thread of the replica. The function must be fast and change nothing, and the value must not keep a
 /// reference to the state.
@@ -28,14 +44,21 @@ public sealed class PendingRead<TValue>(Func<QueueEngine, TValue> read) : Pendin
 {
     private ReadResult<TValue>? _result;
 
-    public bool IsLocal { get; init; }
+    public ReadConsistency Consistency { get; init; }
 
     public override ReadResult<TValue> Result => _result!.Value;
 
     public override bool HasEnded => _result is not null;
 
+    bool IPendingRead.IsLocal => Consistency != ReadConsistency.Linearizable;
+
+    internal override bool MayLeaveEarly =>
+        Consistency == ReadConsistency.Uncommitted || Result.Outcome != RequestOutcome.Replied;
+
     public override void Refuse(RequestOutcome outcome, NodeId? leader, LimitReached limit = default) =>
         End(new ReadResult<TValue>(outcome, 0, leader) { Limit = limit });
+
+    internal override void WithdrawResult() => _result = new(RequestOutcome.NotReady, 0, Result.Leader);
 
     void IPendingRead.Serve(ReplicaContext context) =>
         End(context.TryRead(read, static (queues, read) => read(queues), out TValue? value)

@@ -15,6 +15,12 @@ public abstract class PendingRequest
 
     public abstract bool HasEnded { get; }
 
+    /// <summary>
+    /// Whether the result reveals nothing of an entry that is applied but not committed. Any other result waits in the
+    /// <see cref="OutputGate"/>.
+    /// </summary>
+    internal virtual bool MayLeaveEarly => false;
+
     /// <summary>The id of the read index that the request waits for, if any (thesis §6.4).</summary>
     internal ReadId? Read { get; set; }
 
@@ -34,6 +40,9 @@ public abstract class PendingRequest
     /// <param name="leader">The leader that this node knows, if any.</param>
     /// <param name="limit">The limit that was exceeded, if that is the reason.</param>
     public abstract void Refuse(RequestOutcome outcome, NodeId? leader, LimitReached limit = default);
+
+    /// <summary>Replaces a result that waits in the <see cref="OutputGate"/> by a result that reveals nothing.</summary>
+    internal virtual void WithdrawResult() => Invariant.Require(false, "a result that waits for a commit can be withdrawn");
 }
 
 public abstract class PendingRequest<TResult> : PendingRequest

@@ -62,6 +62,12 @@ public readonly record struct QueueRequest
     /// <summary>Whether a receive returns its messages without contents, because the caller loads them when it sends.</summary>
     public bool SkipsContents { get; init; }
 
+    /// <summary>
+    /// For a receive request of one message: the session that accepts the message early, as with
+    /// <see cref="IDeliveryTarget.AcceptsEarlyDeliveries"/>. 0 for none.
+    /// </summary>
+    public uint EarlySession { get; init; }
+
     /// <summary>The id of the queue of a settle request; otherwise 0.</summary>
     internal uint SettledQueue { get; private init; }
 

@@ -82,6 +82,9 @@ public sealed class PendingStreamPoll(uint stream, long nextOffset, int waitMs) 
 
     public override bool HasEnded => _outcome is not null;
 
+    /// <summary>The result only wakes the reader, whose next read waits.</summary>
+    internal override bool MayLeaveEarly => true;
+
     internal uint Stream => stream;
 
     internal long NextOffset => nextOffset;

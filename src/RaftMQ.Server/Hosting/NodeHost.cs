@@ -124,7 +124,7 @@ internal sealed partial class NodeHost : IAsyncDisposable
     /// <exception cref="CommandFailedException">The definitions are refused.</exception>
     public Task StartAsync(IFileSystem files, StopSignal stop)
     {
-        Node.Start(files);
+        Node.Start(_plan.WrapFiles(files));
         Broker.Connect(Node.Rpc);
         return _startup.RunAsync(Broker, stop);
     }

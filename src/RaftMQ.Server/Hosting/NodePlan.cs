@@ -67,6 +67,9 @@ internal sealed record NodePlan : NodeSettings
     /// <summary>Lets a test drop messages between the nodes.</summary>
     public Func<IPeerNetwork, IPeerNetwork> WrapNetwork { get; init; } = network => network;
 
+    /// <summary>Lets a test delay the syncs of the data folder.</summary>
+    public Func<IFileSystem, IFileSystem> WrapFiles { get; init; } = files => files;
+
     /// <summary>The heap that the node keeps from running out; null if the process belongs to somebody else.</summary>
     public IHeap? WatchedHeap { get; init; }
 

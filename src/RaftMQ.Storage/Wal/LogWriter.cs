@@ -15,6 +15,9 @@ public sealed class LogWriter : IDisposable
     /// </summary>
     public const int SparesForSnapshot = 1;
 
+    /// <summary>The most that one write adds to the log besides its entries.</summary>
+    public const int MaxPaddingBytes = Page.Bytes;
+
     private readonly IFileSystem _files;
     private readonly WalOptions _options;
     private readonly Func<ulong> _drawId;
@@ -48,6 +51,17 @@ public sealed class LogWriter : IDisposable
 
     /// <summary>The number of bytes that are left for records in the last segment.</summary>
     public int BytesLeft => Segment.BytesLeft;
+
+    /// <summary>
+    /// How many bytes the log can certainly take without a new spare segment, so even on a full disk. Count each entry with
+    /// <see cref="WriteAheadLog.SpaceFor"/>, and each write with <see cref="MaxPaddingBytes"/>. One page is left for a sync mark.
+    /// </summary>
+    public int AssuredBytes => SpareCount switch
+    {
+        0 => 0,
+        1 => Math.Max(0, BytesLeft - Page.Bytes),
+        _ => _options.SegmentBytes - WriteAheadLog.SegmentOverheadBytes - Page.Bytes,
+    };
 
     private SegmentWriter Segment => _segment!;
 

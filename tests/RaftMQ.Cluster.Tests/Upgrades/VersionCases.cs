@@ -4,6 +4,8 @@ namespace RaftMQ.Cluster.Tests.Upgrades;
 /// Reaches each rule that <see cref="Queues.ClusterFeatures"/> changes. If a new node used such a rule too early, its state hash
 /// would differ from the hash of an old node, or the old node could not read the log. Each case has its own virtual host.
 /// <c>ReportsStalls</c> has no case, because it needs a disk that hangs; <c>StallDetectorTests</c> covers that rule.
+/// <c>FollowersCommit</c> needs none: each write at a follower reaches it, and an old node could not read its messages.
+/// <c>DeliversEarly</c> needs a single node, so <c>OutputGateTests</c> covers that rule.
 /// </summary>
 internal sealed class VersionCases(ServeCluster cluster, StateHashes hashes)
 {

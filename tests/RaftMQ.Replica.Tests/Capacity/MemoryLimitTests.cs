@@ -67,6 +67,11 @@ public sealed class MemoryLimitTests
 
         var broadcast = new Publish(new MessageContent("amq.fanout"u8.ToArray(), default, default));
         cluster.Do(1, QueueRequest.Of(new Transaction([], [.. Enumerable.Repeat(broadcast, 600)])));
+        for (int before = node.SnapshotsAsked; snapshotLogBytes == 1 && node.SnapshotsAsked < before + 2;)
+        {
+            cluster.Do(1, Ask.Publish("nowhere", new byte[10_000]));
+        }
+
         cluster.Pass(100);
         node.RestDisk();
         node.Kill();

@@ -58,7 +58,7 @@ public sealed class IdleClusterTests
     [Fact]
     public void A_local_read_wakes_nobody()
     {
-        var read = new PendingRead<long>(queues => queues.MessageCount) { IsLocal = true };
+        var read = new PendingRead<long>(queues => queues.MessageCount) { Consistency = ReadConsistency.Local };
 
         _follower.Handle(new RequestInput(read));
         _cluster.Pass();

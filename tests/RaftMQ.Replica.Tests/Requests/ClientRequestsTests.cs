@@ -9,7 +9,7 @@ namespace RaftMQ.Replica.Tests.Requests;
 /// <summary>How requests on a follower end, without the rest of the replica.</summary>
 public sealed class ClientRequestsTests
 {
-    private readonly FollowerContext _node = new();
+    private readonly FollowerContext _node = new(commands: [[], [], [], []]);
     private readonly ReadTracker _reads;
     private readonly ClientRequests _requests;
 
@@ -119,6 +119,7 @@ public sealed class ClientRequestsTests
 
     private void Apply(ulong index)
     {
+        _node.HearFromLeader();
         _node.Replica.Applied = new LogPosition(new LogIndex(index), new Term(1));
         _requests.ServeReads();
     }

@@ -21,12 +21,12 @@ public sealed class FailedReadTests
     }
 
     [Theory]
-    [InlineData(true)]
-    [InlineData(false)]
-    public void A_read_that_throws_fails_alone(bool isLocal)
+    [InlineData(ReadConsistency.Local)]
+    [InlineData(ReadConsistency.Linearizable)]
+    public void A_read_that_throws_fails_alone(ReadConsistency consistency)
     {
-        var read = new PendingRead<int>(_ => throw _bug) { IsLocal = isLocal };
-        var messages = new PendingMessages(_ => throw _bug, isLocal);
+        var read = new PendingRead<int>(_ => throw _bug) { Consistency = consistency };
+        var messages = new PendingMessages(_ => throw _bug, consistency);
 
         _node.Handle(new RequestInput(read));
         _node.Handle(new RequestInput(messages));

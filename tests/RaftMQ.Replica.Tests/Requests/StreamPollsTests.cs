@@ -58,7 +58,7 @@ public sealed class StreamPollsTests
         TestNode node = _cluster[1];
         PendingMessages[] reads = [.. Enumerable.Range(0, 10).Select(i => new PendingMessages(
             state => [state.FindStream(_stream)!.Value.Read(0, 1, 0)[0] with { QueueType = i < 9 ? QueueType.Stream : default }],
-            isLocal: true))];
+            ReadConsistency.Local))];
         node.DiskIsHeld = true;
         Array.ForEach(reads, read => node.Handle(new RequestInput(read)));
         _cluster.Settle();

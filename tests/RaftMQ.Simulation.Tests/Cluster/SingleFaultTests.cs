@@ -24,6 +24,7 @@ public sealed class SingleFaultTests
     [SlowTheory]
     [InlineData(Profile.Any)]
     [InlineData(Profile.Formation)]
+    [InlineData(Profile.SingleNode)]
     [InlineData(Profile.Disks)]
     [InlineData(Profile.Network)]
     public void Some_runs_of_each_profile_succeed(Profile profile)

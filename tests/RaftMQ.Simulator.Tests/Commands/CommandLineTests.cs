@@ -16,7 +16,7 @@ public sealed class CommandLineTests
     [InlineData("--seeds 1..3 --workers many", "--workers must be a number from 1 to 256, not \"many\"")]
     [InlineData(
         "--seeds 1..3 --profile Calmer",
-        "--profile: unknown profile \"Calmer\"; use one of Any, NoFaults, Disks, Network, Formation")]
+        "--profile: unknown profile \"Calmer\"; use one of Any, NoFaults, Disks, Network, Formation, SingleNode")]
     [InlineData("--seeds 1..3 --profile 1", "--profile: unknown profile \"1\"")]
     [InlineData("--seeds 1..3 --without Loss,Rain", "--without: unknown kind \"Rain\"; use some of Delay, Loss")]
     [InlineData("--seeds 1..3 --sead 1", "\"--sead\" is not an option")]

@@ -224,7 +224,7 @@ public sealed class FaultyNode(RaftNode node, TimeProvider clock) : IQueueServic
         return losesResult ? new OperationResult(RequestOutcome.OutcomeUnknown, null) : result;
     }
 
-    public string BeginReplies(Utf8Text name, Action<MessageContent> receive) => node.BeginReplies(name, receive);
+    public string BeginReplies(Utf8Text name, ReplyTarget target) => node.BeginReplies(name, target);
 
     public void EndReplies(Utf8Text name)
     {
@@ -241,20 +241,20 @@ public sealed class FaultyNode(RaftNode node, TimeProvider clock) : IQueueServic
     }
 
     public async ValueTask<ReadResult<IReadOnlyList<ReceivedMessage>>> ReadMessagesAsync(
-        Func<QueueEngine, Delivery[]> find, bool isLocal, CancellationToken cancellation)
+        Func<QueueEngine, Delivery[]> find, ReadConsistency consistency, CancellationToken cancellation)
     {
         await BeforeLoad();
-        return Refusal<IReadOnlyList<ReceivedMessage>>() ?? await node.ReadMessagesAsync(OrThrow(find), isLocal, cancellation);
+        return Refusal<IReadOnlyList<ReceivedMessage>>()
+            ?? await node.ReadMessagesAsync(OrThrow(find), consistency, cancellation);
     }
 
     public async ValueTask<ReadResult<TValue>> ReadLocalAsync<TValue>(
-        Func<QueueEngine, TValue> read, CancellationToken cancellation)
-    {
-        Interlocked.Increment(ref _localReads);
-        return await ServesLocalReads
-            ? await node.ReadLocalAsync(OfSnapshot(read), cancellation)
-            : new ReadResult<TValue>(RequestOutcome.NoLeader, 0, null);
-    }
+        Func<QueueEngine, TValue> read, CancellationToken cancellation) =>
+        await RefusalOfLocalReadAsync<TValue>() ?? await node.ReadLocalAsync(OfSnapshot(read), cancellation);
+
+    public async ValueTask<ReadResult<TValue>> ReadUncommittedAsync<TValue>(
+        Func<QueueEngine, TValue> read, CancellationToken cancellation) =>
+        await RefusalOfLocalReadAsync<TValue>() ?? await node.ReadUncommittedAsync(OfSnapshot(read), cancellation);
 
     public ValueTask<RequestOutcome> WaitForAppendAsync(
         uint stream, long nextOffset, int waitMs, CancellationToken cancellation)
@@ -272,6 +272,12 @@ public sealed class FaultyNode(RaftNode node, TimeProvider clock) : IQueueServic
 
     public IAsyncEnumerable<ReadOnlyMemory<byte>> BackupAsync(CancellationToken cancellation) =>
         Backup is null ? node.BackupAsync(cancellation) : PiecesOf(Backup, cancellation);
+
+    private async Task<ReadResult<TValue>?> RefusalOfLocalReadAsync<TValue>()
+    {
+        Interlocked.Increment(ref _localReads);
+        return await ServesLocalReads ? null : new ReadResult<TValue>(RequestOutcome.NoLeader, 0, null);
+    }
 
     private static async IAsyncEnumerable<ReadOnlyMemory<byte>> PiecesOf(
         IReadOnlyList<byte[]?> pieces, [EnumeratorCancellation] CancellationToken cancellation)

@@ -126,6 +126,16 @@ internal sealed partial class Clients
     {
         OperationResult result = request.Result;
         Count(result, attempt, node);
+        if (request.Request.EarlySession != 0 && result.Messages is [var message])
+        {
+            bool isCommitted = result.Index <= node.Replica!.Core.CommitIndex.Value;
+            _cluster.Model.Outputs.OnDelivered(node, message.Delivery, () => isCommitted);
+
+            // A crash may still lose the request, so the checks of the history must not rely on it.
+            result = isCommitted ? result : new OperationResult(RequestOutcome.OutcomeUnknown, result.Leader);
+        }
+
+        _cluster.Model.Outputs.RequireCommitted(node, result.Index, "a result");
         if (attempt.IsAwaited && result.Outcome == RequestOutcome.Replied)
         {
             (attempt.Operation.Result, attempt.Operation.Index) = (result, result.Index);
@@ -137,6 +147,7 @@ internal sealed partial class Clients
     public void OnEnded(PendingRead<string[]> request, Attempt attempt, SimulatedNode node)
     {
         ReadResult<string[]> result = request.Result;
+        _cluster.Model.Outputs.RequireCommitted(node, result.Index, "a read");
         if (result.Outcome == RequestOutcome.Replied && result.Index < attempt.CommittedBefore)
         {
             _cluster.Findings.Report(

@@ -42,7 +42,7 @@ internal sealed class RequestMix(SimulatedCluster cluster, Plan plan)
     public TopologyMix Topology { get; } = new(
         AllQueues[1..plan.Queues],
         hasCircle: plan.Random.Fork(Purpose.Clients).Percent(25),
-        hasTypes: plan.Random.Fork(Purpose.Clients).Fork(2).Percent(40))
+        hasTypes: plan.Random.Fork(Purpose.Clients).Fork(2).Percent(40) || plan.InitialNodes == 1)
     {
         HasGroups = plan.Random.Fork(Purpose.Clients).Fork(3).Percent(25),
         Stream = plan.Random.Fork(Purpose.Clients).Fork(4).Percent(15) ? QueueName.Of(AllQueues[1]) : null,

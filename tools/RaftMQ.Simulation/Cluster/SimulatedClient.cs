@@ -251,7 +251,9 @@ internal sealed class SimulatedClient
             return session.Next();
         }
 
-        _session = _random.Percent(3) ? new SimulatedSession(_cluster, _cluster.Nodes[_node].Process!, _random) : null;
+        // Only sessions get early deliveries, and only on a single node.
+        int percent = _plan.InitialNodes == 1 ? 10 : 3;
+        _session = _random.Percent(percent) ? new SimulatedSession(_cluster, _cluster.Nodes[_node].Process!, _random) : null;
         return _session?.Next();
     }
 

@@ -34,7 +34,8 @@ internal sealed class SimulatedOutbox(SimulatedCluster cluster, SimulatedProcess
         if (sent.Count < max && _waiting.Count > 0 && _loading.Length == 0)
         {
             _loading = [.. _waiting.Where(waiting => waiting.Content is null).Select(waiting => waiting.Delivery)];
-            var load = new PendingMessages(queues => [.. _loading.Where(delivery => queues.IsHeldBy(delivery))], isLocal: true);
+            var load = new PendingMessages(
+                queues => [.. _loading.Where(delivery => queues.IsHeldBy(delivery))], ReadConsistency.Uncommitted);
             load.Owner = this;
             process.Post(new RequestInput(load));
         }
@@ -64,7 +65,7 @@ internal sealed class SimulatedOutbox(SimulatedCluster cluster, SimulatedProcess
     private void RequirePublishedBody(in Delivery delivery, in MessageContent content)
     {
         cluster.Findings.Checks++;
-        ReadOnlyMemory<byte> payload = cluster.Model.Cluster!.Committed[delivery.Message.Entry].Payload;
+        ReadOnlyMemory<byte> payload = cluster.Model.Outputs.PayloadAt(process.Node, delivery.Message.Entry);
         if (!content.Body.Span.SequenceEqual(MessageContent.Of(payload, delivery.Message).Body.Span))
         {
             cluster.Findings.Report("I14", $"node {process.Node.Id} sends {delivery} with another body than was published");

@@ -1,4 +1,5 @@
 using RaftMQ.Consensus;
+using RaftMQ.Queues;
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
@@ -63,7 +64,8 @@ internal sealed class SimulatedPorts(SimulatedProcess process, SimulatedCluster 
             case ContentLoad:
                 cluster.Situations.Count(Situation.BodyReadBack);
                 break;
-            case SnapshotSave:
+            case SnapshotSave save:
+                cluster.Model.Outputs.RequireCommitted(_node, save.Metadata.Last.Index.Value, "a snapshot");
                 _savesWork = QueueSituations.HasWorkLeft(process.Replica.Machine);
                 break;
             case SnapshotRead { Request.KeptUpTo.Value: > 0 }:
@@ -138,6 +140,8 @@ internal sealed class SimulatedPorts(SimulatedProcess process, SimulatedCluster 
     {
         // Nothing to do, because no simulated client uses direct replies.
     }
+
+    uint IReplicaPorts.SessionAwaiting(Utf8Text replyName) => 0;
 
     void IReplicaPorts.Report(ReplicaEvent happened)
     {

@@ -3,6 +3,7 @@ using RaftMQ.Queues.Messages;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
 using RaftMQ.Replica.Consumers;
+using RaftMQ.Replica.Requests;
 using RaftMQ.Simulation.Histories;
 
 namespace RaftMQ.Simulation.Cluster;
@@ -63,7 +64,7 @@ internal sealed class SimulatedSession
     {
         if (_planned.Count == 0)
         {
-            _consumers.ForEach(consumer => consumer.RequireDeliveries(_cluster, _process.Replica.AppliedIndex.Value));
+            _consumers.ForEach(consumer => consumer.RequireDeliveries());
             _unsettled.AddRange(_outbox.Send(_random.Below(MaxPrefetch)));
             Plan();
         }
@@ -115,7 +116,8 @@ internal sealed class SimulatedSession
         }
         else if (kind is >= 78 and < 82)
         {
-            _planned.Enqueue(ClientRequest.Of(new Receive(_queue, 1, 0) { Consumer = NextId(), Session = _id }));
+            var get = QueueRequest.Of(new Receive(_queue, 1, 0) { Consumer = NextId(), Session = _id });
+            _planned.Enqueue(new ClientRequest(get with { EarlySession = _id }));
         }
         else if (kind < 92)
         {
@@ -130,7 +132,7 @@ internal sealed class SimulatedSession
 
     private void PlanSubscribe(QueueName queue)
     {
-        _consumers.Add(new SimulatedConsumer(NextId(), _id, _outbox));
+        _consumers.Add(new SimulatedConsumer(_cluster, _process.Node, NextId(), _id, _outbox));
         var subscribe = new Subscribe(queue, Newest.Id, _id, _random.Below(MaxPrefetch))
         {
             Priority = _random.Below(2),

@@ -24,7 +24,7 @@ internal sealed class StreamReaders(SimulatedCluster cluster, QueueName stream, 
         {
             long offset = random.Between(view.FirstOffset, view.NextOffset);
             PendingRequest request = offset == view.NextOffset ? new PendingStreamPoll(view.Id, offset, waitMs: 500)
-                : new PendingMessages(state => state.FindStream(stream)?.Read(offset, 10, 4_096) ?? [], isLocal: true);
+                : new PendingMessages(state => state.FindStream(stream)?.Read(offset, 10, 4_096) ?? [], ReadConsistency.Local);
             request.Owner = this;
             node.Process!.Post(new RequestInput(request));
         }
@@ -37,7 +37,8 @@ internal sealed class StreamReaders(SimulatedCluster cluster, QueueName stream, 
             cluster.Findings.Checks++;
             (Message message, long offset) = (delivery.Message, delivery.StreamOffset!.Value);
             _seen.TryAdd((delivery.Queue, offset), message);
-            ReadOnlyMemory<byte> payload = cluster.Model.Cluster!.Committed[message.Entry].Payload;
+            ReadOnlyMemory<byte> payload = cluster.Model.Outputs.PayloadAt(node, message.Entry);
+            cluster.Model.Outputs.RequireCommitted(node, message.Entry, "a message of a stream");
             if (_seen[(delivery.Queue, offset)] != message
                 || !content.Body.Span.SequenceEqual(MessageContent.Of(payload, message).Body.Span))
             {

@@ -14,6 +14,7 @@ internal sealed class FaultDriver(SimulatedCluster cluster, Plan plan)
     private readonly RandomSource _changes = plan.RandomFor(FaultKind.Partition).Fork(1);
     private readonly List<SimulatedChange> _asked = [];
     private readonly RandomSource _terms = plan.RandomFor(FaultKind.PowerLoss).Fork(1);
+    private readonly RandomSource _earlyDeliveries = plan.RandomFor(FaultKind.PowerLoss).Fork(2);
     private readonly RandomSource _truncations = plan.RandomFor(FaultKind.FailingDisk).Fork(3);
     private readonly RandomSource _installations = plan.RandomFor(FaultKind.Crash).Fork(7);
     private bool _powerGoesWithTheDisk;
@@ -170,6 +171,19 @@ internal sealed class FaultDriver(SimulatedCluster cluster, Plan plan)
             Record("power fails during a write of term and log", node.Id);
             node.Disk.CrashAfter(1);
             PowerGoesWithTheDisk();
+        }
+    }
+
+    /// <summary>
+    /// Called when a single node has delivered an older message, and is still syncing that delivery. Sometimes makes the power
+    /// fail, so that the next process delivers the message again.
+    /// </summary>
+    public void OnEarlyDelivery(SimulatedNode node)
+    {
+        if (cluster.Network.HasFaults && !_ended && plan.IsOn(FaultKind.PowerLoss) && _earlyDeliveries.Percent(25))
+        {
+            Record("power fails after an early delivery", node.Id);
+            At(cluster.Now, node.LosePower);
         }
     }
 

@@ -70,6 +70,9 @@ internal sealed class ObservedServer(ServerId server, int memoryTicks)
 
     public Membership? MembershipInForce { get; set; }
 
+    /// <summary>The state hashes of this process at indexes that were not committed yet.</summary>
+    public Queue<(ulong Index, ulong Hash)> AppliedEarly { get; } = new();
+
     /// <summary>The AppendEntries requests with entries that the server received in this turn.</summary>
     public List<AppendEntries> Received { get; } = [];
 
@@ -146,6 +149,7 @@ internal sealed class ObservedServer(ServerId server, int memoryTicks)
         Leader = null;
         TermSeen = 0;
         Received.Clear();
+        AppliedEarly.Clear();
         (CommitSeen, AppliedSeen, TermLed, RoleSeen, LastBefore) = (0, 0, 0, Role.Follower, Durable.Last);
         return found;
     }

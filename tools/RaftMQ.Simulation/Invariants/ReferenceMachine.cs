@@ -45,6 +45,17 @@ internal sealed class ReferenceMachine(Findings findings, CommittedLog committed
     /// <summary>Checks that the state of a replica equals the reference state at the replica's applied index.</summary>
     public void Compare(QueueEngine machine, ulong applied, ServerId server)
     {
+        CompareHash(machine.StateHash, applied, server);
+        if (applied % FullHashEvery == 0)
+        {
+            RequireTrueHash(machine, applied, server);
+            RequireTrueSnapshot(machine, applied, server);
+        }
+    }
+
+    /// <summary>Checks the hash that a replica had at an index that is committed now.</summary>
+    public void CompareHash(ulong hash, ulong applied, ServerId server)
+    {
         findings.Checks++;
         if (applied > committed.Last)
         {
@@ -53,15 +64,9 @@ internal sealed class ReferenceMachine(Findings findings, CommittedLog committed
         }
 
         ApplyUpTo(applied);
-        if (applied > 0 && machine.StateHash != _hashes[(int)applied - 1])
+        if (applied > 0 && hash != _hashes[(int)applied - 1])
         {
             findings.Report("I11", $"the state of server {server} at index {applied} differs from that of the committed log");
-        }
-
-        if (applied % FullHashEvery == 0)
-        {
-            RequireTrueHash(machine, applied, server);
-            RequireTrueSnapshot(machine, applied, server);
         }
     }
 

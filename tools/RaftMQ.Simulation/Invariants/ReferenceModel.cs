@@ -27,6 +27,7 @@ internal sealed class ReferenceModel
         Messages = new MessageRules(cluster, _observations, Leaders);
         Recovery = new RecoveryRules(cluster, _observations);
         CutOffs = new CutOffRules(cluster);
+        Outputs = new OutputRules(cluster);
     }
 
     public DiskRules Disks { get; }
@@ -40,6 +41,8 @@ internal sealed class ReferenceModel
     public RecoveryRules Recovery { get; }
 
     public CutOffRules CutOffs { get; }
+
+    public OutputRules Outputs { get; }
 
     /// <inheritdoc cref="Observations.Cluster"/>
     public ClusterHistory? Cluster => _observations.Cluster;
@@ -76,6 +79,7 @@ internal sealed class ReferenceModel
         Leaders.RequireMajority(core, observed);
         VersionRules.RequireSupported(node, _findings);
         RequireApplied(replica, observed, history);
+        Outputs.OnTurnEnded(node);
         if (replica.InvalidMessages > 0)
         {
             _findings.Report(
@@ -87,25 +91,46 @@ internal sealed class ReferenceModel
     }
 
     /// <summary>
-    /// Checks that a replica applies only committed entries, in order (I12), and then has the same state as other replicas (I11).
+    /// Checks that a replica applies entries in order, and only committed ones unless it is the only voter (I12). It must then
+    /// have the same state as other replicas (I11).
     /// </summary>
     private void RequireApplied(QueueReplica replica, ObservedServer observed, ClusterHistory history)
     {
-        ulong applied = replica.AppliedIndex.Value;
+        (ulong applied, ulong commit) = (replica.AppliedIndex.Value, replica.Core.CommitIndex.Value);
+        while (observed.AppliedEarly.TryPeek(out (ulong Index, ulong Hash) early) && early.Index <= commit)
+        {
+            observed.AppliedEarly.Dequeue();
+            history.Reference.CompareHash(early.Hash, early.Index, observed.Server);
+        }
+
         if (applied == observed.AppliedSeen)
         {
             return;
         }
 
         _findings.Checks++;
-        if (applied < observed.AppliedSeen || applied > replica.Core.CommitIndex.Value)
+        if (applied < observed.AppliedSeen || (applied > commit && !IsOnlyVoter(observed, commit)))
         {
             _findings.Report(
-                "I12", $"server {observed.Server} has applied {applied}, after {observed.AppliedSeen}, with "
-                + $"{replica.Core.CommitIndex} committed");
+                "I12", $"server {observed.Server} has applied {applied}, after {observed.AppliedSeen}, with {commit} committed");
         }
 
         observed.AppliedSeen = applied;
-        history.Reference.Compare(replica.Machine, applied, observed.Server);
+        if (applied > commit)
+        {
+            observed.AppliedEarly.Enqueue((applied, replica.Machine.StateHash));
+        }
+        else
+        {
+            history.Reference.Compare(replica.Machine, applied, observed.Server);
+        }
+    }
+
+    /// <summary>Whether the last committed configuration and all later ones have only this server as a voter.</summary>
+    private static bool IsOnlyVoter(ObservedServer observed, ulong commit)
+    {
+        IReadOnlyList<(ulong Index, Membership Membership)> configurations = observed.Given.Configurations;
+        return configurations.Skip(configurations.Count(each => each.Index <= commit) - 1)
+            .All(each => each.Membership.Voters.SequenceEqual([observed.Server]));
     }
 }

@@ -20,7 +20,7 @@ internal sealed class Plan
     {
         Random = new RandomSource(options.Seed);
         RandomSource shape = Random.Fork(Purpose.Shape);
-        InitialNodes = DrawNodes(shape);
+        InitialNodes = options.Profile == Profile.SingleNode ? 1 : DrawNodes(shape);
         Clients = (int)shape.Between(4, 32);
         Queues = (int)shape.Between(2, 4);
         ThinkUs = shape.OneOf<long>([1_000, 5_000, 20_000]);
@@ -170,6 +170,7 @@ internal sealed class Plan
                         or FaultKind.LostDisk or FaultKind.HungDisk),
                 Profile.Formation => kind == FaultKind.LostDisk
                     || (isDrawn && kind is not (FaultKind.FullDisk or FaultKind.Corruption or FaultKind.WallClock)),
+                Profile.SingleNode => isDrawn || kind == FaultKind.PowerLoss,
                 _ => isDrawn,
             };
             if (isWanted && !options.Without.Contains(kind))

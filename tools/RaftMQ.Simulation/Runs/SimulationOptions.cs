@@ -51,4 +51,7 @@ public enum Profile
 
     /// <summary>Creation of clusters, lost disks and new voters.</summary>
     Formation,
+
+    /// <summary>One voter with power failures. It delivers while it syncs, and it may get a standby, grow and shrink.</summary>
+    SingleNode,
 }

@@ -312,4 +312,10 @@ public enum Situation
 
     /// <summary>A node noticed the bytes of a message that was still arriving.</summary>
     BytesAsContact,
+
+    /// <summary>A single node delivered a message while it was still syncing the entry.</summary>
+    DeliveredEarly,
+
+    /// <summary>A crash lost the entry of an early delivery, and the message was delivered again.</summary>
+    EarlyDeliveryLost,
 }

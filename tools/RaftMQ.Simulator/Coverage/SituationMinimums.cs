@@ -110,6 +110,8 @@ internal static class SituationMinimums
         new(Situation.StreamReadFromDisk, "stream read from the disk", Usual),
         new(Situation.RunEndedByHungDisk, "run ended because its disk hung", Usual),
         new(Situation.BytesAsContact, "bytes of a message on a slow link noticed", Usual),
+        new(Situation.DeliveredEarly, "delivery of a single node before its sync", Usual),
+        new(Situation.EarlyDeliveryLost, "early delivery lost in a crash, and repeated", Usual),
     ];
 }
 
