@@ -13,6 +13,9 @@ internal sealed class FencedSettlements(ConnectedSession session, Publisher publ
     private readonly Reservation _memory = session.Client.Memory.Reserve(MemoryUse.Buffered);
     private List<Fenced>? _collected;
 
+    /// <summary>How many settlements may still linger, unless <see cref="Sent"/> is complete.</summary>
+    private int _lingering;
+
     /// <summary>Completes when each submitted settlement is executed, or has gone to the channel's settlements.</summary>
     public Task Sent { get; private set; } = Task.CompletedTask;
 
@@ -38,7 +41,9 @@ internal sealed class FencedSettlements(ConnectedSession session, Publisher publ
         {
             _collected = null;
             _memory.Add((long)batch.Count * SettlementBytes);
-            Sent = SendAsync(batch, fence, mayLinger: Sent.IsCompleted && batch.Count <= maxLingering, earlier: Sent);
+            int lingering = (Sent.IsCompleted ? 0 : _lingering) + batch.Count;
+            _lingering = lingering <= maxLingering ? lingering : 0;
+            Sent = SendAsync(batch, fence, mayLinger: _lingering > 0, earlier: Sent);
         }
     }
 
