@@ -174,6 +174,12 @@ internal sealed class ReplicaContext(
         }
     }
 
+    /// <summary>The payload of a message as it is in the log; empty if it must be read from disk.</summary>
+    public ReadOnlyMemory<byte> PayloadInMemory(in Message message) =>
+        Core.Log.TryGet(new LogIndex(message.Entry), out LogEntry entry)
+            ? entry.Payload.Slice((int)message.Offset, (int)message.Length)
+            : default;
+
     /// <summary>Whether an entry that this node has proposed in the current term is not applied yet.</summary>
     public bool IsInFlight(LogPosition proposed) => proposed.Term == Core.CurrentTerm && proposed.Index > Applied.Index;
 

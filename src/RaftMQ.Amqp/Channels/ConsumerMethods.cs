@@ -363,7 +363,7 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues) 
             if (received.Messages is [var message])
             {
                 channel.LastGet = new GetReply(channel, queue, needsNoAck, received.Ready);
-                channel.LastGet.Send(message.Delivery);
+                channel.LastGet.Send(message.Delivery, message.Payload);
             }
             else
             {

@@ -24,9 +24,9 @@ internal sealed class GetReply(AmqpChannel channel, QueueName queue, bool needsN
     /// <summary>Completes when the socket has the reply, and the acknowledgement of <c>no-ack</c> is submitted.</summary>
     public Task Written => _written.Task;
 
-    public void Send(in Delivery delivery)
+    public void Send(in Delivery delivery, ReadOnlyMemory<byte> payload)
     {
-        channel.Connection.Outbox.Send(new ConsumerMessage(this, delivery), payload: default);
+        channel.Connection.Outbox.Send(new ConsumerMessage(this, delivery), payload);
         channel.Connection.Outbox.CountUntilSent(ObjectBytes + queue.Utf8.Length);
     }
 

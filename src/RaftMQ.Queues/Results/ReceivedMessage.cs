@@ -3,6 +3,12 @@ namespace RaftMQ.Queues.Results;
 /// <summary>A message that a receive request returned, with its content.</summary>
 public readonly record struct ReceivedMessage(Delivery Delivery, MessageContent Content)
 {
+    /// <summary>
+    /// Only if the request has skipped <see cref="Content"/>: the encoded payload, or empty if it must be read from disk. A
+    /// reference to it keeps the whole log entry in memory.
+    /// </summary>
+    public ReadOnlyMemory<byte> Payload { get; init; }
+
     public Receipt Receipt => ReceiptOf(Delivery);
 
     /// <summary>The route that a consumer sees. For a dead letter, it differs from the route of the publish.</summary>

@@ -94,7 +94,7 @@ internal sealed class Subscriptions(ReplicaContext context)
         {
             if (_targets.TryGetValue(delivery.Holder, out IDeliveryTarget? target))
             {
-                context.Ports.Deliver(target, delivery, ContentOf(delivery.Message));
+                context.Ports.Deliver(target, delivery, context.PayloadInMemory(delivery.Message));
             }
         }
 
@@ -132,8 +132,4 @@ internal sealed class Subscriptions(ReplicaContext context)
 
     private void OnEnded(IDeliveryTarget target, SubscriptionEnd end) =>
         context.Ports.Notify(target.Session, () => target.OnEnded(end));
-
-    private ReadOnlyMemory<byte> ContentOf(in Message message) =>
-        context.Core.Log.TryGet(new LogIndex(message.Entry), out LogEntry entry)
-            ? entry.Payload.Slice((int)message.Offset, (int)message.Length) : default;
 }

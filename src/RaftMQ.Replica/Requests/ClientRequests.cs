@@ -345,7 +345,8 @@ internal sealed partial class ClientRequests(
         }
         else if (operation.Request.SkipsContents)
         {
-            EndWith(operation, Array.ConvertAll(operation.Received, delivery => new ReceivedMessage(delivery, default)));
+            EndWith(operation, Array.ConvertAll(operation.Received, delivery =>
+                new ReceivedMessage(delivery, default) { Payload = context.PayloadInMemory(delivery.Message) }));
         }
         else if (operation.Request.BodyReservation?.Reserve(operation.Received.Sum(delivery => delivery.Message.Length))
             is { } limit)

@@ -6,7 +6,6 @@ using RaftMQ.Queues.Messages;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
 using RaftMQ.Queues.Settings;
-using RaftMQ.Replica.Peers;
 using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Replica.Tests.Apply;

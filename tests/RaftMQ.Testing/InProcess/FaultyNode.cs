@@ -4,7 +4,6 @@ using Microsoft.Extensions.Time.Testing;
 using RaftMQ.Consensus;
 using RaftMQ.Node;
 using RaftMQ.Queues;
-using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
 using RaftMQ.Queues.Snapshots;
