@@ -30,6 +30,7 @@ internal static class Certificates
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         var names = new SubjectAlternativeNameBuilder();
         names.AddIpAddress(IPAddress.Loopback);
+        names.AddDnsName("localhost");
         request = new CertificateRequest("CN=raftmq-node", key, HashAlgorithmName.SHA256);
         request.CertificateExtensions.Add(names.Build());
         return (authority, request.Create(authority, from, until, [1]), key.ExportPkcs8PrivateKeyPem());

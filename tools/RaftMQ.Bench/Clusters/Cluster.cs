@@ -22,6 +22,7 @@ internal abstract class Cluster : IDisposable
         AllNodes = [.. Enumerable.Range(0, setUp.NodeCount)];
         _nodes = new ChildProcess?[setUp.NodeCount];
         _folder = Interruption.Undo(() => new BenchmarkFolder(parentFolder));
+        NodeVariables = SlowSync.Variables(setUp.SyncDelay, Folder);
         if (setUp.HasTls)
         {
             Certificates.WriteTo(Folder);
@@ -47,6 +48,9 @@ internal abstract class Cluster : IDisposable
 
     /// <summary>The highest Raft term of the nodes; null if each queue has its own terms.</summary>
     public virtual long? Term => null;
+
+    /// <summary>The variables that each node of any broker needs.</summary>
+    protected IReadOnlyDictionary<string, string> NodeVariables { get; }
 
     protected string Folder => _folder.Path;
 

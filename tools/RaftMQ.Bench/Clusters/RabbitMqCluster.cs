@@ -19,7 +19,7 @@ internal sealed class RabbitMqCluster : Cluster
         }
 
         _names = [.. AllNodes.Select(node => $"rabbit{node + 1}@localhost")];
-        _programs = new RabbitMqPrograms(server, Folder, Port(PortKind.Control, 0), PeerHost);
+        _programs = new RabbitMqPrograms(server, Folder, Port(PortKind.Control, 0), PeerHost, ErlangFlags());
         _portMapper = _programs.Start("epmd", []);
         foreach (int node in AllNodes)
         {
@@ -38,7 +38,7 @@ internal sealed class RabbitMqCluster : Cluster
     }
 
     protected override ChildProcess Launch(int node) =>
-        _programs.StartNode(_names[node], FolderOf(node), Port(PortKind.Peer, node));
+        _programs.StartNode(_names[node], FolderOf(node), Port(PortKind.Peer, node), NodeVariables);
 
     protected override int? LeaderIfCaughtUp(string queue)
     {
@@ -62,6 +62,24 @@ internal sealed class RabbitMqCluster : Cluster
         return leader is not null && areCurrent ? Array.IndexOf(_names, $"{leader["Node Name"]}") : null;
     }
 
+    /// <summary>Erlang itself encrypts the links between the nodes, and decides how many cores it uses.</summary>
+    private string ErlangFlags()
+    {
+        string cores = SetUp.IsPod ? "+S 1:1 +SDcpu 1:1" : "";
+        if (!SetUp.HasTls || AllNodes.Count == 1)
+        {
+            return cores;
+        }
+
+        string file = Path.Combine(Folder, "distribution.config");
+        string options = $$"""
+            [{cacertfile, "{{Folder}}/ca.crt"}, {certfile, "{{Folder}}/tls.crt"}, {keyfile, "{{Folder}}/tls.key"},
+             {verify, verify_peer}]
+            """;
+        File.WriteAllText(file, $"[{{server, {options}}}, {{client, {options}}}].\n");
+        return $"{cores} -proto_dist inet_tls -ssl_dist_optfile {file}";
+    }
+
     private List<string> ConfigurationOf(int node)
     {
         List<string> lines = SetUp.HasTls
@@ -74,6 +92,11 @@ internal sealed class RabbitMqCluster : Cluster
                 "ssl_options.verify = verify_none",
             ]
             : [$"listeners.tcp.1 = {AddressOf(node).Authority}"];
+        if (SetUp.IsPod)
+        {
+            lines.Add("total_memory_available_override_value = 1GiB");
+        }
+
         if (AllNodes.Count > 1)
         {
             lines.Add("cluster_formation.peer_discovery_backend = classic_config");

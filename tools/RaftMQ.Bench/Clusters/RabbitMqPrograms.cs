@@ -11,7 +11,8 @@ namespace RaftMQ.Bench.Clusters;
 /// <param name="home">The home folder of the programs.</param>
 /// <param name="mapperPort">The port for epmd.</param>
 /// <param name="peerHost">Where the nodes listen for each other.</param>
-internal sealed class RabbitMqPrograms(string server, string home, int mapperPort, IPAddress peerHost)
+/// <param name="erlangFlags">Further arguments for each Erlang VM.</param>
+internal sealed class RabbitMqPrograms(string server, string home, int mapperPort, IPAddress peerHost, string erlangFlags)
 {
     private readonly string[] _folders =
         [Path.GetDirectoryName(Path.GetFullPath(server))!, .. (Environment.GetEnvironmentVariable("PATH") ?? "").Split(':')];
@@ -30,6 +31,8 @@ internal sealed class RabbitMqPrograms(string server, string home, int mapperPor
             ["ERL_EPMD_ADDRESS"] = "127.0.0.1",
             ["ERL_EPMD_PORT"] = $"{mapperPort}",
             ["ERL_AFLAGS"] = $"-start_epmd false -kernel inet_dist_use_interface {{{peerHost.ToString().Replace('.', ',')}}}",
+            ["RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS"] = erlangFlags,
+            ["RABBITMQ_CTL_ERL_ARGS"] = erlangFlags,
             ["ERL_CRASH_DUMP_SECONDS"] = "0",
             ["RABBITMQ_ERLANG_COOKIE"] = _cookie,
             ["RABBITMQ_CONF_ENV_FILE"] = Path.Combine(home, "rabbitmq-env.conf"),
@@ -38,8 +41,9 @@ internal sealed class RabbitMqPrograms(string server, string home, int mapperPor
     }
 
     /// <summary>Starts a node that keeps all its files in <paramref name="folder"/>.</summary>
-    public ChildProcess StartNode(string name, string folder, int distributionPort) =>
-        Start(Path.GetFileName(server), ["-noinput", "+B", "i"], new()
+    public ChildProcess StartNode(
+        string name, string folder, int distributionPort, IReadOnlyDictionary<string, string> variables) =>
+        Start(Path.GetFileName(server), ["-noinput", "+B", "i"], new(variables)
         {
             // With this variable, the start script replaces itself with the Erlang VM, so the process id stays the same. In this
             // mode the script omits its usual VM arguments, so the command line has them.

@@ -26,11 +26,11 @@ internal sealed class RaftMqCluster : Cluster
     protected override ChildProcess Launch(int node)
     {
         PortKind client = SetUp.HasTls ? PortKind.Https : PortKind.Control;
-        var variables = new Dictionary<string, string>
+        var variables = new Dictionary<string, string>(NodeVariables)
         {
             ["RAFTMQ_NODE_ID"] = $"{node + 1}",
             ["RAFTMQ_MEMBERS"] = string.Join(
-                ',', AllNodes.Select(each => $"{each + 1}=127.0.0.1:{Port(client, each)}/127.0.0.1:{Port(PortKind.Peer, each)}")),
+                ',', AllNodes.Select(each => $"{each + 1}=127.0.0.1:{Port(client, each)}/localhost:{Port(PortKind.Peer, each)}")),
             ["RAFTMQ_DATA_FOLDER"] = FolderOf(node),
             ["RAFTMQ_PEER_LISTEN"] = $"{PeerHost}:{Port(PortKind.Peer, node)}",
             ["RAFTMQ_AMQP_LISTEN"] = AddressOf(node).Authority,
@@ -41,6 +41,13 @@ internal sealed class RaftMqCluster : Cluster
             variables["RAFTMQ_TLS_FOLDER"] = Folder;
             variables["RAFTMQ_PLAIN_CLIENT_LISTEN"] = HttpAddressOf(node).Authority;
             variables["RAFTMQ_SECURITY_GUEST"] = "loopback";
+        }
+
+        if (SetUp.IsPod)
+        {
+            // In a container, .NET takes three quarters of the memory for its heap. The value is hexadecimal.
+            variables["DOTNET_PROCESSOR_COUNT"] = "1";
+            variables["DOTNET_GCHeapHardLimit"] = $"{768 << 20:x}";
         }
 
         // A supervised node exits when its standard input closes, so the node never outlives this process.

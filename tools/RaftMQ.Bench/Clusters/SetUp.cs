@@ -11,13 +11,36 @@ internal sealed record SetUp(string Name, string Title, int NodeCount, string Qu
     public static readonly SetUp Zones =
         ThreeNodes with { Name = "zones", Title = "Three nodes, 2 ms apart", RoundTrip = TimeSpan.FromMilliseconds(2) };
 
-    /// <summary>One node, because RaftMQ would also encrypt the links between its nodes, and RabbitMQ would not.</summary>
     public static readonly SetUp Tls = OneNode with { Name = "tls", Title = "One node with TLS", HasTls = true };
 
-    public static readonly IReadOnlyList<SetUp> All = [OneNode, ThreeNodes, Zones, Tls];
+    public static readonly SetUp CloudNode = OneNode with
+    {
+        Name = "cloud-node",
+        Title = "As in a cloud: one node, classic queues",
+        SyncDelay = TimeSpan.FromMilliseconds(2),
+        IsPod = true,
+    };
+
+    public static readonly SetUp CloudCluster = Zones with
+    {
+        Name = "cloud-cluster",
+        Title = "As in a cloud: three nodes, quorum queues",
+        SyncDelay = CloudNode.SyncDelay,
+        IsPod = true,
+        HasTls = true,
+    };
+
+    public static readonly IReadOnlyList<SetUp> All = [CloudNode, CloudCluster, OneNode, ThreeNodes, Zones, Tls];
 
     /// <summary>Between two nodes. The clients have no delay.</summary>
     public TimeSpan RoundTrip { get; init; }
 
+    /// <summary>Is added to each sync of each node.</summary>
+    public TimeSpan SyncDelay { get; init; }
+
+    /// <summary>Whether each node is told that it has one core and 1 GiB, as in the pod of the Helm chart.</summary>
+    public bool IsPod { get; init; }
+
+    /// <summary>For the clients, and between the nodes.</summary>
     public bool HasTls { get; init; }
 }

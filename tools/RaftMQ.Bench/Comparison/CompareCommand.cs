@@ -23,7 +23,7 @@ internal static class CompareCommand
             HelpName = "PATH",
         });
         Option<long> rounds = command.Number("--rounds", "How often each flow runs.", 1, 1, 99);
-        Option<long> warmUp = command.Number("--warm-up", "Seconds in which RaftMQ compiles a new kind of load.", 8, 1, 600);
+        Option<long> warmUp = command.Number("--warm-up", "Seconds of each new kind of load, for both brokers.", 8, 1, 600);
         Option<string> repository = command.With(new Option<string>("--write")
         {
             Description = "Replace the figures and charts in the documentation of this repository.",
@@ -40,17 +40,16 @@ internal static class CompareCommand
             }
 
             List<Disk> disks = [];
+            var firstWarmUp = TimeSpan.FromSeconds(parsed.GetValue(warmUp));
             for (int round = 0; round < parsed.GetValue(rounds); round++)
             {
                 foreach (IGrouping<SetUp, ComparedFlow> group in flows.GroupBy(flow => flow.SetUp))
                 {
                     disks.Add(Disk.Measure(folder));
                     Run([.. group], () => new RaftMqCluster(parsed.GetValue(server)!, group.Key, folder),
-                        TimeSpan.FromSeconds(parsed.GetValue(warmUp)), flow => flow.RaftMq);
-
-                    // Erlang compiles a module when it loads the module, so RabbitMQ needs no long warm-up.
+                        firstWarmUp, flow => flow.RaftMq);
                     Run([.. group.Where(flow => script is not null && !flow.IsOnlyForRaftMq)],
-                        () => new RabbitMqCluster(script!, group.Key, folder), ShortWarmUp, flow => flow.RabbitMq);
+                        () => new RabbitMqCluster(script!, group.Key, folder), firstWarmUp, flow => flow.RabbitMq);
                 }
             }
 

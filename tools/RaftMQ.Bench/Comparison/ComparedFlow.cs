@@ -28,11 +28,10 @@ internal sealed record ComparedFlow(SetUp SetUp, string Name, FlowSettings Setti
     public static ComparedFlow[] All(TimeSpan duration, long backlog, int clients)
     {
         var load = new Load { Duration = duration, Size = 1000 };
-        ComparedFlow[] Summary(SetUp setUp) =>
-        [
-            .. new[] { Small(setUp, load), Medium(setUp, load), RequestAndReply(setUp, load), Slow(setUp, load) }
-                .Select(flow => flow with { IsInSummary = true }),
-        ];
+        ComparedFlow[] Basic(SetUp setUp) =>
+            [Small(setUp, load), Medium(setUp, load), RequestAndReply(setUp, load), Slow(setUp, load)];
+        IEnumerable<ComparedFlow> Summary(SetUp setUp) =>
+            Basic(setUp).Concat(Serial(setUp, load)).Select(flow => flow with { IsInSummary = true });
 
         SetUp three = SetUp.ThreeNodes;
         Load large = load with { Size = 1 << 20, Window = 2, Prefetch = 4 };
@@ -41,10 +40,12 @@ internal sealed record ComparedFlow(SetUp SetUp, string Name, FlowSettings Setti
         var gap = new Metric("", " ms", result => Traffic(result).LongestConfirmGapMs);
         return
         [
+            .. Summary(SetUp.CloudNode),
+            .. Summary(SetUp.CloudCluster),
             Connect(SetUp.OneNode, clients),
-            .. Summary(SetUp.OneNode),
+            .. Basic(SetUp.OneNode),
             Waiting(three, backlog, duration),
-            .. Summary(three),
+            .. Basic(three),
             Workers(three, load),
             new(three, "1 MiB", new(large), Bandwidth(three, large), P99),
             new(three, "HTTP, 1 KB, single messages", new(http), Throughput) { IsOnlyForRaftMq = true },
@@ -77,13 +78,32 @@ internal sealed record ComparedFlow(SetUp SetUp, string Name, FlowSettings Setti
 
     private static ComparedFlow Slow(SetUp setUp, Load load) => new(
         setUp, "200/s of 1 KB", new(load with { Rate = 200 }),
-        P50 with { Limit = disk => disk.SyncAfterPauseMs + setUp.RoundTrip.TotalMilliseconds },
+        P50 with { Limit = disk => WaitMs(setUp, disk.SyncAfterPauseMs) },
         new(", processor time", " cores", result => result[Phase.Load].Cores));
 
     private static ComparedFlow RequestAndReply(SetUp setUp, Load load) => new(
         setUp, "request and reply", new(load with { Pattern = Pattern.Calls, Size = 100 }),
-        P50 with { Name = ", p50", Limit = disk => 2 * (disk.SyncMs + setUp.RoundTrip.TotalMilliseconds) },
+        P50 with { Name = ", p50", Limit = disk => 2 * WaitMs(setUp, disk.SyncMs) },
         P99 with { Name = ", p99" });
+
+    /// <summary>A worker gets more messages than it can handle in the time. It is much faster on one node.</summary>
+    private static ComparedFlow[] Serial(SetUp setUp, Load load)
+    {
+        load = load with { Size = 100 };
+        Load worker = load with { Messages = (long)load.Duration.TotalSeconds * (setUp.NodeCount == 1 ? 10_000 : 1_000) };
+        Metric waits = Throughput with { Limit = disk => 1_000 / WaitMs(setUp, disk.SyncMs) };
+        return
+        [
+            new(setUp, "one worker with prefetch 1", new(worker with { Pattern = Pattern.Worker }), waits),
+            new(setUp, "basic.get and ack", new(worker with { Pattern = Pattern.Get }), waits),
+            new(setUp, "declare again, then publish", new(load with { Pattern = Pattern.Redeclare }), Throughput),
+            new(setUp, "the same on a new connection", new(load with { Pattern = Pattern.Script }), Throughput),
+        ];
+    }
+
+    /// <summary>One sync and one round trip. Null for one node, which delivers from a classic queue while it syncs.</summary>
+    private static double? WaitMs(SetUp setUp, double syncMs) =>
+        setUp.NodeCount == 1 ? null : syncMs + (setUp.SyncDelay + setUp.RoundTrip).TotalMilliseconds;
 
     private static ComparedFlow Waiting(SetUp setUp, long backlog, TimeSpan rest) => new(
         setUp, $"{backlog:N0} × 1 KiB waiting",
@@ -122,7 +142,7 @@ internal sealed record Metric(string Name, string Unit, Func<FlowResult, double>
     public const string Rate = "/s";
 
     /// <summary>The best value for a broker that syncs and replicates each message; null if the disk is not the limit.</summary>
-    public Func<Disk, double>? Limit { get; init; }
+    public Func<Disk, double?>? Limit { get; init; }
 
     public bool IsMoreBetter => Unit == Rate;
 

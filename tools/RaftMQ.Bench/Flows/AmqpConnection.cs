@@ -55,11 +55,11 @@ internal sealed class AmqpConnection : IDisposable
     /// <summary>Call <see cref="Flush"/> first.</summary>
     public PollEntry PollEntry => new((int)_socket.Handle, (short)(Native.Readable | (_wire.IsEmpty ? 0 : Native.Writable)));
 
-    public static ReadOnlyMemory<byte> PublishMethod(string queue) =>
+    public static ReadOnlyMemory<byte> PublishMethod(string queue, string exchange = "") =>
         FrameWriter.Method(Channel, AmqpMethod.BasicPublish, frame =>
         {
             frame.Short(0);
-            frame.ShortText("");
+            frame.ShortText(exchange);
             frame.ShortText(queue);
             frame.Octet(0);
         });
@@ -90,31 +90,31 @@ internal sealed class AmqpConnection : IDisposable
             frame.Octet(Exclusive | AutoDelete);
             frame.LongBytes([]);
         }).ShortText();
+        Consume(queue, NoAck);
+        return queue;
+    }
+
+    public void Consume(string queue, byte flags = 0, FieldTable arguments = default) =>
         Call(Channel, AmqpMethod.BasicConsume, AmqpMethod.BasicConsumeOk, frame =>
         {
             frame.Short(0);
             frame.ShortText(queue);
             frame.ShortText("");
-            frame.Octet(NoAck);
-            frame.LongBytes([]);
+            frame.Octet(flags);
+            frame.LongBytes(arguments.Encoded.Span);
         });
-        return queue;
-    }
 
-    public void Delete(string queue) => Call(Channel, AmqpMethod.QueueDelete, AmqpMethod.QueueDeleteOk, frame =>
+    /// <summary>The acknowledgement is sent with the next flush.</summary>
+    public void Acknowledge(long tag, bool isMultiple) => Append(FrameWriter.Method(Channel, AmqpMethod.BasicAck, frame =>
     {
-        frame.Short(0);
-        frame.ShortText(queue);
-        frame.Octet(0);
-    });
+        frame.LongLong((ulong)tag);
+        frame.Flag(isMultiple);
+    }).Span);
 
-    /// <summary>Receives the first message of a queue, and holds it until the connection closes.</summary>
-    public void Hold(string queue) => Call(Channel, AmqpMethod.BasicGet, AmqpMethod.BasicGetOk, frame =>
-    {
-        frame.Short(0);
-        frame.ShortText(queue);
-        frame.Octet(0);
-    });
+    public void Delete(string queue) => Call(AmqpMethod.QueueDelete, AmqpMethod.QueueDeleteOk, queue);
+
+    /// <summary>Receives the first message of a queue, and holds it until it is acknowledged or the connection closes.</summary>
+    public void Hold(string queue) => Call(AmqpMethod.BasicGet, AmqpMethod.BasicGetOk, queue);
 
     public void SetPrefetch(int prefetch) => Call(Channel, AmqpMethod.BasicQos, AmqpMethod.BasicQosOk, frame =>
     {
@@ -127,27 +127,24 @@ internal sealed class AmqpConnection : IDisposable
     public void Replay(string stream, long messages, int prefetch)
     {
         SetPrefetch(prefetch);
-        Call(Channel, AmqpMethod.BasicConsume, AmqpMethod.BasicConsumeOk, frame =>
-        {
-            frame.Short(0);
-            frame.ShortText(stream);
-            frame.ShortText("replay");
-            frame.Octet(0);
-            frame.LongBytes(FieldTable.Of([new("x-stream-offset", "first")]).Encoded.Span);
-        });
+        Consume(stream, arguments: FieldTable.Of([new("x-stream-offset", "first")]));
         for (long tag = 1; tag <= messages; tag++)
         {
             WaitFor(AmqpMethod.BasicDeliver);
             if (tag % ((prefetch + 1) / 2) == 0)
             {
-                Append(FrameWriter.Method(Channel, AmqpMethod.BasicAck, frame =>
-                {
-                    frame.LongLong((ulong)tag);
-                    frame.Octet(1);
-                }).Span);
+                Acknowledge(tag, isMultiple: true);
             }
         }
     }
+
+    /// <summary>Calls a method that names one queue or exchange, and has no flag set.</summary>
+    public void Call(AmqpMethod method, AmqpMethod reply, string name) => Call(Channel, method, reply, frame =>
+    {
+        frame.Short(0);
+        frame.ShortText(name);
+        frame.Octet(0);
+    });
 
     /// <summary>Sends a method and waits for its reply. Other frames are dropped.</summary>
     public ArgumentReader Call(ushort channel, AmqpMethod method, AmqpMethod reply, Action<FrameWriter> arguments)

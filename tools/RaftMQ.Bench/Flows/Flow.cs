@@ -197,12 +197,15 @@ internal sealed class Flow
         }
     }
 
-    /// <summary>A storm ends by itself, so its warm-up is a series of small storms.</summary>
+    /// <summary>A storm or a worker ends by itself, so its warm-up is a series of them.</summary>
     private void WarmUp(Load load)
     {
-        load = load.Pattern == Pattern.Storm
-            ? load with { Consumers = SmallStormClients }
-            : load with { Duration = _settings.WarmUp, Messages = long.MaxValue };
+        load = load.Pattern switch
+        {
+            Pattern.Storm => load with { Consumers = SmallStormClients },
+            Pattern.Worker or Pattern.Get => load with { Duration = _settings.WarmUp },
+            _ => load with { Duration = _settings.WarmUp, Messages = long.MaxValue },
+        };
         for (long began = Stopwatch.GetTimestamp(); Stopwatch.GetElapsedTime(began) < _settings.WarmUp;)
         {
             Send(null, load, _queues);
@@ -294,6 +297,10 @@ internal sealed class Flow
                 // The time of a call depends on the place of the leader, so each round gets the same.
                 int caller = _cluster?.Leader ?? 0;
                 return new Calls(load, _addresses[caller], _addresses[(caller + 1) % _addresses.Count]);
+            case Pattern.Worker or Pattern.Get or Pattern.Redeclare or Pattern.Script:
+                // Most clients are not at the leader. RabbitMQ leads the first queue on its first node.
+                int follower = ((_cluster?.Leader ?? 0) + 1) % _addresses.Count;
+                return new SerialClient(load, queues[0].Name, ArgumentsOf(queues[0]), _addresses[follower]);
             case Pattern.Storm:
                 return new Storm(load, Addresses);
             case Pattern.Http when _cluster is RaftMqCluster ours:

@@ -68,6 +68,18 @@ internal enum Pattern
 
     /// <summary>See <see cref="HttpTraffic"/>.</summary>
     Http,
+
+    /// <summary>A <see cref="SerialClient"/> consumes with a prefetch of 1.</summary>
+    Worker,
+
+    /// <summary>A <see cref="SerialClient"/> receives with <c>basic.get</c>.</summary>
+    Get,
+
+    /// <summary>A <see cref="SerialClient"/> declares what exists before each publish.</summary>
+    Redeclare,
+
+    /// <summary>Like <see cref="Redeclare"/>, with a new connection for each message, as a PHP script has.</summary>
+    Script,
 }
 
 internal enum Fault
