@@ -34,8 +34,8 @@ public sealed class WaitCountTests
 
     private static DeclareQueue Declaration => new(Orders, QueueSettings.Default);
 
-    private static QueueRequest Get => QueueRequest.Of(new Receive(Orders, 1, LeaseMs: 0) { Consumer = 1, Session = 1 })
-        with { EarlySession = 1 };
+    private static QueueRequest Get =>
+        QueueRequest.Of(new Receive(Orders, 1, LeaseMs: 0) { Consumer = 1, Session = 1 }) with { EarlySession = 1 };
 
     [Fact]
     public void The_performance_page_has_the_waits_of_each_operation()
