@@ -122,8 +122,14 @@ public sealed class GreedyClientTests : IAsyncDisposable
     {
         const int Seconds = 40;
         TcpClient upload = await StartWithFullUploadAsync(restBytes: (Seconds * bytesPerSecond) + 1);
-        Task<Reply> waiting = PublishAsync("eve", 900_000);
-        await UntilAsync(() => Task.FromResult(IncomingBytes > 2 * 999_000));
+        byte[] body = JsonSerializer.SerializeToUtf8Bytes(new { body = new string('m', 900_000) });
+        TcpClient large = await SendAsync("eve", "POST /v1/queues/jobs/messages", body.Length);
+
+        // Only a small first piece shows in the books. A large one would wait for memory at once.
+        await large.GetStream().WriteAsync(body.AsMemory(..1_000), _limit.Token);
+        await UntilAsync(() => Task.FromResult(IncomingBytes == 2 * 1_000_000));
+        Task sent = large.GetStream().WriteAsync(body.AsMemory(1_000..), _limit.Token).AsTask();
+        Task<string> waiting = StatusOfAsync(large);
 
         for (int second = 1; second <= Seconds && bytesPerSecond > 0; second++)
         {
@@ -140,7 +146,8 @@ public sealed class GreedyClientTests : IAsyncDisposable
             (await StatusOfAsync(upload)).ShouldBe("400", "the zeros have arrived, and are no JSON");
         }
 
-        (await _node.Clock.AdvanceUntilAsync(waiting, TimeSpan.FromMilliseconds(500))).Status.ShouldBe(200);
+        (await _node.Clock.AdvanceUntilAsync(waiting, TimeSpan.FromMilliseconds(500))).ShouldBe("200");
+        await sent;
     }
 
     [Theory]
