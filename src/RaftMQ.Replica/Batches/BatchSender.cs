@@ -14,7 +14,10 @@ internal sealed class BatchSender
     private readonly ProcessRun _run;
     private readonly BatchWindow<PendingOperation> _window;
 
-    /// <summary>Whether the previous process was the only voter, and so may have delivered messages while it synced.</summary>
+    /// <summary>
+    /// Whether the previous process has led as the only voter, and so may have delivered messages while it synced. A folder that
+    /// was just restored has no vote, and had no previous process.
+    /// </summary>
     private readonly bool _followsEarlyDeliveries;
     private (ServerId? Leader, Term Term) _sentTo;
     private long _noProposalBeforeMs;
@@ -32,7 +35,7 @@ internal sealed class BatchSender
     {
         (_context, _intake) = (context, intake);
         _emptyMs = context.NowMs;
-        _followsEarlyDeliveries = !context.Options.CommitsAsInPaper && context.IsMember
+        _followsEarlyDeliveries = !context.Options.CommitsAsInPaper && context.Core.VotedFor == context.Identity.Server
             && context.Core.Membership is { Voters.Count: 1 } members && new ClusterFeatures(members.Version).DeliversEarly;
         _run = new ProcessRun(context.Identity.Server.Node.Value, context.Options.Seed);
         _window = new BatchWindow<PendingOperation>(Send, context.Options.MaxBatchBytes);
