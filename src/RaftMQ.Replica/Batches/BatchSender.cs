@@ -14,10 +14,7 @@ internal sealed class BatchSender
     private readonly ProcessRun _run;
     private readonly BatchWindow<PendingOperation> _window;
 
-    /// <summary>
-    /// Whether the previous process has led as the only voter, and so may have delivered messages while it synced. A folder that
-    /// was just restored has no vote, and had no previous process.
-    /// </summary>
+    /// <summary>Whether <see cref="MayHaveDeliveredEarly"/> held for the previous process.</summary>
     private readonly bool _followsEarlyDeliveries;
     private (ServerId? Leader, Term Term) _sentTo;
     private long _noProposalBeforeMs;
@@ -35,8 +32,7 @@ internal sealed class BatchSender
     {
         (_context, _intake) = (context, intake);
         _emptyMs = context.NowMs;
-        _followsEarlyDeliveries = !context.Options.CommitsAsInPaper && context.Core.VotedFor == context.Identity.Server
-            && context.Core.Membership is { Voters.Count: 1 } members && new ClusterFeatures(members.Version).DeliversEarly;
+        _followsEarlyDeliveries = MayHaveDeliveredEarly;
         _run = new ProcessRun(context.Identity.Server.Node.Value, context.Options.Seed);
         _window = new BatchWindow<PendingOperation>(Send, context.Options.MaxBatchBytes);
     }
@@ -53,7 +49,7 @@ internal sealed class BatchSender
     /// Whether this node is stopping, and must first end its run. That entry proves to the next process that no entry with an
     /// early delivery was lost. Without it, the next process marks the waiting messages as redelivered (docs/decisions/0078).
     /// </summary>
-    public bool MustEndRun => _context is { IsStopping: true, MayApplyEarly: true } && _run.Id != 0;
+    public bool MustEndRun => _context.IsStopping && MayHaveDeliveredEarly && _run.Id != 0;
 
     /// <summary>Whether there is something to send in the next turn.</summary>
     public bool HasWork => _mayHaveMoreToSend && _window.Waiting.Count > 0 && CanSend;
@@ -76,6 +72,14 @@ internal sealed class BatchSender
     public bool IsStuck =>
         _context.NowMs - Math.Max(_appliedMs, _emptyMs) > _context.Options.RequestTimeoutMilliseconds + _window.TransferMs
         && HasSent;
+
+    /// <summary>
+    /// Whether this node has led as the only voter, and so may have delivered messages while it synced. A stopping process and
+    /// the next process must agree on this, so it depends only on what is on the disk. A restored folder has no vote.
+    /// </summary>
+    private bool MayHaveDeliveredEarly => !_context.Options.CommitsAsInPaper && _context.Core.VotedFor == _context.Identity.Server
+        && _context.Core.Membership is { Voters.Count: 1 } members && members.Counts(_context.Identity.Server)
+        && new ClusterFeatures(members.Version).DeliversEarly;
 
     /// <summary>Adds a request to the next batch.</summary>
     public void Add(PendingOperation operation)

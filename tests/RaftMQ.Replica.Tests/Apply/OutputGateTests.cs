@@ -317,6 +317,21 @@ public sealed class OutputGateTests
     }
 
     [Fact]
+    public void An_orderly_stop_marks_nothing_while_a_learner_joins()
+    {
+        _cluster = new TestCluster(seed: 1, nodes: 2, initialMembers: 1);
+        Node.Start();
+        _cluster.Until(() => Node.Replica.IsCaughtUp);
+        Declare(Orders, QueueSettings.Default);
+        _cluster.Do(1, QueueRequest.Of(PublishTo(Orders)));
+        _cluster.Change(new MemberAddition(TestCluster.MemberOf(2)));
+
+        Restart(crashes: false);
+
+        _cluster.Do(1, Lease(Orders)).Messages.ShouldHaveSingleItem().Delivery.IsRedelivered.ShouldBeFalse();
+    }
+
+    [Fact]
     public void A_crash_of_a_node_of_three_marks_nothing()
     {
         _cluster = new TestCluster(seed: 1, nodes: 3);
