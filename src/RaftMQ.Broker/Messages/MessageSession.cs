@@ -67,17 +67,19 @@ public sealed class MessageSession(BrokerSession session)
         using ReceivedBytes? memory = session is not ConnectedSession && session.Connection.Memory is { } holder
             ? new ReceivedBytes(session.Broker.Memory, holder)
             : null;
+        long began = session.Clock.GetTimestamp();
         OperationResult received = await SubmitReceiveAsync(queue, options, key, memory);
         while (received.Limit.Limit == NodeLimit.ReceivedBytes)
         {
             // Backpressure. The retry is no long poll, because it would keep the memory while the queue is empty.
             await memory!.WaitAsync(session.Aborted);
             received = await SubmitReceiveAsync(queue, options with { WaitMs = 0 }, key, memory);
-            if (received is { IsComplete: true, Messages.Count: 0 } && options.WaitMs > 0)
+            double remainingMs = options.WaitMs - session.Clock.GetElapsedTime(began).TotalMilliseconds;
+            if (received is { IsComplete: true, Messages.Count: 0 } && remainingMs >= 1)
             {
                 // Another client has received the message meanwhile. The long poll goes on, without the memory.
                 memory.Reserve(0);
-                received = await SubmitReceiveAsync(queue, options, key, memory);
+                received = await SubmitReceiveAsync(queue, options with { WaitMs = (int)remainingMs }, key, memory);
             }
         }
 
