@@ -69,7 +69,7 @@ public sealed class BudgetTests
         await cluster[1].SubmitAsync(Ask.Publish("orders", new byte[1_000]), Never);
         await cluster[1].SubmitAsync(Ask.Publish("orders", new byte[500]), Never);
         OperationResult received = await cluster[1].SubmitAsync(Ask.Receive("orders", "key two"), Never);
-        await NodeCluster.EventuallyAsync(() => cluster[1].Status.AppliedIndex.Value >= received.Index);
+        await NodeCluster.EventuallyAsync(() => cluster[1].Status.CommitIndex.Value >= received.Index);
         await NodeCluster.EventuallyAsync(() => cluster[1].Status.Gauges.FolderBytes == cluster.Disk(1).UsedBytes);
 
         NodeGauges gauges = cluster[1].Status.Gauges;
