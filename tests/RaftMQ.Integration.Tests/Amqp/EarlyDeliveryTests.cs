@@ -4,6 +4,14 @@ using System.Text.Json.Nodes;
 using System.Threading.Channels;
 using RabbitMQ.Client;
 using RabbitMQ.Client.Events;
+using RaftMQ.Broker.Problems;
+using RaftMQ.Broker.Session;
+using RaftMQ.Cli.Contexts;
+using RaftMQ.Node;
+using RaftMQ.Queues;
+using RaftMQ.Queues.Operations;
+using RaftMQ.Replica.Requests;
+using RaftMQ.Testing.Http;
 
 namespace RaftMQ.Integration.Tests.Amqp;
 
@@ -38,6 +46,34 @@ public sealed class EarlyDeliveryTests
         syncs.Release();
         await Task.WhenAll([.. confirms, list, .. others.Select(consumer => consumer.ReadAsync().AsTask())])
             .WaitAsync(TestCluster.Patience);
+    }
+
+    [Fact]
+    public async Task A_scan_that_may_have_seen_an_entry_fails_if_its_sync_never_ends()
+    {
+        var syncs = new HeldSyncs();
+        await using TestCluster cluster = await TestCluster.StartWithAsync(1, plan => plan with { WrapFiles = syncs.Wrap });
+        using HeldSyncs released = syncs;
+        BrokerSession session = await cluster.BrokerOf(1).LogInAsync(
+            new RaftMQ.Broker.Security.Credentials(System.Net.IPAddress.Loopback), new PlainConnection(CancellationToken.None));
+        await cluster.CreateHostAsync("first");
+        IQueueService node = cluster.QueuesOf(1);
+        bool hasLastItem = false;
+
+        Task scan = Task.Run(() => session.ScanInStepsAsync(_ => Enumerable.Range(0, Steps.Items + 1), item =>
+        {
+            if (item == 0)
+            {
+                syncs.Hold();
+                _ = node.SubmitAsync(QueueRequest.Of(new CreateVirtualHost(Utf8Text.Of("second"))), null, default).AsTask();
+                SpinWait.SpinUntil(() => node.Status.AppliedIndex > node.Status.CommitIndex, TestCluster.Patience);
+            }
+
+            Volatile.Write(ref hasLastItem, item == Steps.Items);
+        }));
+        await TestCluster.EventuallyAsync(() => Volatile.Read(ref hasLastItem));
+
+        await Should.ThrowAsync<ProblemException>(() => cluster.NodeClock.AdvanceUntilAsync(scan, TimeSpan.FromSeconds(1)));
     }
 
     [Theory]

@@ -67,8 +67,10 @@ public sealed class MemoryLimitTests
 
         var broadcast = new Publish(new MessageContent("amq.fanout"u8.ToArray(), default, default));
         cluster.Do(1, QueueRequest.Of(new Transaction([], [.. Enumerable.Repeat(broadcast, 600)])));
-        for (int before = node.SnapshotsAsked; snapshotLogBytes == 1 && node.SnapshotsAsked < before + 2;)
+        int snapshots = snapshotLogBytes == 1 ? node.SnapshotsAsked + 2 : 0;
+        for (int published = 0; node.SnapshotsAsked < snapshots; published++)
         {
+            published.ShouldBeLessThan(10_000, "the node takes no snapshot");
             cluster.Do(1, Ask.Publish("nowhere", new byte[10_000]));
         }
 
