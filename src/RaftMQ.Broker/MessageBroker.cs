@@ -159,6 +159,9 @@ public interface IClientConnection
     /// </summary>
     object Id { get; }
 
+    /// <summary>Names the client in the journal and in the audit log. Null for the node's own sessions.</summary>
+    ClientLabel? Label => null;
+
     /// <summary>Everything that the session keeps for the client counts here. Null for the node's own sessions.</summary>
     ByteBudget.Holder? Memory => null;
 

@@ -79,6 +79,9 @@ public abstract class ClientConnection : IConnectedClient, IMeteredClient, IDisp
     /// <inheritdoc/>
     public object Id => Memory;
 
+    /// <summary>Null until the client has opened its session.</summary>
+    public ClientLabel? Label => field ??= Session is null ? null : new(Errors.ClientName ?? "", $"{Session.Caller.Address}");
+
     /// <summary>Never cancelled: what the client has sent is executed even if the client disconnects.</summary>
     public CancellationToken Aborted => CancellationToken.None;
 

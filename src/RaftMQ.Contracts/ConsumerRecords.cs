@@ -8,6 +8,9 @@ public sealed record ConsumerResponse(
     string Id, uint Node, string Session, [property: AllowedValues("subscribed", "cancelled")] string State,
     int Held, int Prefetch, long Priority, bool Exclusive)
 {
+    /// <summary>Whether the consumer never acks. It has no prefetch, and a crash loses the messages in its buffers.</summary>
+    public bool AutoAck { get; init; }
+
     /// <summary>The name and the address of the client. Only with the parameter "clients", and if its node responds.</summary>
     public string? Client { get; init; }
 }

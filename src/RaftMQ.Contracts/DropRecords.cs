@@ -9,11 +9,11 @@ namespace RaftMQ.Contracts;
 public sealed record DropResponse(
     [property: AllowedValues(
         "expired", "over-limit", "rejected", "too-many-parked", "dead-letter-lost", "unroutable", "returned", "refused",
-        "duplicate", "purged", "deleted", "queue-deleted", "queue-expired")]
+        "duplicate", "purged", "deleted", "queue-deleted", "queue-expired", "unconfirmed")]
     string Reason,
     string Text, bool Intended, long Count, long FirstMs, long TimeMs)
 {
-    /// <summary>The queue that has dropped the messages; missing if it was an exchange.</summary>
+    /// <summary>The queue that has dropped the messages; missing for an exchange, and for several private queues.</summary>
     public string? Queue { get; init; }
 
     /// <summary>The exchange that has dropped the messages. The default exchange is named amq.default.</summary>
@@ -33,8 +33,21 @@ public sealed record DropResponse(
 
     /// <summary>For a message without a route: the binding key, queue or exchange that was probably meant.</summary>
     public string? Closest { get; init; }
+
+    /// <summary>The user whose request or connection has caused the latest drop, if any.</summary>
+    public string? User { get; init; }
+
+    /// <summary>The name of that user's client.</summary>
+    public string? Client { get; init; }
 }
 
-/// <summary>A sample of the recent drops that the user may read: the most recent first, and intended ones last.</summary>
-/// <param name="Hidden">How many further entries the sample has, for which the user has no read permission.</param>
-public sealed record DropListResponse(IReadOnlyList<DropResponse> Drops, int Hidden);
+/// <summary>The drops in the journal that the user may read: the most recent first, and intended ones last.</summary>
+/// <param name="Hidden">How many further entries the journal has, for which the user has no read permission.</param>
+public sealed record DropListResponse(IReadOnlyList<DropResponse> Drops, int Hidden)
+{
+    /// <summary>How many entries are left out of a long list. The list of one queue or exchange may have them.</summary>
+    public int Omitted { get; init; }
+
+    /// <summary>The time that the list covers. Missing in the response of release 0.1.0.</summary>
+    public JournalCoverage? Coverage { get; init; }
+}

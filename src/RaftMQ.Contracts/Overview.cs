@@ -59,6 +59,23 @@ public sealed record OverviewVhost(string Vhost, OverviewTotals Totals, Overview
 public sealed record OverviewProblem(
     string Severity, string Code, string Text, string Advice, uint? Node = null, string? Vhost = null, string? Queue = null)
 {
+    /// <summary>A few words that name the kind of problem, such as "Binding removed".</summary>
+    public string Title
+    {
+        get => field ?? (Code is [var first, .. var rest] ? char.ToUpperInvariant(first) + rest.Replace('-', ' ') : "");
+        init;
+    }
+
+    /// <summary>The text without the name of the queue or exchange.</summary>
+    public string Cause
+    {
+        get => field ?? Text;
+        init;
+    }
+
+    /// <summary>When the problem began, in milliseconds since 1970; null if that is unknown.</summary>
+    public long? SinceMs { get; init; }
+
     /// <summary>The exchange that has the problem, if any. The default exchange is named amq.default.</summary>
     public string? Exchange { get; init; }
 

@@ -75,10 +75,10 @@ public sealed record QueueResponse(
 /// <param name="Advice">What to do; missing if nothing is to do.</param>
 public sealed record FindingResponse(
     [property: AllowedValues(
-        "paused", "losing", "no-dead-letter-route", "full", "failing", "expiry-blocked", "stalled-consumer", "at-prefetch",
-        "no-consumer", "blocked-group", "growing", "parked", "no-retention", "reader-overtaken", "stream", "delaying", "dropping",
-        "flowing", "unacked", "delayed", "unused", "unroutable", "no-subscriber", "exchange-overdue", "exchange-deleted",
-        "idle")]
+        "paused", "losing", "unconfirmed", "deleted", "unbound", "dead-letters", "no-dead-letter-route", "full", "failing",
+        "expiry-blocked", "stalled-consumer", "at-prefetch", "no-consumer", "blocked-group", "growing", "parked", "purged",
+        "no-retention", "reader-overtaken", "stream", "delaying", "dropping", "flowing", "unacked", "delayed", "unused",
+        "unroutable", "no-subscriber", "exchange-overdue", "exchange-deleted", "idle")]
     string State,
     [property: AllowedValues("warning", "notice", "normal")] string Severity, string Text, string? Advice)
 {
@@ -105,6 +105,9 @@ public sealed record QueueDiagnosis(
 
     /// <summary>The publishes that the queue's limits have refused, since this node last loaded a snapshot.</summary>
     public long Refused { get; init; }
+
+    /// <summary>The part of the accepted messages that no client has acked, since this node last loaded a snapshot.</summary>
+    public long DeliveredWithoutAck { get; init; }
 
     /// <summary>The age of the oldest message at the head of the ready, held or blocked messages.</summary>
     public long? OldestAgeMs { get; init; }

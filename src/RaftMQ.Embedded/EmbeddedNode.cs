@@ -20,8 +20,12 @@ public sealed class EmbeddedNode
     /// <summary>Longer than in production, because the tests of a process keep its cores busy.</summary>
     private const int ElectionTimeoutMs = 1_000;
 
+    /// <summary>Enough for the traces of about 25,000 messages.</summary>
+    private const long JournalBytesInMemory = 16 * 1024 * 1024;
+
     private readonly EmbeddedBroker _broker;
     private readonly MemoryFileSystem? _disk;
+    private readonly MemoryFileSystem _journal = new();
     private readonly List<Socket> _reservations = [];
     private readonly IPEndPoint _amqp;
     private readonly IPEndPoint _http;
@@ -197,6 +201,7 @@ public sealed class EmbeddedNode
                 Node = new NodeId((uint)Id),
                 Members = [.. nodes.Select(node => new Member(new NodeId((uint)node.Id), 0, $"{node._peers}", $"{node._http}"))],
                 Clock = _broker.Clock,
+                JournalBytes = _disk is null ? MemoryShares.Node.JournalBytes : JournalBytesInMemory,
 
                 // The heap belongs to the host. An idle cluster would notice a partition only after seconds.
                 Replica = MemoryShares.Node.Replica with
@@ -209,6 +214,7 @@ public sealed class EmbeddedNode
             Listeners = [new Listener(ListenerKind.Client, _http), new Listener(ListenerKind.Amqp, _amqp)],
             Peers = new PeerNetworkOptions { Address = $"{_peers}", Listen = _peers, Peers = OtherNodes() },
             DataFolder = Path.Combine(_broker.Options.DataFolder ?? "", $"node-{Id}"),
+            JournalFiles = _disk is null ? null : _journal,
             Definitions = new StartDefinitions { Location = _broker.Options.DefinitionsFile }.Find(warnings),
             ListenWarnings = warnings,
 
@@ -257,7 +263,8 @@ public sealed class EmbeddedNode
             using var killed = new CancellationTokenSource();
             await using var host = new NodeHost(plan, logs);
             await host.OpenAsync(killed.Token);
-            Task starting = host.StartAsync(disk ?? NodeProcess.OpenFolder(plan, logs.CreateLogger("RaftMQ.Server")), Stop);
+            disk ??= NodeProcess.OpenFolder(plan, logs.CreateLogger("RaftMQ.Server"));
+            Task starting = await host.StartAsync(disk, Stop);
             Host = host;
             await Task.WhenAny(host.Node.Completion, Stop.Requested);
             await host.KillAsync(killed);

@@ -21,6 +21,8 @@ public sealed class MonitorSession
 
     public DiagnosisSession Diagnosis => new(_session, _monitor);
 
+    public JournalSession Journal => new(_session, _monitor);
+
     public ClientsSession Clients => new(_session, _monitor);
 
     private Caller Caller => _session.Caller;

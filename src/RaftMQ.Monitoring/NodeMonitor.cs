@@ -1,3 +1,5 @@
+using Microsoft.Extensions.Logging;
+
 namespace RaftMQ.Monitoring;
 
 /// <summary>
@@ -8,9 +10,10 @@ public sealed class NodeMonitor
 {
     private readonly MessageBroker _broker;
 
-    public NodeMonitor(MessageBroker broker)
+    public NodeMonitor(MessageBroker broker, ILogger logger)
     {
         _broker = broker;
+        Journal = new EventJournal(broker.Node, broker.Configuration, logger);
         long heapBytes = broker.Configuration.Replica.Heap.Bytes;
         History = new Sampler(broker.Node, broker.Clients.Counts, broker.Clock, Sampler.BudgetOf(heapBytes));
         Poll = new ClusterPoll(this, broker.Peers, broker.Clock);
@@ -18,6 +21,8 @@ public sealed class NodeMonitor
         Streams = new OverviewStreams(broker.Node, this, Overviews, History);
         Clients = new ClusterClients(broker, new NodeClients(broker.Node, broker.Clients, History, Node));
     }
+
+    public EventJournal Journal { get; }
 
     /// <summary>Returns the days until a certificate that the node uses expires; null without TLS.</summary>
     public Func<double?> CertificateDaysLeft { get; set; } = () => null;
@@ -113,7 +118,11 @@ public sealed class NodeMonitor
         Status.Permit?.HasEnded == true || IsStopping ? Ports.Where(port => port.Use != PortUse.Amqp) : Ports;
 
     /// <summary>Call this on the replica's thread.</summary>
-    internal Observation Observe(QueueEngine state) => new(state, Status.LogTimeMs, History.View(), _broker.StreamGaps);
+    internal Observation Observe(QueueEngine state) =>
+        new(state, Status.LogTimeMs, History.View(), _broker.StreamGaps, Journal.Recent);
+
+    /// <summary>Who has published where lately, through any node and any protocol.</summary>
+    internal IReadOnlyList<PublisherRate> PublishersOf(uint virtualHost) => Journal.PublishersOf(virtualHost);
 
     /// <summary>Takes time linear in the number of open files.</summary>
     internal ProcessFacts MeasureProcess()

@@ -45,6 +45,9 @@ public sealed record NodeOptions
     /// <summary>The maximum size of the data folder; null if the folder may use the whole disk.</summary>
     public long? DiskBudgetBytes { get; init; }
 
+    /// <summary>The maximum size of the journal of events on disk; 0 turns the journal off.</summary>
+    public long JournalBytes { get; init; } = 256L * 1024 * 1024;
+
     /// <summary>The clock of Raft's ticks, of log time and of dates.</summary>
     public TimeProvider Clock { get; init; } = TimeProvider.System;
 

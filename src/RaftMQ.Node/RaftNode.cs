@@ -65,11 +65,12 @@ public sealed class RaftNode : IQueueService, IAsyncDisposable, IPeerEvents
 
     /// <summary>Starts the replica thread, which recovers the data folder. Call it once, and not after a stop.</summary>
     /// <param name="files">The data folder. The node locks it until the node ends.</param>
-    public void Start(IFileSystem files)
+    /// <param name="observer">Gets the events of the queues; null for nobody.</param>
+    public void Start(IFileSystem files, IEntryObserver? observer = null)
     {
         var folder = new BudgetedFileSystem(files, _options.DiskBudgetBytes ?? long.MaxValue, _options.Wal.ReserveBytes);
         var supervisor = new ReplicaSupervisor(
-            _options, folder, _network, this, _logger, _report, _inbox, _status, _loads, _replies);
+            _options, folder, _network, this, _logger, _report, _inbox, _status, _loads, _replies, observer);
         _isStarted = true;
         new Thread(() => End(supervisor.Run())) { IsBackground = true, Name = "raftmq-replica" }.Start();
     }

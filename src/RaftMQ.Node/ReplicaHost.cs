@@ -30,7 +30,7 @@ internal sealed class ReplicaHost : IReplicaPorts
     public ReplicaHost(
         NodeOptions options, BudgetedFileSystem files, IPeerNetwork network, ILogger logger, Action<ReplicaEvent> report,
         Inbox<ReplicaInput> inbox, StatusPublisher status, ThreadLoads loads,
-        IReadOnlyDictionary<Utf8Text, ReplyTarget> replies)
+        IReadOnlyDictionary<Utf8Text, ReplyTarget> replies, IEntryObserver? observer)
     {
         _replies = replies;
         _clock = options.Clock;
@@ -59,6 +59,7 @@ internal sealed class ReplicaHost : IReplicaPorts
         _replica = new QueueReplica(options.ForReplica(), _folder.Identity, _folder.Recovered, _folder.Restored, now, this);
         _stages = new StageTimer(_replica.Core);
         _replica.OnInput = OnInput;
+        _replica.Observer = observer;
         _versions = Versions;
     }
 

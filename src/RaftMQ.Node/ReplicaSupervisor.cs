@@ -7,7 +7,7 @@ namespace RaftMQ.Node;
 internal sealed class ReplicaSupervisor(
     NodeOptions options, BudgetedFileSystem files, IPeerNetwork network, IPeerEvents peerEvents, ILogger logger,
     Action<ReplicaEvent> report, Inbox<ReplicaInput> inbox, StatusPublisher status, ThreadLoads loads,
-    IReadOnlyDictionary<Utf8Text, ReplyTarget> replies)
+    IReadOnlyDictionary<Utf8Text, ReplyTarget> replies, IEntryObserver? observer)
 {
     /// <summary>
     /// The maximum number of times in a row that a damaged folder is set aside, without the node becoming a member in between.
@@ -79,7 +79,7 @@ internal sealed class ReplicaSupervisor(
         NodeEnd? end;
         try
         {
-            host = new ReplicaHost(_options, files, network, logger, report, inbox, status, loads, replies);
+            host = new ReplicaHost(_options, files, network, logger, report, inbox, status, loads, replies, observer);
             Introduce(host);
             end = host.Run();
             if (end is null)

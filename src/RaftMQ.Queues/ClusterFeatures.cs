@@ -63,6 +63,12 @@ public readonly record struct ClusterFeatures(int Version)
     /// </summary>
     public bool DeliversEarly => Version >= 2;
 
+    /// <summary>
+    /// Whether a batch may have a <see cref="ClientLabel"/>, and the end of a session <see cref="EndSession.HasBroken"/>. Release
+    /// 0.1.0 can read neither.
+    /// </summary>
+    public bool NamesClients => Version >= 2;
+
     /// <summary>Whether passwords are hashed with Argon2id. Release 0.1.0 can verify only hashes of PBKDF2.</summary>
     public bool HashesWithArgon2 => Version >= 2;
 

@@ -9,6 +9,7 @@ global using System.Runtime.CompilerServices;
 global using System.Runtime.InteropServices;
 global using System.Text;
 global using RaftMQ.Queues.Entries;
+global using RaftMQ.Queues.Events;
 global using RaftMQ.Queues.Limits;
 global using RaftMQ.Queues.Messages;
 global using RaftMQ.Queues.Operations;

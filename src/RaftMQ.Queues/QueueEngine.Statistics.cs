@@ -1,6 +1,6 @@
 namespace RaftMQ.Queues;
 
-// Reads for statistics and diagnoses. The types are in Statistics.cs, QueueView.cs and Drop.cs.
+// Reads for statistics and diagnoses. The types are in Statistics.cs and QueueView.cs.
 public sealed partial class QueueEngine
 {
     /// <summary>
@@ -80,13 +80,6 @@ public sealed partial class QueueEngine
             .Select(host => QueueName.OfExchange(host.Id, default)))
         .Where(name => _state.VirtualHosts.All.Find(name.VirtualHost) is not null)
         .Select(name => new ExchangeView(name, _state));
-
-    /// <summary>The recent drops of a virtual host, the most recent first. Apply no entry while you enumerate.</summary>
-    public IEnumerable<Drop> DropsOf(uint virtualHost) => _state.Drops.Of(virtualHost);
-
-    /// <summary>Adds the ids that publishers gave to the messages that the last entry has dropped.</summary>
-    /// <param name="payloadOf">Returns the payload of the log entry with an index, or null if it is not in memory.</param>
-    public void IdentifyDrops(Func<ulong, ReadOnlyMemory<byte>?> payloadOf) => _state.Drops.Identify(payloadOf);
 
     private ExchangeStatistics StatisticsOf(Exchange exchange) =>
         new(exchange.Id, exchange.VirtualHost, exchange.Name, exchange.Counters, CountedSince);

@@ -114,7 +114,7 @@ public sealed partial class QueueEngine
     public void Apply(in CommittedEntry entry, EngineResults results)
     {
         results.Clear();
-        _state.Drops.BeginEntry();
+        _state.Events.Sink = results.Events;
         Invariant.Require(entry.Index > _state.LastIndex, "entries are applied in the order of the log");
         Invariant.Require(entry.Index <= Message.MaxEntry, "a message can name its entry");
         Invariant.Require(entry.TimeMs >= _state.NowMs && entry.TimeMs <= Message.MaxTimeMs, "log time never falls");
@@ -145,7 +145,7 @@ public sealed partial class QueueEngine
                 return;
             }
 
-            results.Add(_rules.Apply(requests.Current, out long work), work);
+            results.Add(_rules.Apply(requests.Current, requests.Sender, out long work), work);
         }
     }
 

@@ -17,5 +17,5 @@ public readonly record struct Utf8Text(ReadOnlyMemory<byte> Bytes)
     public override string ToString() => Encoding.UTF8.GetString(Bytes.Span);
 
     /// <summary>A copy that does not keep the memory of a whole log entry alive.</summary>
-    internal Utf8Text Copy() => new(Bytes.ToArray());
+    public Utf8Text Copy() => new(Bytes.ToArray());
 }

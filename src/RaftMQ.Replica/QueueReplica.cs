@@ -92,6 +92,13 @@ public sealed partial class QueueReplica
     /// <summary>Is called before each input and each tick.</summary>
     public Action<ReplicaInput>? OnInput { get; set; }
 
+    /// <summary>Gets the events of the queues; null for nobody.</summary>
+    public IEntryObserver? Observer
+    {
+        get => _applier.Observer;
+        set => _applier.Observer = value;
+    }
+
     /// <summary>When the next tick is due, in monotonic milliseconds.</summary>
     public long NextTickMs { get => _lastTickMs + TickMs; set => _lastTickMs = value - TickMs; }
 

@@ -315,7 +315,7 @@ internal sealed class AmqpConnection : ClientConnection
 
         if (_listed is not null)
         {
-            await Session.EndAsync();
+            await Session.EndAsync(hasBroken: isLost);
             Channels.Dispose();
         }
 

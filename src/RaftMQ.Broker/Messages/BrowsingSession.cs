@@ -245,16 +245,19 @@ public readonly record struct PeekedMessage(
     /// <summary>Names the message in a request that changes it.</summary>
     public MessageHandle Handle => new(Message.Delivery.Queue, Stored.Position);
 
+    internal MessageId Id => new(Stored.Message.Entry, Stored.Message.Offset);
+
     internal Utf8Text RoutingKey => Message.Delivery.Origin?.RoutingKey ?? new(Message.Content.RoutingKey);
 
     /// <summary>
-    /// Whether a text is in the body, the message id, the correlation id, or a header that is written as <c>name=value</c>.
+    /// Whether a text is in the body, the message id, the correlation id, or a header that is written as <c>name=value</c>. The
+    /// whole id that the broker gave to the message matches, too.
     /// </summary>
     public bool Has(string text)
     {
         MessageProperties properties = Properties;
         List<Field> headers = properties.Headers is { } table ? [.. table] : [];
-        return Message.Content.Body.Span.IndexOf(Encoding.UTF8.GetBytes(text)) >= 0
+        return Message.Content.Body.Span.IndexOf(Encoding.UTF8.GetBytes(text)) >= 0 || text == $"{Id}"
             || headers.Select(LineOf).Append(properties.MessageId).Append(properties.CorrelationId)
                 .Any(line => line?.Contains(text, StringComparison.Ordinal) == true);
 

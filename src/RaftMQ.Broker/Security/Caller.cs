@@ -78,19 +78,19 @@ public sealed class Caller
     public bool MayRead(QueueName queue) =>
         Current is { } rights && rights.Missing(Access.Read, "queue", queue.VirtualHost, queue.Utf8) is null;
 
-    /// <summary>Whether the client could have read the dropped messages, and so may see their routing keys and ids.</summary>
-    public bool MayRead(Drop drop)
+    /// <summary>Whether the client may read the messages of a queue or an exchange, and so may see their keys and ids.</summary>
+    /// <param name="owningUser">The user of an exclusive queue; otherwise 0.</param>
+    /// <param name="routingKey">The key of the message. It matters only for an exchange.</param>
+    public bool MayRead(QueueName source, ulong owningUser, Utf8Text routingKey)
     {
-        (uint host, Utf8Text name) = (drop.Source.VirtualHost, new(drop.Source.Utf8));
-        if (!drop.Source.IsOfExchange)
+        if (!source.IsOfExchange)
         {
-            return MayRead(drop.Source)
-                && (drop.OwningUser == 0 || drop.OwningUser == User.TagOf(Login.User) || Role == UserRole.Admin);
+            return MayRead(source) && (owningUser == 0 || owningUser == User.TagOf(Login.User) || Role == UserRole.Admin);
         }
 
-        ReadOnlyMemory<byte> permitted = (name.IsEmpty ? Utf8Text.Of(ExchangeResponse.DefaultName) : name).Bytes;
-        return Current is { } rights && rights.Missing(Access.Read, "exchange", host, permitted) is null
-            && MayUseTopic(Access.Read, drop.Source, drop.RoutingKey);
+        ReadOnlyMemory<byte> permitted = source.Utf8.IsEmpty ? Utf8Text.Of(ExchangeResponse.DefaultName).Bytes : source.Utf8;
+        return Current is { } rights && rights.Missing(Access.Read, "exchange", source.VirtualHost, permitted) is null
+            && MayUseTopic(Access.Read, source, routingKey);
     }
 
     public bool MayConfigureExchange(uint virtualHost, Utf8Text name) =>

@@ -131,7 +131,7 @@ public class BrokerSession
     internal ValueTask<OperationResult> SubmitAsync(
         in QueueRequest request, CancellationToken cancellation, IDeliveryTarget? consumer = null)
     {
-        QueueRequest sent = request with { User = Caller.Login.User };
+        QueueRequest sent = request with { User = Caller.Login.User, Label = Features.NamesClients ? Connection.Label : null };
         return WasCheckedBefore(sent) ? Node.SubmitAsync(sent, consumer, cancellation)
             : CheckAndSubmitAsync(this, sent, consumer, cancellation);
 

@@ -150,7 +150,9 @@ public sealed class ConnectedSession : BrokerSession, IHoldingSession
     /// Requeues the unsettled messages and deletes the exclusive queues, in one request. Retries in the background. A
     /// client that has only declared and published holds nothing, so its end needs no log entry.
     /// </summary>
-    public Task EndAsync() => _mayHoldAnything ? SubmitWithRetryAsync(Encode(new EndSession(Id))) : Task.CompletedTask;
+    /// <param name="hasBroken">Whether the connection has ended without a closing handshake.</param>
+    public Task EndAsync(bool hasBroken = false) => !_mayHoldAnything ? Task.CompletedTask
+        : SubmitWithRetryAsync(Encode(new EndSession(Id) { HasBroken = hasBroken && Features.NamesClients }));
 
     /// <summary>
     /// Stops the periodic check of the login, and frees the ids of the session and its consumers. Call this only once, as the

@@ -2,7 +2,7 @@ using static RaftMQ.Client.ApiRequest;
 
 namespace RaftMQ.Cli.Api;
 
-// The overview and the connections of all nodes.
+// The overview, the journal, and the connections of all nodes.
 internal sealed partial class CommandClient
 {
     /// <summary>The index of the node that has sent the last overview.</summary>
@@ -40,6 +40,20 @@ internal sealed partial class CommandClient
     /// <summary>Lists the client errors whose text, code, user, virtual host or client contains the search text.</summary>
     public Task<ApiReply<ClientErrorList>> ListClientErrorsAsync(string search, CancellationToken cancellation) =>
         SendAsync<ClientErrorList>(new(HttpMethod.Get, $"client-errors?search={Uri.EscapeDataString(search)}"), cancellation);
+
+    public Task<ApiReply<TraceResponse>> TraceAsync(string id, int? limit, CancellationToken cancellation) =>
+        SendAsync<TraceResponse>(
+            new(HttpMethod.Get, $"trace?id={Uri.EscapeDataString(id)}{(limit is null ? "" : $"&limit={limit}")}"), cancellation);
+
+    /// <summary>Takes one step of a search in the waiting messages.</summary>
+    public Task<ApiReply<SearchResponse>> SearchAsync(string text, string? after, CancellationToken cancellation) =>
+        SendAsync<SearchResponse>(
+            new(HttpMethod.Get, $"search?text={Uri.EscapeDataString(text)}{Parameter("after", after)}"), cancellation);
+
+    /// <param name="kind">queues or exchanges.</param>
+    public Task<ApiReply<HistoryResponse>> GetHistoryAsync(
+        string kind, string name, int? limit, CancellationToken cancellation) => SendAsync<HistoryResponse>(
+            new(HttpMethod.Get, $"{kind}/{Segment(name)}/history{(limit is null ? "" : $"?limit={limit}")}"), cancellation);
 
     /// <summary>Closes an AMQP connection, or only one of its channels.</summary>
     /// <param name="id">The id or the session of the connection.</param>

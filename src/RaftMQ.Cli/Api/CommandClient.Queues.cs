@@ -71,7 +71,8 @@ internal sealed partial class CommandClient
 
     /// <summary>Lists the first 1,000 AMQP consumers of a queue.</summary>
     public Task<ApiReply<ConsumerListResponse>> ListConsumersAsync(string queue, CancellationToken cancellation) =>
-        SendAsync<ConsumerListResponse>(new(HttpMethod.Get, $"queues/{Segment(queue)}/consumers?limit={PageSize}"), cancellation);
+        SendAsync<ConsumerListResponse>(
+            new(HttpMethod.Get, $"queues/{Segment(queue)}/consumers?limit={PageSize}&clients=true"), cancellation);
 
     /// <summary>Creates an exchange. An exchange that exists with the same settings is not an error.</summary>
     public Task<ApiReply<CreateExchangeResponse>> CreateExchangeAsync(

@@ -103,6 +103,10 @@ internal static class PeekCommand
         });
     }
 
+    /// <summary>The queue that has last dead-lettered a message, and why; null for other messages.</summary>
+    private static string? OriginOf(PeekedMessageResponse message) =>
+        message.Deaths is [var latest, ..] ? $"{latest.Queue} ({latest.Reason})" : null;
+
     /// <summary>Returns a table with the columns for which at least one message has a value.</summary>
     private static Table TableOf(IReadOnlyList<PeekedMessageResponse> messages, bool isOfExchange)
     {
@@ -110,10 +114,12 @@ internal static class PeekCommand
         [
             ("handle", message => message.Handle),
             ("id", message => message.Id),
+            ("message-id", message => message.MessageId),
             (isOfExchange ? "due" : "published", message => TimeText.Of(message.PublishedMs)),
             ("routing-key", message => isOfExchange ? message.RoutingKey : null),
             ("until", message => isOfExchange ? null : message.UntilMs is { } until ? TimeText.Of(until) : Field.None),
             ("failures", message => isOfExchange ? null : $"{message.Failures}"),
+            ("dead-letter-of", OriginOf),
             ("offset", message => message.Offset is { } offset ? $"{offset}" : null),
             ("group", message => message.Group),
             ("state", message => message.Why is null || message.State == "parked" || isOfExchange ? null

@@ -6,7 +6,7 @@ internal static class ExchangeCommand
         "exchange", "Create, show and delete exchanges, which route messages to queues.",
         "raftmq exchange create orders --type topic\nraftmq bind orders jobs --routing-key 'order.*'")
     {
-        Create(), List(), Show(), Delete(),
+        Create(), List(), Show(), JournalCommands.ExchangeHistory(), Delete(),
         DiagnosisCommands.Mute(MuteTarget.Exchange), DiagnosisCommands.Unmute(MuteTarget.Exchange),
     };
 

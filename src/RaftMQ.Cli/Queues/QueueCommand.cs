@@ -16,6 +16,7 @@ internal static class QueueCommand
         Pause("pause", "Stop the deliveries of a queue. Publishes go on.", isPaused: true),
         Pause("resume", "Deliver the messages of a paused queue again.", isPaused: false),
         DiagnosisCommands.Explain(),
+        JournalCommands.QueueHistory(),
         DiagnosisCommands.Mute(MuteTarget.Queue),
         DiagnosisCommands.Unmute(MuteTarget.Queue),
         Consumers(),
@@ -109,7 +110,8 @@ internal static class QueueCommand
         return command.Runs(async call =>
         {
             ApiReply reply = await call.Api.ListConsumersAsync(call.Get(queue), call.Cancellation);
-            Table table = Rows.Of(reply, "consumers", "id", "session", "state", "held", "prefetch", "priority");
+            Table table =
+                Rows.Of(reply, "consumers", "id", "session", "state", "held", "prefetch", "autoAck", "priority", "client");
             call.Print(reply, table, "no consumers");
         });
     }

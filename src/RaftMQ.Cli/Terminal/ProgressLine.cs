@@ -35,8 +35,13 @@ internal sealed class ProgressLine(TextWriter terminal, TimeProvider time) : IDi
     public void ReportMessages(long published) =>
         Show(seconds => $"{Plural.Of(published, "message")} published, {published / seconds:N0} per second");
 
-    /// <summary>Removes the line.</summary>
-    public void Dispose()
+    public void ReportSearch(long searched, long total) =>
+        Show(_ => $"searched {searched:N0} of {Plural.Of(total, "message")}; Ctrl+C stops");
+
+    public void Dispose() => Erase();
+
+    /// <summary>Removes the line. The next report shows it again.</summary>
+    public void Erase()
     {
         if (_shown > TimeSpan.Zero)
         {

@@ -47,8 +47,13 @@ internal static class DiagnosisCommands
             }
 
             IEnumerable<string> lines = drops.SelectMany(drop => (string[])[HeadOf(drop), WhyOf(drop)])
-                .Concat(hidden == 0 ? [] : [$"you need the read permission to see {Plural.Of(hidden, "entry", "entries")} more"]);
+                .Concat(hidden == 0 ? [] : [$"you need the read permission to see {Plural.Of(hidden, "entry", "entries")} more"])
+                .Concat(reply.Value.Omitted == 0 ? [] : [$"{reply.Value.Omitted:N0} more; name one --queue or --exchange"]);
             call.Print(reply, string.Join('\n', lines.DefaultIfEmpty("no recent drops").Select(Table.Printable)));
+            if (!call.IsJson && reply.Value.Coverage is { } coverage)
+            {
+                JournalCommands.PrintCoverage(coverage);
+            }
         });
     }
 
@@ -89,9 +94,16 @@ internal static class DiagnosisCommands
 
     private static string HeadOf(DropResponse drop) =>
         $"{TimeText.Of(DateTimeOffset.FromUnixTimeMilliseconds(drop.TimeMs))}  "
-        + $"{(drop.Queue is null ? $"exchange {drop.Exchange}" : $"queue {drop.Queue}")}: {Plural.Of(drop.Count, "message")}"
+        + $"{SourceOf(drop)}: {Plural.Of(drop.Count, "message")}"
         + (drop.Id is null ? ""
             : $"; the latest has the key \"{drop.RoutingKey}\", the id {drop.MessageId ?? drop.Id} and {drop.Bytes:N0} B");
+
+    private static string SourceOf(DropResponse drop) => drop switch
+    {
+        { Queue: { } queue } => $"queue {queue}",
+        { Exchange: { } exchange } => $"exchange {exchange}",
+        _ => "private queues of clients",
+    };
 
     private static string WhyOf(DropResponse drop) =>
         $"  {drop.Reason}{(drop.Intended ? " (probably intended)" : "")}: {drop.Text}";
@@ -129,10 +141,12 @@ internal static class DiagnosisCommands
     /// <summary>The equation of all messages that have entered the queue; nothing for an unused queue.</summary>
     private static IEnumerable<string> Books(QueueResponse info)
     {
+        long withoutAck = info.Diagnosis!.DeliveredWithoutAck;
         (long Count, string Name)[] terms =
         [
             (info.Ready, "ready"), (info.Held, "unacked"), (info.Delayed, "delayed"), (info.Blocked, "blocked"),
-            (info.Parked, "parked"), (info.Stored ?? 0, "stored"), (info.Accepted, "acked"), (info.DeadLettered, "dead-lettered"),
+            (info.Parked, "parked"), (info.Stored ?? 0, "stored"), (info.Accepted - withoutAck, "acked"),
+            (withoutAck, "delivered without ack"), (info.DeadLettered, "dead-lettered"),
             (info.Moved, "moved"), (info.Expired, "expired"), (info.OverLimit, "over the limit"), (info.Rejected, "rejected"),
             (info.Purged, "purged"), (info.Deleted, "deleted"), (info.RemovedByRetention, "removed by retention"),
         ];

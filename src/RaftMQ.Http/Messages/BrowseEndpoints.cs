@@ -23,7 +23,7 @@ internal static class BrowseEndpoints
     /// <param name="state">The state of the messages to show. "blocking" shows those that blocked messages wait for.</param>
     /// <param name="limit">The maximum number of messages in the response.</param>
     /// <param name="maxBodyBytes">The maximum number of bytes that are shown of each payload. Longer payloads are cut.</param>
-    /// <param name="search">Show only messages with this text in the payload, or in a header as name=value.</param>
+    /// <param name="search">Show only messages with this text in the payload, in an id, or in a header as name=value.</param>
     /// <param name="after">Continue a list or a search: the value of "next" in the previous response.</param>
     internal static Task PeekMessagesAsync(
         HttpContext context, BrokerSession session, string queue,
@@ -58,7 +58,7 @@ internal static class BrowseEndpoints
     /// <summary>Look at the messages that wait in a delayed exchange, the earliest first.</summary>
     /// <param name="limit">The maximum number of messages in the response.</param>
     /// <param name="maxBodyBytes">The maximum number of bytes that are shown of each payload. Longer payloads are cut.</param>
-    /// <param name="search">Show only messages with this text in the payload, or in a header as name=value.</param>
+    /// <param name="search">Show only messages with this text in the payload, in an id, or in a header as name=value.</param>
     /// <param name="after">Continue a list or a search: the value of "next" in the previous response.</param>
     internal static Task PeekDelayedMessagesAsync(
         HttpContext context, BrokerSession session, string exchange, [Range(1, 100)] int limit = 10,

@@ -7,11 +7,16 @@ namespace RaftMQ.Http.Pipeline;
 internal sealed class ApiRequest : IClientConnection
 {
     private HttpContext _context = null!;
+    private string _userAgent = "";
 
     public HttpService Service { get; private set; } = null!;
 
     /// <summary>The session of the logged-in client; null before the login, and on a route that needs no login.</summary>
     public BrokerSession? Session { get; set; }
+
+    /// <summary>The name is the person of a single sign-on, or else the first product in User-Agent, such as curl.</summary>
+    public ClientLabel? Label => field ??= Session?.Caller is not { } caller ? null
+        : new(caller.Login.Person ?? ProductOf(_userAgent), $"{caller.Address}");
 
     public MonitorSession Monitor => new(Session!, Service.Monitor);
 
@@ -37,6 +42,7 @@ internal sealed class ApiRequest : IClientConnection
         (request._context, request.Service) = (context, service);
         request.Memory = MeteredConnection.Of(context).Memory;
         request.Aborted = context.RequestAborted;
+        request._userAgent = context.Request.Headers.UserAgent.ToString();
         context.Features.Set(request);
         context.Response.OnStarting(static state => ((ApiRequest)state).AddHeadersAsync(), request);
     }
@@ -72,6 +78,10 @@ internal sealed class ApiRequest : IClientConnection
             Service.Access.ClientErrors.Record(error with { User = caller.Login.User }, caller.MayUse(host.Id) ? host : null);
         }
     }
+
+    /// <summary>All browsers call themselves Mozilla.</summary>
+    private static string ProductOf(string userAgent) =>
+        userAgent.Split(['/', ' '], 2)[0] is not "Mozilla" and var product ? product : "browser";
 
     private bool IsOfConsole() => _context.Request.Headers.Referer.ToString().Split('?')[0].TrimEnd('/')
         .EndsWith(ConsolePages.Path, StringComparison.Ordinal);

@@ -194,9 +194,10 @@ internal static class QueueEndpoints
         (ConsumerInfo consumer, uint node) = listed;
         return new ConsumerResponse(
             $"{node}-{(uint)consumer.Id}", node, listed.Session,
-            consumer.IsSubscribed ? "subscribed" : "cancelled", consumer.Held, consumer.Prefetch, consumer.Priority,
-            consumer.IsExclusive)
+            consumer.IsSubscribed ? "subscribed" : "cancelled", consumer.Held, consumer.AutoAck ? 0 : consumer.Prefetch,
+            consumer.Priority, consumer.IsExclusive)
         {
+            AutoAck = consumer.AutoAck,
             Client = listed.Client,
         };
     }

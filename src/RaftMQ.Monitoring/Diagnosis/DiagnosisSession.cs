@@ -1,6 +1,6 @@
 namespace RaftMQ.Monitoring.Diagnosis;
 
-/// <summary>The diagnoses and the recent drops that a logged-in client can see. The counts are linearizable.</summary>
+/// <summary>The diagnoses that a logged-in client can see. The counts are linearizable.</summary>
 public sealed class DiagnosisSession
 {
     private const int MaxNamedConsumers = 100;
@@ -98,37 +98,8 @@ public sealed class DiagnosisSession
             return queue => key(new Facts(moment, queue));
         });
 
-    /// <summary>The recent drops of a virtual host that the client may read. Intended drops come last.</summary>
-    /// <param name="source">Lists only the drops of this queue or exchange; null lists all.</param>
-    public async Task<DropListResponse> ListDropsAsync(uint virtualHost, QueueName? source)
-    {
-        await _session.RequireVisibleAsync(virtualHost);
-        SampledDrop[] all = await _session.ScanAsync(state =>
-        {
-            Observation moment = _monitor.Observe(state);
-            return state.DropsOf(virtualHost).Where(drop => source is null || drop.Source == source)
-                .Select(drop => new SampledDrop(drop, moment.HintFor(drop), IsIntended(moment, drop), state.Calendar))
-                .ToArray();
-        });
-        List<DropResponse> visible = [];
-        foreach (SampledDrop drop in all.Where(each => Caller.MayRead(each.Drop)).OrderBy(each => each.IsIntended))
-        {
-            visible.Add(drop.ToResponse());
-            await TimeSlices.YieldAsync();
-        }
-
-        return new DropListResponse(visible, all.Length - visible.Count);
-    }
-
     private void PayFor(IEnumerable<Report[]> subjects) =>
         _session.Connection.PayForResponse(subjects.Sum(reports => BytesPerSubject + reports.Sum(report => report.Bytes)));
-
-    private static bool IsIntended(Observation moment, Drop drop) => drop.Source switch
-    {
-        { IsOfExchange: true } name => new Facts(moment, moment.Engine.ViewOf(name.VirtualHost, new(name.Utf8))).IsIntended(drop),
-        var name when moment.Engine.ViewOf(name) is { } queue => new Facts(moment, queue).IsIntended(drop),
-        _ => drop.IsRoutine,
-    };
 
     private static Report[] ReportsOf(Facts facts) => [.. RuleTable.Judge(facts).Select(verdict => new Report(verdict, facts))];
 
@@ -165,22 +136,6 @@ public sealed class DiagnosisSession
         return (exchange with { Counts = counts, Rates = rates, Muted = MutedOf(facts) }, ReportsOf(facts));
     }
 
-    private sealed record SampledDrop(Drop Drop, RouteHint? Hint, bool IsIntended, LogCalendar Calendar)
-    {
-        public DropResponse ToResponse() => new(
-            JsonNamingPolicy.KebabCaseLower.ConvertName($"{Drop.Reason}"), Sentences.Of(Drop, Hint), IsIntended, Drop.Count,
-            Calendar.DateOf(Drop.FirstMs), Calendar.DateOf(Drop.LastMs))
-        {
-            Queue = Drop.Source.IsOfExchange ? null : Facts.NameOf(Drop.Source),
-            Exchange = Drop.Source.IsOfExchange ? Facts.NameOf(Drop.Source) : null,
-            RoutingKey = Drop.Id is null ? null : $"{Drop.RoutingKey}",
-            Id = Drop.Id is { } id ? $"{id.Entry}-{id.Offset}" : null,
-            MessageId = Drop.PublishersId,
-            Bytes = Drop.Id is null ? null : Drop.BodyBytes,
-            Closest = Hint?.Closest,
-        };
-    }
-
     /// <summary>What was read about a queue on the replica's thread.</summary>
     private sealed record Examined(
         QueueInfo Info, Report[] Reports, string[] Muted, QueueStatistics Statistics, Trend Trend, long? OldestAgeMs)
@@ -197,6 +152,7 @@ public sealed class DiagnosisSession
             {
                 Rates = Trend.Rates,
                 Refused = Statistics.Refused,
+                DeliveredWithoutAck = Statistics.Deliveries.AutoAccepted,
                 OldestAgeMs = OldestAgeMs,
                 Lengths = Trend.OutlineOf(Figure.Messages, OutlinePoints),
                 IdleArguments = idle.Length > 0 ? idle : null,

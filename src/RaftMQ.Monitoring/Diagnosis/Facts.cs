@@ -15,15 +15,31 @@ internal readonly struct Facts
     /// <summary>The same for a queue that nobody has ever consumed from.</summary>
     private const int FewNewestUnread = 100;
 
+    /// <summary>A queue has had steady traffic if it got this many messages in the last five to ten minutes.</summary>
+    private const int SteadyCount = 10;
+
+    /// <summary>The number of routing keys, and of removed bindings, that the diagnosis of one exchange examines.</summary>
+    private const int MaxCompared = 8;
+
     public Facts(Observation moment, QueueView queue)
     {
         (Moment, Queue, Name, Counts, Muted) = (moment, queue, queue.Name, queue.Counts, queue.Muted);
         (Kind, Stalled) = (RabbitKey.TargetOf(queue.Settings.Type), queue.StalledSince(moment.NowMs - RuleTable.StalledMs));
+        Recent = moment.RecentOf(Name);
     }
 
-    public Facts(Observation moment, ExchangeView exchange) =>
-        (Moment, Exchange, Name, Counts, Muted, Kind) =
-            (moment, exchange, exchange.Name, exchange.Counts, exchange.Muted, Targets.Exchanges);
+    public Facts(Observation moment, ExchangeView exchange)
+    {
+        (Moment, Exchange, Name, Counts, Muted) = (moment, exchange, exchange.Name, exchange.Counts, exchange.Muted);
+        (Kind, Recent) = (Targets.Exchanges, moment.RecentOf(Name));
+    }
+
+    /// <summary>A queue that was deleted with its messages. A new queue of that name can mute the warning.</summary>
+    public Facts(Observation moment, JournalEvent deletion)
+    {
+        (Moment, Name, Deletion) = (moment, deletion.What.Subject, deletion);
+        Muted = moment.Engine.ViewOf(Name)?.Muted ?? 0;
+    }
 
     public Observation Moment { get; }
 
@@ -41,6 +57,12 @@ internal readonly struct Facts
     /// <summary>Only for an exchange.</summary>
     public ExchangeView Exchange { get; }
 
+    /// <summary>Only for a deleted queue: the loss of its messages.</summary>
+    public JournalEvent? Deletion { get; }
+
+    /// <summary>The <see cref="RecentEvents"/> of the queue or exchange, the newest first. Their times are dates.</summary>
+    public JournalEvent[] Recent { get; } = [];
+
     /// <summary>Only for a stream.</summary>
     public StreamView Stream => Moment.Engine.FindStream(Queue.Id)!.Value;
 
@@ -57,7 +79,7 @@ internal readonly struct Facts
     public bool IsSettling => IsLately(Queue.Activity.SettledAtMs);
 
     /// <summary>The unacked messages of the consumers that have settled nothing for five minutes.</summary>
-    public (long Held, bool HaveRoom) Stalled { get; }
+    public (long Held, bool HaveRoom, long SinceMs) Stalled { get; }
 
     /// <summary>Whether messages leave only as dead letters. An operator may have taken a few out.</summary>
     public bool OnlyDeadLetters => Settings.DeadLetters is not null && !Queue.HadConsumer
@@ -74,6 +96,13 @@ internal readonly struct Facts
 
     /// <summary>The recent drops that the settings of the queue do not explain as intended.</summary>
     public long Lost => Sum(isIntended: false);
+
+    /// <summary>When the recent drops of a queue began, in milliseconds since 1970.</summary>
+    public long? LosingSinceMs =>
+        BeginningOf(Enum.GetValues<DropReason>().Where(each => each <= DropReason.DeadLetterLost).Select(Queue.Activity.LostBy));
+
+    /// <summary>When the recent drops of an exchange began, in milliseconds since 1970.</summary>
+    public long? UnroutableSinceMs => BeginningOf([Exchange.Unroutable, Exchange.Unheard]);
 
     public long LostOnPurpose => Sum(isIntended: true);
 
@@ -133,6 +162,34 @@ internal readonly struct Facts
         _ => 0,
     };
 
+    /// <summary>The latest removal of a binding from a queue that had steady traffic until then.</summary>
+    public JournalEvent? RemovedBinding =>
+        Array.Find(Recent, each => each.What is { Kind: EventKind.Unbound, Count: >= SteadyCount });
+
+    /// <summary>The first message, if it is a dead letter that nobody reads. A message from a delay queue is a job.</summary>
+    public Death? WaitingDeadLetter => Counts is { Ready: > 0, Consumers: 0 } && !IsForWaiting && !IsDelivering
+        && !KeepsNewest && Queue.DeathOfFirst() is { } death
+        && !(death.Reason == DeathReason.Expired && Moment.Engine.ViewOf(new(death.Queue.Bytes, Name.VirtualHost)) is { } source
+            && new Facts(Moment, source).OnlyDeadLetters) ? death : null;
+
+    /// <summary>A recent drop of an exchange whose routing key had a binding until somebody removed that binding.</summary>
+    public (JournalEvent Drop, JournalEvent Removal)? DropAfterUnbinding
+    {
+        get
+        {
+            (JournalEvent[] recent, ExchangeType type, Utf8Text name) = (Recent, Exchange.Type, new(Name.Utf8));
+            return (
+                from drop in recent.Where(IsUnroutable).Take(MaxCompared)
+                from removal in recent.Where(each => each.What.Kind == EventKind.Unbound).Take(MaxCompared)
+                where removal.What.Exchange == name && removal.Order.CompareTo(drop.Order) < 0
+                    && RouteHint.Routes(type, removal.What.RoutingKey, drop.What.RoutingKey)
+                select ((JournalEvent, JournalEvent)?)(drop, removal)).FirstOrDefault();
+        }
+    }
+
+    /// <summary>A recent drop of an exchange that looks like a typo.</summary>
+    public JournalEvent? NearMiss => Recent.Where(IsUnroutable).Take(MaxCompared).FirstOrDefault(Moment.IsNearMiss);
+
     /// <summary>The age of the oldest message at the head of the ready, unacked or blocked messages; null for none.</summary>
     public long? OldestAgeMs => Settings.IsStream ? null : ((long?[])
         [AgeOfFirstMs(MessageState.Ready), AgeOfFirstMs(MessageState.Held), AgeOfFirstMs(MessageState.Blocked)]).Max();
@@ -154,6 +211,10 @@ internal readonly struct Facts
     public long? AgeOfFirstMs(MessageState state) =>
         Queue.First(state) is { } first ? Math.Max(0, NowMs - first.Message.PublishedMs) : null;
 
+    /// <summary>When the first message of a state was published, in milliseconds since 1970.</summary>
+    public long? PublishedDateOfFirst(MessageState state) =>
+        Queue.First(state) is { } first ? DateOf(first.Message.PublishedMs) : null;
+
     public long LostBy(DropReason reason) => Queue.Activity.LostBy(reason).CountAt(NowMs);
 
     /// <summary>
@@ -168,14 +229,30 @@ internal readonly struct Facts
     };
 
     /// <summary>Whether a drop of this queue or exchange is one that gives no warning, because it is meant to happen.</summary>
-    public bool IsIntended(Drop drop) => Kind != Targets.Exchanges ? IsIntended(drop.Reason)
-        : drop.Reason == DropReason.Unroutable
-            && (Exchange.Type == ExchangeType.Fanout || (drop.IsRoutine && !Exchange.HasLastingBinding));
+    public bool IsIntended(JournalEvent drop) => Kind != Targets.Exchanges ? IsIntended(drop.What.Reason)
+        : IsUnroutable(drop) && DropAfterUnbinding is null
+            && (Exchange.Type == ExchangeType.Fanout || (drop.What.IsRoutine && !Exchange.HasLastingBinding));
 
-    public Drop? LatestDrop(Func<Drop, bool> filter)
+    /// <summary>The newest recent event of a kind; null for none.</summary>
+    public JournalEvent? Latest(EventKind kind) => Array.Find(Recent, each => each.What.Kind == kind);
+
+    /// <summary>The newest recent drop for a reason; null for none.</summary>
+    public JournalEvent? Latest(DropReason reason) =>
+        Array.Find(Recent, each => each.What.Kind == EventKind.Dropped && each.What.Reason == reason);
+
+    /// <summary>How long ago an event has happened.</summary>
+    public long AgeMs(JournalEvent happened) => Math.Max(0, DateOf(NowMs) - happened.TimeMs);
+
+    /// <summary>A log time in milliseconds since 1970.</summary>
+    public long DateOf(long logTimeMs) => Moment.Engine.Calendar.DateOf(logTimeMs);
+
+    private static bool IsUnroutable(JournalEvent each) =>
+        each.What is { Kind: EventKind.Dropped, Reason: DropReason.Unroutable };
+
+    private long? BeginningOf(IEnumerable<Streak> streaks)
     {
-        QueueName name = Name;
-        return Moment.Engine.DropsOf(name.VirtualHost).FirstOrDefault(drop => drop.Source == name && filter(drop));
+        long nowMs = NowMs;
+        return streaks.Where(each => each.CountAt(nowMs) > 0).Min(each => (long?)each.FirstMs) is { } ms ? DateOf(ms) : null;
     }
 
     private bool IsLately(long timeMs) => timeMs > 0 && NowMs - timeMs < LatelyMs;
@@ -190,62 +267,4 @@ internal readonly struct Facts
 
         return sum;
     }
-}
-
-/// <summary>The state of a node during one read on the replica's thread, which may have several <see cref="Steps"/>.</summary>
-/// <param name="logTimeMs">The current log time, if known. The engine's clock stands still while the cluster is idle.</param>
-internal sealed class Observation(QueueEngine engine, long? logTimeMs, HistoryView history, StreamGaps gaps)
-{
-    /// <summary>Bounds the search for a similar name: about 3,000 ordinary routing keys.</summary>
-    private const int MaxChoiceBytes = 64 * 1024;
-
-    /// <summary>A pattern is compared after its wildcards were filled with the words of a key, so it counts as long.</summary>
-    private const int BytesPerPattern = 255;
-
-    private const int BytesPerName = 4;
-
-    private readonly Dictionary<QueueName, Utf8Text[]> _choices = [];
-    private Dictionary<uint, long>? _skipped;
-
-    public QueueEngine Engine => engine;
-
-    public HistoryView History => history;
-
-    public long NowMs => Math.Max(logTimeMs ?? 0, engine.LastTimeMs);
-
-    /// <summary>See <see cref="StreamGaps"/>.</summary>
-    public long SkippedIn(uint stream) => (_skipped ??= gaps.Recent().ToDictionary()).GetValueOrDefault(stream);
-
-    /// <summary>Why a drop had no route; null if it had another cause.</summary>
-    public RouteHint? HintFor(Drop drop) => drop switch
-    {
-        { DeadLetter: { HadRoute: false, Target: var target } } =>
-            HintFor(drop.Source.VirtualHost, target with { RoutingKey = target.RoutingKey ?? drop.RoutingKey }),
-        { Reason: DropReason.Unroutable or DropReason.Returned } =>
-            HintFor(drop.Source.VirtualHost, new(new(drop.Source.Utf8), drop.RoutingKey), drop),
-        _ => null,
-    };
-
-    public RouteHint HintFor(uint virtualHost, DeadLetterTarget route, Drop? drop = null)
-    {
-        ExchangeView exchange = engine.ViewOf(virtualHost, route.Exchange);
-
-        // All missing exchanges of a virtual host have the same choices.
-        QueueName key = exchange.Exists ? exchange.Name : new(default, virtualHost);
-        if (!_choices.TryGetValue(key, out Utf8Text[]? choices))
-        {
-            long bytes = 0;
-            choices = [.. exchange.Choices.TakeWhile(each => (bytes += CostOf(each.Bytes.Span)) <= MaxChoiceBytes)];
-            _choices.Add(key, choices);
-        }
-
-        return new RouteHint($"{route.Exchange}", exchange.Exists ? exchange.Type : null, $"{route.RoutingKey}", choices)
-        {
-            Headers = drop?.Headers,
-            HasLargeHeaders = drop?.HasLargeHeaders ?? false,
-        };
-    }
-
-    private static int CostOf(ReadOnlySpan<byte> choice) =>
-        Math.Max(choice.ContainsAny("*#"u8) ? BytesPerPattern : 0, BytesPerName + choice.Length);
 }

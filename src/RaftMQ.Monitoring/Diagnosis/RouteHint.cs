@@ -3,8 +3,8 @@ using RaftMQ.Queues.Routing;
 namespace RaftMQ.Monitoring.Diagnosis;
 
 /// <summary>
-/// Says why a message has no route, and what its publisher probably meant. The search runs at the first use, so not on the
-/// replica's thread.
+/// Says why a message has no route, and what its publisher probably meant. The search runs at the first use, so only
+/// <see cref="IsNearMiss"/> runs on the replica's thread.
 /// </summary>
 /// <param name="exchange">Empty for the default exchange.</param>
 /// <param name="type">Null if the exchange does not exist.</param>
@@ -26,11 +26,17 @@ internal sealed class RouteHint(string exchange, ExchangeType? type, string rout
     /// <summary>For a headers exchange: the headers of the message, if they are known.</summary>
     public FieldTable? Headers { get; init; }
 
-    /// <inheritdoc cref="Drop.HasLargeHeaders"/>
+    /// <inheritdoc cref="JournalEvent.HasLargeHeaders"/>
     public bool HasLargeHeaders { get; init; }
 
     /// <summary>The binding key, queue or exchange that was probably meant; null if none is close.</summary>
     public string? Closest => _search.Value.Closest;
+
+    /// <summary>Whether the key is a typo of a binding key, or the headers differ from a binding only in their types.</summary>
+    public bool IsNearMiss => type == ExchangeType.Headers ? CompareHeaders() is { DifferOnlyInType: true } : Closest is not null;
+
+    /// <summary>How many names <see cref="IsNearMiss"/> compares.</summary>
+    public int Comparisons => choices.Length;
 
     /// <summary>The bindings are those of now. Somebody may have added the missing one, or it leads to no queue.</summary>
     public string Text => field ??= type switch
@@ -42,8 +48,8 @@ internal sealed class RouteHint(string exchange, ExchangeType? type, string rout
         _ when _search.Value.Matches => $"the binding for \"{routingKey}\" was missing at that time, or leads to no queue; "
             + "an auto-delete or exclusive queue loses its bindings when its client leaves",
         ExchangeType.Headers when HasLargeHeaders => $"the headers match no binding of \"{exchange}\"; the closest binding is "
-            + $"unknown, because a node remembers only headers of up to {Drop.MaxHeaderBytes} bytes",
-        ExchangeType.Headers => $"the headers match no binding of \"{exchange}\"{ClosestHeaders}",
+            + $"unknown, because a node remembers only headers of up to {JournalEvent.MaxHeaderBytes} bytes",
+        ExchangeType.Headers => $"the headers match no binding of \"{exchange}\"{CompareHeaders()?.Text}",
         ExchangeType.Direct or ExchangeType.Topic => $"\"{routingKey}\" matches nothing{(Closest is null ? Keys : Question)}",
         _ => $"the bindings of \"{exchange}\" did not route the message to any queue",
     };
@@ -60,42 +66,49 @@ internal sealed class RouteHint(string exchange, ExchangeType? type, string rout
         }
     }
 
-    /// <summary>Names one header of the binding that differs least. A header of the wrong type is the usual cause.</summary>
-    private string ClosestHeaders
+    /// <summary>Whether a binding may have routed a key. Only a direct and a topic exchange compare the keys.</summary>
+    public static bool Routes(ExchangeType type, Utf8Text bindingKey, Utf8Text routingKey) => type switch
     {
-        get
+        ExchangeType.Direct => bindingKey == routingKey,
+        ExchangeType.Topic => ExampleOf($"{bindingKey}".Split('.'), $"{routingKey}".Split('.')) == $"{routingKey}",
+        _ => true,
+    };
+
+    /// <summary>Names one header of the binding that differs least. A header of the wrong type is the usual cause.</summary>
+    private (string Text, bool DifferOnlyInType)? CompareHeaders()
+    {
+        Dictionary<Utf8Text, Field> sent = [];
+        foreach (Field header in Headers ?? default)
         {
-            Dictionary<Utf8Text, Field> sent = [];
-            foreach (Field header in Headers ?? default)
-            {
-                sent.TryAdd(new(header.Name), header);
-            }
-
-            Field[]? closest = Headers is null ? null : choices
-                .Select(arguments => HeadersPattern.ConditionsOf(new(arguments.Bytes)).Where(IsUnmet).ToArray())
-                .MinBy(unmet => (unmet.Length, unmet.Count(DiffersInText)));
-            if (closest is not [var wanted, ..])
-            {
-                return "";
-            }
-
-            var name = new Utf8Text(wanted.Name);
-            return $"; the closest binding wants {name} = {TextOf(wanted)}, and the message has " + HeaderFor(wanted) switch
-            {
-                null => "no such header",
-                { } other when TextOf(other) != TextOf(wanted) => $"{name} = {TextOf(other)}",
-                { } other when other.Type != wanted.Type =>
-                    $"this value with the AMQP type {other.Type} instead of {wanted.Type}",
-                _ => "this header with different contents",
-            };
-
-            Field? HeaderFor(Field condition) => sent.TryGetValue(new(condition.Name), out Field found) ? found : null;
-
-            bool IsUnmet(Field condition) => HeaderFor(condition) is not { } header || !HeadersPattern.IsMet(condition, header);
-
-            bool DiffersInText(Field condition) =>
-                HeaderFor(condition) is not { } header || TextOf(header).Trim('"') != TextOf(condition).Trim('"');
+            sent.TryAdd(new(header.Name), header);
         }
+
+        Field[]? closest = Headers is null ? null : choices
+            .Select(arguments => HeadersPattern.ConditionsOf(new(arguments.Bytes)).Where(IsUnmet).ToArray())
+            .MinBy(unmet => (unmet.Length, unmet.Count(DiffersInText)));
+        if (closest is not [var wanted, ..])
+        {
+            return null;
+        }
+
+        var name = new Utf8Text(wanted.Name);
+        string found = HeaderFor(wanted) switch
+        {
+            null => "no such header",
+            { } other when TextOf(other) != TextOf(wanted) => $"{name} = {TextOf(other)}",
+            { } other when other.Type != wanted.Type =>
+                $"this value with the AMQP type {other.Type} instead of {wanted.Type}",
+            _ => "this header with different contents",
+        };
+        return (
+            $"; the closest binding wants {name} = {TextOf(wanted)}, and the message has {found}", !closest.Any(DiffersInText));
+
+        Field? HeaderFor(Field condition) => sent.TryGetValue(new(condition.Name), out Field found) ? found : null;
+
+        bool IsUnmet(Field condition) => HeaderFor(condition) is not { } header || !HeadersPattern.IsMet(condition, header);
+
+        bool DiffersInText(Field condition) =>
+            HeaderFor(condition) is not { } header || TextOf(header).Trim('"') != TextOf(condition).Trim('"');
     }
 
     /// <summary>Texts are in quotes, so that 12 and "12" differ.</summary>

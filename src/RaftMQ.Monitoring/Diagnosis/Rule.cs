@@ -31,13 +31,25 @@ internal sealed class Rule(string state, Targets subjects, Test test, Func<Facts
     /// </summary>
     public int? Bit { get; init; }
 
+    /// <summary>A few words for the heading of a problem. Null if the state is always normal.</summary>
+    public string? Title { get; init; }
+
+    /// <summary>When the problem began, in milliseconds since 1970; null if that is unknown.</summary>
+    public Func<Facts, long?>? Since { get; init; }
+
+    /// <summary>Whether the rule examines queues that were deleted lately, instead of its <see cref="Subjects"/>.</summary>
+    public bool IsOfDeletedQueues { get; init; }
+
+    /// <summary>Whether the finding names another virtual host in which a queue of this name has a consumer.</summary>
+    public bool NamesOtherHost { get; init; }
+
     public Func<Facts, AdviceStep[]>? Advice { get; init; }
 
     /// <summary>The overview names the queues with the highest weights. The default is the number of messages.</summary>
     public Func<Facts, long> Weight { get; init; } = facts => facts.Counts.Total;
 
     /// <summary>The drop whose missing route the finding explains to a client that may read it.</summary>
-    public Func<Facts, Drop?>? Drop { get; init; }
+    public Func<Facts, JournalEvent?>? Drop { get; init; }
 
     /// <summary>A missing route that the finding explains to every client.</summary>
     public Func<Facts, RouteHint?>? Hint { get; init; }
@@ -50,9 +62,10 @@ internal sealed class Rule(string state, Targets subjects, Test test, Func<Facts
 
     public uint Mask => Bit is { } bit ? 1u << bit : 0;
 
-    public Verdict? Judge(in Facts facts) => (Subjects & facts.Kind) != 0 && test(facts) is { } severity
-        ? new Verdict(this, severity, IsMuted: severity > Severity.Normal && (facts.Muted & Mask) != 0)
-        : null;
+    public Verdict? Judge(in Facts facts) =>
+        (IsOfDeletedQueues ? facts.Deletion is not null : (Subjects & facts.Kind) != 0) && test(facts) is { } severity
+            ? new Verdict(this, severity, IsMuted: severity > Severity.Normal && (facts.Muted & Mask) != 0)
+            : null;
 }
 
 /// <summary>One thing that a user can do.</summary>
@@ -77,7 +90,8 @@ internal sealed class Report
 
     private readonly string _text;
     private readonly AdviceStep[] _advice;
-    private readonly Drop? _drop;
+    private readonly JournalEvent? _drop;
+    private readonly VirtualHostInfo? _otherHost;
     private readonly RouteHint? _hint;
     private readonly ulong? _consumer;
 
@@ -88,6 +102,8 @@ internal sealed class Report
         Verdict = verdict;
         Name = facts.Name;
         Weight = rule.Weight(facts);
+        SinceMs = rule.Since?.Invoke(facts);
+        _otherHost = rule.NamesOtherHost ? facts.Moment.HostWithConsumerOf(Name) : null;
         _text = rule.Text(facts);
         _advice = rule.Advice?.Invoke(facts) ?? [];
         _consumer = rule.Consumer?.Invoke(facts);
@@ -101,6 +117,9 @@ internal sealed class Report
 
     public long Weight { get; }
 
+    /// <inheritdoc cref="Rule.Since"/>
+    public long? SinceMs { get; }
+
     /// <summary>The memory of the texts. A response has each command twice: in the advice, and alone.</summary>
     public int Bytes =>
         sizeof(char) * (_text.Length + _advice.Sum(step => step.Text.Length + (2 * (step.Command?.Length ?? 0))));
@@ -113,11 +132,17 @@ internal sealed class Report
     {
         ListedConsumer[] named = !WantsConsumers ? []
             : [.. consumers.Where(each => _consumer is null ? each.Consumer.Held > 0 : each.Consumer.Id == _consumer)];
-        string details = withHint && _hint is not null && (_drop is null || caller.MayRead(_drop)) ? _hint.Text
+        bool mayRead = _drop is not { What: var drop } || caller.MayRead(drop.Subject, drop.OwningUser, drop.RoutingKey);
+        string details = withHint && _hint is not null && mayRead ? _hint.Text
             : string.Join(", ", named.Take(MaxNamedConsumers)
                 .Select(each => $"{each.Client ?? each.Session} has {each.Consumer.Held:N0} unacked")
                 .Concat(named.Length > MaxNamedConsumers ? ["…"] : []));
         string text = details.Length == 0 ? _text : $"{_text}: {details}";
+        if (_otherHost is { } other && caller.MaySee(other.Id))
+        {
+            text += $"; a queue of this name in the virtual host \"{other.Name}\" has a consumer";
+        }
+
         string? advice = _advice is [] ? null : string.Join("; ", _advice);
         string[] commands = [.. _advice.Select(step => step.Command).OfType<string>()];
         return new FindingResponse(Verdict.Rule.State, Verdict.SeverityName, text, advice)

@@ -20,8 +20,11 @@ internal static class RuleTable
     /// <summary>A delay that ends this much too late is a warning.</summary>
     private const int OverdueMs = 30_000;
 
-    /// <summary>A queue without a consumer is a warning from this many messages on.</summary>
-    private const int UnreadMessages = 1_000;
+    /// <summary>From this many messages on, the automatic deletion of a queue is a warning.</summary>
+    private const int ManyDeleted = 10;
+
+    /// <summary>A queue that has lost a binding is a warning after this time without a message, at the earliest.</summary>
+    private const int SilentMs = 5_000;
 
     /// <summary>HTTP workers do not subscribe, so only the time since their last request shows that they have stopped.</summary>
     private const int UnreadMs = 60_000;
@@ -48,23 +51,67 @@ internal static class RuleTable
         new("paused", Targets.Queues, (in q) => If(q.Queue.IsPaused, q.Counts.Ready > 0 ? Warning : Notice), Sentences.Paused)
         {
             Bit = 0,
+            Title = "Deliveries paused",
             Advice = q => [new("to deliver again", $"queue resume {q.Argument}")],
         },
         new("losing", Targets.Queues, (in q) => If(q.Lost > 0, Warning), Sentences.Losing)
         {
             Bit = 1,
+            Title = "Messages dropped",
+            Since = q => q.LosingSinceMs,
             Weight = q => q.Lost,
-            Drop = q => q.LacksDeadLetterRoute ? null : q.LatestDrop(drop => drop.Reason == DropReason.DeadLetterLost),
+            Drop = q => q.LacksDeadLetterRoute ? null : q.Latest(DropReason.DeadLetterLost),
             Advice = q =>
             [
                 new("to see them", $"drops --queue {q.Argument}"),
                 new("if this is intended", $"queue mute {q.Argument} losing"),
             ],
         },
-
+        new("unconfirmed", Targets.Queues, Unconfirmed, Sentences.Unconfirmed)
+        {
+            Bit = 19,
+            Title = "Consumer without acks crashed",
+            Since = q => q.Latest(DropReason.Unconfirmed)!.TimeMs,
+            Weight = q => q.Latest(DropReason.Unconfirmed)!.What.Count,
+            Advice = q =>
+            [
+                new("let the consumer ack each message after it has processed the message"),
+                new("if this is intended", $"queue mute {q.Argument} unconfirmed"),
+            ],
+        },
+        new("deleted", Targets.Queues, Deleted, Sentences.Deleted)
+        {
+            Bit = 20,
+            Title = "Queue deleted with its messages",
+            IsOfDeletedQueues = true,
+            Since = q => q.Deletion!.TimeMs,
+            Weight = q => q.Deletion!.What.Count,
+            Advice = q => q.Deletion!.What.Cause == EventCause.None ? [History(q)]
+                : [new("to keep the messages, declare the queue without auto-delete and x-expires"), History(q)],
+        },
+        new("unbound", Targets.AllQueues, Unbound, Sentences.Unbound)
+        {
+            Bit = 21,
+            Title = "Binding removed",
+            Since = q => q.RemovedBinding!.TimeMs,
+            Advice = q =>
+                [new("bind the queue again"), History(q), new("if this is intended", $"queue mute {q.Argument} unbound")],
+        },
+        new("dead-letters", Targets.Queues, (in q) => If(q.WaitingDeadLetter is not null, Warning), Sentences.DeadLetters)
+        {
+            Bit = 22,
+            Title = "Dead letters wait",
+            Since = q => q.PublishedDateOfFirst(MessageState.Ready),
+            Advice = q =>
+            [
+                new("to see them", $"peek {q.Argument}"),
+                new("to try them again", $"queue redrive {q.Argument} --to-source"),
+            ],
+        },
         new("no-dead-letter-route", Targets.Queues, NoDeadLetterRoute, Sentences.NoDeadLetterRoute)
         {
             Bit = 2,
+            Title = "Dead letters have no route",
 
             // Without a routing key in the settings, the hint would have the key of a message.
             Hint = q => q.LacksDeadLetterRoute || q.Settings.DeadLetters!.RoutingKey is not null
@@ -80,6 +127,7 @@ internal static class RuleTable
         new("full", Targets.Queues, Full, Sentences.Full)
         {
             Bit = 3,
+            Title = "Queue full",
             Advice = q =>
             [
                 new(
@@ -90,24 +138,29 @@ internal static class RuleTable
         new("failing", Targets.Queues, Failing, Sentences.Failing)
         {
             Bit = 4,
+            Title = "Messages keep failing",
+            Since = q => q.Repeated is null ? q.DateOf(q.Queue.Activity.GivenUp.FirstMs) : null,
             Advice = q => q.Repeated is null ? [new("look for the error in the log of the consumers")] :
             [
-                new("to move or delete the message, first pause the queue", $"queue pause {q.Argument}"),
+                new("to move the message, first pause the queue", $"queue pause {q.Argument}"),
                 new("then find the message", $"peek {q.Argument}"),
             ],
         },
         new("expiry-blocked", Targets.Queues, ExpiryBlocked, Sentences.ExpiryBlocked)
         {
             Bit = 18,
+            Title = "Expiry blocked",
             Advice = _ =>
             [
-                new("move or delete the first message"),
+                new("move the first message to another queue"),
                 new("to prevent this, use one queue for each time to live, or a delayed exchange"),
             ],
         },
         new("stalled-consumer", Targets.Queues, Stalled, Sentences.Stalled)
         {
             Bit = 5,
+            Title = "Consumer stalled",
+            Since = q => q.DateOf(q.Stalled.SinceMs),
             NamesConsumers = true,
             Advice = CheckConsumers,
         },
@@ -118,20 +171,26 @@ internal static class RuleTable
             Sentences.AtPrefetch)
         {
             Bit = 6,
+            Title = "Consumers busy",
             NamesConsumers = true,
             Advice = CheckConsumers,
         },
         new("no-consumer", Targets.Queues, NoConsumer, Sentences.NoConsumer)
         {
             Bit = 7,
+            Title = "No consumer",
+            Since = q => q.Latest(EventKind.ConsumerLeft)?.TimeMs ?? q.PublishedDateOfFirst(MessageState.Ready),
+            NamesOtherHost = true,
             Advice = q => q.Settings is { SingleActiveConsumer: true, Type: not QueueType.Classic }
                 ? [new("subscribe an AMQP consumer, or allow other clients",
                     $"queue set {q.Argument} --single-active-consumer false")]
-                : [new("start a consumer"), new("to get one message", $"receive {q.Argument}")],
+                : [new("start a consumer"), new("to see the messages", $"peek {q.Argument}")],
         },
         new("blocked-group", Targets.Queues, BlockedGroup, Sentences.BlockedGroup)
         {
             Bit = 8,
+            Title = "Group blocked",
+            Since = q => q.PublishedDateOfFirst(MessageState.Blocked),
             Weight = q => q.Counts.Blocked,
             Consumer = q => q.Queue.First(MessageState.Blocking)!.Value.Holder,
             Advice = q => [new("to see what blocks the groups", $"peek {q.Argument} --state blocking")],
@@ -139,11 +198,13 @@ internal static class RuleTable
         new("growing", Targets.Queues, Growing, Sentences.Growing)
         {
             Bit = 9,
+            Title = "Backlog grows",
             Advice = _ => [new("start more consumers, or make them faster")],
         },
         new("parked", Targets.Queues, (in q) => If(q.Counts.Parked > 0, Warning), Sentences.Parked)
         {
             Bit = 10,
+            Title = "Parked messages",
             Weight = q => q.Counts.Parked,
             Advice = q =>
             [
@@ -151,9 +212,18 @@ internal static class RuleTable
                 new("to try again", $"queue redrive {q.Argument}"),
             ],
         },
+        new("purged", Targets.Queues, (in q) => If(q.Latest(EventKind.Purged) is not null, Notice), Sentences.Purged)
+        {
+            Bit = 23,
+            Title = "Queue purged",
+            Since = q => q.Latest(EventKind.Purged)!.TimeMs,
+            Weight = q => q.Latest(EventKind.Purged)!.What.Count,
+            Advice = q => [History(q)],
+        },
         new("no-retention", Targets.Stream, NoRetention, Sentences.NoRetention)
         {
             Bit = 11,
+            Title = "Stream without retention",
             Advice = q =>
             [
                 new("set a retention limit before the stream fills the disks", $"queue set {q.Argument} --max-bytes 2GiB"),
@@ -163,6 +233,7 @@ internal static class RuleTable
         new("reader-overtaken", Targets.Stream, (in q) => If(q.Missed.Messages > 0, Warning), Sentences.Overtaken)
         {
             Bit = 12,
+            Title = "Reader overtaken",
             Weight = q => q.Missed.Messages,
             Advice = q =>
             [
@@ -185,18 +256,25 @@ internal static class RuleTable
             Advice = q => [new("to see what was dropped", $"drops --queue {q.Argument}")],
         },
         new("flowing", Targets.Queues, (in q) => If(q.Rate(Figure.Accepted) > 0, Normal), Sentences.Flowing),
-        new("unacked", Targets.Queues, Unacked, Sentences.Unacked) { Bit = 13, NamesConsumers = true },
+        new("unacked", Targets.Queues, Unacked, Sentences.Unacked)
+        {
+            Bit = 13,
+            Title = "Acks missing",
+            Since = q => q.PublishedDateOfFirst(MessageState.Held),
+            NamesConsumers = true,
+        },
         new("delayed", Targets.Queues, (in q) => If(q.Counts.Delayed > 0, Normal), Sentences.Delayed),
         new("unused", Targets.Queues, (in q) => If(q.Counts.Counters.Published == 0, Normal), Sentences.Unused)
         {
             Advice = q => [new("if messages were published, check whether they were dropped", $"drops{q.HostOption}")],
         },
-        new("unroutable", Targets.Exchanges, (in x) => If(x.Unroutable > 0, Warning), Sentences.Unroutable)
+        new("unroutable", Targets.Exchanges, Unroutable, Sentences.Unroutable)
         {
             Bit = 14,
-            Weight = x => x.Unroutable,
-            Drop = x => x.LatestDrop(drop => drop is { Reason: DropReason.Unroutable, IsRoutine: false })
-                ?? x.LatestDrop(drop => drop.Reason == DropReason.Unroutable),
+            Title = "Messages without a route",
+            Since = x => x.UnroutableSinceMs,
+            Weight = x => x.Unroutable + x.Unheard,
+            Drop = x => x.DropAfterUnbinding is not null ? null : x.NearMiss ?? x.Latest(DropReason.Unroutable),
             Advice = x =>
             [
                 new("correct the publisher, or add a binding"),
@@ -207,6 +285,8 @@ internal static class RuleTable
         new("no-subscriber", Targets.Exchanges, NoSubscriber, Sentences.NoSubscriber)
         {
             Bit = 17,
+            Title = "No subscriber",
+            Since = x => x.UnroutableSinceMs,
             Weight = x => x.Unheard,
             Advice = x => [new("to see them", $"drops --exchange {x.Argument}")],
         },
@@ -214,17 +294,18 @@ internal static class RuleTable
             x => $"{Plural.Of(x.Exchange.Overdue, "delayed message is", "delayed messages are")} due, but cannot be routed yet")
         {
             Bit = 15,
+            Title = "Delayed messages overdue",
             Advice = x => [new("to see why", $"peek {x.Argument} --exchange")],
         },
         new("exchange-deleted", Targets.Exchanges, (in x) => If(!x.Exchange.Exists && x.Counts.Total > 0, Warning),
             x => $"the exchange is deleted, but still stores {Plural.Of(x.Counts.Total, "delayed message")}")
         {
             Bit = 16,
+            Title = "Exchange deleted",
             Advice = x =>
             [
-                new(
-                    "declare the exchange again before the messages are due, or delete the messages",
-                    $"exchange delete {x.Argument} --yes"),
+                new("declare the exchange again before the messages are due"),
+                new("to see them", $"peek {x.Argument} --exchange"),
             ],
         },
     ];
@@ -264,6 +345,8 @@ internal static class RuleTable
 
     private static Severity? If(bool applies, Severity severity) => applies ? severity : null;
 
+    private static AdviceStep History(Facts q) => new("to see who has changed what", $"queue history {q.Argument}");
+
     private static AdviceStep[] CheckConsumers(Facts q) =>
     [
         new("check that the consumers ack and do not hang"),
@@ -283,28 +366,58 @@ internal static class RuleTable
         Warning);
 
     /// <summary>A consumer with room for more blocks nothing. Celery keeps tasks with a countdown like that, for hours.</summary>
-    private static Severity? Stalled(in Facts q) => If(q.Stalled.Held > 0, q.Stalled.HaveRoom ? Notice : Warning);
+    /// <remarks>A long job is a warning only if other messages wait, and all earlier jobs took less than a tenth of it.</remarks>
+    private static Severity? Stalled(in Facts q) => If(
+        q.Stalled.Held > 0,
+        q is { Stalled.HaveRoom: false, Counts: { Ready: > 0, Counters.Accepted: > 0 }, Queue.Activity.SettledAtMs: > 0 }
+            && q.Queue.Activity.LongestJobMs < (q.NowMs - q.Stalled.SinceMs) / 10 ? Warning : Notice);
+
+    private static Severity? Unconfirmed(in Facts q) => If(q.Latest(DropReason.Unconfirmed) is not null, Warning);
+
+    /// <summary>A user knows what it deletes. A few messages may always be in flight when the last consumer leaves.</summary>
+    private static Severity? Deleted(in Facts q) =>
+        q.Deletion!.What is { Cause: not EventCause.None, Count: >= ManyDeleted } ? Warning : Notice;
+
+    /// <summary>The queue has fallen silent if three messages should have come at its former rate.</summary>
+    private static Severity? Unbound(in Facts q)
+    {
+        if (q.RemovedBinding is not { What: var removal } latest)
+        {
+            return null;
+        }
+
+        bool isSilent = q.DateOf(q.Queue.Activity.Arrivals.LastMs) <= latest.TimeMs
+            && q.AgeMs(latest) >= Math.Max(SilentMs, 3 * removal.DurationMs / removal.Count);
+        return isSilent ? Warning : If(q.AgeMs(latest) < Streak.MaxPauseMs, Notice);
+    }
+
+    /// <summary>An event that never had a subscriber is a notice. A message for a queue had a receiver in mind.</summary>
+    private static Severity? Unroutable(in Facts x) => x switch
+    {
+        _ when x.Unroutable + x.Unheard == 0 => null,
+        { DropAfterUnbinding: not null } => Warning,
+        { Unroutable: 0 } => null,
+        _ => x.Exchange.IsDefault || x.NearMiss is not null ? Warning : Notice,
+    };
 
     /// <summary>A queue that has pushed out messages is <c>losing</c> or <c>dropping</c> instead.</summary>
     private static Severity? Full(in Facts q) => q.Counts.FullQueues > 0 ? Warning
         : If(q is { Waiting: > 0, Queue.IsAtLimit: true, KeepsNewest: false } && q.LostBy(DropReason.OverLimit) == 0, Notice);
 
-    private static Severity? Failing(in Facts q) => Math.Max(q.Repeated?.Attempts ?? 0, q.GivenUp) switch
-    {
-        >= TooManyAttempts => Warning,
-        >= QueueActivity.ManyAttempts => Notice,
-        _ => null,
-    };
+    /// <summary>Many rejections are only a notice: a worker may poll by rejecting a message to a retry queue.</summary>
+    private static Severity? Failing(in Facts q) => q.Repeated?.Attempts >= TooManyAttempts ? Warning
+        : If(Math.Max(q.Repeated?.Attempts ?? 0, q.GivenUp) >= QueueActivity.ManyAttempts, Notice);
 
+    /// <summary>The length alone proves nothing, because a nightly batch collects messages all day.</summary>
     private static Severity? NoConsumer(in Facts q)
     {
         if (q is not { Counts: { Ready: > 0, Consumers: 0 }, Queue.IsPaused: false, IsDelivering: false }
-            || q.IsForWaiting || q.IsFullOfNewest)
+            || q.IsForWaiting || q.IsFullOfNewest || q.WaitingDeadLetter is not null)
         {
             return null;
         }
 
-        bool isAtRisk = q.Counts.Depth.Ready >= UnreadMessages || q.WillExpire;
+        bool isAtRisk = q.WillExpire || q.Latest(EventKind.ConsumerLeft) is not null;
         return isAtRisk && q.Counts.Held == 0 && q.NowMs - q.Queue.UsedAtMs >= UnreadMs ? Warning : Notice;
     }
 
@@ -339,7 +452,8 @@ internal static class RuleTable
 
     /// <summary>Some libraries send all messages as transient ones, so a forgotten binding looks like an event.</summary>
     private static Severity? NoSubscriber(in Facts x) => If(
-        x.Unheard > 0, x.Exchange is { IsDefault: false, LeadsAnywhere: false, Type: not ExchangeType.Fanout } ? Notice : Normal);
+        x is { Unheard: > 0, DropAfterUnbinding: null },
+        x.Exchange is { IsDefault: false, LeadsAnywhere: false, Type: not ExchangeType.Fanout } ? Notice : Normal);
 
     /// <summary>The age counts from the publish. Without a backlog, that is about the time of the delivery.</summary>
     private static Severity? Unacked(in Facts q) => q is not { Counts.Held: > 0, Stalled.Held: 0 } ? null

@@ -64,8 +64,41 @@ internal static class Sentences
     }
 
     public static string NoConsumer(Facts q) => $"nobody is receiving, with {Messages(q.Counts.Depth.Ready)} ready{WhenFull(q)}"
+        + (q.Latest(EventKind.ConsumerLeft) is not { What: var left } latest ? ""
+            : $"; {EventText.Who(left.Sender)} stopped consuming {Ago(q, latest)}{EventText.WhyLeft(left.Cause)}")
         + (!q.WillExpire ? "" : "; unless it is used, the queue is deleted with its messages in "
             + Duration(Math.Max(0, q.Queue.UsedAtMs + q.Settings.ExpiresUnusedMs - q.NowMs)));
+
+    public static string DeadLetters(Facts q)
+    {
+        Death first = q.WaitingDeadLetter!.Value;
+        return $"{Plural.Of(q.Counts.Ready, "dead letter waits", "dead letters wait")}, and nobody is receiving; the first came "
+            + $"from {first.Queue}, where {CauseOf(first.Reason)}";
+    }
+
+    public static string Unbound(Facts q)
+    {
+        JournalEvent removal = q.RemovedBinding!;
+        double rate = removal.What.Count * 1_000.0 / Math.Max(1_000, removal.What.DurationMs);
+        return $"the queue got {(rate < 0.1 ? $"{rate * 3_600:N0} messages an hour" : PerSecond(rate))} until "
+            + $"{EventText.Unbound(removal.What)}, {Ago(q, removal)}; "
+            + $"since then it has got {(q.DateOf(q.Queue.Activity.Arrivals.LastMs) > removal.TimeMs ? "other" : "no")} messages";
+    }
+
+    public static string Unconfirmed(Facts q)
+    {
+        JournalEvent loss = q.Latest(DropReason.Unconfirmed)!;
+        return $"{Plural.Of(loss.What.Count, "message was", "messages were")} delivered without ack to "
+            + $"{EventText.Who(loss.What.Sender)}, which stopped consuming {Ago(q, loss)}{EventText.WhyLeft(loss.What.Cause)}; "
+            + "those that it had not processed yet are lost";
+    }
+
+    public static string Purged(Facts q) =>
+        $"{EventText.Of(q.Latest(EventKind.Purged)!.What, [])}, {Ago(q, q.Latest(EventKind.Purged)!)}";
+
+    public static string Deleted(Facts q) =>
+        $"the queue was deleted with {Messages(q.Deletion!.What.Count)} {Ago(q, q.Deletion)}"
+        + EventText.WhyDeleted(q.Deletion.What);
 
     public static string BlockedGroup(Facts q)
     {
@@ -111,8 +144,11 @@ internal static class Sentences
 
     public static string Unroutable(Facts x)
     {
-        long lastMs = x.Exchange.Unroutable.CountAt(x.NowMs) > 0 ? x.Exchange.Unroutable.LastMs : x.Exchange.Unheard.LastMs;
-        return $"{Dropped(x.Unroutable, x.NowMs - lastMs)} because no binding matched";
+        long lastMs = Math.Max(x.Exchange.Unroutable.LastMs, x.Exchange.Unheard.LastMs);
+        return x.DropAfterUnbinding is var (_, removal)
+            ? $"{Dropped(x.Unroutable + x.Unheard, x.NowMs - lastMs)} because "
+                + $"{EventText.Unbound(removal.What)}, {Ago(x, removal)}"
+            : $"{Dropped(x.Unroutable, x.NowMs - lastMs)} because no binding matched";
     }
 
     public static string NoSubscriber(Facts x) =>
@@ -120,14 +156,28 @@ internal static class Sentences
         + "this is normal for events that nobody subscribes to, and for replies whose client has left";
 
     /// <summary>Why the latest message of a drop has reached no consumer.</summary>
-    public static string Of(Drop drop, RouteHint? hint) => drop switch
+    public static string Of(in QueueEvent drop, RouteHint? hint) => drop switch
     {
-        { DeadLetter: { Cause: var cause } } => $"{CauseOf(cause)}, and the dead letter was dropped: "
+        { Reason: DropReason.DeadLetterLost, Message.Entry: > 0 } => $"{CauseOf(drop.Cause)}, and the dead letter was dropped: "
             + (hint?.Text ?? "its target queue was full, or dead-lettering it would have formed a cycle"),
-        { Reason: DropReason.Unroutable } => hint!.Text,
-        { Reason: DropReason.Returned } => $"returned to the publisher: {hint!.Text}",
+        { Reason: DropReason.Unroutable } when hint is not null => hint.Text,
+        { Reason: DropReason.Returned } when hint is not null => $"returned to the publisher: {hint.Text}",
+        { Reason: DropReason.QueueDeleted or DropReason.QueueExpired, Message.Entry: 0 } =>
+            $"their queue was deleted{EventText.WhyDeleted(drop)}",
+        { Reason: DropReason.Purged or DropReason.Deleted or DropReason.Rejected, Sender.User.IsEmpty: false } =>
+            $"{WhyDropped(drop.Reason)}; the latest request came from {EventText.Who(drop.Sender)}",
+        { Reason: DropReason.Unconfirmed } =>
+            $"{EventText.Who(drop.Sender)} stopped consuming{EventText.WhyLeft(drop.Cause)}; {WhyDropped(drop.Reason)}",
         _ => WhyDropped(drop.Reason),
     };
+
+    private static string CauseOf(EventCause cause) => CauseOf(cause switch
+    {
+        EventCause.Expired => DeathReason.Expired,
+        EventCause.TooManyFailures => DeathReason.Failures,
+        EventCause.QueueFull => DeathReason.QueueFull,
+        _ => DeathReason.Rejected,
+    });
 
 #pragma warning disable CS8524 // Only named values come here. Without a default, a missing value is a compiler error.
     private static string WhyDropped(DropReason reason) => reason switch
@@ -142,8 +192,9 @@ internal static class Sentences
         DropReason.Duplicate => "they were duplicates: the queue had already seen their deduplication id",
         DropReason.Purged => "the queue was purged",
         DropReason.Deleted => "a user deleted them",
-        DropReason.QueueDeleted => "their queue was deleted by a user, or automatically when its client left",
+        DropReason.QueueDeleted => "the queue for which they waited was deleted",
         DropReason.QueueExpired => "their queue was deleted, because nobody had used it for its expiry time (x-expires)",
+        DropReason.Unconfirmed => "they were delivered without ack, so those that the consumer had not processed yet are lost",
     };
 
     private static string CauseOf(DeathReason cause) => cause switch
@@ -185,18 +236,15 @@ internal static class Sentences
     private static string Rates(Facts q) =>
         $"{PerSecond(q.Rate(Figure.Enqueued))} arrive and {PerSecond(q.Rate(Figure.Accepted))} are acked";
 
-    private static string Duration(long ms) => (ms / 1_000) switch
-    {
-        < 120 and var seconds => Plural.Of(seconds, "second"),
-        < 7_200 and var seconds => Plural.Of(seconds / 60, "minute"),
-        var seconds => Plural.Of(seconds / 3_600, "hour"),
-    };
+    private static string Duration(long ms) => ms < 2_000 ? Plural.Of(ms / 1_000, "second") : EventText.Duration(ms);
+
+    private static string Ago(Facts facts, JournalEvent happened) => $"{Duration(facts.AgeMs(happened))} ago";
 
     private static string TimeOf(Facts q, long logTimeMs) => string.Create(
         CultureInfo.InvariantCulture,
         $"{DateTimeOffset.FromUnixTimeMilliseconds(q.Moment.Engine.Calendar.DateOf(logTimeMs)):yyyy-MM-dd HH:mm:ss} UTC");
 
-    private static string IdOf(RepeatedMessage message) => $"{message.Id.Entry}-{message.Id.Offset}";
+    private static string IdOf(RepeatedMessage message) => $"{message.Id}";
 
     private static string Messages(long count) => Plural.Of(count, "message");
 

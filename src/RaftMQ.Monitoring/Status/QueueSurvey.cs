@@ -1,5 +1,3 @@
-using System.Runtime.InteropServices;
-
 namespace RaftMQ.Monitoring.Status;
 
 /// <summary>The sums and the problems of all queues, by virtual host.</summary>
@@ -66,7 +64,10 @@ internal sealed record QueueSurvey(Dictionary<uint, HostSurvey> Hosts, LimitUse[
                 yield return new OverviewProblem(
                     named[0].Severity, rule.State, $"in all, {all:N0} {(areQueues ? "queues" : "exchanges")} have the state "
                         + rule.State,
-                    areQueues ? "to see them, sort the list of queues by state" : "fix the listed exchanges first");
+                    areQueues ? "to see them, sort the list of queues by state" : "fix the listed exchanges first")
+                {
+                    Title = rule.Title!,
+                };
             }
         }
     }
@@ -127,6 +128,12 @@ internal sealed record QueueSurvey(Dictionary<uint, HostSurvey> Hosts, LimitUse[
             Hosts[exchange.Name.VirtualHost].Judge(new(moment, exchange), withTexts);
             yield return exchange.Name;
         }
+
+        foreach (JournalEvent deletion in moment.RecentDeletions())
+        {
+            Hosts.GetValueOrDefault(deletion.What.Subject.VirtualHost)?.Judge(new(moment, deletion), withTexts);
+            yield return deletion.What.Subject;
+        }
     }
 
     private void Add(Observation moment, QueueView queue, bool withTexts)
@@ -161,6 +168,9 @@ internal sealed record QueueSurvey(Dictionary<uint, HostSurvey> Hosts, LimitUse[
             finding.Severity, finding.State, $"{subject}: {finding.Text}", finding.Advice ?? "", Vhost: host,
             Queue: isExchange ? null : name)
         {
+            Title = report.Verdict.Rule.Title!,
+            Cause = finding.Text,
+            SinceMs = report.SinceMs,
             Exchange = isExchange ? name : null,
             Commands = finding.Commands,
         };

@@ -3,6 +3,7 @@ namespace RaftMQ.Queues.Entries;
 /// <summary>
 /// A log entry: format (1 byte), run (4), batch number within the run (8), requests. Each request is prefixed with its length. A
 /// length of 0 is followed by the name of the user who sent the next requests, so a name is stored only where the user changes.
+/// In the same way, a length of 1 is followed by the two texts of a <see cref="ClientLabel"/>. No request is that short.
 /// All fixed-size numbers are little-endian.
 /// </summary>
 public readonly struct Batch
@@ -16,6 +17,8 @@ public readonly struct Batch
 
     internal const byte Format = 1;
     internal const int HeaderBytes = 13;
+    internal const int UserMark = 0;
+    internal const int ClientMark = 1;
 
     private readonly ReadOnlyMemory<byte> _payload;
 
@@ -83,7 +86,7 @@ public readonly struct Batch
         Enumerator requests = GetEnumerator();
         while (requests.MoveNext())
         {
-            yield return (requests.Current, requests.User);
+            yield return (requests.Current, requests.Sender.User);
         }
     }
 
@@ -99,7 +102,7 @@ public readonly struct Batch
 
         public Request Current { get; private set; }
 
-        internal Utf8Text User { get; private set; }
+        internal Sender Sender { get; private set; }
 
         /// <summary>Whether all requests up to now could be read.</summary>
         internal bool IsValid { get; private set; } = true;
@@ -113,9 +116,15 @@ public readonly struct Batch
 
             var reader = new PayloadReader(_payload, _offset);
             long length = reader.Number(int.MaxValue);
-            if (length == 0)
+            if (length == UserMark)
             {
-                User = reader.Text();
+                Sender = Sender with { User = reader.Text() };
+                length = reader.Number(int.MaxValue);
+            }
+
+            if (length == ClientMark)
+            {
+                Sender = Sender with { Client = reader.Text(), Address = reader.Text() };
                 length = reader.Number(int.MaxValue);
             }
 

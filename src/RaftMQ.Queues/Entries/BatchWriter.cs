@@ -9,18 +9,22 @@ public sealed class BatchWriter
     public const int DefaultMaxBytes = 256 * 1024;
 
     /// <summary>The maximum number of bytes by which an entry with a single request is larger than that request.</summary>
-    public const int OverheadBytes = Batch.HeaderBytes + UserPrefixBytes + MaxUserBytes + MaxLengthBytes;
+    public const int OverheadBytes =
+        Batch.HeaderBytes + UserPrefixBytes + MaxUserBytes + MaxClientBytes + MaxLengthBytes;
 
     /// <summary>The maximum size of a user name, in bytes of UTF-8.</summary>
     public const int MaxUserBytes = byte.MaxValue;
 
     private const int UserPrefixBytes = 2;
+    private const int ClientPrefixBytes = 3;
+    private const int MaxClientBytes = ClientPrefixBytes + (2 * ClientLabel.MaxTextBytes);
     private const int MaxLengthBytes = 5;
     private static readonly byte[] Header = new byte[Batch.HeaderBytes];
 
     private readonly PayloadWriter _writer = new();
 
     private string _user = "";
+    private ClientLabel _client = ClientLabel.None;
 
     public BatchWriter() => _writer.Bytes(Header);
 
@@ -34,10 +38,11 @@ public sealed class BatchWriter
     /// <summary>Adds a request.</summary>
     /// <param name="request">The output of <see cref="Request.Encode"/>.</param>
     /// <param name="user">The user who sent the request, at most <see cref="MaxUserBytes"/>; empty for the node itself.</param>
+    /// <param name="client">The client of that user; null to leave it unnamed.</param>
     /// <returns>False if the request does not fit: complete this batch first. An empty batch accepts any request.</returns>
-    public bool TryAdd(ReadOnlySpan<byte> request, string user = "")
+    public bool TryAdd(ReadOnlySpan<byte> request, string user = "", ClientLabel? client = null)
     {
-        if (!TryBegin(1, MaxLengthBytes + request.Length, user))
+        if (!TryBegin(1, MaxLengthBytes + request.Length, user, client ?? ClientLabel.None))
         {
             return false;
         }
@@ -51,10 +56,11 @@ public sealed class BatchWriter
     /// <summary>Adds all requests of a list.</summary>
     /// <param name="requests">The output of <see cref="RequestList.Complete"/>.</param>
     /// <param name="user">The user who sent the requests, at most <see cref="MaxUserBytes"/>; empty for the node itself.</param>
+    /// <param name="client">The client of that user; null to leave it unnamed.</param>
     /// <returns>False if the requests do not fit: complete this batch first.</returns>
-    public bool TryAddList(ReadOnlySpan<byte> requests, int count, string user = "")
+    public bool TryAddList(ReadOnlySpan<byte> requests, int count, string user = "", ClientLabel? client = null)
     {
-        if (!TryBegin(count, requests.Length, user))
+        if (!TryBegin(count, requests.Length, user, client ?? ClientLabel.None))
         {
             return false;
         }
@@ -74,7 +80,7 @@ public sealed class BatchWriter
         BinaryPrimitives.WriteUInt32LittleEndian(payload.AsSpan(1), run);
         BinaryPrimitives.WriteUInt64LittleEndian(payload.AsSpan(1 + sizeof(uint)), number);
         _writer.Bytes(Header);
-        (Count, _user) = (0, "");
+        (Count, _user, _client) = (0, "", ClientLabel.None);
         return payload;
     }
 
@@ -94,25 +100,38 @@ public sealed class BatchWriter
         return writer.Complete(0, 0);
     }
 
-    /// <summary>Returns whether the requests fit. If they fit and the user has changed, writes the user's name.</summary>
-    private bool TryBegin(int requests, int bytes, string user)
+    /// <summary>Returns whether the requests fit. If they fit, writes the user and the client if these have changed.</summary>
+    private bool TryBegin(int requests, int bytes, string user, ClientLabel client)
     {
-        if (user == _user)
-        {
-            return HasSpaceFor(requests, bytes);
-        }
-
-        Span<byte> name = stackalloc byte[MaxUserBytes];
-        name = name[..Encoding.UTF8.GetBytes(user, name)];
-        if (!HasSpaceFor(requests, UserPrefixBytes + name.Length + bytes))
+        (bool isNewUser, bool isNewClient) = (user != _user, client != _client);
+        bytes += isNewUser ? UserPrefixBytes + Encoding.UTF8.GetByteCount(user) : 0;
+        bytes += isNewClient ? ClientPrefixBytes + Encoding.UTF8.GetByteCount(client.Name) + client.Address.Length : 0;
+        if (!HasSpaceFor(requests, bytes))
         {
             return false;
         }
 
-        _writer.Number(0);
-        _writer.ShortBytes(name);
-        _user = user;
+        if (isNewUser)
+        {
+            _writer.Number(Batch.UserMark);
+            WriteText(_user = user);
+        }
+
+        if (isNewClient)
+        {
+            _client = client;
+            _writer.Number(Batch.ClientMark);
+            WriteText(client.Name);
+            WriteText(client.Address);
+        }
+
         return true;
+    }
+
+    private void WriteText(string text)
+    {
+        Span<byte> bytes = stackalloc byte[byte.MaxValue];
+        _writer.ShortBytes(bytes[..Encoding.UTF8.GetBytes(text, bytes)]);
     }
 
     private bool HasSpaceFor(int requests, int bytes) =>

@@ -13,6 +13,8 @@ public readonly record struct ChangeQueue(QueueName Queue, SettingChanges Change
     /// <summary>Whether the request names no setting.</summary>
     public bool IsEmpty => Changes.IsEmpty && Removed.Count == 0;
 
+    internal string Description => $"{Changes}{string.Join(", ", Removed.Select(setting => $"unset {setting}"))}";
+
     public OperationKind Kind => OperationKind.ChangeQueue;
 
     static OperationTraits IOperation<ChangeQueue>.Traits =>
@@ -29,8 +31,7 @@ public readonly record struct ChangeQueue(QueueName Queue, SettingChanges Change
         ? rights.MissingVirtualHost(Queue.VirtualHost)
         : rights.MissingToConfigure(Queue, Changes.DeadLetters);
 
-    AuditedChange IOperation.ChangeOf(in RequestResult result) =>
-        new($"{Queue}: {Changes}{string.Join(", ", Removed.Select(setting => $"unset {setting}"))}", Queue.VirtualHost, !IsEmpty);
+    AuditedChange IOperation.ChangeOf(in RequestResult result) => new($"{Queue}: {Description}", Queue.VirtualHost, !IsEmpty);
 
     RequestResult IOperation.Execute(RequestRules rules) => rules.Queues.Execute(this);
 

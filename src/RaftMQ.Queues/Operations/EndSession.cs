@@ -4,6 +4,12 @@ namespace RaftMQ.Queues.Operations;
 /// <param name="Session">The id of the session within the sender's run, from 1.</param>
 public readonly record struct EndSession(uint Session) : IOperation<EndSession>
 {
+    /// <summary>
+    /// Whether the connection has ended without a closing handshake. Only events show this. Needs
+    /// <see cref="ClusterFeatures.NamesClients"/>.
+    /// </summary>
+    public bool HasBroken { get; init; }
+
     public OperationKind Kind => OperationKind.EndSession;
 
     static OperationTraits IOperation<EndSession>.Traits => new(Placement.InRun, KeyedResult: null, IsAudited: false);
@@ -21,12 +27,19 @@ public readonly record struct EndSession(uint Session) : IOperation<EndSession>
 
     RequestResult IOperation.Execute(RequestRules rules) => rules.Runs.Execute(this);
 
-    void IOperation.Write(PayloadWriter writer) => writer.Number(Session);
+    void IOperation.Write(PayloadWriter writer)
+    {
+        writer.Number(Session);
+        if (HasBroken)
+        {
+            writer.Flag(true);
+        }
+    }
 
     static EndSession IOperation<EndSession>.Read(ref PayloadReader reader)
     {
-        var end = new EndSession(reader.SmallNumber());
-        reader.Require(end.Session != 0);
+        var end = new EndSession(reader.SmallNumber()) { HasBroken = !reader.IsAtEnd };
+        reader.Require(end.Session != 0 && (!end.HasBroken || reader.Flag()));
         return end;
     }
 }

@@ -234,7 +234,7 @@ public sealed record MessageProperties
     }
 
     /// <summary>Reads the presence bits and the first three properties, and returns the headers, if any.</summary>
-    private static ReadOnlyMemory<byte> ReadUpToHeaders(ref FieldReader reader, out int flags)
+    internal static ReadOnlyMemory<byte> ReadUpToHeaders(ref FieldReader reader, out int flags)
     {
         flags = reader.TryTake(sizeof(ushort), out ReadOnlyMemory<byte> start)
             ? BinaryPrimitives.ReadUInt16BigEndian(start.Span) : 0;

@@ -17,6 +17,9 @@ public sealed class EngineResults
     private readonly List<ConsumerEnd> _endedConsumers = [];
     private readonly List<uint> _readyQueues = [];
 
+    /// <summary>Gets the events of each entry; null for nobody. It belongs to the caller, and is never cleared.</summary>
+    public IEventSink? Events { get; set; }
+
     /// <summary>The run that sent the batch, even if the batch was skipped; 0 for none.</summary>
     public uint Run { get; internal set; }
 

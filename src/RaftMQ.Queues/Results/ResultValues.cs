@@ -26,7 +26,17 @@ public readonly record struct Published(MessageId Id, int QueueCount);
 /// <summary>Identifies a published message in the cluster, whatever queues it is in.</summary>
 /// <param name="Entry">The log index of the entry with the publish.</param>
 /// <param name="Offset">Where the message begins in that entry, in bytes.</param>
-public readonly record struct MessageId(ulong Entry, uint Offset);
+public readonly record struct MessageId(ulong Entry, uint Offset)
+{
+    /// <summary>Reads the result of <see cref="ToString"/>; null for any other text.</summary>
+    public static MessageId? Parse(string text) => text.Split('-') is [var first, var second]
+        && ulong.TryParse(first, CultureInfo.InvariantCulture, out ulong entry) && entry > 0
+        && uint.TryParse(second, CultureInfo.InvariantCulture, out uint offset)
+        && new MessageId(entry, offset) is var id && $"{id}" == text ? id : null;
+
+    /// <summary>The id as users see it, for example <c>5377-29</c>.</summary>
+    public override string ToString() => $"{Entry}-{Offset}";
+}
 
 /// <summary>The result of a <see cref="Receive"/>.</summary>
 /// <param name="FirstDelivery">An index into <see cref="EngineResults.Deliveries"/>.</param>

@@ -28,7 +28,7 @@ internal sealed class Arrivals(EngineState state, RequestScope scope, Grouping g
             // The time to live is 0 and no consumer is free, so the message expires without being stored. Storing the message
             // could push the queue over its length limit, and evict an older message that has a longer time to live.
             queue.Count(Departure.Expired);
-            state.Drops.Add(queue, DropReason.Expired, origin, message, state.NowMs);
+            state.Events.OnDropped(queue, position: 0, message, origin, DropReason.Expired);
             return;
         }
 
@@ -63,6 +63,7 @@ internal sealed class Arrivals(EngineState state, RequestScope scope, Grouping g
             : Math.Min(message.Priority ?? 0, queue.Settings.MaxPriority);
         ulong position = Position.Of(priority, queue.NextSequence++);
         queue.Messages.CountNew(message);
+        state.Events.OnEnqueued(queue, position, message, delayMs: holder == Holder.Delayed ? untilMs - state.NowMs : 0);
         if (group is { } id)
         {
             queue.Messages.AddGroup(position, GroupMember.Of(id, isActive: false));

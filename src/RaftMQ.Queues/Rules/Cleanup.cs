@@ -64,7 +64,7 @@ internal sealed class Cleanup(EngineState state, RequestScope scope, QueueRemova
             else
             {
                 state.VirtualHosts.Remove(host);
-                state.Drops.Remove(host.Id);
+                state.Events.OnDeleted(host);
                 return work - 1;
             }
         }

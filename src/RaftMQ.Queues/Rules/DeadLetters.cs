@@ -124,6 +124,7 @@ internal sealed class DeadLetters(
             : new RequestResult { Refusal = Refusal.TargetFull };
         if (result.Refusal == Refusal.None)
         {
+            state.Events.On(EventKind.Moved, queue, position, message);
             arrivals.Add(target, message.Renewed(state.NowMs, hasOrigin: origin is not null), origin, GroupOf(queue, position));
         }
 
@@ -157,7 +158,7 @@ internal sealed class DeadLetters(
         }
 
         int routed = _targets.Count;
-        DeadLetterOutcome outcome = Move(queue, message, origin, GroupOf(queue, position));
+        DeadLetterOutcome outcome = Move(queue, position, message, origin);
         int copies = outcome == DeadLetterOutcome.Sent ? _targets.Count : 0;
         scope.Work += (long)(routed - copies) * state.Features.WorkOfRefusal;
         return outcome;
@@ -217,8 +218,9 @@ internal sealed class DeadLetters(
         return _isRetryCopy && _targets.Count == 0 ? DeadLetterOutcome.TargetGone : null;
     }
 
-    private DeadLetterOutcome Move(Queue queue, in Message message, Origin origin, ulong? group)
+    private DeadLetterOutcome Move(Queue queue, ulong position, in Message message, Origin origin)
     {
+        ulong? group = GroupOf(queue, position);
         long idBytes = 0;
         _refusing.Clear();
         DeadLetterOutcome? obstacle = queue.IsDelayQueue ? ChooseTargetsOfDue(message, origin, out idBytes)
@@ -246,6 +248,7 @@ internal sealed class DeadLetters(
         Message letter = message.Renewed(state.NowMs, hasOrigin: true)
             .ExpiringWithin(queue.IsDelayQueue ? message.TimeToLiveMs : null)
             .Returned(_targets.Count > 1 ? Message.Flag.Shared : Message.Flag.None);
+        state.Events.On(queue.IsDelayQueue ? EventKind.Moved : EventKind.DeadLettered, queue, position, message);
         AddCopies(accepting, letter, origin, group, isDue: queue.IsDelayQueue);
         foreach (Queue full in _fullTargets)
         {
@@ -259,7 +262,7 @@ internal sealed class DeadLetters(
         foreach (Queue full in _refusing)
         {
             full.Refused++;
-            state.Drops.Add(full, DropReason.Refused, origin, message, state.NowMs);
+            state.Events.OnDropped(full, position: 0, message, origin, DropReason.Refused);
         }
 
         return DeadLetterOutcome.Sent;

@@ -34,7 +34,7 @@ internal sealed class Dispatcher(
 
         if (queue.IsAbandoned || IsUnusedDelayQueue(queue))
         {
-            removal.Remove(queue);
+            removal.Remove(queue, EventCause.LastConsumerLeft);
         }
         else
         {
@@ -157,6 +157,7 @@ internal sealed class Dispatcher(
     {
         queue.Messages.TryGetFirstOf(ended.Id, 0, out StoredMessage stored);
         moves.Detach(queue, stored);
+        state.Events.On(EventKind.Returned, queue, stored, EventCause.ConsumerLeft);
         Message message = stored.Message.Returned(Message.Flag.ReceiptClosed | Message.Flag.Redelivered);
         moves.Fail(queue, stored.Position, message, ReturnCause.Disconnected);
     }

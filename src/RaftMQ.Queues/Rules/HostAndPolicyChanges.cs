@@ -143,6 +143,7 @@ internal sealed class HostAndPolicyChanges(EngineState state, RequestScope scope
             SettingLayers layers = queue.Layers;
             layers = isOperator ? layers with { OperatorPolicy = found } : layers with { Policy = found };
             QueueTable.Change(queue, layers, state);
+            state.Events.OnChanged(queue, found);
             scope.Change(queue);
         }
 

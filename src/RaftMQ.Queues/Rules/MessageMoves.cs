@@ -31,6 +31,8 @@ internal sealed class MessageMoves(
 
         Consumer consumer = state.Consumers.Find(stored.Holder)!;
         consumer.Held--;
+        long jobMs = consumer.HasEnded ? 0 : state.NowMs - consumer.ProgressAtMs;
+        queue.Activity.LongestJobMs = Math.Max(queue.Activity.LongestJobMs, jobMs);
         consumer.ProgressAtMs = state.NowMs;
         consumer.HoldsAlone = false;
         sharing.OnReleased(consumer);
@@ -89,6 +91,7 @@ internal sealed class MessageMoves(
         Delivery delivery = queue.DeliveryTo(holder, stored.Position, message, state.Runs.Watermark);
         queue.Count(CountersOf(delivery, consumer));
         Watch(queue, delivery);
+        state.Events.OnDelivered(queue, delivery, consumer);
         scope.Results.Add(delivery);
         return true;
     }
@@ -102,6 +105,7 @@ internal sealed class MessageMoves(
         if (delayMs > 0)
         {
             queue.Messages.AddHeld(position, message, Holder.Delayed, state.NowMs + delayMs);
+            state.Events.On(EventKind.Delayed, queue, position, message, delayMs);
         }
         else
         {
@@ -251,18 +255,18 @@ internal sealed class MessageMoves(
         return routes;
     }
 
-    /// <summary>Removes a detached message that goes nowhere, and records it in the recent drops.</summary>
+    /// <summary>Removes a detached message that goes nowhere.</summary>
     public void Drop(Queue queue, ulong position, in Message message, DropReason reason)
     {
         if (queue.IsStream && reason is DropReason.Expired or DropReason.OverLimit)
         {
+            state.Events.On(EventKind.Retired, queue, position, message);
             Remove(queue, position, message, Departure.Retention);
             return;
         }
 
-        Drop drop = state.Drops.Add(queue, reason, queue.Messages.OriginOf(position, message), message, state.NowMs);
-        drop.DeadLetter = reason != DropReason.DeadLetterLost ? null
-            : new(message.Reason, queue.Settings.DeadLetters!, deadLetters.HadRoute);
+        Origin? origin = queue.Messages.OriginOf(position, message);
+        state.Events.OnDropped(queue, position, message, origin, reason, deadLetters.HadRoute);
         Remove(queue, position, message, DepartureOf(reason, message.Reason));
     }
 
@@ -308,7 +312,7 @@ internal sealed class MessageMoves(
         (DropReason.Duplicate, _) => Departure.Duplicate,
         (DropReason.Purged, _) => Departure.Purged,
         (DropReason.Deleted or DropReason.QueueDeleted, _) => Departure.Deleted,
-        _ => throw new ArgumentOutOfRangeException(nameof(reason), "a returned or refused message never enters a queue"),
+        _ => throw new ArgumentOutOfRangeException(nameof(reason), "only a stored message leaves its queue"),
     };
 
     /// <summary>Records a delivery for the diagnosis, which finds a poison message even among many good ones.</summary>
@@ -432,6 +436,7 @@ internal sealed class MessageMoves(
     private void Park(Queue queue, ulong position, in Message message)
     {
         queue.Messages.AddHeld(position, message, Holder.Parked, long.MaxValue);
+        state.Events.On(EventKind.Parked, queue, position, message);
         grouping.Leave(queue, position);
     }
 

@@ -88,7 +88,7 @@ internal sealed class Publishing(
             CountPublish(publish).Counters.Returned++;
             EngineState.CountersOf(state.VirtualHosts.Find(publish.VirtualHost)!, _exchange).Returned++;
             state.Returned++;
-            AddDrop(publish, DropReason.Returned);
+            state.Events.OnDropped(publish, _exchange, DropReason.Returned);
         }
 
         if (refused.Refusal != Refusal.None)
@@ -192,22 +192,17 @@ internal sealed class Publishing(
     {
         var id = new MessageId(state.LastIndex, (uint)publish.Content.Offset);
         VirtualHostState host = CountPublish(publish);
+        state.Events.OnPublished(publish, isGroupedByKey: _targets.Exists(static to => to.Settings.GroupByRoutingKey));
         if (_reply is { } reply)
         {
+            state.Events.OnReplied(publish);
             scope.Results.Add(reply with { IsOfPlainPublish = scope.IsStoringPlainPublish });
             return new RequestResult { Published = new(id, QueueCount: 1) };
         }
 
         if (_targets.Count == 0)
         {
-            Drop drop = AddDrop(publish, _first is null ? DropReason.Unroutable : DropReason.Duplicate);
-            if (_first is null)
-            {
-                drop.IsRoutine = _exchange is null ? QueueName.LooksGenerated(publish.Content.RoutingKey.Span)
-                    : MessageProperties.IsTransient(publish.Content.Properties);
-                state.CountUnroutable(host, ref EngineState.CountersOf(host, _exchange), drop.IsRoutine);
-            }
-
+            CountDrop(publish, host);
             MessageId firstId = _first?.ToPublished().Id ?? id;
             return new RequestResult { Published = new(firstId, QueueCount: 0), IsDuplicate = _first is not null };
         }
@@ -279,13 +274,19 @@ internal sealed class Publishing(
         return host;
     }
 
-    /// <summary>Records the planned message in the recent drops of its exchange.</summary>
-    private Drop AddDrop(in Publish publish, DropReason reason)
+    /// <summary>Counts the planned message, which no queue gets.</summary>
+    private void CountDrop(in Publish publish, VirtualHostState host)
     {
-        var source = QueueName.OfExchange(publish.VirtualHost, _exchange?.Name ?? default);
-        Drop drop = state.Drops.Add(source, reason, publish.Content, state.LastIndex, state.NowMs);
-        drop.WantsHeaders = _exchange?.Settings.Type == ExchangeType.Headers;
-        return drop;
+        if (_first is not null)
+        {
+            state.Events.OnDropped(publish, _exchange, DropReason.Duplicate);
+            return;
+        }
+
+        bool isUnheard = _exchange is null ? QueueName.LooksGenerated(publish.Content.RoutingKey.Span)
+            : MessageProperties.IsTransient(publish.Content.Properties);
+        state.CountUnroutable(host, ref EngineState.CountersOf(host, _exchange), isUnheard);
+        state.Events.OnDropped(publish, _exchange, DropReason.Unroutable, isUnheard);
     }
 
     /// <summary>Removes the full queues from the plan, except queues that dead-letter a refused message.</summary>
@@ -307,8 +308,7 @@ internal sealed class Publishing(
             queue.Refused += full.FullQueue is null ? 0 : 1;
             if (refusesForAll || (full.FullQueue is not null && !Space.DeadLettersRefused(queue)))
             {
-                state.Drops.Add(queue.Name, DropReason.Refused, publish.Content, state.LastIndex, state.NowMs).OwningUser =
-                    queue.OwningUser;
+                state.Events.OnRefused(publish, queue);
             }
 
             if (refusesForAll)

@@ -19,8 +19,18 @@ internal sealed class Purging(
     public RequestResult Execute(in PurgeQueue purge)
     {
         Treatment treatment = purge.IncludesParked ? Treatment.PurgeWithParked : Treatment.Purge;
-        return queues.Check(purge.Queue, purge.Session) is { Refusal: not Refusal.None } refused ? refused
-            : Treat(purge.Queue, purge.QueueId, purge.Below, 0, treatment);
+        if (queues.Check(purge.Queue, purge.Session) is { Refusal: not Refusal.None } refused)
+        {
+            return refused;
+        }
+
+        RequestResult result = Treat(purge.Queue, purge.QueueId, purge.Below, 0, treatment);
+        if (result.Purged.Messages > 0)
+        {
+            state.Events.OnChanged(EventKind.Purged, state.Queues.Find(purge.Queue)!, result.Purged.Messages);
+        }
+
+        return result;
     }
 
     public RequestResult Execute(in RedriveQueue redrive)
@@ -67,6 +77,7 @@ internal sealed class Purging(
     {
         moves.Detach(queue, stored);
         queue.Messages.AddHeld(stored.Position, stored.Message, Holder.Delayed, state.NowMs);
+        state.Events.On(EventKind.Redriven, queue, stored);
         return default;
     }
 
@@ -80,6 +91,7 @@ internal sealed class Purging(
 
         moves.Detach(queue, stored);
         moves.Return(queue, stored.Position, stored.Message);
+        state.Events.On(EventKind.Redriven, queue, stored);
         return default;
     }
 
@@ -148,6 +160,7 @@ internal sealed class Purging(
         moves.Detach(queue, stored);
         if (treatment == Treatment.Redrive)
         {
+            state.Events.On(EventKind.Redriven, queue, stored);
             Message message = stored.Message.WithFailures(0);
             moves.Return(queue, stored.Position, moves.IsExpired(queue, message) ? message.PublishedAgain(state.NowMs) : message);
         }

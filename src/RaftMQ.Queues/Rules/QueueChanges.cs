@@ -23,6 +23,7 @@ internal sealed class QueueChanges(EngineState state, RequestScope scope, QueueR
             state.Queues.NextId = queue.Id + 1;
             state.Queues.Add(queue);
             queue.Host.Counters.QueuesCreated++;
+            state.Events.OnChanged(EventKind.Declared, queue);
         }
 
         if (queue is { HadConsumer: true, Settings.AutoDelete: true })
@@ -61,6 +62,11 @@ internal sealed class QueueChanges(EngineState state, RequestScope scope, QueueR
         }
 
         Queue queue = state.Queues.Find(pause.Queue)!;
+        if (queue.IsPaused != pause.IsPaused)
+        {
+            state.Events.OnChanged(pause.IsPaused ? EventKind.Paused : EventKind.Resumed, queue);
+        }
+
         queue.IsPaused = pause.IsPaused;
         scope.Change(queue);
         return new RequestResult { Declared = new(queue.Id, false) };
@@ -97,6 +103,11 @@ internal sealed class QueueChanges(EngineState state, RequestScope scope, QueueR
         if (state.CheckMemory(queue.Host, bytes, Growth.Definition) is { Refusal: not Refusal.None } tooLarge)
         {
             return tooLarge;
+        }
+
+        if (!change.IsEmpty)
+        {
+            state.Events.OnChanged(queue, change);
         }
 
         queue.UsedAtMs = change.IsEmpty ? state.NowMs : queue.UsedAtMs;

@@ -7,7 +7,7 @@ namespace RaftMQ.Queues.Rules;
 /// </summary>
 internal sealed class QueueRemoval(EngineState state, RequestScope scope, PrefetchSharing sharing)
 {
-    public void Remove(Queue queue, DropReason reason = DropReason.QueueDeleted)
+    public void Remove(Queue queue, EventCause cause = EventCause.None)
     {
         scope.Work += Work.Definition + (queue.Consumers.Count * Work.Consumer);
         foreach (ulong id in queue.Consumers.Ids())
@@ -19,14 +19,11 @@ internal sealed class QueueRemoval(EngineState state, RequestScope scope, Prefet
             if (consumer.IsSubscribed)
             {
                 scope.Results.Add(new ConsumerEnd(id, queue.Id));
+                state.Events.OnLeft(queue, consumer, EventCause.QueueDeleted);
             }
         }
 
-        if (queue.Messages.Count > 0)
-        {
-            state.Drops.AddAll(queue, reason, state.NowMs);
-        }
-
+        state.Events.OnDeleted(queue, cause);
         QueueCounters counters = queue.Counters;
         counters[Departure.Deleted] += queue.Messages.Count;
         state.Deleted = state.Deleted.Plus(counters);

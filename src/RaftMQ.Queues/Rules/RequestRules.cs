@@ -69,8 +69,9 @@ internal sealed class RequestRules
     public TimeSteps Time { get; }
 
     /// <param name="work">The steps of <see cref="Work"/> that the request took.</param>
-    public RequestResult Apply(in Request request, out long work)
+    public RequestResult Apply(in Request request, in Sender sender, out long work)
     {
+        (_state.Events.Sender, _state.Events.Request) = (sender, request.Kind);
         _scope.Begin(request.Place, request.Epoch, request.Fence);
         _scope.AllowDeadLetters(Math.Max(1, _state.Limits.DeadLetterWork));
         _state.Topology.BeginRequest();
@@ -78,6 +79,9 @@ internal sealed class RequestRules
         long topologyWork = _state.Topology.Work;
         RequestResult result = ApplyOnce(request);
         work = _scope.Work + _state.Topology.Work - topologyWork;
+
+        // The sender is a slice of the entry, and would keep all of it in memory.
+        _state.Events.Sender = default;
 
         // The last routes would keep thousands of deleted queues in memory, for which nobody pays.
         _router.DropStaleRoutes();
@@ -112,6 +116,7 @@ internal sealed class RequestRules
             _keys.Remember(request, result);
         }
 
+        _state.Events.Sender = default;
         _dispatcher.ServeChanged(_scope.EndsSessions
             ? _state.Limits.WorkPerAdvance
             : int.CreateSaturating(_state.Limits.WorkPerRequest + ((long)_state.Limits.WorkPerMessage * _scope.Messages)));

@@ -25,7 +25,7 @@ internal sealed class Runs(EngineState state, RequestScope scope, Subscribing su
         if (state.Runs.FindRun(end.Run) is { HasEnded: false } run)
         {
             state.Runs.Set(run with { HasEnded = true });
-            EndSessions(Holder.Of(end.Run, 0), Holder.Of(end.Run, uint.MaxValue));
+            EndSessions(Holder.Of(end.Run, 0), Holder.Of(end.Run, uint.MaxValue), EventCause.NodeLost);
         }
 
         return default;
@@ -35,20 +35,20 @@ internal sealed class Runs(EngineState state, RequestScope scope, Subscribing su
     {
         scope.EndsSessions = true;
         ulong session = Holder.Of(scope.Run, end.Session);
-        EndSessions(session, session);
+        EndSessions(session, session, end.HasBroken ? EventCause.ConnectionBroke : EventCause.None);
         return default;
     }
 
-    private void EndSessions(ulong first, ulong last)
+    private void EndSessions(ulong first, ulong last, EventCause cause)
     {
         foreach (Consumer consumer in state.Consumers.OfSessions(first, last))
         {
-            subscribing.End(consumer, withNode: first != last);
+            subscribing.End(consumer, cause);
         }
 
         while (state.Queues.FirstOwnedFrom(first) is { } queue && queue.Owner <= last)
         {
-            removal.Remove(queue);
+            removal.Remove(queue, EventCause.OwnerLeft);
         }
     }
 }

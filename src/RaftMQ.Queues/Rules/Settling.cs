@@ -44,6 +44,18 @@ internal sealed class Settling(EngineState state, RequestScope scope, MessageMov
             ? SettleResult.Stale : SettleResult.Done;
     }
 
+    private static (EventKind Kind, EventCause Cause) EventOf(SettleOutcome outcome) => outcome switch
+    {
+        SettleOutcome.Accept => (EventKind.Acked, EventCause.None),
+        SettleOutcome.Reject or SettleOutcome.Discard => (EventKind.Rejected, EventCause.None),
+        SettleOutcome.Fail => (EventKind.Returned, EventCause.Failed),
+        SettleOutcome.Nack => (EventKind.Returned, EventCause.Nacked),
+        SettleOutcome.Close => (EventKind.Returned, EventCause.ConsumerLeft),
+        SettleOutcome.Release => (EventKind.Returned, EventCause.Released),
+        SettleOutcome.Unseen => (EventKind.Returned, EventCause.Unsent),
+        _ => throw new ArgumentOutOfRangeException(nameof(outcome), "an extension does not end a delivery"),
+    };
+
     private SettleResult SettleOne(Queue queue, in Settle settle, Receipt receipt)
     {
         SettleResult result = Check(queue, settle, receipt, out StoredMessage stored);
@@ -82,6 +94,12 @@ internal sealed class Settling(EngineState state, RequestScope scope, MessageMov
             && (state.Consumers.Find(stored.Holder)?.AutoAck ?? stored.Message.IsRemovedAtDeadline))
         {
             queue.Count(new DeliveryCounters { AutoAccepted = 1 });
+            state.Events.On(EventKind.Acked, queue, stored, EventCause.WithoutAck);
+        }
+        else
+        {
+            (EventKind kind, EventCause cause) = EventOf(settle.Outcome);
+            state.Events.On(kind, queue, stored, cause);
         }
 
         moves.Detach(queue, stored);

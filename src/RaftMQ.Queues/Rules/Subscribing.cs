@@ -31,6 +31,7 @@ internal sealed class Subscribing(EngineState state, RequestScope scope, Message
         };
         state.Consumers.Add(consumer);
         queue.Consumers.Add(consumer);
+        state.Events.OnJoined(queue, consumer);
         if (JoinsPool(queue, subscribe))
         {
             sharing.Join(queue, consumer, subscribe.Pool, subscribe.PoolLimit);
@@ -112,11 +113,11 @@ internal sealed class Subscribing(EngineState state, RequestScope scope, Message
     }
 
     /// <summary>Ends a consumer. Its messages return when its queue is served.</summary>
-    /// <param name="withNode">Whether the consumer ends because the run of its node has ended.</param>
-    public void End(Consumer consumer, bool withNode = false)
+    /// <param name="cause"><see cref="EventCause.NodeLost"/> if the run of the consumer's node has ended.</param>
+    public void End(Consumer consumer, EventCause cause = EventCause.None)
     {
         consumer.HasEnded = true;
-        Changed(consumer, withNode);
+        Changed(consumer, cause);
     }
 
     private RequestResult Check(in Subscribe subscribe)
@@ -166,7 +167,7 @@ internal sealed class Subscribing(EngineState state, RequestScope scope, Message
         && (queue.Active is { IsExclusive: true } || (subscribe.Exclusive
             && (queue.Active is not null || queue.Settings is { Type: QueueType.Classic, SingleActiveConsumer: true })));
 
-    private void Changed(Consumer consumer, bool withNode = false)
+    private void Changed(Consumer consumer, EventCause cause = EventCause.None)
     {
         scope.Work += Work.Consumer;
         Queue queue = state.Queues.Find(consumer.Queue)!;
@@ -174,6 +175,7 @@ internal sealed class Subscribing(EngineState state, RequestScope scope, Message
         if (hasLeft)
         {
             sharing.StopWaiting(consumer);
+            state.Events.OnLeft(queue, consumer, cause);
         }
 
         if (consumer.Held == 0 && !consumer.IsSubscribed)
@@ -191,7 +193,7 @@ internal sealed class Subscribing(EngineState state, RequestScope scope, Message
             queue.Active = queue.Active == consumer ? state.Consumers.Find(queue.Consumers.First) : queue.Active;
             queue.UsedAtMs = state.NowMs;
             queue.IsAbandoned |= queue is { Active: null, Settings.AutoDelete: true }
-                && !(withNode && queue.KeptUntilMs > state.NowMs);
+                && !(cause == EventCause.NodeLost && queue.KeptUntilMs > state.NowMs);
         }
 
         scope.Change(queue);

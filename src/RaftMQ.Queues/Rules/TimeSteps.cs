@@ -101,7 +101,7 @@ internal sealed class TimeSteps(
             }
             else if (queue.UnusedAtMs <= state.NowMs)
             {
-                removal.Remove(queue, DropReason.QueueExpired);
+                removal.Remove(queue, EventCause.Unused);
                 return done + 1;
             }
             else
@@ -141,10 +141,13 @@ internal sealed class TimeSteps(
         else if (message.IsRemovedAtDeadline)
         {
             queue.Count(new DeliveryCounters { AutoAccepted = 1 });
+            state.Events.On(EventKind.Acked, queue, held, EventCause.WithoutAck);
             moves.Remove(queue, held.Position, message, Departure.Accepted);
         }
         else
         {
+            state.Events.On(EventKind.Returned, queue, held, EventCause.LeaseEnded);
+
             // The receipt stays valid: the holder may still accept the message until it is delivered again.
             moves.Fail(queue, held.Position, message.Returned(Message.Flag.Redelivered), ReturnCause.Failed);
         }

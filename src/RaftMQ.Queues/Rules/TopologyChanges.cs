@@ -36,6 +36,7 @@ internal sealed class TopologyChanges(EngineState state, RequestScope scope, Que
         Topology.NextExchange = exchange.Id + 1;
         scope.Work += state.Policies.Apply(exchange);
         Topology.Add(exchange);
+        state.Events.OnDeclared(exchange);
         if (needsDelayQueue)
         {
             AddDelayQueue(exchange);
@@ -215,6 +216,7 @@ internal sealed class TopologyChanges(EngineState state, RequestScope scope, Que
 
         Topology.NextBinding = binding.Id + 1;
         Topology.Add(binding);
+        state.Events.OnBound(binding);
         return new RequestResult { Changed = new(binding.Id, HasEffect: true) };
     }
 }

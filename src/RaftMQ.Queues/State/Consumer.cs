@@ -72,6 +72,9 @@ internal sealed class Consumer(ulong id, ulong session, ulong since, uint queue,
     /// </summary>
     public long ProgressAtMs { get; set; }
 
+    /// <summary>The recent deliveries to a consumer without acks; otherwise null. Not replicated.</summary>
+    public StrongBox<SlidingCount>? Unconfirmed { get; set; }
+
     /// <summary>The sets of <see cref="QueueConsumers"/> that contain the consumer; derived.</summary>
     public ConsumerStates States { get; set; }
 
@@ -104,6 +107,6 @@ internal sealed class Consumer(ulong id, ulong session, ulong since, uint queue,
             limit = Pool.Limit;
         }
 
-        return new(id, session, IsSubscribed, Held, limit, priority, isExclusive);
+        return new(id, session, IsSubscribed, Held, limit, priority, isExclusive) { AutoAck = AutoAck };
     }
 }

@@ -19,7 +19,8 @@ internal sealed class EngineState
         Consumers = new ConsumerTable(Memory);
         Pools = new PrefetchPoolTable(Memory, Consumers);
         RequestKeys = new KeyTable(Memory.RequestKeys, HashSeeds.Of(HashSeeds.RequestKeys, 0), Resource.IdempotencyKeys);
-        Topology = new Topology(Memory);
+        Events = new EventEmitter(this);
+        Topology = new Topology(Memory, Events);
         Policies = new PolicyTable(VirtualHosts);
     }
 
@@ -59,7 +60,7 @@ internal sealed class EngineState
     /// <inheritdoc cref="QueueEngine.Returned"/>
     public long Returned { get; set; }
 
-    public DropSample Drops { get; } = new();
+    public EventEmitter Events { get; }
 
     public QueueTable Queues { get; }
 

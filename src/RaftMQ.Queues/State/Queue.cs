@@ -145,6 +145,9 @@ internal sealed class Queue(
     /// <summary>Whether the queue ends with its client: it is exclusive, auto-delete, or transient with an expiry.</summary>
     public bool IsTemporary => owner != 0 || Settings.AutoDelete || (Settings.ExpiresUnusedMs > 0 && !Layers.Declaration.Durable);
 
+    /// <summary>Whether the queue is temporary, and no other client can use it or knows its name.</summary>
+    public bool IsOfOneClient => owner != 0 || (IsTemporary && QueueName.LooksGenerated(Name.Utf8.Span));
+
     /// <inheritdoc cref="QueueName.IsOfExchange"/>
     public bool IsDelayQueue => name.IsOfExchange;
 

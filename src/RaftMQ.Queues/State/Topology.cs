@@ -5,7 +5,7 @@ namespace RaftMQ.Queues.State;
 /// queue or exchange has more bindings, the object stays in memory, but cannot be found by name. Its bindings are then
 /// <em>dead</em>: they route nothing, and later entries remove them.
 /// </summary>
-internal sealed class Topology(EngineMemory memory)
+internal sealed class Topology(EngineMemory memory, EventEmitter events)
 {
     /// <summary>The exchanges that each virtual host has from the beginning.</summary>
     private static readonly (string Name, ExchangeType Type)[] Predefined =
@@ -138,7 +138,7 @@ internal sealed class Topology(EngineMemory memory)
         Unlink(binding);
         if (IsUnused(binding.Source))
         {
-            Remove(binding.Source);
+            Remove(binding.Source, EventCause.LastBindingRemoved);
         }
     }
 
@@ -179,7 +179,7 @@ internal sealed class Topology(EngineMemory memory)
     }
 
     /// <summary>Deletes an exchange with its bindings, and the auto-delete exchanges that lose their last binding.</summary>
-    public void Remove(Exchange exchange)
+    public void Remove(Exchange exchange, EventCause cause = EventCause.None)
     {
         var waiting = new Queue<Exchange>([exchange]);
         while (waiting.TryDequeue(out Exchange? next))
@@ -192,6 +192,7 @@ internal sealed class Topology(EngineMemory memory)
             if (!_deleted.Remove(next.Id))
             {
                 _byName.RemoveAndShrink((next.VirtualHost, next.Name));
+                events.OnDeleted(next, next == exchange ? cause : EventCause.LastBindingRemoved);
             }
 
             _exchangesByHost.Remove(next.VirtualHost, next.Id);
@@ -277,6 +278,7 @@ internal sealed class Topology(EngineMemory memory)
     /// <summary>Removes a binding, without deleting an auto-delete exchange that becomes unused.</summary>
     public void Unlink(Binding binding)
     {
+        events.OnUnbound(binding);
         _removedBytes += binding.MemoryBytes;
         _bindings.Remove(binding.Id);
         _byIdentity.RemoveAndShrink(binding.Identity);

@@ -7,4 +7,8 @@ namespace RaftMQ.Queues.Views;
 /// <param name="Priority">Consumers with a higher priority are served first.</param>
 /// <param name="IsExclusive">Whether the queue may have no other consumer.</param>
 public readonly record struct ConsumerInfo(
-    ulong Id, ulong Session, bool IsSubscribed, int Held, int Prefetch, long Priority, bool IsExclusive);
+    ulong Id, ulong Session, bool IsSubscribed, int Held, int Prefetch, long Priority, bool IsExclusive)
+{
+    /// <inheritdoc cref="Subscribe.AutoAck"/>
+    public bool AutoAck { get; init; }
+}

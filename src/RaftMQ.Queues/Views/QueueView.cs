@@ -40,6 +40,12 @@ public readonly struct QueueView
     /// <inheritdoc cref="Queue.IsTemporary"/>
     public bool IsTemporary => _queue.IsTemporary;
 
+    /// <inheritdoc cref="DeclareQueue.OwningUser"/>
+    public ulong OwningUser => _queue.OwningUser;
+
+    /// <inheritdoc cref="Queue.IsOfOneClient"/>
+    public bool IsOfOneClient => _queue.IsOfOneClient;
+
     /// <inheritdoc cref="Queue.HadConsumer"/>
     public bool HadConsumer => _queue.HadConsumer;
 
@@ -72,6 +78,10 @@ public readonly struct QueueView
             .Select(stored => (StoredMessage?)stored).FirstOrDefault();
     }
 
+    /// <summary>The latest death of the first ready message; null if that message is no dead letter.</summary>
+    public Death? DeathOfFirst() => First(MessageState.Ready) is { } first
+        && _queue.Messages.OriginOf(first.Position, first.Message) is { Deaths: [var latest, ..] } ? latest : null;
+
     /// <summary>
     /// The earliest end of a time to live among the messages just behind the head; null for none. Only the head can expire, so
     /// this time may have passed long ago.
@@ -80,19 +90,20 @@ public readonly struct QueueView
         .Min(stored => stored.Message.ExpiresMs is > 0 and var expiresMs ? expiresMs : (long?)null);
 
     /// <summary>How many messages the consumers hold that have held messages since this time, and have settled none.</summary>
-    /// <returns>Also whether each of these consumers would get a further message.</returns>
-    public (long Held, bool HaveRoom) StalledSince(long timeMs)
+    /// <returns>Also whether each of these consumers would get a further message, and when the first one stalled.</returns>
+    public (long Held, bool HaveRoom, long SinceMs) StalledSince(long timeMs)
     {
-        (long held, bool haveRoom) = (0, true);
+        (long held, bool haveRoom, long sinceMs) = (0, true, timeMs);
         foreach (ulong id in _queue.Consumers.Count == 0 || _queue.Messages.Held == 0 ? [] : _queue.Consumers.Ids())
         {
             if (_state.Consumers.Find(id) is { Held: > 0 } consumer && consumer.ProgressAtMs <= timeMs)
             {
                 (held, haveRoom) = (held + consumer.Held, haveRoom && consumer.IsFree);
+                sinceMs = Math.Min(sinceMs, consumer.ProgressAtMs);
             }
         }
 
-        return (held, haveRoom);
+        return (held, haveRoom, sinceMs);
     }
 }
 
@@ -167,6 +178,13 @@ public sealed class QueueActivity
     private const int MaxGivenUp = 20;
 
     private Streak[]? _losses;
+    private SlidingCount _arrivals;
+
+    /// <summary>The messages that the queue has got in the last five to ten minutes.</summary>
+    public SlidingCount Arrivals => _arrivals;
+
+    /// <summary>The longest time for which a consumer had messages, settled none, and then did settle one.</summary>
+    public long LongestJobMs { get; internal set; }
 
     /// <summary>The time of the last delivery; 0 for none.</summary>
     public long DeliveredAtMs { get; internal set; }
@@ -186,7 +204,9 @@ public sealed class QueueActivity
     /// <summary>The drops for one of the reasons up to <see cref="DropReason.DeadLetterLost"/>.</summary>
     public Streak LostBy(DropReason reason) => _losses?[(int)reason] ?? default;
 
-    internal void CountGivenUp(long nowMs) => GivenUp = new(Math.Min(GivenUp.CountAt(nowMs) + 1, MaxGivenUp), nowMs);
+    internal void CountArrival(long nowMs, int windowMs) => _arrivals.Add(nowMs, windowMs);
+
+    internal void CountGivenUp(long nowMs) => GivenUp = GivenUp.Plus(GivenUp.CountAt(nowMs) < MaxGivenUp ? 1 : 0, nowMs);
 
     internal void CountAccepted() => GivenUp = GivenUp with { Count = Math.Max(GivenUp.Count - 1, 0) };
 

@@ -9,14 +9,15 @@ internal sealed class Applier(ReplicaContext context, SnapshotScheduler snapshot
 {
     private readonly EngineResults _results = new();
 
-    private readonly Func<ulong, ReadOnlyMemory<byte>?> _payloadOf = index =>
-        context.Core.Log.TryGet(new LogIndex(index), out LogEntry entry) ? entry.Payload : default(ReadOnlyMemory<byte>?);
-
     /// <summary>The last entry that came from the disk at startup. Later entries were validated when they arrived.</summary>
     private readonly LogIndex _recovered = context.Core.Log.Last.Index;
     private ReadOnlyMemory<LogEntry> _loaded;
     private ReadOnlyMemory<LogEntry> _loadedNext;
     private bool _isLoading;
+    private Func<ulong, ReadOnlyMemory<byte>?>? _payloadOf;
+
+    /// <summary>The payload of the entry that is being applied.</summary>
+    private ReadOnlyMemory<byte> _payload;
 
     /// <summary>The last entry of the newest snapshot that was installed.</summary>
     private LogIndex _installed;
@@ -26,6 +27,12 @@ internal sealed class Applier(ReplicaContext context, SnapshotScheduler snapshot
 
     /// <summary>The last entry that may be applied before its commit in this turn.</summary>
     private LogIndex _earlyUpTo;
+
+    public IEntryObserver? Observer
+    {
+        get;
+        set => _results.Events = field = value;
+    }
 
     /// <summary>Whether entries can be applied without waiting for the disk.</summary>
     public bool HasWork => context.Applied.Index < Limit && (!_isLoading || _loaded.Length > 0);
@@ -60,7 +67,6 @@ internal sealed class Applier(ReplicaContext context, SnapshotScheduler snapshot
 
             if (hasResults)
             {
-                context.Machine.IdentifyDrops(_payloadOf);
                 context.LeaderEntryWork = _results.Run == 0 ? _work : context.LeaderEntryWork;
                 requests.OnApplied(entry, _results);
             }
@@ -113,7 +119,7 @@ internal sealed class Applier(ReplicaContext context, SnapshotScheduler snapshot
 
         context.Applied = entry.Position;
         bool isChecked = entry.Index > _recovered && entry.Index >= context.Core.Log.FirstInMemory;
-        hasResults = Execute(context.Machine, entry, _results, isChecked);
+        hasResults = ExecuteObserved(entry, isChecked);
         _work = Math.Max(Work.Request, hasResults ? _results.Work : 0);
         return true;
     }
@@ -202,6 +208,34 @@ internal sealed class Applier(ReplicaContext context, SnapshotScheduler snapshot
     /// entry is not in memory. In that case every node corrects the time here, in the same way.
     /// </summary>
     public static LogTime TimeFor(QueueEngine machine, LogTime stated) => new(Math.Max(stated.Milliseconds, machine.LastTimeMs));
+
+    private bool ExecuteObserved(in LogEntry entry, bool isChecked)
+    {
+        long timeMs = entry.Time.Milliseconds;
+        _payload = entry.Payload;
+        _payloadOf ??= PayloadOf;
+        Observer?.BeginEntry(new ObservedEntry(
+            context.Identity.Cluster, entry.Index.Value, timeMs, context.Machine.Calendar.DateOf(timeMs), _payloadOf));
+        try
+        {
+            return Execute(context.Machine, entry, _results, isChecked);
+        }
+        finally
+        {
+            Observer?.EndEntry();
+            _payload = default;
+        }
+    }
+
+    private ReadOnlyMemory<byte>? PayloadOf(ulong index)
+    {
+        if (index == context.Applied.Index.Value)
+        {
+            return _payload;
+        }
+
+        return context.Core.Log.TryGet(new LogIndex(index), out LogEntry entry) ? entry.Payload : default(ReadOnlyMemory<byte>?);
+    }
 
     private void CompareLimits()
     {

@@ -205,11 +205,14 @@ internal sealed class BatchWindow<TRequest>(Action<ReadOnlyMemory<byte>> send, i
     private bool TryWrite(in BatchPart<TRequest> part)
     {
         TRequest request = part.Request;
-        return request.ListCount == 0 ? _writer.TryAdd(request.Encoded.Span, request.User) : _writer.TryAddList(
-            part.Count == request.ListCount ? request.Encoded.Span
-                : RequestList.Slice(request.Encoded, request.AppliedCount, part.Count),
-            part.Count,
-            request.User);
+        if (request.ListCount == 0)
+        {
+            return _writer.TryAdd(request.Encoded.Span, request.User, request.Label);
+        }
+
+        ReadOnlySpan<byte> requests = part.Count == request.ListCount ? request.Encoded.Span
+            : RequestList.Slice(request.Encoded, request.AppliedCount, part.Count);
+        return _writer.TryAddList(requests, part.Count, request.User, request.Label);
     }
 
     private bool TryPack(long nowMs, [NotNullWhen(true)] out SentBatch<TRequest>? batch)

@@ -8,6 +8,9 @@ internal interface IBatchedRequest
     /// <summary>The user who sent the request; empty for a request of the node itself.</summary>
     string User { get; }
 
+    /// <inheritdoc cref="QueueRequest.Label"/>
+    ClientLabel? Label { get; }
+
     /// <summary>The number of requests in a <see cref="RequestList"/>; 0 for a single request.</summary>
     int ListCount { get; }
 

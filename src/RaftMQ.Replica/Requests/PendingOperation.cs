@@ -88,6 +88,8 @@ public sealed class PendingOperation(QueueRequest request) : PendingRequest<Oper
 
     string IBatchedRequest.User => request.User ?? "";
 
+    ClientLabel? IBatchedRequest.Label => request.Label;
+
     RequestClient IBatchedRequest.Client => request.Client;
 
     int IBatchedRequest.AppliedCount { get; set; }

@@ -19,6 +19,9 @@ public readonly record struct QueueRequest
             : throw new ArgumentException($"the name of a user has at most {BatchWriter.MaxUserBytes} bytes", nameof(value));
     }
 
+    /// <summary>Names the client in the events of the request; null to leave it unnamed.</summary>
+    public ClientLabel? Label { get; init; }
+
     /// <summary>The client that sends the request. The default is the operation's virtual host, without a connection.</summary>
     public RequestClient Client { get; init; }
 

@@ -120,6 +120,7 @@ internal static class Settings
             (r, v) => r with { MaxUncommittedBytes = v }),
         Budget("memoryBytes", 0, 1024 * Terabyte, b => b.MemoryBytes, (b, v) => b with { MemoryBytes = v }),
         Budget("diskBytes", 0, 1024 * Terabyte, b => b.DiskBytes, (b, v) => b with { DiskBytes = v }),
+        OfNode("budgets.journalBytes", 0, 4_096 * Megabyte, n => n.JournalBytes, (n, v) => n with { JournalBytes = v }),
     ];
 
     private static IEnumerable<Setting> HttpSettings() =>

@@ -52,7 +52,7 @@ internal sealed partial class NodeHost : IAsyncDisposable
             plan.Node, plan.WrapNetwork(_network), nodeLogger, happened => ReplicaLog.Write(nodeLogger, happened, plan.Scheme));
         _startup = new NodeStartup(plan, _logger);
         Broker = CreateBroker();
-        Monitor = new NodeMonitor(Broker)
+        Monitor = new NodeMonitor(Broker, nodeLogger)
         {
             CertificateDaysLeft = () => plan.Certificates?.DaysLeft,
             Ports = plan.Ports(),
@@ -119,12 +119,14 @@ internal sealed partial class NodeHost : IAsyncDisposable
             : StatusSocket.Open(_plan.StatusSocket, () => LocalStatus.Of(Monitor, _plan.Listeners), _logger);
     }
 
-    /// <summary>Starts the replica on a data folder. The task ends with the steps of <see cref="NodeStartup"/>.</summary>
+    /// <summary>Starts the journal, and then the replica on a data folder.</summary>
     /// <param name="stop">Gets a request to stop if a step fails.</param>
     /// <exception cref="CommandFailedException">The definitions are refused.</exception>
-    public Task StartAsync(IFileSystem files, StopSignal stop)
+    /// <returns>A task that ends with the steps of <see cref="NodeStartup"/>.</returns>
+    public async Task<Task> StartAsync(IFileSystem files, StopSignal stop)
     {
-        Node.Start(_plan.WrapFiles(files));
+        await Monitor.Journal.StartAsync(() => _plan.JournalFiles ?? new PhysicalFileSystem(_plan.JournalFolder));
+        Node.Start(_plan.WrapFiles(files), Monitor.Journal.Observer);
         Broker.Connect(Node.Rpc);
         return _startup.RunAsync(Broker, stop);
     }
@@ -146,7 +148,7 @@ internal sealed partial class NodeHost : IAsyncDisposable
         async Task StopAllAsync()
         {
             await Node.StopAsync(handOver);
-            await _network.DisposeAsync();
+            await Task.WhenAll(_network.DisposeAsync().AsTask(), Monitor.Journal.StopAsync(writesRest: true));
             await draining;
             await _listener!.StopAsync(ListenerStopTimeout);
         }
@@ -166,7 +168,7 @@ internal sealed partial class NodeHost : IAsyncDisposable
         // The node refuses requests first, so that it does not report the aborted clients to the cluster.
         _startup.Cancel();
         await Task.WhenAll(Node.KillAsync(), killed.CancelAsync());
-        await _network.DisposeAsync();
+        await Task.WhenAll(_network.DisposeAsync().AsTask(), Monitor.Journal.StopAsync(writesRest: false));
         await Task.WhenAll(_amqpListener!.StopAsync(ListenerStopTimeout), _listener!.StopAsync(ListenerStopTimeout));
     }
 
@@ -174,6 +176,7 @@ internal sealed partial class NodeHost : IAsyncDisposable
     {
         // An event stream notices its closed socket only when it writes, and a stopped node may have nothing to write.
         _connections.BeginDraining();
+        await Monitor.Journal.StopAsync(writesRest: true);
 
         // Disposed in reverse order. A failure of one part does not keep the other parts open.
         await using PeerNetwork network = _network;

@@ -47,6 +47,12 @@ internal sealed record NodePlan : NodeSettings
     /// <summary>The data folder. The node creates the folder if it is missing.</summary>
     public required string DataFolder { get; init; }
 
+    /// <summary>The journal's folder is inside the data folder, but the replica neither reads it nor backs it up.</summary>
+    public string JournalFolder => Path.Combine(DataFolder, "journal");
+
+    /// <summary>The files of a journal that is not in <see cref="JournalFolder"/>, because the node has no disk.</summary>
+    public IFileSystem? JournalFiles { get; init; }
+
     /// <summary>Whether the node also offers metrics with the names of RabbitMQ.</summary>
     public bool RabbitMqMetrics { get; init; }
 

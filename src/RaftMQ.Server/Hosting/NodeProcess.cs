@@ -23,7 +23,7 @@ internal static partial class NodeProcess
         IFileSystem files = OpenFolder(plan, logger);
         await FolderWait.UntilFreeAsync(files, logger, stop);
 
-        Task starting = host.StartAsync(files, stop);
+        Task starting = await host.StartAsync(files, stop);
         await Task.WhenAny(host.Node.Completion, stop.Requested);
         if (host.Node.Completion.IsCompleted)
         {

@@ -103,6 +103,7 @@ public sealed class ReleasedEntryTests
         new Subscribe(Jobs, Consumer: 2, Session: 3, Prefetch: 4) { Pool = 5, PoolLimit = 6 },
         new SharePrefetch(Pool: 2, Messages: 3) { Consumer = 4 },
         new OpenRun(Node: 2, Former: 3, Nonce: 4) { LostAfterMs = 10_000, MarksRedelivered = true },
+        new EndSession(Session: 2) { HasBroken = true },
     ];
 
     /// <summary>Enumerations whose numbers are stored, or sent to other nodes.</summary>

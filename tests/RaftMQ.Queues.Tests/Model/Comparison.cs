@@ -22,6 +22,7 @@ internal sealed class Comparison
     private readonly QueueEngine _unpacked = new();
     private readonly EngineInvariants _invariants = new();
     private readonly RequestInvariants _requestInvariants = new();
+    private readonly EventLedger _ledger = new();
     private readonly EngineResults _results = new();
     private readonly BatchWriter _writer = new();
     private readonly EngineResults _otherResults = new();
@@ -69,7 +70,9 @@ internal sealed class Comparison
         var entry = new CommittedEntry(++_index, NowMs, HistoryStep.Pack(_writer, step.Requests, step.Run, (ulong)number));
         RequestResult? repetition = step.Requests is [var first, ..] ? _engine.ResultOfRepetition(first) : null;
         _invariants.BeforeEntry(_engine);
+        _results.Events = _ledger;
         _engine.Apply(entry, _results);
+        _ledger.ShouldAgreeWith(_engine);
         _invariants.AfterEntry(_engine, entry.Payload, _results, _engine);
         ModelResults expected = Model.Apply(entry, _results);
         HasKeyCollision = _results.Requests.Zip(expected.Requests)

@@ -1,3 +1,4 @@
+using RaftMQ.Queues.Entries;
 using RaftMQ.Replica.Batches;
 using RaftMQ.Replica.Requests;
 
@@ -11,6 +12,8 @@ internal sealed class TestRequest(string name, byte[] encoded) : IBatchedRequest
     public ReadOnlyMemory<byte> Encoded => encoded;
 
     public string User { get; init; } = "";
+
+    public ClientLabel? Label => null;
 
     public RequestClient Client => default;
 

@@ -105,7 +105,6 @@ internal sealed class MeasuredEngine
         var entry = new CommittedEntry(Engine.LastIndex + 1, ++_nowMs, payload) { IsChecked = Batch.TryRead(payload, out _) };
         TimeSpan before = Environment.CpuUsage.TotalTime;
         Engine.Apply(entry, _results);
-        Engine.IdentifyDrops(index => _log.GetValueOrDefault(index));
         ProcessorTime += Environment.CpuUsage.TotalTime - before;
         CountedSteps += _results.Work;
         Deliveries.AddRange(_results.Deliveries);

@@ -4,9 +4,9 @@ using RabbitMQ.Client;
 using RaftMQ.Broker.Security;
 using RaftMQ.Integration.Tests.Http.Management.Statistics;
 using RaftMQ.Monitoring.Diagnosis;
+using RaftMQ.Monitoring.Journal;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Limits;
-using RaftMQ.Queues.Messages;
 using RaftMQ.Queues.Properties;
 using RaftMQ.Testing.Http;
 
@@ -45,7 +45,7 @@ public sealed class DropTests
     }
 
     [Fact]
-    public async Task A_typo_in_a_routing_key_is_counted_sampled_and_reported_by_every_node()
+    public async Task A_typo_in_a_routing_key_is_counted_listed_and_reported_by_every_node()
     {
         await using WatchedCluster cluster = await WatchedCluster.StartAsync();
         IChannel channel = await OpenShopAsync(cluster);
@@ -69,15 +69,16 @@ public sealed class DropTests
     }
 
     [Theory]
-    [InlineData("", "ordrs", DeliveryModes.Persistent, "unroutable")]
-    [InlineData("amq.direct", "orders", DeliveryModes.Persistent, "unroutable")]
-    [InlineData("amq.headers", "", DeliveryModes.Persistent, "unroutable")]
-    [InlineData("shop", "order.creatd", DeliveryModes.Transient, "unroutable")]
-    [InlineData("amq.fanout", "", DeliveryModes.Persistent, "no-subscriber")]
-    [InlineData("amq.topic", "task.sent", DeliveryModes.Transient, "no-subscriber")]
-    [InlineData("", "ordrs", DeliveryModes.Transient, "unroutable")]
-    [InlineData("", "4b1f0c2e-7d3a-3f11-9c55-0a1b2c3d4e5f", DeliveryModes.Transient, "no-subscriber")]
-    [InlineData("", "amq.gen-gone", DeliveryModes.Persistent, "no-subscriber")]
+    [InlineData("", "ordrs", DeliveryModes.Persistent, "unroutable warning")]
+    [InlineData("amq.direct", "orders", DeliveryModes.Persistent, "unroutable notice")]
+    [InlineData("amq.headers", "", DeliveryModes.Persistent, "unroutable notice")]
+    [InlineData("shop", "order.creatd", DeliveryModes.Transient, "unroutable warning")]
+    [InlineData("shop", "user.joined", DeliveryModes.Persistent, "unroutable notice")]
+    [InlineData("amq.fanout", "", DeliveryModes.Persistent, "no-subscriber normal")]
+    [InlineData("amq.topic", "task.sent", DeliveryModes.Transient, "no-subscriber normal")]
+    [InlineData("", "ordrs", DeliveryModes.Transient, "unroutable warning")]
+    [InlineData("", "4b1f0c2e-7d3a-3f11-9c55-0a1b2c3d4e5f", DeliveryModes.Transient, "no-subscriber normal")]
+    [InlineData("", "amq.gen-gone", DeliveryModes.Persistent, "no-subscriber normal")]
     public async Task Events_and_late_replies_that_nobody_waits_for_are_no_warning(
         string exchange, string key, DeliveryModes mode, string state)
     {
@@ -92,9 +93,10 @@ public sealed class DropTests
         await channel.BasicPublishAsync(exchange, key, false, properties, new byte[1], Token);
 
         string path = $"/v1/exchanges/{(exchange == "" ? "amq.default" : exchange)}";
-        (await service.Get(path)).Json.GetProperty("findings").EnumerateArray().ShouldHaveSingleItem().Show("state")
+        (await service.Get(path)).Json.GetProperty("findings").EnumerateArray().ShouldHaveSingleItem().Show("state", "severity")
             .ShouldBe(state);
-        (await service.Get("/v1/overview")).Json.GetProperty("problems").GetArrayLength().ShouldBe(state == "unroutable" ? 1 : 0);
+        (await service.Get("/v1/overview")).Json.GetProperty("problems").GetArrayLength()
+            .ShouldBe(state == "unroutable warning" ? 1 : 0);
         await service.Put($"{path}/muted/unroutable");
         (await service.Get(path)).Json.Show("muted").ShouldBe("""["unroutable"]""");
         (await service.Get("/metrics")).Body.ShouldContain("{state=\"unroutable\",severity=\"warning\"} 0");
@@ -149,7 +151,7 @@ public sealed class DropTests
     [InlineData("[1,2]", "[1,3]", 0, "wants a = an array, and the message has this header with different contents")]
     [InlineData("""{"b":1}""", """{"b":2}""", 0, "wants a = a table, and the message has this header with different contents")]
     [InlineData("1", "1.0", 0, "wants a = 1, and the message has this value with the AMQP type d instead of l")]
-    [InlineData("1", "2", Drop.MaxHeaderBytes, "a node remembers only headers of up to 512 bytes")]
+    [InlineData("1", "2", JournalEvent.MaxHeaderBytes, "a node remembers only headers of up to 512 bytes")]
     public async Task The_hint_compares_headers_as_the_router_does(string wanted, string sent, int padding, string hint)
     {
         await using Service service = await Service.StartAsync(new EngineLimits());
@@ -204,9 +206,9 @@ public sealed class DropTests
         await PublishAsync(channel, "", own, 1);
         await channel.QueuePurgeAsync(own, Token);
 
-        (await node.As("anna").Get("/v1/drops")).Body.ShouldBe("""{"drops":[],"hidden":1}""");
+        (await node.As("anna").Get("/v1/drops")).Json.Show("drops", "hidden").ShouldBe("[] 1");
         (await node.As("anna").Get("/v1/drops?vhost=other")).Status.ShouldBe(403);
-        (await node.As("admin").Get("/v1/drops?vhost=other")).Body.ShouldBe("""{"drops":[],"hidden":0}""");
+        (await node.As("admin").Get("/v1/drops?vhost=other")).Json.Show("drops", "hidden").ShouldBe("[] 0");
     }
 
     private static async Task<IChannel> OpenShopAsync(WatchedCluster cluster) =>

@@ -1,10 +1,12 @@
 using System.Reflection;
 using System.Text.Json;
+using System.Text.RegularExpressions;
 using RaftMQ.Contracts;
 using RaftMQ.Integration.Tests.Http.Management.Statistics;
 using RaftMQ.Monitoring.Diagnosis;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Limits;
+using RaftMQ.Queues.Messages;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Replica.Requests;
 using RaftMQ.Testing.Http;
@@ -15,6 +17,8 @@ namespace RaftMQ.Integration.Tests.Monitoring.Diagnosis;
 public sealed class RuleTableTests : IAsyncLifetime
 {
     private const string Jobs = "/v1/queues/jobs";
+
+    private static readonly QueueName Name = QueueName.Of("jobs");
 
     private Service _service = null!;
 
@@ -31,9 +35,11 @@ public sealed class RuleTableTests : IAsyncLifetime
 
         // The bits are in the log and in snapshots.
         string.Join(' ', RuleTable.Alarming.Select(rule => $"{rule.Bit}:{rule.State}")).ShouldBe(
-            "0:paused 1:losing 2:no-dead-letter-route 3:full 4:failing 18:expiry-blocked 5:stalled-consumer 6:at-prefetch "
-            + "7:no-consumer 8:blocked-group 9:growing 10:parked 11:no-retention 12:reader-overtaken 13:unacked "
-            + "14:unroutable 17:no-subscriber 15:exchange-overdue 16:exchange-deleted");
+            "0:paused 1:losing 19:unconfirmed 20:deleted 21:unbound 22:dead-letters 2:no-dead-letter-route 3:full 4:failing "
+            + "18:expiry-blocked 5:stalled-consumer 6:at-prefetch 7:no-consumer 8:blocked-group 9:growing 10:parked 23:purged "
+            + "11:no-retention 12:reader-overtaken 13:unacked 14:unroutable 17:no-subscriber 15:exchange-overdue "
+            + "16:exchange-deleted");
+        RuleTable.Alarming.ShouldAllBe(rule => rule.Title != null);
     }
 
     [Theory]
@@ -176,17 +182,123 @@ public sealed class RuleTableTests : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData(3, "notice")]
-    [InlineData(2, "warning")]
-    public async Task A_stalled_consumer_is_only_a_notice_while_it_has_room_for_more(int prefetch, string severity)
+    [InlineData(1, 1_000, "warning")]
+    [InlineData(3, 1_000, "notice")]
+    [InlineData(1, 480_000, "notice")]
+    [InlineData(1, null, "notice")]
+    public async Task A_stalled_consumer_is_a_warning_only_if_it_was_fast_before_and_others_wait(
+        int prefetch, int? firstJobMs, string severity)
     {
-        await FillAsync("{}", 2);
-        var subscribe = new Subscribe(QueueName.Of("jobs"), Consumer: 1, Session: 1, prefetch);
-        await _service.Node.SubmitAsync(QueueRequest.Of(subscribe), CancellationToken.None);
+        await FillAsync("{}", 3);
+        uint queue = (await SubmitAsync(new Subscribe(Name, Consumer: 1, Session: 1, prefetch))).Reply.Subscribed.QueueId;
+        if (firstJobMs is { } ms)
+        {
+            await _service.SkipTimeAsync(ms);
+            ulong first = (await _service.Node.ReadAsync(state => state.Messages(Name).First().Position, default)).Value;
+            await SubmitAsync(new Settle(queue, SettleOutcome.Accept, ReceiptList.Of([new Receipt(first, DeliveryCount: 1)])));
+        }
 
         await _service.SkipTimeAsync(300_000);
 
-        (await FindingsAsync()).ShouldHaveSingleItem().ShouldStartWith($"stalled-consumer {severity} 2 messages are unacked");
+        (await FindingsAsync()).ShouldHaveSingleItem().ShouldStartWith($"stalled-consumer {severity} ");
+    }
+
+    [Theory]
+    [InlineData(true, true, "unconfirmed warning 3 messages were delivered without ack to ")]
+    [InlineData(true, false, "no-consumer notice")]
+    [InlineData(false, true, "no-consumer warning nobody is receiving, with 3 messages ready; .* its connection broke$")]
+    [InlineData(false, false, "no-consumer notice")]
+    public async Task A_consumer_that_is_gone_is_a_warning_only_if_its_connection_broke(bool autoAck, bool breaks, string finding)
+    {
+        await FillAsync("{}", 3);
+        await SubmitAsync(new Subscribe(Name, Consumer: 1, Session: 1, Prefetch: 9) { AutoAck = autoAck });
+        (await _service.Get($"{Jobs}/consumers")).Json.GetProperty("consumers")[0].Show("autoAck", "prefetch")
+            .ShouldBe(autoAck ? "True 0" : "False 9");
+
+        await SubmitAsync(new EndSession(1) { HasBroken = breaks });
+        await _service.SkipTimeAsync(60_000);
+
+        (await FindingsAsync())[0].ShouldMatch($"^{finding}");
+    }
+
+    [Fact]
+    public async Task A_batch_that_waits_for_its_worker_is_no_warning_and_a_consumer_in_another_virtual_host_is_named()
+    {
+        await FillAsync("{}", 1_000);
+        await PublishAsync(200);
+        await _service.Cluster.CreateHostAsync("staging");
+        await _service.Put($"{Jobs}?vhost=staging");
+        uint staging = _service.Node.Status.VirtualHosts.Single(host => host.Id != 0).Id;
+        await SubmitAsync(new Subscribe(Name with { VirtualHost = staging }, Consumer: 1, Session: 1, Prefetch: 1));
+
+        await _service.SkipTimeAsync(3_600_000);
+
+        (await FindingsAsync()).ShouldHaveSingleItem().ShouldMatch("^no-consumer notice .* host \"staging\" has a consumer$");
+    }
+
+    [Theory]
+    [InlineData(9, false, null)]
+    [InlineData(10, true, null)]
+    [InlineData(10, false, "^unbound jobs: the queue got .*/s until the binding a from amq.topic to jobs was removed")]
+    public async Task A_removed_binding_is_a_warning_if_its_busy_queue_falls_silent(int messages, bool rebinds, string? warning)
+    {
+        await _service.Put(Jobs);
+        await BindAsync("a");
+        await PublishAsync(messages);
+        await UnbindAsync("a");
+        await (rebinds ? BindAsync("b") : Task.CompletedTask);
+
+        await _service.SkipTimeAsync(60_000);
+
+        string[] warnings = await WarningsAsync();
+        warnings.Length.ShouldBe(warning is null ? 0 : 1);
+        warnings.ShouldAllBe(text => Regex.IsMatch(text, warning!));
+    }
+
+    [Theory]
+    [InlineData("order.eu.paid", "warning 1 message was dropped, because the binding order.# from amq.topic to jobs was removed")]
+    [InlineData("user.joined", "notice 1 message was dropped, because no binding matched")]
+    public async Task A_message_without_a_route_is_a_warning_if_its_key_has_had_a_binding(string key, string finding)
+    {
+        await _service.Put(Jobs);
+        await BindAsync("order.#");
+        await UnbindAsync("order.#");
+
+        await _service.Post("/v1/exchanges/amq.topic/messages", $$"""{"body":"m","routingKey":"{{key}}","mustRoute":false}""");
+
+        (await _service.Get("/v1/exchanges/amq.topic")).Json.GetProperty("findings")[0].Show("severity", "text")
+            .ShouldStartWith(finding);
+    }
+
+    [Theory]
+    [InlineData(9, "notices")]
+    [InlineData(10, "problems")]
+    public async Task A_queue_that_has_deleted_itself_with_its_messages_is_reported_also_after_a_restart(int count, string list)
+    {
+        await FillAsync("""{"autoDelete":true}""", count);
+        await SubmitAsync(new Subscribe(Name, Consumer: 1, Session: 1, Prefetch: 1));
+        await SubmitAsync(new Cancel(Consumer: 1, ReturnHeld: true));
+        long deletedMs = (await _service.Get("/v1/drops")).Json.GetProperty("drops")[0].GetProperty("timeMs").GetInt64();
+        await _service.Monitor.Journal.StopAsync(writesRest: true);
+
+        await _service.Cluster.Embedded.Nodes[0].RestartAsync();
+
+        (await _service.Get("/v1/overview")).Json.GetProperty(list).EnumerateArray().ShouldHaveSingleItem()
+            .Show("code", "queue", "sinceMs", "cause")
+            .ShouldStartWith($"deleted jobs {deletedMs} the queue was deleted with {count}");
+    }
+
+    [Theory]
+    [InlineData(true, "dead-letters warning 1 dead letter waits, and nobody is receiving; the first came from jobs, where a con")]
+    [InlineData(false, "no-consumer notice")]
+    public async Task A_rejected_message_that_waits_is_a_warning_and_a_delayed_job_is_not(bool isRejected, string finding)
+    {
+        await _service.Put("/v1/queues/next");
+        await FillAsync("""{"deadLetterQueue":"next","timeToLiveMs":60000}""", 1);
+
+        await (isRejected ? SettleAsync("reject", 1) : _service.SkipTimeAsync(60_001));
+
+        (await FindingsAsync("next")).ShouldHaveSingleItem().ShouldStartWith(finding);
     }
 
     [Theory]
@@ -203,7 +315,7 @@ public sealed class RuleTableTests : IAsyncLifetime
             await SettleAsync("accept", accepted);
         }
 
-        (await FindingsAsync())[0].StartsWith("failing warning the consumers", StringComparison.Ordinal).ShouldBe(isFailing);
+        (await FindingsAsync())[0].StartsWith("failing notice the consumers", StringComparison.Ordinal).ShouldBe(isFailing);
     }
 
     [Theory]
@@ -293,7 +405,7 @@ public sealed class RuleTableTests : IAsyncLifetime
     [InlineData("""{"maxMessages":5,"maxBytes":2}""", "raftmq queue set jobs --max-bytes N")]
     [InlineData("""{"maxBytes":2}""", "raftmq queue set jobs --max-bytes N")]
     [InlineData("""{"type":"quorum","singleActiveConsumer":true}""", "raftmq queue set jobs --single-active-consumer false")]
-    [InlineData("{}", "raftmq receive jobs")]
+    [InlineData("{}", "raftmq peek jobs")]
     public async Task The_advice_names_the_command_that_helps(string settings, string command)
     {
         await FillAsync(settings, 2);
@@ -390,6 +502,15 @@ public sealed class RuleTableTests : IAsyncLifetime
         JsonElement queues = (await _service.Get($"/v1/queues?sort={sort}&order=desc")).Json.GetProperty("queues");
         string.Join(' ', queues.EnumerateArray().Select(queue => queue.Show("queue"))).ShouldBe(expected);
     }
+
+    private ValueTask<OperationResult> SubmitAsync<T>(T operation)
+        where T : IOperation => _service.Node.SubmitAsync(QueueRequest.Of(operation), CancellationToken.None);
+
+    private async Task BindAsync(string key) =>
+        await SubmitAsync(new Bind(0, Utf8Text.Of("amq.topic"), Utf8Text.Of("jobs"), Utf8Text.Of(key)));
+
+    private async Task UnbindAsync(string key) =>
+        await SubmitAsync(new Bind(0, Utf8Text.Of("amq.topic"), Utf8Text.Of("jobs"), Utf8Text.Of(key)) { Removes = true });
 
     private async Task FillAsync(string settings, int count)
     {

@@ -1,18 +1,23 @@
 using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Events;
 using RaftMQ.Queues.Messages;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Settings;
-using RaftMQ.Queues.State;
 using RaftMQ.Queues.Views;
 
-namespace RaftMQ.Queues.Tests.State;
+namespace RaftMQ.Queues.Tests.Events;
 
-/// <summary>The books and the recent drops name the reason for each message that has left.</summary>
-public sealed class DropSampleTests
+/// <summary>The books and the events name the reason for each message that has left.</summary>
+public sealed class EventEmitterTests : IEventSink
 {
     private static readonly QueueSettings Plain = new();
 
     private readonly TestEngine _test = new();
+    private readonly List<QueueEvent> _events = [];
+
+    public EventEmitterTests() => _test.Results.Events = this;
+
+    private IEnumerable<QueueEvent> Dropped => _events.Where(each => each.Kind == EventKind.Dropped);
 
     [Fact]
     public void Each_way_to_leave_a_queue_has_its_own_line_in_the_books()
@@ -48,9 +53,10 @@ public sealed class DropSampleTests
         _test.Wait(11);
 
         Books("a").ShouldBe("6 = 0 + Expired 3, OverLimit 1, Rejected 2");
-        Drop drop = _test.Engine.DropsOf(0).ShouldHaveSingleItem();
-        (drop.Reason, drop.Count, drop.LastMs - drop.FirstMs).ShouldBe((DropReason.DeadLetterLost, 6, 11));
-        drop.DeadLetter.ShouldBe(new(DeathReason.Expired, DeadLetterTarget.Queue(target), hadRoute));
+        Drops().ShouldBe(["a DeadLetterLost 6"]);
+        Dropped.Select(drop => (drop.Cause, $"{drop.Target}", drop.HadRoute)).Distinct().ShouldBe(
+            from cause in (EventCause[])[EventCause.QueueFull, EventCause.Rejected, EventCause.Expired]
+            select (cause, target, hadRoute));
     }
 
     [Fact]
@@ -85,16 +91,60 @@ public sealed class DropSampleTests
         Drops().ShouldBe(["full Refused 2"]);
     }
 
-    [Fact]
-    public void The_drops_of_temporary_queues_do_not_push_out_those_of_a_lasting_queue()
+    [Theory]
+    [InlineData("sms", 0, false)]
+    [InlineData("sms", 1, true)]
+    [InlineData("amq.gen-1", 0, true)]
+    public void Only_the_loss_of_a_private_queue_is_routine(string name, uint owner, bool isRoutine)
     {
-        for (int i = 0; i <= DropSample.MaxOfHost; i++)
-        {
-            _test.Declare($"q{i}", Plain with { MaxMessages = 0, AutoDelete = i > 0 });
-            Publish($"q{i}", 1);
-        }
+        _test.Declare(name, Plain with { AutoDelete = true }, owner);
+        Publish(name, 3);
+        _test.Subscribe(name, consumer: 1, prefetch: 1);
 
-        Drops()[^2..].ShouldBe(["q2 OverLimit 1", "q0 OverLimit 1"]);
+        _test.Do(new Cancel(Consumer: 1, ReturnHeld: true));
+
+        QueueEvent loss = Dropped.ShouldHaveSingleItem();
+        (loss.Count, loss.Cause, loss.IsRoutine).ShouldBe((3, EventCause.LastConsumerLeft, isRoutine));
+    }
+
+    [Theory]
+    [InlineData(true, true, 1_000, 1)]
+    [InlineData(true, true, 300_000, 0)]
+    [InlineData(true, false, 1_000, 0)]
+    [InlineData(false, true, 1_000, 0)]
+    public void Deliveries_without_ack_are_a_loss_if_the_connection_breaks_soon(
+        bool autoAck, bool breaks, int afterMs, int losses)
+    {
+        _test.Declare("a");
+        _test.Do(new Subscribe(QueueName.Of("a"), Consumer: 1, Session: 1, Prefetch: 9) { AutoAck = autoAck });
+        Publish("a", 3);
+        _test.Wait(afterMs);
+
+        _test.Do(new EndSession(1) { HasBroken = breaks });
+
+        Drops().ShouldBe(Enumerable.Repeat("a Unconfirmed 3", losses));
+    }
+
+    [Fact]
+    public void An_event_names_the_sender_of_its_own_request_and_nobody_for_what_the_queue_does_by_itself()
+    {
+        _test.Declare("a");
+        _test.Subscribe("a", consumer: 1, prefetch: 9);
+        var batch = new BatchWriter();
+        byte[] publish = Request.Encode(TestEngine.Message("a", "m"));
+        batch.TryAdd(publish, "shop", new ClientLabel("checkout", "10.0.3.7"));
+        batch.TryAdd(publish, "shop", new ClientLabel(new string('ä', 200), "10.0.3.8"));
+        batch.TryAdd(publish, "admin");
+        _events.Clear();
+
+        _test.Apply(batch.Complete(_test.Run, number: 3));
+
+        _events.Select(each => $"{each.Kind} {each.Sender.User} {each.Sender.Client} {each.Sender.Address}".TrimEnd()).ShouldBe(
+        [
+            "Published shop checkout 10.0.3.7", "Enqueued", "Delivered",
+            $"Published shop {new string('ä', 48)}… 10.0.3.8", "Enqueued", "Delivered",
+            "Published admin", "Enqueued", "Delivered",
+        ]);
     }
 
     [Fact]
@@ -109,66 +159,6 @@ public sealed class DropSampleTests
 
         (counters.Published, counters.Routed, counters.Unroutable, counters.Returned).ShouldBe((8, 4, 3, 1));
         Drops().ShouldBe([" Returned 1", " Unroutable 3"]);
-    }
-
-    [Fact]
-    public void Changing_routing_keys_do_not_push_out_the_drops_of_another_source()
-    {
-        _test.Declare("a", Plain with { MaxMessages = 0 });
-        Publish("a", 1);
-
-        _test.DoTogether([.. Enumerable.Range(0, 500).Select(i => Request.Encode(TestEngine.Message($"key{i}", "m")))]);
-
-        _test.Engine.DropsOf(0).Select(drop => $"{drop.RoutingKey}")
-            .ShouldBe([.. Enumerable.Range(1, DropSample.MaxOfSource).Select(i => $"key{500 - i}"), "a"]);
-    }
-
-    [Fact]
-    public void The_sample_is_bounded_and_a_flood_replaces_only_entries_of_its_own_virtual_host()
-    {
-        var sample = new DropSample();
-        Add(host: 1, sources: 3);
-        Add(host: 2, sources: 1_000);
-        (sample.Of(1).Count(), sample.Of(2).Count()).ShouldBe((3, DropSample.MaxOfHost));
-
-        for (uint host = 3; host <= 500; host++)
-        {
-            Add(host, sources: 100);
-        }
-
-        sample.Of(1).Count().ShouldBe(3);
-        Enumerable.Range(1, 500).Sum(host => sample.Of((uint)host).Count()).ShouldBeLessThanOrEqualTo(DropSample.MaxEntries);
-
-        for (uint host = 501; host <= DropSample.MaxEntries + 1; host++)
-        {
-            Add(host, sources: 2);
-        }
-
-        sample.Of(1).ShouldHaveSingleItem();
-
-        void Add(uint host, int sources)
-        {
-            for (int i = 0; i < sources; i++)
-            {
-                sample.Add(QueueName.Of($"q{i}", host), DropReason.Refused, default(MessageContent), entry: 1, nowMs: 1);
-            }
-        }
-    }
-
-    [Fact]
-    public void A_drop_like_the_one_before_allocates_nothing()
-    {
-        var sample = new DropSample();
-        (QueueName source, var content) = (QueueName.Of("a"), MessageContent.For(QueueName.Of("key"), new byte[9]));
-        sample.Add(source, DropReason.Unroutable, content, entry: 1, nowMs: 1);
-        long before = GC.GetAllocatedBytesForCurrentThread();
-
-        for (int i = 0; i < 1_000; i++)
-        {
-            sample.Add(source, DropReason.Unroutable, content, entry: 1, nowMs: 1);
-        }
-
-        (GC.GetAllocatedBytesForCurrentThread() - before).ShouldBe(0);
     }
 
     [Theory]
@@ -190,6 +180,8 @@ public sealed class DropSampleTests
         (isExchange ? restored.ViewOf(0, Utf8Text.Of(name)).Muted : restored.ViewOf(subject)!.Value.Muted).ShouldBe(0b1_0010u);
         restored.StateHash.ShouldNotBe(before);
     }
+
+    void IEventSink.Record(in QueueEvent happened) => _events.Add(happened);
 
     private void Publish(string queue, int count)
     {
@@ -219,5 +211,11 @@ public sealed class DropSampleTests
         return $"{counts.Counters.Published} = {counts.Total} + {string.Join(", ", left)}";
     }
 
-    private string[] Drops() => [.. _test.Engine.DropsOf(0).Select(drop => $"{drop.Source} {drop.Reason} {drop.Count}")];
+    /// <summary>The sum for each queue and reason, the latest first.</summary>
+    private string[] Drops() =>
+    [
+        .. from drop in Dropped.Reverse()
+           group drop.Count by $"{drop.Subject} {drop.Reason}" into same
+           select $"{same.Key} {same.Sum()}",
+    ];
 }

@@ -1,0 +1,99 @@
+namespace RaftMQ.Monitoring.Diagnosis;
+
+/// <summary>The state of a node during one read on the replica's thread, which may have several <see cref="Steps"/>.</summary>
+/// <param name="logTimeMs">The current log time, if known. The engine's clock stands still while the cluster is idle.</param>
+internal sealed class Observation(QueueEngine engine, long? logTimeMs, HistoryView history, StreamGaps gaps, RecentEvents recent)
+{
+    /// <summary>Bounds the search for a similar name: about 3,000 ordinary routing keys.</summary>
+    private const int MaxChoiceBytes = 64 * 1024;
+
+    /// <summary>A pattern is compared after its wildcards were filled with the words of a key, so it counts as long.</summary>
+    private const int BytesPerPattern = 255;
+
+    private const int BytesPerName = 4;
+
+    private const int MaxComparedHosts = 32;
+
+    private readonly Dictionary<QueueName, Utf8Text[]> _choices = [];
+    private Dictionary<uint, long>? _skipped;
+
+    /// <summary>How many more names may be compared to find typos. The next observation examines the remaining drops.</summary>
+    private int _comparisonsLeft = 2_000;
+
+    public QueueEngine Engine => engine;
+
+    public HistoryView History => history;
+
+    public long NowMs => Math.Max(logTimeMs ?? 0, engine.LastTimeMs);
+
+    /// <summary>See <see cref="StreamGaps"/>.</summary>
+    public long SkippedIn(uint stream) => (_skipped ??= gaps.Recent().ToDictionary()).GetValueOrDefault(stream);
+
+    /// <inheritdoc cref="RecentEvents.Of"/>
+    public JournalEvent[] RecentOf(QueueName subject) => recent.Of(subject, engine.Calendar.DateOf(NowMs));
+
+    /// <summary>The losses of the queues that were deleted lately.</summary>
+    public IEnumerable<JournalEvent> RecentDeletions() => recent.All(engine.Calendar.DateOf(NowMs)).Where(each => each.What is
+    {
+        Kind: EventKind.Dropped, Reason: DropReason.QueueDeleted or DropReason.QueueExpired, Message.Entry: 0,
+        Subject.IsOfExchange: false,
+    });
+
+    /// <summary>Whether a queue or an exchange seems to be meant to drop a message.</summary>
+    public bool IsIntended(JournalEvent drop) => drop.What.Subject switch
+    {
+        { IsOfExchange: true } name => new Facts(this, engine.ViewOf(name.VirtualHost, new(name.Utf8))).IsIntended(drop),
+        var name when engine.ViewOf(name) is { } queue => new Facts(this, queue).IsIntended(drop),
+        _ => drop.What.IsRoutine,
+    };
+
+    /// <inheritdoc cref="RouteHint.IsNearMiss"/>
+    public bool IsNearMiss(JournalEvent drop)
+    {
+        if (drop.IsNearMiss is null && _comparisonsLeft > 0 && HintFor(drop) is { } hint)
+        {
+            _comparisonsLeft -= hint.Comparisons;
+            drop.IsNearMiss = hint.IsNearMiss;
+        }
+
+        return drop.IsNearMiss == true;
+    }
+
+    /// <summary>Another virtual host in which a queue of the same name has a consumer; null for none.</summary>
+    public VirtualHostInfo? HostWithConsumerOf(QueueName queue) => engine.VirtualHosts().Take(MaxComparedHosts).FirstOrDefault(
+        host => host.Id != queue.VirtualHost && engine.CountsOf(queue with { VirtualHost = host.Id })?.Consumers > 0);
+
+    /// <summary>Why a drop had no route; null if it had another cause, or stands for several routing keys.</summary>
+    public RouteHint? HintFor(JournalEvent drop) => drop.What switch
+    {
+        { Message.Entry: 0 } => null,
+        { Reason: DropReason.DeadLetterLost, HadRoute: false } what =>
+            HintFor(what.Subject.VirtualHost, new(what.Exchange, what.Target)),
+        { Reason: DropReason.Unroutable or DropReason.Returned } what =>
+            HintFor(what.Subject.VirtualHost, new(new(what.Subject.Utf8), what.RoutingKey), drop),
+        _ => null,
+    };
+
+    public RouteHint HintFor(uint virtualHost, DeadLetterTarget route, JournalEvent? drop = null)
+    {
+        ExchangeView exchange = engine.ViewOf(virtualHost, route.Exchange);
+
+        // All missing exchanges of a virtual host have the same choices.
+        QueueName key = exchange.Exists ? exchange.Name : new(default, virtualHost);
+        if (!_choices.TryGetValue(key, out Utf8Text[]? choices))
+        {
+            long bytes = 0;
+            choices = [.. exchange.Choices.TakeWhile(each => (bytes += CostOf(each.Bytes.Span)) <= MaxChoiceBytes)];
+            _choices.Add(key, choices);
+        }
+
+        return new RouteHint($"{route.Exchange}", exchange.Exists ? exchange.Type : null, $"{route.RoutingKey}", choices)
+        {
+            Headers = drop is { HasLargeHeaders: false } ? drop.Headers : null,
+            HasLargeHeaders = drop?.HasLargeHeaders ?? false,
+        };
+    }
+
+    private static int CostOf(ReadOnlySpan<byte> choice) =>
+        Math.Max(choice.ContainsAny("*#"u8) ? BytesPerPattern : 0, BytesPerName + choice.Length);
+}

@@ -1,0 +1,271 @@
+using System.Diagnostics.CodeAnalysis;
+using Microsoft.Extensions.Logging;
+
+namespace RaftMQ.Monitoring.Journal;
+
+/// <summary>
+/// The journal of one node: what has happened to messages, queues and exchanges (docs/decisions/0079). It is local, derived from
+/// the log, and bounded. One thread does all its work on the disk, both writes and searches, so that a slow or damaged journal
+/// delays nothing else. Thread-safe.
+/// </summary>
+[SuppressMessage("Design", "CA1001", Justification = "A token source without a timer holds no resource.")]
+public sealed partial class EventJournal
+{
+    /// <summary>The journal leaves this much of the disk to the node, besides the space for two snapshots.</summary>
+    private const long ReservedBytes = 128L * 1024 * 1024;
+
+    private const long MaxPendingBytes = 32L * 1024 * 1024;
+
+    private static readonly TimeSpan WriteInterval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan SearchTimeout = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan CommitPoll = TimeSpan.FromMilliseconds(2);
+
+    /// <summary>How long the start and the stop of a node wait for the journal's disk.</summary>
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(1);
+
+    private readonly IQueueService _node;
+    private readonly NodeOptions _options;
+    private readonly ILogger _logger;
+    private readonly JournalIntake _intake;
+    private readonly ConcurrentQueue<Action<JournalFolder>> _searches = [];
+    private readonly TaskCompletionSource _opened = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly CancellationTokenSource _stopped = new();
+    private readonly FairSemaphore _turns = new(permits: 1, permitsOfUser: 1);
+    private readonly object _wakeUp = new();
+    private bool _isWoken;
+    private bool _isStarted;
+    private volatile Stop _stop;
+    private long _lastWarning;
+
+    internal EventJournal(IQueueService node, NodeOptions options, ILogger logger)
+    {
+        (_node, _options, _logger) = (node, options, logger);
+        long pendingBytes = IsOff ? 0 : Math.Min(options.Replica.Heap.Bytes / 32, MaxPendingBytes);
+        _intake = new JournalIntake(pendingBytes, Wake, OnInternalError);
+    }
+
+    private enum Stop
+    {
+        None,
+        AfterWriting,
+        AtOnce,
+    }
+
+    /// <summary>The replica must get this observer before it applies an entry.</summary>
+    public IEntryObserver Observer => _intake;
+
+    internal bool IsOff => _options.JournalBytes == 0;
+
+    /// <inheritdoc cref="RecentEvents"/>
+    internal RecentEvents Recent => _intake.Recent;
+
+    /// <summary>Starts the thread. Call this before the replica starts, and await it, or the journal begins with a gap.</summary>
+    /// <param name="openFolder">Returns the journal's own folder. It may throw the errors of a disk.</param>
+    /// <returns>A task that ends when the journal is open, or after a second.</returns>
+    public Task StartAsync(Func<IFileSystem> openFolder)
+    {
+        _isStarted = true;
+        new Thread(() => Run(openFolder)) { IsBackground = true, Name = "raftmq-journal" }.Start();
+        return Task.WhenAny(_opened.Task, Task.Delay(Patience, _node.StatusClock));
+    }
+
+    /// <summary>Ends the thread, and waits at most a second for that. Call this after the replica has ended.</summary>
+    /// <param name="writesRest">False to lose the events that are still in memory, as a crash does.</param>
+    public Task StopAsync(bool writesRest)
+    {
+        _stop = writesRest && _stop != Stop.AtOnce ? Stop.AfterWriting : Stop.AtOnce;
+        Wake();
+        return _isStarted ? Task.WhenAny(_ended.Task, Task.Delay(Patience, _node.StatusClock)) : Task.CompletedTask;
+    }
+
+    internal PublisherRate[] PublishersOf(uint virtualHost) => _intake.PublishersOf(virtualHost, _node.Status.LogTimeMs);
+
+    /// <summary>
+    /// Runs a search on the journal's thread. It sees the events of all entries that were applied before. Users take turns, and
+    /// searches get at most half of the thread's time.
+    /// </summary>
+    /// <exception cref="ProblemException">The journal has ended, or does not respond.</exception>
+    internal async Task<T> SearchAsync<T>(string user, Func<JournalFolder, T> search, CancellationToken cancellation)
+    {
+        using var timeout = new CancellationTokenSource(SearchTimeout, _node.StatusClock);
+        using var abandoned = CancellationTokenSource.CreateLinkedTokenSource(cancellation, timeout.Token, _stopped.Token);
+        var result = new TaskCompletionSource<T>(TaskCreationOptions.RunContinuationsAsynchronously);
+        try
+        {
+            IDisposable turn = await _turns.TakeAsync(user, abandoned.Token);
+            _searches.Enqueue(folder =>
+            {
+                long began = TimeProvider.System.GetTimestamp();
+                result.SetResult(search(folder));
+                _ = LeaveAfterAsync(turn, TimeProvider.System.GetElapsedTime(began));
+            });
+            Wake();
+            return await result.Task.WaitAsync(abandoned.Token);
+        }
+        catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
+        {
+            string state = timeout.IsCancellationRequested ? "does not respond, perhaps because of its disk" : "has stopped";
+            throw new ProblemException(Problem.Of(Reason.NotReady, $"the journal of this node {state}", "ask another node"));
+        }
+    }
+
+    private static async Task LeaveAfterAsync(IDisposable turn, TimeSpan rest)
+    {
+        await Task.Delay(rest < WriteInterval ? rest : WriteInterval, TimeProvider.System);
+        turn.Dispose();
+    }
+
+    private void Run(Func<IFileSystem> openFolder)
+    {
+        try
+        {
+            IFileSystem files = openFolder();
+            var folder = new JournalFolder(files, OnDiskFailure);
+            Open(folder);
+            long saved = TimeProvider.System.GetTimestamp();
+            for (bool isLast = false; !isLast;)
+            {
+                isLast = WaitForWork() != Stop.None;
+                int searches = _searches.Count;
+                if (!TryWrite(files, folder))
+                {
+                    break;
+                }
+
+                if (isLast || TimeProvider.System.GetElapsedTime(saved) >= WriteInterval)
+                {
+                    folder.Save();
+                    saved = TimeProvider.System.GetTimestamp();
+                }
+
+                for (; searches > 0 && _searches.TryDequeue(out Action<JournalFolder>? search); searches--)
+                {
+                    search(folder);
+                }
+            }
+        }
+        catch (Exception error)
+        {
+            OnInternalError(error);
+        }
+        finally
+        {
+            _opened.TrySetResult();
+            _stopped.Cancel();
+            _ended.SetResult();
+        }
+    }
+
+    private void Open(JournalFolder folder)
+    {
+        folder.Load();
+        foreach (uint virtualHost in folder.VirtualHosts)
+        {
+            IEnumerable<JournalEvent> rare = folder.ReadAll(virtualHost, JournalSection.Losses)
+                .Concat(folder.ReadAll(virtualHost, JournalSection.Changes));
+            foreach (JournalEvent happened in rare.OrderBy(each => each.Order))
+            {
+                Recent.Add(happened);
+            }
+        }
+
+        _intake.Open(folder.Position);
+        _opened.SetResult();
+    }
+
+    /// <summary>A single node applies entries before their commit. Their events wait, because a crash may lose them.</summary>
+    /// <returns>False if the node has stopped without the commit.</returns>
+    private bool TryWrite(IFileSystem files, JournalFolder folder)
+    {
+        PendingEvents pending = _intake.Take();
+        while (pending.Position != folder.Position && _node.Status is var status
+            && status.CommitIndex.Value < pending.Position.Entry && status.Cluster.Value == pending.Position.Cluster)
+        {
+            if (_stop != Stop.None)
+            {
+                return false;
+            }
+
+            Thread.Sleep(CommitPoll);
+        }
+
+        // Until the node has applied an entry, the folder may belong to another process.
+        if (_stop != Stop.AtOnce && (pending.Position != folder.Position || _node.Status.AppliedIndex.Value > 0))
+        {
+            folder.Write(pending, LimitBytes(files));
+        }
+
+        return _stop != Stop.AtOnce;
+    }
+
+    /// <summary>The journal takes at most half of the space that the node can spare. So it gives way first.</summary>
+    private long LimitBytes(IFileSystem files)
+    {
+        NodeStatus status = _node.Status;
+        long spareBytes = Math.Min(FreeBytesOf(files), (_options.DiskBudgetBytes ?? long.MaxValue) - status.Gauges.FolderBytes)
+            - ReservedBytes - (2 * status.Gauges.MemoryBytes);
+        return status.AcceptsPublishes ? Math.Clamp(spareBytes / 2, 0, _options.JournalBytes) : 0;
+    }
+
+    private long FreeBytesOf(IFileSystem files)
+    {
+        try
+        {
+            return files.FreeBytes;
+        }
+        catch (IOException failure)
+        {
+            OnDiskFailure(failure);
+            return 0;
+        }
+    }
+
+    private Stop WaitForWork()
+    {
+        lock (_wakeUp)
+        {
+            if (!_isWoken)
+            {
+                Monitor.Wait(_wakeUp, WriteInterval);
+            }
+
+            _isWoken = false;
+            return _stop;
+        }
+    }
+
+    private void Wake()
+    {
+        lock (_wakeUp)
+        {
+            _isWoken = true;
+            Monitor.Pulse(_wakeUp);
+        }
+    }
+
+    private void OnDiskFailure(Exception failure)
+    {
+        if (_lastWarning == 0 || TimeProvider.System.GetElapsedTime(_lastWarning) >= TimeSpan.FromMinutes(10))
+        {
+            _lastWarning = TimeProvider.System.GetTimestamp();
+            LogDiskFailure(_logger, failure.Message);
+        }
+    }
+
+    private void OnInternalError(Exception error)
+    {
+        LogStopped(_logger, error);
+        _stop = Stop.AtOnce;
+    }
+
+    [LoggerMessage(
+        Level = LogLevel.Warning, EventName = "JournalDiskFailed",
+        Message = "the journal cannot use its files, so traces will have gaps; no message is affected: {Why}")]
+    private static partial void LogDiskFailure(ILogger logger, string why);
+
+    [LoggerMessage(
+        Level = LogLevel.Error, EventName = "JournalStopped",
+        Message = "the journal has stopped, so this node has no traces until its next start; no message is affected")]
+    private static partial void LogStopped(ILogger logger, Exception error);
+}

@@ -1,0 +1,254 @@
+namespace RaftMQ.Queues.Events;
+
+/// <summary>
+/// Turns what the rules do into <see cref="QueueEvent"/>s. It also keeps the counts that only events and diagnoses need. Nothing
+/// here is replicated, and no rule reads it.
+/// </summary>
+internal sealed class EventEmitter(EngineState state)
+{
+    /// <summary>The window of the recent arrivals of a queue, and of the recent deliveries to a consumer without acks.</summary>
+    private const int WindowMs = 5 * 60_000;
+
+    /// <summary>Null if nobody wants the events.</summary>
+    public IEventSink? Sink { get; set; }
+
+    /// <summary>The sender of the current request. Empty while the queues are served after the request.</summary>
+    public Sender Sender { get; set; }
+
+    /// <summary>The kind of the current request.</summary>
+    public OperationKind Request { get; set; }
+
+    /// <summary>Called before the message is stored or dropped.</summary>
+    public void OnPublished(in Publish publish, bool isGroupedByKey)
+    {
+        if (Sink is not null)
+        {
+            QueueEvent published = Of(EventKind.Published, publish);
+            published.IsGroupedByKey = isGroupedByKey;
+            published.IsRoutine = publish.Content.Exchange.IsEmpty && QueueName.LooksGenerated(publish.Content.RoutingKey.Span);
+            Sink.Record(published);
+        }
+    }
+
+    public void OnReplied(in Publish publish) => Sink?.Record(Of(EventKind.Replied, publish));
+
+    /// <summary>A message that is being published reaches no queue.</summary>
+    public void OnDropped(in Publish publish, Exchange? exchange, DropReason reason, bool isRoutine = false) =>
+        Sink?.Record(Of(EventKind.Dropped, publish) with
+        {
+            Reason = reason,
+            Count = 1,
+            IsRoutine = isRoutine,
+            HasHeadersRoute = exchange?.Settings.Type == ExchangeType.Headers,
+        });
+
+    /// <summary>A full queue refuses a message that is being published.</summary>
+    public void OnRefused(in Publish publish, Queue queue) => Sink?.Record(Of(EventKind.Dropped, publish) with
+    {
+        Subject = queue.Name,
+        OwningUser = queue.OwningUser,
+        IsRoutine = queue.IsOfOneClient,
+        Reason = DropReason.Refused,
+        Count = 1,
+    });
+
+    public void OnEnqueued(Queue queue, ulong position, in Message message, long delayMs)
+    {
+        queue.Activity.CountArrival(state.NowMs, WindowMs);
+        Sink?.Record(Of(EventKind.Enqueued, queue, position, message) with { DurationMs = delayMs });
+    }
+
+    /// <param name="consumer">Null for a receive request without a consumer.</param>
+    public void OnDelivered(Queue queue, in Delivery delivery, Consumer? consumer)
+    {
+        if (consumer is { AutoAck: true, IsSubscribed: true })
+        {
+            (consumer.Unconfirmed ??= new()).Value.Add(state.NowMs, WindowMs);
+        }
+
+        Sink?.Record(Of(EventKind.Delivered, queue, delivery.Position, delivery.Message) with
+        {
+            Consumer = delivery.Holder,
+            Count = delivery.Message.DeliveryCount,
+            Cause = consumer?.AutoAck ?? delivery.Message.IsRemovedAtDeadline ? EventCause.WithoutAck : EventCause.None,
+        });
+    }
+
+    /// <summary>Any other step of a stored message.</summary>
+    public void On(EventKind kind, Queue queue, in StoredMessage stored, EventCause cause = EventCause.None) =>
+        Sink?.Record(Of(kind, queue, stored.Position, stored.Message) with { Cause = cause, Consumer = stored.Holder });
+
+    /// <summary>Any other step of a detached message.</summary>
+    public void On(EventKind kind, Queue queue, ulong position, in Message message, long delayMs = 0) =>
+        Sink?.Record(Of(kind, queue, position, message) with
+        {
+            Cause = kind is EventKind.DeadLettered or EventKind.Parked && !queue.IsDelayQueue ? CauseOf(message.Reason) : default,
+            DurationMs = delayMs,
+        });
+
+    /// <summary>A queue drops a message. Also counts it in the queue's <see cref="QueueActivity"/>.</summary>
+    /// <param name="position">0 if the queue has not stored the message.</param>
+    /// <param name="hadRoute">See <see cref="QueueEvent.HadRoute"/>.</param>
+    public void OnDropped(
+        Queue queue, ulong position, in Message message, Origin? origin, DropReason reason, bool hadRoute = false)
+    {
+        queue.Activity.Count(reason, state.NowMs);
+        if (Sink is null)
+        {
+            return;
+        }
+
+        QueueEvent dropped = Of(EventKind.Dropped, queue, position, message) with
+        {
+            Reason = reason,
+            Count = 1,
+            BodyBytes = message.BodyLength,
+            RoutingKey = origin?.RoutingKey ?? new(queue.Name.Utf8),
+            IsRoutine = queue.IsOfOneClient,
+            Sender = reason is DropReason.Rejected or DropReason.Purged or DropReason.Deleted ? Sender : default,
+        };
+        if (reason == DropReason.DeadLetterLost)
+        {
+            dropped.Cause = CauseOf(message.Reason);
+            dropped.Exchange = queue.Settings.DeadLetters!.Exchange;
+            dropped.Target = queue.Settings.DeadLetters.RoutingKey ?? dropped.RoutingKey;
+            dropped.HadRoute = hadRoute;
+        }
+
+        Sink.Record(dropped);
+    }
+
+    /// <summary>A queue is declared, paused, resumed or purged.</summary>
+    public void OnChanged(EventKind kind, Queue queue, long count = 0) => Sink?.Record(Of(kind, queue) with { Count = count });
+
+    public void OnChanged(Queue queue, in ChangeQueue change) =>
+        Sink?.Record(Of(EventKind.Changed, queue) with { Settings = Utf8Text.Of(change.Description) });
+
+    /// <param name="policy">The policy that applies now; null for none.</param>
+    public void OnChanged(Queue queue, Policy? policy) =>
+        Sink?.Record(Of(EventKind.Changed, queue) with { Cause = EventCause.Policy, Settings = policy?.Name ?? default });
+
+    /// <summary>Called while the queue still has its messages.</summary>
+    public void OnDeleted(Queue queue, EventCause cause)
+    {
+        QueueEvent deleted = Of(EventKind.Deleted, queue) with { Cause = cause, Count = queue.Messages.Count };
+        if (deleted.Count > 0)
+        {
+            DropReason reason = cause == EventCause.Unused ? DropReason.QueueExpired : DropReason.QueueDeleted;
+            Sink?.Record(deleted with { Kind = EventKind.Dropped, Reason = reason });
+        }
+
+        if (!queue.IsDelayQueue)
+        {
+            Sink?.Record(deleted);
+        }
+    }
+
+    public void OnJoined(Queue queue, Consumer consumer) => Sink?.Record(Of(EventKind.ConsumerJoined, queue) with
+    {
+        Consumer = consumer.Id,
+        Cause = consumer.AutoAck ? EventCause.WithoutAck : EventCause.None,
+    });
+
+    public void OnLeft(Queue queue, Consumer consumer, EventCause cause)
+    {
+        QueueEvent left = Of(EventKind.ConsumerLeft, queue) with { Consumer = consumer.Id, Cause = cause };
+        left.Sender = cause == EventCause.QueueDeleted ? default : Sender;
+        if (cause is EventCause.ConnectionBroke or EventCause.NodeLost
+            && consumer.Unconfirmed?.Value is { } sent && sent.CountAt(state.NowMs, WindowMs) is > 0 and var count)
+        {
+            Sink?.Record(left with
+            {
+                Kind = EventKind.Dropped,
+                Reason = DropReason.Unconfirmed,
+                Count = count,
+                DurationMs = state.NowMs - sent.FirstMs,
+            });
+        }
+
+        Sink?.Record(left);
+    }
+
+    public void OnDeclared(Exchange exchange) => Sink?.Record(Of(EventKind.Declared, exchange));
+
+    public void OnDeleted(Exchange exchange, EventCause cause) =>
+        Sink?.Record(Of(EventKind.Deleted, exchange) with { Cause = cause });
+
+    public void OnBound(Binding binding) => RecordAtBothEnds(binding, Of(EventKind.Bound, binding.Source));
+
+    public void OnUnbound(Binding binding)
+    {
+        SlidingCount arrivals = binding.Queue?.Activity.Arrivals ?? default;
+        RecordAtBothEnds(binding, Of(EventKind.Unbound, binding.Source) with
+        {
+            Cause = binding switch
+            {
+                { Source.IsDeleted: true } => EventCause.ExchangeDeleted,
+                { IsDead: false } when Request == OperationKind.Bind => EventCause.None,
+                _ => EventCause.TargetDeleted,
+            },
+            Count = arrivals.CountAt(state.NowMs, WindowMs),
+            DurationMs = state.NowMs - arrivals.FirstMs,
+        });
+    }
+
+    public void OnDeleted(VirtualHostState host) =>
+        Sink?.Record(new QueueEvent(EventKind.VirtualHostDeleted, new QueueName(default, host.Id)));
+
+#pragma warning disable CS8524 // Only named values come here. Without a default, a missing value is a compiler error.
+    private static EventCause CauseOf(DeathReason reason) => reason switch
+    {
+        DeathReason.Expired => EventCause.Expired,
+        DeathReason.Rejected => EventCause.Rejected,
+        DeathReason.Failures => EventCause.TooManyFailures,
+        DeathReason.QueueFull => EventCause.QueueFull,
+    };
+#pragma warning restore CS8524
+
+    /// <summary>The private queues of clients come and go all the time, so the history of an exchange leaves them out.</summary>
+    private void RecordAtBothEnds(Binding binding, QueueEvent happened)
+    {
+        happened.Exchange = binding.Source.Name;
+        happened.Target = binding.TargetName;
+        happened.RoutingKey = binding.RoutingKey;
+        happened.IsRoutine = binding.Queue?.IsOfOneClient == true;
+        if (!happened.IsRoutine)
+        {
+            Sink?.Record(happened);
+        }
+
+        happened.Subject = binding.Queue?.Name ?? binding.Exchange!.DelayQueue;
+        happened.QueueId = binding.Queue?.Id ?? 0;
+        Sink?.Record(happened);
+    }
+
+    private QueueEvent Of(EventKind kind, in Publish publish) =>
+        new(kind, QueueName.OfExchange(publish.VirtualHost, new(publish.Content.Exchange)))
+        {
+            Sender = Sender,
+            Message = new MessageId(state.LastIndex, (uint)publish.Content.Offset),
+            Length = (uint)publish.Content.EncodedBytes,
+            BodyBytes = (uint)publish.Content.Body.Length,
+            RoutingKey = new Utf8Text(publish.Content.RoutingKey),
+        };
+
+    private QueueEvent Of(EventKind kind, Queue queue, ulong position, in Message message) => new(kind, queue.Name)
+    {
+        Sender = kind is EventKind.Enqueued or EventKind.DeadLettered or EventKind.Parked or EventKind.Delayed ? default : Sender,
+        QueueId = queue.Id,
+        OwningUser = queue.OwningUser,
+        Message = new MessageId(message.Entry, message.Offset),
+        Length = message.Length,
+        Position = position,
+    };
+
+    private QueueEvent Of(EventKind kind, Queue queue) => new(kind, queue.Name)
+    {
+        Sender = Sender,
+        QueueId = queue.Id,
+        OwningUser = queue.OwningUser,
+        IsRoutine = queue.IsOfOneClient,
+    };
+
+    private QueueEvent Of(EventKind kind, Exchange exchange) => new(kind, exchange.DelayQueue) { Sender = Sender };
+}
