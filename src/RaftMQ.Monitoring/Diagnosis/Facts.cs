@@ -6,6 +6,9 @@ namespace RaftMQ.Monitoring.Diagnosis;
 /// </summary>
 internal readonly struct Facts
 {
+    /// <summary>From this many messages on, the past of a queue shows what is usual for it.</summary>
+    public const int SteadyCount = 10;
+
     /// <summary>"Now" means within this time, which is also the shortest window of a rate.</summary>
     private const int LatelyMs = 5_000;
 
@@ -14,9 +17,6 @@ internal readonly struct Facts
 
     /// <summary>The same for a queue that nobody has ever consumed from.</summary>
     private const int FewNewestUnread = 100;
-
-    /// <summary>A queue has had steady traffic if it got this many messages in the last five to ten minutes.</summary>
-    private const int SteadyCount = 10;
 
     /// <summary>The number of routing keys, and of removed bindings, that the diagnosis of one exchange examines.</summary>
     private const int MaxCompared = 8;

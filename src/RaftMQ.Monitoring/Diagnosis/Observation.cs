@@ -60,8 +60,9 @@ internal sealed class Observation(QueueEngine engine, long? logTimeMs, HistoryVi
     }
 
     /// <summary>Another virtual host in which a queue of the same name has a consumer; null for none.</summary>
-    public VirtualHostInfo? HostWithConsumerOf(QueueName queue) => engine.VirtualHosts().Take(MaxComparedHosts).FirstOrDefault(
-        host => host.Id != queue.VirtualHost && engine.CountsOf(queue with { VirtualHost = host.Id })?.Consumers > 0);
+    public VirtualHostInfo? HostWithConsumerOf(QueueName queue) => engine.VirtualHosts().Take(MaxComparedHosts)
+        .Where(host => host.Id != queue.VirtualHost && engine.CountsOf(queue with { VirtualHost = host.Id })?.Consumers > 0)
+        .Select(host => (VirtualHostInfo?)host).FirstOrDefault();
 
     /// <summary>Why a drop had no route; null if it had another cause, or stands for several routing keys.</summary>
     public RouteHint? HintFor(JournalEvent drop) => drop.What switch

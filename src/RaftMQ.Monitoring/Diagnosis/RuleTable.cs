@@ -408,7 +408,10 @@ internal static class RuleTable
     private static Severity? Failing(in Facts q) => q.Repeated?.Attempts >= TooManyAttempts ? Warning
         : If(Math.Max(q.Repeated?.Attempts ?? 0, q.GivenUp) >= QueueActivity.ManyAttempts, Notice);
 
-    /// <summary>The length alone proves nothing, because a nightly batch collects messages all day.</summary>
+    /// <summary>
+    /// The length alone proves nothing, because a nightly batch collects messages all day. A warning needs a change: a consumer
+    /// has crashed, or messages wait twice as long as any message before.
+    /// </summary>
     private static Severity? NoConsumer(in Facts q)
     {
         if (q is not { Counts: { Ready: > 0, Consumers: 0 }, Queue.IsPaused: false, IsDelivering: false }
@@ -417,7 +420,10 @@ internal static class RuleTable
             return null;
         }
 
-        bool isAtRisk = q.WillExpire || q.Latest(EventKind.ConsumerLeft) is not null;
+        bool isAtRisk = q.WillExpire
+            || q.Latest(EventKind.ConsumerLeft)?.What.Cause is EventCause.ConnectionBroke or EventCause.NodeLost
+            || (q.Counts.Delivered >= Facts.SteadyCount
+                && q.AgeOfFirstMs(MessageState.Ready) >= Math.Max(UnreadMs, 2 * q.Queue.Activity.LongestWaitMs));
         return isAtRisk && q.Counts.Held == 0 && q.NowMs - q.Queue.UsedAtMs >= UnreadMs ? Warning : Notice;
     }
 

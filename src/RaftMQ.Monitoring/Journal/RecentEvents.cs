@@ -38,8 +38,7 @@ internal sealed class RecentEvents
         Host host = CollectionsMarshal.GetValueRefOrAddDefault(_hosts, added.What.Subject.VirtualHost, out _) ??= new();
         List<JournalEvent> ofSubject = host.BySubject.GetValueOrDefault(added.What.Subject) ?? [];
         host.Count -= ofSubject.RemoveAll(earlier => Supersedes(added, earlier));
-        if (added.What is { Kind: EventKind.Dropped or EventKind.Purged or EventKind.Unbound }
-            or { Kind: EventKind.ConsumerLeft, Cause: EventCause.ConnectionBroke or EventCause.NodeLost })
+        if (added.What.Kind is EventKind.Dropped or EventKind.Purged or EventKind.Unbound or EventKind.ConsumerLeft)
         {
             ofSubject.Add(added);
             host.BySubject[added.What.Subject] = ofSubject;

@@ -320,6 +320,8 @@ internal sealed class MessageMoves(
     {
         (QueueActivity activity, Message message) = (queue.Activity, delivery.Message);
         activity.DeliveredAtMs = state.NowMs;
+        long waitMs = message.DeliveryCount == 1 ? state.NowMs - message.PublishedMs : 0;
+        activity.LongestWaitMs = Math.Max(activity.LongestWaitMs, waitMs);
         int rounds = delivery.Origin?.RejectionsBy(new(queue.Name.Utf8)) ?? 0;
         if ((long)message.DeliveryCount + rounds < QueueActivity.ManyAttempts)
         {

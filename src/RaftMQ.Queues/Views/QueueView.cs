@@ -183,6 +183,9 @@ public sealed class QueueActivity
     /// <summary>The messages that the queue has got in the last five to ten minutes.</summary>
     public SlidingCount Arrivals => _arrivals;
 
+    /// <summary>The longest time between the publish and the first delivery of a message.</summary>
+    public long LongestWaitMs { get; internal set; }
+
     /// <summary>The longest time for which a consumer had messages, settled none, and then did settle one.</summary>
     public long LongestJobMs { get; internal set; }
 

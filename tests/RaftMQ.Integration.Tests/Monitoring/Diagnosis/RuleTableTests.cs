@@ -221,6 +221,23 @@ public sealed class RuleTableTests : IAsyncLifetime
         (await FindingsAsync())[0].ShouldMatch($"^{finding}");
     }
 
+    [Theory]
+    [InlineData(1_000, 59_000, "notice")]
+    [InlineData(1_000, 60_000, "warning")]
+    [InlineData(86_400_000, 90_000_000, "notice")]
+    [InlineData(86_400_000, 172_800_000, "warning")]
+    public async Task Messages_that_wait_much_longer_than_usual_are_a_warning(int usualMs, int waitedMs, string severity)
+    {
+        await FillAsync("{}", 10);
+        await _service.SkipTimeAsync(usualMs);
+        await SettleAsync("accept", 10);
+        await PublishAsync(1);
+
+        await _service.SkipTimeAsync(waitedMs);
+
+        (await FindingsAsync()).ShouldHaveSingleItem().ShouldStartWith($"no-consumer {severity}");
+    }
+
     [Fact]
     public async Task A_batch_that_waits_for_its_worker_is_no_warning_and_a_consumer_in_another_virtual_host_is_named()
     {

@@ -85,7 +85,10 @@ public sealed class GroupAndStreamStatusTests : IAsyncLifetime
         await FillAsync("log", """{"stream":true,"maxMessages":1000}""", 1_000);
         await _service.SkipTimeAsync(60_000);
 
-        (await ProblemsAsync()).Select(problem => problem.Text).ShouldBe(
+        Overview overview = (await _service.Get("/v1/overview")).Json.Deserialize(OverviewJson.Default.Overview)!;
+
+        overview.Problems.Concat(overview.Notices).Where(each => each.Node is null && each.Code != "blocked-group")
+            .Select(problem => problem.Text).ShouldBe(
         [
             "jobs: the queue is full with 1,000 messages, and refuses new ones",
             "jobs: nobody is receiving, with 1,000 messages ready",

@@ -140,10 +140,10 @@ public sealed class OverviewTests
     public async Task Full_parked_and_unread_queues_are_reported_the_worst_first()
     {
         await using Service service = await Service.StartAsync(new EngineLimits());
-        await FillAsync(service, "unread", 1_000);
-        await FillAsync(service, "small", 999);
+        await AbandonAsync(service, "unread");
+        await FillAsync(service, "batch", 1_000);
         await service.SkipTimeAsync(60_000);
-        await FillAsync(service, "new", 1_000);
+        await AbandonAsync(service, "new");
         await service.Put("/v1/queues/it's%20full", """{"maxMessages":0}""");
         for (int i = 1; i <= 7; i++)
         {
@@ -199,7 +199,8 @@ public sealed class OverviewTests
         await AcceptFirstAsync(service, QueueName.Of("slow"));
         await service.SkipTimeAsync(1_000);
 
-        OverviewProblem problem = (await GetAsync(service)).Problems.Where(each => each.Node is null).ShouldHaveSingleItem();
+        OverviewProblem problem =
+            (await GetAsync(service)).Notices.Where(each => each.Code == "stalled-consumer").ShouldHaveSingleItem();
 
         (problem.Code, problem.Text).ShouldBe(
             ("stalled-consumer",
@@ -211,9 +212,10 @@ public sealed class OverviewTests
     public async Task Queues_are_reported_although_an_idle_cluster_appends_no_entries()
     {
         await using Service service = await Service.StartAsync(new EngineLimits());
-        await FillAsync(service, "unread", 1_000);
-        await FillAsync(service, "hung", 1);
+        await AbandonAsync(service, "unread");
+        await FillAsync(service, "hung", 3);
         await SubmitAsync(service, new Subscribe(QueueName.Of("hung"), Consumer: 1, Session: 1, Prefetch: 1));
+        await AcceptFirstAsync(service, QueueName.Of("hung"));
 
         service.Node.Status = service.Node.Status with { LogTimeOffsetMs = service.Node.Status.LogTimeOffsetMs + 300_000 };
 
@@ -323,6 +325,14 @@ public sealed class OverviewTests
         await service.Put($"/v1/queues/{queue}{query}");
         string messages = JsonSerializer.Serialize(new { messages = Enumerable.Repeat(new { body = "m" }, count) });
         (await service.Post($"/v1/queues/{queue}/messages{query}", messages)).Status.ShouldBe(200);
+    }
+
+    /// <summary>Leaves a message in a queue whose only consumer has crashed.</summary>
+    private static async Task AbandonAsync(Service service, string queue)
+    {
+        await FillAsync(service, queue, 1);
+        await SubmitAsync(service, new Subscribe(QueueName.Of(queue), Consumer: 9, Session: 9, Prefetch: 1));
+        await SubmitAsync(service, new EndSession(9) { HasBroken = true });
     }
 
     private static async Task ParkAsync(Service service, string queue, int count, string query = "")
