@@ -25,7 +25,9 @@ internal sealed class DevScreen(TextWriter output, bool isTerminal)
             text.AppendLine($"  {node.Node,-4}  {(node.Role == "Leader" ? Green(role) : role)}  {http}  {amqp}");
         }
 
-        text.AppendLine().AppendLine("  Any node accepts any request. Try:").AppendLine();
+        string invitation = NodeView.AreReady(nodes) ? "Any node accepts any request. Try:"
+            : Yellow("The cluster is still starting. Wait for the line \"all nodes are ready\" below, and then try:");
+        text.AppendLine().AppendLine($"  {invitation}").AppendLine();
         text.AppendLine($"  curl -X PUT {url}/v1/queues/orders");
         text.AppendLine($"  curl --json '{{\"body\": \"hello\"}}' {url}/v1/queues/orders/messages");
         text.AppendLine($"  curl -X POST {url}/v1/queues/orders/receive").AppendLine();
@@ -57,6 +59,9 @@ internal sealed class DevScreen(TextWriter output, bool isTerminal)
     }
 
     public void NewLeader(int node, ulong term) => Event($"node {node}", Green($"leader of term {term}"));
+
+    /// <summary>Follows a table that was shown while the cluster was still starting.</summary>
+    public void Ready() => Event("cluster", Green("all nodes are ready"));
 
     public void NoLeader() => Event("cluster", Yellow("no leader yet; the logs of the nodes say why"));
 

@@ -11,6 +11,13 @@ internal sealed record NodeView(int Node, string Role, ulong Term)
 
     private static readonly HttpClient Http = new() { Timeout = TimeSpan.FromSeconds(1) };
 
+    /// <summary>Whether a node leads, or hides its role.</summary>
+    public static bool MayHaveLeader(IEnumerable<NodeView> nodes) => nodes.Any(node => node.Role is "Leader" or Hidden);
+
+    /// <summary>Whether every node accepts requests.</summary>
+    public static bool AreReady(IReadOnlyList<NodeView> nodes) =>
+        MayHaveLeader(nodes) && nodes.All(node => node.Role != NotRunning);
+
     public static async Task<NodeView> AskAsync(int node, Uri url)
     {
         try

@@ -21,6 +21,7 @@ internal sealed class Supervisor(DevFolder folder, DevPlan first, DevScreen scre
     private ulong _leadersTerm;
     private long _nextPollMs;
     private volatile bool _tableIsShown;
+    private bool _awaitsReady;
     private int _killed;
 
     /// <summary>Runs the cluster until it is asked to stop, or no node can continue without the user.</summary>
@@ -130,16 +131,16 @@ internal sealed class Supervisor(DevFolder folder, DevPlan first, DevScreen scre
         NodeView[] views = await Task.WhenAll(_plan.Nodes.Select(AskAsync));
         NodeView? leader = views.Where(view => view.Role == "Leader").MaxBy(view => view.Term);
         bool isHidden = Array.Exists(views, view => view.Role == NodeView.Hidden);
-        bool mayHaveLeader = leader is not null || isHidden;
-        bool isComplete = mayHaveLeader && Array.TrueForAll(views, view => view.Role != NodeView.NotRunning);
+        bool isReady = NodeView.AreReady(views);
 
         // Stop polling nodes that want a login, because they write each refusal to the audit log.
-        _nextPollMs = !isComplete ? 0 : isHidden ? long.MaxValue : TimeProvider.System.NowMs() + SettledIntervalMs;
-        if (!_tableIsShown && (isComplete || TimeProvider.System.NowMs() - _started >= TableAfterAtMost.TotalMilliseconds))
+        _nextPollMs = !isReady ? 0 : isHidden ? long.MaxValue : TimeProvider.System.NowMs() + SettledIntervalMs;
+        if (!_tableIsShown && (isReady || TimeProvider.System.NowMs() - _started >= TableAfterAtMost.TotalMilliseconds))
         {
             screen.Table(_plan, views, folder.Path);
             _tableIsShown = true;
-            if (!mayHaveLeader)
+            _awaitsReady = !isReady;
+            if (!NodeView.MayHaveLeader(views))
             {
                 screen.NoLeader();
             }
@@ -150,6 +151,12 @@ internal sealed class Supervisor(DevFolder folder, DevPlan first, DevScreen scre
         {
             _leadersTerm = leader.Term;
             screen.NewLeader(leader.Node, leader.Term);
+        }
+
+        if (_awaitsReady && isReady)
+        {
+            _awaitsReady = false;
+            screen.Ready();
         }
     }
 

@@ -24,6 +24,21 @@ public sealed class DevScreenTests
         text.ShouldContain("Ctrl-C stops it; the data stays in /data");
     }
 
+    [Theory]
+    [InlineData("Follower", "Leader", true)]
+    [InlineData(NodeView.Hidden, NodeView.Hidden, true)]
+    [InlineData(NodeView.NotRunning, "Leader", false)]
+    [InlineData("Follower", "Candidate", false)]
+    public void The_table_invites_requests_only_if_every_node_accepts_them(string first, string second, bool isReady)
+    {
+        string text = Shown(
+            isTerminal: false, screen => screen.Table(Plan, [new NodeView(1, first, 3), new NodeView(2, second, 3)], "/data"));
+
+        text.Contains("Any node accepts any request").ShouldBe(isReady);
+        text.Contains("Wait for the line \"all nodes are ready\"").ShouldBe(!isReady);
+        Shown(isTerminal: false, screen => screen.Ready()).ShouldContain("all nodes are ready");
+    }
+
     [Fact]
     public void Colours_appear_only_on_a_terminal()
     {
