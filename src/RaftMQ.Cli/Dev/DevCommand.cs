@@ -26,14 +26,18 @@ internal static class DevCommand
             "Port of the first node for RabbitMQ's management API. The other nodes use the next ports. If a port is in use, "
                 + $"a free port is chosen. [default: {DevPlan.UsualManagementPort}]",
             "PORT", DevPlan.LargestPort);
+        var demo = new Option<bool>("--demo")
+        {
+            Description = "Also run a small shop with three faults, so that the web console has something to show.",
+        };
         Option<string> data = Data();
         Option<LogLevel?> logLevel = SharedOptions.LogLevel();
 
         var command = new CommandWithExample(
             "dev", "Run a cluster on this machine. If the data folder already has a cluster, that cluster starts again.",
-            "raftmq dev\nraftmq dev --nodes 5 --port 9000 --data /tmp/five\nraftmq dev add")
+            "raftmq dev\nraftmq dev --demo\nraftmq dev --nodes 5 --port 9000 --data /tmp/five\nraftmq dev add")
         {
-            nodes, port, amqpPort, managementPort, data, logLevel,
+            nodes, port, amqpPort, managementPort, demo, data, logLevel,
         };
         command.Add(DevAddCommand.Build());
         command.Add(DevRemoveCommand.Build());
@@ -44,7 +48,8 @@ internal static class DevCommand
                 arguments.GetValue(amqpPort) ?? DevPlan.UsualAmqpPort,
                 arguments.GetValue(managementPort) ?? DevPlan.UsualManagementPort,
                 arguments.GetRequiredValue(data),
-                arguments.GetResult(logLevel)?.Tokens[0].Value));
+                arguments.GetResult(logLevel)?.Tokens[0].Value,
+                arguments.GetValue(demo)));
         return command;
     }
 
@@ -65,7 +70,7 @@ internal static class DevCommand
     }
 
     private static async Task<int> RunAsync(
-        int? nodes, int? port, int amqpPort, int managementPort, string data, string? logLevel)
+        int? nodes, int? port, int amqpPort, int managementPort, string data, string? logLevel, bool hasDemo)
     {
         int count = nodes ?? DefaultNodes;
         if (port + count - 1 > DevPlan.LargestPort)
@@ -94,7 +99,7 @@ internal static class DevCommand
             screen.Port(node, "the management API", node.ManagementPort, managementPort + node.Id - 1, "--management-port");
         }
 
-        return await new Supervisor(folder, plan, screen, logLevel).RunAsync(stop);
+        return await new Supervisor(folder, plan, screen, logLevel, hasDemo).RunAsync(stop);
     }
 
     private static string OnSeparateLine(string sentence) => sentence + Environment.NewLine;

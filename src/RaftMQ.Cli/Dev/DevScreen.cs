@@ -1,3 +1,4 @@
+using RaftMQ.Cli.Dev.Demo;
 using RaftMQ.Http.WebConsole;
 
 namespace RaftMQ.Cli.Dev;
@@ -57,6 +58,17 @@ internal sealed class DevScreen(TextWriter output, bool isTerminal)
             _warnings.Add($"A client that connects to port {usual} reaches ANOTHER PROGRAM. Stop it, or use {option} PORT.");
         }
     }
+
+    public void DemoStarted(DevPlan plan)
+    {
+        string url = $"http://{plan.ClientAddress(plan.Nodes[0].Id)}";
+        string option = url == "http://127.0.0.1:8080" ? "" : $" --url {url}";
+        Event("demo", $"a small shop is starting; three faults appear within half a minute at {url}{ConsolePages.Path}");
+        Event("demo", $"what happened to order 4711? Try: {ThisProgram.InShell} trace {Shop.FailedOrder}{option}");
+    }
+
+    public void DemoFailed(string why) =>
+        Event("demo", Yellow($"the shop has stopped: {why}; run the demo in a new folder with --data"));
 
     public void NewLeader(int node, ulong term) => Event($"node {node}", Green($"leader of term {term}"));
 

@@ -1,10 +1,12 @@
+using RaftMQ.Cli.Dev.Demo;
+
 namespace RaftMQ.Cli.Dev;
 
 /// <summary>
 /// Runs the nodes in the plan of a <c>dev</c> cluster, shows events, and stops all nodes on request. The supervisor polls the
 /// plan, because <c>raftmq dev add</c> and <c>remove</c> change the plan from another terminal.
 /// </summary>
-internal sealed class Supervisor(DevFolder folder, DevPlan first, DevScreen screen, string? logLevel)
+internal sealed class Supervisor(DevFolder folder, DevPlan first, DevScreen screen, string? logLevel, bool hasDemo)
 {
     /// <summary>The polling interval while all nodes run and the cluster has a leader.</summary>
     private const int SettledIntervalMs = 2_000;
@@ -12,6 +14,7 @@ internal sealed class Supervisor(DevFolder folder, DevPlan first, DevScreen scre
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan TableAfterAtMost = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(7);
+    private static readonly TimeSpan DemoStopTimeout = TimeSpan.FromSeconds(2);
 
     private readonly Dictionary<int, SupervisedNode> _nodes = [];
     private readonly List<Task> _removals = [];
@@ -32,6 +35,7 @@ internal sealed class Supervisor(DevFolder folder, DevPlan first, DevScreen scre
         StartMissing();
         using var timer = new PeriodicTimer(PollInterval, TimeProvider.System);
         var stopped = Task.Delay(Timeout.InfiniteTimeSpan, TimeProvider.System, stop.Requested);
+        Task? demo = null;
         while (await NextTickAsync(timer, stop.Requested))
         {
             FollowPlan(stop.KillRequested);
@@ -40,6 +44,7 @@ internal sealed class Supervisor(DevFolder folder, DevPlan first, DevScreen scre
                 await Task.WhenAny(PollNodesAsync(), stopped);
             }
 
+            demo ??= hasDemo && _tableIsShown ? RunDemoAsync(stop.Requested) : null;
             bool haveEnded = _removals.TrueForAll(leaving => leaving.IsCompleted)
                 && _nodes.Values.All(node => node.Ended.IsCompleted);
             if (haveEnded)
@@ -50,6 +55,9 @@ internal sealed class Supervisor(DevFolder folder, DevPlan first, DevScreen scre
 
         screen.Stopping();
         using CancellationTokenRegistration onKill = stop.KillRequested.Register(screen.KillingNodes);
+
+        // The shop closes its connections first, so that the nodes report no lost clients.
+        await Task.WhenAny(demo ?? Task.CompletedTask, Task.Delay(DemoStopTimeout, TimeProvider.System, stop.KillRequested));
         await Task.WhenAll(_removals.Concat(_nodes.Values.Select(node => StopAsync(node, stop.KillRequested))));
         screen.Stopped(_killed);
         return ExitCode.Ok.Value;
@@ -64,6 +72,24 @@ internal sealed class Supervisor(DevFolder folder, DevPlan first, DevScreen scre
         catch (OperationCanceledException)
         {
             return false;
+        }
+    }
+
+    /// <summary>Runs the shop. The cluster continues if the shop fails.</summary>
+    private async Task RunDemoAsync(CancellationToken stop)
+    {
+        screen.DemoStarted(_plan);
+        try
+        {
+            await new Shop(() => _plan.Nodes.Select(node => node.AmqpPort), TimeProvider.System).RunAsync(stop);
+        }
+        catch (OperationCanceledException) when (stop.IsCancellationRequested)
+        {
+            // The user has stopped the cluster.
+        }
+        catch (Exception failure)
+        {
+            screen.DemoFailed(failure.Message);
         }
     }
 

@@ -40,6 +40,14 @@ public sealed class DevScreenTests
     }
 
     [Fact]
+    public void The_command_of_the_demo_names_the_node_unless_it_has_the_default_port()
+    {
+        Shown(isTerminal: false, screen => screen.DemoStarted(Plan)).TrimEnd().ShouldEndWith(" trace order-4711");
+        Shown(isTerminal: false, screen => screen.DemoStarted(Plan with { FirstClientPort = 9000 })).TrimEnd()
+            .ShouldEndWith(" trace order-4711 --url http://127.0.0.1:9000");
+    }
+
+    [Fact]
     public void Colours_appear_only_on_a_terminal()
     {
         Shown(isTerminal: true, screen => screen.NewLeader(2, 3)).ShouldContain('\u001b');
