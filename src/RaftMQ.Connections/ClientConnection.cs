@@ -6,17 +6,20 @@ namespace RaftMQ.Connections;
 /// </summary>
 public abstract class ClientConnection : IConnectedClient, IMeteredClient, IDisposable
 {
+    /// <summary>The number of ticks into which <see cref="ConnectionOptions.HandshakeMs"/> is divided.</summary>
+    private const int HandshakeTicks = 10;
+
     private readonly CancellationToken _socketClosed;
     private readonly ProtocolHandler _handler;
     private readonly Lock _gate = new();
 
-    /// <summary>Aborts a client that takes too long to log in or to disconnect.</summary>
+    /// <summary>Aborts a client that takes too long to disconnect.</summary>
     private readonly ITimer _deadline;
 
-    /// <summary>
-    /// When the handshake began, plus the time in which the client has waited for this node. See <see cref="Clocks.NowMs"/>.
-    /// </summary>
-    private long _handshakeBeganMs;
+    private readonly ITimer _handshakeTimer;
+
+    /// <summary>The ticks of the handshake at which this node has waited for the client.</summary>
+    private int _ticksOfClient;
 
     /// <summary>The calls of <see cref="BeginWaitingForNode"/> that have not ended.</summary>
     private int _waitsForNode;
@@ -31,10 +34,10 @@ public abstract class ClientConnection : IConnectedClient, IMeteredClient, IDisp
         Memory = handler.Broker.Memory.Open(handler.Options.ConnectionBytes, this);
         Outbox = new Outbox(Memory, handler.Options.ConnectionBytes, Clock);
         Input = new MeteredReader(socket.Transport.Input, this);
-        _handshakeBeganMs = Clock.NowMs();
         _deadline = Clock.CreateTimer(
-            _ => Abort("the client took too long to open the connection", isRoutine: Errors.User is null), null,
-            TimeSpan.FromMilliseconds(handler.Options.HandshakeMs), Timeout.InfiniteTimeSpan);
+            _ => Abort("the client took too long to disconnect"), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        TimeSpan tick = TimeSpan.FromMilliseconds(handler.Options.HandshakeMs) / HandshakeTicks;
+        _handshakeTimer = Clock.CreateTimer(_ => OnHandshakeTick(), null, tick, tick);
     }
 
     public ConnectionContext Socket { get; }
@@ -100,12 +103,15 @@ public abstract class ClientConnection : IConnectedClient, IMeteredClient, IDisp
     /// <summary>Awaits work of this node during the handshake. That time does not count against the client.</summary>
     public async Task<T> StopHandshakeClockAsync<T>(Func<Task<T>> work)
     {
-        long usedMs = Clock.NowMs() - _handshakeBeganMs;
-        AbortAfterIfOpen(Timeout.Infinite);
-        T result = await work();
-        _handshakeBeganMs = Clock.NowMs() - usedMs;
-        AbortAfterIfOpen((int)Math.Max(0, _handler.Options.HandshakeMs - usedMs));
-        return result;
+        BeginWaitingForNode();
+        try
+        {
+            return await work();
+        }
+        finally
+        {
+            EndWaitingForNode();
+        }
     }
 
     /// <summary>Closes the socket. The client does not learn the reason.</summary>
@@ -161,6 +167,7 @@ public abstract class ClientConnection : IConnectedClient, IMeteredClient, IDisp
     protected virtual void Dispose(bool disposing)
     {
         _deadline.Dispose();
+        _handshakeTimer.Dispose();
         Session?.Close();
         Input.Dispose();
         Outbox.Dispose();
@@ -188,20 +195,23 @@ public abstract class ClientConnection : IConnectedClient, IMeteredClient, IDisp
         }
     }
 
-    /// <summary>Sets the deadline. A connection that is closing keeps the deadline that it has.</summary>
-    protected void AbortAfterIfOpen(int milliseconds)
-    {
-        lock (_gate)
-        {
-            if (!HasEnded)
-            {
-                AbortAfter(milliseconds);
-            }
-        }
-    }
+    protected void EndHandshakeClock() => _handshakeTimer.Dispose();
 
     protected void AbortAfter(int milliseconds) =>
         _deadline.Change(TimeSpan.FromMilliseconds(milliseconds), Timeout.InfiniteTimeSpan);
+
+    /// <summary>
+    /// Counts ticks instead of time, because a node that gets no processor misses ticks. A tick does not count either while this
+    /// node has not handled the client's last frame, or has not sent its reply.
+    /// </summary>
+    private void OnHandshakeTick()
+    {
+        bool waitsForClient = IsClientsTurn && !Input.HasUnhandledBytes && (Outbox.IsBlocked || !Outbox.HasUnsentReplies);
+        if (waitsForClient && !HasEnded && Interlocked.Increment(ref _ticksOfClient) >= HandshakeTicks)
+        {
+            Abort("the client took too long to open the connection", isRoutine: Errors.User is null);
+        }
+    }
 
     private async Task SendAsync()
     {

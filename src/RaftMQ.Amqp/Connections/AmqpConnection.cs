@@ -243,7 +243,7 @@ internal sealed class AmqpConnection : ClientConnection
         await handshake.RunAsync();
         Outbox.Time = Memory.Time;
         using CancellationTokenRegistration cutOff = Session.CloseWhenCutOff();
-        AbortAfterIfOpen(Timeout.Infinite);
+        EndHandshakeClock();
         await AddToQuotaAsync(Resource.Connections);
         _listed = new ListedClient(this, handshake, Socket);
         Socket.Features.Get<ConnectionGate.Handshake>()?.Dispose();

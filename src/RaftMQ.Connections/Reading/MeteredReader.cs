@@ -13,6 +13,7 @@ public sealed class MeteredReader(PipeReader input, ClientConnection connection)
     private readonly Reservation _memory = connection.Memory.Reserve(MemoryUse.Incoming);
     private readonly CancellationTokenSource _disconnected = new();
     private volatile int _reads;
+    private volatile bool _hasUnhandledBytes;
     private long _handledBytes;
     private long _partialBytes;
     private long _incomingBytesAtRead;
@@ -22,6 +23,9 @@ public sealed class MeteredReader(PipeReader input, ClientConnection connection)
 
     /// <summary>The number of reads so far. The number rises while the client is alive.</summary>
     public int Reads => _reads;
+
+    /// <summary>True from the end of a read until <see cref="AdvanceTo"/>.</summary>
+    public bool HasUnhandledBytes => _hasUnhandledBytes;
 
     public bool WaitsForMemory { get; private set; }
 
@@ -44,6 +48,7 @@ public sealed class MeteredReader(PipeReader input, ClientConnection connection)
     {
         ReadResult read = await input.ReadAsync();
         _reads++;
+        _hasUnhandledBytes = true;
         _memory.AnnouncedBytes = Volatile.Read(ref _announcedBytes);
 
         // The handshake has only small frames. The size of the deposit does not matter: what is kept counts at the next read.
@@ -74,6 +79,7 @@ public sealed class MeteredReader(PipeReader input, ClientConnection connection)
         _partialBytes = needsMore ? rest.Length : 0;
         _memory.Resize(2 * _partialBytes);
         input.AdvanceTo(rest.Start, needsMore ? rest.End : rest.Start);
+        _hasUnhandledBytes = false;
     }
 
     /// <summary>Lets the current or the next read return, even without new bytes. Thread-safe.</summary>

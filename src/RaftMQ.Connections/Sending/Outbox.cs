@@ -73,6 +73,8 @@ public sealed class Outbox(ByteBudget.Holder memory, int pieceBytes, TimeProvide
     /// <summary>The bytes that were passed to the socket so far.</summary>
     public long SentBytes { get; private set; }
 
+    public bool HasUnsentReplies => _replies.Bytes > 0;
+
     /// <summary>Whether the waiting replies are within their limit. Deliveries do not count. Lock-free.</summary>
     public bool HasSpace => IsBroken || _replies.Bytes <= ScarceReplyBytes || (_replies.Bytes <= MaxWaitingBytes && !IsScarce);
 

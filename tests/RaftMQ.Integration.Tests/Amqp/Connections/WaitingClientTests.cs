@@ -17,6 +17,28 @@ public sealed class WaitingClientTests
     private static readonly OperationResult Overloaded = new(RequestOutcome.Overloaded, null);
 
     [Fact]
+    public async Task A_pause_of_the_node_does_not_count_against_a_handshake_but_silence_does()
+    {
+        await using TestCluster cluster = await TestCluster.StartAsync();
+        using RawConnection client = new(cluster), silent = new(cluster);
+        ReadOnlyMemory<byte> handshake = RawClient.WithChannel().Written;
+        foreach (RawConnection connection in new[] { client, silent })
+        {
+            await connection.SendAsync(handshake[..8]);
+            await connection.ReadAsync(AmqpMethod.ConnectionStart);
+        }
+
+        // The timers that the pause has made due fire while another client connects.
+        cluster.Clock.Advance(TimeSpan.FromMinutes(1));
+        await using IConnection other = await cluster.ConnectAsync();
+        await other.CreateChannelAsync();
+        await client.SendAsync(handshake[8..]);
+
+        await client.ReadAsync(AmqpMethod.ChannelOpenOk);
+        await cluster.Clock.AdvanceUntilAsync(silent.WhenClosedAsync(), TimeSpan.FromSeconds(1));
+    }
+
+    [Fact]
     public async Task A_publisher_that_waits_for_space_is_not_stalled()
     {
         await using TestCluster cluster = await StartAsync();
