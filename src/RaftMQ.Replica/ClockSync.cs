@@ -22,6 +22,12 @@ internal sealed class ClockSync(ReplicaContext context)
     private long _tickedMs;
     private long _skippedToMs;
 
+    /// <summary>
+    /// How far the calendar was behind this node's wall clock when the node began to lead. A follower copies log time from
+    /// reports, so a new leader's log time lacks the delay of the last report. That is a second or more under overload.
+    /// </summary>
+    private long _lostAtElectionMs;
+
     /// <summary>The step that the wall clocks have made, and that the calendar does not have yet.</summary>
     private ClockStep? _seen;
 
@@ -68,6 +74,8 @@ internal sealed class ClockSync(ReplicaContext context)
         if (context.MayPropose && _servingTerm != context.Core.CurrentTerm)
         {
             (_servingTerm, ServingSinceMs, _seen) = (context.Core.CurrentTerm, NowMs, null);
+            long behindMs = context.WallMs - context.Machine.Calendar.DateOf(NowMs);
+            _lostAtElectionMs = Math.Clamp(behindMs, 0, context.Options.LostNodeMilliseconds);
         }
     }
 
@@ -90,11 +98,16 @@ internal sealed class ClockSync(ReplicaContext context)
         _seen = offsetMs is null ? null : new ClockStep(isSame ? _seen!.Value.FromMs : NowMs, offsetMs.Value);
     }
 
-    /// <summary>Called when <see cref="DueStep"/> is in the log.</summary>
+    /// <summary>Called when <see cref="DueStep"/> is in the log. Warns unless the step only makes up for an election.</summary>
     public void OnProposed(ClockStep step)
     {
-        context.Ports.Report(new ClocksChanged(NowMs + step.OffsetMs - context.Machine.Calendar.DateOf(NowMs)));
-        _seen = null;
+        long changeMs = NowMs + step.OffsetMs - context.Machine.Calendar.DateOf(NowMs);
+        if (changeMs < 0 || changeMs > _lostAtElectionMs + LogCalendar.ToleranceMs)
+        {
+            context.Ports.Report(new ClocksChanged(changeMs));
+        }
+
+        (_seen, _lostAtElectionMs) = (null, 0);
     }
 
     /// <summary>

@@ -64,6 +64,28 @@ public sealed class ClockSyncTests
     }
 
     [Fact]
+    public void Log_time_that_an_election_loses_is_not_reported_as_a_change_of_the_clocks()
+    {
+        Start(nodes: 3);
+        _cluster.Changes = message =>
+            [message is StatusReport report ? report with { LogTimeMs = report.LogTimeMs - 1_000 } : message];
+        Pass(5);
+        _cluster.Changes = null;
+
+        _cluster.Leader!.Kill();
+        Pass(30);
+
+        (Leader.Now.Milliseconds - TrueDateMs).ShouldBeLessThanOrEqualTo(-1_000);
+        (DateMs - TrueDateMs).ShouldBeInRange(-ErrorMs, ErrorMs);
+        _cluster.Leader.Reports.OfType<ClocksChanged>().ShouldBeEmpty();
+
+        SetClocks(1_000);
+        Pass(30);
+
+        _cluster.Leader.Reports.OfType<ClocksChanged>().ShouldHaveSingleItem();
+    }
+
+    [Fact]
     public void The_clock_of_a_node_that_no_longer_responds_does_not_count()
     {
         Start(nodes: 3);
