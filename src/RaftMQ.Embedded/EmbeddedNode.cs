@@ -124,8 +124,7 @@ public sealed class EmbeddedNode
         }
 
         // A node that was without a leader has closed its AMQP port, and opens it a moment after it serves again.
-        using var probe = new TcpClient();
-        Task connecting = probe.ConnectAsync(_amqp);
+        Task connecting = ProbeAsync();
         await connecting.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         return connecting.IsCompletedSuccessfully;
     }
@@ -170,6 +169,20 @@ public sealed class EmbeddedNode
         }
 
         _reservations.ForEach(socket => socket.Dispose());
+    }
+
+    /// <summary>
+    /// Connects, and waits until the node has closed the connection. Otherwise the node could begin the probe's handshake after
+    /// the handshakes of later clients, and evict one of them for it.
+    /// </summary>
+    private async Task ProbeAsync()
+    {
+        using var probe = new TcpClient();
+        await probe.ConnectAsync(_amqp).ConfigureAwait(false);
+        NetworkStream stream = probe.GetStream();
+        probe.Client.Shutdown(SocketShutdown.Send);
+        using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(5), TimeProvider.System);
+        await stream.CopyToAsync(Stream.Null, timeout.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
     private async Task EndAsync()

@@ -171,7 +171,6 @@ public sealed class LoginTests
     [Fact]
     public async Task Silent_strangers_do_not_keep_a_user_out()
     {
-        // The start of the cluster has probed the port. With one place, that connection could still evict the first login.
         await using TestCluster cluster = await SecuredCluster.StartAsync(maxHandshakes: 2);
         await using IConnection before = await cluster.LogInAsync("guest", "guest");
         using var stranger = new TcpClient();
