@@ -17,13 +17,13 @@ public sealed partial class AuditLog
 
     /// <summary>Records a request that is not an operation of the queue engine.</summary>
     internal void Record(Caller caller, string action, string target, string outcome) =>
-        Write(caller, action, target, "", outcome);
+        Write(LogLevel.Information, caller, action, target, "", outcome);
 
     /// <summary>Warns that a user was given a short password.</summary>
     public void RecordShortPassword(string user) => LogShortPassword(_logger, OneLine(user), UserRules.MinPasswordLength);
 
     /// <summary>Records an operation that has changed something, or whose outcome is unknown.</summary>
-    internal void Record(Caller caller, IOperation operation, in OperationResult result)
+    internal void Record(BrokerSession session, IOperation operation, in OperationResult result)
     {
         AuditedChange change = operation.ChangeOf(result.Reply);
         string? outcome = result.Outcome switch
@@ -37,7 +37,9 @@ public sealed partial class AuditLog
         if (outcome is not null)
         {
             string host = change.VirtualHost is { } id ? NameOf(id) : "";
-            Write(caller, change.Action ?? KebabCase(operation.Kind), change.Target, host, outcome);
+            bool isRoutine = session is ConnectedSession connected && connected.PrivateQueues.IsRoutine(operation);
+            LogLevel level = isRoutine ? LogLevel.Debug : LogLevel.Information;
+            Write(level, session.Caller, change.Action ?? KebabCase(operation.Kind), change.Target, host, outcome);
         }
     }
 
@@ -52,7 +54,7 @@ public sealed partial class AuditLog
     private string NameOf(uint virtualHost) =>
         _queues.Status.VirtualHosts.Find(virtualHost)?.Name.ToString() ?? (virtualHost == 0 ? "/" : $"id {virtualHost}");
 
-    private void Write(Caller caller, string action, string target, string virtualHost, string outcome)
+    private void Write(LogLevel level, Caller caller, string action, string target, string virtualHost, string outcome)
     {
         string login = caller.Login.Source ?? (caller.Login.TokenId is { } id ? $"token {id}" : KebabCase(caller.Login.Method));
         target = OneLine(target);
@@ -60,24 +62,26 @@ public sealed partial class AuditLog
         {
             // People may choose their names. At the end of the line, a name cannot pose as another field.
             person = OneLine(person);
-            LogChangeOfPerson(_logger, caller.Login.User, caller.Address, login, action, target, virtualHost, outcome, person);
+            LogChangeOfPerson(
+                _logger, level, caller.Login.User, caller.Address, login, action, target, virtualHost, outcome, person);
             return;
         }
 
-        LogChange(_logger, caller.Login.User, caller.Address, login, action, target, virtualHost, outcome);
+        LogChange(_logger, level, caller.Login.User, caller.Address, login, action, target, virtualHost, outcome);
     }
 
     /// <summary>The name of an enum value in kebab-case, for example <c>declare-queue</c>.</summary>
     private static string KebabCase(Enum value) => JsonNamingPolicy.KebabCaseLower.ConvertName(value.ToString());
 
-    [LoggerMessage(Level = LogLevel.Information, EventName = "ChangeByPerson", Message = ChangeText + "; person {Person}")]
+    [LoggerMessage(EventName = "ChangeByPerson", Message = ChangeText + "; person {Person}")]
     private static partial void LogChangeOfPerson(
-        ILogger logger, string user, IPAddress address, string login, string action, string target, string vhost, string outcome,
-        string person);
+        ILogger logger, LogLevel level, string user, IPAddress address, string login, string action, string target, string vhost,
+        string outcome, string person);
 
-    [LoggerMessage(Level = LogLevel.Information, EventName = "Change", Message = ChangeText)]
+    [LoggerMessage(EventName = "Change", Message = ChangeText)]
     private static partial void LogChange(
-        ILogger logger, string user, IPAddress address, string login, string action, string target, string vhost, string outcome);
+        ILogger logger, LogLevel level, string user, IPAddress address, string login, string action, string target, string vhost,
+        string outcome);
 
     [LoggerMessage(
         Level = LogLevel.Warning, EventName = "ShortPassword",

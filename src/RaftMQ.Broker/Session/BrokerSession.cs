@@ -143,7 +143,7 @@ public class BrokerSession
             OperationResult result = await session.Node.SubmitAsync(request, consumer, cancellation);
             if (OperationTraits.Of(request.Kind).IsAudited)
             {
-                session.Broker.Audit.Record(session.Caller, Request.Decode(request.Encoded), result);
+                session.Broker.Audit.Record(session, Request.Decode(request.Encoded), result);
             }
 
             // One log entry can complete thousands of requests, whose responses must not all be built back to back.

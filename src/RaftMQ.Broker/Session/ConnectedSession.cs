@@ -55,6 +55,8 @@ public sealed class ConnectedSession : BrokerSession, IHoldingSession
 
     internal override uint OwnerId => Id;
 
+    internal PrivateQueues PrivateQueues => LazyInitializer.EnsureInitialized(ref field);
+
     /// <summary>
     /// Registers a callback that closes the connection when this node is cut off, which ends the current
     /// <see cref="ServingPermit"/> (docs/decisions/0031).

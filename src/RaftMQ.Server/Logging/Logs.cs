@@ -37,7 +37,8 @@ internal static class Logs
         logging.AddFilter(level => level >= Level);
 
         // A quiet log must not end the audit log, or hide that the node is set up in an unsafe way.
-        logging.AddFilter(AuditLog.Category, _ => Level != LogLevel.None);
+        logging.AddFilter(
+            AuditLog.Category, level => Level != LogLevel.None && (level >= Level || level >= LogLevel.Information));
         logging.AddFilter("RaftMQ.Server", level => level >= Level || level >= LogLevel.Warning);
         logging.AddFilter("Microsoft", level => level >= Level && level >= LogLevel.Warning);
 

@@ -50,6 +50,7 @@ public sealed class StandardErrorTests : IDisposable
         Logs.Level = Logs.LevelNamed(name);
 
         logs.CreateLogger("RaftMQ.Audit").IsEnabled(LogLevel.Information).ShouldBe(isAudited);
+        logs.CreateLogger("RaftMQ.Audit").IsEnabled(LogLevel.Debug).ShouldBeFalse();
         logs.CreateLogger("RaftMQ.Audit.Clients").IsEnabled(LogLevel.Information).ShouldBe(isAudited);
         Enum.GetValues<LogLevel>().First(logs.CreateLogger("RaftMQ.Server").IsEnabled).ShouldBe(LogLevel.Warning);
     }
