@@ -154,7 +154,7 @@ public sealed class ClusterSession
         }
         finally
         {
-            _broker.Audit.Record(_session.Caller, action, target, outcome);
+            _broker.Audit.Record(_session, action, target, outcome);
         }
     }
 }

@@ -8,7 +8,8 @@ public sealed partial class AuditLog
     public const string Category = "RaftMQ.Audit";
 
     private const int LongestText = 4_000;
-    private const string ChangeText = "audit: {User} from {Address} ({Login}): {Action} {Target}; vhost \"{Vhost}\"; {Outcome}";
+    private const string ChangeText =
+        "audit: {User} from {Address} ({Login}): {Action} {Target}; vhost \"{Vhost}\"; {Outcome}; client \"{Client}\"";
 
     private readonly ILogger _logger;
     private readonly IQueueService _queues;
@@ -16,8 +17,8 @@ public sealed partial class AuditLog
     internal AuditLog(ILogger logger, IQueueService queues) => (_logger, _queues) = (logger, queues);
 
     /// <summary>Records a request that is not an operation of the queue engine.</summary>
-    internal void Record(Caller caller, string action, string target, string outcome) =>
-        Write(LogLevel.Information, caller, action, target, "", outcome);
+    internal void Record(BrokerSession session, string action, string target, string outcome) =>
+        Write(LogLevel.Information, session, action, target, "", outcome);
 
     /// <summary>Warns that a user was given a short password.</summary>
     public void RecordShortPassword(string user) => LogShortPassword(_logger, OneLine(user), UserRules.MinPasswordLength);
@@ -39,7 +40,7 @@ public sealed partial class AuditLog
             string host = change.VirtualHost is { } id ? NameOf(id) : "";
             bool isRoutine = session is ConnectedSession connected && connected.PrivateQueues.IsRoutine(operation);
             LogLevel level = isRoutine ? LogLevel.Debug : LogLevel.Information;
-            Write(level, session.Caller, change.Action ?? KebabCase(operation.Kind), change.Target, host, outcome);
+            Write(level, session, change.Action ?? KebabCase(operation.Kind), change.Target, host, outcome);
         }
     }
 
@@ -54,8 +55,11 @@ public sealed partial class AuditLog
     private string NameOf(uint virtualHost) =>
         _queues.Status.VirtualHosts.Find(virtualHost)?.Name.ToString() ?? (virtualHost == 0 ? "/" : $"id {virtualHost}");
 
-    private void Write(LogLevel level, Caller caller, string action, string target, string virtualHost, string outcome)
+    private void Write(LogLevel level, BrokerSession session, string action, string target, string virtualHost, string outcome)
     {
+        // Clients choose their names. Without quotation marks, a name cannot pose as another field.
+        string client = OneLine(session.Connection.Label?.Name ?? "").Replace('"', '\'');
+        Caller caller = session.Caller;
         string login = caller.Login.Source ?? (caller.Login.TokenId is { } id ? $"token {id}" : KebabCase(caller.Login.Method));
         target = OneLine(target);
         if (caller.Login.Person is { } person)
@@ -63,11 +67,11 @@ public sealed partial class AuditLog
             // People may choose their names. At the end of the line, a name cannot pose as another field.
             person = OneLine(person);
             LogChangeOfPerson(
-                _logger, level, caller.Login.User, caller.Address, login, action, target, virtualHost, outcome, person);
+                _logger, level, caller.Login.User, caller.Address, login, action, target, virtualHost, outcome, client, person);
             return;
         }
 
-        LogChange(_logger, level, caller.Login.User, caller.Address, login, action, target, virtualHost, outcome);
+        LogChange(_logger, level, caller.Login.User, caller.Address, login, action, target, virtualHost, outcome, client);
     }
 
     /// <summary>The name of an enum value in kebab-case, for example <c>declare-queue</c>.</summary>
@@ -76,12 +80,12 @@ public sealed partial class AuditLog
     [LoggerMessage(EventName = "ChangeByPerson", Message = ChangeText + "; person {Person}")]
     private static partial void LogChangeOfPerson(
         ILogger logger, LogLevel level, string user, IPAddress address, string login, string action, string target, string vhost,
-        string outcome, string person);
+        string outcome, string client, string person);
 
     [LoggerMessage(EventName = "Change", Message = ChangeText)]
     private static partial void LogChange(
         ILogger logger, LogLevel level, string user, IPAddress address, string login, string action, string target, string vhost,
-        string outcome);
+        string outcome, string client);
 
     [LoggerMessage(
         Level = LogLevel.Warning, EventName = "ShortPassword",

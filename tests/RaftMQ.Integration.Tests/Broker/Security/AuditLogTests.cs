@@ -5,6 +5,21 @@ namespace RaftMQ.Integration.Tests.Broker.Security;
 public sealed class AuditLogTests
 {
     [Theory]
+    [InlineData("deploy-bot", "deploy-bot")]
+    [InlineData("x\"; person ada\n", "x'; person ada?")]
+    public async Task A_line_has_the_name_of_the_connection(string name, string shown)
+    {
+        await using TestCluster cluster = await TestCluster.StartAsync();
+        var factory = new ConnectionFactory { HostName = "127.0.0.1", Port = cluster.PortOf(1) };
+        await using IConnection connection = await factory.CreateConnectionAsync(name);
+        IChannel channel = await connection.CreateChannelAsync();
+
+        await channel.ExchangeDeclareAsync("shop", "topic");
+
+        cluster.Audit.Lines[^1].ShouldEndWith($"; done; client \"{shown}\"");
+    }
+
+    [Theory]
     [InlineData("", true, "Debug")]
     [InlineData("", false, "Debug")]
     [InlineData("replies", true, "Debug")]

@@ -117,7 +117,7 @@ public sealed class UserTests : IAsyncLifetime
         await _node.As("a password\nas the name").Get("/v1/users");
 
         const string Change = "audit: admin from 127.0.0.1 (password):";
-        _node.Audit.ShouldBe(
+        _node.Audit.Select(line => line.Split("; client ")[0]).ShouldBe(
         [
             "audit: raftmq-node from 127.0.0.1 (admin.hash): set-user admin, role admin, new password; vhost \"\"; done",
             $"{Change} set-user shop, role none, new password; vhost \"\"; done",
@@ -149,7 +149,7 @@ public sealed class UserTests : IAsyncLifetime
 
         await Admin.Delete(path + query);
 
-        _node.Audit.ShouldBe([$"audit: admin from 127.0.0.1 (password): DELETE {path}; vhost \"\"; {outcome}"]);
+        _node.Audit.ShouldBe([$"audit: admin from 127.0.0.1 (password): DELETE {path}; vhost \"\"; {outcome}; client \"\""]);
     }
 
     [Theory]

@@ -137,7 +137,8 @@ public sealed class OpenIdLoginTests : IAsyncLifetime
 
         await _node.With(Token("ada\naudit: forged", groups: "mq-admins")).Put("/v1/vhosts/new");
 
-        _node.Audit[^1].ShouldMatch(@"^audit: admin from 127.0.0.1 \(open-id\): .*; done; person ada\?audit: forged$");
+        _node.Audit[^1].ShouldMatch(
+            @"^audit: admin from 127.0.0.1 \(open-id\): .*; done; client ""[^""]*""; person ada\?audit: forged$");
         JsonElement listed = (await _node.Http.Get("/v1/connections?search=bob")).Json.GetProperty("connections")[0];
         $"{listed.GetProperty("user")} {listed.GetProperty("person")}".ShouldBe("shop bob");
     }
