@@ -92,7 +92,7 @@ public sealed record HistoryResponse(IReadOnlyList<EventResponse> Events, bool M
 
 /// <summary>The time for which the journal of one node has all events, except in the gaps.</summary>
 /// <param name="Node">The node whose journal was read. Another node may have other gaps.</param>
-/// <param name="SinceMs">In milliseconds since 1970. A loss may be older.</param>
+/// <param name="SinceMs">In milliseconds since 1970. A trace may not find a message that was published earlier.</param>
 /// <param name="UntilMs">In milliseconds since 1970.</param>
 /// <param name="Gaps">The oldest first.</param>
 public sealed record JournalCoverage(uint Node, long SinceMs, long UntilMs, IReadOnlyList<JournalGap> Gaps);

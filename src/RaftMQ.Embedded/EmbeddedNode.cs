@@ -277,7 +277,8 @@ public sealed class EmbeddedNode
             await using var host = new NodeHost(plan, logs);
             await host.OpenAsync(killed.Token);
             disk ??= NodeProcess.OpenFolder(plan, logs.CreateLogger("RaftMQ.Server"));
-            Task starting = await host.StartAsync(disk, Stop);
+            await host.OpenJournalAsync();
+            Task starting = host.StartAsync(disk, Stop);
             Host = host;
             await Task.WhenAny(host.Node.Completion, Stop.Requested);
             await host.KillAsync(killed);

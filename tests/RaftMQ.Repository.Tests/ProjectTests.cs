@@ -20,7 +20,7 @@ public sealed partial class ProjectTests
         ["Transport"] = ["Node", "Replica", "Storage", "Consensus"],
         ["Contracts"] = [],
         ["Broker"] = ["Node", "Replica", "Queues", "Contracts", "Consensus"],
-        ["Monitoring"] = ["Broker", "Node", "Replica", "Queues", "Contracts", "Consensus"],
+        ["Monitoring"] = ["Broker", "Node", "Replica", "Storage", "Queues", "Contracts", "Consensus"],
         ["Http"] = ["Monitoring", "Broker", "Node", "Queues", "Contracts"],
         ["Connections"] = ["Broker", "Node", "Queues", "Contracts"],
         ["Amqp"] = ["Connections", "Broker", "Node", "Queues", "Contracts"],

@@ -9,6 +9,7 @@ public sealed class MessageSearch(BrokerSession session, string text)
     // A step ends when it has reached one of these numbers.
     private const int MaxMessages = 5_000;
     private const int MaxLists = 50;
+    private const int MaxBytes = 32 * 1024 * 1024;
     private const int MaxMatches = 20;
 
     private const int ExcerptBytes = 160;
@@ -19,16 +20,20 @@ public sealed class MessageSearch(BrokerSession session, string text)
         MessageList[] all = await ListAsync();
         var ahead = new Queue<MessageList>(all.Where(list => after is null || list.Start.CompareTo(after) >= 0));
         MessageCursor? within = ahead.TryPeek(out MessageList? first) && first.Start.CompareTo(after) == 0 ? after!.Within : null;
-        (List<SearchMatch> matches, int searched) = ([], 0);
-        for (int lists = 0; ahead.Count > 0 && lists < MaxLists && searched < MaxMessages && matches.Count < MaxMatches; lists++)
+        (List<SearchMatch> matches, int searched, long bytes) = ([], 0, 0);
+        for (int lists = 0; lists < MaxLists && ahead.TryPeek(out MessageList? list); lists++)
         {
-            MessageList list = ahead.Peek();
             PeekedPage page = await SearchAsync(list, within, MaxMatches - matches.Count);
             matches.AddRange(page.Messages.Select(message => MatchOf(list.Queue, message)));
-            searched += page.Searched ?? 0;
-            if ((within = page.Next) is null)
+            (searched, bytes, within) = (searched + (page.Searched ?? 0), bytes + list.BytesOfQueue, page.Next);
+            if (within is null)
             {
                 ahead.Dequeue();
+            }
+
+            if (within is not null || searched >= MaxMessages || bytes >= MaxBytes || matches.Count >= MaxMatches)
+            {
+                break;
             }
         }
 
@@ -56,7 +61,8 @@ public sealed class MessageSearch(BrokerSession session, string text)
         [
             .. from each in states
                where each.Count > 0
-               select new MessageList(queue.Name, queue.OwningUser, new SearchCursor(queue.Id, each.State, null), each.Count),
+               let start = new SearchCursor(queue.Id, each.State, Within: null)
+               select new MessageList(queue.Name, queue.OwningUser, start, each.Count, counts.Bytes),
         ];
     }
 
@@ -105,7 +111,7 @@ public sealed class MessageSearch(BrokerSession session, string text)
     }
 
     /// <summary>The messages of one queue in one state.</summary>
-    private sealed record MessageList(QueueName Queue, ulong OwningUser, SearchCursor Start, long Count);
+    private sealed record MessageList(QueueName Queue, ulong OwningUser, SearchCursor Start, long Count, long BytesOfQueue);
 }
 
 /// <summary>Where a <see cref="MessageSearch"/> continues. It takes the queues by id, and their states in order.</summary>

@@ -26,16 +26,19 @@ internal static class JournalCommands
         {
             ApiReply<TraceResponse>? reply =
                 call.Get(search) ? null : await call.Api.TraceAsync(call.Get(id), call.Get(limit), call.Cancellation);
-            if (reply is not null && (call.IsJson || reply.Value.Messages.Count > 0))
+            if (reply is not null && !call.IsJson && reply.Is(Reason.NotFound))
+            {
+                CommandConsole.Error.WriteLine("the journal of this node is off; searching the waiting messages");
+            }
+            else if (reply is not null && (call.IsJson || reply.Value.Messages.Count > 0))
             {
                 Print(call, reply, LinesOf(reply.Value), reply.Value.Coverage);
                 return;
             }
-
-            if (reply is not null)
+            else if (reply is not null)
             {
-                CommandConsole.Error.WriteLine("no message in the journal has this id; searching the waiting messages");
                 PrintCoverage(reply.Value.Coverage);
+                CommandConsole.Error.WriteLine("no message published in this time has the id; searching the waiting messages");
             }
 
             await SearchAsync(call, call.Get(id), call.Get(limit) ?? MaxMatches);

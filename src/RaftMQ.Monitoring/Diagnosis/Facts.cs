@@ -18,6 +18,9 @@ internal readonly struct Facts
     /// <summary>The same for a queue that nobody has ever consumed from.</summary>
     private const int FewNewestUnread = 100;
 
+    /// <summary>A queue is in use if it got this many messages in the last five to ten minutes.</summary>
+    private const int FewArrivals = 3;
+
     /// <summary>The number of routing keys, and of removed bindings, that the diagnosis of one exchange examines.</summary>
     private const int MaxCompared = 8;
 
@@ -82,8 +85,7 @@ internal readonly struct Facts
     public (long Held, bool HaveRoom, long SinceMs) Stalled { get; }
 
     /// <summary>Whether messages leave only as dead letters. An operator may have taken a few out.</summary>
-    public bool OnlyDeadLetters => Settings.DeadLetters is not null && !Queue.HadConsumer
-        && Counts.Counters.Accepted <= Counts.Counters[Departure.DeadLettered];
+    public bool OnlyDeadLetters => HasOnlyDeadLetters(Queue);
 
     /// <summary>Whether messages are only meant to wait here until their time to live ends, and then to move on.</summary>
     public bool IsForWaiting =>
@@ -162,30 +164,21 @@ internal readonly struct Facts
         _ => 0,
     };
 
-    /// <summary>The latest removal of a binding from a queue that had steady traffic until then.</summary>
+    /// <summary>The latest removal of a binding from a queue that was in use until then.</summary>
     public JournalEvent? RemovedBinding =>
-        Array.Find(Recent, each => each.What is { Kind: EventKind.Unbound, Count: >= SteadyCount });
+        Array.Find(Recent, each => each.What is { Kind: EventKind.Unbound, Count: >= FewArrivals });
 
     /// <summary>The first message, if it is a dead letter that nobody reads. A message from a delay queue is a job.</summary>
+    /// <remarks>Many libraries let their delay queues expire, so a missing queue counts as a delay queue, too.</remarks>
     public Death? WaitingDeadLetter => Counts is { Ready: > 0, Consumers: 0 } && !IsForWaiting && !IsDelivering
         && !KeepsNewest && Queue.DeathOfFirst() is { } death
-        && !(death.Reason == DeathReason.Expired && Moment.Engine.ViewOf(new(death.Queue.Bytes, Name.VirtualHost)) is { } source
-            && new Facts(Moment, source).OnlyDeadLetters) ? death : null;
+        && (death.Reason != DeathReason.Expired
+            || (Moment.Engine.ViewOf(new(death.Queue.Bytes, Name.VirtualHost)) is { } source && !HasOnlyDeadLetters(source)))
+        ? death : null;
 
-    /// <summary>A recent drop of an exchange whose routing key had a binding until somebody removed that binding.</summary>
-    public (JournalEvent Drop, JournalEvent Removal)? DropAfterUnbinding
-    {
-        get
-        {
-            (JournalEvent[] recent, ExchangeType type, Utf8Text name) = (Recent, Exchange.Type, new(Name.Utf8));
-            return (
-                from drop in recent.Where(IsUnroutable).Take(MaxCompared)
-                from removal in recent.Where(each => each.What.Kind == EventKind.Unbound).Take(MaxCompared)
-                where removal.What.Exchange == name && removal.Order.CompareTo(drop.Order) < 0
-                    && RouteHint.Routes(type, removal.What.RoutingKey, drop.What.RoutingKey)
-                select ((JournalEvent, JournalEvent)?)(drop, removal)).FirstOrDefault();
-        }
-    }
+    /// <summary>The removal of the binding that a recent drop of an exchange would have matched.</summary>
+    public JournalEvent? MissedBinding => Recent.Length < 2 ? null
+        : Recent.Where(IsUnroutable).Take(MaxCompared).Select(RemovalBefore).FirstOrDefault(removal => removal is not null);
 
     /// <summary>A recent drop of an exchange that looks like a typo.</summary>
     public JournalEvent? NearMiss => Recent.Where(IsUnroutable).Take(MaxCompared).FirstOrDefault(Moment.IsNearMiss);
@@ -230,7 +223,7 @@ internal readonly struct Facts
 
     /// <summary>Whether a drop of this queue or exchange is one that gives no warning, because it is meant to happen.</summary>
     public bool IsIntended(JournalEvent drop) => Kind != Targets.Exchanges ? IsIntended(drop.What.Reason)
-        : IsUnroutable(drop) && DropAfterUnbinding is null
+        : IsUnroutable(drop) && RemovalBefore(drop) is null
             && (Exchange.Type == ExchangeType.Fanout || (drop.What.IsRoutine && !Exchange.HasLastingBinding));
 
     /// <summary>The newest recent event of a kind; null for none.</summary>
@@ -240,6 +233,9 @@ internal readonly struct Facts
     public JournalEvent? Latest(DropReason reason) =>
         Array.Find(Recent, each => each.What.Kind == EventKind.Dropped && each.What.Reason == reason);
 
+    /// <summary>How many messages the queue has got since one of its bindings was removed.</summary>
+    public long EnqueuedSince(JournalEvent removal) => Counts.Counters.Published - removal.What.EverEnqueued;
+
     /// <summary>How long ago an event has happened.</summary>
     public long AgeMs(JournalEvent happened) => Math.Max(0, DateOf(NowMs) - happened.TimeMs);
 
@@ -248,6 +244,17 @@ internal readonly struct Facts
 
     private static bool IsUnroutable(JournalEvent each) =>
         each.What is { Kind: EventKind.Dropped, Reason: DropReason.Unroutable };
+
+    private static bool HasOnlyDeadLetters(QueueView queue) => queue.Settings.DeadLetters is not null && !queue.HadConsumer
+        && queue.Counts.Counters is var books && books.Accepted <= books[Departure.DeadLettered];
+
+    private JournalEvent? RemovalBefore(JournalEvent drop)
+    {
+        (ExchangeType type, Utf8Text name) = (Exchange.Type, new(Name.Utf8));
+        return Recent.Where(each => each.What.Kind == EventKind.Unbound && each.What.Exchange == name).Take(MaxCompared)
+            .FirstOrDefault(removal => removal.Order.CompareTo(drop.Order) < 0
+                && RouteHint.Routes(type, removal.What.RoutingKey, drop.What.RoutingKey));
+    }
 
     private long? BeginningOf(IEnumerable<Streak> streaks)
     {

@@ -14,11 +14,14 @@ internal sealed class Observation(QueueEngine engine, long? logTimeMs, HistoryVi
 
     private const int MaxComparedHosts = 32;
 
+    /// <summary>After this many names in a virtual host, its further drops wait for the next observation.</summary>
+    private const int MaxComparisons = 1_000;
+
     private readonly Dictionary<QueueName, Utf8Text[]> _choices = [];
     private Dictionary<uint, long>? _skipped;
 
-    /// <summary>How many more names may be compared to find typos. The next observation examines the remaining drops.</summary>
-    private int _comparisonsLeft = 2_000;
+    /// <summary>The names that each virtual host has had compared to find typos.</summary>
+    private readonly Dictionary<uint, int> _comparisons = [];
 
     public QueueEngine Engine => engine;
 
@@ -50,9 +53,10 @@ internal sealed class Observation(QueueEngine engine, long? logTimeMs, HistoryVi
     /// <inheritdoc cref="RouteHint.IsNearMiss"/>
     public bool IsNearMiss(JournalEvent drop)
     {
-        if (drop.IsNearMiss is null && _comparisonsLeft > 0 && HintFor(drop) is { } hint)
+        ref int comparisons = ref CollectionsMarshal.GetValueRefOrAddDefault(_comparisons, drop.What.Subject.VirtualHost, out _);
+        if (drop.IsNearMiss is null && comparisons < MaxComparisons && HintFor(drop) is { } hint)
         {
-            _comparisonsLeft -= hint.Comparisons;
+            comparisons += hint.Comparisons;
             drop.IsNearMiss = hint.IsNearMiss;
         }
 

@@ -33,7 +33,9 @@ internal sealed class RouteHint(string exchange, ExchangeType? type, string rout
     public string? Closest => _search.Value.Closest;
 
     /// <summary>Whether the key is a typo of a binding key, or the headers differ from a binding only in their types.</summary>
-    public bool IsNearMiss => type == ExchangeType.Headers ? CompareHeaders() is { DifferOnlyInType: true } : Closest is not null;
+    public bool IsNearMiss => type == ExchangeType.Headers ? CompareHeaders() is { DifferOnlyInType: true }
+        : Closest is { } closest
+            && IsTypo(routingKey, type == ExchangeType.Topic ? ExampleOf(closest.Split('.'), routingKey.Split('.')) : closest);
 
     /// <summary>How many names <see cref="IsNearMiss"/> compares.</summary>
     public int Comparisons => choices.Length;
@@ -109,6 +111,20 @@ internal sealed class RouteHint(string exchange, ExchangeType? type, string rout
 
         bool DiffersInText(Field condition) =>
             HeaderFor(condition) is not { } header || TextOf(header).Trim('"') != TextOf(condition).Trim('"');
+    }
+
+    /// <summary>
+    /// Whether two keys differ only in case, in one character, or in the order of two characters. "account.unlocked" beside
+    /// "account.locked" is another event, and so is "tenant-18" beside "tenant-17".
+    /// </summary>
+    private static bool IsTypo(string sent, string meant)
+    {
+        (sent, meant) = (sent.ToUpperInvariant(), meant.ToUpperInvariant());
+        int start = sent.AsSpan().CommonPrefixLength(meant);
+        int end = sent[start..].Reverse().Zip(meant[start..].Reverse()).TakeWhile(pair => pair.First == pair.Second).Count();
+        (string wrong, string right) = (sent[start..^end], meant[start..^end]);
+        bool isSwapped = wrong is [var first, var second] && right == $"{second}{first}";
+        return (Math.Max(wrong.Length, right.Length) <= 1 || isSwapped) && !(wrong + right).Any(char.IsAsciiDigit);
     }
 
     /// <summary>Texts are in quotes, so that 12 and "12" differ.</summary>

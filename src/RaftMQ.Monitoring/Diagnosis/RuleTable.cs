@@ -20,8 +20,8 @@ internal static class RuleTable
     /// <summary>A delay that ends this much too late is a warning.</summary>
     private const int OverdueMs = 30_000;
 
-    /// <summary>From this many messages on, the automatic deletion of a queue is a warning.</summary>
-    private const int ManyDeleted = 10;
+    /// <summary>From this many messages on, a crash of a consumer or the automatic deletion of a queue is a warning.</summary>
+    private const int ManyLost = 10;
 
     /// <summary>A queue that has lost a binding is a warning after this time without a message, at the earliest.</summary>
     private const int SilentMs = 5_000;
@@ -274,7 +274,7 @@ internal static class RuleTable
             Title = "Messages without a route",
             Since = x => x.UnroutableSinceMs,
             Weight = x => x.Unroutable + x.Unheard,
-            Drop = x => x.DropAfterUnbinding is not null ? null : x.NearMiss ?? x.Latest(DropReason.Unroutable),
+            Drop = x => x.MissedBinding is not null ? null : x.NearMiss ?? x.Latest(DropReason.Unroutable),
             Advice = x =>
             [
                 new("correct the publisher, or add a binding"),
@@ -370,15 +370,16 @@ internal static class RuleTable
     private static Severity? Stalled(in Facts q) => If(
         q.Stalled.Held > 0,
         q is { Stalled.HaveRoom: false, Counts: { Ready: > 0, Counters.Accepted: > 0 }, Queue.Activity.SettledAtMs: > 0 }
-            && q.Queue.Activity.LongestJobMs < (q.NowMs - q.Stalled.SinceMs) / 10 ? Warning : Notice);
+            && q.Queue.Activity.LongestJob.DurationMs < (q.NowMs - q.Stalled.SinceMs) / 10 ? Warning : Notice);
 
-    private static Severity? Unconfirmed(in Facts q) => If(q.Latest(DropReason.Unconfirmed) is not null, Warning);
+    private static Severity? Unconfirmed(in Facts q) =>
+        q.Latest(DropReason.Unconfirmed) is { } loss ? If(loss.What.Count >= ManyLost, Warning) ?? Notice : null;
 
     /// <summary>A user knows what it deletes. A few messages may always be in flight when the last consumer leaves.</summary>
     private static Severity? Deleted(in Facts q) =>
-        q.Deletion!.What is { Cause: not EventCause.None, Count: >= ManyDeleted } ? Warning : Notice;
+        q.Deletion!.What is { Cause: not EventCause.None, Count: >= ManyLost } ? Warning : Notice;
 
-    /// <summary>The queue has fallen silent if three messages should have come at its former rate.</summary>
+    /// <summary>The queue has fallen silent if it gets less than a tenth of what its former rate would bring.</summary>
     private static Severity? Unbound(in Facts q)
     {
         if (q.RemovedBinding is not { What: var removal } latest)
@@ -386,8 +387,9 @@ internal static class RuleTable
             return null;
         }
 
-        bool isSilent = q.DateOf(q.Queue.Activity.Arrivals.LastMs) <= latest.TimeMs
-            && q.AgeMs(latest) >= Math.Max(SilentMs, 3 * removal.DurationMs / removal.Count);
+        long ageMs = Math.Min(q.AgeMs(latest), Streak.MaxPauseMs);
+        double expected = (double)removal.Count * ageMs / Math.Max(1_000, removal.DurationMs);
+        bool isSilent = ageMs >= SilentMs && expected >= 3 && q.EnqueuedSince(latest) < expected / 10;
         return isSilent ? Warning : If(q.AgeMs(latest) < Streak.MaxPauseMs, Notice);
     }
 
@@ -395,7 +397,7 @@ internal static class RuleTable
     private static Severity? Unroutable(in Facts x) => x switch
     {
         _ when x.Unroutable + x.Unheard == 0 => null,
-        { DropAfterUnbinding: not null } => Warning,
+        { MissedBinding: not null } => Warning,
         { Unroutable: 0 } => null,
         _ => x.Exchange.IsDefault || x.NearMiss is not null ? Warning : Notice,
     };
@@ -409,8 +411,8 @@ internal static class RuleTable
         : If(Math.Max(q.Repeated?.Attempts ?? 0, q.GivenUp) >= QueueActivity.ManyAttempts, Notice);
 
     /// <summary>
-    /// The length alone proves nothing, because a nightly batch collects messages all day. A warning needs a change: a consumer
-    /// has crashed, or messages wait twice as long as any message before.
+    /// The length alone proves nothing, because a nightly batch collects messages all day. A warning needs a change: the queue
+    /// has had a working consumer, and its messages now wait twice as long as any message lately.
     /// </summary>
     private static Severity? NoConsumer(in Facts q)
     {
@@ -420,10 +422,9 @@ internal static class RuleTable
             return null;
         }
 
-        bool isAtRisk = q.WillExpire
-            || q.Latest(EventKind.ConsumerLeft)?.What.Cause is EventCause.ConnectionBroke or EventCause.NodeLost
-            || (q.Counts.Delivered >= Facts.SteadyCount
-                && q.AgeOfFirstMs(MessageState.Ready) >= Math.Max(UnreadMs, 2 * q.Queue.Activity.LongestWaitMs));
+        bool hasCrashed = q.Latest(EventKind.ConsumerLeft)?.What.Cause is EventCause.ConnectionBroke or EventCause.NodeLost;
+        bool isLate = q.AgeOfFirstMs(MessageState.Ready) >= Math.Max(UnreadMs, 2 * q.Queue.Activity.LongestWait.DurationMs);
+        bool isAtRisk = q.WillExpire || (isLate && (hasCrashed || q.Counts.Delivered >= Facts.SteadyCount));
         return isAtRisk && q.Counts.Held == 0 && q.NowMs - q.Queue.UsedAtMs >= UnreadMs ? Warning : Notice;
     }
 
@@ -458,7 +459,7 @@ internal static class RuleTable
 
     /// <summary>Some libraries send all messages as transient ones, so a forgotten binding looks like an event.</summary>
     private static Severity? NoSubscriber(in Facts x) => If(
-        x is { Unheard: > 0, DropAfterUnbinding: null },
+        x is { Unheard: > 0, MissedBinding: null },
         x.Exchange is { IsDefault: false, LeadsAnywhere: false, Type: not ExchangeType.Fanout } ? Notice : Normal);
 
     /// <summary>The age counts from the publish. Without a backlog, that is about the time of the delivery.</summary>

@@ -82,7 +82,7 @@ internal static class Sentences
         double rate = removal.What.Count * 1_000.0 / Math.Max(1_000, removal.What.DurationMs);
         return $"the queue got {(rate < 0.1 ? $"{rate * 3_600:N0} messages an hour" : PerSecond(rate))} until "
             + $"{EventText.Unbound(removal.What)}, {Ago(q, removal)}; "
-            + $"since then it has got {(q.DateOf(q.Queue.Activity.Arrivals.LastMs) > removal.TimeMs ? "other" : "no")} messages";
+            + $"since then it has got {Messages(q.EnqueuedSince(removal))}";
     }
 
     public static string Unconfirmed(Facts q)
@@ -145,7 +145,7 @@ internal static class Sentences
     public static string Unroutable(Facts x)
     {
         long lastMs = Math.Max(x.Exchange.Unroutable.LastMs, x.Exchange.Unheard.LastMs);
-        return x.DropAfterUnbinding is var (_, removal)
+        return x.MissedBinding is { } removal
             ? $"{Dropped(x.Unroutable + x.Unheard, x.NowMs - lastMs)} because "
                 + $"{EventText.Unbound(removal.What)}, {Ago(x, removal)}"
             : $"{Dropped(x.Unroutable, x.NowMs - lastMs)} because no binding matched";

@@ -17,15 +17,19 @@ internal static class EventFormat
     private const int BlockHeaderBytes = 16;
     private const int RecordHeaderBytes = 15;
 
-    /// <summary>An upper bound for a record without its settings and headers: 15 numbers, and 11 texts of 255 bytes.</summary>
+    /// <summary>An upper bound for a record without its settings and headers: 16 numbers, and 11 texts of 255 bytes.</summary>
     private const int MaxFixedBytes = 4_096;
 
     private static ReadOnlySpan<byte> Marker => [0xF7, (byte)'J', (byte)'N', 0xF8];
 
-    public static void Write(JournalEvent happened, IBufferWriter<byte> output)
+    public static int MaxBytesOf(JournalEvent happened) =>
+        MaxFixedBytes + happened.What.Settings.Bytes.Length + happened.Headers.Encoded.Length;
+
+    /// <param name="record">At least <see cref="MaxBytesOf"/> bytes.</param>
+    /// <returns>The length of the record.</returns>
+    public static int Write(JournalEvent happened, Span<byte> record)
     {
         ref QueueEvent what = ref happened.What;
-        Span<byte> record = output.GetSpan(MaxFixedBytes + what.Settings.Bytes.Length + happened.Headers.Encoded.Length);
         record[2] = (byte)what.Kind;
         BinaryPrimitives.WriteUInt64LittleEndian(record[3..], what.Message.Entry);
         BinaryPrimitives.WriteUInt32LittleEndian(record[11..], what.Message.Offset);
@@ -33,12 +37,20 @@ internal static class EventFormat
         writer.Flags(what.Subject.IsOfExchange, what.IsRoutine, what.HadRoute, happened.HasLargeHeaders);
         writer.Numbers((long)happened.Order.Entry, happened.Order.Number, happened.TimeMs, (long)what.Cause, (long)what.Reason);
         writer.Numbers(what.QueueId, (long)what.OwningUser, (long)what.Position, what.BodyBytes, (long)what.Consumer);
-        writer.Numbers(what.Count, what.DurationMs, happened.Repeats.Count, happened.Repeats.FirstMs, happened.Repeats.LastMs);
+        writer.Numbers(what.Count, what.DurationMs, what.EverEnqueued);
+        writer.Numbers(happened.Repeats.Count, happened.Repeats.FirstMs, happened.Repeats.LastMs);
         writer.Texts(new(what.Subject.Utf8), what.Sender.User, what.Sender.Client, what.Sender.Address, what.RoutingKey);
         writer.Texts(what.Exchange, what.Target, what.Settings, new(happened.Headers.Encoded));
         writer.Texts(happened.Names.MessageId, happened.Names.CorrelationId, happened.Names.Group, happened.Names.TraceId);
         BinaryPrimitives.WriteUInt16LittleEndian(record, checked((ushort)writer.Length));
-        output.Advance(writer.Length);
+        return writer.Length;
+    }
+
+    /// <summary>A copy that does not keep the memory of a log entry alive.</summary>
+    public static JournalEvent Copy(JournalEvent happened)
+    {
+        Span<byte> record = stackalloc byte[MaxBytesOf(happened)];
+        return Read(record[..Write(happened, record)], happened.What.Subject.VirtualHost);
     }
 
     /// <summary>Decodes a record. The event has its own copy of the bytes.</summary>
@@ -60,6 +72,7 @@ internal static class EventFormat
         what.Consumer = (ulong)reader.Number();
         what.Count = reader.Number();
         what.DurationMs = reader.Number();
+        what.EverEnqueued = reader.Number();
         happened.Repeats = new Repeats(reader.Number(), reader.Number(), reader.Number());
         what.Subject = new QueueName(reader.Text().Bytes, virtualHost) { IsOfExchange = isOfExchange };
         what.Sender = new Sender(reader.Text(), reader.Text(), reader.Text());

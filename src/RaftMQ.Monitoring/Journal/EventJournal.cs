@@ -18,6 +18,7 @@ public sealed partial class EventJournal
 
     private static readonly TimeSpan WriteInterval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan SearchTimeout = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan LongestRest = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan CommitPoll = TimeSpan.FromMilliseconds(2);
 
     /// <summary>How long the start and the stop of a node wait for the journal's disk.</summary>
@@ -37,6 +38,9 @@ public sealed partial class EventJournal
     private bool _isStarted;
     private volatile Stop _stop;
     private long _lastWarning;
+
+    /// <summary>The last reading of the free space that has worked.</summary>
+    private long _freeBytes = long.MaxValue;
 
     internal EventJournal(IQueueService node, NodeOptions options, ILogger logger)
     {
@@ -83,7 +87,7 @@ public sealed partial class EventJournal
 
     /// <summary>
     /// Runs a search on the journal's thread. It sees the events of all entries that were applied before. Users take turns, and
-    /// searches get at most half of the thread's time.
+    /// each search is followed by a rest of the same length.
     /// </summary>
     /// <exception cref="ProblemException">The journal has ended, or does not respond.</exception>
     internal async Task<T> SearchAsync<T>(string user, Func<JournalFolder, T> search, CancellationToken cancellation)
@@ -94,12 +98,8 @@ public sealed partial class EventJournal
         try
         {
             IDisposable turn = await _turns.TakeAsync(user, abandoned.Token);
-            _searches.Enqueue(folder =>
-            {
-                long began = TimeProvider.System.GetTimestamp();
-                result.SetResult(search(folder));
-                _ = LeaveAfterAsync(turn, TimeProvider.System.GetElapsedTime(began));
-            });
+            CancellationToken isAbandoned = abandoned.Token;
+            _searches.Enqueue(folder => RunSearch(() => search(folder), result, turn, isAbandoned));
             Wake();
             return await result.Task.WaitAsync(abandoned.Token);
         }
@@ -110,10 +110,30 @@ public sealed partial class EventJournal
         }
     }
 
-    private static async Task LeaveAfterAsync(IDisposable turn, TimeSpan rest)
+    /// <summary>A search that fails ends only its own request.</summary>
+    private static void RunSearch<T>(
+        Func<T> search, TaskCompletionSource<T> result, IDisposable turn, CancellationToken abandoned)
     {
-        await Task.Delay(rest < WriteInterval ? rest : WriteInterval, TimeProvider.System);
-        turn.Dispose();
+        long began = TimeProvider.System.GetTimestamp();
+        try
+        {
+            if (!abandoned.IsCancellationRequested)
+            {
+                result.SetResult(search());
+            }
+        }
+        catch (Exception error)
+        {
+            result.SetException(error);
+        }
+
+        _ = RestAsync(TimeProvider.System.GetElapsedTime(began));
+
+        async Task RestAsync(TimeSpan work)
+        {
+            await Task.Delay(work < LongestRest ? work : LongestRest, TimeProvider.System, CancellationToken.None);
+            turn.Dispose();
+        }
     }
 
     private void Run(Func<IFileSystem> openFolder)
@@ -121,7 +141,7 @@ public sealed partial class EventJournal
         try
         {
             IFileSystem files = openFolder();
-            var folder = new JournalFolder(files, OnDiskFailure);
+            var folder = new JournalFolder(files, _options.JournalBytes, OnDiskFailure);
             Open(folder);
             long saved = TimeProvider.System.GetTimestamp();
             for (bool isLast = false; !isLast;)
@@ -193,32 +213,27 @@ public sealed partial class EventJournal
         // Until the node has applied an entry, the folder may belong to another process.
         if (_stop != Stop.AtOnce && (pending.Position != folder.Position || _node.Status.AppliedIndex.Value > 0))
         {
-            folder.Write(pending, LimitBytes(files));
+            folder.Write(pending, SpareBytes(files));
         }
 
         return _stop != Stop.AtOnce;
     }
 
-    /// <summary>The journal takes at most half of the space that the node can spare. So it gives way first.</summary>
-    private long LimitBytes(IFileSystem files)
-    {
-        NodeStatus status = _node.Status;
-        long spareBytes = Math.Min(FreeBytesOf(files), (_options.DiskBudgetBytes ?? long.MaxValue) - status.Gauges.FolderBytes)
-            - ReservedBytes - (2 * status.Gauges.MemoryBytes);
-        return status.AcceptsPublishes ? Math.Clamp(spareBytes / 2, 0, _options.JournalBytes) : 0;
-    }
-
-    private long FreeBytesOf(IFileSystem files)
+    /// <summary>Half of the space that the node does not need. So the journal gives way first.</summary>
+    private long SpareBytes(IFileSystem files)
     {
         try
         {
-            return files.FreeBytes;
+            _freeBytes = files.FreeBytes;
         }
         catch (IOException failure)
         {
             OnDiskFailure(failure);
-            return 0;
         }
+
+        NodeStatus status = _node.Status;
+        long freeBytes = Math.Min(_freeBytes, (_options.DiskBudgetBytes ?? long.MaxValue) - status.Gauges.FolderBytes);
+        return status.AcceptsPublishes ? (freeBytes - ReservedBytes - (2 * status.Gauges.MemoryBytes)) / 2 : 0;
     }
 
     private Stop WaitForWork()

@@ -30,6 +30,9 @@ internal sealed class JournalEvent
     /// <summary>Whether a drop without a route looks like a typo. Null until a diagnosis has checked that. Not stored.</summary>
     public bool? IsNearMiss { get; set; }
 
+    /// <summary>Whether a trace has concluded this loss across a gap, in which the message may have left. Not stored.</summary>
+    public bool IsUncertain { get; init; }
+
     /// <summary>The messages of a drop with its repeats.</summary>
     public Repeats Total => new Repeats(What.Count, TimeMs, TimeMs).Plus(Repeats);
 

@@ -10,20 +10,21 @@ internal delegate void RecordVisitor(ReadOnlySpan<byte> record);
 /// its changes. A manifest has the length of each file, and the last entry that these lengths include. So after a crash, the
 /// journal continues at that entry, and overwrites what came later. Nothing is synced. For one thread at a time.
 /// </summary>
+/// <param name="budgetBytes">The maximum size of all files.</param>
 /// <param name="onFailure">Gets an error of the disk. The events that it has cost are a gap.</param>
-internal sealed class JournalFolder(IFileSystem files, Action<Exception> onFailure)
+internal sealed class JournalFolder(IFileSystem files, long budgetBytes, Action<Exception> onFailure)
 {
     /// <summary>The maximum size of a file of traffic, and of all losses or all changes. A read loads one whole file.</summary>
     private const int MaxFileBytes = 4 * 1024 * 1024;
-
-    /// <summary>Below this limit, the journal keeps no files.</summary>
-    private const int MinBytes = 64 * 1024;
 
     /// <summary>A virtual host has at most this many gaps of one kind. Then the two oldest become one.</summary>
     private const int MaxGaps = 8;
 
     /// <summary>Gaps that are closer than this become one.</summary>
     private const int GapDistanceMs = 2_000;
+
+    /// <summary>Losses and changes have one share each. A third share is the space in which they are rewritten.</summary>
+    private readonly long _shareBytes = Math.Min(budgetBytes / 8, MaxFileBytes);
 
     /// <summary>Files that the manifest no longer needs. They are deleted after its next write.</summary>
     private readonly List<string> _obsolete = [];
@@ -53,9 +54,10 @@ internal sealed class JournalFolder(IFileSystem files, Action<Exception> onFailu
     }
 
     /// <summary>Appends events, and then evicts others until the journal fits.</summary>
-    /// <param name="limitBytes">The size that the journal may have now.</param>
-    public void Write(PendingEvents pending, long limitBytes)
+    /// <param name="spareBytes">The space that the disk can spare for traffic. Losses and changes are small, and stay.</param>
+    public void Write(PendingEvents pending, long spareBytes)
     {
+        long trafficBytes = Math.Clamp(spareBytes, 0, budgetBytes - (3 * _shareBytes));
         if (pending.BeginsAnewAtMs is { } sinceMs)
         {
             _obsolete.AddRange(_manifest.Files.Select(file => file.Name));
@@ -74,7 +76,7 @@ internal sealed class JournalFolder(IFileSystem files, Action<Exception> onFailu
 
             foreach (JournalSection section in Enum.GetValues<JournalSection>())
             {
-                Append(virtualHost, section, host[section], limitBytes);
+                Append(virtualHost, section, host[section], section == JournalSection.Traffic ? trafficBytes : _shareBytes);
             }
         }
 
@@ -84,7 +86,9 @@ internal sealed class JournalFolder(IFileSystem files, Action<Exception> onFailu
             _manifest.Gaps.RemoveAll(gap => gap.VirtualHost == deleted);
         }
 
-        Evict(limitBytes);
+        Evict(JournalSection.Traffic, trafficBytes);
+        Evict(JournalSection.Losses, _shareBytes);
+        Evict(JournalSection.Changes, _shareBytes);
         if (_obsolete.Count > 0)
         {
             Save();
@@ -198,7 +202,7 @@ internal sealed class JournalFolder(IFileSystem files, Action<Exception> onFailu
 
         // Small files let the eviction proceed in small steps.
         long fullBytes = section == JournalSection.Traffic ? Math.Min(limitBytes / 32, MaxFileBytes) : long.MaxValue;
-        bool isWritten = limitBytes >= MinBytes && Try(() => pending.Blocks.ForEach(block =>
+        bool isWritten = limitBytes > 0 && Try(() => pending.Drain(block =>
         {
             JournalFile? last = _manifest.Files.FindLast(file => (file.VirtualHost, file.Section) == (virtualHost, section));
             if (last is null || last.Bytes >= fullBytes || last.IsClosed)
@@ -210,42 +214,36 @@ internal sealed class JournalFolder(IFileSystem files, Action<Exception> onFailu
             // A file that has refused a write, perhaps because it is missing, gets no further one.
             (last.IsClosed, _isSaved) = (true, false);
             using IFile file = last.Bytes == 0 ? files.Create(last.Name) : files.Open(last.Name);
-            last.Bytes += EventFormat.WriteBlock(file, last.Bytes, block.WrittenSpan);
+            last.Bytes += EventFormat.WriteBlock(file, last.Bytes, block);
             (last.IsClosed, last.ToMs) = (false, Math.Max(last.ToMs, toMs));
         }));
         if (!isWritten)
         {
             _manifest.Files.FindAll(file => file.Bytes == 0).ForEach(Forget);
-            AddGap(new Gap(virtualHost, section, limitBytes < MinBytes ? GapCause.Evicted : GapCause.Damaged, fromMs, toMs));
+            AddGap(new Gap(virtualHost, section, limitBytes == 0 ? GapCause.Evicted : GapCause.Damaged, fromMs, toMs));
         }
     }
 
     /// <summary>The virtual host that has most of a section gives way, so no virtual host pushes another below itself.</summary>
-    private void Evict(long limitBytes)
+    private void Evict(JournalSection section, long limitBytes)
     {
-        // Losses and changes have one share each. A third share is the space in which they are rewritten.
-        long share = limitBytes < MinBytes ? 0 : Math.Min(limitBytes / 8, MaxFileBytes);
-        foreach (JournalSection section in Enum.GetValues<JournalSection>())
+        while (_manifest.Files.FindAll(file => file.Section == section) is var all && all.Sum(file => file.Bytes) > limitBytes)
         {
-            long allowed = section == JournalSection.Traffic && share > 0 ? limitBytes - (3 * share) : share;
-            while (_manifest.Files.FindAll(file => file.Section == section) is var all && all.Sum(file => file.Bytes) > allowed)
+            JournalFile oldest = all.GroupBy(file => file.VirtualHost).MaxBy(host => host.Sum(file => file.Bytes))!.First();
+            if (section == JournalSection.Traffic)
             {
-                JournalFile oldest = all.GroupBy(file => file.VirtualHost).MaxBy(host => host.Sum(file => file.Bytes))!.First();
-                if (section == JournalSection.Traffic || share == 0)
-                {
-                    Forget(oldest);
-                    AddGap(new Gap(oldest.VirtualHost, section, GapCause.Evicted, oldest.FromMs, oldest.ToMs));
-                }
-                else
-                {
-                    Thin(oldest.VirtualHost, section, limitBytes);
-                }
+                Forget(oldest);
+                AddGap(new Gap(oldest.VirtualHost, section, GapCause.Evicted, oldest.FromMs, oldest.ToMs));
+            }
+            else
+            {
+                Thin(oldest.VirtualHost, section);
             }
         }
     }
 
     /// <summary>Keeps the more important half of a section. An evicted loss still counts in its series.</summary>
-    private void Thin(uint virtualHost, JournalSection section, long limitBytes)
+    private void Thin(uint virtualHost, JournalSection section)
     {
         JournalEvent[] ranked = [.. JournalEvent.ByImportance(ReadAll(virtualHost, section))];
         (JournalEvent[] kept, JournalEvent[] evicted) = (ranked[..(ranked.Length / 2)], ranked[(ranked.Length / 2)..]);
@@ -265,7 +263,7 @@ internal sealed class JournalFolder(IFileSystem files, Action<Exception> onFailu
         }
 
         FilesOf(virtualHost, section).ForEach(Forget);
-        Append(virtualHost, section, rewritten, limitBytes);
+        Append(virtualHost, section, rewritten, _shareBytes);
         if (evicted is [_, ..])
         {
             (long fromMs, long toMs) = (evicted.Min(each => each.TimeMs), evicted.Max(each => each.TimeMs));

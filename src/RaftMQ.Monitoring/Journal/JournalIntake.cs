@@ -13,6 +13,10 @@ internal sealed class JournalIntake(long maxPendingBytes, Action onFilling, Acti
     private const int TrafficPerSecond = 20_000;
 
     private const int RareEventsPerSecond = 200;
+
+    /// <summary>From this size on, the pending events are written at once. So a few pooled buffers are enough.</summary>
+    private const int WrittenTogetherBytes = 512 * 1024;
+
     private const int MaxNamedConsumers = 16_384;
 
     /// <summary>From this many summaries on, a new one stands for all routing keys of its subject.</summary>
@@ -33,7 +37,6 @@ internal sealed class JournalIntake(long maxPendingBytes, Action onFilling, Acti
     // Reused, so that an ordinary event allocates nothing.
     private readonly JournalEvent _event = new();
     private readonly JournalEvent _publish = new();
-    private readonly ArrayBufferWriter<byte> _scratch = new();
 
     private PendingEvents _pending = new();
     private ObservedEntry _entry;
@@ -102,7 +105,7 @@ internal sealed class JournalIntake(long maxPendingBytes, Action onFilling, Acti
         // The texts of the events are slices of the entry, and would keep all of it in memory.
         (_event.What, _event.Names, _event.Headers) = (default, default, default);
         (_publish.What, _publish.Names) = (default, default);
-        bool isFilling = _pending.Bytes > maxPendingBytes / 8;
+        bool isFilling = _pending.Bytes > Math.Min(maxPendingBytes / 8, WrittenTogetherBytes);
         _gate.Exit();
         if (isFilling)
         {
@@ -164,16 +167,25 @@ internal sealed class JournalIntake(long maxPendingBytes, Action onFilling, Acti
     private void AddTraffic(Tenant tenant, JournalEvent next)
     {
         int subject = next.What.QueueId != 0 ? (int)next.What.QueueId : next.What.Subject.GetHashCode();
-        Store(next, JournalSection.Traffic, tenant.Traffic.Admits(subject, _entry.TimeMs));
+        if (tenant.Traffic.Admits(subject, _entry.TimeMs))
+        {
+            Store(next, JournalSection.Traffic);
+        }
+        else
+        {
+            PendingOf(next)[JournalSection.Traffic].Skip(next.TimeMs);
+        }
     }
 
     private void AddChange(Tenant tenant, JournalEvent next)
     {
-        bool isAdmitted = tenant.Changes.Admits(HashCode.Combine(next.What.Subject, next.What.Kind), _entry.TimeMs);
-        Store(next, JournalSection.Changes, isAdmitted);
-        if (isAdmitted && RecentEvents.IsAffectedBy(next.What))
+        if (tenant.Changes.Admits(HashCode.Combine(next.What.Subject, next.What.Kind), _entry.TimeMs))
         {
-            Recent.Add(CopyOf(next));
+            StoreRare(next, JournalSection.Changes);
+        }
+        else
+        {
+            PendingOf(next)[JournalSection.Changes].Skip(next.TimeMs);
         }
     }
 
@@ -183,12 +195,7 @@ internal sealed class JournalIntake(long maxPendingBytes, Action onFilling, Acti
         EventSeries series = next.Series;
         if (tenant.Losses.Admits(HashCode.Combine(series.Subject, series.Reason), _entry.TimeMs))
         {
-            Store(next, JournalSection.Losses, isAdmitted: true);
-            if (RecentEvents.IsAffectedBy(next.What))
-            {
-                Recent.Add(CopyOf(next));
-            }
-
+            StoreRare(next, JournalSection.Losses);
             return;
         }
 
@@ -218,23 +225,40 @@ internal sealed class JournalIntake(long maxPendingBytes, Action onFilling, Acti
         }
     }
 
-    private void Store(JournalEvent next, JournalSection section, bool isAdmitted)
+    /// <summary>Stores an event, after the publish of its message if that is not stored yet.</summary>
+    private void Store(JournalEvent next, JournalSection section)
     {
-        PendingHost host = PendingOf(next);
-        if (!isAdmitted || !HasSpace(host, section))
+        if (_publish.What.Kind == EventKind.Published && _publish.What.Message == next.What.Message)
         {
-            host[section].Skip(next.TimeMs);
-            return;
-        }
-
-        if (next != _publish && _publish.What.Kind == EventKind.Published && _publish.What.Message == next.What.Message)
-        {
-            Store(_publish, JournalSection.Traffic, isAdmitted: true);
+            Encode(_publish, JournalSection.Traffic);
             _publish.What = default;
         }
 
-        Identify(next);
-        Count(host, host[section].Add(next));
+        Encode(next, section);
+    }
+
+    private void Encode(JournalEvent next, JournalSection section)
+    {
+        PendingHost host = PendingOf(next);
+        if (HasSpace(host, section))
+        {
+            Identify(next);
+            Count(host, host[section].Add(next));
+        }
+        else
+        {
+            host[section].Skip(next.TimeMs);
+        }
+    }
+
+    /// <summary>Stores a loss or a change, and lets the diagnosis see it.</summary>
+    private void StoreRare(JournalEvent next, JournalSection section)
+    {
+        Store(next, section);
+        if (RecentEvents.IsAffectedBy(next.What))
+        {
+            Recent.Add(CopyOf(next));
+        }
     }
 
     /// <summary>A virtual host may use as much memory as is still free. Traffic also leaves a quarter to the others.</summary>
@@ -250,13 +274,10 @@ internal sealed class JournalIntake(long maxPendingBytes, Action onFilling, Acti
     private PendingHost PendingOf(JournalEvent next) =>
         CollectionsMarshal.GetValueRefOrAddDefault(_pending.Hosts, next.What.Subject.VirtualHost, out _) ??= new();
 
-    /// <summary>A copy that does not keep the memory of a log entry alive.</summary>
     private JournalEvent CopyOf(JournalEvent next)
     {
         Identify(next);
-        _scratch.ResetWrittenCount();
-        EventFormat.Write(next, _scratch);
-        return EventFormat.Read(_scratch.WrittenSpan, next.What.Subject.VirtualHost);
+        return EventFormat.Copy(next);
     }
 
     /// <summary>Adds the publisher's ids to a publish or a drop, if the message is in memory.</summary>

@@ -33,32 +33,33 @@ public sealed class JournalSession
         return new TraceResponse([.. found.Zip(copies, TraceOf)], search.HasMore, coverage);
     }
 
-    /// <summary>The changes of a queue or an exchange, the newest first. The subject need not exist any more.</summary>
+    /// <summary>
+    /// The changes of a queue or an exchange, the newest first. The subject need not exist any more. The names of clients need
+    /// the read permission for the subject, or the role monitor.
+    /// </summary>
     public async Task<HistoryResponse> GetHistoryAsync(QueueName subject, int limit)
     {
         await _session.RequireVisibleAsync(subject.VirtualHost);
-        bool mayBePrivate =
-            !subject.IsOfExchange && await _session.ReadAsync(state => state.ViewOf(subject)?.IsOfOneClient ?? true);
-        JournalSection[] sections = mayBePrivate ? [JournalSection.Changes, JournalSection.Traffic] : [JournalSection.Changes];
-        (List<JournalEvent> newest, JournalCoverage coverage) = await SearchAsync(subject.VirtualHost, Find, sections);
-        _session.Connection.PayForResponse((long)newest.Count * BytesPerEvent);
-        return new HistoryResponse([.. newest.Take(limit).Select(each => ResponseOf(each, []))], newest.Count > limit, coverage);
-
-        List<JournalEvent> Find(JournalFolder folder)
+        bool? isShortLived = await _session.ReadAsync(state => !subject.IsOfExchange ? state.ViewOf(subject)?.IsShortLived
+            : state.ViewOf(subject.VirtualHost, new(subject.Utf8)) is { Exists: true } exchange ? exchange.IsShortLived : null);
+        (JournalEvent[] newest, JournalCoverage coverage) =
+            await FindAsync(isShortLived == true ? JournalSection.Traffic : JournalSection.Changes);
+        if (isShortLived is null && newest is [])
         {
-            byte[] pattern = EventFormat.PatternOf(new(subject.Utf8));
-            var found = new PriorityQueue<JournalEvent, (ulong, long)>();
-            Array.ForEach(sections, section => folder.Read(subject.VirtualHost, section, record =>
-            {
-                if (EventFormat.KindOf(record) > EventKind.Dropped && record.IndexOf(pattern) >= 0
-                    && EventFormat.Read(record, subject.VirtualHost) is var change && change.What.Subject == subject)
-                {
-                    found.Enqueue(change, change.Order);
-                    _ = found.Count > limit + 1 ? found.Dequeue() : null;
-                }
-            }));
-            return [.. found.UnorderedItems.Select(each => each.Element).OrderByDescending(each => each.Order)];
+            (newest, coverage) = await FindAsync(JournalSection.Traffic);
         }
+
+        _session.Connection.PayForResponse((long)newest.Length * BytesPerEvent);
+        foreach (JournalEvent each in newest.Where(each =>
+            Caller.Role < UserRole.Monitor && !Caller.MayRead(subject, each.What.OwningUser, each.What.RoutingKey)))
+        {
+            each.What.Sender = default;
+        }
+
+        return new HistoryResponse([.. newest.Take(limit).Select(each => ResponseOf(each, []))], newest.Length > limit, coverage);
+
+        Task<(JournalEvent[], JournalCoverage)> FindAsync(JournalSection section) =>
+            SearchAsync(subject.VirtualHost, folder => NewestChanges(folder, section, subject, limit + 1), section);
     }
 
     /// <summary>The losses of a virtual host that the client may read, each series once. Intended ones are last.</summary>
@@ -81,6 +82,26 @@ public sealed class JournalSession
         }
 
         return new DropListResponse(drops, list.Hidden) { Omitted = list.Omitted, Coverage = coverage };
+    }
+
+    private static JournalEvent[] NewestChanges(JournalFolder folder, JournalSection section, QueueName subject, int count)
+    {
+        byte[] pattern = EventFormat.PatternOf(new(subject.Utf8));
+        Queue<JournalEvent> found = [];
+        folder.Read(subject.VirtualHost, section, record =>
+        {
+            if (EventFormat.KindOf(record) > EventKind.Dropped && record.IndexOf(pattern) >= 0
+                && EventFormat.Read(record, subject.VirtualHost) is var change && change.What.Subject == subject)
+            {
+                found.Enqueue(change);
+            }
+
+            if (found.Count > count)
+            {
+                found.Dequeue();
+            }
+        });
+        return [.. found.Reverse()];
     }
 
     private static IEnumerable<MessageCopy> CopiesOf(FoundMessage message, QueueEngine state) =>
@@ -131,7 +152,8 @@ public sealed class JournalSession
     {
         QueueEvent what = happened.What;
         bool isLoss = what is { Kind: EventKind.Dropped or EventKind.Purged } or { Kind: EventKind.Deleted, Count: > 0 };
-        return new EventResponse(happened.TimeMs, NameOf(what.Kind), EventText.Of(what, queues), isLoss)
+        string doubt = happened.IsUncertain ? ", unless it had left during a gap of the journal" : "";
+        return new EventResponse(happened.TimeMs, NameOf(what.Kind), EventText.Of(what, queues) + doubt, isLoss)
         {
             Queue = QueueOf(what),
             Exchange = ExchangeOf(what),
@@ -187,13 +209,25 @@ public sealed class JournalSession
                 Reason.NotFound, "the journal of this node is off", "set budgets.journalBytes to more than 0"));
         }
 
-        long untilMs = await _session.ReadAsync(state => state.Calendar.DateOf(_session.NowMsOf(state)));
+        (ulong lastEntry, long untilMs) =
+            await _session.ReadAsync(state => (state.LastIndex, state.Calendar.DateOf(_session.NowMsOf(state))));
         await _session.Connection.ReserveResponseAsync();
-        (T found, (long sinceMs, Gap[] gaps)) = await _monitor.Journal.SearchAsync(
-            Caller.Login.User, folder => (search(folder), folder.CoverageOf(virtualHost, sections)), _session.Aborted);
-        JournalGap[] listed =
-            [.. gaps.Select(gap => new JournalGap(gap.FromMs, gap.ToMs, NameOf(gap.Cause), EventText.Of(gap.Cause)))];
-        return (found, new JournalCoverage(_monitor.Node, sinceMs, untilMs, listed));
+        return await _monitor.Journal.SearchAsync(
+            Caller.Login.User, folder => (search(folder), CoverageOf(folder)), _session.Aborted);
+
+        // After a snapshot from the leader, the journal notices the missing entries only with the next entry.
+        JournalCoverage CoverageOf(JournalFolder folder)
+        {
+            (long sinceMs, Gap[] gaps) = folder.Position == default ? (untilMs, []) : folder.CoverageOf(virtualHost, sections);
+            Gap[] atEnd = folder.Position.Entry >= lastEntry ? []
+                : [new Gap(null, null, GapCause.Missed, Math.Max(sinceMs, folder.Position.DateMs), untilMs)];
+            JournalGap[] listed =
+            [
+                .. from gap in gaps.Concat(atEnd)
+                   select new JournalGap(gap.FromMs, gap.ToMs, NameOf(gap.Cause), EventText.Of(gap.Cause)),
+            ];
+            return new JournalCoverage(_monitor.Node, sinceMs, untilMs, listed);
+        }
     }
 
     /// <param name="Listed">The latest drop of each series, with the others as its repeats. The newest comes first.</param>
@@ -204,25 +238,23 @@ public sealed class JournalSession
         public static DropSeries Of(List<JournalEvent> losses, QueueName? source, Caller caller)
         {
             ILookup<bool, JournalEvent> mayRead = losses.Where(loss => source is null || loss.What.Subject == source)
-                .GroupBy(loss => (loss.What.Subject, loss.What.OwningUser, loss.Series)).Select(Latest)
+                .GroupBy(loss => (loss.What.Subject, loss.What.OwningUser, loss.Series)).Select(Merge)
                 .ToLookup(loss => caller.MayRead(loss.What.Subject, loss.What.OwningUser, loss.What.RoutingKey));
-            JournalEvent[] readable = [.. mayRead[true].GroupBy(loss => loss.Series).Select(Latest)];
+            JournalEvent[] readable = [.. mayRead[true].GroupBy(loss => loss.Series).Select(Merge)];
             JournalEvent[] listed =
                 [.. JournalEvent.ByImportance(readable).Take(MaxListedDrops).OrderByDescending(loss => loss.Order)];
             return new(listed, mayRead[false].DistinctBy(loss => loss.Series).Count(), readable.Length - listed.Length);
         }
 
-        /// <summary>The result names no queue if the drops are of several private queues.</summary>
-        private static JournalEvent Latest(IEnumerable<JournalEvent> same)
+        /// <summary>A new event that stands for all drops. It names no queue if they are of several private queues.</summary>
+        private static JournalEvent Merge(IEnumerable<JournalEvent> same)
         {
             JournalEvent latest = same.MaxBy(loss => loss.Order)!;
-            foreach (JournalEvent earlier in same.Where(loss => loss != latest))
-            {
-                latest.Repeats = latest.Repeats.Plus(earlier.Total);
-                latest.What.Subject = earlier.What.Subject == latest.What.Subject ? latest.What.Subject : latest.Series.Subject;
-            }
-
-            return latest;
+            JournalEvent merged = EventFormat.Copy(latest);
+            merged.Repeats = same.Where(loss => loss != latest).Aggregate(latest.Repeats, (sum, loss) => sum.Plus(loss.Total));
+            merged.What.Subject = same.All(loss => loss.What.Subject == latest.What.Subject) ? latest.What.Subject
+                : latest.Series.Subject;
+            return merged;
         }
     }
 }

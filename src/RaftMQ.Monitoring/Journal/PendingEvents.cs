@@ -33,10 +33,10 @@ internal sealed class PendingHost
 /// <summary>Encoded events, and the time in which events were left out. All times are dates in milliseconds.</summary>
 internal sealed class PendingSection
 {
-    /// <summary>A block stays out of the large object heap, and damage costs at most this much.</summary>
-    private const int BlockBytes = 48 * 1024;
+    /// <summary>Damage costs at most one block. The first block is small, because most virtual hosts are quiet.</summary>
+    private const int BlockBytes = 64 * 1024;
 
-    public List<ArrayBufferWriter<byte>> Blocks { get; } = [];
+    private readonly List<ArraySegment<byte>> _blocks = [];
 
     public (long FromMs, long ToMs)? Recorded { get; private set; }
 
@@ -45,15 +45,31 @@ internal sealed class PendingSection
     /// <returns>The size of the record.</returns>
     public int Add(JournalEvent happened)
     {
-        if (Blocks is [] or [.., { WrittenCount: >= BlockBytes }])
+        int maxBytes = EventFormat.MaxBytesOf(happened);
+        if (_blocks is not [.., var last] || last.Count + maxBytes > last.Array!.Length)
         {
-            Blocks.Add(Blocks is [] ? new() : new(BlockBytes + (BlockBytes / 4)));
+            _blocks.Add(new(ArrayPool<byte>.Shared.Rent(_blocks is [] ? 2 * maxBytes : BlockBytes), 0, 0));
         }
 
-        int before = Blocks[^1].WrittenCount;
-        EventFormat.Write(happened, Blocks[^1]);
+        ArraySegment<byte> block = _blocks[^1];
+        int bytes = EventFormat.Write(happened, block.Array.AsSpan(block.Count));
+        _blocks[^1] = new(block.Array!, 0, block.Count + bytes);
         Recorded = Including(Recorded, happened.TimeMs);
-        return Blocks[^1].WrittenCount - before;
+        return bytes;
+    }
+
+    /// <summary>Passes the content of each block to a function, and then frees all blocks, even after an exception.</summary>
+    public void Drain(Action<ReadOnlySpan<byte>> write)
+    {
+        try
+        {
+            _blocks.ForEach(block => write(block));
+        }
+        finally
+        {
+            _blocks.ForEach(block => ArrayPool<byte>.Shared.Return(block.Array!));
+            _blocks.Clear();
+        }
     }
 
     public void Skip(long timeMs) => Skipped = Including(Skipped, timeMs);

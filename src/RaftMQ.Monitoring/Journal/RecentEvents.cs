@@ -7,9 +7,10 @@ namespace RaftMQ.Monitoring.Journal;
 internal sealed class RecentEvents
 {
     /// <summary>An event has at most about 3 KiB, with the longest names.</summary>
-    private const int MaxEvents = 2_048;
+    private const int MaxEvents = 4_096;
 
-    private const int MaxOfHost = 128;
+    private const int MinOfHost = 16;
+    private const int MaxOfHost = 256;
 
     /// <summary>After this time, a removed binding counts as something that has always been so.</summary>
     private const long MaxAgeOfChangeMs = 24 * 3_600_000;
@@ -35,10 +36,17 @@ internal sealed class RecentEvents
         }
 
         using Lock.Scope locked = _gate.EnterScope();
+        bool isKept = added.What.Kind is EventKind.Dropped or EventKind.Purged or EventKind.Unbound or EventKind.ConsumerLeft;
+        if (!isKept && !_hosts.ContainsKey(added.What.Subject.VirtualHost))
+        {
+            return;
+        }
+
         Host host = CollectionsMarshal.GetValueRefOrAddDefault(_hosts, added.What.Subject.VirtualHost, out _) ??= new();
         List<JournalEvent> ofSubject = host.BySubject.GetValueOrDefault(added.What.Subject) ?? [];
+        added.IsNearMiss ??= ofSubject.Find(earlier => earlier.Series == added.Series)?.IsNearMiss;
         host.Count -= ofSubject.RemoveAll(earlier => Supersedes(added, earlier));
-        if (added.What.Kind is EventKind.Dropped or EventKind.Purged or EventKind.Unbound or EventKind.ConsumerLeft)
+        if (isKept)
         {
             ofSubject.Add(added);
             host.BySubject[added.What.Subject] = ofSubject;
@@ -49,7 +57,7 @@ internal sealed class RecentEvents
             host.BySubject.Remove(added.What.Subject);
         }
 
-        if (host.Count > 2 * Math.Clamp(MaxEvents / 2 / _hosts.Count, 1, MaxOfHost / 2))
+        if (host.Count > Math.Clamp(MaxEvents / _hosts.Count, MinOfHost, MaxOfHost))
         {
             host.Thin(added.TimeMs);
         }
@@ -108,10 +116,14 @@ internal sealed class RecentEvents
 
         public IEnumerable<JournalEvent> All => BySubject.Values.SelectMany(events => events);
 
-        /// <summary>Forgets at least half of the events.</summary>
+        /// <summary>Forgets at least half of the events. A deployment ends many consumers, so those go first.</summary>
         public void Thin(long nowMs)
         {
-            JournalEvent[] kept = [.. JournalEvent.ByImportance(All.Where(each => IsRecent(each, nowMs))).Take(Count / 2)];
+            JournalEvent[] kept =
+            [
+                .. JournalEvent.ByImportance(All.Where(each => IsRecent(each, nowMs)))
+                    .OrderBy(each => each.What.Kind == EventKind.ConsumerLeft).Take(Count / 2),
+            ];
             BySubject = kept.GroupBy(each => each.What.Subject).ToDictionary(same => same.Key, same => same.ToList());
             Count = kept.Length;
         }

@@ -22,7 +22,7 @@ internal sealed class TraceSearch(Caller caller, uint virtualHost, string id, in
             _found.Add(own, new FoundMessage(own));
         }
 
-        // A loss has the ids of its message, and outlives the message's other events.
+        // A loss may have the ids of its message, and outlives the message's other events.
         folder.Read(virtualHost, JournalSection.Losses, Follow);
         folder.Read(virtualHost, JournalSection.Traffic, Follow);
         List<JournalEvent> ofManyMessages = [];
@@ -38,7 +38,9 @@ internal sealed class TraceSearch(Caller caller, uint virtualHost, string id, in
             }
         });
         FoundMessage[] newest = KeepNewest();
-        Array.ForEach(newest, message => message.Complete(ofManyMessages, happened => MayRead(message, happened)));
+        ILookup<uint, JournalEvent> byQueue = ofManyMessages.ToLookup(loss => loss.What.QueueId);
+        Gap[] gaps = folder.CoverageOf(virtualHost, JournalSection.Traffic).Gaps;
+        Array.ForEach(newest, message => message.Complete(byQueue, gaps, happened => MayRead(message, happened)));
         return newest;
     }
 
@@ -137,7 +139,11 @@ internal sealed class FoundMessage(MessageId id)
         }
 
         _last.Enqueue(happened);
-        Omitted += _last.Count > MaxAtEachEnd && _last.TryDequeue(out _) ? 1 : 0;
+        if (_last.Count > MaxAtEachEnd)
+        {
+            _last.Dequeue();
+            Omitted++;
+        }
     }
 
     public void AddLoss(JournalEvent loss)
@@ -150,17 +156,18 @@ internal sealed class FoundMessage(MessageId id)
     }
 
     /// <summary>Sorts the events, and adds the losses that have hit the message without naming it.</summary>
-    /// <param name="ofManyMessages">The losses of deleted queues, and of consumers without acks.</param>
-    public void Complete(List<JournalEvent> ofManyMessages, Func<JournalEvent, bool> mayRead)
+    /// <param name="ofManyMessages">The losses of deleted queues, and of consumers without acks, by queue id.</param>
+    public void Complete(ILookup<uint, JournalEvent> ofManyMessages, Gap[] gaps, Func<JournalEvent, bool> mayRead)
     {
         JournalEvent[] all = [.. Events.DistinctBy(each => each.Order).OrderBy(each => each.Order)];
         Readable = [.. all.Where(mayRead)];
         Hidden = all.Length - Readable.Count;
         foreach (JournalEvent latest in LatestOfCopies.ToArray())
         {
-            if (ofManyMessages.Find(loss => HasHit(loss, latest)) is { } loss)
+            if (ofManyMessages[latest.What.QueueId].FirstOrDefault(loss => HasHit(loss, latest)) is { } loss)
             {
-                var hit = new JournalEvent { Order = loss.Order, TimeMs = loss.TimeMs };
+                bool isUncertain = Omitted > 0 || gaps.Any(gap => gap.FromMs <= loss.TimeMs && gap.ToMs >= latest.TimeMs);
+                var hit = new JournalEvent { Order = loss.Order, TimeMs = loss.TimeMs, IsUncertain = isUncertain };
                 hit.What = loss.What with { Message = id, Position = latest.What.Position, Count = 1 };
                 hit.What.DurationMs = loss.TimeMs - latest.TimeMs;
                 Readable.Add(hit);
@@ -173,7 +180,7 @@ internal sealed class FoundMessage(MessageId id)
 
     /// <param name="latest">The latest event of a copy of the message.</param>
     private static bool HasHit(JournalEvent loss, JournalEvent latest) =>
-        loss.What.QueueId == latest.What.QueueId && loss.Order.CompareTo(latest.Order) > 0 && latest.What switch
+        loss.Order.CompareTo(latest.Order) > 0 && latest.What switch
         {
             { Kind: EventKind.Delivered, Cause: EventCause.WithoutAck } => loss.What.Reason == DropReason.Unconfirmed
                 && loss.What.Consumer == latest.What.Consumer && loss.TimeMs - loss.What.DurationMs <= latest.TimeMs,

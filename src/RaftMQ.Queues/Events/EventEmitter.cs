@@ -135,7 +135,7 @@ internal sealed class EventEmitter(EngineState state)
         if (deleted.Count > 0)
         {
             DropReason reason = cause == EventCause.Unused ? DropReason.QueueExpired : DropReason.QueueDeleted;
-            Sink?.Record(deleted with { Kind = EventKind.Dropped, Reason = reason });
+            Sink?.Record(deleted with { Kind = EventKind.Dropped, Reason = reason, IsRoutine = queue.IsOfOneClient });
         }
 
         if (!queue.IsDelayQueue)
@@ -161,6 +161,7 @@ internal sealed class EventEmitter(EngineState state)
             {
                 Kind = EventKind.Dropped,
                 Reason = DropReason.Unconfirmed,
+                IsRoutine = queue.IsOfOneClient,
                 Count = count,
                 DurationMs = state.NowMs - sent.FirstMs,
             });
@@ -189,6 +190,7 @@ internal sealed class EventEmitter(EngineState state)
             },
             Count = arrivals.CountAt(state.NowMs, WindowMs),
             DurationMs = state.NowMs - arrivals.FirstMs,
+            EverEnqueued = binding.Queue?.Counters.Published ?? 0,
         });
     }
 
@@ -205,20 +207,22 @@ internal sealed class EventEmitter(EngineState state)
     };
 #pragma warning restore CS8524
 
-    /// <summary>The private queues of clients come and go all the time, so the history of an exchange leaves them out.</summary>
+    /// <summary>Short-lived subscribers come and go all the time, so the history of an exchange leaves them out.</summary>
     private void RecordAtBothEnds(Binding binding, QueueEvent happened)
     {
         happened.Exchange = binding.Source.Name;
         happened.Target = binding.TargetName;
         happened.RoutingKey = binding.RoutingKey;
-        happened.IsRoutine = binding.Queue?.IsOfOneClient == true;
-        if (!happened.IsRoutine)
+        bool isShortLived = binding.Queue?.IsShortLived ?? binding.Exchange!.IsShortLived;
+        if (!isShortLived)
         {
             Sink?.Record(happened);
         }
 
         happened.Subject = binding.Queue?.Name ?? binding.Exchange!.DelayQueue;
         happened.QueueId = binding.Queue?.Id ?? 0;
+        happened.OwningUser = binding.Queue?.OwningUser ?? 0;
+        happened.IsRoutine = isShortLived;
         Sink?.Record(happened);
     }
 
@@ -247,8 +251,9 @@ internal sealed class EventEmitter(EngineState state)
         Sender = Sender,
         QueueId = queue.Id,
         OwningUser = queue.OwningUser,
-        IsRoutine = queue.IsOfOneClient,
+        IsRoutine = queue.IsShortLived,
     };
 
-    private QueueEvent Of(EventKind kind, Exchange exchange) => new(kind, exchange.DelayQueue) { Sender = Sender };
+    private QueueEvent Of(EventKind kind, Exchange exchange) =>
+        new(kind, exchange.DelayQueue) { Sender = Sender, IsRoutine = exchange.IsShortLived };
 }

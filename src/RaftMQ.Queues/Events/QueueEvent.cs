@@ -26,8 +26,8 @@ public record struct QueueEvent(EventKind Kind, QueueName Subject)
     public ulong OwningUser { get; set; }
 
     /// <summary>
-    /// Whether the event concerns only one client: its private queue, or a message that is only for whoever listens now. Not set
-    /// for the ordinary steps of a message.
+    /// For a change: whether its queue or exchange is short-lived. For a drop or a publish: whether the message was for the
+    /// private queue of one client, or only for whoever listens now.
     /// </summary>
     public bool IsRoutine { get; set; }
 
@@ -51,6 +51,9 @@ public record struct QueueEvent(EventKind Kind, QueueName Subject)
 
     /// <summary>A delay, or the time in which <see cref="Count"/> was counted.</summary>
     public long DurationMs { get; set; }
+
+    /// <summary>For a removed binding: how many messages its queue had ever got until then.</summary>
+    public long EverEnqueued { get; set; }
 
     /// <summary>The routing key of a published or dropped message, or of a binding.</summary>
     public Utf8Text RoutingKey { get; set; }

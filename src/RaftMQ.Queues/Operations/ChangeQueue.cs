@@ -13,7 +13,8 @@ public readonly record struct ChangeQueue(QueueName Queue, SettingChanges Change
     /// <summary>Whether the request names no setting.</summary>
     public bool IsEmpty => Changes.IsEmpty && Removed.Count == 0;
 
-    internal string Description => $"{Changes}{string.Join(", ", Removed.Select(setting => $"unset {setting}"))}";
+    internal string Description =>
+        string.Join(", ", Removed.Select(setting => $"unset {setting}").Prepend($"{Changes}").Where(part => part.Length > 0));
 
     public OperationKind Kind => OperationKind.ChangeQueue;
 

@@ -31,8 +31,6 @@ internal sealed class MessageMoves(
 
         Consumer consumer = state.Consumers.Find(stored.Holder)!;
         consumer.Held--;
-        long jobMs = consumer.HasEnded ? 0 : state.NowMs - consumer.ProgressAtMs;
-        queue.Activity.LongestJobMs = Math.Max(queue.Activity.LongestJobMs, jobMs);
         consumer.ProgressAtMs = state.NowMs;
         consumer.HoldsAlone = false;
         sharing.OnReleased(consumer);
@@ -320,8 +318,11 @@ internal sealed class MessageMoves(
     {
         (QueueActivity activity, Message message) = (queue.Activity, delivery.Message);
         activity.DeliveredAtMs = state.NowMs;
-        long waitMs = message.DeliveryCount == 1 ? state.NowMs - message.PublishedMs : 0;
-        activity.LongestWaitMs = Math.Max(activity.LongestWaitMs, waitMs);
+        if (message.DeliveryCount == 1)
+        {
+            activity.LongestWait = activity.LongestWait.With(state.NowMs - message.PublishedMs, state.NowMs);
+        }
+
         int rounds = delivery.Origin?.RejectionsBy(new(queue.Name.Utf8)) ?? 0;
         if ((long)message.DeliveryCount + rounds < QueueActivity.ManyAttempts)
         {

@@ -90,18 +90,7 @@ internal sealed class Settling(EngineState state, RequestScope scope, MessageMov
 
     private void End(Queue queue, in StoredMessage stored, in Settle settle)
     {
-        if (settle.Outcome == SettleOutcome.Accept
-            && (state.Consumers.Find(stored.Holder)?.AutoAck ?? stored.Message.IsRemovedAtDeadline))
-        {
-            queue.Count(new DeliveryCounters { AutoAccepted = 1 });
-            state.Events.On(EventKind.Acked, queue, stored, EventCause.WithoutAck);
-        }
-        else
-        {
-            (EventKind kind, EventCause cause) = EventOf(settle.Outcome);
-            state.Events.On(kind, queue, stored, cause);
-        }
-
+        Record(queue, stored, settle.Outcome);
         moves.Detach(queue, stored);
         ulong position = stored.Position;
         Message returned = stored.Message.Returned(settle.Outcome == SettleOutcome.Unseen
@@ -129,5 +118,24 @@ internal sealed class Settling(EngineState state, RequestScope scope, MessageMov
                 moves.Return(queue, position, returned, settle.DelayMs ?? 0);
                 break;
         }
+    }
+
+    /// <summary>Notes the end of a delivery for the statistics, the diagnosis and the journal.</summary>
+    private void Record(Queue queue, in StoredMessage stored, SettleOutcome outcome)
+    {
+        Consumer? consumer = state.Consumers.Find(stored.Holder);
+        (EventKind kind, EventCause cause) = EventOf(outcome);
+        if (consumer is not null && kind != EventKind.Returned)
+        {
+            queue.Activity.LongestJob = queue.Activity.LongestJob.With(state.NowMs - consumer.ProgressAtMs, state.NowMs);
+        }
+
+        if (kind == EventKind.Acked && (consumer?.AutoAck ?? stored.Message.IsRemovedAtDeadline))
+        {
+            queue.Count(new DeliveryCounters { AutoAccepted = 1 });
+            cause = EventCause.WithoutAck;
+        }
+
+        state.Events.On(kind, queue, stored, cause);
     }
 }

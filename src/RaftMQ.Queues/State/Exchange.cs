@@ -47,6 +47,9 @@ internal sealed class Exchange(uint id, VirtualHostState host, Utf8Text name, Ex
     /// </summary>
     public bool IsDeleted { get; set; }
 
+    /// <summary>Whether the exchange is meant to come and go with its clients, so that its changes are routine.</summary>
+    public bool IsShortLived => Settings is { AutoDelete: true, Durable: not true };
+
     /// <summary>See <see cref="Operations.MuteWarnings"/>. Change it only with <see cref="Topology.Change"/>.</summary>
     public uint Muted { get; set; }
 

@@ -148,6 +148,9 @@ internal sealed class Queue(
     /// <summary>Whether the queue is temporary, and no other client can use it or knows its name.</summary>
     public bool IsOfOneClient => owner != 0 || (IsTemporary && QueueName.LooksGenerated(Name.Utf8.Span));
 
+    /// <summary>Whether the queue is meant to come and go with its clients, so that its changes are routine.</summary>
+    public bool IsShortLived => IsOfOneClient || (IsTemporary && !Layers.Declaration.Durable);
+
     /// <inheritdoc cref="QueueName.IsOfExchange"/>
     public bool IsDelayQueue => name.IsOfExchange;
 

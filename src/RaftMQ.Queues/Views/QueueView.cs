@@ -43,8 +43,8 @@ public readonly struct QueueView
     /// <inheritdoc cref="DeclareQueue.OwningUser"/>
     public ulong OwningUser => _queue.OwningUser;
 
-    /// <inheritdoc cref="Queue.IsOfOneClient"/>
-    public bool IsOfOneClient => _queue.IsOfOneClient;
+    /// <inheritdoc cref="Queue.IsShortLived"/>
+    public bool IsShortLived => _queue.IsShortLived;
 
     /// <inheritdoc cref="Queue.HadConsumer"/>
     public bool HadConsumer => _queue.HadConsumer;
@@ -125,6 +125,9 @@ public readonly struct ExchangeView
 
     public bool Exists => IsDefault || _exchange is not null;
 
+    /// <inheritdoc cref="Exchange.IsShortLived"/>
+    public bool IsShortLived => _exchange?.IsShortLived == true;
+
     public ExchangeType Type => _exchange?.Settings.Type ?? ExchangeType.Direct;
 
     /// <summary>Whether the exchange has a binding or an alternate exchange.</summary>
@@ -184,10 +187,10 @@ public sealed class QueueActivity
     public SlidingCount Arrivals => _arrivals;
 
     /// <summary>The longest time between the publish and the first delivery of a message.</summary>
-    public long LongestWaitMs { get; internal set; }
+    public Peak LongestWait { get; internal set; }
 
-    /// <summary>The longest time for which a consumer had messages, settled none, and then did settle one.</summary>
-    public long LongestJobMs { get; internal set; }
+    /// <summary>The longest time for which a consumer had messages, settled none, and then acked or rejected one.</summary>
+    public Peak LongestJob { get; internal set; }
 
     /// <summary>The time of the last delivery; 0 for none.</summary>
     public long DeliveredAtMs { get; internal set; }

@@ -46,3 +46,13 @@ public record struct SlidingCount
         LastMs = nowMs;
     }
 }
+
+/// <summary>The longest of some durations. After two days, the next duration replaces it, so an outage is forgotten.</summary>
+/// <param name="AtMs">The log time at which the duration was measured.</param>
+public readonly record struct Peak(long DurationMs, long AtMs)
+{
+    private const int MaxAgeMs = 2 * 24 * 3_600_000;
+
+    public Peak With(long durationMs, long nowMs) =>
+        durationMs >= DurationMs || nowMs - AtMs > MaxAgeMs ? new(durationMs, nowMs) : this;
+}

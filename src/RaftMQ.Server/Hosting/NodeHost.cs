@@ -2,7 +2,8 @@ namespace RaftMQ.Server.Hosting;
 
 /// <summary>
 /// Puts a node together: its peer network, replica, broker and ports. The host does not touch the process, so a program and a
-/// test use it alike. Call <see cref="OpenAsync"/>, then <see cref="StartAsync"/>, and then one way to stop.
+/// test use it alike. Call <see cref="OpenAsync"/>, <see cref="OpenJournalAsync"/>, <see cref="StartAsync"/>, and then one way
+/// to stop.
 /// </summary>
 internal sealed partial class NodeHost : IAsyncDisposable
 {
@@ -119,13 +120,15 @@ internal sealed partial class NodeHost : IAsyncDisposable
             : StatusSocket.Open(_plan.StatusSocket, () => LocalStatus.Of(Monitor, _plan.Listeners), _logger);
     }
 
-    /// <summary>Starts the journal, and then the replica on a data folder.</summary>
+    /// <summary>Opens the journal. Call this when the data folder is free, so that the journal misses no entry.</summary>
+    public Task OpenJournalAsync() =>
+        Monitor.Journal.StartAsync(() => _plan.JournalFiles ?? new PhysicalFileSystem(_plan.JournalFolder));
+
+    /// <summary>Starts the replica on a data folder. The task ends with the steps of <see cref="NodeStartup"/>.</summary>
     /// <param name="stop">Gets a request to stop if a step fails.</param>
     /// <exception cref="CommandFailedException">The definitions are refused.</exception>
-    /// <returns>A task that ends with the steps of <see cref="NodeStartup"/>.</returns>
-    public async Task<Task> StartAsync(IFileSystem files, StopSignal stop)
+    public Task StartAsync(IFileSystem files, StopSignal stop)
     {
-        await Monitor.Journal.StartAsync(() => _plan.JournalFiles ?? new PhysicalFileSystem(_plan.JournalFolder));
         Node.Start(_plan.WrapFiles(files), Monitor.Journal.Observer);
         Broker.Connect(Node.Rpc);
         return _startup.RunAsync(Broker, stop);

@@ -22,8 +22,9 @@ internal static partial class NodeProcess
         await host.OpenAsync(killed: default);
         IFileSystem files = OpenFolder(plan, logger);
         await FolderWait.UntilFreeAsync(files, logger, stop);
+        await host.OpenJournalAsync();
 
-        Task starting = await host.StartAsync(files, stop);
+        Task starting = host.StartAsync(files, stop);
         await Task.WhenAny(host.Node.Completion, stop.Requested);
         if (host.Node.Completion.IsCompleted)
         {

@@ -17,6 +17,9 @@ namespace RaftMQ.Integration.Tests.Amqp;
 [CollectionDefinition(nameof(MessageCostTests), DisableParallelization = true)]
 public sealed class MessageCostTests : IDisposable
 {
+    /// <summary>Each entry names its client: a marker, two lengths, and the address 127.0.0.1.</summary>
+    private const int LabelBytes = 12;
+
     /// <summary>A disk in memory would add its own allocations.</summary>
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("raftmq-costs-");
 
@@ -37,7 +40,7 @@ public sealed class MessageCostTests : IDisposable
     {
         Costs costs = await MeasureAsync(size: 100, together: 1, rounds: 300, autoAck);
 
-        costs.ShouldBeWithin(new(Syncs: 1.05, LogBytes: 160, AllocatedBytes: 23_000));
+        costs.ShouldBeWithin(new(Syncs: 1.05, LogBytes: 160 + LabelBytes, AllocatedBytes: 23_000));
     }
 
     /// <summary>The body is allocated for its frames, for the request, and for the log entry of each node.</summary>
@@ -48,7 +51,7 @@ public sealed class MessageCostTests : IDisposable
     {
         Costs costs = await MeasureAsync(size, together: 1, rounds, autoAck: false);
 
-        costs.ShouldBeWithin(new(Syncs: 1.3, LogBytes: size + 100, AllocatedBytes: 5.9 * size));
+        costs.ShouldBeWithin(new(Syncs: 1.3, LogBytes: size + 100 + LabelBytes, AllocatedBytes: 5.9 * size));
     }
 
     [Fact]

@@ -1,3 +1,5 @@
+using System.Text.RegularExpressions;
+
 namespace RaftMQ.Integration.Tests.Cli.Watching;
 
 /// <summary><c>queue explain</c>, <c>drops</c> and <c>mute</c>, against a node.</summary>
@@ -31,16 +33,16 @@ public sealed class DiagnosisCommandsTests : ServiceCommandTestBase
     {
         await Api.Put("/v1/queues/jobs");
         await OutputAsync("bind amq.topic jobs --routing-key job.new");
-        (await OutputAsync("drops")).ShouldBe("no recent drops\n");
+        (await RunAsync("drops")).Output.ShouldBe("no recent drops\n");
         await Api.Post("/v1/exchanges/amq.topic/messages", """{"body":"m","routingKey":"job.ne\u001b","mustRoute":false}""");
 
-        string drops = await OutputAsync("drops --exchange amq.topic");
+        string drops = (await RunAsync("drops --exchange amq.topic")).Output;
 
         drops.ShouldMatch(
             @"UTC  exchange amq.topic: 1 message; the latest has the key .*job.ne\\u001B.*, the id \d+-\d+ and 1 B\n");
         drops.ShouldMatch(@"\n  unroutable: .* matches nothing; did you mean .*job\.new");
         drops.ShouldNotContain("\u001b");
-        (await OutputAsync("drops --queue jobs")).ShouldBe("no recent drops\n");
+        (await RunAsync("drops --queue jobs")).Output.ShouldBe("no recent drops\n");
         await OutputAsync("exchange mute amq.topic unroutable");
         string shown = await OutputAsync("exchange show amq.topic");
         shown.ShouldContain("published\t1 = 0 routed + 1 unroutable + 0 returned\nmuted\tunroutable\n");
@@ -48,9 +50,35 @@ public sealed class DiagnosisCommandsTests : ServiceCommandTestBase
     }
 
     [Fact]
+    public async Task A_trace_and_a_history_have_one_line_for_each_step_and_say_which_time_they_cover()
+    {
+        await Api.Put("/v1/queues/jobs");
+        await OutputAsync("bind amq.topic jobs --routing-key job.*");
+        await Api.Post("/v1/exchanges/amq.topic/messages", """{"body":"a\u001bneedle","routingKey":"job.new","messageId":"m"}""");
+        await Api.Post("/v1/queues/jobs/receive");
+
+        (int code, string trace, string coverage) = await RunAsync("trace m");
+
+        code.ShouldBe(0);
+        Regex.Replace(trace, @"\d+", "0").ShouldBe("""
+            message 0-0, m, 0-0-0 UTC
+            0:0:0.0  published to amq.topic with the key job.new, by the user guest (0.0.0.0)
+                          routed to jobs
+            0:0:0.0  jobs  delivered to the user guest (0.0.0.0)
+            now           jobs  unacked, with the handle 0.0.0
+
+            """);
+        coverage.ShouldMatch("^the journal of node 1 covers .* UTC to .* UTC, without gaps\n$");
+        (await RunAsync("queue history jobs")).Output.ShouldMatch("declared by .*\n.* the binding job.* was added by .*\n$");
+        (_, string matches, string progress) = await RunAsync("trace needle");
+        matches.ShouldMatch(@"^jobs  unacked  message \d+-\d+  a.u001Bneedle\n$");
+        progress.ShouldEndWith("1 of 1 waiting message has this text\n");
+    }
+
+    [Fact]
     public async Task A_mistyped_name_is_an_error_and_not_an_empty_list_of_drops()
     {
-        (await OutputAsync("drops --exchange amq.default")).ShouldBe("no recent drops\n");
+        (await RunAsync("drops --exchange amq.default")).Output.ShouldBe("no recent drops\n");
         (await RunAsync("drops --queue jbos")).Error.ShouldContain("jbos");
         (await RunAsync("drops --exchange amq.tpoic")).Error.ShouldContain("amq.tpoic");
         (await RunAsync("publish --exchange amq.topic --routing-key job.nwe m")).Error.ShouldBe(

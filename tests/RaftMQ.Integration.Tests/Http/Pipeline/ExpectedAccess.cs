@@ -94,6 +94,10 @@ internal static class ExpectedAccess
             POST /v1/exchanges/{exchange}/route | {}
             GET /v1/bindings
             GET /v1/drops
+            GET /v1/trace
+            GET /v1/search
+            GET /v1/queues/{queue}/history
+            GET /v1/exchanges/{exchange}/history
             GET /v1/policies
             GET /v1/policies/{policy}
             GET /api/aliveness-test/{vhost}

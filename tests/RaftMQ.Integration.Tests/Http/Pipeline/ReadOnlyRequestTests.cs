@@ -34,7 +34,7 @@ public sealed class ReadOnlyRequestTests
                 .Replace("{exchange}", "news", StringComparison.Ordinal)
                 .Replace("{user}", "shop", StringComparison.Ordinal)
                 .Replace("{vhost}", "%2F", StringComparison.Ordinal)
-                .Replace("{policy}", "limits", StringComparison.Ordinal));
+                .Replace("{policy}", "limits", StringComparison.Ordinal) + Fuzzing.SampleRequests.QueryOf(path, "m"));
 
         reply.Status.ShouldBe(path == "/healthz/standby" ? 503 : 200);
         service.Node.State.ShouldBe(before);

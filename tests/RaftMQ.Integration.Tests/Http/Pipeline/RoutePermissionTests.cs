@@ -225,7 +225,8 @@ public sealed partial class RoutePermissionTests
         string named = isOfDelayed ? route.Replace("{exchange}", "later").Replace("{handle}", "{delayed}") : route;
         named = named.Replace("{exchange}/muted/{state}", "{exchange}/muted/unroutable");
         string[] parts = Fill(QueueOfStreamRoute().Replace(named, "history")).Split(' ');
-        return http.Send(new HttpMethod(parts[0]), parts[1], ExpectedAccess.Routes[route].Body is { } body ? Fill(body) : null);
+        string target = parts[1] + Fuzzing.SampleRequests.QueryOf(parts[1], "m");
+        return http.Send(new HttpMethod(parts[0]), target, ExpectedAccess.Routes[route].Body is { } body ? Fill(body) : null);
 
         string Fill(string text) => Parameter().Replace(text, match => _values[match.Groups[1].Value]);
     }

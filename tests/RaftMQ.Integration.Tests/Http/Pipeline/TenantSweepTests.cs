@@ -80,7 +80,8 @@ public sealed partial class TenantSweepTests : IAsyncLifetime
                 QueueOfStreamRoute().Replace(route, "{stream}"),
                 parameter => Uri.EscapeDataString(names.GetValueOrDefault(parameter.Groups[1].Value, "1")));
             string body = SampleRequests.BodiesOf(method, route)[0].Replace("jobs", names["queue"], StringComparison.Ordinal);
-            foreach (string target in (string[])[path, $"{path}?vhost={names["vhost"]}"])
+            string query = SampleRequests.QueryOf(route, "common");
+            foreach (string target in (string[])[path + query, $"{path}{query}{(query is "" ? '?' : '&')}vhost={names["vhost"]}"])
             {
                 string request = $"{method} {Uri.UnescapeDataString(target)} {body}";
                 (int status, string text) = await SendAsync(_node.As(user), method, target, body);
@@ -128,7 +129,8 @@ public sealed partial class TenantSweepTests : IAsyncLifetime
         await CreateAsync($"/v1/queues/{tenant}-full?vhost={host}", new { maxMessages = 0 });
         await ConnectAsync(tenant, names);
         await admin.Patch($"/v1/vhosts/{host}/limits", """{"maxQueues":3}""");
-        await admin.Post($"/v1/queues/{queue}/messages?vhost={host}", $$"""{"body":"{{tenant}}-body"}""");
+        await admin.Post(
+            $"/v1/queues/{queue}/messages?vhost={host}", $$"""{"body":"{{tenant}}-body","messageId":"common"}""");
 
         object Policy(int max) =>
             new { pattern = $"^{queue}$", definition = new Dictionary<string, int> { ["max-length"] = max } };

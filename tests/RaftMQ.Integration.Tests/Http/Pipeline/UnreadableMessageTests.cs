@@ -15,7 +15,7 @@ public sealed class UnreadableMessageTests : IAsyncLifetime
     private const string Waiting = "/v1/exchanges/later/messages";
 
     private static readonly string[] Queries =
-        ["", "?diagnose=true", "?search=zeb", "?state=delayed", "?exchange=later", "?queue=full"];
+        ["", "?diagnose=true", "?search=zeb", "?state=delayed", "?exchange=later", "?queue=full", $"?id={Marker}", "?text=zeb"];
 
     private SecuredService _node = null!;
 
@@ -54,7 +54,7 @@ public sealed class UnreadableMessageTests : IAsyncLifetime
         [
             "/v1/drops", "/v1/overview", "/v1/events", "/v1/exchanges", "/v1/exchanges/{exchange}/messages", "/message/{topic}",
             "/v1/exchanges/{exchange}/messages/{handle}", "/v1/queues/{queue}/messages/{handle}", "/v1/queues/{queue}/read",
-            "/v1/queues/{queue}/receive",
+            "/v1/queues/{queue}/receive", "/v1/trace", "/v1/search",
         ];
 
         expected.ShouldBeSubsetOf(await RoutesWithMarkerAsync());

@@ -30,6 +30,33 @@ public sealed class DropTests
             .ShouldBe(closest);
 
     [Theory]
+    [InlineData("order.craeted", "order.created", true)]
+    [InlineData("Orders.eu.paid", "order.*.paid", true)]
+    [InlineData("ORDER.PAID", "order.paid", true)]
+    [InlineData("account.unlocked", "account.locked", false)]
+    [InlineData("tenant-18", "tenant-17", false)]
+    public void Only_a_typo_is_a_near_miss(string key, string binding, bool isTypo) =>
+        new RouteHint("x", RaftMQ.Queues.Settings.ExchangeType.Topic, key, [Utf8Text.Of(binding)]).IsNearMiss.ShouldBe(isTypo);
+
+    [Fact]
+    public async Task Neither_a_subscriber_that_leaves_nor_a_key_that_goes_to_a_discarding_queue_is_a_warning()
+    {
+        await using Service service = await Service.StartAsync(new EngineLimits());
+        await using IConnection connection = await service.Cluster.ConnectAsync();
+        IChannel channel = await DeclareShopAsync(await connection.CreateChannelAsync(new(true, true), Token));
+        await channel.ExchangeDeclareAsync("endpoint", "fanout", durable: false, autoDelete: true, cancellationToken: Token);
+        await channel.ExchangeBindAsync("endpoint", "amq.fanout", "", cancellationToken: Token);
+        await channel.ExchangeDeleteAsync("endpoint", cancellationToken: Token);
+        await service.Put("/v1/queues/discard", """{"maxMessages":0,"overflow":"drop-oldest"}""");
+        await channel.QueueBindAsync("discard", "shop", "order.creatd", cancellationToken: Token);
+
+        await PublishAsync(channel, "amq.fanout", "", 20);
+        await PublishAsync(channel, "shop", "order.creatd", 20);
+
+        (await service.Get("/v1/overview")).Json.Show("problems", "notices").ShouldBe("[] []");
+    }
+
+    [Theory]
     [InlineData(33, "")]
     [InlineData(5_000, "…")]
     public void A_hint_quotes_only_the_beginning_of_a_long_value(int characters, string end)

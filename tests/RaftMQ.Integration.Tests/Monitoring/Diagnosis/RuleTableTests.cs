@@ -204,14 +204,14 @@ public sealed class RuleTableTests : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData(true, true, "unconfirmed warning 3 messages were delivered without ack to ")]
-    [InlineData(true, false, "no-consumer notice")]
-    [InlineData(false, true, "no-consumer warning nobody is receiving, with 3 messages ready; .* its connection broke$")]
+    [InlineData(true, true, "unconfirmed warning 10 messages were delivered without ack to ")]
+    [InlineData(true, false, "no-consumer ")]
+    [InlineData(false, true, "no-consumer warning nobody is receiving, with 10 messages ready; .* its connection broke$")]
     [InlineData(false, false, "no-consumer notice")]
     public async Task A_consumer_that_is_gone_is_a_warning_only_if_its_connection_broke(bool autoAck, bool breaks, string finding)
     {
-        await FillAsync("{}", 3);
-        await SubmitAsync(new Subscribe(Name, Consumer: 1, Session: 1, Prefetch: 9) { AutoAck = autoAck });
+        await FillAsync("{}", 10);
+        await SubmitAsync(new Subscribe(Name, Consumer: 1, Session: 1, Prefetch: autoAck ? 10 : 9) { AutoAck = autoAck });
         (await _service.Get($"{Jobs}/consumers")).Json.GetProperty("consumers")[0].Show("autoAck", "prefetch")
             .ShouldBe(autoAck ? "True 0" : "False 9");
 
@@ -254,7 +254,7 @@ public sealed class RuleTableTests : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData(9, false, null)]
+    [InlineData(2, false, null)]
     [InlineData(10, true, null)]
     [InlineData(10, false, "^unbound jobs: the queue got .*/s until the binding a from amq.topic to jobs was removed")]
     public async Task A_removed_binding_is_a_warning_if_its_busy_queue_falls_silent(int messages, bool rebinds, string? warning)

@@ -20,6 +20,7 @@ public sealed class JournalFolderTests
     private ulong _index;
     private long _nowMs = 1_000_000;
     private UInt128 _cluster = 1;
+    private long _budgetBytes = 1 << 30;
 
     public JournalFolderTests() => Restart();
 
@@ -84,6 +85,8 @@ public sealed class JournalFolderTests
     [Fact]
     public void No_flood_pushes_out_a_rare_event_or_another_virtual_host_and_the_budget_holds()
     {
+        _budgetBytes = Limit;
+        Restart();
         Apply(Step("quiet", host: 1), Loss("quiet", host: 1), Loss("rare"), Loss("busy", key: "rare"), Change(EventKind.Unbound));
 
         for (int second = 0; second < 400; second++)
@@ -150,17 +153,27 @@ public sealed class JournalFolderTests
     }
 
     [Fact]
-    public void A_short_disk_costs_the_traffic_first_and_then_all_files()
+    public void A_short_disk_costs_the_traffic_and_keeps_the_losses()
     {
         Apply([Loss("a"), .. Enumerable.Repeat(Step("a"), 5_000)]);
         Write();
 
-        _folder.Write(_intake.Take(), Limit / 8);
-        (SubjectsOf(JournalSection.Losses).Length, BytesOnDisk <= Limit / 8).ShouldBe((1, true));
-        _folder.Write(_intake.Take(), limitBytes: 0);
+        _folder.Write(_intake.Take(), spareBytes: 0);
 
-        _files.List().ShouldBe(["manifest-0", "manifest-1"]);
-        GapsOf(JournalSection.Losses).ShouldBe([GapCause.Evicted]);
+        (SubjectsOf(JournalSection.Losses).Length, SubjectsOf(JournalSection.Traffic).Length).ShouldBe((1, 0));
+        BytesOnDisk.ShouldBeLessThan(2_000);
+        _folder.CoverageOf(0, JournalSection.Traffic).SinceMs.ShouldBe(_nowMs);
+    }
+
+    [Fact]
+    public void The_consumers_that_a_deployment_ends_do_not_hide_a_removed_binding_from_the_diagnosis()
+    {
+        Apply(Change(EventKind.Unbound));
+
+        Apply([.. Enumerable.Range(0, 2_000).Select(i => new QueueEvent(EventKind.ConsumerLeft, QueueName.Of($"q{i}")))]);
+
+        _intake.Recent.Of(QueueName.Of("busy"), _nowMs).ShouldHaveSingleItem();
+        _intake.Recent.All(_nowMs).Length.ShouldBeLessThanOrEqualTo(256);
     }
 
     [Fact]
@@ -235,7 +248,7 @@ public sealed class JournalFolderTests
 
     private void Restart(long pendingBytes = 32 << 20)
     {
-        _folder = new JournalFolder(_files, _ => { });
+        _folder = new JournalFolder(_files, _budgetBytes, _ => { });
         _folder.Load();
         _intake = new JournalIntake(pendingBytes, () => { }, error => Assert.Fail($"{error}"));
         _intake.Open(_folder.Position);
@@ -257,7 +270,7 @@ public sealed class JournalFolderTests
 
     private void Write()
     {
-        _folder.Write(_intake.Take(), Limit);
+        _folder.Write(_intake.Take(), spareBytes: long.MaxValue);
         _folder.Save();
     }
 

@@ -131,6 +131,8 @@ public sealed class JournalSessionTests
         (await TraceAsync(client, "m")).Messages.Select(each => string.Join(',', each.Events[0].Queues!))
             .ShouldBe(queues is null ? [] : [queues]);
         (await TraceAsync(client, "hidden")).Messages.Count.ShouldBe(user == "admin" ? 1 : 0);
+        Read<HistoryResponse>(await client.Get("/v1/queues/b/history")).Events[0].User
+            .ShouldBe(user == "reader" ? null : "admin");
         SearchResponse search = Read<SearchResponse>(await client.Get("/v1/search?text=both"));
         (search.Matches.Count, search.Total).ShouldBe((matches, user == "admin" ? 3 : matches));
     }
@@ -141,7 +143,7 @@ public sealed class JournalSessionTests
         await using TestCluster cluster = await TestCluster.StartAsync();
         await using IConnection connection = await ConnectAsync(cluster, 1, "bot");
         IChannel channel = await connection.CreateChannelAsync(new(true, true));
-        await channel.ExchangeDeclareAsync("shop", "direct", autoDelete: true);
+        await channel.ExchangeDeclareAsync("shop", "direct", durable: true, autoDelete: true);
         await channel.QueueDeclareAsync("sms", true, false, autoDelete: true);
         await channel.QueueBindAsync("sms", "shop", "a");
         await channel.BasicPublishAsync("shop", "a", new byte[1]);

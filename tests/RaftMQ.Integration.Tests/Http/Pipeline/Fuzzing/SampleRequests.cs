@@ -54,6 +54,15 @@ internal static partial class SampleRequests
         ("", [""]),
     ];
 
+    /// <summary>The query that a route requires, with its "?"; empty for most routes.</summary>
+    /// <param name="text">What the route should look for.</param>
+    public static string QueryOf(string route, string text) => route switch
+    {
+        "/v1/trace" => $"?id={text}",
+        "/v1/search" => $"?text={text}",
+        _ => "",
+    };
+
     public static string[] BodiesOf(string method, string route) =>
         method is "GET" or "DELETE" ? [""] : Rows.First(row => Regex.IsMatch(route, row.Route)).Bodies;
 
