@@ -207,7 +207,10 @@ public sealed partial class EventJournal
                 return false;
             }
 
-            Thread.Sleep(CommitPoll);
+            lock (_wakeUp)
+            {
+                Monitor.Wait(_wakeUp, CommitPoll);
+            }
         }
 
         // Until the node has applied an entry, the folder may belong to another process.

@@ -6,7 +6,6 @@ using RabbitMQ.Client;
 using RabbitMQ.Client.Events;
 using RaftMQ.Broker.Problems;
 using RaftMQ.Broker.Session;
-using RaftMQ.Cli.Contexts;
 using RaftMQ.Node;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Operations;

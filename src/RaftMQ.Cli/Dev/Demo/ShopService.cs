@@ -63,13 +63,13 @@ internal sealed class ShopService(string name, Func<IEnumerable<int>> ports, Tim
         var failure = new TaskCompletionSource<Exception>(TaskCreationOptions.RunContinuationsAsynchronously);
         var consumer = new AsyncEventingBasicConsumer(channel);
         consumer.ReceivedAsync += (_, message) => ReactAsync(channel, message, handle);
-        consumer.UnregisteredAsync += (_, _) => Fail(new IOException("the consumer has ended"));
-        channel.CallbackExceptionAsync += (_, thrown) => Fail(thrown.Exception);
+        consumer.UnregisteredAsync += (_, _) => FailAsync(new IOException("the consumer has ended"));
+        channel.CallbackExceptionAsync += (_, thrown) => FailAsync(thrown.Exception);
         await channel.BasicQosAsync(0, Prefetch, global: false, stop);
         await channel.BasicConsumeAsync(queue, autoAck: false, consumer, stop);
         throw await failure.Task.WaitAsync(stop);
 
-        Task Fail(Exception cause) => Task.FromResult(failure.TrySetResult(cause));
+        Task FailAsync(Exception cause) => Task.FromResult(failure.TrySetResult(cause));
     });
 
     /// <summary>Whether another attempt would fail in the same way.</summary>
