@@ -14,6 +14,7 @@ namespace RaftMQ.Contracts;
 [JsonSerializable(typeof(ConnectionList))]
 [JsonSerializable(typeof(ClientErrorList))]
 [JsonSerializable(typeof(QueueSettingValues))]
+[JsonSerializable(typeof(MapResponse))]
 [JsonSerializable(typeof(QueueListResponse))]
 [JsonSerializable(typeof(DropListResponse))]
 [JsonSerializable(typeof(TraceResponse))]

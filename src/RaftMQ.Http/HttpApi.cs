@@ -77,6 +77,7 @@ public static class HttpApi
         NodeEndpoints.Map(routes);
         MetricsEndpoint.Map(routes);
         OverviewEndpoints.Map(routes);
+        MapEndpoint.Map(routes);
         DiagnosisEndpoints.Map(routes);
         ConnectionEndpoints.Map(routes);
         OpenApiEndpoint.Map(routes);

@@ -21,6 +21,7 @@ global using RaftMQ.Monitoring.Clients;
 global using RaftMQ.Monitoring.Diagnosis;
 global using RaftMQ.Monitoring.History;
 global using RaftMQ.Monitoring.Journal;
+global using RaftMQ.Monitoring.Map;
 global using RaftMQ.Monitoring.Metrics;
 global using RaftMQ.Monitoring.Status;
 global using RaftMQ.Node;

@@ -25,6 +25,8 @@ public sealed class MonitorSession
 
     public ClientsSession Clients => new(_session, _monitor);
 
+    public MapSession Map => new(_session, _monitor);
+
     private Caller Caller => _session.Caller;
 
     private CancellationToken Aborted => _session.Aborted;

@@ -88,6 +88,7 @@ internal static class ExpectedAccess
             GET /v1/queues/{queue}/consumers
             GET /v1/queues/{queue}/offsets
             GET /v1/queues/{queue}/offsets/{reader}
+            GET /v1/map
             GET /v1/exchanges
             GET /v1/exchanges/{exchange}
             GET /v1/exchanges/{exchange}/bindings
