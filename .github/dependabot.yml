@@ -31,6 +31,7 @@ updates:
       interval: monthly
     ignore:
       # These have the versions of the files in the console's folder vendor.
+      - dependency-name: "@dagrejs/dagre"
       - dependency-name: htm
       - dependency-name: oauth4webapi
       - dependency-name: preact

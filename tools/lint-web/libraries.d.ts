@@ -7,6 +7,10 @@ declare module '*/hooks.module.js' {
     export * from 'preact/hooks';
 }
 
+declare module '*/dagre.esm.js' {
+    export * from '@dagrejs/dagre';
+}
+
 declare module '*/oauth4webapi/index.js' {
     export * from 'oauth4webapi';
 }

@@ -75,6 +75,8 @@ interface Column<Row> {
     title: string;
     cell: (row: Row) => unknown;
     isNumber?: boolean;
+    /** A phone leaves out the cell of a row for which this is true. */
+    isMinor?: (row: Row) => boolean;
     sort?: QueueListParameters['sort'] | 'user';
 }
 
@@ -97,6 +99,8 @@ interface Page {
     view: () => unknown;
     detail?: () => unknown;
     isInHost?: boolean;
+    /** The navigation has no entry for the page. */
+    isUnlisted?: boolean;
     role?: Role;
 }
 

@@ -108,7 +108,6 @@ public sealed class ActionTests(Chromium chromium, SharedCluster shared)
         await tab.ActAsync("Create exchange", "Created news", ("Name", "news"));
         await tab.ActAsync("Bind news", "Bound", ("Queue", "statistics"), ("Routing key", "sport.*"));
         await tab.ActAsync("Publish to news", "Published to 1 queue", ("Routing key", "sport.golf"));
-        await tab.Page.GetByText("Show as a table").ClickAsync();
         await tab.ActAsync("Unbind statistics from news", "Unbound");
         await tab.ActAsync("Delete news", "Deleted news, with 0 bindings", ("Type news to confirm", "news"));
     }

@@ -69,11 +69,12 @@ public sealed class ConsoleCluster : IDisposable
         $"POST /v1/queues/{Uri.EscapeDataString(queue)}/messages", new { messages = bodies.Select(body => new { body }) });
 
     /// <summary>Receives the next message, and settles it with this outcome.</summary>
-    public async Task SettleNextAsync(string queue, string outcome)
+    public async Task SettleNextAsync(string queue, string outcome, string vhost = "%2F")
     {
         string path = $"/v1/queues/{Uri.EscapeDataString(queue)}";
-        JsonElement receipt = (await SendAsync($"POST {path}/receive")).GetProperty("messages")[0].GetProperty("receipt");
-        await SendAsync($"POST {path}/settle", new { outcome, receipts = new[] { receipt } });
+        JsonElement receipt = (await SendAsync($"POST {path}/receive?vhost={vhost}"))
+            .GetProperty("messages")[0].GetProperty("receipt");
+        await SendAsync($"POST {path}/settle?vhost={vhost}", new { outcome, receipts = new[] { receipt } });
     }
 
     /// <summary>Connects with AMQP. All nodes except node 1 need a user.</summary>

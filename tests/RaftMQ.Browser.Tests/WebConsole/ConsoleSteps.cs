@@ -52,7 +52,7 @@ internal static class ConsoleSteps
 
     /// <summary>The value of a line in a chart.</summary>
     public static ILocator Figure(this Tab tab, string title) =>
-        tab.Page.Locator(".legend > div", new() { HasText = title }).Locator("dd");
+        tab.Page.Locator(".legend > div:not([hidden])", new() { HasText = title }).Locator("dd");
 
     public static async Task LogInAsync(this Tab tab, string user, string password = ConsoleCluster.Password)
     {

@@ -106,7 +106,7 @@ public sealed class LostMessageTests(Chromium chromium, SharedCluster shared) : 
 
         await Expect(tab.Card("Diagnosis").Locator(".badge.warning")).ToHaveTextAsync("failing");
         await Expect(Fact(tab, "Acked")).ToHaveTextAsync("49");
-        await Expect(tab.Figure("Redelivered")).Not.ToHaveTextAsync(["0"]);
+        await Expect(tab.Figure("Redelivered")).ToHaveTextAsync(new Regex("[1-9]"));
     }
 
     private static ILocator Problem(Tab tab, string text) => tab.Page.Locator(".health li.warning", new() { HasText = text });

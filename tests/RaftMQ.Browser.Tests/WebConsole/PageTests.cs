@@ -31,7 +31,7 @@ public sealed class PageTests(Chromium chromium, SharedCluster shared)
     }
 
     [BrowserFact]
-    public async Task The_overview_begins_with_what_is_wrong_and_is_live()
+    public async Task The_overview_begins_with_figures_says_what_is_wrong_and_is_live()
     {
         ConsoleCluster cluster = await shared.GetAsync();
         await using Tab tab = await chromium.OpenConsoleAsync(cluster.Url(1));
@@ -46,9 +46,11 @@ public sealed class PageTests(Chromium chromium, SharedCluster shared)
             () => "the queue has no problem");
         JsonElement problem = problems.ShouldHaveSingleItem();
 
-        ILocator first = tab.Page.Locator("main section").First;
-        await Expect(first).ToContainTextAsync(problem.GetProperty("text").GetString()!);
-        await Expect(first).ToContainTextAsync(problem.GetProperty("advice").GetString()!);
+        ILocator health = tab.Page.Locator(".health");
+        await Expect(tab.Page.Locator("main .card").First).ToHaveTextAsync(new Regex("Status[0-9]+ problem"));
+        await Expect(health.Locator("li strong")).ToContainTextAsync([problem.GetProperty("title").GetString()!]);
+        await Expect(health).ToContainTextAsync(problem.GetProperty("text").GetString()!);
+        await Expect(health).ToContainTextAsync(problem.GetProperty("advice").GetString()!);
         await Expect(tab.Row("leader")).ToHaveCountAsync(1);
         await Expect(tab.Row("follower")).ToHaveCountAsync(2);
         await Expect(tab.Figure("Delayed")).ToHaveTextAsync("1");
@@ -104,18 +106,6 @@ public sealed class PageTests(Chromium chromium, SharedCluster shared)
     }
 
     [BrowserFact]
-    public async Task The_picture_has_each_exchange_key_and_target()
-    {
-        ConsoleCluster cluster = await shared.GetAsync();
-        await using Tab tab = await chromium.OpenConsoleAsync(cluster.Url(1), "exchanges?search=uploaded");
-
-        await Expect(tab.Page.Locator(".picture .source")).ToHaveTextAsync(["mediadirect"]);
-        await Expect(tab.Page.Locator(".picture code")).ToHaveTextAsync(["uploaded", "uploaded"]);
-        await Expect(tab.Page.Locator(".picture .target span")).ToHaveTextAsync(["statistics", "thumbnails"]);
-        await Expect(tab.Page.Locator(".picture path")).ToHaveCountAsync(2);
-    }
-
-    [BrowserFact]
     public async Task The_first_view_is_small_comes_only_from_the_node_and_is_cached()
     {
         ConsoleCluster cluster = await shared.GetAsync();
@@ -139,9 +129,9 @@ public sealed class PageTests(Chromium chromium, SharedCluster shared)
             IJSHandle shown =
                 await tab.Page.WaitForFunctionAsync("() => document.querySelector('.chart canvas') && performance.now()");
 
-            // The list of stuck queues is live data, which the page asks for after it is shown.
+            // The list of stuck queues and the map are live data, which the page asks for after it is shown.
             return (await shown.JsonValueAsync<double>(), await tab.Page.EvaluateAsync<long>(
-                "performance.getEntries().filter(entry => !entry.name.includes('/v1/queues?'))"
+                "performance.getEntries().filter(entry => !/v1.(queues[?]|map)/.test(entry.name))"
                 + ".reduce((sum, entry) => sum + (entry.transferSize ?? 0), 0)"));
         }
     }

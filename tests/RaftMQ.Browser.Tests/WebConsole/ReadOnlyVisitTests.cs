@@ -29,6 +29,9 @@ public sealed class ReadOnlyVisitTests(Chromium chromium)
             await tab.LoadAsync(page);
         }
 
+        await tab.GoAsync("trace/ready");
+        await Expect(tab.Button("Search again")).ToBeVisibleAsync();
+
         (await HashAsync()).ShouldBe(before);
 
         async Task<string?> HashAsync()

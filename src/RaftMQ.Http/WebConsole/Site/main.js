@@ -15,6 +15,7 @@ import { OverviewPage } from './pages/overview.js';
 import { PoliciesPage } from './pages/policies.js';
 import { QueuePage } from './pages/queue.js';
 import { QueuesPage } from './pages/queues.js';
+import { TraceHelpPage, TracePage } from './pages/trace.js';
 import { UsersPage } from './pages/users.js';
 import { VirtualHostsPage } from './pages/vhosts.js';
 
@@ -31,6 +32,7 @@ const pages = [
     { id: 'vhosts', title: 'Virtual hosts', view: VirtualHostsPage, detail: VirtualHostLimitsPage },
     { id: 'users', title: 'Users', view: UsersPage, detail: UserLimitsPage, role: 'admin' },
     { id: 'definitions', title: 'Definitions', view: DefinitionsPage, role: 'admin' },
+    { id: 'trace', title: 'Find a message', view: TraceHelpPage, detail: TracePage, isInHost: true, isUnlisted: true },
 ];
 
 function Console() {

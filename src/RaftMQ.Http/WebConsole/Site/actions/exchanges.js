@@ -1,4 +1,3 @@
-import { conditionOf } from '../components/routing-picture.js';
 import { inHost } from '../lib/api.js';
 import { hostOption, raftmq } from '../lib/command.js';
 import { count } from '../lib/format.js';
@@ -136,3 +135,12 @@ export const unbind = ({ id, exchange, queue, toExchange, routingKey, headers, m
             }),
         done: () => 'Unbound.',
     });
+
+/**
+ * The routing key of a binding, or the headers that it compares.
+ * @param {Partial<Api.BindingResponse>} binding
+ */
+export function conditionOf({ routingKey, headers, match }) {
+    const pairs = Object.entries(headers ?? {}).map(([name, value]) => `${name}=${JSON.stringify(value)}`);
+    return pairs.length > 0 ? `${match} of ${pairs.join(', ')}` : routingKey;
+}

@@ -1,8 +1,7 @@
-import { unbind } from '../actions/exchanges.js';
+import { conditionOf, unbind } from '../actions/exchanges.js';
 import { html } from '../lib/preact.js';
 import { ActionButton } from './action.js';
 import { Badge, ExchangeLink, QueueLink } from './parts.js';
-import { conditionOf } from './routing-picture.js';
 import { Table } from './table.js';
 
 /** @type {Column<Api.BindingResponse>} */

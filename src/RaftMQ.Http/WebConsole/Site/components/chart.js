@@ -1,21 +1,26 @@
 // Lines over time, drawn by uPlot. The legend has the current values as text.
 import { clock, short } from '../lib/format.js';
 import { html, useEffect, useRef, useState } from '../lib/preact.js';
+import { toneOf } from './events.js';
 
 const HEIGHT = 150;
 const SHORTEST_SECONDS = 30;
-const PIXELS_PER_TIME = 120;
+const PIXELS_PER_TIME = 70;
 
-// Rates are often equal. Dashes keep all lines visible, and do not depend on seeing colours.
-const DASHES = [[], [6, 4], [2, 3], [10, 3, 2, 3], [2, 6], [14, 4]];
+/** The steps of the time axis, in seconds. */
+const TIME_STEPS = [10, 15, 30, 60, 120, 300, 600, 900, 1_800];
+
+/** The share of a chart's width that the label of a mark needs. */
+const LABEL_SHARE = 0.22;
 
 /**
- * `valuesOf` returns the values of a point, by the ids of the series.
+ * `valuesOf` returns the values of a point, by the ids of the series. A series with only zeros is hidden, except the first.
  * @template {Record<string, number>} Values
  * @param {{label: string, points: ChartPoint[], series: readonly {id: keyof NoInfer<Values>, title: string, hint?: string}[],
- *     valuesOf: (point: Partial<ChartPoint>) => Values, format: (value: number) => string, isWhole?: boolean}} props
+ *     valuesOf: (point: Partial<ChartPoint>) => Values, format: (value: number) => string, isWhole?: boolean,
+ *     events: Api.EventResponse[]}} props
  */
-export function Chart({ label, points, series, valuesOf, format, isWhole }) {
+export function Chart({ label, points, series, valuesOf, format, isWhole, events }) {
     const element = useRef(/** @type {HTMLElement} */ (null));
     const plot = useRef(/** @type {uPlot} */ (null));
     const [pointed, setPointed] = useState(/** @type {number} */ (null));
@@ -33,11 +38,14 @@ export function Chart({ label, points, series, valuesOf, format, isWhole }) {
             plot.current.destroy();
         };
     }, []);
+    const times = points.map(point => point.timeMs / 1000);
+    const lines = series.map(({ id }) => points.map(point => valuesOf(point)?.[id] ?? null));
+    const isShown = lines.map((values, index) => index === 0 || values.some(Boolean));
     useEffect(
         () =>
             plot.current.setData([
-                points.map(point => point.timeMs / 1000),
-                ...series.map(({ id }) => points.map(point => valuesOf(point)?.[id] ?? null)),
+                times,
+                ...lines.map((values, index) => (isShown[index] ? values : values.map(() => /** @type {number} */ (null)))),
             ]),
         [points],
     );
@@ -47,13 +55,42 @@ export function Chart({ label, points, series, valuesOf, format, isWhole }) {
         <dl class="legend">
             ${series.map(
                 ({ id, title, hint }, index) => html`
-                <div title=${hint}>
+                <div title=${hint} hidden=${!isShown[index]}>
                     <dt><span class="swatch" data-series=${index}></span>${title}</dt>
                     <dd>${format(valuesOf(shown)?.[id])}</dd>
                 </div>`,
             )}
         </dl>
-        <div class="chart" ref=${element} role="img" aria-label=${label}></div>`;
+        <div class="plot">
+            <div class="chart" ref=${element} role="img" aria-label=${label}></div>
+            <${Marks} events=${events} range=${rangeOf(times)} />
+        </div>`;
+}
+
+/**
+ * A vertical line for each event. Screen readers find the same events in the history.
+ * @param {{events: Api.EventResponse[], range: [number, number]}} props
+ */
+function Marks({ events, range: [first, last] }) {
+    const marks = events
+        .map(event => ({ event, share: Math.min(1, (event.timeMs / 1000 - first) / (last - first)), hasLabel: false }))
+        .filter(({ share }) => last != null && share >= 0);
+
+    // Losses and warnings get their labels first.
+    for (const mark of marks.toSorted((a, b) => Number(!toneOf(a.event)) - Number(!toneOf(b.event)))) {
+        mark.hasLabel = !marks.some(other => other.hasLabel && Math.abs(other.share - mark.share) < LABEL_SHARE);
+    }
+
+    return html`
+        <div class="marks" aria-hidden="true">
+            ${marks.map(
+                ({ event, share, hasLabel }) => html`
+                <div class="${toneOf(event)} ${hasLabel ? 'labelled' : ''}" style=${{ left: `${100 * share}%` }}
+                    title="${clock(event.timeMs)} ${event.text}">
+                    ${hasLabel && html`<span style=${{ translate: `${-100 * share}%` }}>${event.kind.replace('-', ' ')}</span>`}
+                </div>`,
+            )}
+        </div>`;
 }
 
 /**
@@ -68,8 +105,8 @@ function optionsOf(element, series, isWhole, onPoint) {
     const text = () => getComputedStyle(element).color;
     const grid = () => getComputedStyle(element).borderTopColor;
     const swatch = (/** @type {number} */ index) => () =>
-        getComputedStyle(element.parentElement.querySelector(`[data-series="${index}"]`)).color;
-    const axis = { stroke: text, font: '11px system-ui, sans-serif', ticks: { show: false } };
+        getComputedStyle(element.closest('.card').querySelector(`[data-series="${index}"]`)).color;
+    const axis = { stroke: text, font: `11px ${getComputedStyle(element).fontFamily}`, ticks: { show: false } };
     const wholeSteps = Array.from({ length: 48 }, (_, step) => [1, 2, 5][step % 3] * 10 ** Math.floor(step / 3));
     return {
         width: element.clientWidth,
@@ -87,8 +124,9 @@ function optionsOf(element, series, isWhole, onPoint) {
                 ...axis,
                 size: 26,
                 grid: { show: false },
-                values: (_, times) => times.map(time => clock(1000 * time)),
-                splits: (plot, _axis, first, last) => timesBetween(first, last, plot.bbox.width / devicePixelRatio),
+                space: PIXELS_PER_TIME,
+                incrs: TIME_STEPS,
+                values: (_, times, _axis, _space, step) => times.map(time => clock(1000 * time).slice(0, step < 60 ? 8 : 5)),
             },
             {
                 ...axis,
@@ -102,21 +140,14 @@ function optionsOf(element, series, isWhole, onPoint) {
             {},
             ...series.map((_, index) => ({
                 stroke: swatch(index),
-                width: 2,
-                dash: DASHES[index].map(length => length * devicePixelRatio),
+
+                // Rates are often equal. The area under the first line shows that line also below the others.
+                fill: index === 0 ? () => swatch(0)().replace(')', ', 0.14)').replace('rgb(', 'rgba(') : undefined,
+                width: index === 0 ? 2.5 : 1.5,
                 points: { show: false },
             })),
         ],
     };
-}
-
-/**
- * The times that get a label, including both ends. A narrow chart may contain only one of uPlot's round times.
- * @param {number} first @param {number} last @param {number} pixels
- */
-function timesBetween(first, last, pixels) {
-    const gaps = Math.max(1, Math.floor(pixels / PIXELS_PER_TIME));
-    return Array.from({ length: gaps + 1 }, (_, index) => first + ((last - first) * index) / gaps);
 }
 
 /** @param {uPlot.AlignedData[0]} times @returns {[number, number]} */
@@ -132,7 +163,8 @@ export function Sparkline({ label, values }) {
     return (
         values.length > 1
         && html`
-        <svg class="sparkline" viewBox="0 0 80 20" role="img" aria-label="${label}: from ${values[0]} to ${values.at(-1)}">
+        <svg class="sparkline" viewBox="0 0 80 20" preserveAspectRatio="none" role="img"
+            aria-label="${label}: from ${values[0]} to ${values.at(-1)}">
             <polyline points=${points.join(' ')} />
         </svg>`
     );

@@ -86,7 +86,7 @@ const ErrorList = ({ errors }) => html`
             error => html`
             <li>
                 <${Badge} tone=${error.routine ? '' : 'warning'}>${error.code ?? 'closed'}<//>
-                <div><strong>${error.text}</strong><p>${detailsOf(error)}</p></div>
+                <div><p class="cause">${error.text}</p><p>${detailsOf(error)}</p></div>
             </li>`,
         )}
     </ul>`;

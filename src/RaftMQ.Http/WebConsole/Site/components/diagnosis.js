@@ -38,6 +38,7 @@ const REMEDIES = {
     unacked: openConnection,
     parked: queue => button('Redrive the messages', () => redrive(queue)),
     dropping: change('Change the limit', 'maxMessages', 'maxBytes'),
+    unbound: ({ queue }) => button('Bind to an exchange', () => bind({ queue })),
     unused: ({ queue }) => button('Bind to an exchange', () => bind({ queue })),
 };
 
@@ -72,7 +73,7 @@ export function Findings({ kind, name, findings, muted, remedy, children }) {
                     <li key=${finding.state}>
                         <${StateBadge} finding=${finding} />
                         <div>
-                            <strong>${finding.text}</strong>
+                            <p class="cause">${finding.text}</p>
                             ${
                                 finding.severity !== 'normal'
                                 && html`

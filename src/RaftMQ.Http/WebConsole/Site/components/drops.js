@@ -1,25 +1,29 @@
-// The node's sample of dropped messages (docs/operations/lost-messages.md).
+// The dropped messages in the node's journal (docs/operations/lost-messages.md).
 import { inHost } from '../lib/api.js';
-import { bytes, clock, count, number, time } from '../lib/format.js';
+import { bytes, count, moment, number, time } from '../lib/format.js';
 import { html, useState } from '../lib/preact.js';
 import { useResource } from '../lib/resource.js';
-import { Card, ExchangeLink, QueueLink } from './parts.js';
+import { Coverage, PlaceLink } from './events.js';
+import { Card, TraceLink } from './parts.js';
 import { Table } from './table.js';
 
 const SHOWN_AT_FIRST = 6;
-const DAY_MS = 86_400_000;
 
 /** @type {Column<Api.DropResponse>} */
 const WHERE = {
     title: 'Dropped by',
     cell: ({ queue, exchange }) => html`
-        ${queue == null ? html`<${ExchangeLink} name=${exchange} />` : html`<${QueueLink} name=${queue} />`}
-        <p class="hint">${queue == null ? 'exchange' : 'queue'}</p>`,
+        ${(queue ?? exchange) == null ? 'generated names' : html`<${PlaceLink} queue=${queue} exchange=${exchange} />`}
+        <p class="hint">${exchange == null ? 'queue' : 'exchange'}</p>`,
 };
 
 /** @type {Column<Api.DropResponse>[]} */
 const COLUMNS = [
-    { title: 'Routing key', cell: ({ routingKey }) => (routingKey ? html`<code class="routing-key">${routingKey}</code>` : '–') },
+    {
+        title: 'Routing key',
+        isMinor: ({ routingKey }) => !routingKey,
+        cell: ({ routingKey }) => (routingKey ? html`<code class="routing-key">${routingKey}</code>` : '–'),
+    },
     {
         title: 'Why',
         cell: ({ text, intended }) => html`${text}${intended && html`<p class="hint">Probably intended.</p>`}`,
@@ -32,8 +36,8 @@ const COLUMNS = [
     {
         title: 'Latest',
         cell: ({ timeMs, id, messageId = id, bytes: size }) => html`
-            ${Date.now() - timeMs < DAY_MS ? clock(timeMs) : time(timeMs)}
-            ${id && html`<p class="hint">id ${messageId}</p><p class="hint">${bytes(size)}</p>`}`,
+            ${moment(timeMs)}
+            ${id && html`<p class="hint">id <${TraceLink} id=${messageId} /></p><p class="hint">${bytes(size)}</p>`}`,
     },
 ];
 
@@ -44,9 +48,9 @@ const COLUMNS = [
 export function RecentDrops({ queue, exchange } = {}) {
     const { data, isPrevious } = useResource(inHost('GET /v1/drops', { queue, exchange }));
     const [showsAll, setShowsAll] = useState(false);
-    const { drops = [], hidden = 0 } = (!isPrevious && data) || {};
+    const { drops = [], hidden = 0, coverage } = (!isPrevious && data) || {};
     const hint =
-        'A sample of the dropped messages, with the reasons. Their bodies are not kept.'
+        'The dropped messages, with the reasons. Their bodies are not kept.'
         + (hidden > 0 ? ` You need the read permission to see ${count(hidden, 'further row')}.` : '');
     return (
         drops.length + hidden > 0
@@ -60,6 +64,7 @@ export function RecentDrops({ queue, exchange } = {}) {
                 rowKey=${drop => [drop.queue, drop.exchange, drop.reason, drop.routingKey].join('\n')}
                 columns=${queue || exchange ? COLUMNS : [WHERE, ...COLUMNS]}
                 empty="There are no drops that you have permission to see." />
+            ${coverage && html`<${Coverage} coverage=${coverage} />`}
         <//>`
     );
 }

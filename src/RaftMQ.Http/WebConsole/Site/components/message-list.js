@@ -15,7 +15,7 @@ import { html, useLayoutEffect, useRef, useState } from '../lib/preact.js';
 import { useResource } from '../lib/resource.js';
 import { ActionButton } from './action.js';
 import { Message, sizeOf } from './message.js';
-import { Badge, Count, Empty, Loaded } from './parts.js';
+import { Badge, Count, Empty, Loaded, TraceLink } from './parts.js';
 
 /** A larger body would slow the page down. It can be downloaded. */
 const MAX_OPENED_BYTES = 1_048_576;
@@ -54,7 +54,8 @@ const startOf = ({ body }) =>
  * @satisfies {Record<string, MessageColumn>}
  */
 const COLUMNS = {
-    id: { title: 'Id', cell: ({ id }) => id },
+    id: { title: 'Id', cell: ({ id, messageId }) => html`<span class="own-id">${messageId || id}</span>` },
+    trace: { title: 'Trace', kind: 'minor', cell: ({ id }) => html`<${TraceLink} id=${id} />` },
     offset: { title: 'Offset', cell: ({ offset }) => number(offset) },
     state: { title: 'State', kind: 'minor', cell: stateOf },
     age: { title: 'Age', kind: 'number', cell: ageOf },
@@ -77,7 +78,7 @@ const mayBeRedriven = ({ state, failures }) => state === 'parked' || (state === 
  */
 const PLACES = {
     queue: {
-        columns: ['id', 'state', 'age', 'expires', 'key', 'group', 'deliveries', 'size', 'body'],
+        columns: ['id', 'trace', 'state', 'age', 'expires', 'key', 'group', 'deliveries', 'size', 'body'],
         actions: [
             { label: 'Download', one: downloadMessage },
             { label: 'Redrive', one: redriveMessage, several: redriveSeveral, applies: mayBeRedriven },
@@ -90,7 +91,7 @@ const PLACES = {
         actions: [{ label: 'Download', one: downloadMessage }],
     },
     exchange: {
-        columns: ['id', 'due', 'key', 'size', 'body'],
+        columns: ['id', 'trace', 'due', 'key', 'size', 'body'],
         actions: [
             { label: 'Download', one: downloadDelayedMessage },
             { label: 'Send now', one: sendDelayedMessage, several: sendSeveralDelayed },
@@ -134,6 +135,7 @@ export function MessageList({ place, name, list, messages, pages, status, note, 
     const top = useRef(/** @type {HTMLElement} */ (null));
     function turn(/** @type {() => void} */ toPage) {
         toPage();
+        top.current.querySelector('.lines')?.scrollTo(0, 0);
         if (top.current.getBoundingClientRect().top < 0) {
             top.current.scrollIntoView();
         }
@@ -220,7 +222,7 @@ function Lines({ place, name, list, messages }) {
     }
 
     return html`
-        <table class="messages">
+        <div class="lines"><table class="messages">
             <thead>
                 <tr>
                     ${
@@ -234,7 +236,7 @@ function Lines({ place, name, list, messages }) {
                 </tr>
             </thead>
             <tbody>${messages.flatMap(line)}</tbody>
-        </table>`;
+        </table></div>`;
 }
 
 /**

@@ -1,6 +1,6 @@
 import { bytes, count, indentJson, time } from '../lib/format.js';
 import { html } from '../lib/preact.js';
-import { Badge, Facts, QueueLink } from './parts.js';
+import { Badge, Facts, QueueLink, TraceLink } from './parts.js';
 
 /** @type {Record<Api.DeathResponse['reason'], string>} */
 const REASONS = {
@@ -58,7 +58,8 @@ export function Message({ message, isInExchange, children }) {
     return html`
         <div class="message">
             <p>
-                <strong>${id}</strong>
+                ${message.messageId && html`<span class="own-id"><${TraceLink} id=${message.messageId} /></span>`}
+                <strong><${TraceLink} id=${id} /></strong>
                 <span class="faint">${when}${expiry} · ${bytes(sizeOf(message))}</span>
                 ${message.deliveries > 1 && html`<${Badge}>delivered ${count(message.deliveries, 'time')}<//>`}
                 ${failures > 0 && html`<${Badge} tone="warning">${count(failures, 'failure')}<//>`}

@@ -11,11 +11,11 @@ export const Brand = () => html`<div class="brand"><img src=${ICON} alt="" width
 export const Heading = ({ title, children }) =>
     html`<div class="heading"><h1>${title}</h1><div class="buttons">${children}</div></div>`;
 
-/** @param {{title: string, hint?: string, buttons?: unknown, children?: unknown}} props */
-export function Card({ title, hint, buttons, children }) {
+/** @param {{title: string, hint?: string, kind?: string, buttons?: unknown, children?: unknown}} props */
+export function Card({ title, hint, kind = '', buttons, children }) {
     const id = useId();
     return html`
-        <section class="card" aria-labelledby=${id}>
+        <section class="card ${kind}" aria-labelledby=${id}>
             <div class="card-head">
                 <div><h2 id=${id}>${title}</h2>${hint && html`<p class="hint">${hint}</p>`}</div>
                 ${buttons && html`<div class="buttons">${buttons}</div>`}
@@ -35,6 +35,12 @@ export const QueueLink = ({ name }) => html`<a href=${link('queues', name)}>${na
 
 /** @param {{name: string}} props */
 export const ExchangeLink = ({ name }) => html`<a href=${link('exchanges', name)}>${name}</a>`;
+
+/**
+ * A link to what happened to a message. `id` is any id of the message.
+ * @param {{id: string, children?: unknown}} props
+ */
+export const TraceLink = ({ id, children = id }) => html`<a href=${link('trace', id)} title="Show the trace">${children}</a>`;
 
 /**
  * A number. Zero is faint, so that the others stand out.

@@ -1,3 +1,4 @@
+import { duration, moment } from '../lib/format.js';
 import { hasRole } from '../lib/login.js';
 import { html } from '../lib/preact.js';
 import { link } from '../lib/route.js';
@@ -10,11 +11,12 @@ import { Badge } from './parts.js';
 export const Problems = ({ problems, hasLinks }) => html`
     <ul class="problems">
         ${problems.map(
-            ({ severity, code, text, advice, commands, limitOf, vhost, queue, exchange, node }) => html`
+            ({ severity, code, title, text, cause, sinceMs, advice, commands, limitOf, vhost, queue, exchange, node }) => html`
             <li class=${severity === 'notice' ? '' : severity}>
                 <${Badge} tone=${severity === 'notice' ? 'accent' : severity}>${severity}<//>
                 <div>
-                    <strong>${text}</strong>
+                    <strong>${title}</strong> <${Since} ms=${sinceMs} />
+                    <p class="cause"><${Cause} text=${text} cause=${cause} /></p>
                     <${Advice} text=${advice} commands=${commands} />
                 </div>
                 ${
@@ -46,6 +48,24 @@ export const Problems = ({ problems, hasLinks }) => html`
             </li>`,
         )}
     </ul>`;
+
+/** @param {{ms?: number}} props */
+const Since = ({ ms }) =>
+    ms != null
+    && html`<span class="hint since">since ${moment(ms)} (${duration(roughly(Math.max(1_000, Date.now() - ms)))})</span>`;
+
+/**
+ * Rounds down to whole seconds, or to whole minutes after the first minute.
+ * @param {number} ms
+ */
+const roughly = ms => ms - (ms % (ms < 60_000 ? 1_000 : 60_000));
+
+/**
+ * The text of a problem is the name of its subject and then its cause. The name stands out.
+ * @param {{text: string, cause?: string}} props
+ */
+const Cause = ({ text, cause = text }) =>
+    text.endsWith(cause) ? html`<span class="subject">${text.slice(0, text.length - cause.length)}</span>${cause}` : text;
 
 /**
  * What to do. An advice with commands is folded, because the console has a button or a page for each.

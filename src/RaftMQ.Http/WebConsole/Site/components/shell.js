@@ -3,11 +3,12 @@ import { api } from '../lib/api.js';
 import { live, updates, useEvents } from '../lib/live.js';
 import { hasRole, login, logOut } from '../lib/login.js';
 import { html, useEffect, useRef, useState } from '../lib/preact.js';
-import { useResource } from '../lib/resource.js';
+import { refresh, useResource } from '../lib/resource.js';
 import { link, route } from '../lib/route.js';
 import { useStore } from '../lib/store.js';
 import { Actions } from './action.js';
 import { Banner } from './banner.js';
+import { Icon } from './icon.js';
 import { Brand } from './parts.js';
 
 const THEME_KEY = 'raftmq.theme';
@@ -36,6 +37,7 @@ export function Shell({ pages, current, children }) {
                 <button class="skip" onClick=${() => main.current.focus()}>Skip to the content</button>
                 <${Brand} />
                 <${Connection} />
+                <${SearchBox} key=${current.id === 'trace' && name} text=${current.id === 'trace' ? name : ''} />
                 <${Navigation} pages=${pages} current=${current} />
                 <${VirtualHosts} page=${current.id} />
             </header>
@@ -44,21 +46,59 @@ export function Shell({ pages, current, children }) {
         </div>`;
 }
 
+/** @param {{text: string}} props */
+function SearchBox({ text }) {
+    const input = useRef(/** @type {HTMLInputElement} */ (null));
+    useEffect(() => {
+        function focus(/** @type {KeyboardEvent} */ event) {
+            const isTyping = document.activeElement?.matches('input, textarea, select, dialog *');
+            if (event.key === '/' && !isTyping && !event.ctrlKey && !event.metaKey) {
+                event.preventDefault();
+                input.current.focus();
+                input.current.select();
+            }
+        }
+
+        addEventListener('keydown', focus);
+        return () => removeEventListener('keydown', focus);
+    }, []);
+    function submit(/** @type {Event} */ event) {
+        event.preventDefault();
+        location.assign(link('trace', input.current.value.trim()));
+        refresh();
+    }
+
+    return html`
+        <form class="find" role="search" onSubmit=${submit}>
+            <${Icon} name="search" />
+            <input ref=${input} type="search" aria-label="Find a message" placeholder="Find a message" aria-keyshortcuts="/"
+                defaultValue=${text} autocapitalize="off" spellcheck=${false} enterkeyhint="search" />
+            <kbd aria-hidden="true">/</kbd>
+        </form>`;
+}
+
 /** @param {{pages: Page[], current: Page}} props */
 function Navigation({ pages, current }) {
+    const element = useRef(/** @type {HTMLElement} */ (null));
+
+    // On a phone the navigation is one row that scrolls.
+    useEffect(() => {
+        const entry = /** @type {HTMLElement} */ (element.current.querySelector('[aria-current]'));
+        element.current.scrollLeft = entry ? entry.offsetLeft - element.current.clientWidth / 3 : 0;
+    }, [current]);
     const problems = useStore(live).overview?.problems ?? [];
     const badge =
         problems.length > 0
         && html`
         <span class="badge ${problems[0].severity}">${problems.length}<span class="unseen"> problems</span></span>`;
     return html`
-        <nav aria-label="Pages">
+        <nav aria-label="Pages" ref=${element}>
             ${pages
-                .filter(page => hasRole(page.role))
+                .filter(page => !page.isUnlisted && hasRole(page.role))
                 .map(
                     page => html`
                 <a href=${link(page.id)} aria-current=${page === current ? 'page' : null}>
-                    ${page.title}${page.id === 'overview' && badge}
+                    <${Icon} name=${page.id} />${page.title}${page.id === 'overview' && badge}
                 </a>`,
                 )}
         </nav>`;

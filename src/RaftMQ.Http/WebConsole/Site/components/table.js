@@ -39,8 +39,10 @@ export function Table({ rows, rowKey, columns, buttons, empty }) {
                     <tr key=${rowKey(row)}>
                         <th scope="row">${first.cell(row)}</th>
                         ${others.map(
-                            ({ title, cell, isNumber }) =>
-                                html`<td class=${isNumber ? 'number' : ''} data-title=${title}>${cell(row)}</td>`,
+                            ({ title, cell, isNumber, isMinor }) => html`
+                            <td class="${isNumber ? 'number' : ''} ${isMinor?.(row) ? 'minor' : ''}" data-title=${title}>
+                                ${cell(row)}
+                            </td>`,
                         )}
                         ${buttons && html`<td class="row-buttons">${buttons(row)}</td>`}
                     </tr>`,

@@ -1,5 +1,6 @@
 import { number, rate } from '../lib/format.js';
-import { html } from '../lib/preact.js';
+import { html, useMemo } from '../lib/preact.js';
+import { Store, useStore } from '../lib/store.js';
 import { Chart } from './chart.js';
 import { Card } from './parts.js';
 
@@ -25,18 +26,40 @@ const STORED = /** @type {const} */ ([{ id: 'stored', title: 'Stored', hint: 'Me
 /** How many of the rates each kind of chart has. */
 const RATE_COUNTS = { cluster: 6, queue: 5, stream: 1 };
 
+const RANGES = [
+    { title: '5 min', ms: 300_000 },
+    { title: '15 min', ms: 900_000 },
+    { title: '1 h', ms: 3_600_000 },
+];
+
+/** The time range of all charts. It stays when the user opens another page. */
+const chosen = new Store(RANGES[1]);
+
 /**
- * The charts of messages and rates, of the cluster or of one queue.
- * @param {{points: ChartPoint[], of?: keyof typeof RATE_COUNTS}} props
+ * The charts of messages and rates, of the cluster or of one queue. The charts mark the `events`.
+ * @param {{points: ChartPoint[], of?: keyof typeof RATE_COUNTS, events?: Api.EventResponse[]}} props
  */
-export const Traffic = ({ points, of = 'cluster' }) => html`
-    <div class="pair">
-        <${Card} title="Messages">
-            <${Chart} label="Messages of the last hour" points=${points} series=${of === 'stream' ? STORED : STATES}
-                valuesOf=${point => point.totals} format=${number} isWhole />
-        <//>
-        <${Card} title="Messages per second">
-            <${Chart} label="Rates of the last hour" points=${points} series=${RATES.slice(0, RATE_COUNTS[of])}
-                valuesOf=${point => point.rates} format=${rate} />
-        <//>
-    </div>`;
+export function Traffic({ points, of = 'cluster', events = [] }) {
+    const range = useStore(chosen);
+    const shown = useMemo(() => points.filter(({ timeMs }) => timeMs >= points.at(-1).timeMs - range.ms), [points, range]);
+    const ranges = html`
+        <div role="group" aria-label="Time range of the charts">
+            ${RANGES.map(
+                each => html`
+                <button class="tab" aria-pressed=${each.ms === range.ms} onClick=${() => chosen.update(each)}>
+                    ${each.title}
+                </button>`,
+            )}
+        </div>`;
+    return html`
+        <div class="pair traffic">
+            <${Card} title="Messages">
+                <${Chart} label="Messages of the last ${range.title}" points=${shown} series=${of === 'stream' ? STORED : STATES}
+                    valuesOf=${point => point.totals} format=${number} events=${events} isWhole />
+            <//>
+            <${Card} title="Messages per second" buttons=${ranges}>
+                <${Chart} label="Rates of the last ${range.title}" points=${shown} series=${RATES.slice(0, RATE_COUNTS[of])}
+                    valuesOf=${point => point.rates} format=${rate} events=${events} />
+            <//>
+        </div>`;
+}

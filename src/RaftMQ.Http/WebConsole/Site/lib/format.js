@@ -33,6 +33,12 @@ export function time(ms) {
     return `${date.getFullYear()}-${month}-${day} ${clock(ms)}`;
 }
 
+/**
+ * Only the clock for a time of today, otherwise also the date.
+ * @param {number} ms
+ */
+export const moment = ms => (new Date(ms).toDateString() === new Date().toDateString() ? clock(ms) : time(ms));
+
 const MAX_INDENT = 12;
 
 /**

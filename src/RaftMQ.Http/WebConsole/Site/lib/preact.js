@@ -3,5 +3,5 @@ import htm from '../vendor/htm/htm.module.js';
 import { h } from '../vendor/preact/preact.module.js';
 
 export { render } from '../vendor/preact/preact.module.js';
-export { useEffect, useId, useLayoutEffect, useRef, useState } from '../vendor/preact/hooks.module.js';
+export { useEffect, useId, useLayoutEffect, useMemo, useRef, useState } from '../vendor/preact/hooks.module.js';
 export const html = htm.bind(h);

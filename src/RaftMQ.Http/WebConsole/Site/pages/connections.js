@@ -54,12 +54,20 @@ const COLUMNS = [
     {
         title: 'Consumers',
         sort: 'consumers',
+        isMinor: ({ consumers }) => !consumers,
         cell: each => html`<${Count} value=${each.consumers} /><p class="hint">${queuesOf(each, MAX_QUEUES)}</p>`,
     },
-    { title: 'Unacked', sort: 'held', isNumber: true, cell: ({ held }) => html`<${Count} value=${held} />` },
+    {
+        title: 'Unacked',
+        sort: 'held',
+        isNumber: true,
+        isMinor: ({ held }) => !held,
+        cell: ({ held }) => html`<${Count} value=${held} />`,
+    },
     {
         title: 'Per second',
         sort: 'rate',
+        isMinor: each => !each.publishRate && !each.deliveryRate,
         isNumber: true,
         cell: each => html`${rateOf(each.publishRate, 'published')}${rateOf(each.deliveryRate, 'delivered')}`,
     },
@@ -104,13 +112,13 @@ const closeChannel = connection =>
     });
 
 /** @param {Api.ConnectionReport} each */
-const buttonsOf = each => html`
+const buttonsOf = (each, kind = 'quiet plain') => html`
     ${
         each.channelCount > 0
         && html`
-        <${ActionButton} kind="quiet risky" of="of ${nameOf(each)}" action=${() => closeChannel(each)}>Close channel<//>`
+        <${ActionButton} kind=${kind} of="of ${nameOf(each)}" action=${() => closeChannel(each)}>Close channel<//>`
     }
-    <${ActionButton} kind="quiet risky" of=${nameOf(each)} action=${() => close(each)}>Close<//>`;
+    <${ActionButton} kind=${kind} of=${nameOf(each)} action=${() => close(each)}>Close<//>`;
 
 export function ConnectionsPage() {
     const { search, sort = 'name', ...page } = useListParameters();
@@ -157,7 +165,7 @@ export function ConnectionPage() {
         html`<${Empty}>The connection is closed${unreachable.length > 0 && ', or its node does not respond'}.<//>`;
     return html`
         <a class="back" href=${link('connections')}>All connections</a>
-        <${Heading} title=${found ? nameOf(found) : name}>${found && hasRole('operator') && buttonsOf(found)}<//>
+        <${Heading} title=${found ? nameOf(found) : name}>${found && hasRole('operator') && buttonsOf(found, 'risky')}<//>
         <${Loaded} resource=${resource}>${data => (found ? html`<${Details} ...${found} />` : missing(data))}<//>`;
 }
 

@@ -4,6 +4,7 @@ import { ActionButton } from '../components/action.js';
 import { Bindings } from '../components/bindings.js';
 import { Findings } from '../components/diagnosis.js';
 import { RecentDrops } from '../components/drops.js';
+import { History } from '../components/events.js';
 import { Fields, initialInputs, valuesIn, valuesOf } from '../components/fields.js';
 import { Card, ExchangeLink, Facts, Failure, Heading, Loaded, QueueLink } from '../components/parts.js';
 import { Pager, useListParameters } from '../components/table.js';
@@ -12,6 +13,7 @@ import { count, number, rate } from '../lib/format.js';
 import { html, useState } from '../lib/preact.js';
 import { useResource } from '../lib/resource.js';
 import { link, route } from '../lib/route.js';
+import { LiveMap } from '../map/map.js';
 import { DelayedMessages } from './queue-messages.js';
 
 const ROUTE_FIELDS = /** @type {const} */ ([
@@ -28,6 +30,7 @@ const PROPERTY_FIELDS = /** @type {const} */ ([
 export function ExchangePage() {
     const { name } = route.value;
     const resource = useResource(inHost('GET /v1/exchanges/{exchange}', { exchange: name }));
+    const history = useResource(inHost('GET /v1/exchanges/{exchange}/history', { exchange: name }), { refreshMs: 5_000 });
     return html`
         <a class="back" href=${link('exchanges')}>All exchanges</a>
         <${Heading} title=${name}>
@@ -49,6 +52,7 @@ export function ExchangePage() {
             && html`
             <${Findings} kind="exchange" name=${name} findings=${resource.data.findings} muted=${resource.data.muted} />`
         }
+        ${resource.data && name !== DEFAULT_EXCHANGE && html`<${LiveMap} exchange=${name} />`}
         <${RecentDrops} exchange=${name} />
         ${resource.data && html`<${Routing} ...${resource.data} />`}
         <${Loaded} resource=${resource}>
@@ -74,7 +78,8 @@ export function ExchangePage() {
                 </div>
                 ${(delayed || messages > 0) && html`<${DelayedMessages} name=${name} total=${messages} />`}
                 <${ExchangeBindings} name=${name} />`}
-        <//>`;
+        <//>
+        ${name !== DEFAULT_EXCHANGE && html`<${History} resource=${history} />`}`;
 }
 
 /** @param {Api.ExchangeResponse} exchange */

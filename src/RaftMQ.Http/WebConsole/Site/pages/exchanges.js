@@ -3,16 +3,12 @@ import { publishToExchange } from '../actions/messages.js';
 import { ActionButton } from '../components/action.js';
 import { Bindings } from '../components/bindings.js';
 import { StateBadge } from '../components/diagnosis.js';
-import { Badge, Card, Count, Empty, ExchangeLink, Heading, Loaded } from '../components/parts.js';
-import { RoutingPicture } from '../components/routing-picture.js';
+import { Badge, Card, Count, ExchangeLink, Heading, Loaded } from '../components/parts.js';
 import { PAGE_SIZE, Pager, Search, Table, useListParameters } from '../components/table.js';
 import { inHost } from '../lib/api.js';
 import { count, rate } from '../lib/format.js';
 import { html } from '../lib/preact.js';
 import { useResource } from '../lib/resource.js';
-
-// For the types in the picture, also of exchanges whose names do not match the search.
-const MAX_KNOWN = 1_000;
 
 /** @type {Column<Api.ExchangeResponse>[]} */
 const COLUMNS = [
@@ -34,10 +30,21 @@ const COLUMNS = [
             }
             <p class="hint">in ${rate(rates?.published)}/s, routed ${rate(rates?.routed)}/s</p>`,
     },
-    { title: 'Routed', isNumber: true, cell: ({ counts }) => html`<${Count} value=${counts.routed} />` },
-    { title: 'No route', isNumber: true, cell: ({ counts }) => html`<${Count} value=${counts.unroutable + counts.returned} />` },
+    {
+        title: 'Routed',
+        isNumber: true,
+        isMinor: ({ counts }) => !counts.routed,
+        cell: ({ counts }) => html`<${Count} value=${counts.routed} />`,
+    },
+    {
+        title: 'No route',
+        isNumber: true,
+        isMinor: ({ counts }) => counts.unroutable + counts.returned === 0,
+        cell: ({ counts }) => html`<${Count} value=${counts.unroutable + counts.returned} />`,
+    },
     {
         title: 'Alternate exchange',
+        isMinor: ({ alternateExchange }) => !alternateExchange,
         cell: ({ alternateExchange: name }) =>
             name ? html`<${ExchangeLink} name=${name} />` : html`<span class="faint">none</span>`,
     },
@@ -56,7 +63,7 @@ const buttonsOf = ({ exchange, internal }) =>
     ${
         !exchange.startsWith('amq.')
         && html`
-        <${ActionButton} kind="quiet risky" of=${exchange} action=${() => deleteExchange(exchange)}>Delete<//>`
+        <${ActionButton} kind="quiet plain" of=${exchange} action=${() => deleteExchange(exchange)}>Delete<//>`
     }`;
 
 export function ExchangesPage() {
@@ -64,8 +71,6 @@ export function ExchangesPage() {
     const bindings = useResource(inHost('GET /v1/bindings', { search, offset, limit }));
     const exchanges = useResource(inHost('GET /v1/exchanges', { search, limit }));
     const byName = useResource(inHost('GET /v1/exchanges/{exchange}', { exchange: DEFAULT_EXCHANGE }));
-    const known = useResource(inHost('GET /v1/exchanges', { limit: MAX_KNOWN }), { refreshMs: 10_000 });
-    const settings = new Map([known, exchanges].flatMap(({ data }) => data?.exchanges ?? []).map(each => [each.exchange, each]));
     const noBindings = search
         ? `No binding has "${search}" in a name or in its key.`
         : 'There are no bindings yet. A binding routes messages from an exchange to a queue.';
@@ -75,28 +80,19 @@ export function ExchangesPage() {
             <${ActionButton} action=${() => bind({})}>Add binding<//>
             <${ActionButton} kind="primary" action=${createExchange}>Create exchange<//>
         <//>
-        <${Card} title="Bindings" hint="A message follows each binding that matches. Open an exchange to test a routing key.">
-            <${Loaded} resource=${bindings}>
-                ${data => html`
-                    ${
-                        data.bindings.length === 0
-                            ? html`<${Empty}>${noBindings}<//>`
-                            : html`
-                        <${RoutingPicture} bindings=${data.bindings} exchanges=${settings} />
-                        <details>
-                            <summary>Show as a table, with Unbind buttons</summary>
-                            <${Bindings} bindings=${data.bindings} hasTargets />
-                        </details>`
-                    }
-                    <${Pager} total=${data.total} />`}
-            <//>
-        <//>
         <${Card} title="Exchanges" hint=${exchanges.data?.next && `The first ${PAGE_SIZE} are shown. Search for others.`}>
             <${Loaded} resource=${exchanges}>
                 ${data => html`
                     <${Table} rows=${byName.data && !search ? [byName.data, ...data.exchanges] : data.exchanges}
                         rowKey=${each => each.exchange} columns=${COLUMNS} buttons=${buttonsOf}
                         empty=${search ? `No exchange has "${search}" in its name.` : 'There are no exchanges yet.'} />`}
+            <//>
+        <//>
+        <${Card} title="Bindings" hint="A message follows each binding that matches. Open an exchange to see its map.">
+            <${Loaded} resource=${bindings}>
+                ${data => html`
+                    <${Bindings} bindings=${data.bindings} hasTargets empty=${noBindings} />
+                    <${Pager} total=${data.total} />`}
             <//>
         <//>`;
 }

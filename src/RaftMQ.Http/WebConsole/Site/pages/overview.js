@@ -1,3 +1,4 @@
+import { Sparkline } from '../components/chart.js';
 import { RecentClientErrors, useRecentClientErrors } from '../components/client-errors.js';
 import { RecentDrops } from '../components/drops.js';
 import { nodeColumns, summaryOf } from '../components/nodes.js';
@@ -5,20 +6,27 @@ import { Card, Heading, Loaded } from '../components/parts.js';
 import { Problems } from '../components/problems.js';
 import { Table } from '../components/table.js';
 import { Traffic } from '../components/traffic.js';
-import { bytes, count } from '../lib/format.js';
+import { bytes, count, number, rate } from '../lib/format.js';
 import { live } from '../lib/live.js';
 import { html } from '../lib/preact.js';
 import { link } from '../lib/route.js';
 import { useStore } from '../lib/store.js';
+import { LiveMap } from '../map/map.js';
+
+const TREND_MS = 300_000;
 
 export function OverviewPage() {
     const { overview, history, error } = useStore(live);
     const { recent, isRepeated } = useRecentClientErrors(overview?.timeMs);
+    const health = overview && healthOf(overview, !error && !overview.stale, isRepeated);
     return html`
         <${Heading} title="Overview" />
         <${Loaded} resource=${{ data: overview }}>
             ${() => html`
-                <${Health} overview=${overview} isCurrent=${!error && !overview.stale} hasClientErrors=${isRepeated} />
+                <${Figures} overview=${overview} history=${history} health=${health} />
+                ${health.isUrgent && html`<${Health} overview=${overview} health=${health} />`}
+                ${overview.totals?.queues !== 0 && html`<${LiveMap} key="map" />`}
+                ${!health.isUrgent && html`<${Health} overview=${overview} health=${health} />`}
                 <${RecentClientErrors} recent=${recent} />
                 ${
                     overview.notices.length > 0
@@ -27,8 +35,8 @@ export function OverviewPage() {
                         <${Problems} problems=${overview.notices} hasLinks />
                     <//>`
                 }
-                <${RecentDrops} />
                 <${Traffic} points=${history} />
+                <${RecentDrops} />
                 ${
                     overview.nodes.length > 0
                     && html`
@@ -40,31 +48,66 @@ export function OverviewPage() {
         <//>`;
 }
 
-/** @param {{overview: Api.Overview, isCurrent: boolean, hasClientErrors: boolean}} props */
-function Health({ overview, isCurrent, hasClientErrors }) {
-    const { problems, totals } = overview;
-    const { tone, title } = [
+/** @param {Api.Overview} overview @param {boolean} isCurrent @param {boolean} hasClientErrors */
+function healthOf({ problems, notices, totals }, isCurrent, hasClientErrors) {
+    const { tone, title, word } = [
         { applies: problems.length > 0, tone: problems[0]?.severity, title: count(problems.length, 'problem') },
-        { applies: !isCurrent, tone: '', title: 'The current state is unknown' },
-        { applies: hasClientErrors, tone: 'warning', title: 'Clients get errors' },
-        { applies: overview.notices.length > 0, tone: '', title: 'No warnings' },
+        { applies: !isCurrent, tone: '', title: 'The current state is unknown', word: 'Unknown' },
+        { applies: hasClientErrors, tone: 'warning', title: 'Clients get errors', word: 'Client errors' },
+        { applies: notices.length > 0, tone: '', title: 'No warnings' },
         { applies: true, tone: 'good', title: 'All is well' },
     ].find(state => state.applies);
-    const size = totals && [
-        count(totals.queues, 'queue'),
-        count(totals.consumers, 'consumer'),
-        `${bytes(totals.bytes)} of messages`,
-    ];
+
+    // The map does not show what is wrong with a node, so such a problem comes before the map.
+    const isUrgent = problems.some(({ severity, node }) => severity === 'critical' || node != null);
+    return { tone, title, word: word ?? title, isUrgent, isEmpty: totals?.queues === 0 && isCurrent };
+}
+
+/** @typedef {ReturnType<typeof healthOf>} HealthState */
+
+/** @param {{overview: Api.Overview, history: ChartPoint[], health: HealthState}} props */
+function Figures({ overview: { totals, rates, notices }, history, health }) {
+    const recent = history.filter(point => point.totals && point.timeMs > history.at(-1).timeMs - TREND_MS);
+
+    /** @param {string} title @param {string} value @param {(point: ChartPoint) => number} numberOf */
+    const tile = (title, value, numberOf) => html`
+        <div class="card">
+            <dt>${title}</dt>
+            <dd>${value}<${Sparkline} label="${title}, last minutes" values=${recent.map(point => numberOf(point) ?? 0)} /></dd>
+        </div>`;
+    const showHealth = () => document.querySelector('.health').scrollIntoView({ block: 'start' });
+    return html`
+        <dl class="tiles">
+            <div class="card status ${health.tone}">
+                <dt>Status</dt>
+                <dd>
+                    <button onClick=${showHealth}><span class="dot ${health.tone}"></span>${health.word}</button>
+                    <p class="hint">${count(notices.length, 'notice')}</p>
+                </dd>
+            </div>
+            ${tile('Published/s', rate(rates?.published), point => point.rates?.published)}
+            ${tile('Acked/s', rate(rates?.accepted), point => point.rates?.accepted)}
+            ${tile('Ready', number(totals?.ready), point => point.totals.ready)}
+            ${tile('Unacked', number(totals?.held), point => point.totals.held)}
+            <div class="card">
+                <dt>Queues</dt>
+                <dd>${number(totals?.queues)}<p class="hint">${count(totals?.consumers, 'consumer')}</p></dd>
+            </div>
+        </dl>`;
+}
+
+/** @param {{overview: Api.Overview, health: HealthState}} props */
+function Health({ overview, health: { tone, title, isEmpty } }) {
+    const { problems, totals } = overview;
     return html`
         <section class="card health" aria-labelledby="health">
             <div class="card-head">
                 <h2 id="health" aria-live="polite"><span class="dot ${tone}"></span>${title}</h2>
-                <p class="hint">${[summaryOf(overview), ...(size ?? [])].join(' · ')}</p>
+                <p class="hint">${summaryOf(overview)}${totals && ` · ${bytes(totals.bytes)} of messages`}</p>
             </div>
             ${problems.length > 0 && html`<${Problems} problems=${problems} hasLinks />`}
             ${
-                totals?.queues === 0
-                && isCurrent
+                isEmpty
                 && html`
                 <p class="first-step">There are no queues yet. <a href=${link('queues')}>Create the first one</a>.</p>`
             }

@@ -6,6 +6,7 @@ import { ActionButton } from '../components/action.js';
 import { Bindings } from '../components/bindings.js';
 import { Diagnosis } from '../components/diagnosis.js';
 import { RecentDrops } from '../components/drops.js';
+import { History } from '../components/events.js';
 import { Badge, Card, Count, Facts, Heading, Loaded, QueueLink } from '../components/parts.js';
 import { Table } from '../components/table.js';
 import { Traffic } from '../components/traffic.js';
@@ -23,6 +24,7 @@ export function QueuePage() {
     const { name } = useStore(route);
     const { queueHistory } = useStore(live);
     const resource = useResource(inHost('GET /v1/queues/{queue}', { queue: name, diagnose: true }));
+    const history = useResource(inHost('GET /v1/queues/{queue}/history', { queue: name }), { refreshMs: 5_000 });
     return html`
         <a class="back" href=${link('queues')}>All queues</a>
         <${Heading} title=${name}>
@@ -42,16 +44,22 @@ export function QueuePage() {
             }
         <//>
         ${resource.data && html`<${Diagnosis} queue=${resource.data} />`}
-        <${RecentDrops} queue=${name} />
         <${Loaded} resource=${resource}>
             ${queue => html`
-                <${Traffic} key=${queue.type} points=${queueHistory} of=${queue.type === 'stream' ? 'stream' : 'queue'} />
+                <${QueueMessages} queue=${queue} />
                 ${queue.blocked > 0 && html`<${BlockingMessages} name=${name} />`}
-                ${queue.type === 'stream' && html`<${Stream} ...${queue} />`}
-                <div class="pair"><${Consumers} name=${name} /><${QueueBindings} name=${name} /></div>
-                <div class="pair"><${Settings} queue=${queue} /><${Totals} queue=${queue} /></div>
-                <${QueueMessages} queue=${queue} />`}
-        <//>`;
+                <${Traffic} key=${queue.type} points=${queueHistory} of=${queue.type === 'stream' ? 'stream' : 'queue'}
+                    events=${history.data?.events} />`}
+        <//>
+        <${RecentDrops} queue=${name} />
+        <${History} resource=${history} />
+        ${
+            resource.data
+            && html`
+            ${resource.data.type === 'stream' && html`<${Stream} ...${resource.data} />`}
+            <div class="pair"><${Consumers} name=${name} /><${QueueBindings} name=${name} /></div>
+            <div class="pair"><${Settings} queue=${resource.data} /><${Totals} queue=${resource.data} /></div>`
+        }`;
 }
 
 const MAX_READERS = 100;
@@ -74,18 +82,24 @@ function Stream({ stored, firstOffset, nextOffset, offsets }) {
         <//>`;
 }
 
+const WITHOUT_ACKS = 'A message leaves the queue when it is sent. If the client crashes, the message is lost.';
+
+/** @param {Api.ConsumerResponse} consumer */
+const prefetchOf = ({ prefetch }) => (prefetch ? number(prefetch) : 'unlimited');
+
 /** @type {Column<Api.ConsumerResponse>[]} */
 const CONSUMER_COLUMNS = [
     {
         title: 'Client',
-        cell: ({ session, client = session, state, exclusive }) => html`
+        cell: ({ session, client = session, state, exclusive, autoAck }) => html`
             ${hasRole('monitor') ? html`<a href=${link('connections', session)}>${client}</a>` : client}
             ${state !== 'subscribed' && html` <${Badge}>cancelled<//>`}
-            ${exclusive && html` <${Badge}>exclusive<//>`}`,
+            ${exclusive && html` <${Badge}>exclusive<//>`}
+            ${autoAck && html` <span title=${WITHOUT_ACKS}><${Badge} tone="warning">without acks<//></span>`}`,
     },
     { title: 'Node', isNumber: true, cell: ({ node }) => node },
-    { title: 'Unacked', isNumber: true, cell: ({ held }) => html`<${Count} value=${held} />` },
-    { title: 'Prefetch', isNumber: true, cell: ({ prefetch }) => (prefetch ? number(prefetch) : 'unlimited') },
+    { title: 'Unacked', isNumber: true, cell: ({ held, autoAck }) => html`<${Count} value=${autoAck ? null : held} />` },
+    { title: 'Prefetch', isNumber: true, cell: consumer => (consumer.autoAck ? '–' : prefetchOf(consumer)) },
 ];
 
 /** @param {{name: string}} props */
@@ -159,7 +173,7 @@ function Totals({ queue }) {
         blocked,
         parked,
         stored = 0,
-        diagnosis: { refused },
+        diagnosis: { refused, deliveredWithoutAck = 0 },
     } = queue;
     const ifAny = (/** @type {number} */ value) => (value ? number(value) : null);
     return html`
@@ -168,7 +182,8 @@ function Totals({ queue }) {
             <${Facts} facts=${[
                 ['Published', html`<strong>${number(queue.published)}</strong>`],
                 ['Still in the queue', `${number(ready + held + delayed + blocked + parked + stored)} (${bytes(queue.bytes)})`],
-                ['Acked', queue.type === 'stream' ? null : number(queue.accepted)],
+                ['Acked', queue.type === 'stream' ? null : number(queue.accepted - deliveredWithoutAck)],
+                ['Delivered without ack', ifAny(deliveredWithoutAck)],
                 ['Dead-lettered', ifAny(queue.deadLettered)],
                 ['Moved to another queue', ifAny(queue.moved)],
                 ['Dropped: expired', ifAny(queue.expired)],

@@ -15,6 +15,7 @@ const counted = (title, sort, tone) => ({
     title,
     sort,
     isNumber: true,
+    isMinor: queue => !queue[sort],
     cell: queue => html`<${Count} value=${queue[sort]} tone=${tone} />`,
 });
 
@@ -33,18 +34,21 @@ const COLUMNS = [
     {
         title: 'Oldest',
         sort: 'age',
+        isMinor: ({ diagnosis }) => diagnosis.oldestAgeMs == null,
         isNumber: true,
         cell: ({ diagnosis: { oldestAgeMs: ms } }) => html`<span class=${ms == null ? 'faint' : ''}>${duration(ms)}</span>`,
     },
     {
         title: 'Rate',
         sort: 'rate',
+        isMinor: ({ diagnosis: { rates } }) => !rates?.published && !rates?.accepted,
         cell: ({ stored, diagnosis: { rates } }) => html`
             <p class="hint">${rate(rates?.published)}/s in</p>
             ${stored == null && html`<p class="hint">${rate(rates?.accepted)}/s acked</p>`}`,
     },
     {
         ...counted('Ready', 'ready'),
+        isMinor: ({ ready, stored }) => !ready && !stored,
         cell: ({ ready, stored, diagnosis: { lengths } }) => html`
             ${stored == null ? html`<${Count} value=${ready} />` : html`<span class="faint">${number(stored)} stored</span>`}
             <${Sparkline} label="Messages of the last hour" values=${lengths} />`,
@@ -57,6 +61,7 @@ const COLUMNS = [
     {
         title: 'Size',
         sort: 'bytes',
+        isMinor: () => true,
         isNumber: true,
         cell: queue => html`<span class=${queue.bytes ? '' : 'faint'}>${bytes(queue.bytes)}</span>`,
     },
@@ -73,7 +78,7 @@ export function QueuesPage() {
             <${Search} label="Search queues" />
             <${ActionButton} kind="primary" action=${createQueue}>Create queue<//>
         <//>
-        <div class="card wide-table">
+        <div class="card wide-table queues">
             <${Loaded} resource=${queues}>
                 ${data => html`
                     <${Table} rows=${data.queues} rowKey=${queue => queue.queue} columns=${COLUMNS} empty=${empty} />

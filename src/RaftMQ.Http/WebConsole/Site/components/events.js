@@ -1,0 +1,108 @@
+// Events of the node's journal as a timeline: the trace of a message, or the history of a queue or an exchange.
+import { clock, duration, moment, time } from '../lib/format.js';
+import { html, useState } from '../lib/preact.js';
+import { Card, Empty, ExchangeLink, Loaded, QueueLink } from './parts.js';
+
+const SHOWN_AT_FIRST = 6;
+
+/** @type {Partial<Record<Api.EventResponse['kind'], string>>} */
+const TONES = {
+    published: 'accent',
+    acked: 'good',
+    rejected: 'warning',
+    returned: 'warning',
+    'dead-lettered': 'warning',
+    parked: 'warning',
+    paused: 'warning',
+    unbound: 'warning',
+    deleted: 'warning',
+};
+
+/** @param {Api.EventResponse} event */
+export const toneOf = ({ isLoss, kind }) => (isLoss ? 'critical' : (TONES[kind] ?? ''));
+
+/** @param {{queue?: string, exchange?: string}} props */
+export function PlaceLink({ queue, exchange }) {
+    if (queue != null) {
+        return html`<${QueueLink} name=${queue} />`;
+    }
+
+    return exchange != null && html`<${ExchangeLink} name=${exchange} />`;
+}
+
+/**
+ * The text of an event, and links to the queues that the message went to. The text may already end with its only queue.
+ * @param {Api.EventResponse} event
+ */
+function Sentence({ text, queues = [] }) {
+    const [first] = queues;
+    return queues.length === 1 && text.endsWith(` to ${first}`)
+        ? html`${text.slice(0, -first.length)}<${QueueLink} name=${first} />`
+        : html`${text}${queues.map((queue, index) => html`${index ? ', ' : ' → '}<${QueueLink} name=${queue} />`)}`;
+}
+
+/**
+ * A trace names the place of each event, and the time since its first event.
+ * @param {{events: Api.EventResponse[], isTrace?: boolean}} props
+ */
+export const Timeline = ({ events, isTrace }) => html`
+    <ol class="timeline">
+        ${events.map(
+            (event, index) => html`
+            <li class=${toneOf(event)}>
+                <time title=${time(event.timeMs)}>
+                    ${moment(event.timeMs)}${isTrace && `.${String(event.timeMs % 1000).padStart(3, '0')}`}
+                </time>
+                <div>
+                    ${isTrace && html`<span class="place"><${PlaceLink} ...${event} /></span>`}
+                    <p>
+                        ${event.isLoss && html`<span class="badge">lost</span> `}<${Sentence} ...${event} />
+                    </p>
+                    ${isTrace && index > 0 && html`<span class="hint">+${duration(event.timeMs - events[0].timeMs)}</span>`}
+                </div>
+            </li>`,
+        )}
+    </ol>`;
+
+/**
+ * Says which time a result covers, and what is missing in that time.
+ * @param {{coverage: Api.JournalCoverage}} props
+ */
+export const Coverage = ({ coverage: { node, sinceMs, untilMs, gaps } }) => html`
+    <div class="coverage">
+        <p class="hint">
+            The journal of node ${node} covers ${moment(sinceMs)} to ${clock(untilMs)}${gaps.length === 0 && ', without gaps'}.
+        </p>
+        ${gaps.map(
+            ({ fromMs, toMs, text }) => html`
+            <p class="note warning"><strong>Gap from ${moment(fromMs)} to ${moment(toMs)}:</strong> ${text}</p>`,
+        )}
+    </div>`;
+
+/**
+ * Shows nothing if the journal is off, or if the user may not read the history.
+ * @param {{resource: Resource<Api.HistoryResponse>}} props
+ */
+export function History({ resource }) {
+    const [showsAll, setShowsAll] = useState(false);
+    const total = resource.data?.events.length;
+    const button =
+        total > SHOWN_AT_FIRST
+        && html`<button onClick=${() => setShowsAll(!showsAll)}>${showsAll ? 'Show fewer' : `Show all ${total}`}</button>`;
+    return (
+        ![403, 404].includes(resource.error?.status)
+        && html`
+        <${Card} title="History" buttons=${button}
+            hint="Who changed what, the newest first.${showsAll && resource.data?.more ? ' Older events are not shown.' : ''}">
+            <${Loaded} resource=${resource}>
+                ${({ events, coverage }) => html`
+                    ${
+                        events.length === 0
+                            ? html`<${Empty}>Nothing has changed in the time that the journal covers.<//>`
+                            : html`<${Timeline} events=${showsAll ? events : events.slice(0, SHOWN_AT_FIRST)} />`
+                    }
+                    <${Coverage} coverage=${coverage} />`}
+            <//>
+        <//>`
+    );
+}

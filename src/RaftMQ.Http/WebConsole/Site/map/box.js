@@ -1,0 +1,110 @@
+// One box of the map: a service, an exchange, a queue, or several of one kind.
+import { stateName } from '../components/diagnosis.js';
+import { Icon } from '../components/icon.js';
+import { count, rate, short } from '../lib/format.js';
+import { hasRole } from '../lib/login.js';
+import { html } from '../lib/preact.js';
+import { link } from '../lib/route.js';
+import { isFault, patternOf } from './graph.js';
+
+/** @typedef {import('./graph.js').Box} Box */
+/** @typedef {import('./graph.js').Place} Place */
+
+/** @template Item @param {Item[]} items @param {(item: Item) => number} numberOf */
+export const sum = (items, numberOf) => items.reduce((total, item) => total + (numberOf(item) ?? 0), 0);
+
+/**
+ * The page of a place, or null.
+ * @param {Place} place
+ */
+export function addressOf({ kind, name }) {
+    if (kind === 'queue' || kind === 'exchange') {
+        return link(`${kind}s`, name);
+    }
+
+    return hasRole('monitor') ? link('connections', '', { search: name }) : null;
+}
+
+/**
+ * The name of a place, or what the names of several places have in common.
+ * @param {Box} box
+ */
+export function titleOf({ kind, members }) {
+    const [{ name }] = members;
+    if (members.length === 1) {
+        return name;
+    }
+
+    const pattern = patternOf(name);
+    if (members.every(member => patternOf(member.name) === pattern)) {
+        return pattern;
+    }
+
+    let prefix = name;
+    while (!members.every(member => member.name.startsWith(prefix))) {
+        prefix = prefix.slice(0, -1);
+    }
+    return prefix.length > 2 ? `${prefix}*` : `${isFault(members[0]) ? '' : 'other '}${kind}s`;
+}
+
+/**
+ * The state of a place that is not normal, in words.
+ * @param {Place} place
+ */
+export function remarkOf({ missing, severity, state }) {
+    return severity ? stateName(state) : missing && 'does not exist';
+}
+
+/** @param {Box} box @param {boolean} isWithoutAcks */
+function detailsOf({ kind, members }, isWithoutAcks) {
+    const [first] = members;
+    const isGroup = members.length > 1;
+    const notices = members.filter(({ severity }) => severity === 'notice').length;
+    const remark = isGroup && !isFault(first) ? notices > 0 && count(notices, 'notice') : remarkOf(first);
+    const perSecond = sum(members, place => place.rate);
+    const messages = sum(members, place => place.messages);
+    return [
+        isGroup && count(members.length, kind),
+        remark,
+        !isGroup && !remark && (first.type ?? (kind !== 'queue' && !isWithoutAcks && kind)),
+        isWithoutAcks && 'without acks',
+        perSecond > 0 && `${rate(perSecond)}/s`,
+        kind === 'queue' && !isGroup && !remark && !first.type && perSecond === 0 && stateName(first.state ?? 'idle'),
+        kind === 'queue' && !isGroup && !remark && messages === 0 && 'empty',
+    ].filter(Boolean);
+}
+
+/** @param {Box} box */
+function toneOf({ members }) {
+    if (isFault(members[0])) {
+        return 'warning';
+    }
+
+    return members.some(({ severity }) => severity === 'notice') ? 'accent' : '';
+}
+
+/**
+ * A single place is a link. A group is a button that lists its members.
+ * @param {{box: Box, frame?: Record<string, number>, isWithoutAcks?: boolean, isFaint?: boolean, isOpen: boolean,
+ *     onOpen: () => void, onPoint?: (id: string) => void}} props
+ */
+export function MapBox({ box, frame = {}, isWithoutAcks = false, isFaint, isOpen, onOpen, onPoint }) {
+    const { id, kind, members } = box;
+    const [title, tone, details] = [titleOf(box), toneOf(box), detailsOf(box, isWithoutAcks).join(' · ')];
+    const messages = sum(members, place => place.messages);
+    const content = html`
+        <${Icon} name=${tone === 'warning' ? 'warning' : kind} />
+        <span class="name"><span class="unseen">${kind} </span>${title}</span>
+        ${messages > 0 && html`<span class="length">${short(messages)}<span class="unseen"> messages</span></span>`}
+        <small>${details}</small>`;
+    const attributes = {
+        class: `box ${kind} ${tone} ${members.length > 1 ? 'group' : ''} ${isFaint ? 'is-faint' : ''}`,
+        style: Object.fromEntries(Object.entries(frame).map(([side, pixels]) => [side, `${pixels}px`])),
+        title: `${title}\n${details}`,
+        onPointerEnter: () => onPoint?.(id),
+        onPointerLeave: () => onPoint?.(null),
+    };
+    return members.length > 1
+        ? html`<button ...${attributes} aria-expanded=${isOpen} onClick=${onOpen}>${content}</button>`
+        : html`<a ...${attributes} href=${addressOf(members[0])}>${content}</a>`;
+}
