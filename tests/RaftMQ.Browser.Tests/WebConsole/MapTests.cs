@@ -38,6 +38,19 @@ public sealed class MapTests(Chromium chromium, SharedCluster shared)
     }
 
     [BrowserFact]
+    public async Task The_empty_map_of_a_virtual_host_leads_to_those_that_have_queues()
+    {
+        ConsoleCluster cluster = await shared.GetAsync();
+        await cluster.SendAsync("PUT /v1/vhosts/vacant");
+        await using Tab tab = await chromium.OpenConsoleAsync(cluster.Url(1), "overview?vhost=vacant");
+
+        await tab.Card("Map").GetByRole(AriaRole.Link, new() { Name = "/", Exact = true }).ClickAsync();
+
+        await Expect(Box(tab, "queue mails")).ToBeVisibleAsync();
+        await cluster.SendAsync("DELETE /v1/vhosts/vacant");
+    }
+
+    [BrowserFact]
     public async Task A_publisher_appears_with_its_rate()
     {
         ConsoleCluster cluster = await shared.GetAsync();

@@ -68,7 +68,7 @@ function detailsOf({ kind, members }, isWithoutAcks) {
         remark,
         !isGroup && !remark && (first.type ?? (kind !== 'queue' && !isWithoutAcks && kind)),
         isWithoutAcks && 'without acks',
-        perSecond > 0 && `${rate(perSecond)}/s`,
+        perSecond > 0 && `${rate(perSecond)}/s${remark ? ' in all' : ''}`,
         kind === 'queue' && !isGroup && !remark && !first.type && perSecond === 0 && stateName(first.state ?? 'idle'),
         kind === 'queue' && !isGroup && !remark && messages === 0 && 'empty',
     ].filter(Boolean);
