@@ -22,7 +22,7 @@ internal static class EventText
         EventKind.Retired => "removed by the retention limit of the stream",
         EventKind.Dropped => Dropped(what),
         EventKind.Declared => $"declared{By(what)}",
-        EventKind.Changed => Changed(what),
+        EventKind.Changed => $"the settings were changed{By(what)}: {what.Settings}",
         EventKind.Paused => $"paused{By(what)}",
         EventKind.Resumed => $"resumed{By(what)}",
         EventKind.Purged => $"{Plural.Of(what.Count, "message was", "messages were")} purged{By(what)}",
@@ -122,13 +122,6 @@ internal static class EventText
         EventCause.LeaseEnded => "its lease ended without an ack",
         EventCause.ConsumerLeft => $"requeued, because {Who(what.Sender)} left without an ack",
         _ => $"released{By(what)}",
-    };
-
-    private static string Changed(in QueueEvent what) => what switch
-    {
-        { Cause: not EventCause.Policy } => $"the settings were changed{By(what)}: {what.Settings}",
-        { Settings.IsEmpty: true } => $"a policy no longer applies, after a change{By(what)}",
-        _ => $"the policy {what.Settings} applies, after a change{By(what)}",
     };
 
     /// <summary>Ends with a space; empty for a rejection, which is an event of its own.</summary>

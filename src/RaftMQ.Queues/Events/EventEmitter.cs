@@ -124,9 +124,18 @@ internal sealed class EventEmitter(EngineState state)
     public void OnChanged(Queue queue, in ChangeQueue change) =>
         Sink?.Record(Of(EventKind.Changed, queue) with { Settings = Utf8Text.Of(change.Description) });
 
+    /// <param name="former">The policy that has applied until now; null for none.</param>
     /// <param name="policy">The policy that applies now; null for none.</param>
-    public void OnChanged(Queue queue, Policy? policy) =>
-        Sink?.Record(Of(EventKind.Changed, queue) with { Cause = EventCause.Policy, Settings = policy?.Name ?? default });
+    public void OnChanged(Queue queue, Policy? former, Policy? policy) => Sink?.Record(Of(EventKind.Changed, queue) with
+    {
+        Cause = EventCause.Policy,
+        Settings = Utf8Text.Of((former?.Name, policy?.Name) switch
+        {
+            (null, var added) => $"the policy {added} applies",
+            (var removed, null) => $"the policy {removed} no longer applies",
+            var (old, now) => old == now ? $"the policy {now} is different" : $"the policy {now} applies instead of {old}",
+        }),
+    });
 
     /// <summary>Called while the queue still has its messages.</summary>
     public void OnDeleted(Queue queue, EventCause cause)

@@ -73,7 +73,7 @@ public record struct QueueEvent(EventKind Kind, QueueName Subject)
     /// <summary>Whether a lost dead letter had a route. Its target queues were full then, or would have formed a cycle.</summary>
     public bool HadRoute { get; set; }
 
-    /// <summary>The changed settings, or the name of the policy that now applies.</summary>
+    /// <summary>The changed settings or policies, in words.</summary>
     public Utf8Text Settings { get; set; }
 }
 

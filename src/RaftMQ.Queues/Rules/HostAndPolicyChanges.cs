@@ -141,9 +141,9 @@ internal sealed class HostAndPolicyChanges(EngineState state, RequestScope scope
         foreach ((Queue queue, Policy? found) in queues)
         {
             SettingLayers layers = queue.Layers;
+            state.Events.OnChanged(queue, isOperator ? layers.OperatorPolicy : layers.Policy, found);
             layers = isOperator ? layers with { OperatorPolicy = found } : layers with { Policy = found };
             QueueTable.Change(queue, layers, state);
-            state.Events.OnChanged(queue, found);
             scope.Change(queue);
         }
 

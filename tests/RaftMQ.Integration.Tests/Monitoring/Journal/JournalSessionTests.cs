@@ -164,6 +164,22 @@ public sealed class JournalSessionTests
     }
 
     [Fact]
+    public async Task The_history_names_a_policy_that_has_displaced_another()
+    {
+        await using Service service = await Service.StartAsync(new EngineLimits());
+        await service.Put("/v1/queues/jobs");
+        await service.Put("/v1/policies/old", """{"pattern":".","settings":{"maxMessages":9}}""");
+        await service.Put("/v1/policies/new", """{"pattern":".","priority":5,"settings":{"maxMessages":8}}""");
+        await service.Delete("/v1/policies/old");
+        await service.Delete("/v1/policies/new");
+
+        HistoryResponse history = Read<HistoryResponse>(await service.Get("/v1/queues/jobs/history"));
+
+        history.Events.Where(each => each.Cause == "policy").Reverse().Select(each => each.Text.Split(": ")[1]).ShouldBe(
+            ["the policy old applies", "the policy new applies instead of old", "the policy new no longer applies"]);
+    }
+
+    [Fact]
     public async Task The_drops_of_private_queues_are_one_entry_and_each_queue_keeps_its_history()
     {
         await using TestCluster cluster = await TestCluster.StartAsync();
