@@ -46,6 +46,9 @@ internal sealed class JournalIntake(long maxPendingBytes, Action onFilling, Acti
     /// <summary>False for an entry that the journal has from before a restart.</summary>
     private bool _isNewEntry;
 
+    /// <summary>The virtual host of the last event of this entry. The next event is mostly of the same one.</summary>
+    private (uint Id, Tenant? Tenant, PendingHost? Pending) _host;
+
     public RecentEvents Recent { get; } = new();
 
     /// <summary>Begins to record the entries after a position. Entries that are applied before this call leave a gap.</summary>
@@ -74,7 +77,7 @@ internal sealed class JournalIntake(long maxPendingBytes, Action onFilling, Acti
     public void BeginEntry(in ObservedEntry entry)
     {
         _gate.Enter();
-        (_entry, _eventsOfEntry) = (entry, 0);
+        (_entry, _eventsOfEntry, _host) = (entry, 0, default);
         JournalPosition last = _pending.Position;
         bool isSameCluster = entry.Cluster.Value == last.Cluster;
         _isNewEntry = _isOpen && !(isSameCluster && entry.Index <= last.Entry && entry.TimeMs <= last.TimeMs);
@@ -117,9 +120,16 @@ internal sealed class JournalIntake(long maxPendingBytes, Action onFilling, Acti
     {
         try
         {
+            // A flood consists of steps. So a step is refused before anything is copied.
+            long number = _eventsOfEntry++;
+            if (_isNewEntry && IsStep(happened) && !AdmitsTraffic(happened))
+            {
+                return;
+            }
+
             JournalEvent next = happened.Kind == EventKind.Published ? _publish : _event;
             next.What = happened;
-            next.Order = (_entry.Index, _eventsOfEntry++);
+            next.Order = (_entry.Index, number);
             next.TimeMs = _entry.DateMs;
             NameConsumer(ref next.What);
             if (_isNewEntry)
@@ -134,10 +144,15 @@ internal sealed class JournalIntake(long maxPendingBytes, Action onFilling, Acti
         }
     }
 
+    /// <summary>An ordinary event of a message after its publish. The delivery already tells that no ack is needed.</summary>
+    private static bool IsStep(in QueueEvent what) =>
+        what.Kind is > EventKind.Published and < EventKind.Dropped
+        && !(what.Kind == EventKind.Acked && what.Cause == EventCause.WithoutAck);
+
     private void Sort(JournalEvent next)
     {
         uint host = next.What.Subject.VirtualHost;
-        Tenant tenant = CollectionsMarshal.GetValueRefOrAddDefault(_tenants, host, out _) ??= new(_trafficCounts, _rareCounts);
+        Tenant tenant = TenantOf(host);
         switch (next.What)
         {
             case { Kind: EventKind.Published }:
@@ -146,7 +161,11 @@ internal sealed class JournalIntake(long maxPendingBytes, Action onFilling, Acti
                 break;
             case { Kind: EventKind.Acked, Cause: EventCause.WithoutAck }:
                 break;
+            case { Kind: < EventKind.Dropped }:
+                Store(next, JournalSection.Traffic);
+                break;
             case { Kind: EventKind.VirtualHostDeleted }:
+                _host = default;
                 _tenants.Remove(host);
                 _pending.Hosts.Remove(host);
                 _pending.DeletedHosts.Add(host);
@@ -159,22 +178,30 @@ internal sealed class JournalIntake(long maxPendingBytes, Action onFilling, Acti
                 AddChange(tenant, next);
                 break;
             default:
-                AddTraffic(tenant, next);
+                AddTraffic(next);
                 break;
         }
     }
 
-    private void AddTraffic(Tenant tenant, JournalEvent next)
+    private void AddTraffic(JournalEvent next)
     {
-        int subject = next.What.QueueId != 0 ? (int)next.What.QueueId : next.What.Subject.GetHashCode();
-        if (tenant.Traffic.Admits(subject, _entry.TimeMs))
+        if (AdmitsTraffic(next.What))
         {
             Store(next, JournalSection.Traffic);
         }
-        else
+    }
+
+    /// <summary>Asks the throttle, and notes a gap if it refuses.</summary>
+    private bool AdmitsTraffic(in QueueEvent what)
+    {
+        int subject = what.QueueId != 0 ? (int)what.QueueId : what.Subject.GetHashCode();
+        bool isAdmitted = TenantOf(what.Subject.VirtualHost).Traffic.Admits(subject, _entry.TimeMs);
+        if (!isAdmitted)
         {
-            PendingOf(next)[JournalSection.Traffic].Skip(next.TimeMs);
+            PendingOf(what)[JournalSection.Traffic].Skip(_entry.DateMs);
         }
+
+        return isAdmitted;
     }
 
     private void AddChange(Tenant tenant, JournalEvent next)
@@ -185,7 +212,7 @@ internal sealed class JournalIntake(long maxPendingBytes, Action onFilling, Acti
         }
         else
         {
-            PendingOf(next)[JournalSection.Changes].Skip(next.TimeMs);
+            PendingOf(next.What)[JournalSection.Changes].Skip(next.TimeMs);
         }
     }
 
@@ -199,8 +226,8 @@ internal sealed class JournalIntake(long maxPendingBytes, Action onFilling, Acti
             return;
         }
 
-        AddTraffic(tenant, next);
-        PendingHost host = PendingOf(next);
+        AddTraffic(next);
+        PendingHost host = PendingOf(next.What);
         bool hasKey = host.Summaries.Count < MaxSummariesByKey || host.Summaries.ContainsKey(series);
         series = hasKey ? series : series with { RoutingKey = default, Target = default };
         if (host.Summaries.TryGetValue(series, out JournalEvent? summary))
@@ -239,7 +266,7 @@ internal sealed class JournalIntake(long maxPendingBytes, Action onFilling, Acti
 
     private void Encode(JournalEvent next, JournalSection section)
     {
-        PendingHost host = PendingOf(next);
+        PendingHost host = PendingOf(next.What);
         if (HasSpace(host, section))
         {
             Identify(next);
@@ -271,8 +298,22 @@ internal sealed class JournalIntake(long maxPendingBytes, Action onFilling, Acti
         _pending.Bytes += bytes;
     }
 
-    private PendingHost PendingOf(JournalEvent next) =>
-        CollectionsMarshal.GetValueRefOrAddDefault(_pending.Hosts, next.What.Subject.VirtualHost, out _) ??= new();
+    private Tenant TenantOf(uint host)
+    {
+        if (_host.Tenant is null || _host.Id != host)
+        {
+            ref Tenant? tenant = ref CollectionsMarshal.GetValueRefOrAddDefault(_tenants, host, out _);
+            _host = (host, tenant ??= new(_trafficCounts, _rareCounts), null);
+        }
+
+        return _host.Tenant;
+    }
+
+    private PendingHost PendingOf(in QueueEvent what)
+    {
+        TenantOf(what.Subject.VirtualHost);
+        return _host.Pending ??= CollectionsMarshal.GetValueRefOrAddDefault(_pending.Hosts, _host.Id, out _) ??= new();
+    }
 
     private JournalEvent CopyOf(JournalEvent next)
     {

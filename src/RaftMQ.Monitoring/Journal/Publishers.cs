@@ -10,8 +10,11 @@ internal sealed class Publishers
 
     private const int MaxCount = 1_024;
 
-    private readonly Dictionary<(Utf8Text Service, QueueName Target), SlidingCount> _counts = [];
+    private readonly Dictionary<(Utf8Text Service, QueueName Target), Flow> _flows = [];
     private long _cleanedMs;
+
+    /// <summary>A batch mostly has many messages of one flow. To compare two names is cheaper than to hash them.</summary>
+    private Flow? _last;
 
     /// <summary>Leaves out replies, because each client has its own reply queue.</summary>
     public void Add(in QueueEvent published, long nowMs)
@@ -24,41 +27,59 @@ internal sealed class Publishers
         Utf8Text service = published.Sender.Client.IsEmpty ? published.Sender.User : published.Sender.Client;
         QueueName target = published.Subject.Utf8.IsEmpty
             ? new QueueName(published.RoutingKey.Bytes, published.Subject.VirtualHost) : published.Subject;
-        ref SlidingCount count = ref CollectionsMarshal.GetValueRefOrNullRef(_counts, (service, target));
-        if (Unsafe.IsNullRef(ref count))
+        if (_last is null || !_last.Service.Equals(service) || !_last.Target.Equals(target))
         {
-            if (!TryMakeSpace(nowMs))
-            {
-                return;
-            }
-
-            target = target with { Utf8 = target.Utf8.ToArray() };
-            count = ref CollectionsMarshal.GetValueRefOrAddDefault(_counts, (service.Copy(), target), out _);
+            _last = FindOrAdd(service, target, nowMs);
         }
 
-        count.Add(nowMs, WindowMs);
+        _last?.Add(nowMs);
     }
 
     public PublisherRate[] RatesAt(long nowMs) =>
     [
-        .. from each in _counts
-           where nowMs - each.Value.LastMs < KeptMs
-           let seconds = Math.Max(1_000, nowMs - each.Value.FirstMs) / 1_000.0
-           select new PublisherRate($"{each.Key.Service}", each.Key.Target, each.Value.CountAt(nowMs, WindowMs) / seconds),
+        .. from flow in _flows.Values
+           where nowMs - flow.Messages.LastMs < KeptMs
+           let seconds = Math.Max(1_000, nowMs - flow.Messages.FirstMs) / 1_000.0
+           select new PublisherRate($"{flow.Service}", flow.Target, flow.Messages.CountAt(nowMs, WindowMs) / seconds),
     ];
+
+    /// <returns>Null if there are too many flows.</returns>
+    private Flow? FindOrAdd(Utf8Text service, QueueName target, long nowMs)
+    {
+        if (!_flows.TryGetValue((service, target), out Flow? flow) && TryMakeSpace(nowMs))
+        {
+            flow = new Flow(service.Copy(), target with { Utf8 = target.Utf8.ToArray() });
+            _flows.Add((flow.Service, flow.Target), flow);
+        }
+
+        return flow;
+    }
 
     private bool TryMakeSpace(long nowMs)
     {
-        if (_counts.Count >= MaxCount && nowMs - _cleanedMs >= WindowMs)
+        if (_flows.Count >= MaxCount && nowMs - _cleanedMs >= WindowMs)
         {
             _cleanedMs = nowMs;
-            foreach (((Utf8Text, QueueName) key, _) in _counts.Where(each => each.Value.CountAt(nowMs, WindowMs) == 0))
+            foreach (Flow idle in _flows.Values.Where(flow => flow.Messages.CountAt(nowMs, WindowMs) == 0))
             {
-                _counts.Remove(key);
+                _flows.Remove((idle.Service, idle.Target));
             }
         }
 
-        return _counts.Count < MaxCount;
+        return _flows.Count < MaxCount;
+    }
+
+    private sealed class Flow(Utf8Text service, QueueName target)
+    {
+        private SlidingCount _messages;
+
+        public Utf8Text Service => service;
+
+        public QueueName Target => target;
+
+        public SlidingCount Messages => _messages;
+
+        public void Add(long nowMs) => _messages.Add(nowMs, WindowMs);
     }
 }
 
