@@ -74,7 +74,8 @@ function OtherVirtualHosts() {
     const all = useResource(api('GET /v1/vhosts'), { refreshMs: REFRESH_MS }).data?.vhosts ?? [];
     const others = all.filter(({ vhost, queues }) => vhost !== current && queues > 0).slice(0, MAX_MEMBERS);
     const links = others.map(({ vhost }, i) => html`${i > 0 && ', '}<a href=${link('overview', '', { vhost })}>${vhost}</a>`);
-    return html`There is nothing to show in the virtual host ${current}.${others.length > 0 && html` These have queues: ${links}`}`;
+    const hint = others.length > 0 && html` These have queues: ${links}`;
+    return html`There is nothing to show in the virtual host ${current}.${hint}`;
 }
 
 /** @param {import('./graph.js').Graph} whole @param {string} exchange @param {{filter: string, onlyFaults: boolean}} view */
