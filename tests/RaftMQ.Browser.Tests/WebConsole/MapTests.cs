@@ -38,15 +38,19 @@ public sealed class MapTests(Chromium chromium, SharedCluster shared)
     }
 
     [BrowserFact]
-    public async Task The_empty_map_of_a_virtual_host_leads_to_those_that_have_queues()
+    public async Task An_empty_map_and_an_empty_trace_lead_to_the_virtual_hosts_that_have_queues()
     {
         ConsoleCluster cluster = await shared.GetAsync();
         await cluster.SendAsync("PUT /v1/vhosts/vacant");
         await using Tab tab = await chromium.OpenConsoleAsync(cluster.Url(1), "overview?vhost=vacant");
+        ILocator home = tab.Page.Locator(".other-vhosts").GetByRole(AriaRole.Link, new() { Name = "/", Exact = true });
 
-        await tab.Card("Map").GetByRole(AriaRole.Link, new() { Name = "/", Exact = true }).ClickAsync();
-
+        await home.ClickAsync();
         await Expect(Box(tab, "queue mails")).ToBeVisibleAsync();
+        await tab.GoAsync("trace/order-1?vhost=vacant");
+        await home.ClickAsync();
+
+        await Expect(tab.Page).ToHaveURLAsync(new Regex("#/trace/order-1$"));
         await cluster.SendAsync("DELETE /v1/vhosts/vacant");
     }
 

@@ -1,12 +1,12 @@
 // The live map of a virtual host. The boxes are HTML, so that they are links. Only the arrows are SVG.
+import { OtherVirtualHosts } from '../components/other-vhosts.js';
 import { Badge, Card, Count, Empty, Loaded } from '../components/parts.js';
 import { Table } from '../components/table.js';
-import { api, inHost } from '../lib/api.js';
+import { inHost } from '../lib/api.js';
 import { count, number, rate, short } from '../lib/format.js';
 import { updates } from '../lib/live.js';
 import { html, useLayoutEffect, useMemo, useRef, useState } from '../lib/preact.js';
 import { useResource } from '../lib/resource.js';
-import { link, route } from '../lib/route.js';
 import { useStore } from '../lib/store.js';
 import { MapBox, addressOf, remarkOf, sum, titleOf } from './box.js';
 import { around, fold, graphOf, idOf, isFault } from './graph.js';
@@ -49,13 +49,14 @@ export function LiveMap({ exchange } = {}) {
         ${toggle('onlyFaults', 'Only faults')}
         <input type="search" aria-label="Filter the map" placeholder="Filter the map" value=${view.filter} autocapitalize="off"
             spellcheck=${false} onInput=${event => setView({ ...view, filter: event.target.value })} />`;
-    const empty = view.filter || view.onlyFaults ? 'Nothing on the map matches.' : html`<${OtherVirtualHosts} />`;
+    const empty = view.filter || view.onlyFaults ? 'Nothing on the map matches.' : 'There is nothing to show yet.';
     return html`
         <${Card} title="Map" kind="map" buttons=${buttons}>
             <${Loaded} resource=${resource}>
                 ${({ omittedNodes, omittedEdges, unreachable }) => html`
                     ${unreachable.map(node => html`<p class="note warning">The consumers of node ${node} are missing.</p>`)}
                     ${boxes.length === 0 ? html`<${Empty}>${empty}<//>` : html`<${Picture} boxes=${boxes} arrows=${arrows} />`}
+                    ${whole.places.length === 0 && html`<${OtherVirtualHosts} lead="The queues are in other virtual hosts:" />`}
                     ${
                         omittedNodes + omittedEdges > 0
                         && html`
@@ -66,16 +67,6 @@ export function LiveMap({ exchange } = {}) {
                     }`}
             <//>
         <//>`;
-}
-
-/** The figures above the map count all virtual hosts. So an empty map says where the queues are. */
-function OtherVirtualHosts() {
-    const { vhost: current } = useStore(route);
-    const all = useResource(api('GET /v1/vhosts'), { refreshMs: REFRESH_MS }).data?.vhosts ?? [];
-    const others = all.filter(({ vhost, queues }) => vhost !== current && queues > 0).slice(0, MAX_MEMBERS);
-    const links = others.map(({ vhost }, i) => html`${i > 0 && ', '}<a href=${link('overview', '', { vhost })}>${vhost}</a>`);
-    const hint = others.length > 0 && html` These have queues: ${links}`;
-    return html`There is nothing to show in the virtual host ${current}.${hint}`;
 }
 
 /** @param {import('./graph.js').Graph} whole @param {string} exchange @param {{filter: string, onlyFaults: boolean}} view */

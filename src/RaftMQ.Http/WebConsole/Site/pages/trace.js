@@ -1,6 +1,7 @@
 // What happened to a message: its trace from the journal, and a search in the messages that still wait.
 import { CommandLine } from '../components/command-line.js';
 import { Coverage, PlaceLink, Timeline } from '../components/events.js';
+import { OtherVirtualHosts } from '../components/other-vhosts.js';
 import { Badge, Card, Empty, Facts, Failure, Heading, Loaded, TraceLink } from '../components/parts.js';
 import { Table } from '../components/table.js';
 import { attempt, inHost } from '../lib/api.js';
@@ -36,6 +37,7 @@ export function TracePage() {
                 ${sorted(messages).map(message => html`<${Trace} key=${message.id} ...${message} />`)}
                 <section class="card" aria-label="Coverage">
                     ${messages.length === 0 && html`<${Empty}>The journal has no message with this id.<//>`}
+                    ${messages.length === 0 && html`<${OtherVirtualHosts} lead="Search in another virtual host:" />`}
                     ${more && html`<p class="note">More messages have this id. Only the newest are shown.</p>`}
                     <${Coverage} coverage=${coverage} />
                     <div class="card-end">
