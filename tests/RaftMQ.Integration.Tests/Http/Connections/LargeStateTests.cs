@@ -192,10 +192,28 @@ public sealed class LargeStateTests(LargeState state) : IClassFixture<LargeState
         long before = measure();
         (long, long) result = default;
         _onFirstByte = () => result = (measure() - before, node.Broker.Memory.UsedBytes);
-        using HttpResponseMessage response = await _http.GetAsync(url, HttpCompletionOption.ResponseHeadersRead);
+        HttpResponseMessage response = await _http.GetAsync(url, HttpCompletionOption.ResponseHeadersRead);
+        response.Dispose();
         ((int)response.StatusCode).ShouldNotBeOneOf([401, 403, 429, 500], url);
+        if (response.Content.Headers.ContentType?.MediaType == "text/event-stream")
+        {
+            await LetStreamEndAsync(node);
+        }
+
         return result;
     }
+
+    /// <summary>
+    /// A client that has left looks like one that has only closed its sending side. The node may need to write the next event
+    /// to see the difference, and the clock of this node stands still.
+    /// </summary>
+    private Task LetStreamEndAsync(Service node) => Eventually.TrueAsync(
+        () =>
+        {
+            node.Cluster.Clock.Advance(TimeSpan.FromMilliseconds(100));
+            return _running == 0;
+        },
+        () => "the event stream outlives its client");
 
     /// <returns>The status of the response.</returns>
     private async Task<string> BeginReadingAsync(ClientListener port, string target)
