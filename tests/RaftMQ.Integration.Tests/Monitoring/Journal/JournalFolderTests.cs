@@ -54,6 +54,22 @@ public sealed class JournalFolderTests
     }
 
     [Fact]
+    public void A_replay_that_begins_at_a_snapshot_keeps_the_events_from_before_it()
+    {
+        ApplyAt(1, 1, Loss("before"));
+        ApplyAt(2, 2, Loss("replayed"));
+        Write();
+        Restart();
+
+        ApplyAt(2, 2, Loss("replayed"));
+        ApplyAt(3, 3, Loss("new"));
+
+        Write();
+        SubjectsOf(JournalSection.Losses).ShouldBe(["before", "replayed", "new"]);
+        GapsOf(JournalSection.Losses).ShouldBeEmpty();
+    }
+
+    [Fact]
     public void Entries_that_a_snapshot_has_replaced_are_a_gap()
     {
         Apply(Step("a"));
