@@ -96,6 +96,10 @@ public sealed class FaultsUnderLoadTests : IDisposable
 
         int failures = testBed.Accounting.Failures.All.Count;
         testBed.HasSingleFault = episode.PlannedFaults.Count == 1;
+
+        // No request may fail during a planned change, on any machine. So only the long form counts a slow response as failed.
+        testBed.Network.ClientPatience =
+            episode.IsPlannedChange && !ChaosSettings.JudgesSpeed ? Eventually.Patience / 4 : Network.UsualPatience;
         long from = Stopwatch.GetTimestamp();
         int[] followers = [.. testBed.Others(before.Leader)];
         Random[] randomSources =

@@ -15,8 +15,7 @@ internal sealed class Network : IDisposable
     public const int AmqpsPort = 5671;
     public const int MetricsPort = 15692;
 
-    /// <summary>How long a client waits before it uses another node.</summary>
-    private static readonly TimeSpan ClientPatience = TimeSpan.FromSeconds(2);
+    public static readonly TimeSpan UsualPatience = TimeSpan.FromSeconds(2);
 
     private readonly NetworkNamespace[] _nodes;
     private readonly HttpClient[] _clients;
@@ -32,7 +31,8 @@ internal sealed class Network : IDisposable
         // The first address is the source of the hub's own connections. No cut affects it.
         Hub.Configure("address add 10.77.2.1/16 dev bridge0");
         _nodes = [.. Enumerable.Range(1, nodes).Select(id => NetworkNamespace.Create($"{id}"))];
-        _clients = [.. _nodes.Select(node => node.Client(ClientPatience, certificates?.ClientOptions()))];
+        _clients =
+            [.. _nodes.Select(node => new HttpClient(new Deadline(this, node.CreateHandler(certificates?.ClientOptions()))))];
         for (int id = 1; id <= nodes; id++)
         {
             NetworkNamespace node = _nodes[id - 1];
@@ -49,6 +49,9 @@ internal sealed class Network : IDisposable
     public NetworkNamespace Hub { get; }
 
     public PeerProxy Proxy { get; }
+
+    /// <summary>How long a client waits before it uses another node. A change affects only later requests.</summary>
+    public TimeSpan ClientPatience { get; set; } = UsualPatience;
 
     /// <summary>The address of a node itself.</summary>
     public static IPAddress OwnAddress(int id) => new([10, 77, 0, (byte)id]);
@@ -108,5 +111,19 @@ internal sealed class Network : IDisposable
         Array.ForEach(_clients, client => client.Dispose());
         Array.ForEach(_nodes, node => node.Dispose());
         Hub.Dispose();
+    }
+
+    /// <summary>Like <see cref="HttpClient.Timeout"/>, which cannot change after the first request.</summary>
+    private sealed class Deadline(Network network, HttpMessageHandler inner) : DelegatingHandler(inner)
+    {
+        protected override async Task<HttpResponseMessage> SendAsync(
+            HttpRequestMessage request, CancellationToken cancellationToken)
+        {
+            using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+            deadline.CancelAfter(network.ClientPatience);
+            HttpResponseMessage response = await base.SendAsync(request, deadline.Token);
+            await response.Content.LoadIntoBufferAsync(deadline.Token);
+            return response;
+        }
     }
 }

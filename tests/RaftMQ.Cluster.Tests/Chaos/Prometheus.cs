@@ -27,7 +27,7 @@ internal sealed class Prometheus : IDisposable
                 static_configs:
                   - targets: [{{string.Join(", ", nodes.Select(id => $"'{Network.OwnAddress(id)}:{Network.MetricsPort}'"))}}]
             """);
-        _http = hub.Client(Eventually.Patience);
+        _http = new HttpClient(hub.CreateHandler()) { Timeout = Eventually.Patience };
         _process = hub.Run(() => Process.Start(
             Path.Combine(Programs!, "prometheus"),
             [$"--config.file={configuration}", $"--storage.tsdb.path={_folder}/data", $"--web.listen-address={Address}",

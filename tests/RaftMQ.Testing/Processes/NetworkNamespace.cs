@@ -86,11 +86,10 @@ public sealed partial class NetworkNamespace : IDisposable
         return result!;
     }
 
-    /// <summary>Creates an HTTP client in this network.</summary>
-    /// <param name="patience">The timeout of a request.</param>
+    /// <summary>Creates the handler for an HTTP client in this network.</summary>
     /// <param name="tls">The options for HTTPS, or null for the defaults.</param>
-    public HttpClient Client(TimeSpan patience, SslClientAuthenticationOptions? tls = null) =>
-        new(new SocketsHttpHandler { ConnectCallback = ConnectAsync, SslOptions = tls }) { Timeout = patience };
+    public HttpMessageHandler CreateHandler(SslClientAuthenticationOptions? tls = null) =>
+        new SocketsHttpHandler { ConnectCallback = ConnectAsync, SslOptions = tls };
 
     public void Dispose() => Ip($"netns del {_name}");
 
