@@ -1,5 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using Microsoft.Extensions.Logging;
+using RaftMQ.Storage;
 
 namespace RaftMQ.Monitoring.Journal;
 
@@ -66,12 +67,13 @@ public sealed partial class EventJournal
 
     /// <summary>Starts the thread. Call this before the replica starts, and await it, or the journal begins with a gap.</summary>
     /// <param name="openFolder">Returns the journal's own folder. It may throw the errors of a disk.</param>
-    /// <returns>A task that ends when the journal is open, or after a second.</returns>
-    public Task StartAsync(Func<IFileSystem> openFolder)
+    /// <param name="mayHang">Whether the folder is on a disk. The task then ends after at most a second.</param>
+    /// <returns>A task that ends when the journal is open.</returns>
+    public Task StartAsync(Func<IFileSystem> openFolder, bool mayHang)
     {
         _isStarted = true;
         new Thread(() => Run(openFolder)) { IsBackground = true, Name = "raftmq-journal" }.Start();
-        return Task.WhenAny(_opened.Task, Task.Delay(Patience, _node.StatusClock));
+        return mayHang ? Task.WhenAny(_opened.Task, Task.Delay(Patience, _node.StatusClock)) : _opened.Task;
     }
 
     /// <summary>Ends the thread, and waits at most a second for that. Call this after the replica has ended.</summary>
@@ -168,6 +170,11 @@ public sealed partial class EventJournal
         catch (Exception error)
         {
             OnInternalError(error);
+            if (!_opened.Task.IsCompleted)
+            {
+                // The diagnosis and the map need only the events in memory.
+                _intake.Open(default);
+            }
         }
         finally
         {
@@ -229,7 +236,7 @@ public sealed partial class EventJournal
         {
             _freeBytes = files.FreeBytes;
         }
-        catch (IOException failure)
+        catch (Exception failure) when (failure is IOException or TooManyOpenFilesException)
         {
             OnDiskFailure(failure);
         }

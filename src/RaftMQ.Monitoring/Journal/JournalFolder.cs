@@ -1,4 +1,5 @@
 using System.Text.Json.Serialization;
+using RaftMQ.Storage;
 
 namespace RaftMQ.Monitoring.Journal;
 
@@ -40,17 +41,16 @@ internal sealed class JournalFolder(IFileSystem files, long budgetBytes, Action<
     /// <summary>Reads the newest manifest that is whole. Changes nothing on the disk.</summary>
     public void Load()
     {
-        try
+        IReadOnlyList<string> names = [];
+        List<Manifest?> copies = [];
+        Try(() => names = files.List());
+        foreach (string name in names.Intersect([ManifestName(0), ManifestName(1)]))
         {
-            IReadOnlyList<string> names = files.List();
-            _manifest = names.Intersect([ManifestName(0), ManifestName(1)]).Select(ReadManifest).MaxBy(each => each?.Number)
-                ?? _manifest;
-            _obsolete.AddRange(names.Except([ManifestName(0), ManifestName(1), .. _manifest.Files.Select(file => file.Name)]));
+            Try(() => copies.Add(ReadManifest(name)));
         }
-        catch (Exception failure) when (IsOfDisk(failure))
-        {
-            onFailure(failure);
-        }
+
+        _manifest = copies.MaxBy(each => each?.Number) ?? _manifest;
+        _obsolete.AddRange(names.Except([ManifestName(0), ManifestName(1), .. _manifest.Files.Select(file => file.Name)]));
     }
 
     /// <summary>Appends events, and then evicts others until the journal fits.</summary>
@@ -175,8 +175,6 @@ internal sealed class JournalFolder(IFileSystem files, long budgetBytes, Action<
     }
 
     private static string ManifestName(long number) => $"manifest-{number % 2}";
-
-    private static bool IsOfDisk(Exception failure) => failure is IOException or UnauthorizedAccessException;
 
     private Manifest? ReadManifest(string name)
     {
@@ -310,7 +308,7 @@ internal sealed class JournalFolder(IFileSystem files, long budgetBytes, Action<
             useDisk();
             return true;
         }
-        catch (Exception failure) when (IsOfDisk(failure))
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException or TooManyOpenFilesException)
         {
             onFailure(failure);
             return false;

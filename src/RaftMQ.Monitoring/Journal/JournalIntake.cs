@@ -116,20 +116,26 @@ internal sealed class JournalIntake(long maxPendingBytes, Action onFilling, Acti
         }
     }
 
+    public bool AdmitsStep(uint virtualHost, uint queueId)
+    {
+        // The steps of an old entry are not stored, but they name the consumers.
+        if (!_isNewEntry || AdmitsTraffic(virtualHost, (int)queueId))
+        {
+            return true;
+        }
+
+        // An event has the same number on all nodes, whatever each node has skipped.
+        _eventsOfEntry++;
+        return false;
+    }
+
     public void Record(in QueueEvent happened)
     {
         try
         {
-            // A flood consists of steps. So a step is refused before anything is copied.
-            long number = _eventsOfEntry++;
-            if (_isNewEntry && IsStep(happened) && !AdmitsTraffic(happened))
-            {
-                return;
-            }
-
             JournalEvent next = happened.Kind == EventKind.Published ? _publish : _event;
             next.What = happened;
-            next.Order = (_entry.Index, number);
+            next.Order = (_entry.Index, _eventsOfEntry++);
             next.TimeMs = _entry.DateMs;
             NameConsumer(ref next.What);
             if (_isNewEntry)
@@ -144,11 +150,6 @@ internal sealed class JournalIntake(long maxPendingBytes, Action onFilling, Acti
         }
     }
 
-    /// <summary>An ordinary event of a message after its publish. The delivery already tells that no ack is needed.</summary>
-    private static bool IsStep(in QueueEvent what) =>
-        what.Kind is > EventKind.Published and < EventKind.Dropped
-        && !(what.Kind == EventKind.Acked && what.Cause == EventCause.WithoutAck);
-
     private void Sort(JournalEvent next)
     {
         uint host = next.What.Subject.VirtualHost;
@@ -160,8 +161,10 @@ internal sealed class JournalIntake(long maxPendingBytes, Action onFilling, Acti
                 tenant.Publishers.Add(next.What, _entry.TimeMs);
                 break;
             case { Kind: EventKind.Acked, Cause: EventCause.WithoutAck }:
+                // The delivery already tells that no ack is needed.
                 break;
-            case { Kind: < EventKind.Dropped }:
+            case { Kind: < EventKind.Dropped and not EventKind.Replied }:
+                // AdmitsStep has asked the throttle.
                 Store(next, JournalSection.Traffic);
                 break;
             case { Kind: EventKind.VirtualHostDeleted }:
@@ -185,20 +188,20 @@ internal sealed class JournalIntake(long maxPendingBytes, Action onFilling, Acti
 
     private void AddTraffic(JournalEvent next)
     {
-        if (AdmitsTraffic(next.What))
+        int subject = next.What.QueueId != 0 ? (int)next.What.QueueId : next.What.Subject.GetHashCode();
+        if (AdmitsTraffic(next.What.Subject.VirtualHost, subject))
         {
             Store(next, JournalSection.Traffic);
         }
     }
 
     /// <summary>Asks the throttle, and notes a gap if it refuses.</summary>
-    private bool AdmitsTraffic(in QueueEvent what)
+    private bool AdmitsTraffic(uint virtualHost, int subject)
     {
-        int subject = what.QueueId != 0 ? (int)what.QueueId : what.Subject.GetHashCode();
-        bool isAdmitted = TenantOf(what.Subject.VirtualHost).Traffic.Admits(subject, _entry.TimeMs);
+        bool isAdmitted = TenantOf(virtualHost).Traffic.Admits(subject, _entry.TimeMs);
         if (!isAdmitted)
         {
-            PendingOf(what)[JournalSection.Traffic].Skip(_entry.DateMs);
+            PendingOf(virtualHost)[JournalSection.Traffic].Skip(_entry.DateMs);
         }
 
         return isAdmitted;
@@ -212,7 +215,7 @@ internal sealed class JournalIntake(long maxPendingBytes, Action onFilling, Acti
         }
         else
         {
-            PendingOf(next.What)[JournalSection.Changes].Skip(next.TimeMs);
+            PendingOf(next.What.Subject.VirtualHost)[JournalSection.Changes].Skip(next.TimeMs);
         }
     }
 
@@ -227,7 +230,7 @@ internal sealed class JournalIntake(long maxPendingBytes, Action onFilling, Acti
         }
 
         AddTraffic(next);
-        PendingHost host = PendingOf(next.What);
+        PendingHost host = PendingOf(next.What.Subject.VirtualHost);
         bool hasKey = host.Summaries.Count < MaxSummariesByKey || host.Summaries.ContainsKey(series);
         series = hasKey ? series : series with { RoutingKey = default, Target = default };
         if (host.Summaries.TryGetValue(series, out JournalEvent? summary))
@@ -266,7 +269,7 @@ internal sealed class JournalIntake(long maxPendingBytes, Action onFilling, Acti
 
     private void Encode(JournalEvent next, JournalSection section)
     {
-        PendingHost host = PendingOf(next.What);
+        PendingHost host = PendingOf(next.What.Subject.VirtualHost);
         if (HasSpace(host, section))
         {
             Identify(next);
@@ -309,9 +312,9 @@ internal sealed class JournalIntake(long maxPendingBytes, Action onFilling, Acti
         return _host.Tenant;
     }
 
-    private PendingHost PendingOf(in QueueEvent what)
+    private PendingHost PendingOf(uint virtualHost)
     {
-        TenantOf(what.Subject.VirtualHost);
+        TenantOf(virtualHost);
         return _host.Pending ??= CollectionsMarshal.GetValueRefOrAddDefault(_pending.Hosts, _host.Id, out _) ??= new();
     }
 

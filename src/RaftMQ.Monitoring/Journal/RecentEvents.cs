@@ -44,7 +44,16 @@ internal sealed class RecentEvents
 
         Host host = CollectionsMarshal.GetValueRefOrAddDefault(_hosts, added.What.Subject.VirtualHost, out _) ??= new();
         List<JournalEvent> ofSubject = host.BySubject.GetValueOrDefault(added.What.Subject) ?? [];
-        added.IsNearMiss ??= ofSubject.Find(earlier => earlier.Series == added.Series)?.IsNearMiss;
+        if (added.What.Kind is EventKind.Bound or EventKind.Unbound)
+        {
+            // Whether a routing key is a near miss depends on the bindings.
+            ofSubject.ForEach(earlier => earlier.IsNearMiss = null);
+        }
+        else if (!added.What.HasHeadersRoute)
+        {
+            added.IsNearMiss ??= ofSubject.Find(earlier => earlier.Series == added.Series)?.IsNearMiss;
+        }
+
         host.Count -= ofSubject.RemoveAll(earlier => Supersedes(added, earlier));
         if (isKept)
         {

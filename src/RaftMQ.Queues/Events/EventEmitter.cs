@@ -55,7 +55,7 @@ internal sealed class EventEmitter(EngineState state)
     public void OnEnqueued(Queue queue, ulong position, in Message message, long delayMs)
     {
         queue.Activity.CountArrival(state.NowMs, WindowMs);
-        Sink?.Record(Of(EventKind.Enqueued, queue, position, message) with { DurationMs = delayMs });
+        SinkForStep(queue)?.Record(Of(EventKind.Enqueued, queue, position, message) with { DurationMs = delayMs });
     }
 
     /// <param name="consumer">Null for a receive request without a consumer.</param>
@@ -66,7 +66,7 @@ internal sealed class EventEmitter(EngineState state)
             (consumer.Unconfirmed ??= new()).Value.Add(state.NowMs, WindowMs);
         }
 
-        Sink?.Record(Of(EventKind.Delivered, queue, delivery.Position, delivery.Message) with
+        SinkForStep(queue)?.Record(Of(EventKind.Delivered, queue, delivery.Position, delivery.Message) with
         {
             Consumer = delivery.Holder,
             Count = delivery.Message.DeliveryCount,
@@ -76,11 +76,12 @@ internal sealed class EventEmitter(EngineState state)
 
     /// <summary>Any other step of a stored message.</summary>
     public void On(EventKind kind, Queue queue, in StoredMessage stored, EventCause cause = EventCause.None) =>
-        Sink?.Record(Of(kind, queue, stored.Position, stored.Message) with { Cause = cause, Consumer = stored.Holder });
+        SinkForStep(queue)?.Record(
+            Of(kind, queue, stored.Position, stored.Message) with { Cause = cause, Consumer = stored.Holder });
 
     /// <summary>Any other step of a detached message.</summary>
     public void On(EventKind kind, Queue queue, ulong position, in Message message, long delayMs = 0) =>
-        Sink?.Record(Of(kind, queue, position, message) with
+        SinkForStep(queue)?.Record(Of(kind, queue, position, message) with
         {
             Cause = kind is EventKind.DeadLettered or EventKind.Parked && !queue.IsDelayQueue ? CauseOf(message.Reason) : default,
             DurationMs = delayMs,
@@ -215,6 +216,9 @@ internal sealed class EventEmitter(EngineState state)
         DeathReason.QueueFull => EventCause.QueueFull,
     };
 #pragma warning restore CS8524
+
+    /// <summary>Null if the sink refuses the step. The caller then builds no event.</summary>
+    private IEventSink? SinkForStep(Queue queue) => Sink?.AdmitsStep(queue.Name.VirtualHost, queue.Id) == true ? Sink : null;
 
     /// <summary>Short-lived subscribers come and go all the time, so the history of an exchange leaves them out.</summary>
     private void RecordAtBothEnds(Binding binding, QueueEvent happened)

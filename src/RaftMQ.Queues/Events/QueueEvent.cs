@@ -5,6 +5,12 @@ public interface IEventSink
 {
     /// <summary>Must not block, throw or call the engine. The texts of the event may be slices of a log entry.</summary>
     void Record(in QueueEvent happened);
+
+    /// <summary>
+    /// Asked once before each ordinary step of a message in a queue, such as a delivery or an ack. A flood consists of such
+    /// steps, so the engine builds no event for a step that the sink refuses.
+    /// </summary>
+    bool AdmitsStep(uint virtualHost, uint queueId) => true;
 }
 
 /// <summary>Something that has happened to a message, a queue or an exchange (docs/decisions/0079).</summary>

@@ -121,8 +121,8 @@ internal sealed partial class NodeHost : IAsyncDisposable
     }
 
     /// <summary>Opens the journal. Call this when the data folder is free, so that the journal misses no entry.</summary>
-    public Task OpenJournalAsync() =>
-        Monitor.Journal.StartAsync(() => _plan.JournalFiles ?? new PhysicalFileSystem(_plan.JournalFolder));
+    public Task OpenJournalAsync() => Monitor.Journal.StartAsync(
+        () => _plan.JournalFiles ?? new PhysicalFileSystem(_plan.JournalFolder), mayHang: _plan.JournalFiles is null);
 
     /// <summary>Starts the replica on a data folder. The task ends with the steps of <see cref="NodeStartup"/>.</summary>
     /// <param name="stop">Gets a request to stop if a step fails.</param>

@@ -193,6 +193,20 @@ public sealed class JournalFolderTests
     }
 
     [Fact]
+    public void A_new_binding_lets_the_diagnosis_judge_a_routing_key_again()
+    {
+        QueueEvent typo = Loss("busy", key: "order.craeted") with { Reason = DropReason.Unroutable };
+        Apply(typo);
+        _intake.Recent.All(_nowMs).Single().IsNearMiss = false;
+        Apply(typo);
+        _intake.Recent.All(_nowMs).Single().IsNearMiss.ShouldBe(false);
+
+        Apply(Change(EventKind.Bound));
+
+        _intake.Recent.All(_nowMs).Single().IsNearMiss.ShouldBeNull();
+    }
+
+    [Fact]
     public void Any_damage_costs_only_events_and_is_reported()
     {
         var random = new Random(2);
@@ -278,7 +292,11 @@ public sealed class JournalFolderTests
         _intake.BeginEntry(new ObservedEntry(new ClusterId(_cluster), index, timeMs, timeMs, _ => null));
         foreach (QueueEvent each in events)
         {
-            _intake.Record(each);
+            bool isStep = each.Kind is > EventKind.Published and < EventKind.Dropped;
+            if (!isStep || _intake.AdmitsStep(each.Subject.VirtualHost, each.QueueId))
+            {
+                _intake.Record(each);
+            }
         }
 
         _intake.EndEntry();

@@ -5,6 +5,7 @@ using RabbitMQ.Client.Events;
 using RaftMQ.Contracts;
 using RaftMQ.Embedded;
 using RaftMQ.Queues.Limits;
+using RaftMQ.Storage;
 using RaftMQ.Storage.Files;
 using RaftMQ.Testing.Http;
 
@@ -231,9 +232,9 @@ public sealed class JournalSessionTests
     [Fact]
     public async Task A_journal_whose_disk_hangs_delays_no_client_and_no_warning()
     {
-        var disk = new HungFiles();
+        var disk = new FaultyFiles();
         await using TestCluster cluster = await TestCluster.StartWithAsync(1, plan => plan with { JournalFiles = disk });
-        using HungFiles released = disk;
+        using FaultyFiles released = disk;
         await using IConnection connection = await cluster.ConnectAsync();
         IChannel channel = await connection.CreateChannelAsync(new(true, true));
         await channel.QueueDeclareAsync("orders", true, false, false);
@@ -246,6 +247,36 @@ public sealed class JournalSessionTests
         trace.IsCompleted.ShouldBeFalse();
         disk.Dispose();
         await trace;
+        (await GetAsync<TraceResponse>(cluster, 1, "trace?id=m")).Messages.ShouldHaveSingleItem();
+    }
+
+    [Fact]
+    public async Task A_journal_that_cannot_open_still_gives_its_events_to_the_diagnosis()
+    {
+        var disk = new FaultyFiles { Failure = new InvalidOperationException() };
+        await using TestCluster cluster = await TestCluster.StartWithAsync(1, plan => plan with { JournalFiles = disk });
+        await using IConnection connection = await cluster.ConnectAsync();
+        IChannel channel = await connection.CreateChannelAsync(new(true, true));
+        await channel.QueueDeclareAsync("orders", true, false, false);
+
+        await channel.BasicPublishAsync("", "ordrs", new byte[1]);
+
+        cluster.HostOf(1).Monitor.Journal.Recent.All(nowMs: 0).Select(drop => $"{drop.What.RoutingKey}").ShouldBe(["ordrs"]);
+    }
+
+    [Fact]
+    public async Task A_journal_goes_on_after_the_process_has_had_too_many_open_files()
+    {
+        var disk = new FaultyFiles { Failure = new TooManyOpenFilesException("journal") };
+        disk.Dispose();
+        await using TestCluster cluster = await TestCluster.StartWithAsync(1, plan => plan with { JournalFiles = disk });
+        await using IConnection connection = await cluster.ConnectAsync();
+        IChannel channel = await connection.CreateChannelAsync(new(true, true));
+        await GetAsync<TraceResponse>(cluster, 1, "trace?id=m");
+
+        disk.Failure = null;
+        await channel.BasicPublishAsync("", "orders", false, new BasicProperties { MessageId = "m" }, new byte[1]);
+
         (await GetAsync<TraceResponse>(cluster, 1, "trace?id=m")).Messages.ShouldHaveSingleItem();
     }
 
@@ -342,13 +373,16 @@ public sealed class JournalSessionTests
         Read<PublishResponse>(await service.Post($"/v1/queues/{queue}/messages", JsonSerializer.Serialize(message)))
             .Messages[0].Id!;
 
-    /// <summary>A folder in which creating a file hangs until the folder is disposed.</summary>
-    private sealed class HungFiles : IFileSystem, IDisposable
+    /// <summary>A folder in which creating a file hangs until the folder is disposed, and in which a listing may fail.</summary>
+    private sealed class FaultyFiles : IFileSystem, IDisposable
     {
         private readonly MemoryFileSystem _files = new();
         private readonly TaskCompletionSource _released = new();
 
         public TaskCompletionSource IsHanging { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        /// <summary>What a listing throws; null for nothing.</summary>
+        public Exception? Failure { get; set; }
 
         public string Description => _files.Description;
 
@@ -361,7 +395,7 @@ public sealed class JournalSessionTests
             return _files.Create(name);
         }
 
-        public IReadOnlyList<string> List() => _files.List();
+        public IReadOnlyList<string> List() => Failure is { } failure ? throw failure : _files.List();
 
         public IFile Open(string name) => _files.Open(name);
 
