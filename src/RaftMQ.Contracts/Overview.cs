@@ -73,8 +73,11 @@ public sealed record OverviewProblem(
         init;
     }
 
-    /// <summary>When the problem began, in milliseconds since 1970; null if that is unknown.</summary>
+    /// <summary>When the problem began, in milliseconds since 1970. Null only from a node of release 0.1.0.</summary>
     public long? SinceMs { get; init; }
+
+    /// <summary>Whether sinceMs is only the time at which the responding node first saw the problem.</summary>
+    public bool MayBeOlder { get; init; }
 
     /// <summary>The exchange that has the problem, if any. The default exchange is named amq.default.</summary>
     public string? Exchange { get; init; }

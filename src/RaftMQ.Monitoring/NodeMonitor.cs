@@ -101,6 +101,10 @@ public sealed class NodeMonitor
         return History;
     }
 
+    /// <summary>Starts looking for problems while nobody reads the overview. Dispose the returned object to stop.</summary>
+    /// <param name="onError">Gets an internal error of a sample.</param>
+    public IDisposable StartWatchingProblems(Action<Exception> onError) => Overviews.StartWatching(onError);
+
     /// <inheritdoc cref="MessageBroker.WhyNotReady"/>
     public Problem? WhyNotReady() => _broker.WhyNotReady(isStopping: Draining.IsCancellationRequested);
 

@@ -21,7 +21,7 @@ internal static class OverviewText
         string[] parts =
         [
             head, Problems(overview.Problems, isLimited ? "no problems in your virtual hosts" : "no problems"),
-            string.Join('\n', overview.Notices.Take(MaxProblems).Select(notice => Table.Printable($"notice: {notice.Text}"))),
+            string.Join('\n', overview.Notices.Take(MaxProblems).Select(each => Table.Printable($"notice: {TextOf(each)}"))),
             isLimited ? "to see the nodes and their problems, you need the role monitor" : Nodes(overview.Nodes),
             Messages(overview), Vhosts(overview.Vhosts),
         ];
@@ -31,12 +31,16 @@ internal static class OverviewText
     private static string Problems(IReadOnlyList<OverviewProblem> problems, string ifNone)
     {
         IEnumerable<string> lines = problems.Take(MaxProblems).SelectMany(problem =>
-            new[] { $"{problem.Severity.ToUpperInvariant()}: {problem.Text}", $"  {problem.Advice}" });
+            new[] { $"{problem.Severity.ToUpperInvariant()}: {TextOf(problem)}", $"  {problem.Advice}" });
         string more = problems.Count > MaxProblems ? $"\nand {problems.Count - MaxProblems} more; --json shows all" : "";
 
         // Escape the lines, because they contain names of queues and virtual hosts, which clients choose.
         return problems.Count == 0 ? ifNone : string.Join('\n', lines.Select(Table.Printable)) + more;
     }
+
+    private static string TextOf(OverviewProblem problem) => problem.SinceMs is not { } sinceMs ? problem.Text
+        : $"{problem.Text} ({(problem.MayBeOlder ? "at least " : "")}since "
+            + $"{TimeText.Of(DateTimeOffset.FromUnixTimeMilliseconds(sinceMs))})";
 
     private static string Nodes(IReadOnlyList<OverviewNode> nodes)
     {

@@ -34,7 +34,7 @@ internal sealed class Rule(string state, Targets subjects, Test test, Func<Facts
     /// <summary>A few words for the heading of a problem. Null if the state is always normal.</summary>
     public string? Title { get; init; }
 
-    /// <summary>When the problem began, in milliseconds since 1970; null if that is unknown.</summary>
+    /// <summary>When the problem began, in milliseconds since 1970. If null, the overview uses <see cref="FirstSeen"/>.</summary>
     public Func<Facts, long?>? Since { get; init; }
 
     /// <summary>Whether the rule examines queues that were deleted lately, instead of its <see cref="Subjects"/>.</summary>

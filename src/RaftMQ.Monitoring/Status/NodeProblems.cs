@@ -6,6 +6,8 @@ namespace RaftMQ.Monitoring.Status;
 /// <summary>What is wrong with one node, judged by the node's own status.</summary>
 internal static class NodeProblems
 {
+    public const string Backpressure = "backpressure";
+
     public const string FreeSpace =
         $"{Reason.FreeSpace}, or give the node more disk or memory (docs/operations/full-disks.md)";
 
@@ -52,7 +54,7 @@ internal static class NodeProblems
         foreach (LastingBackpressure pressure in facts.Backpressure ?? [])
         {
             yield return new(
-                pressure.IsOutage ? Critical : Warning, "backpressure", $"node {node} {pressure.Text}",
+                pressure.IsOutage ? Critical : Warning, Backpressure, $"node {node} {pressure.Text}",
                 "if no other problem names the cause, compare the load with the limits (docs/reference/limits.md)", node);
         }
 

@@ -1,8 +1,17 @@
 namespace RaftMQ.Monitoring.Status;
 
-/// <summary>Samples the overview at most once a second for all clients, and only on demand.</summary>
+/// <summary>
+/// Samples the overview on demand, at most once a second for all clients. It also takes rare samples while nobody asks, to learn
+/// when problems begin.
+/// </summary>
 internal sealed class OverviewSampler(IQueueService queues, ClusterPoll poll, Func<QueueEngine, Observation> observe)
 {
+    /// <summary>The time between two samples that nobody has asked for.</summary>
+    internal static readonly TimeSpan WatchInterval = TimeSpan.FromSeconds(10);
+
+    /// <summary>While the log stands still, only time can change a finding, so the queues are read this rarely.</summary>
+    private static readonly TimeSpan IdleInterval = TimeSpan.FromMinutes(1);
+
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
 
     /// <summary>The timeout for reading the queues. The overview must also work while the replica of this node hangs.</summary>
@@ -13,6 +22,10 @@ internal sealed class OverviewSampler(IQueueService queues, ClusterPoll poll, Fu
     private Task<OverviewSample>? _latest;
 
     private long _latestTimestamp;
+    private FirstSeen _firstSeen = new();
+
+    /// <summary>The applied index and the timestamp of the last read of the queues; null if that read has failed.</summary>
+    private (ulong Index, long Timestamp)? _lastRead;
 
     /// <summary>A sample that is at most a second old.</summary>
     public Task<OverviewSample> GetAsync()
@@ -22,7 +35,7 @@ internal sealed class OverviewSampler(IQueueService queues, ClusterPoll poll, Fu
             if (_latest is null || (_latest.IsCompleted && queues.Clock.GetElapsedTime(_latestTimestamp) >= Interval))
             {
                 _latestTimestamp = queues.Clock.GetTimestamp();
-                _latest = Task.Run(SampleAsync);
+                _latest = Task.Run(() => SampleAsync(isAsked: true));
             }
 
             return _latest;
@@ -42,13 +55,63 @@ internal sealed class OverviewSampler(IQueueService queues, ClusterPoll poll, Fu
         return sample;
     }
 
-    private async Task<OverviewSample> SampleAsync()
+    /// <summary>Starts the samples that nobody asks for. Dispose the returned object to stop.</summary>
+    /// <param name="onError">Gets an internal error of a sample. The next sample is still taken.</param>
+    public IDisposable StartWatching(Action<Exception> onError)
+    {
+        var timer = new PeriodicTimer(WatchInterval, queues.Clock);
+        _ = RunAsync();
+        return timer;
+
+        async Task RunAsync()
+        {
+            while (await timer.WaitForNextTickAsync())
+            {
+                try
+                {
+                    await SampleAsync(isAsked: false);
+                }
+                catch (Exception error)
+                {
+                    onError(error);
+                }
+            }
+        }
+    }
+
+    /// <param name="isAsked">False if no client gets the sample. Such a sample has no texts, and may have no queues.</param>
+    internal async Task<OverviewSample> SampleAsync(bool isAsked)
     {
         long timeMs = queues.Clock.GetUtcNow().ToUnixTimeMilliseconds();
-        Task<(QueueSurvey?, bool)> reading = QueueSurvey.ReadAsync(_reads, observe, withTexts: true);
+        (ulong Index, long Timestamp) began = (queues.Status.AppliedIndex.Value, queues.Clock.GetTimestamp());
+        bool readsQueues = isAsked || !IsLastReadRecent(began.Index);
+        Task<(QueueSurvey?, bool)> reading = readsQueues
+            ? QueueSurvey.ReadAsync(_reads, observe, withTexts: isAsked)
+            : Task.FromResult<(QueueSurvey?, bool)>(default);
         ClusterSurvey cluster = await poll.GetAsync(TimeSpan.Zero, CancellationToken.None);
         (QueueSurvey? survey, bool isLate) = await reading;
-        return new OverviewSample(timeMs, cluster, queues.Status, survey, isHanging: isLate);
+        var sample = new OverviewSample(timeMs, cluster, queues.Status, survey, isHanging: isLate);
+        lock (_gate)
+        {
+            if (readsQueues)
+            {
+                _lastRead = survey is null ? null : began;
+            }
+
+            _firstSeen = _firstSeen.After(sample);
+            sample.FirstSeen = _firstSeen;
+        }
+
+        return sample;
+    }
+
+    private bool IsLastReadRecent(ulong appliedIndex)
+    {
+        lock (_gate)
+        {
+            return _lastRead is { } last && last.Index == appliedIndex
+                && queues.Clock.GetElapsedTime(last.Timestamp) < IdleInterval;
+        }
     }
 }
 
@@ -61,11 +124,23 @@ internal sealed class OverviewSample(long timeMs, ClusterSurvey cluster, NodeSta
     private readonly OverviewProblem? _refusal = NodeProblems.WhyRefusing(cluster.Own.Cluster, status, isHanging);
     private readonly OverviewProblem[] _ofMembers = [.. ClusterProblems.Of(cluster)];
 
+    public long TimeMs => timeMs;
+
+    public QueueSurvey? Queues => queues;
+
+    /// <summary>Has the times of all problems of this sample. Only <see cref="For"/> needs it.</summary>
+    public FirstSeen FirstSeen { get; set; } = new();
+
     public bool IsStale => isHanging || !cluster.Own.IsCurrent;
 
     /// <summary>All problems except the findings of queues and exchanges, as a user with the role monitor sees them.</summary>
-    public IEnumerable<OverviewProblem> Problems =>
-        _ofMembers.Prepend(_refusal).OfType<OverviewProblem>().Concat(LimitsFor(_ => true).Select(each => each.Problem));
+    public IEnumerable<OverviewProblem> Problems => ProblemsOfNodes.Concat(LimitsFor(_ => true).Select(each => each.Problem));
+
+    public IEnumerable<OverviewProblem> ProblemsOfNodes => _ofMembers.Prepend(_refusal).OfType<OverviewProblem>();
+
+    /// <summary>The limits that are nearly reached, of all virtual hosts.</summary>
+    public IEnumerable<LimitUse> Limits => queues is null ? [] : queues.Limits.Concat(cluster.Facts.SelectMany(node =>
+        LimitUse.OfDisk(node.Value.DiskShare ?? default, node.Key, queues.Hosts.Values).Concat(node.Value.Limits ?? [])));
 
     public List<HistoryPoint> HistoryFor(Caller caller) => queues?.Sum(caller.MaySee).Trend.Points() ?? [];
 
@@ -74,10 +149,12 @@ internal sealed class OverviewSample(long timeMs, ClusterSurvey cluster, NodeSta
         bool seesAll = caller.Role >= UserRole.Monitor;
         Func<uint, bool>? maySee = seesAll ? null : caller.MaySee;
         Reading? now = queues?.Sum(maySee);
-        IEnumerable<OverviewProblem?> problems =
+        IEnumerable<OverviewProblem> ofNodes = (seesAll ? _ofMembers : []).Prepend(_refusal).OfType<OverviewProblem>();
+        IEnumerable<OverviewProblem> problems =
         [
-            _refusal, .. seesAll ? _ofMembers : [], .. LimitsFor(caller.MaySee).Select(each => each.Problem),
-            .. queues?.Summarize(caller, maySee, Severity.Warning) ?? [],
+            .. ofNodes.Select(problem => Seen(problem, FirstSeen.Of(problem))),
+            .. LimitsFor(caller.MaySee).Select(each => Seen(each.Problem, FirstSeen.Of(each.Use))),
+            .. queues?.Summarize(caller, maySee, Severity.Warning, FirstSeen) ?? [],
         ];
         ClusterReport own = cluster.Own.Cluster;
         ClusterReport newest = own.Leader is null ? own : cluster.Report;
@@ -89,8 +166,8 @@ internal sealed class OverviewSample(long timeMs, ClusterSurvey cluster, NodeSta
             Term = newest.Term,
             Leader = newest.Leader,
             Stale = IsStale,
-            Problems = [.. problems.OfType<OverviewProblem>().OrderBy(problem => problem.Severity != OverviewProblem.Critical)],
-            Notices = [.. queues?.Summarize(caller, maySee, Severity.Notice) ?? []],
+            Problems = [.. problems.OrderBy(problem => problem.Severity != OverviewProblem.Critical)],
+            Notices = [.. queues?.Summarize(caller, maySee, Severity.Notice, FirstSeen) ?? []],
             Nodes = seesAll ? cluster.Nodes : [],
             Totals = now?.Totals,
             Rates = IsStale ? null : now?.Rates,
@@ -109,6 +186,9 @@ internal sealed class OverviewSample(long timeMs, ClusterSurvey cluster, NodeSta
             each.Problem.Text)),
     ];
 
+    private static OverviewProblem Seen(OverviewProblem problem, long firstSeenMs) =>
+        problem with { SinceMs = firstSeenMs, MayBeOlder = true };
+
     private IEnumerable<(LimitUse Use, OverviewProblem Problem)> LimitsFor(Func<uint, bool> maySee)
     {
         if (queues is null)
@@ -116,10 +196,7 @@ internal sealed class OverviewSample(long timeMs, ClusterSurvey cluster, NodeSta
             return [];
         }
 
-        IEnumerable<LimitUse> ofNodes = cluster.Facts.SelectMany(node =>
-            LimitUse.OfDisk(node.Value.DiskShare ?? default, node.Key, queues.Hosts.Values).Concat(node.Value.Limits ?? []));
-        IEnumerable<LimitUse> visible = queues.Limits.Concat(ofNodes)
-            .Where(use => queues.Hosts.ContainsKey(use.VirtualHost) && maySee(use.VirtualHost));
+        IEnumerable<LimitUse> visible = Limits.Where(use => queues.Hosts.ContainsKey(use.VirtualHost) && maySee(use.VirtualHost));
         return LimitUse.Largest(visible).Select(use => (use, use.ToProblem(queues.Hosts[use.VirtualHost].Host.Name.ToString())));
     }
 }

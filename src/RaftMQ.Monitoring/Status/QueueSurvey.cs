@@ -15,6 +15,10 @@ internal sealed record QueueSurvey(Dictionary<uint, HostSurvey> Hosts, LimitUse[
     /// <summary>The largest lag of a named reader of a stream.</summary>
     public long StreamLag { get; private set; }
 
+    /// <summary>The notices and warnings that are not muted, also those that the overview does not name.</summary>
+    public IEnumerable<(Verdict, QueueName)> AllFindings =>
+        Hosts.Values.SelectMany(host => host.Findings).SelectMany(each => each.Value.Subjects, (each, name) => (each.Key, name));
+
     /// <summary>
     /// Adds up all queues, and applies the rules to them and to the exchanges, in <see cref="Steps"/>. A message that moves to
     /// another queue between two steps may count twice or not at all. The sums of the counters never decrease.
@@ -41,17 +45,18 @@ internal sealed record QueueSurvey(Dictionary<uint, HostSurvey> Hosts, LimitUse[
     /// listed, adds one entry with their number.
     /// </summary>
     /// <inheritdoc cref="Visible"/>
-    public IEnumerable<OverviewProblem> Summarize(Caller caller, Func<uint, bool>? maySee, Severity severity)
+    public IEnumerable<OverviewProblem> Summarize(Caller caller, Func<uint, bool>? maySee, Severity severity, FirstSeen seen)
     {
         ILookup<Verdict, WorstFindings> byRule =
             Visible(maySee).SelectMany(host => host.Findings).ToLookup(each => each.Key, each => each.Value);
         foreach (Rule rule in RuleTable.Alarming)
         {
-            IEnumerable<WorstFindings> ofHosts = byRule[new(rule, severity, IsMuted: false)];
+            var verdict = new Verdict(rule, severity, IsMuted: false);
+            IEnumerable<WorstFindings> ofHosts = byRule[verdict];
             OverviewProblem[] named =
             [
                 .. ofHosts.SelectMany(worst => worst.Reports).OrderByDescending(report => report.Weight)
-                    .Take(WorstFindings.MaxKept).Select(report => ProblemOf(report, caller)),
+                    .Take(WorstFindings.MaxKept).Select(report => ProblemOf(report, caller, seen)),
             ];
             foreach (OverviewProblem problem in named)
             {
@@ -67,6 +72,9 @@ internal sealed record QueueSurvey(Dictionary<uint, HostSurvey> Hosts, LimitUse[
                     areQueues ? "to see them, sort the list of queues by state" : "fix the listed exchanges first")
                 {
                     Title = rule.Title!,
+                    SinceMs = ofHosts.SelectMany(worst => worst.Subjects).Select(name => seen.Of(verdict, name))
+                        .Concat(named.Select(problem => problem.SinceMs!.Value)).Min(),
+                    MayBeOlder = true,
                 };
             }
         }
@@ -159,7 +167,7 @@ internal sealed record QueueSurvey(Dictionary<uint, HostSurvey> Hosts, LimitUse[
         }
     }
 
-    private OverviewProblem ProblemOf(Report report, Caller caller)
+    private OverviewProblem ProblemOf(Report report, Caller caller, FirstSeen seen)
     {
         (FindingResponse finding, string name) = (report.For(caller, []), Facts.NameOf(report.Name));
         (string host, bool isExchange) = ($"{Hosts[report.Name.VirtualHost].Host.Name}", report.Name.IsOfExchange);
@@ -170,7 +178,8 @@ internal sealed record QueueSurvey(Dictionary<uint, HostSurvey> Hosts, LimitUse[
         {
             Title = report.Verdict.Rule.Title!,
             Cause = finding.Text,
-            SinceMs = report.SinceMs,
+            SinceMs = report.SinceMs ?? seen.Of(report.Verdict, report.Name),
+            MayBeOlder = report.SinceMs is null,
             Exchange = isExchange ? name : null,
             Commands = finding.Commands,
         };
@@ -213,14 +222,16 @@ internal sealed class WorstFindings(Verdict verdict)
 {
     public const int MaxKept = 5;
 
-    public int Count { get; private set; }
+    public int Count => Subjects.Count;
+
+    public List<QueueName> Subjects { get; } = [];
 
     /// <summary>The highest weight first.</summary>
     public List<Report> Reports { get; } = [];
 
     public void Add(in Facts facts, bool withTexts)
     {
-        Count++;
+        Subjects.Add(facts.Name);
         long weight = verdict.Rule.Weight(facts);
         int place = Reports.Count;
         while (place > 0 && Reports[place - 1].Weight < weight)

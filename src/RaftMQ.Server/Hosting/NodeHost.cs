@@ -38,6 +38,7 @@ internal sealed partial class NodeHost : IAsyncDisposable
     private IDisposable? _export;
     private IDisposable? _metrics;
     private IDisposable? _history;
+    private IDisposable? _problemWatch;
     private StatusSocket? _status;
     private ClientListener? _listener;
     private ClientListener? _metricsListener;
@@ -97,6 +98,7 @@ internal sealed partial class NodeHost : IAsyncDisposable
         _export = _plan.Otlp is { } otlp ? OtlpExport.Start(otlp, _plan.Node.Node, _logger) : null;
         _metrics = _plan.MetricsEnabled ? Monitor.StartMetrics(_plan.RabbitMqMetrics) : null;
         _history = _plan.SamplesRates ? Monitor.StartHistory(error => LogSampleFailed(_logger, error)) : null;
+        _problemWatch = _plan.SamplesRates ? Monitor.StartWatchingProblems(error => LogSampleFailed(_logger, error)) : null;
         var ports = new PortSecurity(_plan, Broker.ClientErrors) { Killed = killed, Backpressure = Broker.Backpressure };
         _listener = await ClientListener.StartAsync(
             _plan.ListenersOf(Protocol.Http), _connections, UseApi, _logs,
@@ -186,6 +188,7 @@ internal sealed partial class NodeHost : IAsyncDisposable
         await using RaftNode node = Node;
         using NodeStartup startup = _startup;
         using IDisposable? export = _export, metrics = _metrics, history = _history, heapWatch = _heapWatch, openId = _openId;
+        using IDisposable? problemWatch = _problemWatch;
         await using ClientListener? listener = _listener, metricsListener = _metricsListener;
         await using AmqpListener? amqpListener = _amqpListener;
         using StatusSocket? status = _status;

@@ -21,7 +21,7 @@ public sealed class DiagnosisCommandsTests : ServiceCommandTestBase
             these overrides apply (raftmq queue unset removes them): time-to-live 5ms
 
             """);
-        (await OutputAsync("top")).ShouldContain($"WARNING: jobs: {Sentence}\n");
+        (await OutputAsync("top")).ShouldContain($"WARNING: jobs: {Sentence} (");
         (await OutputAsync("queue mute jobs losing")).ShouldBe("muted\n");
         (await OutputAsync("queue explain jobs")).ShouldStartWith($"idle: the queue is empty\nlosing (muted): {Sentence}");
         (await OutputAsync("queue unmute jobs losing")).ShouldBe("unmuted\n");

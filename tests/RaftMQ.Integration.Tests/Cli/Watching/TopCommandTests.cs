@@ -10,8 +10,9 @@ public sealed class TopCommandTests
 {
     private const string Response = """
         {"node":1,"cluster":null,"timeMs":0,"term":3,"leader":1,"stale":false,
-         "problems":[{"severity":"warning","code":"parked","text":"a\u001bb has 2 parked messages","advice":"look"}],
-         "notices":[{"severity":"notice","code":"growing","text":"c\u001bd: the queue grows","advice":""}],
+         "problems":[{"severity":"warning","code":"parked","text":"a\u001bb has 2 parked messages","advice":"look",
+                      "sinceMs":0,"mayBeOlder":true}],
+         "notices":[{"severity":"notice","code":"growing","text":"c\u001bd: the queue grows","advice":"","sinceMs":0}],
          "nodes":[{"node":1,"role":"leader","suffrage":"voter","client":"a:1","peer":"a:2","term":3,"lagEntries":0,
                    "diskBytes":2097152,"diskFreeBytes":3221225472,"processBytes":94371840,"connections":4},
                   {"node":2,"role":"unreachable","suffrage":"learner","client":"b:1","peer":"b:2","lagEntries":1200}],
@@ -31,10 +32,10 @@ public sealed class TopCommandTests
         (await api.RunAsync("top", "--url", "http://127.0.0.1:1")).ShouldBe((0, """
             node 1 leads, term 3; as node 1 reports it at 1970-01-01 00:00:00 UTC
 
-            WARNING: a\u001Bb has 2 parked messages
+            WARNING: a\u001Bb has 2 parked messages (at least since 1970-01-01 00:00:00 UTC)
               look
 
-            notice: c\u001Bd: the queue grows
+            notice: c\u001Bd: the queue grows (since 1970-01-01 00:00:00 UTC)
 
             node  role                   term  lag    disk   free     resident  connections
             1     leader                 3     0      2 MiB  3.0 GiB  90 MiB    4

@@ -2,6 +2,7 @@ using System.Text.Json;
 using RaftMQ.Cli.Cluster;
 using RaftMQ.Consensus;
 using RaftMQ.Contracts;
+using RaftMQ.Monitoring.Status;
 using RaftMQ.Node;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Limits;
@@ -303,8 +304,78 @@ public sealed class OverviewTests
             .ShouldBe(["v1 105 True", "v7 700 False", "v6 600 False", "v5 500 False", "v4 400 False", "v3 300 False"]);
     }
 
-    private static async Task<Overview> GetAsync(Service service) =>
-        (await service.Get("/v1/overview")).Json.Deserialize(OverviewJson.Default.Overview)!;
+    [Fact]
+    public async Task Each_kind_of_problem_is_as_old_as_the_first_sample_that_had_it()
+    {
+        await using TwoNodes nodes = await TwoNodes.StartAsync();
+        Service service = nodes.Leader;
+        service.Cluster.Clock.Freeze();
+        await service.Put("/v1/vhosts/shop");
+        await service.Patch("/v1/vhosts/shop/limits", """{"maxQueues":1}""");
+        await service.Put("/v1/queues/only?vhost=shop");
+        await service.Put("/v1/queues/full", """{"maxMessages":1}""");
+        await service.Post("/v1/queues/full/messages", """{"body":"m"}""");
+        await FillAsync(service, "busy", 2);
+        await SubmitAsync(service, new Subscribe(QueueName.Of("busy"), Consumer: 1, Session: 1, Prefetch: 1));
+        for (int i = 0; i <= WorstFindings.MaxKept; i++)
+        {
+            await ParkAsync(service, $"parked-{i}", 1);
+        }
+
+        nodes.Follower.Node.Status = nodes.Follower.Node.Status with { Gauges = new() { FolderBytes = 95, FreeBytes = 5 } };
+        service.Node.Status = service.Node.Status with { AcceptsPublishes = false, IsClusterFull = true };
+        long seenMs = (await service.Monitor.Overviews.SampleAsync(isAsked: false)).TimeMs;
+
+        service.Cluster.Clock.Advance(TimeSpan.FromSeconds(2));
+        await service.Monitor.Overviews.SampleAsync(isAsked: false);
+        Overview overview = await GetAsync(service);
+
+        overview.TimeMs.ShouldBeGreaterThan(seenMs);
+        OverviewProblem[] seen = [.. overview.Problems.Concat(overview.Notices).Where(problem => problem.MayBeOlder)];
+        seen.Select(problem => problem.Code).Distinct()
+            .ShouldBe(["nodes-full", "member-full", "disk", "limit", "full", "parked", "at-prefetch"], ignoreOrder: true);
+        seen.ShouldContain(problem => problem.Code == "parked" && problem.Queue == null);
+        seen.ShouldAllBe(problem => problem.SinceMs == seenMs);
+    }
+
+    [Fact]
+    public async Task A_problem_that_comes_back_has_a_new_time()
+    {
+        await using Service service = await Service.StartAsync(new EngineLimits());
+        service.Cluster.Clock.Freeze();
+        await ParkAsync(service, "jobs", 1);
+        await service.Monitor.Overviews.SampleAsync(isAsked: false);
+        await service.Delete("/v1/queues/jobs");
+        await service.Monitor.Overviews.SampleAsync(isAsked: false);
+
+        service.Cluster.Clock.Advance(TimeSpan.FromSeconds(2));
+        await ParkAsync(service, "jobs", 1);
+
+        Overview overview = await GetAsync(service);
+        overview.Problems.Single(problem => problem.Code == "parked").SinceMs.ShouldBe(overview.TimeMs);
+    }
+
+    [Fact]
+    public async Task A_node_looks_for_problems_without_being_asked()
+    {
+        await using Service service = await Service.StartAsync(new EngineLimits());
+        service.Cluster.Clock.Freeze();
+        await ParkAsync(service, "jobs", 1);
+        using IDisposable watch = service.Monitor.StartWatchingProblems(error => Assert.Fail($"{error}"));
+        int reads = service.Node.LocalReads;
+
+        service.Cluster.Clock.Advance(OverviewSampler.WatchInterval);
+
+        await Eventually.TrueAsync(() => service.Node.LocalReads > reads, () => "the timer takes no sample");
+    }
+
+    /// <summary>Also checks that each problem of each test says since when.</summary>
+    private static async Task<Overview> GetAsync(Service service)
+    {
+        Overview overview = (await service.Get("/v1/overview")).Json.Deserialize(OverviewJson.Default.Overview)!;
+        overview.Problems.Concat(overview.Notices).ShouldAllBe(problem => problem.SinceMs > 0);
+        return overview;
+    }
 
     private static async Task SubmitAsync<T>(Service service, T operation)
         where T : IOperation =>

@@ -11,11 +11,11 @@ import { Badge } from './parts.js';
 export const Problems = ({ problems, hasLinks }) => html`
     <ul class="problems">
         ${problems.map(
-            ({ severity, code, title, text, cause, sinceMs, advice, commands, limitOf, vhost, queue, exchange, node }) => html`
+            ({ severity, code, title, text, cause, advice, commands, limitOf, vhost, queue, exchange, node, ...since }) => html`
             <li class=${severity === 'notice' ? '' : severity}>
                 <${Badge} tone=${severity === 'notice' ? 'accent' : severity}>${severity}<//>
                 <div>
-                    <strong>${title}</strong> <${Since} ms=${sinceMs} />
+                    <strong>${title}</strong> <${Since} ...${since} />
                     <p class="cause"><${Cause} text=${text} cause=${cause} /></p>
                     <${Advice} text=${advice} commands=${commands} />
                 </div>
@@ -49,10 +49,15 @@ export const Problems = ({ problems, hasLinks }) => html`
         )}
     </ul>`;
 
-/** @param {{ms?: number}} props */
-const Since = ({ ms }) =>
-    ms != null
-    && html`<span class="hint since">since ${moment(ms)} (${duration(roughly(Math.max(1_000, Date.now() - ms)))})</span>`;
+/** @param {Pick<Api.OverviewProblem, 'sinceMs' | 'mayBeOlder'>} props */
+function Since({ sinceMs, mayBeOlder }) {
+    if (sinceMs == null) {
+        return null;
+    }
+
+    const age = duration(roughly(Math.max(1_000, Date.now() - sinceMs)));
+    return html`<span class="hint since">${mayBeOlder ? 'at least since' : 'since'} ${moment(sinceMs)} (${age})</span>`;
+}
 
 /**
  * Rounds down to whole seconds, or to whole minutes after the first minute.
