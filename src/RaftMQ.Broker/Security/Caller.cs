@@ -93,6 +93,11 @@ public sealed class Caller
             && MayUseTopic(Access.Read, source, routingKey);
     }
 
+    /// <summary>Whether the client may see the names, users and addresses of those who use a queue or an exchange.</summary>
+    /// <inheritdoc cref="MayRead(QueueName, ulong, Utf8Text)"/>
+    public bool MaySeeClientsOf(QueueName source, ulong owningUser = 0, Utf8Text routingKey = default) =>
+        Role >= UserRole.Monitor || MayRead(source, owningUser, routingKey);
+
     public bool MayConfigureExchange(uint virtualHost, Utf8Text name) =>
         Current is { } rights && rights.Missing(Access.Configure, "exchange", virtualHost, name.Bytes) is null;
 

@@ -54,6 +54,9 @@ internal readonly struct Facts
 
     public uint Muted { get; }
 
+    /// <summary>Whether a sentence may name clients. If not, <see cref="Shown"/> removes them.</summary>
+    public bool NamesClients { get; init; }
+
     /// <summary>Only for a queue.</summary>
     public QueueView Queue { get; }
 
@@ -235,6 +238,9 @@ internal readonly struct Facts
 
     /// <summary>How many messages the queue has got since one of its bindings was removed.</summary>
     public long EnqueuedSince(JournalEvent removal) => Counts.Counters.Published - removal.What.EverEnqueued;
+
+    /// <summary>An event as a sentence may describe it.</summary>
+    public QueueEvent Shown(JournalEvent happened) => NamesClients ? happened.What : happened.What with { Sender = default };
 
     /// <summary>How long ago an event has happened.</summary>
     public long AgeMs(JournalEvent happened) => Math.Max(0, DateOf(NowMs) - happened.TimeMs);

@@ -37,6 +37,9 @@ internal sealed class Rule(string state, Targets subjects, Test test, Func<Facts
     /// <summary>When the problem began, in milliseconds since 1970. If null, the overview uses <see cref="FirstSeen"/>.</summary>
     public Func<Facts, long?>? Since { get; init; }
 
+    /// <summary>The event whose client the text names, but only to a user who may see that client in the history.</summary>
+    public Func<Facts, JournalEvent?>? Event { get; init; }
+
     /// <summary>Whether the rule examines queues that were deleted lately, instead of its <see cref="Subjects"/>.</summary>
     public bool IsOfDeletedQueues { get; init; }
 
@@ -89,6 +92,7 @@ internal sealed class Report
     private const int MaxNamedConsumers = 3;
 
     private readonly string _text;
+    private readonly (JournalEvent Event, string Text)? _withClient;
     private readonly AdviceStep[] _advice;
     private readonly JournalEvent? _drop;
     private readonly VirtualHostInfo? _otherHost;
@@ -105,6 +109,7 @@ internal sealed class Report
         SinceMs = rule.Since?.Invoke(facts);
         _otherHost = rule.NamesOtherHost ? facts.Moment.HostWithConsumerOf(Name) : null;
         _text = rule.Text(facts);
+        _withClient = rule.Event?.Invoke(facts) is { } named ? (named, rule.Text(facts with { NamesClients = true })) : null;
         _advice = rule.Advice?.Invoke(facts) ?? [];
         _consumer = rule.Consumer?.Invoke(facts);
         _drop = rule.Drop?.Invoke(facts);
@@ -121,8 +126,8 @@ internal sealed class Report
     public long? SinceMs { get; }
 
     /// <summary>The memory of the texts. A response has each command twice: in the advice, and alone.</summary>
-    public int Bytes =>
-        sizeof(char) * (_text.Length + _advice.Sum(step => step.Text.Length + (2 * (step.Command?.Length ?? 0))));
+    public int Bytes => sizeof(char) * (_text.Length + (_withClient?.Text.Length ?? 0)
+        + _advice.Sum(step => step.Text.Length + (2 * (step.Command?.Length ?? 0))));
 
     /// <summary>Whether <see cref="For"/> can use the names of the consumers.</summary>
     public bool WantsConsumers => _consumer is not null || Verdict is { Rule.NamesConsumers: true, Severity: > Severity.Normal };
@@ -130,14 +135,16 @@ internal sealed class Report
     /// <param name="consumers">Some consumers of the queue, with their names. May be empty.</param>
     public FindingResponse For(Caller caller, IEnumerable<ListedConsumer> consumers, bool withHint = true)
     {
-        ListedConsumer[] named = !WantsConsumers ? []
+        string sentence = _withClient is ({ What: var what }, var fullText)
+            && caller.MaySeeClientsOf(Name, what.OwningUser, what.RoutingKey) ? fullText : _text;
+        ListedConsumer[] named = !WantsConsumers || !caller.MaySeeClientsOf(Name) ? []
             : [.. consumers.Where(each => _consumer is null ? each.Consumer.Held > 0 : each.Consumer.Id == _consumer)];
         bool mayRead = _drop is not { What: var drop } || caller.MayRead(drop.Subject, drop.OwningUser, drop.RoutingKey);
         string details = withHint && _hint is not null && mayRead ? _hint.Text
             : string.Join(", ", named.Take(MaxNamedConsumers)
                 .Select(each => $"{each.Client ?? each.Session} has {each.Consumer.Held:N0} unacked")
                 .Concat(named.Length > MaxNamedConsumers ? ["…"] : []));
-        string text = details.Length == 0 ? _text : $"{_text}: {details}";
+        string text = details.Length == 0 ? sentence : $"{sentence}: {details}";
         if (_otherHost is { } other && caller.MaySee(other.Id))
         {
             text += $"; a queue of this name in the virtual host \"{other.Name}\" has a consumer";

@@ -71,6 +71,7 @@ internal static class RuleTable
         {
             Bit = 19,
             Title = "Consumer without acks crashed",
+            Event = q => q.Latest(DropReason.Unconfirmed),
             Since = q => q.Latest(DropReason.Unconfirmed)!.TimeMs,
             Weight = q => q.Latest(DropReason.Unconfirmed)!.What.Count,
             Advice = q =>
@@ -83,6 +84,7 @@ internal static class RuleTable
         {
             Bit = 20,
             Title = "Queue deleted with its messages",
+            Event = q => q.Deletion,
             IsOfDeletedQueues = true,
             Since = q => q.Deletion!.TimeMs,
             Weight = q => q.Deletion!.What.Count,
@@ -93,6 +95,7 @@ internal static class RuleTable
         {
             Bit = 21,
             Title = "Binding removed",
+            Event = q => q.RemovedBinding,
             Since = q => q.RemovedBinding!.TimeMs,
             Advice = q =>
                 [new("bind the queue again"), History(q), new("if this is intended", $"queue mute {q.Argument} unbound")],
@@ -179,6 +182,7 @@ internal static class RuleTable
         {
             Bit = 7,
             Title = "No consumer",
+            Event = q => q.Latest(EventKind.ConsumerLeft),
             Since = q => q.Latest(EventKind.ConsumerLeft)?.TimeMs ?? q.PublishedDateOfFirst(MessageState.Ready),
             NamesOtherHost = true,
             Advice = q => q.Settings is { SingleActiveConsumer: true, Type: not QueueType.Classic }
@@ -216,6 +220,7 @@ internal static class RuleTable
         {
             Bit = 23,
             Title = "Queue purged",
+            Event = q => q.Latest(EventKind.Purged),
             Since = q => q.Latest(EventKind.Purged)!.TimeMs,
             Weight = q => q.Latest(EventKind.Purged)!.What.Count,
             Advice = q => [History(q)],
@@ -272,6 +277,7 @@ internal static class RuleTable
         {
             Bit = 14,
             Title = "Messages without a route",
+            Event = x => x.MissedBinding,
             Since = x => x.UnroutableSinceMs,
             Weight = x => x.Unroutable + x.Unheard,
             Drop = x => x.MissedBinding is not null ? null : x.NearMiss ?? x.Latest(DropReason.Unroutable),

@@ -65,7 +65,7 @@ internal static class Sentences
 
     public static string NoConsumer(Facts q) => $"nobody is receiving, with {Messages(q.Counts.Depth.Ready)} ready{WhenFull(q)}"
         + (q.Latest(EventKind.ConsumerLeft) is not { What: var left } latest ? ""
-            : $"; {EventText.Who(left.Sender)} stopped consuming {Ago(q, latest)}{EventText.WhyLeft(left.Cause)}")
+            : $"; {EventText.Who(q.Shown(latest).Sender)} stopped consuming {Ago(q, latest)}{EventText.WhyLeft(left.Cause)}")
         + (!q.WillExpire ? "" : "; unless it is used, the queue is deleted with its messages in "
             + Duration(Math.Max(0, q.Queue.UsedAtMs + q.Settings.ExpiresUnusedMs - q.NowMs)));
 
@@ -81,7 +81,7 @@ internal static class Sentences
         JournalEvent removal = q.RemovedBinding!;
         double rate = removal.What.Count * 1_000.0 / Math.Max(1_000, removal.What.DurationMs);
         return $"the queue got {(rate < 0.1 ? $"{rate * 3_600:N0} messages an hour" : PerSecond(rate))} until "
-            + $"{EventText.Unbound(removal.What)}, {Ago(q, removal)}; "
+            + $"{EventText.Unbound(q.Shown(removal))}, {Ago(q, removal)}; "
             + $"since then it has got {Messages(q.EnqueuedSince(removal))}";
     }
 
@@ -89,16 +89,16 @@ internal static class Sentences
     {
         JournalEvent loss = q.Latest(DropReason.Unconfirmed)!;
         return $"{Plural.Of(loss.What.Count, "message was", "messages were")} delivered without ack to "
-            + $"{EventText.Who(loss.What.Sender)}, which stopped consuming {Ago(q, loss)}{EventText.WhyLeft(loss.What.Cause)}; "
-            + "those that it had not processed yet are lost";
+            + $"{EventText.Who(q.Shown(loss).Sender)}, which stopped consuming {Ago(q, loss)}"
+            + $"{EventText.WhyLeft(loss.What.Cause)}; those that it had not processed yet are lost";
     }
 
     public static string Purged(Facts q) =>
-        $"{EventText.Of(q.Latest(EventKind.Purged)!.What, [])}, {Ago(q, q.Latest(EventKind.Purged)!)}";
+        $"{EventText.Of(q.Shown(q.Latest(EventKind.Purged)!), [])}, {Ago(q, q.Latest(EventKind.Purged)!)}";
 
     public static string Deleted(Facts q) =>
         $"the queue was deleted with {Messages(q.Deletion!.What.Count)} {Ago(q, q.Deletion)}"
-        + EventText.WhyDeleted(q.Deletion.What);
+        + EventText.WhyDeleted(q.Shown(q.Deletion));
 
     public static string BlockedGroup(Facts q)
     {
@@ -147,7 +147,7 @@ internal static class Sentences
         long lastMs = Math.Max(x.Exchange.Unroutable.LastMs, x.Exchange.Unheard.LastMs);
         return x.MissedBinding is { } removal
             ? $"{Dropped(x.Unroutable + x.Unheard, x.NowMs - lastMs)} because "
-                + $"{EventText.Unbound(removal.What)}, {Ago(x, removal)}"
+                + $"{EventText.Unbound(x.Shown(removal))}, {Ago(x, removal)}"
             : $"{Dropped(x.Unroutable, x.NowMs - lastMs)} because no binding matched";
     }
 

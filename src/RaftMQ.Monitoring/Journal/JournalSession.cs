@@ -51,7 +51,7 @@ public sealed class JournalSession
 
         _session.Connection.PayForResponse((long)newest.Length * BytesPerEvent);
         foreach (JournalEvent each in newest.Where(each =>
-            Caller.Role < UserRole.Monitor && !Caller.MayRead(subject, each.What.OwningUser, each.What.RoutingKey)))
+            !Caller.MaySeeClientsOf(subject, each.What.OwningUser, each.What.RoutingKey)))
         {
             each.What.Sender = default;
         }

@@ -7,6 +7,9 @@ internal sealed class MapGraph
     public const string Exchange = "exchange";
     public const string Warning = "warning";
 
+    /// <summary>Stands for all clients whose names the user may not see.</summary>
+    public const string HiddenService = "hidden clients";
+
     private const string Publisher = "publisher";
     private const string Consumer = "consumer";
 
@@ -33,11 +36,13 @@ internal sealed class MapGraph
         "binding", new(Exchange, $"{binding.Exchange}"), new(binding.ToExchange ? Exchange : Queue, $"{binding.Target}"),
         edge => edge with { Count = (edge.Count ?? 0) + 1, RoutingKey = edge.RoutingKey ?? $"{binding.RoutingKey}" });
 
-    public void Add(ConnectionDetails connection)
+    /// <param name="mayName">Whether the map may name the consumers of a queue.</param>
+    public void Add(ConnectionDetails connection, Func<string, bool> mayName)
     {
-        var service = new MapNode(Consumer, connection.ClientName is { Length: > 0 } name ? name : connection.User);
+        string name = connection.ClientName is { Length: > 0 } own ? own : connection.User;
         foreach (ConsumerDetails consumer in connection.Channels.SelectMany(channel => channel.Consumers))
         {
+            var service = new MapNode(Consumer, mayName(consumer.Queue) ? name : HiddenService);
             Add(service);
             Change(
                 "consume", new(Queue, consumer.Queue), KeyOf(service),

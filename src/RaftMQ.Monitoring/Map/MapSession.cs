@@ -40,12 +40,14 @@ public sealed class MapSession
         ClientList clients = await new ClientsSession(_session, _monitor).ListConsumerDetailsAsync(virtualHost);
         foreach (ConnectionDetails connection in clients.Connections)
         {
-            graph.Add(connection);
+            graph.Add(
+                connection, queue => _session.Caller.MaySeeClientsOf(QueueName.Of(queue) with { VirtualHost = virtualHost }));
         }
 
         foreach (PublisherRate publisher in _monitor.PublishersOf(virtualHost))
         {
-            graph.Add(publisher);
+            bool mayName = _session.Caller.MaySeeClientsOf(publisher.Target);
+            graph.Add(mayName ? publisher : publisher with { Service = MapGraph.HiddenService });
         }
 
         MapResponse map = graph.ToResponse(limit, clients.Unreachable);
