@@ -113,6 +113,34 @@ public sealed class MapTests(Chromium chromium, SharedCluster shared)
             () => "the map does not show the traffic");
     }
 
+    [BrowserTheory]
+    [InlineData(12, "1 1 1 1 1 1 1 1 1 1 1 1")]
+    [InlineData(13, "1 1 11")]
+    public async Task More_than_twelve_warnings_are_folded_by_their_state_and_apart_from_healthy_queues(int count, string sizes)
+    {
+        ConsoleCluster cluster = await shared.GetAsync();
+        await using Tab tab = await chromium.OpenConsoleAsync(cluster.Url(1), "limits");
+
+        // Two queues are full, and the other faulty queues have parked messages. All names are similar.
+        string folded = await tab.Page.EvaluateAsync<string>(
+            """
+            async count => {
+                const main = document.querySelector('script[type=module][src]').src;
+                const { fold, graphOf, isFault } = await import(new URL('map/graph.js', main));
+                const nodes = Array.from({ length: count + 30 }, (_, i) => ({
+                    kind: 'queue',
+                    name: `jobs-${i}`,
+                    ...(i < count && { severity: 'warning', state: i < 2 ? 'full' : 'parked' }),
+                }));
+                return fold(graphOf({ nodes, edges: [] }), 1).boxes.filter(box => box.members.some(isFault))
+                    .map(box => box.members.length).sort().join(' ');
+            }
+            """,
+            count);
+
+        folded.ShouldBe(sizes);
+    }
+
     private static async Task AddTenantsAsync(ConsoleCluster cluster)
     {
         await cluster.SendAsync("PUT /v1/vhosts/tenants");
