@@ -80,6 +80,25 @@ public sealed class TraceTests(Chromium chromium, SharedCluster shared)
             : route.FulfillAsync(new() { Body = """{"matches": [], "searched": 600, "total": 1000}""" });
     }
 
+    [BrowserTheory]
+    [InlineData("unconfirmed", "may be lost")]
+    [InlineData("expired", "lost")]
+    public async Task Only_a_certain_loss_is_called_lost(string cause, string badge)
+    {
+        ConsoleCluster cluster = await shared.GetAsync();
+        await using Tab tab = await chromium.OpenConsoleAsync(cluster.Url(1), "limits");
+        string body = $$"""
+            {"messages": [{"id": "7-0", "copies": [], "hidden": 0, "omitted": 0, "events": [
+                {"timeMs": 2000, "kind": "dropped", "text": "gone", "isLoss": true, "queue": "jobs", "cause": "{{cause}}"}]}],
+             "coverage": {"node": 1, "sinceMs": 1000, "untilMs": 9000, "gaps": []}, "more": false}
+            """;
+        await tab.Page.RouteAsync("**/v1/trace?*", route => route.FulfillAsync(new() { Body = body }));
+
+        await SearchAsync(tab, "7-0");
+
+        await Expect(tab.Page.Locator(".badge", new() { HasText = "lost" })).ToHaveTextAsync([badge, badge]);
+    }
+
     [BrowserFact]
     public async Task A_gap_of_the_journal_is_shown_with_its_cause()
     {

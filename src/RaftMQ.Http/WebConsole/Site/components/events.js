@@ -56,7 +56,8 @@ export const Timeline = ({ events, isTrace }) => html`
                 <div>
                     ${isTrace && html`<span class="place"><${PlaceLink} ...${event} /></span>`}
                     <p>
-                        ${event.isLoss && html`<span class="badge">lost</span> `}<${Sentence} ...${event} />
+                        ${event.isLoss && html`<span class="badge">${mayBeLost(event) ? 'may be lost' : 'lost'}</span> `}
+                        <${Sentence} ...${event} />
                     </p>
                     ${isTrace && index > 0 && html`<span class="hint">+${duration(event.timeMs - events[0].timeMs)}</span>`}
                 </div>
@@ -106,3 +107,9 @@ export function History({ resource }) {
         <//>`
     );
 }
+
+/**
+ * A consumer without acks may have processed the message before its connection broke.
+ * @param {Api.EventResponse} event
+ */
+export const mayBeLost = ({ isLoss, cause }) => isLoss && cause === 'unconfirmed';

@@ -1,6 +1,6 @@
 // What happened to a message: its trace from the journal, and a search in the messages that still wait.
 import { CommandLine } from '../components/command-line.js';
-import { Coverage, PlaceLink, Timeline } from '../components/events.js';
+import { Coverage, mayBeLost, PlaceLink, Timeline } from '../components/events.js';
 import { OtherVirtualHosts } from '../components/other-vhosts.js';
 import { Badge, Card, Empty, Facts, Failure, Heading, Loaded, TraceLink } from '../components/parts.js';
 import { Table } from '../components/table.js';
@@ -60,9 +60,10 @@ const addressOf = ({ queue, exchange, state }, search) =>
 
 /** @param {Api.MessageTrace} message */
 function Trace({ id, messageId, correlationId, group, traceId, events, copies, hidden, omitted }) {
-    const losses = events.filter(event => event.isLoss).length;
+    const losses = events.filter(event => event.isLoss && !mayBeLost(event)).length;
     const outcome = html`
         ${losses > 0 && html`<${Badge} tone="critical">${losses === 1 ? 'lost' : `lost ${losses} times`}<//>`}
+        ${events.some(mayBeLost) && html`<${Badge} tone="warning">may be lost<//>`}
         ${copies.map(
             copy => html`
             <a class="badge ${copy.state === 'parked' ? 'warning' : 'accent'}" href=${addressOf(copy, id)}>
