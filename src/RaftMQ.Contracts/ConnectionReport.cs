@@ -21,10 +21,12 @@ namespace RaftMQ.Contracts;
 /// <param name="Queues">The first 10 queues that the client consumes from.</param>
 /// <param name="Person">Who has logged in, if a group of the OpenID Connect provider has chosen the user.</param>
 /// <param name="Address">The address and the port of the client.</param>
+/// <param name="Uncommitted">The messages that the client has published in open transactions. No queue has them yet.</param>
 public sealed record ConnectionReport(
     string Id, string Session, uint Node, string Name, string? ClientName, string? Product, string User, string Vhost, bool Tls,
     long ConnectedMs, int ChannelCount, int[] Channels, int Consumers, int Held, bool WithoutConfirms = false,
-    double PublishRate = 0, double DeliveryRate = 0, string[]? Queues = null, string? Person = null, string? Address = null);
+    double PublishRate = 0, double DeliveryRate = 0, string[]? Queues = null, string? Person = null, string? Address = null,
+    int Uncommitted = 0);
 
 /// <summary>One page of the AMQP connections of all nodes.</summary>
 /// <param name="Connections">The connections. Unless the request names a field, they are ordered by node and name.</param>

@@ -93,6 +93,8 @@ internal sealed class AmqpChannel : IDisposable
         _consumers.Subscribed().Length, [])
     {
         HasPublished = _publishes.HasPublished,
+        UncommittedPublishes = _transaction.UncommittedPublishes,
+        UncommittedSettlements = _transaction.UncommittedSettlements,
     };
 
     /// <inheritdoc cref="IListedClient.ConsumersOf"/>

@@ -24,6 +24,10 @@ internal sealed class ChannelTransaction(AmqpChannel channel) : IDisposable
     /// <summary>Whether the client has sent <c>tx.select</c>.</summary>
     public bool IsOn => _memory is not null;
 
+    public int UncommittedPublishes => _publishes.Count;
+
+    public int UncommittedSettlements => _settled.Count;
+
     /// <summary>Checks a published message. Its body is not read.</summary>
     public ValueTask CheckAsync(in NewMessage message) => _publishes.Count < MessageSession.MaxTransactionMessages
         ? channel.Session.Messages.CheckTransactionMessageAsync(message, earlierBytes: _bytes)

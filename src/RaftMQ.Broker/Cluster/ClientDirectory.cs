@@ -104,6 +104,12 @@ public sealed record ChannelDetails(
     List<ConsumerDetails> Consumers)
 {
     public bool HasPublished { get; init; }
+
+    /// <summary>The messages that the open transaction has published. No queue has them before the commit.</summary>
+    public int UncommittedPublishes { get; init; }
+
+    /// <summary>The messages that the open transaction has acked or rejected.</summary>
+    public int UncommittedSettlements { get; init; }
 }
 
 /// <param name="Id">The id of the consumer within the run of its node.</param>

@@ -39,6 +39,7 @@ declare namespace Management {
     type PolicyKind = 'policies' | 'operator-policies';
     type Policy = { name: string; pattern: string; 'apply-to': string; priority: number; definition: Record<string, unknown> };
     type Channel = Record<'number' | 'consumer_count' | 'messages_unacknowledged' | 'prefetch_count', number>
+        & Record<'messages_uncommitted' | 'acks_uncommitted', number>
         & Record<'confirm' | 'transactional', boolean>;
     type ImportNote = { kind: string; name: string; vhost?: string; text: string };
     type ImportReport = { counts: Record<string, number>; skipped: ImportNote[]; warnings: ImportNote[]; omitted: number };

@@ -126,12 +126,14 @@ public sealed record ConnectionDetails(
 
     public string? Product { get; init; }
 
-    /// <summary>The first 100 channels. Only for <see cref="ClientDepth.Summaries"/>, like the two counts.</summary>
+    /// <summary>The first 100 channels. Only for <see cref="ClientDepth.Summaries"/>, like the three counts.</summary>
     public int[] FirstChannels { get; init; } = [];
 
     public int Consumers { get; init; }
 
     public int Unsettled { get; init; }
+
+    public int Uncommitted { get; init; }
 
     public bool WithoutConfirms { get; init; }
 
@@ -145,7 +147,7 @@ public sealed record ConnectionDetails(
     public ConnectionReport ToReport() => new(
         RemoteClients.IdOf(Node, Session, ConnectedMs), $"{Node}-{Session}", Node, Name, ClientName, Product, User, VirtualHost,
         IsEncrypted, ConnectedMs, ChannelCount, FirstChannels, Consumers, Unsettled, WithoutConfirms, PublishRate, DeliveryRate,
-        Queues, Person, PeerHost.Contains(':') ? $"[{PeerHost}]:{PeerPort}" : $"{PeerHost}:{PeerPort}");
+        Queues, Person, PeerHost.Contains(':') ? $"[{PeerHost}]:{PeerPort}" : $"{PeerHost}:{PeerPort}", Uncommitted);
 }
 
 /// <summary>The numbers of AMQP connections and channels, on one node or on several.</summary>

@@ -98,6 +98,7 @@ internal sealed class NodeClients(IQueueService queues, ClientDirectory clients,
             FirstChannels = [.. channels.Take(MaxFirstChannels).Select(channel => channel.Number)],
             Consumers = channels.Sum(channel => channel.ConsumerCount),
             Unsettled = channels.Sum(channel => channel.Unsettled),
+            Uncommitted = channels.Sum(channel => channel.UncommittedPublishes),
             Queues = [.. channels.SelectMany(channel => client.ConsumersOf(channel.Number, 0))
                 .Select(consumer => consumer.Queue).Distinct().Take(MaxQueues)],
         };

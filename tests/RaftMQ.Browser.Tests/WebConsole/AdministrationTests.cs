@@ -1,8 +1,9 @@
 using System.Text;
+using RabbitMQ.Client;
 
 namespace RaftMQ.Browser.Tests.WebConsole;
 
-/// <summary>Virtual hosts, policies, definitions and tokens.</summary>
+/// <summary>Virtual hosts, policies, connections, definitions and tokens.</summary>
 [Collection(nameof(SharedCluster))]
 public sealed class AdministrationTests(Chromium chromium, SharedCluster shared)
 {
@@ -63,6 +64,28 @@ public sealed class AdministrationTests(Chromium chromium, SharedCluster shared)
         }
 
         await Expect(tab.Page.Locator("tbody tr")).ToHaveCountAsync(0);
+    }
+
+    [BrowserFact]
+    public async Task A_connection_shows_the_messages_of_its_open_transaction_until_the_commit()
+    {
+        ConsoleCluster cluster = await shared.GetAsync();
+        await cluster.SendAsync("PUT /v1/queues/hesitant");
+        await using IConnection client = await cluster.ConnectAsync("hesitant-1");
+        IChannel channel = await client.CreateChannelAsync();
+        await channel.TxSelectAsync();
+        await channel.BasicPublishAsync("", "hesitant", new byte[1]);
+        await channel.BasicPublishAsync("", "hesitant", new byte[1]);
+        await using Tab tab = await chromium.OpenConsoleAsync(cluster.Url(1), "connections");
+
+        await Expect(tab.Row("hesitant-1")).ToContainTextAsync("2 uncommitted");
+        await tab.Link("hesitant-1").ClickAsync();
+        ILocator uncommitted = tab.Card("Channels").Locator("td[data-title=Uncommitted]");
+        await Expect(uncommitted).ToHaveTextAsync("2");
+        await channel.TxCommitAsync();
+
+        await Expect(uncommitted).ToHaveTextAsync("0");
+        await cluster.SendAsync("DELETE /v1/queues/hesitant");
     }
 
     [BrowserFact]

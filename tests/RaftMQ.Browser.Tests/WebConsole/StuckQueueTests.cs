@@ -28,7 +28,7 @@ public sealed class StuckQueueTests(Chromium chromium, SharedCluster shared)
         await tab.Link("hung").ClickAsync();
         await Expect(tab.Card("Diagnosis")).ToContainTextAsync("sleeper at 127.0.0.1:");
         await tab.Link("Open the connection").ClickAsync();
-        await Expect(tab.Card("Channels").Locator("td")).ToHaveTextAsync(["plain", "1", "2", "2"]);
+        await Expect(tab.Card("Channels").Locator("td")).ToHaveTextAsync(["plain", "1", "2", "0", "0", "2"]);
         await tab.ShouldLookRightAsync("connection");
         await tab.ActAsync("Close sleeper", "Closed");
 

@@ -63,6 +63,8 @@ internal static class ClientJson
         ["prefetch_count"] = listed.Channel.Prefetch,
         ["global_prefetch_count"] = listed.Channel.SharedPrefetch,
         ["messages_unacknowledged"] = listed.Channel.Unsettled,
+        ["messages_uncommitted"] = listed.Channel.UncommittedPublishes,
+        ["acks_uncommitted"] = listed.Channel.UncommittedSettlements,
         ["consumer_count"] = listed.Channel.ConsumerCount,
         ["connection_details"] = new JsonObject
         {

@@ -43,6 +43,7 @@ const COLUMNS = [
         cell: each => html`
             <a href=${link('connections', each.id)}>${nameOf(each)}</a> ${each.tls && html`<${Badge} tone="good">TLS<//>`}
             ${each.withoutConfirms && html`<${Badge} tone="warning">without confirms<//>`}
+            ${each.uncommitted > 0 && html`<${Badge} tone="accent">${number(each.uncommitted)} uncommitted<//>`}
             <p class="hint">${each.address} to node ${each.node}</p>
             <p class="hint">${count(each.channelCount, 'channel')}, since ${time(each.connectedMs)}</p>`,
     },
@@ -153,6 +154,8 @@ const CHANNEL_COLUMNS = [
     { title: 'Mode', cell: ({ confirm, transactional }) => (confirm ? 'confirms' : transactional ? 'transactions' : 'plain') },
     { title: 'Consumers', isNumber: true, cell: channel => html`<${Count} value=${channel.consumer_count} />` },
     { title: 'Unacked', isNumber: true, cell: channel => html`<${Count} value=${channel.messages_unacknowledged} />` },
+    { title: 'Uncommitted', isNumber: true, cell: channel => html`<${Count} value=${channel.messages_uncommitted} />` },
+    { title: 'Uncommitted acks', isNumber: true, cell: channel => html`<${Count} value=${channel.acks_uncommitted} />` },
     { title: 'Prefetch', isNumber: true, cell: ({ prefetch_count: prefetch }) => (prefetch ? number(prefetch) : 'unlimited') },
 ];
 
