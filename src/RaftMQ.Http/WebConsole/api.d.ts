@@ -46,6 +46,8 @@ declare namespace Management {
     type ImportOptions = { report?: boolean; 'dry-run'?: boolean; 'skip-unsupported'?: boolean };
     type Page<Item> = { items: Item[]; page_count: number };
     type PageOptions = { page?: number; page_size?: number; name?: string };
+    type Subject = { name: string; type: string; policy?: string; operator_policy?: string };
+    type SubjectOptions = { vhost: string; use_regex: boolean; columns: string } & PageOptions;
     type Problem = { reason?: string };
 
     type Route<Parameters, Result = unknown, Body = {}> = { parameters: Parameters; body: Body; result: Result };
@@ -53,6 +55,7 @@ declare namespace Management {
         & Record<`GET /api/${PolicyKind}/{vhost}`, Route<{ vhost: string } & PageOptions, Page<Policy>>>
         & Record<`PUT /api/${PolicyKind}/{vhost}/{name}`, Route<{ vhost: string; name: string }, unknown, Omit<Policy, 'name'>>>
         & Record<`DELETE /api/${PolicyKind}/{vhost}/{name}`, Route<{ vhost: string; name: string }>>
+        & Record<`GET /api/${'queues' | 'exchanges'}/{vhost}`, Route<SubjectOptions, Page<Subject>>>
         & {
             'GET /api/connections/{name}/channels': Route<{ name: string }, Channel[]>;
             'GET /api/definitions': Route<{}>;

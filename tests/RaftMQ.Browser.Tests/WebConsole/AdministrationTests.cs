@@ -67,6 +67,24 @@ public sealed class AdministrationTests(Chromium chromium, SharedCluster shared)
     }
 
     [BrowserFact]
+    public async Task A_policy_names_the_policy_that_displaces_it()
+    {
+        ConsoleCluster cluster = await shared.GetAsync();
+        await cluster.SendAsync("PUT /v1/vhosts/rivals");
+        await cluster.SendAsync("PUT /v1/queues/jobs.a?vhost=rivals");
+        await cluster.SendAsync("PUT /v1/queues/jobs.b?vhost=rivals");
+        var settings = new { maxBytes = 900 };
+        await cluster.SendAsync("PUT /v1/policies/low?vhost=rivals", new { pattern = "^jobs", settings });
+        await cluster.SendAsync("PUT /v1/policies/high?vhost=rivals", new { pattern = "a$", priority = 5, settings });
+
+        await using Tab tab = await chromium.OpenConsoleAsync(cluster.Url(1), "policies?vhost=rivals");
+
+        await Expect(tab.Row("^jobs")).ToContainTextAsync("by high, for 1 of 2 matching names");
+        await Expect(tab.Page.Locator("tbody .badge")).ToHaveTextAsync(["displaced"]);
+        await cluster.SendAsync("DELETE /v1/vhosts/rivals");
+    }
+
+    [BrowserFact]
     public async Task A_connection_shows_the_messages_of_its_open_transaction_until_the_commit()
     {
         ConsoleCluster cluster = await shared.GetAsync();

@@ -1,18 +1,25 @@
 import { deletePolicy, linesOf, setPolicy } from '../actions/policies.js';
 import { ActionButton } from '../components/action.js';
-import { Card, Heading, Loaded } from '../components/parts.js';
+import { Badge, Card, Heading, Loaded } from '../components/parts.js';
 import { PAGE_SIZE, Search, Table, useListParameters } from '../components/table.js';
 import { api } from '../lib/api.js';
+import { count } from '../lib/format.js';
 import { html } from '../lib/preact.js';
 import { useResource } from '../lib/resource.js';
 import { route } from '../lib/route.js';
+
+/** Each policy needs its own requests, so they are rare and small. */
+const MATCHES_REFRESH_MS = 30_000;
+const MAX_MATCHES = 100;
+
+/** @type {Record<string, string>} */
+const QUEUE_TYPES = { classic_queues: 'classic', quorum_queues: 'quorum', streams: 'stream' };
 
 /** @param {Management.Policy} policy */
 const nameOf = ({ name }) => name;
 
 /** @type {Column<Management.Policy>[]} */
 const COLUMNS = [
-    { title: 'Name', cell: nameOf },
     { title: 'Pattern', cell: each => html`<code>${each.pattern}</code> <span class="faint">${each['apply-to']}</span>` },
     { title: 'Priority', isNumber: true, cell: ({ priority }) => priority },
     { title: 'Settings', cell: each => linesOf(each.definition).map(line => html`<p><code>${line}</code></p>`) },
@@ -34,13 +41,41 @@ function Policies({ title, hint, add, kind }) {
     const buttons = (/** @type {Management.Policy} */ each) => html`
         <${ActionButton} kind="quiet" of=${each.name} action=${() => setPolicy(kind, each)}>Change<//>
         <${ActionButton} kind="quiet risky" of=${each.name} action=${() => deletePolicy(kind, each.name)}>Delete<//>`;
+    const name = (/** @type {Management.Policy} */ each) => html`${each.name} <${Displaced} policy=${each} kind=${kind} />`;
+    const columns = [{ title: 'Name', cell: name }, ...COLUMNS];
     return html`
         <${Card} title=${title} hint=${hint + more}
             buttons=${html`<${ActionButton} action=${() => setPolicy(kind)}>${add}<//>`}>
             <${Loaded} resource=${resource}>
                 ${({ items }) => html`
-                    <${Table} rows=${items} rowKey=${nameOf} columns=${COLUMNS} buttons=${buttons}
+                    <${Table} rows=${items} rowKey=${nameOf} columns=${columns} buttons=${buttons}
                         empty=${search ? `No policy has "${search}" in its name.` : 'There are no policies yet.'} />`}
             <//>
         <//>`;
+}
+
+/**
+ * Marks a policy that matches queues or exchanges to which another policy applies.
+ * @param {{policy: Management.Policy, kind: Management.PolicyKind}} props
+ */
+function Displaced({ policy, kind }) {
+    const scope = policy['apply-to'];
+    const field = kind === 'policies' ? 'policy' : 'operator_policy';
+    const filter = { name: policy.pattern, use_regex: true, columns: `type,${field}` };
+    const query = { vhost: route.value.vhost, page: 1, page_size: MAX_MATCHES, ...filter };
+    const options = { refreshMs: MATCHES_REFRESH_MS };
+    const hasExchanges = kind === 'policies' && (scope === 'all' || scope === 'exchanges');
+    const queues = useResource(scope === 'exchanges' ? null : api('GET /api/queues/{vhost}', query), options).data;
+    const exchanges = useResource(hasExchanges ? api('GET /api/exchanges/{vhost}', query) : null, options).data;
+    const ofScope = queues?.items.filter(({ type }) => type === (QUEUE_TYPES[scope] ?? type));
+    const winners = [...(ofScope ?? []), ...(exchanges?.items ?? [])].map(each => each[field]).filter(Boolean);
+    const others = winners.filter(winner => winner !== policy.name);
+    const isSample = queues?.page_count > 1 || exchanges?.page_count > 1;
+    const matches = `${isSample ? 'the first ' : ''}${count(winners.length, 'matching name')}`;
+    return (
+        others.length > 0
+        && html`
+        <${Badge} tone=${others.length === winners.length ? 'warning' : 'accent'}>displaced<//>
+        <p class="hint">by ${[...new Set(others)].join(', ')}, for ${others.length} of ${matches}</p>`
+    );
 }
