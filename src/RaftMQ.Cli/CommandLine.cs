@@ -19,6 +19,7 @@ internal static class CommandLine
         root.Options.OfType<VersionOption>().Single().Action = new PrintVersion();
         root.Options.OfType<HelpOption>().Single().Action = new PrintHelp();
         root.Add(DevCommand.Build());
+        root.Add(TestCommand.Build());
         root.Add(ServeCommand.Build());
         root.Add(SecureCommand.Build());
         root.Add(InstallCommand.Build());
@@ -243,13 +244,13 @@ internal static class CommandLine
     }
 
     /// <summary>
-    /// Returns the name of an option or argument whose value is empty, or null. Empty values are never allowed.
+    /// Returns the name of an option or argument whose value is empty, or null. Only the command of a test may have empty words.
     /// </summary>
     private static string? Empty(ParseResult parsed) =>
         parsed.CommandResult.Children.FirstOrDefault(given => given.Tokens.Any(token => token.Value.Length == 0)) switch
         {
             OptionResult option => option.Option.Name,
-            ArgumentResult argument => argument.Argument.Name,
+            ArgumentResult argument when parsed.CommandResult.Command.Name != TestCommand.Name => argument.Argument.Name,
             _ => null,
         };
 

@@ -28,6 +28,7 @@ global using RaftMQ.Cli.Queues;
 global using RaftMQ.Cli.Secure;
 global using RaftMQ.Cli.Serve;
 global using RaftMQ.Cli.Terminal;
+global using RaftMQ.Cli.Testing;
 global using RaftMQ.Cli.Users;
 global using RaftMQ.Cli.Watching;
 global using RaftMQ.Client;

@@ -1,4 +1,9 @@
-OwnerOnly.Apply();
+// The test broker writes no file, and its command must keep the umask of the user.
+if (args is not [TestCommand.Name, ..])
+{
+    OwnerOnly.Apply();
+}
+
 SupervisedProcess.IgnoreTerminalIfSupervised(args);
 
 // Report the exception and exit. The runtime's own handler would block forever if nobody reads standard error.

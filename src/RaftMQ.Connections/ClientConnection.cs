@@ -65,10 +65,13 @@ public abstract class ClientConnection : IConnectedClient, IMeteredClient, IDisp
 
     public bool IsEvicted => Memory.Level == MemoryLevel.Evicted;
 
+    /// <summary>True between <see cref="BeginWaitingForNode"/> and <see cref="EndWaitingForNode"/>.</summary>
+    public bool WaitsForNode => Volatile.Read(ref _waitsForNode) > 0;
+
     /// <summary>
     /// Whether the next step is the client's. Behind a full outbox, the node reads nothing, so the client must read first.
     /// </summary>
-    public bool IsClientsTurn => Outbox.HasSpace ? Volatile.Read(ref _waitsForNode) == 0 : Outbox.IsBlocked;
+    public bool IsClientsTurn => Outbox.HasSpace ? !WaitsForNode : Outbox.IsBlocked;
 
     /// <summary>A consumer that works on its messages, or a publisher that waits for a confirm, owes the node no bytes.</summary>
     bool IMeteredClient.WaitsForClient => IsClientsTurn && (Outbox.IsBlocked || Memory.BytesOf(MemoryUse.Incoming) > 0);

@@ -1,4 +1,7 @@
 using RaftMQ.Client;
+using RaftMQ.Embedded.Idle;
+using RaftMQ.Node;
+using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Embedded;
 
@@ -8,7 +11,7 @@ namespace RaftMQ.Embedded;
 /// </summary>
 public sealed class EmbeddedBroker : IAsyncDisposable
 {
-    private const int MaxNodes = 7;
+    internal const int MaxNodes = 7;
 
     /// <summary>How many deadlines <see cref="AdvanceTimeAsync"/> visits one by one. A visit takes about 20 ms.</summary>
     private const int ExactSteps = 200;
@@ -16,25 +19,26 @@ public sealed class EmbeddedBroker : IAsyncDisposable
     /// <summary>Only a fault makes a start or an election take this long.</summary>
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(60);
 
-    private static readonly TimeSpan LongestAdvance = TimeSpan.FromDays(3_660);
+    internal static readonly TimeSpan LongestAdvance = TimeSpan.FromDays(3_660);
 
-    /// <summary>How long an advance waits at a deadline for the consumers to settle their new messages.</summary>
-    private static readonly TimeSpan ConsumerTimeout = TimeSpan.FromSeconds(5);
-
-    /// <summary>Consumers count as done when they have received nothing for this long.</summary>
-    private static readonly TimeSpan ConsumerIdleTime = TimeSpan.FromMilliseconds(100);
-
-    private readonly SemaphoreSlim _advancing = new(1);
+    /// <summary>Waits, advances and resets take turns.</summary>
+    private readonly SemaphoreSlim _turn = new(1);
+    private readonly Lock _gate = new();
     private readonly LoadBalancer? _amqp;
     private readonly LoadBalancer? _http;
+
+    /// <summary>The incidents that no node knows any more, because of a kill or a reset.</summary>
+    private Incidents _pastIncidents = Incidents.None;
 
     private EmbeddedBroker(EmbeddedBrokerOptions options)
     {
         Options = options;
+        Idle = new IdleWait(this);
         Nodes = [.. Enumerable.Range(1, options.Nodes).Select(id => new EmbeddedNode(this, id))];
         if (Nodes.Count > 1)
         {
-            (_amqp, _http) = (new LoadBalancer(() => Preferred.AmqpUri.Port), new LoadBalancer(() => Preferred.HttpUri.Port));
+            _amqp = new LoadBalancer(() => Preferred.AmqpUri.Port, BalancedInputs);
+            _http = new LoadBalancer(() => Preferred.HttpUri.Port, BalancedInputs);
         }
 
         Client = new RaftMQClient(new RaftMQClientOptions { Nodes = [.. Nodes.Select(node => node.HttpUri)] });
@@ -65,7 +69,12 @@ public sealed class EmbeddedBroker : IAsyncDisposable
 
     internal bool IsDisposed { get; private set; }
 
-    private IEnumerable<EmbeddedNode> Reachable => Nodes.Where(node => node is { IsRunning: true, IsCutOff: false });
+    internal IdleWait Idle { get; }
+
+    /// <summary>The connections of clients to the load balancers.</summary>
+    internal WatchedInputs BalancedInputs { get; } = new();
+
+    internal IEnumerable<EmbeddedNode> Reachable => Nodes.Where(node => node is { IsRunning: true, IsCutOff: false });
 
     private bool HasMajority => Reachable.Count() > Nodes.Count / 2;
 
@@ -80,12 +89,7 @@ public sealed class EmbeddedBroker : IAsyncDisposable
         var broker = new EmbeddedBroker(Validated(options ?? new EmbeddedBrokerOptions()));
         try
         {
-            foreach (EmbeddedNode node in broker.Nodes)
-            {
-                node.Start();
-            }
-
-            await broker.UntilStableAsync(cancellation).ConfigureAwait(false);
+            await broker.RepairAsync(cancellation).ConfigureAwait(false);
             return broker;
         }
         catch
@@ -96,48 +100,62 @@ public sealed class EmbeddedBroker : IAsyncDisposable
     }
 
     /// <summary>
-    /// Lets time pass for everything that messages and queues wait for: delays, retries, times to live, visibility timeouts and
-    /// <c>x-expires</c>. Afterwards, everything that became due has happened in the broker. Consumers get the last messages a
-    /// moment later. Heartbeats, elections and the timeouts of connections and channels are not affected.
+    /// Waits until the broker has executed everything that has reached its sockets, and until consumers have acked or rejected
+    /// all their deliveries. Afterwards, a test can assert the effects of a connected consumer.
     /// </summary>
     /// <remarks>
-    /// Time stops at each deadline, because the next wait of a message counts from there. Consumers get up to five seconds of
-    /// real time at a stop to settle their new messages. After 200 stops, the remaining time passes in at most 200 equal steps.
+    /// The broker cannot know about a consumer that is not connected yet, or about a handler that goes on after its ack.
     /// </remarks>
-    /// <param name="duration">From zero to ten years.</param>
+    /// <exception cref="TimeoutException">The broker is not idle after ten seconds. The message names the client.</exception>
     /// <exception cref="InvalidOperationException">Most nodes are killed or cut off.</exception>
-    public async Task AdvanceTimeAsync(TimeSpan duration, CancellationToken cancellation = default)
+    public Task WaitUntilIdleAsync(CancellationToken cancellation = default) =>
+        InTurnAsync(() => Idle.WaitAsync(forConsumers: true, cancellation), cancellation);
+
+    /// <summary>
+    /// Lets time pass for everything that messages and queues wait for: delays, retries, times to live, visibility timeouts and
+    /// <c>x-expires</c>. Heartbeats, elections and the timeouts of connections and channels are not affected.
+    /// </summary>
+    /// <remarks>
+    /// The method waits as <see cref="WaitUntilIdleAsync"/> does: first, at each deadline, and at the end. So one call can cover
+    /// several retries. After 200 deadlines, the remaining time passes in at most 200 equal steps.
+    /// </remarks>
+    /// <param name="duration">From zero to ten years. The real time of the call comes on top.</param>
+    /// <param name="waitForConsumers">
+    /// False for a test that leaves a message unacked on purpose, for example so that its lease ends. The method then waits only
+    /// for what has reached the sockets.
+    /// </param>
+    /// <inheritdoc cref="WaitUntilIdleAsync" path="/exception"/>
+    public async Task AdvanceTimeAsync(TimeSpan duration, bool waitForConsumers = true, CancellationToken cancellation = default)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(duration, TimeSpan.Zero);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(duration, LongestAdvance);
-        await _advancing.WaitAsync(cancellation).ConfigureAwait(false);
-        try
-        {
-            Checkpoint now = await SkipToAsync((FindLeader()?.Status?.LogTimeMs ?? 0) + 1, cancellation).ConfigureAwait(false);
-            Clock.Advance(duration);
-
-            // A message expires one millisecond after its deadline.
-            long endMs = now.TimeMs + (long)duration.TotalMilliseconds + 1;
-            long shortestStepMs = 1;
-            bool doConsumersKeepUp = true;
-            for (int step = 1; now.TimeMs < endMs; step++)
-            {
-                Checkpoint before = now;
-                long nextMs = Math.Min(endMs, Math.Max(now.DueMs, now.TimeMs + shortestStepMs));
-                now = await SkipToAsync(nextMs, cancellation).ConfigureAwait(false);
-                if (doConsumersKeepUp && now.TimeMs < endMs)
-                {
-                    (now, doConsumersKeepUp) = await AwaitConsumersAsync(before, now, cancellation).ConfigureAwait(false);
-                }
-
-                shortestStepMs = step == ExactSteps ? 1 + ((endMs - now.TimeMs) / ExactSteps) : shortestStepMs;
-            }
-        }
-        finally
-        {
-            _advancing.Release();
-        }
+        await InTurnAsync(() => AdvanceAsync((long)duration.TotalMilliseconds, waitForConsumers, cancellation), cancellation)
+            .ConfigureAwait(false);
     }
+
+    /// <summary>
+    /// Makes the broker like a new one with the same addresses. All data is deleted, all nodes run, the clock is the real one, and
+    /// the definitions are imported again. Clients lose their connections.
+    /// </summary>
+    /// <exception cref="InvalidOperationException">The broker has a data folder, or a node cannot start.</exception>
+    public Task ResetAsync(CancellationToken cancellation = default) => InTurnAsync(
+        async () =>
+        {
+            ObjectDisposedException.ThrowIf(IsDisposed, this);
+            if (Options.DataFolder is not null)
+            {
+                throw new InvalidOperationException("a reset would delete the data folder; start the broker without DataFolder");
+            }
+
+            // Only a leader can read the drops.
+            await (HasMajority ? Task.CompletedTask : RepairAsync(cancellation)).ConfigureAwait(false);
+            Remember(await Leader.ReadDropsAsync().ConfigureAwait(false));
+            await Task.WhenAll(Nodes.Select(node => node.WipeAsync())).ConfigureAwait(false);
+            Clock.Reset();
+            Idle.Reset();
+            await RepairAsync(cancellation).ConfigureAwait(false);
+        },
+        cancellation);
 
     /// <summary>Ends all nodes, and closes their ports and connections. Only a data folder stays.</summary>
     public async ValueTask DisposeAsync()
@@ -159,6 +177,57 @@ public sealed class EmbeddedBroker : IAsyncDisposable
             : FindLeader() is { } leader
                 && (await Task.WhenAll(Reachable.Select(node => node.ServesAsync(leader))).ConfigureAwait(false)).All(yes => yes),
         "the nodes have not become ready", cancellation);
+
+    internal EmbeddedNode? FindLeader() => !HasMajority ? null : Reachable.Select(node => (Node: node, node.Status))
+        .Where(each => each.Status is { Role: Role.Leader, IsCaughtUp: true })
+        .OrderByDescending(each => each.Status!.Term.Value).Select(each => each.Node).FirstOrDefault();
+
+    /// <summary>Starts and connects all nodes, and waits until they serve.</summary>
+    internal Task RepairAsync(CancellationToken cancellation)
+    {
+        foreach (EmbeddedNode node in Nodes)
+        {
+            node.Repair();
+        }
+
+        return UntilStableAsync(cancellation);
+    }
+
+    /// <summary>All incidents since the start, also those before a reset.</summary>
+    /// <exception cref="InvalidOperationException">No node leads.</exception>
+    internal async Task<Incidents> ReadIncidentsAsync()
+    {
+        Incidents drops = await Leader.ReadDropsAsync().ConfigureAwait(false);
+        return Nodes.Aggregate(_pastIncidents, (all, node) => all.Plus(node.ClientErrors)).Plus(drops);
+    }
+
+    internal void Remember(Incidents incidents)
+    {
+        using Lock.Scope locked = _gate.EnterScope();
+        _pastIncidents = _pastIncidents.Plus(incidents);
+    }
+
+    /// <summary>Moves log time forward, and waits until nothing is due up to that time.</summary>
+    internal Task SkipToAsync(long timeMs, CancellationToken cancellation) => UntilAsync(
+        () =>
+        {
+            FindLeader()?.Host?.Node.SkipTime(timeMs);
+            return ReadAsync(
+                state => state.LastTimeMs >= timeMs && state.NextAdvanceMs > timeMs && state.NextHostWithoutHeaders(0) is null,
+                cancellation);
+        },
+        "time has not advanced", cancellation);
+
+    /// <summary>Reads the queues, linearizably. Waits during an election.</summary>
+    internal async ValueTask<T> ReadAsync<T>(Func<QueueEngine, T> read, CancellationToken cancellation)
+    {
+        ReadResult<T> result = default;
+        await UntilAsync(
+            async () => !HasMajority ? throw NoLeader() : FindLeader()?.Host?.Node is { } leader
+                && (result = await leader.ReadAsync(read, cancellation).ConfigureAwait(false)).Outcome == RequestOutcome.Replied,
+            "no node has become the leader", cancellation).ConfigureAwait(false);
+        return result.Value!;
+    }
 
     private static EmbeddedBrokerOptions Validated(EmbeddedBrokerOptions options)
     {
@@ -182,49 +251,36 @@ public sealed class EmbeddedBroker : IAsyncDisposable
         : new InvalidOperationException(
             $"no node leads; {Reachable.Count()} of {Nodes.Count} nodes run and are connected; a leader needs a majority");
 
-    private EmbeddedNode? FindLeader() => !HasMajority ? null : Reachable.Select(node => (Node: node, node.Status))
-        .Where(each => each.Status is { Role: Role.Leader, IsCaughtUp: true })
-        .OrderByDescending(each => each.Status!.Term.Value).Select(each => each.Node).FirstOrDefault();
-
-    /// <summary>Waits until consumers have settled what a step has given them. The next step could end a lease.</summary>
-    private async Task<(Checkpoint Now, bool AreDone)> AwaitConsumersAsync(
-        Checkpoint before, Checkpoint now, CancellationToken cancellation)
+    private async Task InTurnAsync(Func<Task> work, CancellationToken cancellation)
     {
-        long began = TimeProvider.System.GetTimestamp();
-        long? busyAt = null;
-        long delivered = before.Delivered;
-        while (TimeProvider.System.GetElapsedTime(began) < ConsumerTimeout)
+        await _turn.WaitAsync(cancellation).ConfigureAwait(false);
+        try
         {
-            // This entry follows the requests that the step has caused, so they are applied when the entry is.
-            now = await SkipToAsync(now.TimeMs + 1, cancellation).ConfigureAwait(false);
-            if (now.Held > before.Held || now.Delivered != delivered)
-            {
-                busyAt = TimeProvider.System.GetTimestamp();
-            }
-            else if (busyAt is not { } last || TimeProvider.System.GetElapsedTime(last) > ConsumerIdleTime)
-            {
-                return (now, true);
-            }
-
-            delivered = now.Delivered;
+            await work().ConfigureAwait(false);
         }
-
-        return (now, false);
+        finally
+        {
+            _turn.Release();
+        }
     }
 
-    /// <summary>Moves log time forward, and waits until nothing is due up to that time.</summary>
-    internal async Task<Checkpoint> SkipToAsync(long timeMs, CancellationToken cancellation)
+    /// <summary>Only the skipped time counts, so that three waits of ten minutes fit into an advance of thirty.</summary>
+    private async Task AdvanceAsync(long remainingMs, bool waitForConsumers, CancellationToken cancellation)
     {
-        Checkpoint? reached = null;
-        await UntilAsync(
-            async () => !HasMajority ? throw NoLeader() : FindLeader() is { } leader
-                && (reached = await leader.SkipTimeAsync(timeMs, CheckpointOf, cancellation).ConfigureAwait(false)) is not null,
-            "time has not advanced", cancellation).ConfigureAwait(false);
-        return reached!;
-
-        Checkpoint? CheckpointOf(QueueEngine state) =>
-            state.LastTimeMs >= timeMs && state.NextAdvanceMs > timeMs && state.NextHostWithoutHeaders(0) is null
-                && state.Totals() is var all ? new(state.LastTimeMs, state.NextAdvanceMs, all.Held, all.Delivered) : null;
+        // The last entry may be old. A new one tells the log time of this moment.
+        await SkipToAsync((FindLeader()?.Status?.LogTimeMs ?? 0) + 1, cancellation).ConfigureAwait(false);
+        Checkpoint now = await Idle.WaitAsync(waitForConsumers, cancellation).ConfigureAwait(false);
+        long shortestStepMs = 0;
+        for (int step = 1; remainingMs > 0; step++)
+        {
+            // A message expires one millisecond after its deadline, so each step gets a millisecond for free.
+            long stepMs = Math.Min(remainingMs, Math.Max(now.DueMs - now.TimeMs - 1, shortestStepMs));
+            Clock.Advance(TimeSpan.FromMilliseconds(stepMs));
+            await SkipToAsync(now.TimeMs + stepMs + 1, cancellation).ConfigureAwait(false);
+            now = await Idle.WaitAsync(waitForConsumers, cancellation).ConfigureAwait(false);
+            remainingMs -= stepMs;
+            shortestStepMs = step == ExactSteps ? 1 + (remainingMs / ExactSteps) : shortestStepMs;
+        }
     }
 
     private async Task UntilAsync(Func<ValueTask<bool>> condition, string otherwise, CancellationToken cancellation)
@@ -251,12 +307,6 @@ public sealed class EmbeddedBroker : IAsyncDisposable
             await Task.Delay(TimeSpan.FromMilliseconds(1), TimeProvider.System, cancellation).ConfigureAwait(false);
         }
     }
-
-    /// <param name="TimeMs">The log time of the last entry.</param>
-    /// <param name="DueMs">The next deadline.</param>
-    /// <param name="Held">The messages that consumers hold, in all queues.</param>
-    /// <param name="Delivered">All deliveries so far.</param>
-    internal sealed record Checkpoint(long TimeMs, long DueMs, long Held, long Delivered);
 }
 
 /// <summary>The wall clock of the nodes: the real one, plus the time that the test has advanced.</summary>
@@ -265,6 +315,8 @@ internal sealed class AdvancedClock : TimeProvider
     private long _aheadTicks;
 
     public void Advance(TimeSpan duration) => Interlocked.Add(ref _aheadTicks, duration.Ticks);
+
+    public void Reset() => Volatile.Write(ref _aheadTicks, 0);
 
     public override DateTimeOffset GetUtcNow() => base.GetUtcNow().AddTicks(Volatile.Read(ref _aheadTicks));
 }

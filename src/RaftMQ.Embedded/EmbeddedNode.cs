@@ -1,7 +1,13 @@
 using System.Net;
 using System.Net.Sockets;
+using Microsoft.AspNetCore.Builder;
 using RaftMQ.Broker;
+using RaftMQ.Broker.Session;
+using RaftMQ.Contracts;
+using RaftMQ.Embedded.Idle;
+using RaftMQ.Monitoring;
 using RaftMQ.Node;
+using RaftMQ.Queues.Views;
 using RaftMQ.Replica.Capacity;
 using RaftMQ.Replica.Peers;
 using RaftMQ.Server;
@@ -24,12 +30,12 @@ public sealed class EmbeddedNode
     private const long JournalBytesInMemory = 16 * 1024 * 1024;
 
     private readonly EmbeddedBroker _broker;
-    private readonly MemoryFileSystem? _disk;
-    private readonly MemoryFileSystem _journal = new();
     private readonly List<Socket> _reservations = [];
     private readonly IPEndPoint _amqp;
     private readonly IPEndPoint _http;
     private readonly IPEndPoint _peers;
+    private MemoryFileSystem? _disk;
+    private MemoryFileSystem _journal = new();
     private volatile NodeRun? _run;
     private volatile bool _isCutOff;
 
@@ -61,6 +67,17 @@ public sealed class EmbeddedNode
     /// <inheritdoc cref="Status"/>
     internal NodeHost? Host => _run?.Host;
 
+    /// <summary>The connections of this node's clients.</summary>
+    internal WatchedInputs Inputs { get; } = new();
+
+    /// <summary>The client errors of the current run, without the routine ones.</summary>
+    internal Incidents ClientErrors => new(
+        [
+            .. (Host?.Broker.ClientErrors.Recent() ?? []).SelectMany(tenant => tenant.Errors)
+                .Where(error => !error.Routine || error.Kind == ClientErrorReport.RequestRefused).OrderBy(error => error.LastMs),
+        ],
+        []);
+
     /// <summary>Ends the node as a crash would. It hands nothing over, and aborts the connections of its clients.</summary>
     /// <exception cref="InvalidOperationException">The node had failed by itself.</exception>
     public async Task KillAsync(CancellationToken cancellation = default)
@@ -87,8 +104,7 @@ public sealed class EmbeddedNode
     {
         if (_broker.Nodes.Count == 1)
         {
-            throw new InvalidOperationException("a single node cannot be disconnected from other nodes; "
-                + "start the broker with Nodes = 3");
+            throw new InvalidOperationException("a single node cannot be cut off from other nodes; start the broker with 3 nodes");
         }
 
         _isCutOff = true;
@@ -102,17 +118,43 @@ public sealed class EmbeddedNode
         return _broker.UntilStableAsync(cancellation);
     }
 
-    internal void Start()
+    /// <summary>Starts the node unless it runs, and connects it. Does not wait.</summary>
+    internal void Repair()
     {
-        var run = new NodeRun(new NodeLogs(_broker.Options.LoggerFactory, Id));
-        _run = run;
-
-        // The threads and timers of the node must not keep the context of the test that has started it.
-        using (ExecutionContext.SuppressFlow())
+        _isCutOff = false;
+        if (_run is null)
         {
-            run.Running = Task.Run(() => run.RunAsync(_broker.Options.Configure(Plan()), _disk));
+            Start();
         }
     }
+
+    /// <summary>Kills the node, and gives it an empty disk in memory.</summary>
+    internal async Task WipeAsync()
+    {
+        await EndAsync().ConfigureAwait(false);
+        (_disk, _journal) = (new MemoryFileSystem(), new MemoryFileSystem());
+    }
+
+    /// <summary>Reads with the rights of the node itself, because the definitions may have removed the guest.</summary>
+    internal async Task<T> InspectAsync<T>(Func<NodeHost, MonitorSession, Task<T>> read)
+    {
+        NodeHost host = Host ?? throw new InvalidOperationException($"node {Id} is killed");
+        (BrokerSession session, _) = await host.Broker.BeginSetupAsync(CancellationToken.None).ConfigureAwait(false);
+        return await read(host, new MonitorSession(session, host.Monitor)).ConfigureAwait(false);
+    }
+
+    /// <summary>The dropped messages of all virtual hosts, from the journal of this node.</summary>
+    internal Task<Incidents> ReadDropsAsync() => InspectAsync(async (host, monitor) =>
+    {
+        List<(string VirtualHost, DropResponse Drop)> all = [];
+        foreach (VirtualHostInfo each in host.Node.Status.VirtualHosts.Where(each => !each.IsDeleted))
+        {
+            DropListResponse list = await monitor.Journal.ListDropsAsync(each.Id, source: null).ConfigureAwait(false);
+            all.AddRange(list.Drops.Select(drop => ($"{each.Name}", drop)));
+        }
+
+        return new Incidents([], [.. all.OrderBy(each => each.Drop.TimeMs)]);
+    });
 
     /// <summary>Whether the node serves clients under a leader.</summary>
     internal async Task<bool> ServesAsync(EmbeddedNode leader)
@@ -127,18 +169,6 @@ public sealed class EmbeddedNode
         Task connecting = ProbeAsync();
         await connecting.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         return connecting.IsCompletedSuccessfully;
-    }
-
-    /// <summary>Asks the node to skip to a log time, and reads its state. Returns the default if the node cannot read.</summary>
-    internal async Task<T?> SkipTimeAsync<T>(long timeMs, Func<QueueEngine, T?> read, CancellationToken cancellation)
-    {
-        if (Host?.Node is not { } node)
-        {
-            return default;
-        }
-
-        node.SkipTime(timeMs);
-        return (await node.ReadLocalAsync(read, cancellation).ConfigureAwait(false)).Value;
     }
 
     /// <exception cref="InvalidOperationException">The node has ended by itself.</exception>
@@ -185,8 +215,31 @@ public sealed class EmbeddedNode
         await stream.CopyToAsync(Stream.Null, timeout.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
+    private void Start()
+    {
+        var run = new NodeRun(new NodeLogs(_broker.Options.LoggerFactory, Id), _broker.Idle);
+        _run = run;
+
+        // The threads and timers of the node must not keep the context of the test that has started it.
+        using (ExecutionContext.SuppressFlow())
+        {
+            run.Running = Task.Run(() => run.RunAsync(Watched(_broker.Options.Configure(Plan())), _disk));
+        }
+    }
+
+    private NodePlan Watched(NodePlan plan) => plan with
+    {
+        WatchConnections = Inputs.Watch,
+        UsePages = app =>
+        {
+            app.Use(WatchedInputs.ExcuseReadsAsync);
+            plan.UsePages?.Invoke(app);
+        },
+    };
+
     private async Task EndAsync()
     {
+        _broker.Remember(ClientErrors);
         if (Interlocked.Exchange(ref _run, null) is { } run)
         {
             run.Stop.Request(new StopRequest("the test has ended the node", HandsOver: false));
@@ -261,7 +314,7 @@ public sealed class EmbeddedNode
     }
 
     /// <summary>One run of the node, from its start to its end.</summary>
-    private sealed class NodeRun(NodeLogs logs)
+    private sealed class NodeRun(NodeLogs logs, IdleWait idle)
     {
         public NodeLogs Logs => logs;
 
@@ -275,6 +328,7 @@ public sealed class EmbeddedNode
         {
             using var killed = new CancellationTokenSource();
             await using var host = new NodeHost(plan, logs);
+            host.Node.OnLongPoll = idle.OnLongPoll;
             await host.OpenAsync(killed.Token);
             disk ??= NodeProcess.OpenFolder(plan, logs.CreateLogger("RaftMQ.Server"));
             await host.OpenJournalAsync();

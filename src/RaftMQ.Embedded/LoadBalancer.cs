@@ -1,5 +1,7 @@
+using System.IO.Pipelines;
 using System.Net;
 using System.Net.Sockets;
+using RaftMQ.Embedded.Idle;
 
 namespace RaftMQ.Embedded;
 
@@ -10,12 +12,14 @@ internal sealed class LoadBalancer : IAsyncDisposable
     private readonly CancellationTokenSource _stopping = new();
     private readonly ConcurrentDictionary<Task, byte> _connections = [];
     private readonly Func<int> _choosePort;
+    private readonly WatchedInputs _inputs;
     private readonly Task _accepting;
     private readonly int _port;
 
     /// <param name="choosePort">Returns the port of the node for a new connection.</param>
-    public LoadBalancer(Func<int> choosePort)
+    public LoadBalancer(Func<int> choosePort, WatchedInputs inputs)
     {
+        _inputs = inputs;
         _listener.Start();
         (_choosePort, _port) = (choosePort, ((IPEndPoint)_listener.LocalEndpoint).Port);
         _accepting = Task.Run(AcceptAsync);
@@ -50,8 +54,15 @@ internal sealed class LoadBalancer : IAsyncDisposable
         try
         {
             client.NoDelay = true;
-            await node.ConnectAsync(IPAddress.Loopback, _choosePort(), _stopping.Token).ConfigureAwait(false);
-            await Task.WhenAll(CopyAsync(client, node), CopyAsync(node, client)).ConfigureAwait(false);
+            Task responses = Task.CompletedTask;
+            PipeReader requests = ReaderOf(client);
+            await _inputs.WatchAsync(client.Client, client.Client.RemoteEndPoint, requests, async watched =>
+            {
+                await node.ConnectAsync(IPAddress.Loopback, _choosePort(), _stopping.Token).ConfigureAwait(false);
+                responses = CopyAsync(ReaderOf(node), client);
+                await CopyAsync(watched, node).ConfigureAwait(false);
+            }).ConfigureAwait(false);
+            await responses.ConfigureAwait(false);
         }
         catch (Exception end) when (IsEnd(end))
         {
@@ -59,11 +70,11 @@ internal sealed class LoadBalancer : IAsyncDisposable
         }
     }
 
-    private async Task CopyAsync(TcpClient from, TcpClient to)
+    private async Task CopyAsync(PipeReader from, TcpClient to)
     {
         try
         {
-            await from.GetStream().CopyToAsync(to.GetStream(), _stopping.Token).ConfigureAwait(false);
+            await from.CopyToAsync(to.GetStream(), _stopping.Token).ConfigureAwait(false);
             to.Client.Shutdown(SocketShutdown.Send);
         }
         catch (Exception end) when (IsEnd(end))
@@ -71,6 +82,9 @@ internal sealed class LoadBalancer : IAsyncDisposable
             to.Client.Dispose();
         }
     }
+
+    private static PipeReader ReaderOf(TcpClient socket) =>
+        PipeReader.Create(socket.GetStream(), new StreamPipeReaderOptions(bufferSize: 64 * 1024, leaveOpen: true));
 
     private static bool IsEnd(Exception error) =>
         error is IOException or SocketException or OperationCanceledException or InvalidOperationException;

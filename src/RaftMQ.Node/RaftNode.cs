@@ -29,6 +29,7 @@ public sealed class RaftNode : IQueueService, IAsyncDisposable, IPeerEvents
     private bool _hasEnded;
     private volatile bool _isStarted;
     private int _stopRequested;
+    private int _longPolls;
 
     /// <summary>Creates a node that is not started yet. Requests wait as they do during recovery.</summary>
     /// <param name="network">The caller disposes the network after the node.</param>
@@ -59,6 +60,12 @@ public sealed class RaftNode : IQueueService, IAsyncDisposable, IPeerEvents
 
     /// <inheritdoc/>
     public (int Count, long Bytes) RequestsInFlight => _window.InFlight;
+
+    /// <summary>The requests in flight, without the long polls.</summary>
+    public int ActiveRequests => _window.InFlight.Count - Volatile.Read(ref _longPolls);
+
+    /// <summary>Gets the queue of each long poll. It must not block, and must copy the name if it keeps the name.</summary>
+    public Action<QueueName>? OnLongPoll { get; set; }
 
     /// <summary>Completes when the node has ended, whether it was asked to stop or has failed.</summary>
     public Task<NodeEnd> Completion => _completion.Task;
@@ -97,6 +104,11 @@ public sealed class RaftNode : IQueueService, IAsyncDisposable, IPeerEvents
                 Reply = new RequestResult { Refusal = Refusal.MessageTooLarge, Limit = max },
                 IsLargerThanEntry = true,
             });
+        }
+
+        if (request is { WaitMs: > 0, ReceivesFrom: { } polled })
+        {
+            OnLongPoll?.Invoke(polled);
         }
 
         var operation = new PendingOperation(request) { Consumer = consumer };
@@ -264,12 +276,23 @@ public sealed class RaftNode : IQueueService, IAsyncDisposable, IPeerEvents
             return request.Result;
         }
 
+        bool isLongPoll = request is PendingOperation { Request.WaitMs: > 0 };
+        if (isLongPoll)
+        {
+            Interlocked.Increment(ref _longPolls);
+        }
+
         try
         {
             return await PostAsync(request, cancellation).ConfigureAwait(false);
         }
         finally
         {
+            if (isLongPoll)
+            {
+                Interlocked.Decrement(ref _longPolls);
+            }
+
             _window.Leave(host, bytes);
         }
     }

@@ -32,11 +32,14 @@ public sealed partial class ProjectTests
         ],
         ["Cli"] =
         [
-            "Server", "Client", "Http", "Monitoring", "Broker", "Node", "Transport", "Contracts",
+            "Embedded", "Server", "Client", "Http", "Monitoring", "Broker", "Node", "Transport", "Contracts",
             "Replica", "Storage", "Queues", "Consensus",
         ],
         ["Embedded"] =
-            ["Server", "Client", "Broker", "Node", "Transport", "Replica", "Storage", "Queues", "Consensus"],
+        [
+            "Server", "Client", "Monitoring", "Broker", "Node", "Transport", "Contracts", "Replica", "Storage", "Queues",
+            "Consensus",
+        ],
         ["Bench"] = ["Amqp", "Storage", "Queues", "Consensus"],
 
         // This project only starts the program. With shared code, both sides would have the same encoder bug, and hide it.

@@ -15,6 +15,10 @@ internal sealed class ListedClient(AmqpConnection connection, Handshake handshak
 
     public Caller Caller => connection.Session.Caller;
 
+    public ClientLabel? Label => connection.Label;
+
+    public bool WaitsForNode => connection.WaitsForNode;
+
     public string Mechanism => handshake.Mechanism;
 
     public bool IsEncrypted { get; } = socket.Features.Get<ITlsHandshakeFeature>() is not null;

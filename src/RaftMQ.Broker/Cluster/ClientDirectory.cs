@@ -51,6 +51,12 @@ public interface IListedClient
 
     Caller Caller { get; }
 
+    /// <inheritdoc cref="IClientConnection.Label"/>
+    ClientLabel? Label { get; }
+
+    /// <summary>Whether the node is still executing a request that it has read from the client.</summary>
+    bool WaitsForNode { get; }
+
     /// <summary>The SASL mechanism of the login.</summary>
     string Mechanism { get; }
 

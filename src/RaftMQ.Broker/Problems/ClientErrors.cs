@@ -81,14 +81,8 @@ public sealed partial class ClientErrors
         }
     }
 
-    /// <summary>What makes errors equal, on one node and across nodes. Each host that guesses a password has a group.</summary>
-    internal static ClientErrorReport KeyOf(ClientErrorReport error) => new(
-        error.Kind, error.Protocol, error.Text, error.Code, error.User, error.Vhost, error.Routine,
-        Address: error.Kind == ClientErrorReport.LoginRefused && IPEndPoint.TryParse(error.Address, out IPEndPoint? client)
-            ? $"{new Credentials(client.Address).Address}" : "");
-
     /// <summary>The groups of the last hour, by tenant. The latest group of a tenant is first.</summary>
-    internal (uint? VirtualHost, ClientErrorReport[] Errors)[] Recent()
+    public (uint? VirtualHost, ClientErrorReport[] Errors)[] Recent()
     {
         lock (_gate)
         {
@@ -96,6 +90,12 @@ public sealed partial class ClientErrors
                 .Select(group => group.Report).ToArray()))];
         }
     }
+
+    /// <summary>What makes errors equal, on one node and across nodes. Each host that guesses a password has a group.</summary>
+    internal static ClientErrorReport KeyOf(ClientErrorReport error) => new(
+        error.Kind, error.Protocol, error.Text, error.Code, error.User, error.Vhost, error.Routine,
+        Address: error.Kind == ClientErrorReport.LoginRefused && IPEndPoint.TryParse(error.Address, out IPEndPoint? client)
+            ? $"{new Credentials(client.Address).Address}" : "");
 
     [LoggerMessage(
         EventName = "ClientError",

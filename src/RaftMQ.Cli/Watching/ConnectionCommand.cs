@@ -11,6 +11,21 @@ internal static class ConnectionCommand
         List(), Errors(), Close(),
     };
 
+    /// <summary>Two lines, because a table would cut the text.</summary>
+    public static string TextOf(ClientErrorReport error)
+    {
+        string?[] facts =
+        [
+            $"{error.Kind.Replace('-', ' ')} {Plural.Of(error.Count, "time")}{(error.Routine ? " (routine)" : "")}",
+            error.User is null ? null : $"user {error.User}",
+            error.Vhost is null ? null : $"vhost {error.Vhost}",
+            $"last at {DateTimeOffset.FromUnixTimeMilliseconds(error.LastMs):HH':'mm':'ss} UTC",
+            $"client {error.ClientName} {error.Address}".Replace("  ", " ", StringComparison.Ordinal),
+        ];
+        string reason = $"{error.Code} {error.Text}".TrimStart();
+        return $"{Table.Printable(reason)}\n  {Table.Printable(string.Join(", ", facts.OfType<string>()))}";
+    }
+
     private static Command List()
     {
         var search = new Option<string>("--search")
@@ -67,21 +82,6 @@ internal static class ConnectionCommand
                 await CommandConsole.Error.WriteLineAsync("there are more errors; find them with --search");
             }
         });
-    }
-
-    /// <summary>Two lines, because a table would cut the text.</summary>
-    private static string TextOf(ClientErrorReport error)
-    {
-        string?[] facts =
-        [
-            $"{error.Kind.Replace('-', ' ')} {Plural.Of(error.Count, "time")}{(error.Routine ? " (routine)" : "")}",
-            error.User is null ? null : $"user {error.User}",
-            error.Vhost is null ? null : $"vhost {error.Vhost}",
-            $"last at {DateTimeOffset.FromUnixTimeMilliseconds(error.LastMs):HH':'mm':'ss} UTC",
-            $"client {error.ClientName} {error.Address}".Replace("  ", " ", StringComparison.Ordinal),
-        ];
-        string reason = $"{error.Code} {error.Text}".TrimStart();
-        return $"{Table.Printable(reason)}\n  {Table.Printable(string.Join(", ", facts.OfType<string>()))}";
     }
 
     private static Command Close()

@@ -46,7 +46,7 @@ internal static class DiagnosisCommands
                 await RequireExistingAsync(call, call.Get(queue), call.Get(exchange));
             }
 
-            IEnumerable<string> lines = drops.SelectMany(drop => (string[])[HeadOf(drop), WhyOf(drop)])
+            IEnumerable<string> lines = drops.SelectMany(LinesOf)
                 .Concat(hidden == 0 ? [] : [$"you need the read permission to see {Plural.Of(hidden, "entry", "entries")} more"])
                 .Concat(reply.Value.Omitted == 0 ? [] : [$"{reply.Value.Omitted:N0} more; name one --queue or --exchange"]);
             call.Print(reply, string.Join('\n', lines.DefaultIfEmpty("no recent drops").Select(Table.Printable)));
@@ -68,6 +68,8 @@ internal static class DiagnosisCommands
         (_, "normal") => $"{finding.State}: {finding.Text}",
         _ => $"{finding.State} ({finding.Severity}): {finding.Text}",
     };
+
+    public static string[] LinesOf(DropResponse drop) => [HeadOf(drop), WhyOf(drop)];
 
     private static Command Muting(MuteTarget target, string verb, string description, bool isMuted)
     {

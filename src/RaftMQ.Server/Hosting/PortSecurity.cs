@@ -16,6 +16,7 @@ internal sealed class PortSecurity(NodePlan plan, ClientErrors errors)
     /// <summary>Adds the middleware that finds the address of a client, and applies the limit for that address.</summary>
     public void Use(IConnectionBuilder port, Protocol protocol)
     {
+        port.Use(plan.WatchConnections);
         if (Killed.CanBeCanceled)
         {
             port.Use(async (connection, next) =>

@@ -39,13 +39,16 @@ internal static class ClientVariables
     /// <summary>The variable that allows secrets in clear text. A node reads the same variable as one of its settings.</summary>
     public const string AllowInsecure = "RAFTMQ_ALLOW_INSECURE";
 
+    /// <summary>The control routes of <c>raftmq test</c>, which sets this variable for its command.</summary>
+    public const string TestUrl = "RAFTMQ_TEST_URL";
+
     /// <summary>
     /// The names of all variables above. A node ignores these variables, and does not report them as unknown settings.
     /// </summary>
     public static IReadOnlyList<string> All { get; } =
     [
         Url, Context, ConnectTimeout, User, Password, Token, Authorities, Certificate, Passphrase, FromPassword, ToPassword,
-        AllowInsecure,
+        AllowInsecure, TestUrl,
     ];
 
     /// <summary>The variables of the login. A stored context replaces all of them.</summary>

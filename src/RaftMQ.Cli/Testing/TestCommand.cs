@@ -1,0 +1,190 @@
+using RaftMQ.Embedded;
+
+namespace RaftMQ.Cli.Testing;
+
+/// <summary>The embedded broker behind a command, for the tests of any language (docs/decisions/0080).</summary>
+internal static class TestCommand
+{
+    public const string Name = "test";
+
+    public static Command Build()
+    {
+        var words = new Argument<string[]>("COMMAND")
+        {
+            Description = "The command that runs the tests, after --. It gets the addresses in AMQP_URL, RAFTMQ_URL and "
+                + "RAFTMQ_TEST_URL. Without a command, the addresses are printed as one line of JSON, and the broker ends when "
+                + "standard input closes.",
+            Arity = ArgumentArity.ZeroOrMore,
+        };
+        Option<int?> nodes = SharedOptions.Number(
+            "--nodes", $"Number of nodes, 1 to {EmbeddedBroker.MaxNodes}. [default: 1]", "N", EmbeddedBroker.MaxNodes);
+        Option<string> definitions = SharedOptions.Text(
+            "--definitions", "FILE", "Queues, exchanges and users in RabbitMQ's format, imported at the start and at each reset.");
+        var command = new CommandWithExample(
+            Name, "Run a broker in memory for tests, which can advance its time and kill its nodes.",
+            "raftmq test -- pytest\nraftmq test --nodes 3 -- node --test")
+        {
+            words, nodes, definitions,
+        };
+        command.SetAction((arguments, _) => RunAsync(
+            CommandOf(arguments, words),
+            new EmbeddedBrokerOptions { Nodes = arguments.GetValue(nodes) ?? 1, DefinitionsFile = arguments.GetValue(definitions) }));
+        return command;
+    }
+
+    /// <summary>Describes the client errors and the dropped messages, for people.</summary>
+    public static string TextOf(Incidents incidents)
+    {
+        List<string> lines = [incidents.Errors is [] ? "no client errors" : "client errors:"];
+        lines.AddRange(incidents.Errors.SelectMany(error => ConnectionCommand.TextOf(error).Split('\n')).Select(Indented));
+        lines.Add(incidents.Drops is [] ? "no lost messages" : "lost messages:");
+        foreach ((string virtualHost, DropResponse drop) in incidents.Drops)
+        {
+            string[] ofDrop = DiagnosisCommands.LinesOf(drop);
+            ofDrop[0] += virtualHost == "/" ? "" : $" (vhost {virtualHost})";
+            lines.AddRange(ofDrop.Select(Indented));
+        }
+
+        if (incidents.Omitted > 0)
+        {
+            lines.Add($"{incidents.Omitted:N0} older entries are left out");
+        }
+
+        return string.Join('\n', lines);
+
+        static string Indented(string line) => $"  {Table.Printable(line)}";
+    }
+
+    /// <summary>Without the two dashes, this program would take some options of the command for its own.</summary>
+    private static string[] CommandOf(ParseResult arguments, Argument<string[]> words)
+    {
+        string[] command = arguments.GetValue(words) ?? [];
+        int behindDashes = arguments.Tokens.SkipWhile(token => token.Type != TokenType.DoubleDash).Skip(1).Count();
+        return command.Length == behindDashes ? command : throw new CommandFailedException(
+            ExitCode.Configuration, $"write -- before the command: raftmq test -- {string.Join(' ', command)}");
+    }
+
+    private static async Task<int> RunAsync(string[] command, EmbeddedBrokerOptions options)
+    {
+        DeleteDiagnosticPorts();
+        Task<ControlServer> listening = Task.Run(ControlServer.StartAsync);
+
+        // Nothing is disposed, because everything is in the memory of this process, which ends next.
+        EmbeddedBroker broker = await StartBrokerAsync(options);
+        ControlServer control = await listening;
+        control.Broker = broker;
+        if (command is [])
+        {
+            Task stopped = UntilStoppedAsync();
+            await Console.Out.WriteLineAsync(control.Describe().ToJsonString());
+            await stopped;
+            return ExitCode.Ok.Value;
+        }
+
+        int exitCode = await TestProcess.RunAsync(command, new Dictionary<string, string?>
+        {
+            ["AMQP_URL"] = ControlServer.TextOf(broker.AmqpUri),
+            [ClientVariables.Url] = ControlServer.TextOf(broker.HttpUri),
+            [ClientVariables.TestUrl] = ControlServer.TextOf(control.Address),
+
+            // The commands of a test must not reach the cluster of a stored context.
+            [ClientVariables.Context] = null,
+        });
+        if (exitCode != 0)
+        {
+            await Console.Error.WriteLineAsync($"raftmq: the command has ended with code {exitCode}\n{await ReportAsync(broker)}");
+        }
+
+        return exitCode;
+    }
+
+    private static async Task<EmbeddedBroker> StartBrokerAsync(EmbeddedBrokerOptions options)
+    {
+        if (options.DefinitionsFile is { } file && !Path.Exists(file))
+        {
+            throw new CommandFailedException(ExitCode.Configuration, $"--definitions: {file} does not exist");
+        }
+
+        try
+        {
+            return await EmbeddedBroker.StartAsync(options with { LoggerFactory = new ImportantLines() });
+        }
+        catch (InvalidOperationException failure) when (failure.InnerException is null)
+        {
+            throw new CommandFailedException(ExitCode.Configuration, failure.Message);
+        }
+    }
+
+    private static Task UntilStoppedAsync()
+    {
+        var stopped = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        SupervisedProcess.OnSupervisorGone(() => stopped.TrySetResult());
+        ProcessSignals.Handle(PosixSignal.SIGINT, () => stopped.TrySetResult());
+        ProcessSignals.Handle(PosixSignal.SIGTERM, () => stopped.TrySetResult());
+        return stopped.Task;
+    }
+
+    /// <summary>A failure of the report must not replace the exit code of the command.</summary>
+    private static async Task<string> ReportAsync(EmbeddedBroker broker)
+    {
+        try
+        {
+            // The test may have killed the nodes that know the drops.
+            await broker.RepairAsync(CancellationToken.None);
+            return TextOf(await broker.ReadIncidentsAsync());
+        }
+        catch (Exception failure) when (failure is InvalidOperationException or ProblemException)
+        {
+            return $"the broker cannot report its errors: {failure.Message}";
+        }
+    }
+
+    /// <summary>The runtime creates these files for debuggers at its start, and would leave them behind after SIGKILL.</summary>
+    private static void DeleteDiagnosticPorts()
+    {
+        if (!OperatingSystem.IsWindows() && Directory.Exists(Path.GetTempPath()))
+        {
+            foreach (string prefix in (string[])["dotnet-diagnostic", "clr-debug-pipe"])
+            {
+                Array.ForEach(Directory.GetFiles(Path.GetTempPath(), $"{prefix}-{Environment.ProcessId}-*"), File.Delete);
+            }
+        }
+    }
+
+    /// <summary>
+    /// Prints internal errors, and the warnings of the start, such as definitions without an effect. Other warnings of the nodes
+    /// are mostly about the faults that the test has asked for.
+    /// </summary>
+    private sealed class ImportantLines : ILoggerFactory
+    {
+        private readonly System.Collections.Concurrent.ConcurrentDictionary<string, byte> _printed = [];
+
+        public ILogger CreateLogger(string categoryName) =>
+            new Logger(this, categoryName.EndsWith(".Server", StringComparison.Ordinal) ? LogLevel.Warning : LogLevel.Error);
+
+        public void AddProvider(ILoggerProvider provider) => throw new NotSupportedException();
+
+        public void Dispose()
+        {
+        }
+
+        private sealed class Logger(ImportantLines lines, LogLevel lowest) : ILogger
+        {
+            public IDisposable? BeginScope<TState>(TState state)
+                where TState : notnull => null;
+
+            public bool IsEnabled(LogLevel logLevel) => logLevel >= lowest;
+
+            public void Log<TState>(
+                LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter)
+            {
+                // Each node and each reset would repeat a line.
+                if (IsEnabled(logLevel) && $"{formatter(state, exception)} {exception}".TrimEnd() is var line
+                    && lines._printed.TryAdd(line, 0))
+                {
+                    Console.Error.WriteLine($"raftmq: {line}");
+                }
+            }
+        }
+    }
+}

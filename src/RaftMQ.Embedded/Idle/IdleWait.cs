@@ -1,0 +1,199 @@
+using System.Net;
+using RaftMQ.Broker.Cluster;
+using RaftMQ.Contracts;
+using RaftMQ.Queues.Messages;
+using RaftMQ.Queues.Results;
+using RaftMQ.Queues.Views;
+
+namespace RaftMQ.Embedded.Idle;
+
+/// <summary>
+/// Waits until a broker has no work in progress (docs/decisions/0080). Each attempt reads the queues, then follows the path of a
+/// request from the sockets to the log, and then reads the queues again. A consumer sends what it publishes before its ack. So if
+/// no message was unacked at the first read, and none was delivered until the second, no work is on its way.
+/// </summary>
+internal sealed class IdleWait(EmbeddedBroker broker)
+{
+    private const string Advice = "to let time pass anyway, or to end a lease, advance with waitForConsumers set to false";
+
+    private static readonly TimeSpan ClientTimeout = TimeSpan.FromSeconds(10);
+
+    /// <summary>How long an HTTP consumer may take from one message to its next long poll. After that, it has left.</summary>
+    private static readonly TimeSpan BetweenPolls = TimeSpan.FromSeconds(2);
+
+    /// <summary>The time after a delivery for a consumer that acks first, or not at all, and then publishes.</summary>
+    private static readonly TimeSpan QuietTime = TimeSpan.FromMilliseconds(50);
+
+    /// <summary>Steady traffic is never quiet, so the wait for <see cref="QuietTime"/> ends after this time.</summary>
+    private static readonly TimeSpan LongestWaitForQuiet = TimeSpan.FromSeconds(1);
+
+    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(2);
+
+    /// <summary>The queues that have had a long poll. The state does not know these consumers.</summary>
+    private readonly ConcurrentDictionary<QueueName, byte> _polled = [];
+
+    /// <summary>The number of all deliveries at the last attempt.</summary>
+    private long _delivered;
+
+    private static TimeProvider Clock => TimeProvider.System;
+
+    /// <summary>Thread-safe.</summary>
+    public void OnLongPoll(QueueName queue) => _polled.TryAdd(queue with { Utf8 = queue.Utf8.ToArray() }, 0);
+
+    public void Reset()
+    {
+        _polled.Clear();
+        _delivered = 0;
+    }
+
+    /// <summary>One call at a time.</summary>
+    /// <param name="forConsumers">False to wait only for the requests of clients.</param>
+    /// <exception cref="TimeoutException">The broker stays busy. The message names the client.</exception>
+    public async Task<Checkpoint> WaitAsync(bool forConsumers, CancellationToken cancellation)
+    {
+        long began = Clock.GetTimestamp();
+        (long? activeAt, long? firstFreeAt) = (null, null);
+        while (true)
+        {
+            Checkpoint before = await broker.ReadAsync(CheckpointOf, cancellation).ConfigureAwait(false);
+            string? obstacle = FindBusyClient(forConsumers);
+            Checkpoint now = await broker.ReadAsync(CheckpointOf, cancellation).ConfigureAwait(false);
+            activeAt = now.Held > 0 || now.Delivered != _delivered ? Clock.GetTimestamp() : activeAt;
+            _delivered = now.Delivered;
+            obstacle ??= now.HasDueWork ? "the broker still moves messages" : null;
+            obstacle ??= forConsumers ? FindBusyConsumer(before, now, Clock.GetElapsedTime(activeAt ?? began)) : null;
+            if (obstacle is null)
+            {
+                firstFreeAt ??= Clock.GetTimestamp();
+                if (!forConsumers || activeAt is null || Clock.GetElapsedTime(activeAt.Value) >= QuietTime
+                    || Clock.GetElapsedTime(firstFreeAt.Value) >= LongestWaitForQuiet)
+                {
+                    return now;
+                }
+            }
+            else if (forConsumers && now.IsHeldAtLostNode)
+            {
+                // No client is to blame. The cluster takes these messages back when it gives the node up.
+                began = Clock.GetTimestamp();
+            }
+            else if (Clock.GetElapsedTime(began) >= ClientTimeout)
+            {
+                throw await TimeoutAsync(obstacle, forConsumers, cancellation).ConfigureAwait(false);
+            }
+
+            await Task.Delay(Pause, Clock, cancellation).ConfigureAwait(false);
+        }
+    }
+
+    private static string NameOf(IListedClient client) =>
+        client.Label is { Name: not "" } label ? $"the client {label.Name} ({client.Remote})" : $"the client {client.Remote}";
+
+    private static bool HasUnacked(IListedClient client) =>
+        client.Channels.Any(channel => client.DescribeChannel(channel)?.Unsettled > 0);
+
+    private static (QueueName Queue, MessageId Id)? FirstHeld(QueueEngine state) =>
+        state.Counts().Where(each => each.Counts.Held > 0)
+            .SelectMany(each => state.Messages(each.Name, MessageState.Held), (each, held) => (each.Name, held.Message))
+            .Select(first => ((QueueName, MessageId)?)(first.Name, new MessageId(first.Message.Entry, first.Message.Offset)))
+            .FirstOrDefault();
+
+    /// <summary>Looks at the places of a request in their order, so that a request cannot slip behind the search.</summary>
+    private string? FindBusyClient(bool forConsumers)
+    {
+        if (broker.BalancedInputs.FindBusy() is { } balanced)
+        {
+            return $"the client {balanced} keeps sending";
+        }
+
+        foreach (EmbeddedNode node in broker.Reachable)
+        {
+            EndPoint? sending = node.Inputs.FindBusy();
+            IReadOnlyList<IListedClient> clients = node.Host?.Broker.Clients.All ?? [];
+            IListedClient? busy = clients.FirstOrDefault(client => client.WaitsForNode || client.Remote.Equals(sending));
+            if (busy is not null || sending is not null)
+            {
+                return $"{(busy is null ? $"the client {sending}" : NameOf(busy))} keeps sending, or its request cannot end";
+            }
+
+            if (node.Host?.Node.ActiveRequests > 0)
+            {
+                return $"clients keep sending requests to node {node.Id}";
+            }
+
+            // Only a connection knows the unacked messages of a stream.
+            if (forConsumers && clients.FirstOrDefault(HasUnacked) is { } holding)
+            {
+                return $"{NameOf(holding)} has not acked or rejected a message; {Advice}";
+            }
+        }
+
+        return null;
+    }
+
+    /// <param name="calm">The time since a consumer last had a message.</param>
+    private string? FindBusyConsumer(Checkpoint before, Checkpoint now, TimeSpan calm)
+    {
+        if (before.Held + now.Held > 0 || before.Delivered != now.Delivered)
+        {
+            return "consumers keep getting messages";
+        }
+
+        if (calm >= BetweenPolls)
+        {
+            Array.ForEach(now.AwaitedPolls, queue => _polled.TryRemove(queue, out _));
+            return null;
+        }
+
+        return now.AwaitedPolls is [var first, ..] ? $"the consumers of the queue {first} still receive its messages" : null;
+    }
+
+    /// <summary>Runs on the replica's thread.</summary>
+    private Checkpoint CheckpointOf(QueueEngine state)
+    {
+        MessageCounts all = state.Totals();
+        return new Checkpoint(state.LastTimeMs, state.NextAdvanceMs, all.Held, all.Delivered)
+        {
+            HasDueWork = state.NextAdvanceMs <= state.LastTimeMs || state.NextHostWithoutHeaders(0) is not null,
+            AwaitedPolls = [.. _polled.Keys.Where(state.CanReceiveFrom)],
+            IsHeldAtLostNode = all.Held > 0 && state.Counts().Where(queue => queue.Counts.Held > 0)
+                .Select(queue => state.Messages(queue.Name, MessageState.Held).FirstOrDefault().Holder)
+                .Any(holder => !Holder.IsReceive(holder) && state.FindRun(Holder.RunOf(holder)) is { } run
+                    && !broker.Reachable.Any(node => node.Id == run.Node)),
+        };
+    }
+
+    private async Task<TimeoutException> TimeoutAsync(string obstacle, bool forConsumers, CancellationToken cancellation)
+    {
+        (QueueName Queue, MessageId Id)? held =
+            forConsumers ? await broker.ReadAsync(FirstHeld, cancellation).ConfigureAwait(false) : null;
+        if (held is var (queue, id))
+        {
+            // The state does not know who has received a message over HTTP, but the journal does.
+            TraceResponse trace = await broker.Leader.InspectAsync(
+                (_, monitor) => monitor.Journal.TraceAsync(queue.VirtualHost, $"{id}", limit: 1)).ConfigureAwait(false);
+            EventResponse? delivery = trace.Messages.SelectMany(message => message.Events)
+                .LastOrDefault(step => step.Kind == "delivered" && step.Queue == $"{queue}");
+            string client = delivery is null ? "a client" : $"the client {delivery.Client ?? $"of the user {delivery.User}"}";
+            obstacle = $"{client} has not acked or rejected the message {id} of the queue {queue}; {Advice}";
+        }
+
+        return new TimeoutException($"the broker is not idle after {ClientTimeout.TotalSeconds} s: {obstacle}");
+    }
+}
+
+/// <summary>The state of the queues at one moment.</summary>
+/// <param name="TimeMs">The log time of the last entry.</param>
+/// <param name="DueMs">The next deadline.</param>
+/// <param name="Held">The unacked messages of all queues.</param>
+/// <param name="Delivered">All deliveries so far.</param>
+internal sealed record Checkpoint(long TimeMs, long DueMs, long Held, long Delivered)
+{
+    /// <summary>Whether the broker has work of its own, such as dead letters to route.</summary>
+    public required bool HasDueWork { get; init; }
+
+    /// <summary>The queues that have had a long poll, and have a message for the next one.</summary>
+    public required QueueName[] AwaitedPolls { get; init; }
+
+    /// <summary>Whether unacked messages belong to a consumer at a node that is killed or cut off.</summary>
+    public required bool IsHeldAtLostNode { get; init; }
+}
