@@ -134,8 +134,8 @@ public sealed class EmbeddedBroker : IAsyncDisposable
     }
 
     /// <summary>
-    /// Makes the broker like a new one with the same addresses. All data is deleted, all nodes run, the clock is the real one, and
-    /// the definitions are imported again. Clients lose their connections.
+    /// Makes the broker like a new one with the same addresses. All data is deleted, all nodes run, the clock is the real one,
+    /// and the definitions are imported again. Clients lose their connections.
     /// </summary>
     /// <exception cref="InvalidOperationException">The broker has a data folder, or a node cannot start.</exception>
     public Task ResetAsync(CancellationToken cancellation = default) => InTurnAsync(

@@ -24,6 +24,9 @@ public sealed record EmbeddedBrokerOptions
     /// <summary>Gets the log lines of the nodes; null for none. The broker does not dispose it.</summary>
     public ILoggerFactory? LoggerFactory { get; init; }
 
+    /// <summary>How long clients may keep the broker from becoming idle.</summary>
+    internal TimeSpan IdleTimeout { get; init; } = TimeSpan.FromSeconds(10);
+
     /// <summary>Changes the plan of a node before each start. RaftMQ's own tests set limits and inject faults here.</summary>
     internal Func<NodePlan, NodePlan> Configure { get; init; } = plan => plan;
 }

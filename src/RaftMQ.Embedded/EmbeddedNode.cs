@@ -70,11 +70,14 @@ public sealed class EmbeddedNode
     /// <summary>The connections of this node's clients.</summary>
     internal WatchedInputs Inputs { get; } = new();
 
-    /// <summary>The client errors of the current run, without the routine ones.</summary>
+    /// <summary>The client errors of the current run, without the routine ends of connections.</summary>
     internal Incidents ClientErrors => new(
         [
-            .. (Host?.Broker.ClientErrors.Recent() ?? []).SelectMany(tenant => tenant.Errors)
-                .Where(error => !error.Routine || error.Kind == ClientErrorReport.RequestRefused).OrderBy(error => error.LastMs),
+            .. from tenant in Host?.Broker.ClientErrors.Recent() ?? []
+               from error in tenant.Errors
+               where !(error.Routine && error.Kind == ClientErrorReport.ConnectionClosed)
+               orderby error.LastMs
+               select error,
         ],
         []);
 
@@ -104,7 +107,8 @@ public sealed class EmbeddedNode
     {
         if (_broker.Nodes.Count == 1)
         {
-            throw new InvalidOperationException("a single node cannot be cut off from other nodes; start the broker with 3 nodes");
+            throw new InvalidOperationException(
+                "a single node cannot be cut off from other nodes; start the broker with 3 nodes");
         }
 
         _isCutOff = true;

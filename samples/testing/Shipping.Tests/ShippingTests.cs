@@ -3,7 +3,6 @@ using MassTransit;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using RabbitMQ.Client;
-using RaftMQ.Client;
 using RaftMQ.Embedded;
 using Xunit;
 
@@ -20,13 +19,13 @@ public sealed class ShippingTests
         using IHost worker = await StartWorkerAsync(broker);
         _carrier.IsClosed = true;
         await worker.Services.GetRequiredService<IBus>().Publish(new OrderPlaced(1));
-        await UntilAsync(async () => await DelayedAsync(broker) == 1);
+        await broker.WaitUntilIdleAsync();
 
         _carrier.IsClosed = false;
         await broker.AdvanceTimeAsync(TimeSpan.FromMinutes(9));
-        Assert.Equal(1, await DelayedAsync(broker));
+        Assert.Empty(_carrier.Shipped);
         await broker.AdvanceTimeAsync(TimeSpan.FromMinutes(1));
-        await UntilAsync(async () => _carrier.Shipped.Contains(1));
+        Assert.Equal([1], _carrier.Shipped);
         await worker.StopAsync();
     }
 
@@ -38,14 +37,15 @@ public sealed class ShippingTests
         IBus bus = worker.Services.GetRequiredService<IBus>();
         _carrier.IsClosed = true;
         await Task.WhenAll(Enumerable.Range(1, 20).Select(number => bus.Publish(new OrderPlaced(number))));
-        await UntilAsync(async () =>
-            await DelayedAsync(cluster) == 20 && (await cluster.Client.GetQueueAsync("orders")).Held == 0);
+        await cluster.WaitUntilIdleAsync();
 
         await cluster.Leader.KillAsync();
 
         _carrier.IsClosed = false;
         await cluster.AdvanceTimeAsync(TimeSpan.FromMinutes(10));
-        await UntilAsync(async () => _carrier.Shipped.Distinct().Count() == 20);
+        
+        // The broker cannot wait for a worker that is still connecting again.
+        Assert.Equal(Enumerable.Range(1, 20), (await _carrier.WaitForOrdersAsync(20)).Order());
         await worker.StopAsync();
     }
 
@@ -55,12 +55,13 @@ public sealed class ShippingTests
         await using EmbeddedBroker broker = await EmbeddedBroker.StartAsync();
         using IHost worker = await StartWorkerAsync(broker);
         await using IConnection connection = await new ConnectionFactory { Uri = broker.AmqpUri }.CreateConnectionAsync();
-        await using IChannel channel = await connection.CreateChannelAsync();
+        await using IChannel channel = await connection.CreateChannelAsync(new CreateChannelOptions(true, true));
         await channel.QueueDeclareAsync("orders_error", durable: true, exclusive: false, autoDelete: false);
 
         await channel.BasicPublishAsync("", "orders", "not JSON"u8.ToArray());
 
-        await UntilAsync(async () => await channel.MessageCountAsync("orders_error") == 1);
+        await broker.WaitUntilIdleAsync();
+        Assert.Equal(1u, await channel.MessageCountAsync("orders_error"));
         Assert.Empty(_carrier.Shipped);
         await worker.StopAsync();
     }
@@ -74,35 +75,29 @@ public sealed class ShippingTests
         return worker;
     }
 
-    /// <summary>MassTransit declares the delayed exchange of an endpoint with its first delayed message.</summary>
-    private static async Task<long> DelayedAsync(EmbeddedBroker broker)
-    {
-        try
-        {
-            return (await broker.Client.GetExchangeAsync("orders_delay")).Messages;
-        }
-        catch (RaftMQException failure) when (failure.Code == "no-such-exchange")
-        {
-            return 0;
-        }
-    }
-
-    /// <summary>The worker runs on other threads, so a test waits for its effects.</summary>
-    private static async Task UntilAsync(Func<Task<bool>> condition)
-    {
-        using var timeout = new CancellationTokenSource(TimeSpan.FromMinutes(1));
-        while (!await condition())
-        {
-            await Task.Delay(10, timeout.Token);
-        }
-    }
-
     private sealed class TestCarrier : ICarrier
     {
+        private readonly SemaphoreSlim _news = new(0);
+
         public bool IsClosed { get; set; }
 
         public ConcurrentQueue<int> Shipped { get; } = [];
 
-        public void Ship(int order) => Shipped.Enqueue(IsClosed ? throw new IOException("the carrier is closed") : order);
+        public void Ship(int order)
+        {
+            Shipped.Enqueue(IsClosed ? throw new IOException("the carrier is closed") : order);
+            _news.Release();
+        }
+
+        /// <summary>Returns each order once, because a fail-over may deliver an order twice.</summary>
+        public async Task<IEnumerable<int>> WaitForOrdersAsync(int count)
+        {
+            while (Shipped.Distinct().Count() < count)
+            {
+                Assert.True(await _news.WaitAsync(TimeSpan.FromMinutes(1)), "no further order is shipped");
+            }
+
+            return Shipped.Distinct();
+        }
     }
 }

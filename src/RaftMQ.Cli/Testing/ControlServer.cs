@@ -12,15 +12,17 @@ internal sealed class ControlServer
 {
     private const int MaxConnections = 256;
 
-    private const string Routes = "GET /, GET /report, POST /advance?seconds=N, POST /idle, POST /reset, and POST /nodes/ID/kill, "
-        + "restart, cut-off or reconnect";
+    private const string Routes = "GET /, GET /report, POST /advance?seconds=N, POST /idle, POST /reset, "
+        + "and POST /nodes/ID/kill, restart, cut-off or reconnect";
 
     private static readonly Reason NotIdle = new("not-idle", StatusCodes.Status409Conflict, "the broker is not idle", "");
     private static readonly Reason WrongState = new("wrong-state", StatusCodes.Status409Conflict, "the nodes cannot do that", "");
 
     /// <summary>The broker takes one fault at a time.</summary>
     private readonly SemaphoreSlim _turn = new(1);
-    private WebApplication _app = null!;
+    private readonly WebApplication _app;
+
+    private ControlServer(WebApplication app) => _app = app;
 
     /// <summary>Set this before anybody learns the address.</summary>
     public EmbeddedBroker Broker { get; set; } = null!;
@@ -30,11 +32,9 @@ internal sealed class ControlServer
     public static async Task<ControlServer> StartAsync()
     {
         Listener[] port = [new Listener(ListenerKind.Client, new IPEndPoint(IPAddress.Loopback, 0))];
-        var server = new ControlServer
-        {
-            _app = KestrelHost.CreateBuilder(
-                port, NullLoggerFactory.Instance, sockets => new BoundedTransport(sockets, MaxConnections), (_, _) => { }).Build(),
-        };
+        WebApplicationBuilder builder = KestrelHost.CreateBuilder(
+            port, NullLoggerFactory.Instance, sockets => new BoundedTransport(sockets, MaxConnections), (_, _) => { });
+        var server = new ControlServer(builder.Build());
         server._app.Run(server.HandleAsync);
         await KestrelHost.StartAsync(server._app, port);
         return server;

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using RaftMQ.Embedded;
 
 namespace RaftMQ.Cli.Testing;
@@ -19,7 +20,7 @@ internal static class TestCommand
         Option<int?> nodes = SharedOptions.Number(
             "--nodes", $"Number of nodes, 1 to {EmbeddedBroker.MaxNodes}. [default: 1]", "N", EmbeddedBroker.MaxNodes);
         Option<string> definitions = SharedOptions.Text(
-            "--definitions", "FILE", "Queues, exchanges and users in RabbitMQ's format, imported at the start and at each reset.");
+            "--definitions", "FILE", "Queues, exchanges and users in RabbitMQ's format, imported at each start and reset.");
         var command = new CommandWithExample(
             Name, "Run a broker in memory for tests, which can advance its time and kill its nodes.",
             "raftmq test -- pytest\nraftmq test --nodes 3 -- node --test")
@@ -28,7 +29,7 @@ internal static class TestCommand
         };
         command.SetAction((arguments, _) => RunAsync(
             CommandOf(arguments, words),
-            new EmbeddedBrokerOptions { Nodes = arguments.GetValue(nodes) ?? 1, DefinitionsFile = arguments.GetValue(definitions) }));
+            new() { Nodes = arguments.GetValue(nodes) ?? 1, DefinitionsFile = arguments.GetValue(definitions) }));
         return command;
     }
 
@@ -66,6 +67,11 @@ internal static class TestCommand
 
     private static async Task<int> RunAsync(string[] command, EmbeddedBrokerOptions options)
     {
+        if (options.DefinitionsFile is { } file && !Path.Exists(file))
+        {
+            throw new CommandFailedException(ExitCode.Configuration, $"--definitions: {file} does not exist");
+        }
+
         DeleteDiagnosticPorts();
         Task<ControlServer> listening = Task.Run(ControlServer.StartAsync);
 
@@ -92,7 +98,8 @@ internal static class TestCommand
         });
         if (exitCode != 0)
         {
-            await Console.Error.WriteLineAsync($"raftmq: the command has ended with code {exitCode}\n{await ReportAsync(broker)}");
+            await Console.Error.WriteLineAsync($"raftmq: the command has ended with code {exitCode}");
+            await Console.Error.WriteLineAsync(await ReportAsync(broker));
         }
 
         return exitCode;
@@ -100,11 +107,6 @@ internal static class TestCommand
 
     private static async Task<EmbeddedBroker> StartBrokerAsync(EmbeddedBrokerOptions options)
     {
-        if (options.DefinitionsFile is { } file && !Path.Exists(file))
-        {
-            throw new CommandFailedException(ExitCode.Configuration, $"--definitions: {file} does not exist");
-        }
-
         try
         {
             return await EmbeddedBroker.StartAsync(options with { LoggerFactory = new ImportantLines() });
@@ -157,7 +159,7 @@ internal static class TestCommand
     /// </summary>
     private sealed class ImportantLines : ILoggerFactory
     {
-        private readonly System.Collections.Concurrent.ConcurrentDictionary<string, byte> _printed = [];
+        private readonly ConcurrentDictionary<string, byte> _printed = [];
 
         public ILogger CreateLogger(string categoryName) =>
             new Logger(this, categoryName.EndsWith(".Server", StringComparison.Ordinal) ? LogLevel.Warning : LogLevel.Error);
@@ -176,7 +178,8 @@ internal static class TestCommand
             public bool IsEnabled(LogLevel logLevel) => logLevel >= lowest;
 
             public void Log<TState>(
-                LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter)
+                LogLevel logLevel, EventId eventId, TState state, Exception? exception,
+                Func<TState, Exception?, string> formatter)
             {
                 // Each node and each reset would repeat a line.
                 if (IsEnabled(logLevel) && $"{formatter(state, exception)} {exception}".TrimEnd() is var line

@@ -16,8 +16,6 @@ internal sealed class IdleWait(EmbeddedBroker broker)
 {
     private const string Advice = "to let time pass anyway, or to end a lease, advance with waitForConsumers set to false";
 
-    private static readonly TimeSpan ClientTimeout = TimeSpan.FromSeconds(10);
-
     /// <summary>How long an HTTP consumer may take from one message to its next long poll. After that, it has left.</summary>
     private static readonly TimeSpan BetweenPolls = TimeSpan.FromSeconds(2);
 
@@ -36,6 +34,8 @@ internal sealed class IdleWait(EmbeddedBroker broker)
     private long _delivered;
 
     private static TimeProvider Clock => TimeProvider.System;
+
+    private TimeSpan ClientTimeout => broker.Options.IdleTimeout;
 
     /// <summary>Thread-safe.</summary>
     public void OnLongPoll(QueueName queue) => _polled.TryAdd(queue with { Utf8 = queue.Utf8.ToArray() }, 0);

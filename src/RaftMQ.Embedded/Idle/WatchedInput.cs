@@ -34,7 +34,8 @@ internal sealed class WatchedInputs
 
     /// <summary>Connection middleware. It must come first, because it compares its bytes with those of the socket.</summary>
     public ConnectionDelegate Watch(ConnectionDelegate next) => connection => WatchAsync(
-        connection.Features.Get<IConnectionSocketFeature>()!.Socket, connection.RemoteEndPoint, connection.Transport.Input, input =>
+        connection.Features.Get<IConnectionSocketFeature>()!.Socket, connection.RemoteEndPoint, connection.Transport.Input,
+        input =>
         {
             connection.Features.Set(input);
             connection.Transport = new Pipes(input, connection.Transport.Output);
@@ -137,7 +138,8 @@ internal sealed class WatchedInput(Socket socket, EndPoint? remote, PipeReader r
         try
         {
             Span<byte> info = stackalloc byte[BytesReceivedOffset + sizeof(long)];
-            return OperatingSystem.IsLinux() && socket.GetRawSocketOption((int)SocketOptionLevel.Tcp, TcpInfo, info) == info.Length
+            return OperatingSystem.IsLinux()
+                && socket.GetRawSocketOption((int)SocketOptionLevel.Tcp, TcpInfo, info) == info.Length
                 ? BitConverter.ToInt64(info[BytesReceivedOffset..])
                 : socket.Available + Volatile.Read(ref _readBytes);
         }

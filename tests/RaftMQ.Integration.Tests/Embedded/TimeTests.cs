@@ -58,9 +58,9 @@ public sealed class TimeTests
         IReadOnlyList<ReceivedMessage> held = await broker.Client.ReceiveAsync("orders", 2, visibilityTimeout: 2 * Hour);
         await broker.Client.FailAsync(held[1], Hour);
 
-        await broker.AdvanceTimeAsync(Hour);
+        await broker.AdvanceTimeAsync(Hour, waitForConsumers: false);
         (await broker.DrainAsync("orders")).ShouldBe(["failed"]);
-        await broker.AdvanceTimeAsync(1.1 * Hour);
+        await broker.AdvanceTimeAsync(1.1 * Hour, waitForConsumers: false);
         (await broker.DrainAsync("orders")).ShouldBe(["forgotten"]);
     }
 
@@ -91,7 +91,7 @@ public sealed class TimeTests
     [Fact]
     public async Task A_running_consumer_sees_each_retry_once_within_one_advance()
     {
-        await using EmbeddedBroker broker = await EmbeddedBroker.StartAsync();
+        await using EmbeddedBroker broker = await EmbeddedBroker.StartAsync(new() { IdleTimeout = Eventually.Patience });
         await broker.Client.CreateQueueAsync("orders", new() { ["retryDelayMs"] = 600_000, ["retryFactor"] = 1 });
         await broker.Client.CreateQueueAsync("work");
         var seen = Channel.CreateUnbounded<long>();
@@ -99,9 +99,8 @@ public sealed class TimeTests
         Task loop = broker.Client.ConsumeAsync("orders", HandleAsync, new() { Concurrency = 4 }, stop.Token);
         await broker.Client.PublishAsync("orders", "never works");
         (await seen.Reader.ReadAsync()).ShouldBe(0);
-        await Eventually.TrueAsync(async () => (await broker.Client.GetQueueAsync("orders")).Delayed == 1, () => "no retry");
 
-        await broker.AdvanceTimeAsync(TimeSpan.FromMinutes(30.4));
+        await broker.AdvanceTimeAsync(TimeSpan.FromMinutes(30));
 
         await stop.CancelAsync();
         await loop;
@@ -133,7 +132,7 @@ public sealed class TimeTests
         await channel.DeclareAsync("unused", new() { ["x-expires"] = 3_600_000 });
         long term = await TermAsync(broker);
 
-        await broker.AdvanceTimeAsync(TimeSpan.FromDays(365));
+        await broker.AdvanceTimeAsync(TimeSpan.FromDays(365), waitForConsumers: false);
 
         (await channel.MessageCountAsync(exclusive)).ShouldBe(0u, "the client still holds the message");
         await channel.BasicAckAsync(held.DeliveryTag, multiple: false);

@@ -203,6 +203,7 @@ public sealed class TestCluster : IAsyncDisposable, ILoggerFactory
             Nodes = nodes,
             DataFolder = folder,
             LoggerFactory = cluster,
+            IdleTimeout = Patience,
             Configure = plan => configure(cluster.Instrumented(plan)),
         });
         while (cluster.Embedded.Leader.Id is var leader and not 1)

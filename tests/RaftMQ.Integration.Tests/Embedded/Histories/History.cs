@@ -48,6 +48,7 @@ internal sealed class History(int seed, EmbeddedBroker broker, Ledger ledger) : 
         var ledger = new Ledger();
         await using EmbeddedBroker broker = await EmbeddedBroker.StartAsync(new()
         {
+            IdleTimeout = Eventually.Patience,
             Nodes = seed % 3 == 0 ? 1 : 3,
             Configure = plan => plan with { WrapNode = node => new FaultyNode(node, node.Clock) { OnSubmit = ledger.OnRequest } },
         });
@@ -198,7 +199,7 @@ internal sealed class History(int seed, EmbeddedBroker broker, Ledger ledger) : 
     {
         if (await broker.Client.GetQueueAsync(Queue) is { Ready: 0, Held: > 0 } && HasCrashes)
         {
-            await broker.AdvanceTimeAsync(HttpClients.Lease);
+            await broker.AdvanceTimeAsync(HttpClients.Lease, waitForConsumers: false);
         }
 
         return await broker.Client.GetQueueAsync(Queue) is { Ready: 0, Held: 0, Delayed: 0 };
