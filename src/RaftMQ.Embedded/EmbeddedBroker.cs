@@ -148,7 +148,7 @@ public sealed class EmbeddedBroker : IAsyncDisposable
             }
 
             // Only a leader can read the drops.
-            await (HasMajority ? Task.CompletedTask : RepairAsync(cancellation)).ConfigureAwait(false);
+            await RepairAsync(cancellation).ConfigureAwait(false);
             Remember(await Leader.ReadDropsAsync().ConfigureAwait(false));
             await Task.WhenAll(Nodes.Select(node => node.WipeAsync())).ConfigureAwait(false);
             Clock.Reset();

@@ -62,10 +62,22 @@ public sealed class RaftNode : IQueueService, IAsyncDisposable, IPeerEvents
     public (int Count, long Bytes) RequestsInFlight => _window.InFlight;
 
     /// <summary>The requests in flight, without the long polls.</summary>
-    public int ActiveRequests => _window.InFlight.Count - Volatile.Read(ref _longPolls);
+    public int ActiveRequests
+    {
+        get
+        {
+            // A long poll that comes or goes between the reads must not hide another request.
+            int pollsBefore = Volatile.Read(ref _longPolls);
+            int all = _window.InFlight.Count;
+            return all - Math.Min(pollsBefore, Volatile.Read(ref _longPolls));
+        }
+    }
 
-    /// <summary>Gets the queue of each long poll. It must not block, and must copy the name if it keeps the name.</summary>
-    public Action<QueueName>? OnLongPoll { get; set; }
+    /// <summary>
+    /// Called by the request of each long poll, with its queue, or with null if the poll has a key. It must not block, and must
+    /// copy the name if it keeps the name.
+    /// </summary>
+    public Action<QueueName?>? OnLongPoll { get; set; }
 
     /// <summary>Completes when the node has ended, whether it was asked to stop or has failed.</summary>
     public Task<NodeEnd> Completion => _completion.Task;
@@ -106,9 +118,9 @@ public sealed class RaftNode : IQueueService, IAsyncDisposable, IPeerEvents
             });
         }
 
-        if (request is { WaitMs: > 0, ReceivesFrom: { } polled })
+        if (request.WaitMs > 0)
         {
-            OnLongPoll?.Invoke(polled);
+            OnLongPoll?.Invoke(request.ReceivesFrom);
         }
 
         var operation = new PendingOperation(request) { Consumer = consumer };

@@ -1,4 +1,5 @@
 using Microsoft.AspNetCore.Connections.Features;
+using RaftMQ.Broker.Streams;
 
 namespace RaftMQ.Amqp.Connections;
 
@@ -18,6 +19,9 @@ internal sealed class ListedClient(AmqpConnection connection, Handshake handshak
     public ClientLabel? Label => connection.Label;
 
     public bool WaitsForNode => connection.WaitsForNode;
+
+    public IEnumerable<ReaderProgress> StreamReaders =>
+        connection.Channels.Open.SelectMany(channel => channel.Settlements.StreamReaders);
 
     public string Mechanism => handshake.Mechanism;
 

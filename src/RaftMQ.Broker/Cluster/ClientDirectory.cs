@@ -57,6 +57,9 @@ public interface IListedClient
     /// <summary>Whether the node is still executing a request that it has read from the client.</summary>
     bool WaitsForNode { get; }
 
+    /// <inheritdoc cref="Settlements.StreamReaders"/>
+    IEnumerable<ReaderProgress> StreamReaders { get; }
+
     /// <summary>The SASL mechanism of the login.</summary>
     string Mechanism { get; }
 

@@ -48,6 +48,10 @@ public sealed class Settlements
     /// </summary>
     public Task Returned { get; private set; } = Task.CompletedTask;
 
+    /// <summary>The running consumers of streams.</summary>
+    public IEnumerable<ReaderProgress> StreamReaders =>
+        _cursors.Values.Where(cursor => !cursor.IsStopped).Select(cursor => cursor.Progress);
+
     /// <summary>Sends the acknowledgements that may still linger. The task completes when they are stored.</summary>
     public Task StopLingeringAsync() =>
         _lingering is { Count: > 0, Done: var done } ? _session.FlushAsync(done) : Task.CompletedTask;

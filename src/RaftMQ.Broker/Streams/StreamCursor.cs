@@ -33,6 +33,17 @@ internal sealed class StreamCursor(
     /// <summary>Whether the cursor delivers no more messages. It still accepts settlements.</summary>
     public bool IsStopped { get; private set; }
 
+    public ReaderProgress Progress
+    {
+        get
+        {
+            lock (_gate)
+            {
+                return new ReaderProgress(stream, _offset, _unsettled.Count);
+            }
+        }
+    }
+
     private (uint Stream, Utf8Text? Reader) Name => (stream, stored?.Reader);
 
     /// <summary>How many more messages the consumer may get now.</summary>
@@ -232,6 +243,11 @@ internal sealed class StreamCursor(
         await StoreAsync();
     }
 }
+
+/// <summary>How far a consumer of a stream has come.</summary>
+/// <param name="Stream">The id of the queue.</param>
+/// <param name="Offset">The offset of the next message to look at.</param>
+public readonly record struct ReaderProgress(uint Stream, long Offset, int Unacked);
 
 /// <summary>The result of one read of a stream.</summary>
 /// <param name="Deliveries">The messages from <paramref name="From"/> up to <paramref name="Next"/> that pass the filter.</param>

@@ -87,15 +87,13 @@ internal static class TestCommand
             return ExitCode.Ok.Value;
         }
 
-        int exitCode = await TestProcess.RunAsync(command, new Dictionary<string, string?>
-        {
-            ["AMQP_URL"] = ControlServer.TextOf(broker.AmqpUri),
-            [ClientVariables.Url] = ControlServer.TextOf(broker.HttpUri),
-            [ClientVariables.TestUrl] = ControlServer.TextOf(control.Address),
-
-            // The commands of a test must not reach the cluster of a stored context.
-            [ClientVariables.Context] = null,
-        });
+        // The commands of a test must use neither the address nor the login of a real cluster.
+        Dictionary<string, string?> variables =
+            ClientVariables.Login.Append(ClientVariables.Context).ToDictionary(name => name, _ => (string?)null);
+        variables["AMQP_URL"] = ControlServer.TextOf(broker.AmqpUri);
+        variables[ClientVariables.Url] = ControlServer.TextOf(broker.HttpUri);
+        variables[ClientVariables.TestUrl] = ControlServer.TextOf(control.Address);
+        int exitCode = await TestProcess.RunAsync(command, variables);
         if (exitCode != 0)
         {
             await Console.Error.WriteLineAsync($"raftmq: the command has ended with code {exitCode}");

@@ -7,16 +7,22 @@ namespace RaftMQ.Cli.Testing;
 internal static class TestProcess
 {
     /// <summary>
-    /// Ends the command if this process dies, which closes the pipe without a line. No handler of this process could react to
-    /// SIGKILL. The command gets five seconds to end by itself.
+    /// Ends the command and its descendants if this process dies, which closes the pipe without a line. No handler of this
+    /// process could react to SIGKILL. They get five seconds to end by themselves.
     /// </summary>
     private const string Watchdog = """
         trap '' HUP INT QUIT TERM
         exec >/dev/null 2>&1
         read -r line && exit
-        kill -TERM "$0"
-        for second in 1 2 3 4 5; do sleep 1; kill -0 "$0" || exit; done
-        kill -KILL "$0"
+        family() { echo "$1"; for child in $(cat /proc/"$1"/task/*/children || pgrep -P "$1"); do family "$child"; done; }
+        all=$(family "$0")
+        kill -TERM $all
+        for second in 1 2 3 4 5; do
+            sleep 1
+            all=$(for each in $all; do kill -0 "$each" && family "$each"; done)
+            [ -n "$all" ] || exit
+        done
+        kill -KILL $all
         """;
 
     /// <summary>The numbers are the same on Linux and macOS (signal(7)).</summary>
@@ -37,20 +43,17 @@ internal static class TestProcess
         ProcessStartInfo start = OperatingSystem.IsWindows() ? new("cmd", ["/c", .. command]) : new("/usr/bin/env", command);
         foreach ((string name, string? value) in variables)
         {
-            start.Environment[name] = value;
+            start.Environment.Remove(name);
+            if (value is not null)
+            {
+                start.Environment[name] = value;
+            }
         }
 
         var started = new TaskCompletionSource<Process>();
         foreach ((PosixSignal signal, int number, bool hasKey) in Signals)
         {
-            // The console of Windows signals all its processes itself.
-            ProcessSignals.Handle(signal, () =>
-            {
-                if (!OperatingSystem.IsWindows() && !(hasKey && IsInForeground))
-                {
-                    _ = PassOnAsync(started.Task, number);
-                }
-            });
+            ProcessSignals.Handle(signal, () => _ = PassOnAsync(started.Task, number, hasKey));
         }
 
         Process process = Start(start);
@@ -68,7 +71,7 @@ internal static class TestProcess
     }
 
     /// <summary>A signal may come while the command starts. After the command has ended, the signal ends this process.</summary>
-    private static async Task PassOnAsync(Task<Process> started, int signal)
+    private static async Task PassOnAsync(Task<Process> started, int signal, bool hasKey)
     {
         Process process = await started;
         if (process.HasExited)
@@ -76,7 +79,11 @@ internal static class TestProcess
             Environment.Exit(process.ExitCode);
         }
 
-        _ = kill(process.Id, signal);
+        // A terminal signals all its processes itself. A second Ctrl-C would abort the clean-up of the tests.
+        if (!OperatingSystem.IsWindows() && !(hasKey && IsInForeground))
+        {
+            _ = kill(process.Id, signal);
+        }
     }
 
     private static Process Start(ProcessStartInfo start)

@@ -1,5 +1,6 @@
 using System.Net;
 using RaftMQ.Broker.Cluster;
+using RaftMQ.Broker.Streams;
 using RaftMQ.Contracts;
 using RaftMQ.Queues.Messages;
 using RaftMQ.Queues.Results;
@@ -27,10 +28,13 @@ internal sealed class IdleWait(EmbeddedBroker broker)
 
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(2);
 
-    /// <summary>The queues that have had a long poll. The state does not know these consumers.</summary>
-    private readonly ConcurrentDictionary<QueueName, byte> _polled = [];
+    /// <summary>
+    /// The queues that have had a long poll, each with the timestamp of its last poll or unacked message. The state does not know
+    /// these consumers.
+    /// </summary>
+    private readonly ConcurrentDictionary<QueueName, long> _polled = [];
 
-    /// <summary>The number of all deliveries at the last attempt.</summary>
+    /// <summary><see cref="Checkpoint.Delivered"/> of the last attempt.</summary>
     private long _delivered;
 
     private static TimeProvider Clock => TimeProvider.System;
@@ -38,7 +42,15 @@ internal sealed class IdleWait(EmbeddedBroker broker)
     private TimeSpan ClientTimeout => broker.Options.IdleTimeout;
 
     /// <summary>Thread-safe.</summary>
-    public void OnLongPoll(QueueName queue) => _polled.TryAdd(queue with { Utf8 = queue.Utf8.ToArray() }, 0);
+    public void OnLongPoll(QueueName? queue)
+    {
+        if (queue is { } name)
+        {
+            _polled[name with { Utf8 = name.Utf8.ToArray() }] = Clock.GetTimestamp();
+        }
+
+        WatchedInputs.ExcuseRequest();
+    }
 
     public void Reset()
     {
@@ -52,44 +64,38 @@ internal sealed class IdleWait(EmbeddedBroker broker)
     public async Task<Checkpoint> WaitAsync(bool forConsumers, CancellationToken cancellation)
     {
         long began = Clock.GetTimestamp();
-        (long? activeAt, long? firstFreeAt) = (null, null);
+        long? activeAt = null;
+        TimeSpan waitedForQuiet = TimeSpan.Zero;
         while (true)
         {
+            long attemptBegan = Clock.GetTimestamp();
             Checkpoint before = await broker.ReadAsync(CheckpointOf, cancellation).ConfigureAwait(false);
-            string? obstacle = FindBusyClient(forConsumers);
+            string? obstacle = FindBusyClient();
             Checkpoint now = await broker.ReadAsync(CheckpointOf, cancellation).ConfigureAwait(false);
             activeAt = now.Held > 0 || now.Delivered != _delivered ? Clock.GetTimestamp() : activeAt;
             _delivered = now.Delivered;
-            obstacle ??= now.HasDueWork ? "the broker still moves messages" : null;
-            obstacle ??= forConsumers ? FindBusyConsumer(before, now, Clock.GetElapsedTime(activeAt ?? began)) : null;
-            if (obstacle is null)
+            obstacle = (forConsumers ? FindBusyConsumer(before, now, began) : null) ?? obstacle
+                ?? (now.HasDueWork ? "the broker still moves messages" : null);
+            bool isQuiet = activeAt is null || Clock.GetElapsedTime(activeAt.Value) >= QuietTime;
+            if (obstacle is null && (isQuiet || !forConsumers || waitedForQuiet >= LongestWaitForQuiet))
             {
-                firstFreeAt ??= Clock.GetTimestamp();
-                if (!forConsumers || activeAt is null || Clock.GetElapsedTime(activeAt.Value) >= QuietTime
-                    || Clock.GetElapsedTime(firstFreeAt.Value) >= LongestWaitForQuiet)
-                {
-                    return now;
-                }
+                return now;
             }
-            else if (forConsumers && now.IsHeldAtLostNode)
-            {
-                // No client is to blame. The cluster takes these messages back when it gives the node up.
-                began = Clock.GetTimestamp();
-            }
-            else if (Clock.GetElapsedTime(began) >= ClientTimeout)
+
+            // No client is to blame for the messages of a lost node. The cluster takes them back when it gives the node up.
+            began = forConsumers && now.IsHeldAtLostNode ? Clock.GetTimestamp() : began;
+            if (obstacle is not null && Clock.GetElapsedTime(began) >= ClientTimeout)
             {
                 throw await TimeoutAsync(obstacle, forConsumers, cancellation).ConfigureAwait(false);
             }
 
             await Task.Delay(Pause, Clock, cancellation).ConfigureAwait(false);
+            waitedForQuiet += obstacle is null ? Clock.GetElapsedTime(attemptBegan) : TimeSpan.Zero;
         }
     }
 
     private static string NameOf(IListedClient client) =>
         client.Label is { Name: not "" } label ? $"the client {label.Name} ({client.Remote})" : $"the client {client.Remote}";
-
-    private static bool HasUnacked(IListedClient client) =>
-        client.Channels.Any(channel => client.DescribeChannel(channel)?.Unsettled > 0);
 
     private static (QueueName Queue, MessageId Id)? FirstHeld(QueueEngine state) =>
         state.Counts().Where(each => each.Counts.Held > 0)
@@ -98,7 +104,7 @@ internal sealed class IdleWait(EmbeddedBroker broker)
             .FirstOrDefault();
 
     /// <summary>Looks at the places of a request in their order, so that a request cannot slip behind the search.</summary>
-    private string? FindBusyClient(bool forConsumers)
+    private string? FindBusyClient()
     {
         if (broker.BalancedInputs.FindBusy() is { } balanced)
         {
@@ -119,42 +125,61 @@ internal sealed class IdleWait(EmbeddedBroker broker)
             {
                 return $"clients keep sending requests to node {node.Id}";
             }
-
-            // Only a connection knows the unacked messages of a stream.
-            if (forConsumers && clients.FirstOrDefault(HasUnacked) is { } holding)
-            {
-                return $"{NameOf(holding)} has not acked or rejected a message; {Advice}";
-            }
         }
 
         return null;
     }
 
-    /// <param name="calm">The time since a consumer last had a message.</param>
-    private string? FindBusyConsumer(Checkpoint before, Checkpoint now, TimeSpan calm)
+    /// <param name="began">The timestamp of the beginning of the wait.</param>
+    private string? FindBusyConsumer(Checkpoint before, Checkpoint now, long began)
     {
+        if ((now.BusyReader ?? before.BusyReader) is { } reader)
+        {
+            return $"{NameOf(reader)} has not acked all messages of a stream; {Advice}";
+        }
+
         if (before.Held + now.Held > 0 || before.Delivered != now.Delivered)
         {
             return "consumers keep getting messages";
         }
 
-        if (calm >= BetweenPolls)
+        foreach (QueueName queue in now.AwaitedPolls)
         {
-            Array.ForEach(now.AwaitedPolls, queue => _polled.TryRemove(queue, out _));
-            return null;
+            if (Clock.GetElapsedTime(Math.Max(began, _polled.GetValueOrDefault(queue))) < BetweenPolls)
+            {
+                return $"the consumers of the queue {queue} still receive its messages";
+            }
+
+            _polled.TryRemove(queue, out _);
         }
 
-        return now.AwaitedPolls is [var first, ..] ? $"the consumers of the queue {first} still receive its messages" : null;
+        return null;
     }
 
     /// <summary>Runs on the replica's thread.</summary>
     private Checkpoint CheckpointOf(QueueEngine state)
     {
+        foreach (QueueName queue in _polled.Keys.Where(queue => state.CountsOf(queue)?.Held > 0))
+        {
+            _polled[queue] = Clock.GetTimestamp();
+        }
+
+        // Only its own node knows how far the consumer of a stream has come.
+        (IListedClient Client, ReaderProgress At)[] readers =
+        [
+            .. from node in broker.Reachable
+               from client in node.Host?.Broker.Clients.All ?? []
+               from progress in client.StreamReaders
+               select (client, progress),
+        ];
         MessageCounts all = state.Totals();
-        return new Checkpoint(state.LastTimeMs, state.NextAdvanceMs, all.Held, all.Delivered)
+        long delivered = readers.Aggregate(all.Delivered, (sum, reader) => unchecked(sum + reader.At.Offset));
+        return new Checkpoint(state.LastTimeMs, state.NextAdvanceMs, all.Held, delivered)
         {
             HasDueWork = state.NextAdvanceMs <= state.LastTimeMs || state.NextHostWithoutHeaders(0) is not null,
             AwaitedPolls = [.. _polled.Keys.Where(state.CanReceiveFrom)],
+            BusyReader = Array.Find(
+                readers, each => each.At.Unacked > 0 || each.At.Offset < state.FindStream(each.At.Stream)?.NextOffset).Client,
             IsHeldAtLostNode = all.Held > 0 && state.Counts().Where(queue => queue.Counts.Held > 0)
                 .Select(queue => state.Messages(queue.Name, MessageState.Held).FirstOrDefault().Holder)
                 .Any(holder => !Holder.IsReceive(holder) && state.FindRun(Holder.RunOf(holder)) is { } run
@@ -169,7 +194,7 @@ internal sealed class IdleWait(EmbeddedBroker broker)
         if (held is var (queue, id))
         {
             // The state does not know who has received a message over HTTP, but the journal does.
-            TraceResponse trace = await broker.Leader.InspectAsync(
+            TraceResponse trace = await (broker.FindLeader() ?? broker.Reachable.First()).InspectAsync(
                 (_, monitor) => monitor.Journal.TraceAsync(queue.VirtualHost, $"{id}", limit: 1)).ConfigureAwait(false);
             EventResponse? delivery = trace.Messages.SelectMany(message => message.Events)
                 .LastOrDefault(step => step.Kind == "delivered" && step.Queue == $"{queue}");
@@ -185,7 +210,7 @@ internal sealed class IdleWait(EmbeddedBroker broker)
 /// <param name="TimeMs">The log time of the last entry.</param>
 /// <param name="DueMs">The next deadline.</param>
 /// <param name="Held">The unacked messages of all queues.</param>
-/// <param name="Delivered">All deliveries so far.</param>
+/// <param name="Delivered">Changes with each delivery.</param>
 internal sealed record Checkpoint(long TimeMs, long DueMs, long Held, long Delivered)
 {
     /// <summary>Whether the broker has work of its own, such as dead letters to route.</summary>
@@ -193,6 +218,9 @@ internal sealed record Checkpoint(long TimeMs, long DueMs, long Held, long Deliv
 
     /// <summary>The queues that have had a long poll, and have a message for the next one.</summary>
     public required QueueName[] AwaitedPolls { get; init; }
+
+    /// <summary>A client whose consumer of a stream has unacked messages, or has not reached the end; null for none.</summary>
+    public required IListedClient? BusyReader { get; init; }
 
     /// <summary>Whether unacked messages belong to a consumer at a node that is killed or cut off.</summary>
     public required bool IsHeldAtLostNode { get; init; }

@@ -11,14 +11,19 @@ namespace RaftMQ.Embedded.Idle;
 /// <summary>The connections of clients to one node, or to the load balancers. Thread-safe.</summary>
 internal sealed class WatchedInputs
 {
+    private static readonly AsyncLocal<WatchedInput?> OfRequest = new();
+
     private readonly ConcurrentDictionary<WatchedInput, byte> _open = [];
 
-    /// <summary>HTTP middleware. A request that only reads may wait for a long time, and so does not count as work.</summary>
+    /// <summary>Says that the current HTTP request now waits for a message, and so is no work in progress.</summary>
+    public static void ExcuseRequest() => OfRequest.Value?.IsExcused = true;
+
+    /// <summary>HTTP middleware. A read of events or of a stream may last for a long time, and changes nothing.</summary>
     public static async Task ExcuseReadsAsync(HttpContext context, RequestDelegate next)
     {
-        WatchedInput input = context.Features.Get<WatchedInput>()!;
-        input.IsExcused = HttpMethods.IsGet(context.Request.Method)
-            || context.Request.Path.Value?.Split('/') is ["", "v1", "queues", _, "receive" or "read"];
+        WatchedInput input = OfRequest.Value = context.Features.Get<WatchedInput>()!;
+        input.IsExcused = context.Request.Path.StartsWithSegments("/v1", StringComparison.Ordinal, out PathString rest)
+            && (HttpMethods.IsGet(context.Request.Method) || rest.Value?.Split('/') is ["", "queues", _, "read"]);
         try
         {
             await next(context);

@@ -109,18 +109,18 @@ public sealed class TestCommandTests : IDisposable
     }
 
     [SlowFact]
-    public async Task A_kill_leaves_neither_the_command_nor_a_file()
+    public async Task A_kill_leaves_neither_a_process_nor_a_file()
     {
-        using RaftMqProcess broker = Start("test", "--", "sh", "-c", "trap '' TERM; echo pid $$; exec sleep 600");
-        string id = (await UntilAsync(broker, @"pid \d+"))[4..];
+        using RaftMqProcess broker = Start("test", "--", "sh", "-c", "trap '' TERM; sleep 600 & echo pids $$ $!; wait");
+        string[] ids = (await UntilAsync(broker, @"pids \d+ \d+")).Split(' ')[1..];
         await Eventually.TrueAsync(() => Directory.GetDirectories("/proc").Any(IsWatchdog), () => "no watchdog has started");
 
         broker.Process.Kill();
 
-        await Eventually.TrueAsync(() => CommandLineOf($"/proc/{id}") is "", () => "the command still runs");
+        await Eventually.TrueAsync(() => ids.All(id => CommandLineOf($"/proc/{id}") is ""), () => "a process still runs");
         _temporary.GetFileSystemInfos().ShouldBeEmpty();
 
-        bool IsWatchdog(string process) => CommandLineOf(process).EndsWith($"\0{id}\0", StringComparison.Ordinal);
+        bool IsWatchdog(string process) => CommandLineOf(process).EndsWith($"\0{ids[0]}\0", StringComparison.Ordinal);
     }
 
     /// <returns>An empty text if the process has ended.</returns>

@@ -111,6 +111,58 @@ public sealed class IdleTests
         attempts.ShouldBe(5);
     }
 
+    [Theory]
+    [InlineData(1)]
+    [InlineData(3)]
+    public async Task The_wait_ends_when_the_consumer_of_a_stream_has_published_its_results(int nodes)
+    {
+        await using EmbeddedBroker broker = await StartAsync(nodes);
+        await using IConnection connection = await Clients.ConnectAsync(broker.Nodes[^1].AmqpUri);
+        IChannel publisher = await connection.ConfirmingChannelAsync();
+        IChannel worker = await connection.CreateChannelAsync();
+        await publisher.DeclareAsync("log", new() { ["x-queue-type"] = "stream" });
+        await publisher.DeclareAsync("results");
+        var consumer = new AsyncEventingBasicConsumer(worker);
+        consumer.ReceivedAsync += async (_, delivery) =>
+        {
+            await worker.PublishAsync("results", "done");
+            await worker.BasicAckAsync(delivery.DeliveryTag, multiple: false);
+        };
+        await worker.BasicQosAsync(0, prefetchCount: 1, global: false);
+        await worker.BasicConsumeAsync("log", autoAck: false, consumer);
+        await Task.WhenAll(Enumerable.Range(0, 300).Select(i => publisher.PublishAsync("log", $"{i}").AsTask()));
+
+        await broker.WaitUntilIdleAsync();
+
+        (await broker.Client.GetQueueAsync("results")).Ready.ShouldBe(300);
+    }
+
+    [Fact]
+    public async Task Requests_that_only_wait_do_not_keep_the_broker_busy()
+    {
+        await using EmbeddedBroker broker = await EmbeddedBroker.StartAsync(new() { IdleTimeout = TimeSpan.FromSeconds(30) });
+        await using IConnection connection = await Clients.ConnectAsync(broker.AmqpUri);
+        IChannel channel = await connection.CreateChannelAsync();
+        await channel.DeclareAsync("jobs");
+        await channel.DeclareAsync("log", new() { ["x-queue-type"] = "stream" });
+        using var http = new HttpClient { BaseAddress = broker.HttpUri };
+        using Stream events = await http.GetStreamAsync("/v1/events");
+        using HttpContent keyed = Waiting();
+        keyed.Headers.Add("Idempotency-Key", "k");
+        Task[] polls =
+        [
+            http.PostAsync("/v1/queues/jobs/receive", Waiting()), http.PostAsync("/v1/queues/jobs/receive", keyed),
+            http.PostAsync("/v1/queues/log/read", Waiting()),
+        ];
+        await Eventually.TrueAsync(() => broker.Leader.Host!.Node.RequestsInFlight.Count >= 2, () => "no poll arrives");
+
+        await broker.AdvanceTimeAsync(TenMinutes);
+
+        polls.ShouldAllBe(poll => !poll.IsCompleted);
+
+        static StringContent Waiting() => new("""{"waitMs":60000}""", Encoding.UTF8, "application/json");
+    }
+
     [Fact]
     public async Task An_advance_waits_for_the_next_long_poll_of_a_consumer()
     {
