@@ -1,6 +1,8 @@
+global using System.Diagnostics;
 global using System.Net;
 global using System.Net.Http.Headers;
 global using System.Net.Security;
+global using System.Runtime.CompilerServices;
 global using System.Security.Cryptography.X509Certificates;
 global using System.Text;
 global using System.Text.Json;

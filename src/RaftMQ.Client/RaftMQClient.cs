@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace RaftMQ.Client;
@@ -7,8 +6,11 @@ namespace RaftMQ.Client;
 /// Publishes and receives messages over HTTP. The client is thread-safe, so an application needs only one instance. If a node
 /// fails, the client retries the request on the next node. A request that fails in the end throws <see cref="RaftMQException"/>.
 /// </summary>
-public sealed partial class RaftMQClient : IDisposable
+public sealed partial class RaftMQClient : IRaftMQClient, IDisposable
 {
+    /// <summary>The limits of one peek request.</summary>
+    private const int MaxPeekMessages = 100, MaxPeekBodyBytes = 1024 * 1024;
+
     private readonly ApiClient _api;
     private readonly ILogger _log;
 
@@ -22,6 +24,7 @@ public sealed partial class RaftMQClient : IDisposable
             throw new ArgumentException($"{problem}.", nameof(options));
         }
 
+        JsonOptions = options.JsonOptions;
         _log = (options.LoggerFactory ?? NullLoggerFactory.Instance).CreateLogger<RaftMQClient>();
         _api = new ApiClient([.. options.Nodes], options.ToCredentials(), LogRetry)
         {
@@ -32,52 +35,48 @@ public sealed partial class RaftMQClient : IDisposable
         };
     }
 
-    /// <summary>Creates a queue. A queue that exists with the same settings is not an error.</summary>
-    /// <param name="settings">For example <c>new() { ["maxFailures"] = 5 }</c>.</param>
-    public Task CreateQueueAsync(
-        string queue, QueueSettingValues? settings = null, CancellationToken cancellationToken = default)
+    /// <inheritdoc/>
+    public JsonSerializerOptions? JsonOptions { get; }
+
+    /// <inheritdoc/>
+    public async Task<PublishedMessage> PublishAsync(OutboundMessage message, CancellationToken cancellationToken = default)
     {
-        var json = new JsonObject((settings ?? []).Select(each => KeyValuePair.Create(each.Key, each.Value?.DeepClone())));
-        return ValueAsync(() => _api.CreateQueueAsync(Name(queue), json, cancellationToken));
+        ArgumentNullException.ThrowIfNull(message);
+        JsonObject properties = message.Options.ToJson(message.RoutingKey);
+        PublishResponse response =
+            await ValueAsync(() => _api.PublishAsync(message.Destination, properties, message.Body, cancellationToken))
+                .ConfigureAwait(false);
+        return PublishedMessage.Of(response.Messages[0]);
     }
 
-    /// <summary>Reads the counts and the effective settings of a queue.</summary>
-    public Task<QueueResponse> GetQueueAsync(string queue, CancellationToken cancellationToken = default) =>
-        ValueAsync(() => _api.GetQueueAsync(Name(queue), cancellationToken));
+    /// <inheritdoc/>
+    public async Task<IReadOnlyList<PublishedMessage>> CommitAsync(
+        IReadOnlyList<MessageSettlement> settlements, IReadOnlyList<OutboundMessage> messages,
+        CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(settlements);
+        ArgumentNullException.ThrowIfNull(messages);
+        if (messages.Count > FieldBounds.MaxListLength)
+        {
+            throw new ArgumentException(
+                $"A batch or a transaction has {messages.Count} messages, but {FieldBounds.MaxListLength} are allowed. Nothing "
+                + "was sent. Split the messages, for example with Chunk.",
+                nameof(messages));
+        }
 
-    /// <summary>Reads the settings of an exchange, and the number of delayed messages that wait in it.</summary>
-    public Task<ExchangeResponse> GetExchangeAsync(string exchange, CancellationToken cancellationToken = default) =>
-        ValueAsync(() => _api.GetExchangeAsync(Name(exchange), cancellationToken));
+        if (settlements.Count + messages.Count == 0)
+        {
+            return [];
+        }
 
-    /// <summary>
-    /// Publishes a message to a queue. The task completes when a majority of the nodes has stored the message. The retries of one
-    /// call share an idempotency key, and so never store a second copy.
-    /// </summary>
-    public Task<PublishedMessageResponse> PublishAsync(
-        string queue, ReadOnlyMemory<byte> body, PublishOptions? options = null, CancellationToken cancellationToken = default) =>
-        PublishToAsync(Destination.Queue(Name(queue)), routingKey: null, body, options, cancellationToken);
+        ReadOnlyMemory<byte> transaction = MessageEncoder.Encode(settlements, messages);
+        PublishResponse response =
+            await SettlingAsync(settlements, () => ValueAsync(() => _api.CommitAsync(transaction, cancellationToken)))
+                .ConfigureAwait(false);
+        return [.. response.Messages.Select(PublishedMessage.Of)];
+    }
 
-    /// <summary>Publishes a text in UTF-8 to a queue. Retries never store a second copy.</summary>
-    public Task<PublishedMessageResponse> PublishAsync(
-        string queue, string body, PublishOptions? options = null, CancellationToken cancellationToken = default) =>
-        PublishAsync(queue, Utf8(body), options, cancellationToken);
-
-    /// <summary>Publishes a message to an exchange. If no queue gets the message, the error is <c>no-route</c>.</summary>
-    public Task<PublishedMessageResponse> PublishToExchangeAsync(
-        string exchange, string routingKey, ReadOnlyMemory<byte> body, PublishOptions? options = null,
-        CancellationToken cancellationToken = default) =>
-        PublishToAsync(Destination.Exchange(Name(exchange)), routingKey, body, options, cancellationToken);
-
-    /// <summary>Publishes a text in UTF-8 to an exchange. If no queue gets the message, the error is <c>no-route</c>.</summary>
-    public Task<PublishedMessageResponse> PublishToExchangeAsync(
-        string exchange, string routingKey, string body, PublishOptions? options = null,
-        CancellationToken cancellationToken = default) =>
-        PublishToExchangeAsync(exchange, routingKey, Utf8(body), options, cancellationToken);
-
-    /// <summary>Receives messages once; the list may be empty. Settle each message before its lease ends.</summary>
-    /// <param name="maxMessages">1 to 100.</param>
-    /// <param name="wait">How long to wait if the queue is empty: at most a minute. The default is not to wait.</param>
-    /// <param name="visibilityTimeout">The length of the lease. The default is 30 seconds.</param>
+    /// <inheritdoc/>
     public async Task<IReadOnlyList<ReceivedMessage>> ReceiveAsync(
         string queue, int maxMessages = 1, TimeSpan wait = default, TimeSpan? visibilityTimeout = null,
         CancellationToken cancellationToken = default)
@@ -88,64 +87,146 @@ public sealed partial class RaftMQClient : IDisposable
         var request = new ReceiveMessagesRequest(maxMessages, leaseMs, (int)wait.WholeMs());
         ReceiveResponse response =
             await ValueAsync(() => _api.ReceiveAsync(Name(queue), request, cancellationToken)).ConfigureAwait(false);
-        return [.. response.Messages.Select(message => new ReceivedMessage(queue, message))];
+        return [.. response.Messages.Select(message => new ReceivedMessage(queue, message, JsonOptions))];
     }
 
-    /// <summary>Acknowledges a message, which removes it from its queue.</summary>
-    /// <returns>
-    /// False if the receipt is stale: the lease has ended, or an earlier attempt has returned the message. After the end of the
-    /// lease, accepting and rejecting still work until the message is delivered again.
-    /// </returns>
-    public Task<bool> AcceptAsync(ReceivedMessage message, CancellationToken cancellationToken = default) =>
-        SettleAsync(message, "accept", delay: null, lease: null, cancellationToken);
+    /// <inheritdoc/>
+    public IAsyncEnumerable<ReceivedMessage> ReceiveAllAsync(
+        string queue, TimeSpan? visibilityTimeout = null, CancellationToken cancellationToken = default)
+    {
+        ConsumeOptions options = visibilityTimeout is { } lease ? new() { VisibilityTimeout = lease } : new();
+        return new Consumer(this, _api, Name(queue), options, _log).EnumerateAsync(cancellationToken);
+    }
 
-    /// <summary>Returns a message to its queue, and counts a failure.</summary>
-    /// <param name="delay">The time until the next delivery. The default is the retry delay of the queue.</param>
-    /// <inheritdoc cref="AcceptAsync" path="/returns"/>
-    public Task<bool> FailAsync(ReceivedMessage message, TimeSpan? delay = null, CancellationToken cancellationToken = default) =>
-        SettleAsync(message, "fail", delay, lease: null, cancellationToken);
-
-    /// <summary>Returns a message to its queue without a failure.</summary>
-    /// <param name="delay">The time until the next delivery. The default is no delay.</param>
-    /// <inheritdoc cref="AcceptAsync" path="/returns"/>
-    public Task<bool> ReleaseAsync(
-        ReceivedMessage message, TimeSpan? delay = null, CancellationToken cancellationToken = default) =>
-        SettleAsync(message, "release", delay, lease: null, cancellationToken);
-
-    /// <summary>Rejects a message for good. The message is parked, or becomes a dead letter.</summary>
-    /// <inheritdoc cref="AcceptAsync" path="/returns"/>
-    public Task<bool> RejectAsync(ReceivedMessage message, CancellationToken cancellationToken = default) =>
-        SettleAsync(message, "reject", delay: null, lease: null, cancellationToken);
-
-    /// <summary>Extends the lease of a message, so that the lease ends after the given time from now.</summary>
-    /// <inheritdoc cref="AcceptAsync" path="/returns"/>
-    public Task<bool> ExtendAsync(
-        ReceivedMessage message, TimeSpan visibilityTimeout, CancellationToken cancellationToken = default) =>
-        SettleAsync(message, "extend", delay: null, visibilityTimeout, cancellationToken);
-
-    /// <summary>
-    /// Calls a handler for each message of a queue, and extends the lease while the handler runs. If the handler returns, the
-    /// message is acknowledged. If the handler throws, the message fails, and the queue retries it. The loop outlasts an outage
-    /// of any length.
-    /// </summary>
-    /// <param name="handler">Its token is cancelled when the lease is lost, and when the loop stops.</param>
-    /// <param name="cancellationToken">
-    /// Stops the loop. The task completes without an exception when the running handlers have ended. The message of a handler
-    /// that was cancelled is released without a failure.
-    /// </param>
-    /// <exception cref="RaftMQException">The cluster refuses to deliver, for example because the queue is missing.</exception>
+    /// <inheritdoc/>
     public Task ConsumeAsync(
         string queue, Func<ReceivedMessage, CancellationToken, Task> handler, ConsumeOptions? options = null,
         CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(handler);
-        return new Consumer(this, _api, Name(queue), handler, options ?? new(), _log).RunAsync(cancellationToken);
+        return new Consumer(this, _api, Name(queue), options ?? new(), _log).RunAsync(handler, cancellationToken);
+    }
+
+    /// <inheritdoc/>
+    public Task<bool> SettleAsync(MessageSettlement settlement, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(settlement);
+        return SettlingAsync([settlement], async () =>
+        {
+            ApiReply reply =
+                await Detached(() => _api.SettleAsync(Name(settlement.Message.Queue), settlement.ToRequest(), cancellationToken));
+            return reply.Kind == ReplyKind.Done || (reply.Is(Reason.StaleReceipt) ? false : throw new RaftMQException(reply));
+        });
+    }
+
+    /// <inheritdoc/>
+    public async Task<IReadOnlyList<QueuedMessage>> PeekAsync(
+        string queue, QueuedState state = QueuedState.Ready, int maxMessages = 10, CancellationToken cancellationToken = default)
+    {
+        ArgumentOutOfRangeException.ThrowIfNegativeOrZero(maxMessages);
+        List<QueuedMessage> found = [];
+        string? after = null;
+        do
+        {
+            int limit = Math.Min(maxMessages - found.Count, MaxPeekMessages);
+            PeekResponse page = await ValueAsync(() => _api.PeekAsync(
+                Name(queue), state.ToWord(), limit, MaxPeekBodyBytes, search: null, after, cancellationToken))
+                .ConfigureAwait(false);
+            foreach (PeekedMessageResponse message in page.Messages)
+            {
+                if (await WithWholeBodyAsync(queue, message, cancellationToken).ConfigureAwait(false) is { } whole)
+                {
+                    found.Add(new QueuedMessage(queue, whole, JsonOptions));
+                }
+            }
+
+            after = page.Next;
+        }
+        while (after is not null && found.Count < maxMessages);
+
+        return found;
+    }
+
+    /// <inheritdoc/>
+    public IAsyncEnumerable<StreamMessage> ReadStreamAsync(
+        string stream, StreamReadOptions? options = null, CancellationToken cancellationToken = default) =>
+        new StreamCursor(_api, Name(stream), options ?? new(), JsonOptions, _log).ReadAsync(cancellationToken);
+
+    /// <inheritdoc/>
+    public Task StoreOffsetAsync(string reader, StreamMessage processed, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(processed);
+        var next = new StreamPosition(processed.Offset + 1, processed.StreamId);
+        return ValueAsync(() => _api.StoreOffsetAsync(Name(processed.Queue), Name(reader), next, cancellationToken));
+    }
+
+    /// <inheritdoc/>
+    public Task ResetOffsetAsync(string stream, string reader, long? offset, CancellationToken cancellationToken = default) =>
+        ValueAsync(() => offset is { } next
+            ? _api.StoreOffsetAsync(Name(stream), Name(reader), new StreamPosition(next, StreamId: null), cancellationToken)
+            : _api.DeleteOffsetAsync(Name(stream), Name(reader), cancellationToken));
+
+    /// <inheritdoc/>
+    public Task CreateQueueAsync(string queue, QueueOptions? settings = null, CancellationToken cancellationToken = default) =>
+        ValueAsync(() => _api.CreateQueueAsync(Name(queue), (settings ?? new()).ToJson(), cancellationToken));
+
+    /// <inheritdoc/>
+    public Task CreateStreamAsync(string stream, StreamOptions? settings = null, CancellationToken cancellationToken = default) =>
+        CreateQueueAsync(Name(stream), (settings ?? new()).ToQueueOptions(), cancellationToken);
+
+    /// <inheritdoc/>
+    public async Task<QueueStatus> GetQueueAsync(string queue, CancellationToken cancellationToken = default) =>
+        QueueStatus.Of(await ValueAsync(() => _api.GetQueueAsync(Name(queue), cancellationToken)).ConfigureAwait(false));
+
+    /// <inheritdoc/>
+    public async Task<long> PurgeQueueAsync(
+        string queue, bool includeParked = false, CancellationToken cancellationToken = default) =>
+        (await ValueAsync(() => _api.PurgeQueueAsync(Name(queue), includeParked, cancellationToken)).ConfigureAwait(false))
+            .Messages;
+
+    /// <inheritdoc/>
+    public async Task<long> DeleteQueueAsync(string queue, CancellationToken cancellationToken = default) =>
+        (await ValueAsync(() => _api.DeleteQueueAsync(Name(queue), cancellationToken)).ConfigureAwait(false)).Messages;
+
+    /// <inheritdoc/>
+    public Task CreateExchangeAsync(
+        string exchange, ExchangeKind kind, ExchangeOptions? settings = null, CancellationToken cancellationToken = default) =>
+        ValueAsync(() => _api.CreateExchangeAsync(Name(exchange), (settings ?? new()).ToJson(kind), cancellationToken));
+
+    /// <inheritdoc/>
+    public async Task<ExchangeStatus> GetExchangeAsync(string exchange, CancellationToken cancellationToken = default) =>
+        ExchangeStatus.Of(await ValueAsync(() => _api.GetExchangeAsync(Name(exchange), cancellationToken)).ConfigureAwait(false));
+
+    /// <inheritdoc/>
+    public Task DeleteExchangeAsync(string exchange, CancellationToken cancellationToken = default) =>
+        ValueAsync(() => _api.DeleteExchangeAsync(Name(exchange), cancellationToken));
+
+    /// <inheritdoc/>
+    public Task BindAsync(ExchangeBinding binding, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(binding);
+        return ValueAsync(() => _api.CreateBindingAsync(binding.Exchange, binding.ToRequest(), cancellationToken));
+    }
+
+    /// <inheritdoc/>
+    public async Task<bool> UnbindAsync(ExchangeBinding binding, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(binding);
+        BindingListResponse all =
+            await ValueAsync(() => _api.ListExchangeBindingsAsync(binding.Exchange, cancellationToken)).ConfigureAwait(false);
+        if (all.Bindings.FirstOrDefault(binding.Matches) is not { } found)
+        {
+            return false;
+        }
+
+        ApiReply reply = await Detached(() => _api.DeleteBindingAsync(found.Id, cancellationToken));
+        return reply.Kind == ReplyKind.Done || (reply.Is(Reason.NoSuchBinding) ? false : throw new RaftMQException(reply));
     }
 
     /// <summary>Closes the connections. Stop every <see cref="ConsumeAsync"/> first, so that its messages are settled.</summary>
     public void Dispose() => _api.Dispose();
 
-    private static string Name(string name, [CallerArgumentExpression(nameof(name))] string? parameter = null)
+    internal static string Name(string name, [CallerArgumentExpression(nameof(name))] string? parameter = null)
     {
         ArgumentException.ThrowIfNullOrEmpty(name, parameter);
         return ApiRequest.IsDotSegment(name)
@@ -153,12 +234,10 @@ public sealed partial class RaftMQClient : IDisposable
             : name;
     }
 
-    private static byte[] Utf8(string body) => Encoding.UTF8.GetBytes(body ?? throw new ArgumentNullException(nameof(body)));
-
     /// <summary>Runs a request outside the caller's synchronization context, so that a caller may block on its task.</summary>
     private static ConfiguredTaskAwaitable<T> Detached<T>(Func<Task<T>> request) => Task.Run(request).ConfigureAwait(false);
 
-    private static async Task<T> ValueAsync<T>(Func<Task<ApiReply<T>>> request)
+    internal static async Task<T> ValueAsync<T>(Func<Task<ApiReply<T>>> request)
         where T : class
     {
         ApiReply<T> reply = await Detached(request);
@@ -167,30 +246,44 @@ public sealed partial class RaftMQClient : IDisposable
                 reply with { Problem = "the response has an unknown format; is the address the HTTP address of a node?" });
     }
 
-    private async Task<PublishedMessageResponse> PublishToAsync(
-        Destination destination, string? routingKey, ReadOnlyMemory<byte> body, PublishOptions? options,
-        CancellationToken cancellation) =>
-        (await ValueAsync(() => _api.PublishAsync(destination, (options ?? new()).ToJson(routingKey), body, cancellation))
-            .ConfigureAwait(false)).Messages[0];
-
-    private async Task<bool> SettleAsync(
-        ReceivedMessage message, string outcome, TimeSpan? delay, TimeSpan? lease, CancellationToken cancellation)
+    /// <summary>
+    /// Marks messages as settled before their request is sent. Otherwise a receive loop could see a stale extension first, and
+    /// report a lost lease.
+    /// </summary>
+    private static async Task<T> SettlingAsync<T>(IReadOnlyList<MessageSettlement> settlements, Func<Task<T>> request)
     {
-        ArgumentNullException.ThrowIfNull(message);
-        var request = new SettleMessagesRequest
+        List<ReceivedMessage> messages =
+        [
+            .. settlements.Where(each => each.Kind != SettlementKind.Extend && !each.Message.IsSettled)
+                .Select(each => each.Message),
+        ];
+        messages.ForEach(message => message.IsSettled = true);
+        try
         {
-            Outcome = outcome,
-            Receipts = [message.Properties.Receipt],
-            DelayMs = delay?.WholeMs(),
-            VisibilityTimeoutMs = lease?.WholeMs(),
-        };
-        ApiReply reply = await Detached(() => _api.SettleAsync(Name(message.Queue), request, cancellation));
-        if (reply.Kind != ReplyKind.Done && !reply.Is(Reason.StaleReceipt))
-        {
-            throw new RaftMQException(reply);
+            return await request().ConfigureAwait(false);
         }
+        catch
+        {
+            messages.ForEach(message => message.IsSettled = false);
+            throw;
+        }
+    }
 
-        return reply.Kind == ReplyKind.Done;
+    /// <summary>A list truncates large bodies. Returns null if such a message has left the queue in the meantime.</summary>
+    private async Task<PeekedMessageResponse?> WithWholeBodyAsync(
+        string queue, PeekedMessageResponse message, CancellationToken cancellation)
+    {
+        try
+        {
+            return message is { BodyBytes: not null, Handle: { } handle }
+                ? (await ValueAsync(() => _api.GetMessageAsync(Destination.Queue(queue), handle, cancellation))
+                    .ConfigureAwait(false)).Messages[0]
+                : message;
+        }
+        catch (RaftMQException gone) when (gone.Code == Reason.NoSuchMessage.Token)
+        {
+            return null;
+        }
     }
 
     [LoggerMessage(LogLevel.Information, "A request is retried: {Problem}")]

@@ -36,6 +36,12 @@ public sealed class RaftMQClientOptions
     /// <summary>How long a request is retried after its first failure. 30 seconds by default, 5 minutes at most.</summary>
     public TimeSpan RetryTimeout { get; set; } = TimeSpan.FromSeconds(ApiClient.MaxRetrySeconds);
 
+    /// <summary>
+    /// How objects become JSON bodies, and back. The default is <see cref="JsonSerializerOptions.Web"/>. For source-generated
+    /// JSON, use the options of your <c>JsonSerializerContext</c>.
+    /// </summary>
+    public JsonSerializerOptions? JsonOptions { get; set; }
+
     /// <summary>Gets the retries, the exceptions of handlers and the lost leases; null for no log.</summary>
     public ILoggerFactory? LoggerFactory { get; set; }
 

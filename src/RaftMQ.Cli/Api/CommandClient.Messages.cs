@@ -2,7 +2,7 @@ using static RaftMQ.Client.ApiRequest;
 
 namespace RaftMQ.Cli.Api;
 
-// Publishing, receiving and settling.
+// Publishing lists, and changing single messages.
 internal sealed partial class CommandClient
 {
     /// <summary>
@@ -17,29 +17,12 @@ internal sealed partial class CommandClient
             new(HttpMethod.Post, destination.Path, MessageEncoder.Encode(properties, bodies)) { IsIdempotent = false },
             cancellation);
 
-    /// <summary>
-    /// Reads a page of the messages that are in the given state, such as ready or parked. The queue does not change.
-    /// <paramref name="after"/> is <see cref="PeekResponse.Next"/> of the previous page, or null for the first page.
-    /// </summary>
-    public Task<ApiReply<PeekResponse>> PeekAsync(
-        string queue, string state, int limit, int maxBodyBytes, string? search, string? after, CancellationToken cancellation) =>
-        SendAsync<PeekResponse>(
-            new(
-                HttpMethod.Get,
-                $"queues/{Segment(queue)}/messages?state={Uri.EscapeDataString(state)}&"
-                + PeekQuery(limit, maxBodyBytes, search, after)),
-            cancellation);
-
     /// <summary>Reads a page of the messages of a delayed exchange, the earliest first. The exchange does not change.</summary>
     public Task<ApiReply<PeekResponse>> PeekExchangeAsync(
         string exchange, int limit, int maxBodyBytes, string? search, string? after, CancellationToken cancellation) =>
         SendAsync<PeekResponse>(
             new(HttpMethod.Get, $"{Destination.Exchange(exchange).Path}?{PeekQuery(limit, maxBodyBytes, search, after)}"),
             cancellation);
-
-    /// <summary>Reads one message with its whole payload, and changes nothing.</summary>
-    public Task<ApiReply<PeekResponse>> GetMessageAsync(Destination place, string handle, CancellationToken cancellation) =>
-        SendAsync<PeekResponse>(new(HttpMethod.Get, PathOfMessage(place, handle)), cancellation);
 
     /// <summary>Deletes a message that no consumer holds.</summary>
     public Task<ApiReply<EmptyResponse>> DeleteMessageAsync(Destination place, string handle, CancellationToken cancellation) =>
@@ -63,10 +46,4 @@ internal sealed partial class CommandClient
             new(HttpMethod.Post, $"{PathOfMessage(queue, handle)}/move", ApiJson.Utf8(move)) { Key = NewKey() }, cancellation);
 
     private static string PathOfMessage(string queue, string handle) => PathOfMessage(Destination.Queue(queue), handle);
-
-    private static string PeekQuery(int limit, int maxBodyBytes, string? search, string? after) =>
-        $"limit={limit}&maxBodyBytes={maxBodyBytes}{(search is null ? "" : $"&search={Uri.EscapeDataString(search)}")}"
-        + (after is null ? "" : $"&after={Uri.EscapeDataString(after)}");
-
-    private static string PathOfMessage(Destination place, string handle) => $"{place.Path}/{Segment(handle)}";
 }

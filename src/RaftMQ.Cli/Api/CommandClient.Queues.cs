@@ -32,16 +32,6 @@ internal sealed partial class CommandClient
         return SendAsync<ChangeQueueResponse>(new(HttpMethod.Delete, $"queues/{Segment(queue)}/overrides{query}"), cancellation);
     }
 
-    /// <summary>Deletes a queue with its messages.</summary>
-    public Task<ApiReply<MessageCountResponse>> DeleteQueueAsync(string queue, CancellationToken cancellation) =>
-        SendAsync<MessageCountResponse>(new(HttpMethod.Delete, $"queues/{Segment(queue)}"), cancellation);
-
-    /// <summary>Removes the ready, blocked and delayed messages, and optionally the parked messages.</summary>
-    public Task<ApiReply<MessageCountResponse>> PurgeQueueAsync(string queue, bool parked, CancellationToken cancellation) =>
-        SendAsync<MessageCountResponse>(
-            new(HttpMethod.Post, $"queues/{Segment(queue)}/purge{(parked ? "?parked=true" : "")}") { Key = NewKey() },
-            cancellation);
-
     /// <summary>Makes the parked messages ready, or sends the dead letters back to their source.</summary>
     public Task<ApiReply<MessageCountResponse>> RedriveQueueAsync(string queue, bool toSource, CancellationToken cancellation) =>
         SendAsync<MessageCountResponse>(
@@ -74,37 +64,17 @@ internal sealed partial class CommandClient
         SendAsync<ConsumerListResponse>(
             new(HttpMethod.Get, $"queues/{Segment(queue)}/consumers?limit={PageSize}&clients=true"), cancellation);
 
-    /// <summary>Creates an exchange. An exchange that exists with the same settings is not an error.</summary>
-    public Task<ApiReply<CreateExchangeResponse>> CreateExchangeAsync(
-        string exchange, JsonObject settings, CancellationToken cancellation) =>
-        SendAsync<CreateExchangeResponse>(
-            new(HttpMethod.Put, $"exchanges/{Segment(exchange)}", ApiJson.Utf8(settings)), cancellation);
+    /// <summary>Reads all pages of the stored offsets of a stream.</summary>
+    public Task<ApiReply<OffsetListResponse>> ListOffsetsAsync(string queue, CancellationToken cancellation) =>
+        ListAsync<OffsetListResponse>($"queues/{Segment(queue)}/offsets", null, page => page.Next, cancellation, pageSize: 100);
 
     /// <summary>Reads all pages of the exchanges whose names contain a text; null matches every name.</summary>
     public Task<ApiReply<ExchangeListResponse>> ListExchangesAsync(string? search, CancellationToken cancellation) =>
         ListAsync<ExchangeListResponse>("exchanges", search, page => page.Next, cancellation);
 
-    /// <summary>Deletes an exchange with its bindings.</summary>
-    public Task<ApiReply<DeleteExchangeResponse>> DeleteExchangeAsync(string exchange, CancellationToken cancellation) =>
-        SendAsync<DeleteExchangeResponse>(new(HttpMethod.Delete, $"exchanges/{Segment(exchange)}"), cancellation);
-
-    /// <summary>Creates a binding. A binding that exists is not an error.</summary>
-    public Task<ApiReply<CreateBindingResponse>> CreateBindingAsync(
-        string exchange, CreateBindingRequest binding, CancellationToken cancellation) =>
-        SendAsync<CreateBindingResponse>(
-            new(HttpMethod.Post, $"exchanges/{Segment(exchange)}/bindings", ApiJson.Utf8(binding)), cancellation);
-
-    /// <summary>Lists the bindings that start at an exchange.</summary>
-    public Task<ApiReply<BindingListResponse>> ListExchangeBindingsAsync(string exchange, CancellationToken cancellation) =>
-        SendAsync<BindingListResponse>(new(HttpMethod.Get, $"exchanges/{Segment(exchange)}/bindings"), cancellation);
-
     /// <summary>Lists the bindings that end at a queue.</summary>
     public Task<ApiReply<BindingListResponse>> ListQueueBindingsAsync(string queue, CancellationToken cancellation) =>
         SendAsync<BindingListResponse>(new(HttpMethod.Get, $"queues/{Segment(queue)}/bindings"), cancellation);
-
-    /// <summary>Deletes the binding with this <see cref="BindingResponse.Id"/>.</summary>
-    public Task<ApiReply<EmptyResponse>> DeleteBindingAsync(uint id, CancellationToken cancellation) =>
-        SendAsync<EmptyResponse>(new(HttpMethod.Delete, $"bindings/{id}"), cancellation);
 
     /// <summary>Creates or replaces a policy. The fields are those of <see cref="SetPolicyRequest"/>.</summary>
     public Task<ApiReply<SetPolicyResponse>> SetPolicyAsync(string policy, JsonObject fields, CancellationToken cancellation) =>

@@ -1,9 +1,6 @@
 using System.Collections.Concurrent;
 using Microsoft.Extensions.Time.Testing;
-using RaftMQ.Cli.Api;
 using RaftMQ.Client;
-using RaftMQ.Contracts;
-using RaftMQ.Server.Remote;
 
 namespace RaftMQ.Integration.Tests.Client;
 
@@ -40,7 +37,7 @@ public sealed class ConsumerTests : IAsyncDisposable
             // No handler goes on until four run at the same time.
             calls.Enqueue(message.Text);
             await Eventually.TrueAsync(() => calls.Count >= 4, () => "the handlers do not run concurrently");
-            if (message.Text[0] == 'b' || (message.Text[0] == 'f' && message.Properties.Failures == 0))
+            if (message.Text[0] == 'b' || (message.Text[0] == 'f' && message.Failures == 0))
             {
                 // A timeout inside the handler is a failure, although its exception is a cancellation.
                 throw message.Text[0] == 'b' ? new InvalidOperationException() : new TaskCanceledException();
@@ -57,13 +54,11 @@ public sealed class ConsumerTests : IAsyncDisposable
     public async Task The_lease_is_extended_while_the_handler_runs()
     {
         (Task loop, CancellationToken handler) = await HoldAsync(TimeSpan.FromSeconds(30));
-        using var api = new CommandClient(_cluster.Urls, CommandCredentials.None, _ => { });
-        async Task<long?> EndOfLeaseAsync() =>
-            (await api.PeekAsync("jobs", "held", 1, 1, null, null, Cancelled)).Value.Messages[0].UntilMs;
+        async Task<DateTimeOffset?> EndOfLeaseAsync() => (await _client.PeekAsync("jobs", QueuedState.Held))[0].Until;
 
         for (int i = 0; i < 5; i++)
         {
-            long? before = await EndOfLeaseAsync();
+            DateTimeOffset? before = await EndOfLeaseAsync();
 
             // An extension within the same millisecond of the node would not be visible.
             await Eventually.PauseAsync();
@@ -81,7 +76,10 @@ public sealed class ConsumerTests : IAsyncDisposable
     public async Task The_handler_is_cancelled_when_another_consumer_has_its_message()
     {
         (Task loop, CancellationToken handler) = await HoldAsync(TimeSpan.FromSeconds(30));
-        (await _client.ReleaseAsync(_held, null, Cancelled)).ShouldBeTrue();
+
+        // A copy returns the message behind the back of the loop, as the end of a lease on the node would.
+        var copy = new ReceivedMessage { Queue = _held.Queue, Receipt = _held.Receipt };
+        (await _client.ReleaseAsync(copy, null, Cancelled)).ShouldBeTrue();
         ReceivedMessage taken = await ReceiveAsync();
 
         _clock.Advance(TimeSpan.FromSeconds(10));
@@ -106,6 +104,18 @@ public sealed class ConsumerTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task A_handler_that_has_settled_its_message_goes_on_after_the_end_of_the_lease()
+    {
+        (Task loop, CancellationToken handler) = await HoldAsync(TimeSpan.FromHours(1));
+        await _client.AcceptAsync(_held);
+
+        _clock.Advance(TimeSpan.FromHours(2));
+
+        handler.IsCancellationRequested.ShouldBeFalse();
+        await StopAsync(loop);
+    }
+
+    [Fact]
     public async Task A_shutdown_releases_the_message_without_a_failure()
     {
         (Task loop, _) = await HoldAsync(TimeSpan.FromHours(1));
@@ -113,7 +123,7 @@ public sealed class ConsumerTests : IAsyncDisposable
         await StopAsync(loop);
 
         (await _client.GetQueueAsync("jobs", Cancelled)).Ready.ShouldBe(1);
-        (await ReceiveAsync()).Properties.Failures.ShouldBe(0);
+        (await ReceiveAsync()).Failures.ShouldBe(0);
     }
 
     [Fact]
@@ -184,7 +194,7 @@ public sealed class ConsumerTests : IAsyncDisposable
     {
         _cluster = await TestCluster.StartAsync(nodes);
         _client = new RaftMQClient(new() { Nodes = _cluster.Urls, TimeProvider = clock });
-        await _client.CreateQueueAsync("jobs", new() { ["maxFailures"] = 3, ["retryDelayMs"] = 0 }, Cancelled);
+        await _client.CreateQueueAsync("jobs", new() { MaxFailures = 3, RetryDelay = TimeSpan.Zero }, Cancelled);
     }
 
     /// <summary>Starts a loop whose handler holds one message. Returns the loop, and the token of the handler.</summary>
@@ -215,9 +225,9 @@ public sealed class ConsumerTests : IAsyncDisposable
         await loop.WaitAsync(Eventually.Patience, Cancelled);
     }
 
-    private async Task UntilAsync(Func<QueueResponse, bool> condition)
+    private async Task UntilAsync(Func<QueueStatus, bool> condition)
     {
-        QueueResponse? queue = null;
+        QueueStatus? queue = null;
         await Eventually.TrueAsync(
             async () => condition(queue = await _client.GetQueueAsync("jobs", Cancelled)), () => $"{queue}");
     }

@@ -1,8 +1,5 @@
 using Microsoft.Extensions.DependencyInjection;
-using RaftMQ.Cli.Api;
 using RaftMQ.Client;
-using RaftMQ.Contracts;
-using RaftMQ.Server.Remote;
 
 namespace RaftMQ.Integration.Tests.Client;
 
@@ -33,10 +30,9 @@ public sealed class RaftMQClientTests
     {
         await using TestCluster cluster = await TestCluster.StartAsync();
         using var client = new RaftMQClient(new() { Nodes = cluster.Urls });
-        using var api = new CommandClient(cluster.Urls, CommandCredentials.None, _ => { });
         await client.CreateQueueAsync("jobs", cancellationToken: Cancelled);
-        (await api.CreateExchangeAsync("events", new() { ["type"] = "direct" }, Cancelled)).Required();
-        (await api.CreateBindingAsync("events", new("jobs", RoutingKey: "new"), Cancelled)).Required();
+        await client.CreateExchangeAsync("events", ExchangeKind.Direct);
+        await client.BindAsync("events", "jobs", "new");
         byte[] body = [0xff, 0, 1];
         var options = new PublishOptions
         {
@@ -48,6 +44,8 @@ public sealed class RaftMQClientTests
             ReplyTo = "r",
             Type = "t",
             Priority = 1,
+            AppId = "a",
+            Timestamp = DateTimeOffset.UnixEpoch.AddYears(50),
             DeduplicationId = "d",
             TimeToLive = TimeSpan.FromHours(1),
         };
@@ -56,11 +54,11 @@ public sealed class RaftMQClientTests
 
         ReceivedMessage message = (await client.ReceiveAsync("jobs", cancellationToken: Cancelled)).ShouldHaveSingleItem();
         message.Body.ToArray().ShouldBe(body);
-        ReceivedMessageResponse got = message.Properties;
-        (got.RoutingKey, got.ContentType, got.MessageId, got.CorrelationId, got.ReplyTo, got.Type)
+        (message.RoutingKey, message.ContentType, message.MessageId, message.CorrelationId, message.ReplyTo, message.Type)
             .ShouldBe(("new", "image/png", "m", "c", "r", "t"));
-        got.Headers!.Value.GetProperty("user").GetInt32().ShouldBe(42);
-        got.Headers!.Value.GetProperty("x-group-id").GetString().ShouldBe("g");
+        message.Headers["user"].ShouldBe(42L);
+        message.Headers["x-group-id"].ShouldBe("g");
+        (message.Timestamp, message.TimeToLive, message.AppId).ShouldBe((options.Timestamp, options.TimeToLive, "a"));
     }
 
     [Fact]
@@ -80,7 +78,7 @@ public sealed class RaftMQClientTests
         (await client.ExtendAsync(held[4], TimeSpan.FromHours(1), Cancelled)).ShouldBeTrue();
 
         (await client.RejectAsync(held[0], Cancelled)).ShouldBeFalse();
-        QueueResponse queue = await client.GetQueueAsync("jobs", Cancelled);
+        QueueStatus queue = await client.GetQueueAsync("jobs", Cancelled);
         (queue.Accepted, queue.Delayed, queue.Ready, queue.Parked, queue.Held).ShouldBe((1, 2, 1, 1, 1));
     }
 
@@ -117,9 +115,9 @@ public sealed class RaftMQClientTests
             }
         };
 
-        PublishedMessageResponse published = await client.PublishAsync("jobs", "second", null, Cancelled);
+        PublishedMessage published = await client.PublishAsync("jobs", "second", null, Cancelled);
 
-        published.Duplicate.ShouldBe(true);
+        published.IsDuplicate.ShouldBeTrue();
         (await client.GetQueueAsync("jobs", Cancelled)).Published.ShouldBe(2);
     }
 
@@ -171,7 +169,7 @@ public sealed class RaftMQClientTests
 
         RaftMQClient client = services.GetRequiredService<RaftMQClient>();
 
-        services.GetRequiredService<RaftMQClient>().ShouldBeSameAs(client);
+        services.GetRequiredService<IRaftMQClient>().ShouldBeSameAs(client);
         await client.CreateQueueAsync("jobs", cancellationToken: Cancelled);
         await services.DisposeAsync();
         await Should.ThrowAsync<ObjectDisposedException>(client.GetQueueAsync("jobs", Cancelled));

@@ -92,7 +92,7 @@ public sealed class TimeTests
     public async Task A_running_consumer_sees_each_retry_once_within_one_advance()
     {
         await using EmbeddedBroker broker = await EmbeddedBroker.StartAsync(new() { IdleTimeout = Eventually.Patience });
-        await broker.Client.CreateQueueAsync("orders", new() { ["retryDelayMs"] = 600_000, ["retryFactor"] = 1 });
+        await broker.Client.CreateQueueAsync("orders", new() { RetryDelay = TimeSpan.FromMinutes(10), RetryFactor = 1 });
         await broker.Client.CreateQueueAsync("work");
         var seen = Channel.CreateUnbounded<long>();
         using var stop = new CancellationTokenSource();
@@ -115,7 +115,7 @@ public sealed class TimeTests
                 await broker.Client.PublishAsync("work", message.Text, null, cancellation);
             }
 
-            seen.Writer.TryWrite(message.Properties.Failures);
+            seen.Writer.TryWrite(message.Failures);
             throw new InvalidOperationException(message.Text);
         }
     }
@@ -157,8 +157,7 @@ public sealed class TimeTests
 
         await broker.Client.PublishAsync("orders", "now");
         ReceivedMessage message = (await broker.Client.ReceiveAsync("orders", 10)).ShouldHaveSingleItem();
-        DateTimeOffset.FromUnixTimeMilliseconds(message.Properties.PublishedMs)
-            .ShouldBe(DateTimeOffset.UtcNow + (24 * Hour), tolerance: Eventually.Patience);
+        message.PublishedAt.ShouldBe(DateTimeOffset.UtcNow + (24 * Hour), tolerance: Eventually.Patience);
         await broker.Client.AcceptAsync(message);
         await broker.AdvanceTimeAsync(Hour);
         (await broker.DrainAsync("orders")).ShouldBe(["late"]);

@@ -210,7 +210,7 @@ internal sealed class History(int seed, EmbeddedBroker broker, Ledger ledger) : 
         List<int> ids = [];
         while (await broker.Client.ReceiveAsync(DeadQueue, maxMessages: 100) is { Count: > 0 } messages)
         {
-            ids.AddRange(messages.Select(message => ledger.Identify(message.Properties.MessageId, message.Body.Span).Id));
+            ids.AddRange(messages.Select(message => ledger.Identify(message.MessageId, message.Body.Span).Id));
         }
 
         return ids;

@@ -26,6 +26,37 @@ internal static class MessageEncoder
             writer.WriteEndObject();
         });
 
+    /// <summary>Encodes a transaction. The node refuses an empty list, so an empty list is left out.</summary>
+    public static ReadOnlyMemory<byte> Encode(
+        IReadOnlyList<MessageSettlement> settlements, IReadOnlyList<OutboundMessage> messages) =>
+        ApiJson.Write(writer =>
+        {
+            writer.WriteStartObject();
+            if (settlements.Count > 0)
+            {
+                writer.WriteStartArray("settle");
+                foreach (TransactionSettleRequest settle in MessageSettlement.ToRequests(settlements))
+                {
+                    writer.WriteRawValue(ApiJson.Utf8(settle).Span);
+                }
+
+                writer.WriteEndArray();
+            }
+
+            if (messages.Count > 0)
+            {
+                writer.WriteStartArray("publish");
+                foreach (OutboundMessage message in messages)
+                {
+                    WriteMessage(writer, message.ToTransactionJson(), message.Body);
+                }
+
+                writer.WriteEndArray();
+            }
+
+            writer.WriteEndObject();
+        });
+
     /// <summary>
     /// Whether a body is sent as a JSON string instead of in Base64. A long text that needs any escaping is sent in Base64,
     /// because JSON needs six bytes for a control character, and Base64 only four bytes for three. The node stores the same bytes

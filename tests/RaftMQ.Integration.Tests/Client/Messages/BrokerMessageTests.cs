@@ -1,0 +1,54 @@
+using System.Text.Json;
+using RaftMQ.Client;
+
+namespace RaftMQ.Integration.Tests.Client.Messages;
+
+public sealed class BrokerMessageTests : ClientTest
+{
+    [Fact]
+    public async Task A_peek_shows_whole_bodies_and_times_in_each_state()
+    {
+        string large = new('x', (1024 * 1024) + 1);
+        await PublishAsync("jobs", "parked", "held", large, "small", "third");
+        await Client.RejectAsync((await Client.ReceiveAsync("jobs", 2, visibilityTimeout: Hour))[0]);
+        await Client.PublishAsync("jobs", "delayed", new() { Delay = Hour, TimeToLive = 5 * Hour });
+
+        (await Client.PeekAsync("jobs", maxMessages: 2)).Select(message => message.Body.Length).ShouldBe([large.Length, 5]);
+        (await PeekAsync(state: QueuedState.Held)).ShouldBe(["held"]);
+        (await Client.PeekAsync("jobs", QueuedState.Parked)).ShouldHaveSingleItem().Why.ShouldNotBeNull();
+        QueuedMessage delayed = (await Client.PeekAsync("jobs", QueuedState.Delayed)).ShouldHaveSingleItem();
+        (delayed.State, delayed.TimeToLive).ShouldBe((QueuedState.Delayed, 5 * Hour));
+        delayed.Until.ShouldNotBeNull().ShouldBe(DateTimeOffset.UtcNow + Hour, tolerance: Hour / 6);
+        (await Client.GetQueueAsync("jobs")).Ready.ShouldBe(3);
+    }
+
+    [Fact]
+    public async Task The_headers_of_a_dead_letter_can_be_published_again()
+    {
+        await Client.CreateQueueAsync("source", new() { DeadLetterQueue = "jobs" });
+        Dictionary<string, object> headers = new() { ["text"] = "a", ["flag"] = true, ["whole"] = 1L, ["real"] = 0.5 };
+        await Client.PublishAsync(
+            "source", "m", new() { Headers = new Dictionary<string, object>(headers) { ["list"] = JsonElement.Parse("[1]") } });
+        await Client.RejectAsync((await Client.ReceiveAsync("source"))[0]);
+        ReceivedMessage dead = await NextAsync();
+
+        await Client.PublishAsync("jobs", dead.Body, new() { Headers = dead.Headers });
+
+        ReceivedMessage copy = await NextAsync();
+        headers.ShouldBeSubsetOf(copy.Headers);
+        $"{copy.Headers["list"]}".ShouldBe("[1]");
+        MessageDeath death = dead.Deaths.ShouldHaveSingleItem();
+        (death.Queue, death.Reason, death.Count).ShouldBe(("source", "rejected", 1));
+        death.FirstAt.ShouldBe(DateTimeOffset.UtcNow, tolerance: Hour / 6);
+    }
+
+    [Fact]
+    public async Task A_timestamp_beyond_the_year_9999_does_not_stop_a_receiver()
+    {
+        using var http = new HttpClient();
+        using var json = new StringContent("""{"body":"m","timestamp":1798517329371}""", null, "application/json");
+        (await http.PostAsync(new Uri(Cluster.Urls[0], "/v1/queues/jobs/messages"), json)).EnsureSuccessStatusCode();
+
+        (await NextAsync()).Timestamp.ShouldBeNull();
+    }
+}
