@@ -1,4 +1,5 @@
 global using System.Diagnostics;
+global using System.Globalization;
 global using System.Net;
 global using System.Net.Http.Headers;
 global using System.Net.Security;

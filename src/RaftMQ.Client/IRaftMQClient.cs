@@ -18,7 +18,7 @@ public interface IRaftMQClient
 
     /// <summary>
     /// Settles and publishes messages atomically, in one request. Retries never execute the transaction twice. If a receipt is
-    /// stale, the error is <c>stale-receipt</c>. If the bodies exceed 16 MiB, the status of the error is 413.
+    /// stale, the error is <c>stale-receipt</c>. If the request is too large (16 MiB, less on a small node), the status is 413.
     /// </summary>
     /// <param name="messages">At most 1,000.</param>
     /// <returns>The result of each published message, in order.</returns>
@@ -39,6 +39,10 @@ public interface IRaftMQClient
     /// is extended while the body runs. A message that is unsettled at the end of the body fails, also after a <c>break</c> or an
     /// exception. The loop outlasts an outage of any length.
     /// </summary>
+    /// <remarks>
+    /// So operators that keep messages, such as <c>FirstAsync</c> and <c>ToListAsync</c>, return failed messages. Use
+    /// <see cref="ReceiveAsync"/> instead.
+    /// </remarks>
     /// <param name="visibilityTimeout">The length of a lease: one second to one day. The default is 30 seconds.</param>
     /// <param name="cancellationToken">
     /// Ends the loop with an <see cref="OperationCanceledException"/>. An unsettled message is then released without a failure.
@@ -74,8 +78,8 @@ public interface IRaftMQClient
         string queue, QueuedState state = QueuedState.Ready, int maxMessages = 10, CancellationToken cancellationToken = default);
 
     /// <summary>
-    /// Reads a stream in order, for <c>await foreach</c>. The messages stay in the stream, and no stored offset changes. A reader
-    /// that follows the stream outlasts an outage of any length.
+    /// Reads a stream in order, for <c>await foreach</c>. The messages stay in the stream, and no stored offset advances. A
+    /// reader that follows the stream outlasts an outage of any length.
     /// </summary>
     IAsyncEnumerable<StreamMessage> ReadStreamAsync(
         string stream, StreamReadOptions? options = null, CancellationToken cancellationToken = default);

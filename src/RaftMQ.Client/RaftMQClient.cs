@@ -257,14 +257,14 @@ public sealed partial class RaftMQClient : IRaftMQClient, IDisposable
             .. settlements.Where(each => each.Kind != SettlementKind.Extend && !each.Message.IsSettled)
                 .Select(each => each.Message),
         ];
-        messages.ForEach(message => message.IsSettled = true);
+        messages.ForEach(message => message.BeginSettlement());
         try
         {
             return await request().ConfigureAwait(false);
         }
         catch
         {
-            messages.ForEach(message => message.IsSettled = false);
+            messages.ForEach(message => message.FailSettlement());
             throw;
         }
     }

@@ -6,6 +6,9 @@ public static class RaftMQClientExtensions
     /// <summary>How often <see cref="WaitForMessageAsync"/> looks for a queue that does not exist yet.</summary>
     private static readonly TimeSpan MissingQueuePause = TimeSpan.FromMilliseconds(50);
 
+    /// <summary>How long <see cref="WaitForMessageAsync"/> waits for a response that is due.</summary>
+    private static readonly TimeSpan ResponseTime = TimeSpan.FromSeconds(10);
+
     /// <summary>Publishes a message to a queue or a stream. Retries never store a second copy.</summary>
     public static Task<PublishedMessage> PublishAsync(
         this IRaftMQClient client, string queue, ReadOnlyMemory<byte> body, PublishOptions? options = null,
@@ -136,16 +139,21 @@ public static class RaftMQClientExtensions
         TimeSpan left = timeout;
         do
         {
+            // A retry at another node would wait for the whole time again.
+            TimeSpan wait = left < Consumer.PollTime ? left : Consumer.PollTime;
+            using var late = new CancellationTokenSource(wait + ResponseTime, TimeProvider.System);
+            using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, late.Token);
             try
             {
-                TimeSpan wait = left < Consumer.PollTime ? left : Consumer.PollTime;
-                if (await client.ReceiveAsync(queue, 1, wait, null, cancellationToken).ConfigureAwait(false) is [var message]
+                if (await client.ReceiveAsync(queue, 1, wait, null, stop.Token).ConfigureAwait(false) is [var message]
                     && await client.AcceptAsync(message, cancellationToken).ConfigureAwait(false))
                 {
                     return message;
                 }
             }
-            catch (RaftMQException missing) when (missing.Code == Reason.NoSuchQueue.Token)
+            catch (Exception notYet) when (notYet is RaftMQException { IsTransient: true }
+                || (notYet as RaftMQException)?.Code == Reason.NoSuchQueue.Token
+                || (notYet is OperationCanceledException && !cancellationToken.IsCancellationRequested))
             {
                 await Task.Delay(MissingQueuePause, TimeProvider.System, cancellationToken).ConfigureAwait(false);
             }
@@ -176,9 +184,16 @@ public static class RaftMQClientExtensions
     private static async Task<string> DescribeAsync(IRaftMQClient client, string queue, CancellationToken cancellation)
     {
         QueueStatus status;
+        using var late = new CancellationTokenSource(ResponseTime, TimeProvider.System);
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellation, late.Token);
         try
         {
-            status = await client.GetQueueAsync(queue, cancellation).ConfigureAwait(false);
+            status = await client.GetQueueAsync(queue, stop.Token).ConfigureAwait(false);
+        }
+        catch (Exception outage) when (outage is RaftMQException { IsTransient: true }
+            || (outage is OperationCanceledException && !cancellation.IsCancellationRequested))
+        {
+            return "The cluster is unavailable.";
         }
         catch (RaftMQException missing) when (missing.Code == Reason.NoSuchQueue.Token)
         {

@@ -1,5 +1,3 @@
-using System.Globalization;
-
 namespace RaftMQ.Client;
 
 /// <summary>Formats times as text, in UTC.</summary>

@@ -41,13 +41,16 @@ internal static class WireValues
             bool flag => JsonValue.Create(flag),
             int number => JsonValue.Create(number),
             long number => JsonValue.Create(number),
+
+            // Without a fraction, the node would store an integer.
+            double number when double.IsInteger(number) => JsonNode.Parse(number.ToString("F1", CultureInfo.InvariantCulture)),
             double number when double.IsFinite(number) => JsonValue.Create(number),
             JsonElement json => JsonNode.Parse(json.GetRawText()),
             _ => throw new ArgumentException(
                 $"The header {header.Key} must be a string, bool, int, long, finite double or JsonElement."),
         })));
 
-    public static IReadOnlyDictionary<string, object> HeadersOf(JsonElement? json)
+    public static Dictionary<string, object> HeadersOf(JsonElement? json)
     {
         Dictionary<string, object> headers = [];
         if (json is { ValueKind: JsonValueKind.Object } fields)

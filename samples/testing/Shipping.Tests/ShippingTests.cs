@@ -2,7 +2,7 @@ using System.Collections.Concurrent;
 using MassTransit;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
-using RabbitMQ.Client;
+using RaftMQ.Client;
 using RaftMQ.Embedded;
 using Xunit;
 
@@ -54,14 +54,11 @@ public sealed class ShippingTests
     {
         await using EmbeddedBroker broker = await EmbeddedBroker.StartAsync();
         using IHost worker = await StartWorkerAsync(broker);
-        await using IConnection connection = await new ConnectionFactory { Uri = broker.AmqpUri }.CreateConnectionAsync();
-        await using IChannel channel = await connection.CreateChannelAsync(new CreateChannelOptions(true, true));
-        await channel.QueueDeclareAsync("orders_error", durable: true, exclusive: false, autoDelete: false);
 
-        await channel.BasicPublishAsync("", "orders", "not JSON"u8.ToArray());
+        await broker.Client.PublishAsync("orders", "not JSON");
 
-        await broker.WaitUntilIdleAsync();
-        Assert.Equal(1u, await channel.MessageCountAsync("orders_error"));
+        ReceivedMessage failed = await broker.Client.WaitForMessageAsync("orders_error", TimeSpan.FromMinutes(1));
+        Assert.Equal("not JSON", failed.Text);
         Assert.Empty(_carrier.Shipped);
         await worker.StopAsync();
     }

@@ -15,6 +15,7 @@ internal sealed class ControlServer
     private const string Routes = "GET /, GET /report, POST /advance?seconds=N, POST /idle, POST /reset, "
         + "and POST /nodes/ID/kill, restart, cut-off or reconnect";
 
+    private static readonly Reason BadParameter = Reason.BadRequest with { Title = "a parameter is wrong" };
     private static readonly Reason NotIdle = new("not-idle", StatusCodes.Status409Conflict, "the broker is not idle", "");
     private static readonly Reason WrongState = new("wrong-state", StatusCodes.Status409Conflict, "the nodes cannot do that", "");
 
@@ -80,12 +81,12 @@ internal sealed class ControlServer
         string allowed = parameters is [] ? "takes no parameters" : $"takes only {Plural.List(parameters, "and")}, in the query";
         if (request.Query.Keys.Except(parameters).FirstOrDefault() is { } unknown)
         {
-            throw Refused(Reason.BadRequest, $"\"{unknown}\" is unknown; {request.Path} {allowed}");
+            throw Refused(BadParameter, $"\"{unknown}\" is unknown; {request.Path} {allowed}");
         }
 
         if (request.HttpContext.Features.GetRequiredFeature<IHttpRequestBodyDetectionFeature>().CanHaveBody)
         {
-            throw Refused(Reason.BadRequest, $"send no body; {request.Path} {allowed}");
+            throw Refused(BadParameter, $"send no body; {request.Path} {allowed}");
         }
     }
 
@@ -174,13 +175,13 @@ internal sealed class ControlServer
             || !(seconds >= 0 && seconds <= longest))
         {
             throw Refused(
-                Reason.BadRequest, $"seconds is \"{query["seconds"]}\"; use 0 to {longest:0}, as in /advance?seconds=600");
+                BadParameter, $"seconds is \"{query["seconds"]}\"; use 0 to {longest:0}, as in /advance?seconds=600");
         }
 
         string waits = query.TryGetValue("waitForConsumers", out var given) ? $"{given}" : "true";
         return bool.TryParse(waits, out bool waitForConsumers)
             ? Broker.AdvanceTimeAsync(TimeSpan.FromSeconds(seconds), waitForConsumers)
-            : throw Refused(Reason.BadRequest, $"waitForConsumers is \"{waits}\"; use true or false");
+            : throw Refused(BadParameter, $"waitForConsumers is \"{waits}\"; use true or false");
     }
 
     private EmbeddedNode NodeOf(string id) => id == "leader" ? Broker.Leader

@@ -3,6 +3,8 @@ namespace RaftMQ.Client;
 /// <summary>What received, peeked and stream messages have in common. A unit test can set every property.</summary>
 public abstract class BrokerMessage
 {
+    private const string DeduplicationHeader = "x-deduplication-header";
+
     private protected BrokerMessage()
     {
     }
@@ -12,7 +14,11 @@ public abstract class BrokerMessage
         Queue = queue;
         Id = message.Id;
         Body = message.Body is { } text ? Encoding.UTF8.GetBytes(text) : Convert.FromBase64String(message.BodyBase64 ?? "");
-        Headers = WireValues.HeadersOf(message.Headers);
+
+        // A copy of the headers must not make a new message a duplicate of this message.
+        Dictionary<string, object> headers = WireValues.HeadersOf(message.Headers);
+        DeduplicationId = headers.Remove(DeduplicationHeader, out object? id) ? $"{id}" : null;
+        Headers = headers;
         PublishedAt = DateTimeOffset.FromUnixTimeMilliseconds(message.PublishedMs);
         Timestamp = WireValues.TimeOfSeconds(message.Timestamp);
         TimeToLive = WireValues.DurationOf(message.TimeToLiveMs);
@@ -85,6 +91,9 @@ public abstract class BrokerMessage
     /// <summary>The publisher's own id of the message.</summary>
     public string? MessageId { get; init; }
 
+    /// <summary>The publisher's <see cref="PublishOptions.DeduplicationId"/>. It is not among the headers.</summary>
+    public string? DeduplicationId { get; init; }
+
     /// <summary>Correlates a reply with its request.</summary>
     public string? CorrelationId { get; init; }
 
@@ -146,10 +155,17 @@ public sealed class ReceivedMessage : BrokerMessage
     public string Receipt { get; init; } = "";
 
     /// <summary>Whether the application has settled the message, or is settling it now.</summary>
-    internal bool IsSettled
+    internal bool IsSettled => _isSettled;
+
+    /// <summary>Called when a settlement has failed, so that the message needs its lease again.</summary>
+    internal Action? OnUnsettled { get; set; }
+
+    internal void BeginSettlement() => _isSettled = true;
+
+    internal void FailSettlement()
     {
-        get => _isSettled;
-        set => _isSettled = value;
+        _isSettled = false;
+        OnUnsettled?.Invoke();
     }
 }
 

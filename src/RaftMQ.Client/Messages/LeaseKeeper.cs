@@ -1,9 +1,13 @@
+using System.Diagnostics.CodeAnalysis;
+
 namespace RaftMQ.Client;
 
 /// <summary>Extends the lease of a message from its creation until it is disposed, or until the message is settled.</summary>
 internal sealed partial class LeaseKeeper : IAsyncDisposable
 {
+    [SuppressMessage("Usage", "CA2213", Justification = "It has no timer, and a late settlement may still cancel it.")]
     private readonly CancellationTokenSource _lost = new();
+    private readonly ReceivedMessage _message;
     private readonly CancellationTokenSource _ended;
     private readonly CancellationTokenSource _done;
     private readonly CancellationTokenRegistration _ending;
@@ -14,14 +18,9 @@ internal sealed partial class LeaseKeeper : IAsyncDisposable
     {
         // The timer ends the lease here, too, if no node can be reached to extend the lease.
         _ended = new CancellationTokenSource(lease, clock);
-        _ending = _ended.Token.Register(() =>
-        {
-            // A handler that has settled its message has no lease to lose.
-            if (!message.IsSettled)
-            {
-                _lost.Cancel();
-            }
-        });
+        _message = message;
+        _ending = _ended.Token.Register(CancelIfLost);
+        message.OnUnsettled = CancelIfLost;
         _done = CancellationTokenSource.CreateLinkedTokenSource(_ended.Token);
         _ticks = new PeriodicTimer(lease / 3, clock);
         _extending = ExtendAsync(client, message, lease, clock, log);
@@ -38,7 +37,15 @@ internal sealed partial class LeaseKeeper : IAsyncDisposable
         _ticks.Dispose();
         _done.Dispose();
         _ended.Dispose();
-        _lost.Dispose();
+    }
+
+    /// <summary>A handler that has settled its message has no lease to lose.</summary>
+    private void CancelIfLost()
+    {
+        if (_ended.IsCancellationRequested && !_message.IsSettled)
+        {
+            _lost.Cancel();
+        }
     }
 
     private async Task ExtendAsync(IRaftMQClient client, ReceivedMessage message, TimeSpan lease, TimeProvider clock, ILogger log)

@@ -6,7 +6,10 @@ public sealed record StreamReadOptions
     /// <summary>Where reading starts. The default is the oldest message.</summary>
     public StreamFrom From { get; init; } = StreamFrom.First;
 
-    /// <summary>If an offset is stored under this name, reading starts there instead of at <see cref="From"/>.</summary>
+    /// <summary>
+    /// If an offset is stored under this name, reading starts there instead of at <see cref="From"/>. A new reader that starts at
+    /// <see cref="StreamFrom.Last"/> or <see cref="StreamFrom.Next"/> stores that start at once.
+    /// </summary>
     public string? Reader { get; init; }
 
     /// <summary>Whether the loop waits for new messages at the end of the stream. True by default.</summary>
@@ -72,9 +75,10 @@ internal sealed partial class StreamCursor(
         // The first request does not wait. "next" would mean a later message for the retry of a long poll.
         ReadStreamRequest request = options.From.ToRequest(options.Reader);
         int waitMs = options.Follow ? (int)Consumer.PollTime.TotalMilliseconds : 0;
+        ReadStreamResponse page = await ReadPageAsync(request, cancellation).ConfigureAwait(false);
+        await KeepStartAsync(page, cancellation).ConfigureAwait(false);
         while (true)
         {
-            ReadStreamResponse page = await ReadPageAsync(request, cancellation).ConfigureAwait(false);
             if (page.Skipped > 0)
             {
                 LogSkipped(log, page.Skipped, stream);
@@ -93,6 +97,18 @@ internal sealed partial class StreamCursor(
             }
 
             request = new ReadStreamRequest(JsonValue.Create(page.Next), WaitMs: waitMs);
+            page = await ReadPageAsync(request, cancellation).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>"Last" and "next" move with the stream. So after a crash, a new reader would skip messages.</summary>
+    private async Task KeepStartAsync(ReadStreamResponse first, CancellationToken cancellation)
+    {
+        if (options.Reader is { } reader && (options.From == StreamFrom.Last || options.From == StreamFrom.Next)
+            && StreamPosition.Parse(first.Next) is { } next)
+        {
+            StreamPosition start = first.Messages is [var oldest, ..] ? next with { Offset = oldest.Offset } : next;
+            await RaftMQClient.ValueAsync(() => api.StoreOffsetAsync(stream, reader, start, cancellation)).ConfigureAwait(false);
         }
     }
 

@@ -24,7 +24,13 @@ public sealed record ExchangeBinding
     public string RoutingKey { get; }
 
     /// <summary>For a headers exchange: the headers that messages must have.</summary>
-    public IReadOnlyDictionary<string, object>? Headers { get; init; }
+    /// <exception cref="ArgumentException">A header has the name <c>x-match</c>.</exception>
+    public IReadOnlyDictionary<string, object>? Headers
+    {
+        get;
+        init => field = value?.ContainsKey("x-match") != true ? value
+            : throw new ArgumentException($"Set {nameof(MatchAny)} instead of the header x-match.", nameof(value));
+    }
 
     /// <summary>Whether one of the <see cref="Headers"/> is enough. By default, all headers must match.</summary>
     public bool MatchAny { get; init; }

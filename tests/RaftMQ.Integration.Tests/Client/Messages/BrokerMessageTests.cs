@@ -26,7 +26,8 @@ public sealed class BrokerMessageTests : ClientTest
     public async Task The_headers_of_a_dead_letter_can_be_published_again()
     {
         await Client.CreateQueueAsync("source", new() { DeadLetterQueue = "jobs" });
-        Dictionary<string, object> headers = new() { ["text"] = "a", ["flag"] = true, ["whole"] = 1L, ["real"] = 0.5 };
+        Dictionary<string, object> headers =
+            new() { ["text"] = "a", ["flag"] = true, ["whole"] = 1L, ["real"] = 0.5, ["round"] = 20.0 };
         await Client.PublishAsync(
             "source", "m", new() { Headers = new Dictionary<string, object>(headers) { ["list"] = JsonElement.Parse("[1]") } });
         await Client.RejectAsync((await Client.ReceiveAsync("source"))[0]);
@@ -40,6 +41,18 @@ public sealed class BrokerMessageTests : ClientTest
         MessageDeath death = dead.Deaths.ShouldHaveSingleItem();
         (death.Queue, death.Reason, death.Count).ShouldBe(("source", "rejected", 1));
         death.FirstAt.ShouldBe(DateTimeOffset.UtcNow, tolerance: Hour / 6);
+    }
+
+    [Fact]
+    public async Task A_copy_of_the_headers_does_not_make_a_message_a_duplicate()
+    {
+        await Client.CreateQueueAsync("once", new() { DeduplicationWindow = Hour });
+        await Client.PublishAsync("once", "m", new() { DeduplicationId = "d" });
+        ReceivedMessage first = await NextAsync("once");
+
+        PublishedMessage retry = await Client.PublishAsync("once", first.Body, new() { Headers = first.Headers });
+
+        (first.DeduplicationId, retry.IsDuplicate).ShouldBe(("d", false));
     }
 
     [Fact]

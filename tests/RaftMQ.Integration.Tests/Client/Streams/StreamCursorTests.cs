@@ -10,7 +10,7 @@ public sealed class StreamCursorTests : ClientTest
         string[] bodies = [.. Enumerable.Range(0, 250).Select(i => $"{i}")];
         await Client.CreateStreamAsync("log");
         await PublishAsync("log", bodies[..200]);
-        await Cluster.SkipTimeAsync(60_000);
+        await Eventually.PauseAsync();
         await PublishAsync("log", bodies[200..]);
         StreamMessage later = await Client.ReadStreamAsync("log", new() { From = StreamFrom.Offset(200) }).FirstAsync(Stop.Token);
 
@@ -26,7 +26,7 @@ public sealed class StreamCursorTests : ClientTest
     {
         await Client.CreateStreamAsync("log");
         await PublishAsync("log", "old");
-        using var client = new RaftMQClient(new() { Nodes = Cluster.Urls, RetryTimeout = TimeSpan.Zero });
+        using var client = new RaftMQClient(new() { Nodes = Cluster.Urls, RetryTimeout = TimeSpan.Zero, LoggerFactory = this });
         await using IAsyncEnumerator<StreamMessage> loop = client.ReadStreamAsync("log").GetAsyncEnumerator(Stop.Token);
         await loop.MoveNextAsync();
         LoseNextResponse("/read");
@@ -36,6 +36,7 @@ public sealed class StreamCursorTests : ClientTest
 
         (await waiting).ShouldBeTrue();
         (loop.Current.Offset, loop.Current.Text).ShouldBe((1, "new"));
+        await Log.UntilLine("Warning", "Cannot receive");
     }
 
     [Fact]
@@ -54,6 +55,20 @@ public sealed class StreamCursorTests : ClientTest
         (await ReadAsync(named)).ShouldBe(["c"]);
         await Client.ResetOffsetAsync("log", "billing", null);
         (await Client.GetQueueAsync("log")).Readers.ShouldBeEmpty();
+    }
+
+    [Fact]
+    public async Task A_new_named_reader_keeps_its_start_although_it_has_stored_nothing()
+    {
+        var named = new StreamReadOptions { Reader = "billing", From = StreamFrom.Next };
+        await Client.CreateStreamAsync("log");
+        await PublishAsync("log", "before");
+        (await ReadAsync(named)).ShouldBeEmpty();
+
+        await PublishAsync("log", "while it was down");
+
+        (await ReadAsync(named)).ShouldBe(["while it was down"]);
+        (await ReadAsync(named)).ShouldBe(["while it was down"]);
     }
 
     [Fact]
