@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
-import { EventEmitter, once } from 'node:events';
+import { once } from 'node:events';
 import { after, afterEach, beforeEach, test } from 'node:test';
 import amqp from 'amqplib';
 import { post, startBroker } from './broker.js';
 import { Worker } from './worker.js';
 
-class FakeCarrier extends EventEmitter {
+class FakeCarrier {
     isOpen = false;
     attempts = 0;
     shipped = [];
@@ -16,7 +16,6 @@ class FakeCarrier extends EventEmitter {
             throw new Error('the carrier is closed');
         }
         this.shipped.push(order);
-        this.emit('shipped');
     }
 }
 
@@ -56,12 +55,8 @@ test('a retry survives the loss of the leader', async () => {
     await publish('order 1');
     await post(broker, '/idle');
     carrier.isOpen = true;
-    const shipped = once(carrier, 'shipped', { signal: AbortSignal.timeout(30_000) });
 
     await post(broker, '/nodes/leader/kill');
     await post(broker, '/advance?seconds=600');
-
-    // The broker cannot wait for a worker that is not connected yet.
-    await shipped;
     assert.deepEqual(carrier.shipped, ['order 1']);
 });

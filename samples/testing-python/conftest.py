@@ -29,5 +29,7 @@ def broker():
         return
     # The end of this block closes the broker's standard input, which stops the broker.
     with subprocess.Popen(["raftmq", "test", "--nodes", "3"], stdin=subprocess.PIPE, stdout=subprocess.PIPE) as process:
-        addresses = json.loads(process.stdout.readline())
+        line = process.stdout.readline()
+        assert line, "raftmq test has not started; the reason is on its standard error"
+        addresses = json.loads(line)
         yield Broker(addresses["amqpUrl"], addresses["testUrl"])

@@ -1,5 +1,3 @@
-import threading
-
 import pika
 import pytest
 
@@ -11,14 +9,12 @@ class FakeCarrier:
         self.is_open = False
         self.attempts = 0
         self.shipped = []
-        self.has_shipped = threading.Event()
 
     def ship(self, order):
         self.attempts += 1
         if not self.is_open:
             raise RuntimeError("the carrier is closed")
         self.shipped.append(order)
-        self.has_shipped.set()
 
 
 @pytest.fixture
@@ -57,7 +53,4 @@ def test_a_retry_survives_the_loss_of_the_leader(broker, carrier):
 
     broker.post("/nodes/leader/kill")
     broker.post("/advance?seconds=600")
-
-    # The broker cannot wait for a worker that is not connected yet.
-    assert carrier.has_shipped.wait(timeout=30)
     assert carrier.shipped == ["order 1"]

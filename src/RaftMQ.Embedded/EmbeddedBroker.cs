@@ -1,6 +1,5 @@
 using RaftMQ.Client;
 using RaftMQ.Embedded.Idle;
-using RaftMQ.Node;
 using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Embedded;
@@ -104,7 +103,8 @@ public sealed class EmbeddedBroker : IAsyncDisposable
     /// all their deliveries. Afterwards, a test can assert the effects of a connected consumer.
     /// </summary>
     /// <remarks>
-    /// The broker cannot know about a consumer that is not connected yet, or about a handler that goes on after its ack.
+    /// After a fault, consumers get eight seconds to come back for their messages. The broker cannot know about a consumer that
+    /// has never connected, or about a handler that goes on after its ack.
     /// </remarks>
     /// <exception cref="TimeoutException">The broker is not idle after ten seconds. The message names the client.</exception>
     /// <exception cref="InvalidOperationException">Most nodes are killed or cut off.</exception>
@@ -283,17 +283,24 @@ public sealed class EmbeddedBroker : IAsyncDisposable
         }
     }
 
+    private void ThrowIfNodeHasFailed()
+    {
+        foreach (EmbeddedNode node in Nodes)
+        {
+            node.ThrowIfFailed();
+        }
+    }
+
     private async Task UntilAsync(Func<ValueTask<bool>> condition, string otherwise, CancellationToken cancellation)
     {
         long began = TimeProvider.System.GetTimestamp();
         while (true)
         {
-            foreach (EmbeddedNode node in Nodes)
-            {
-                node.ThrowIfFailed();
-            }
-
-            if (await condition().ConfigureAwait(false))
+            // A node that has failed no longer counts for a condition. So the check must also follow the condition.
+            ThrowIfNodeHasFailed();
+            bool isTrue = await condition().ConfigureAwait(false);
+            ThrowIfNodeHasFailed();
+            if (isTrue)
             {
                 return;
             }

@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using Microsoft.AspNetCore.Builder;
 using RaftMQ.Broker;
+using RaftMQ.Broker.Cluster;
 using RaftMQ.Broker.Session;
 using RaftMQ.Contracts;
 using RaftMQ.Embedded.Idle;
@@ -111,6 +112,7 @@ public sealed class EmbeddedNode
                 "a single node cannot be cut off from other nodes; start the broker with 3 nodes");
         }
 
+        ExpectConsumersBack();
         _isCutOff = true;
         return _broker.UntilStableAsync(cancellation);
     }
@@ -241,8 +243,20 @@ public sealed class EmbeddedNode
         },
     };
 
+    private void ExpectConsumersBack()
+    {
+        foreach (IListedClient client in Host?.Broker.Clients.All ?? [])
+        {
+            foreach (ConsumerDetails consumer in client.Channels.SelectMany(channel => client.ConsumersOf(channel, fromId: 0)))
+            {
+                _broker.Idle.OnConsumerLost(QueueName.Of(consumer.Queue, client.VirtualHost.Id));
+            }
+        }
+    }
+
     private async Task EndAsync()
     {
+        ExpectConsumersBack();
         _broker.Remember(ClientErrors);
         if (Interlocked.Exchange(ref _run, null) is { } run)
         {
@@ -285,7 +299,11 @@ public sealed class EmbeddedNode
             Peers = new PeerNetworkOptions { Address = $"{_peers}", Listen = _peers, Peers = OtherNodes() },
             DataFolder = Path.Combine(_broker.Options.DataFolder ?? "", $"node-{Id}"),
             JournalFiles = _disk is null ? null : _journal,
-            Definitions = new StartDefinitions { Location = _broker.Options.DefinitionsFile }.Find(warnings),
+            Definitions = new StartDefinitions
+            {
+                Location = _broker.Options.DefinitionsFile,
+                IsClusterNew = _disk?.List() is [],
+            }.Find(warnings),
             ListenWarnings = warnings,
 
             // The instruments belong to the process, so they would mix the figures of all nodes.

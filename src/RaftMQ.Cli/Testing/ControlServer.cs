@@ -161,7 +161,8 @@ internal sealed class ControlServer
                     "kill" => NodeOf(id).KillAsync(),
                     "restart" => NodeOf(id).RestartAsync(),
                     "cut-off" => NodeOf(id).CutOffAsync(),
-                    _ => NodeOf(id).ReconnectAsync(),
+                    _ when NodeOf(id) is { IsCutOff: true } node => node.ReconnectAsync(),
+                    _ => throw Refused(WrongState, $"node {NodeOf(id).Id} is not cut off; GET / shows the id of each node"),
                 };
             default:
                 throw Refused(Reason.NotFound, $"there is no route {request.Path}; use {Routes}");

@@ -107,7 +107,10 @@ internal static class TestCommand
     {
         try
         {
-            return await EmbeddedBroker.StartAsync(options with { LoggerFactory = new ImportantLines() });
+            var lines = new ImportantLines();
+            EmbeddedBroker broker = await EmbeddedBroker.StartAsync(options with { LoggerFactory = lines });
+            lines.PrintsErrors = true;
+            return broker;
         }
         catch (InvalidOperationException failure) when (failure.InnerException is null)
         {
@@ -159,6 +162,9 @@ internal static class TestCommand
     {
         private readonly ConcurrentDictionary<string, byte> _printed = [];
 
+        /// <summary>False during the start, because its exception has the errors.</summary>
+        public bool PrintsErrors { get; set; }
+
         public ILogger CreateLogger(string categoryName) =>
             new Logger(this, categoryName.EndsWith(".Server", StringComparison.Ordinal) ? LogLevel.Warning : LogLevel.Error);
 
@@ -173,7 +179,7 @@ internal static class TestCommand
             public IDisposable? BeginScope<TState>(TState state)
                 where TState : notnull => null;
 
-            public bool IsEnabled(LogLevel logLevel) => logLevel >= lowest;
+            public bool IsEnabled(LogLevel logLevel) => logLevel >= lowest && (logLevel < LogLevel.Error || lines.PrintsErrors);
 
             public void Log<TState>(
                 LogLevel logLevel, EventId eventId, TState state, Exception? exception,
@@ -183,7 +189,7 @@ internal static class TestCommand
                 if (IsEnabled(logLevel) && $"{formatter(state, exception)} {exception}".TrimEnd() is var line
                     && lines._printed.TryAdd(line, 0))
                 {
-                    Console.Error.WriteLine($"raftmq: {line}");
+                    Console.Error.WriteLine($"raftmq: {(logLevel == LogLevel.Warning ? "warning: " : "")}{line}");
                 }
             }
         }

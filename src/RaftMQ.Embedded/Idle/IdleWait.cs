@@ -15,10 +15,13 @@ namespace RaftMQ.Embedded.Idle;
 /// </summary>
 internal sealed class IdleWait(EmbeddedBroker broker)
 {
-    private const string Advice = "to let time pass anyway, or to end a lease, advance with waitForConsumers set to false";
+    private const string Advice = "if the test wants that, advance the time with waitForConsumers set to false";
 
     /// <summary>How long an HTTP consumer may take from one message to its next long poll. After that, it has left.</summary>
     private static readonly TimeSpan BetweenPolls = TimeSpan.FromSeconds(2);
+
+    /// <summary>How long a consumer may take to come back after a fault. Many libraries reconnect after five seconds.</summary>
+    private static readonly TimeSpan ReconnectTime = TimeSpan.FromSeconds(8);
 
     /// <summary>The time after a delivery for a consumer that acks first, or not at all, and then publishes.</summary>
     private static readonly TimeSpan QuietTime = TimeSpan.FromMilliseconds(50);
@@ -29,10 +32,10 @@ internal sealed class IdleWait(EmbeddedBroker broker)
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(2);
 
     /// <summary>
-    /// The queues that have had a long poll, each with the timestamp of its last poll or unacked message. The state does not know
-    /// these consumers.
+    /// The queues whose consumers the state does not know: they are between two long polls, or have lost their node. Each has the
+    /// timestamp of the last sign of such a consumer, and the time for which it may be absent.
     /// </summary>
-    private readonly ConcurrentDictionary<QueueName, long> _polled = [];
+    private readonly ConcurrentDictionary<QueueName, (long SeenAt, TimeSpan Patience)> _expected = [];
 
     /// <summary><see cref="Checkpoint.Delivered"/> of the last attempt.</summary>
     private long _delivered;
@@ -46,15 +49,18 @@ internal sealed class IdleWait(EmbeddedBroker broker)
     {
         if (queue is { } name)
         {
-            _polled[name with { Utf8 = name.Utf8.ToArray() }] = Clock.GetTimestamp();
+            _expected[name with { Utf8 = name.Utf8.ToArray() }] = (Clock.GetTimestamp(), BetweenPolls);
         }
 
         WatchedInputs.ExcuseRequest();
     }
 
+    /// <summary>Thread-safe.</summary>
+    public void OnConsumerLost(QueueName queue) => _expected[queue] = (Clock.GetTimestamp(), ReconnectTime);
+
     public void Reset()
     {
-        _polled.Clear();
+        _expected.Clear();
         _delivered = 0;
     }
 
@@ -65,6 +71,7 @@ internal sealed class IdleWait(EmbeddedBroker broker)
     {
         long began = Clock.GetTimestamp();
         long? activeAt = null;
+        long? deliveredAt = null;
         TimeSpan waitedForQuiet = TimeSpan.Zero;
         while (true)
         {
@@ -72,6 +79,7 @@ internal sealed class IdleWait(EmbeddedBroker broker)
             Checkpoint before = await broker.ReadAsync(CheckpointOf, cancellation).ConfigureAwait(false);
             string? obstacle = FindBusyClient();
             Checkpoint now = await broker.ReadAsync(CheckpointOf, cancellation).ConfigureAwait(false);
+            deliveredAt = activeAt is not null && now.Delivered != _delivered ? Clock.GetTimestamp() : deliveredAt;
             activeAt = now.Held > 0 || now.Delivered != _delivered ? Clock.GetTimestamp() : activeAt;
             _delivered = now.Delivered;
             obstacle = (forConsumers ? FindBusyConsumer(before, now, began) : null) ?? obstacle
@@ -86,7 +94,8 @@ internal sealed class IdleWait(EmbeddedBroker broker)
             began = forConsumers && now.IsHeldAtLostNode ? Clock.GetTimestamp() : began;
             if (obstacle is not null && Clock.GetElapsedTime(began) >= ClientTimeout)
             {
-                throw await TimeoutAsync(obstacle, forConsumers, cancellation).ConfigureAwait(false);
+                bool makesProgress = deliveredAt is { } last && Clock.GetElapsedTime(last) < ClientTimeout / 3;
+                throw await TimeoutAsync(obstacle, forConsumers, makesProgress, cancellation).ConfigureAwait(false);
             }
 
             await Task.Delay(Pause, Clock, cancellation).ConfigureAwait(false);
@@ -143,14 +152,15 @@ internal sealed class IdleWait(EmbeddedBroker broker)
             return "consumers keep getting messages";
         }
 
-        foreach (QueueName queue in now.AwaitedPolls)
+        foreach (QueueName queue in now.AwaitedQueues)
         {
-            if (Clock.GetElapsedTime(Math.Max(began, _polled.GetValueOrDefault(queue))) < BetweenPolls)
+            (long seenAt, TimeSpan patience) = _expected.GetValueOrDefault(queue);
+            if (Clock.GetElapsedTime(Math.Max(began, seenAt)) < patience)
             {
                 return $"the consumers of the queue {queue} still receive its messages";
             }
 
-            _polled.TryRemove(queue, out _);
+            _expected.TryRemove(queue, out _);
         }
 
         return null;
@@ -159,9 +169,9 @@ internal sealed class IdleWait(EmbeddedBroker broker)
     /// <summary>Runs on the replica's thread.</summary>
     private Checkpoint CheckpointOf(QueueEngine state)
     {
-        foreach (QueueName queue in _polled.Keys.Where(queue => state.CountsOf(queue)?.Held > 0))
+        foreach (QueueName queue in _expected.Keys.Where(queue => state.CountsOf(queue)?.Held > 0))
         {
-            _polled[queue] = Clock.GetTimestamp();
+            _expected[queue] = _expected.GetValueOrDefault(queue) with { SeenAt = Clock.GetTimestamp() };
         }
 
         // Only its own node knows how far the consumer of a stream has come.
@@ -177,7 +187,7 @@ internal sealed class IdleWait(EmbeddedBroker broker)
         return new Checkpoint(state.LastTimeMs, state.NextAdvanceMs, all.Held, delivered)
         {
             HasDueWork = state.NextAdvanceMs <= state.LastTimeMs || state.NextHostWithoutHeaders(0) is not null,
-            AwaitedPolls = [.. _polled.Keys.Where(state.CanReceiveFrom)],
+            AwaitedQueues = [.. _expected.Keys.Where(state.CanReceiveFrom)],
             BusyReader = Array.Find(
                 readers, each => each.At.Unacked > 0 || each.At.Offset < state.FindStream(each.At.Stream)?.NextOffset).Client,
             IsHeldAtLostNode = all.Held > 0 && state.Counts().Where(queue => queue.Counts.Held > 0)
@@ -187,7 +197,8 @@ internal sealed class IdleWait(EmbeddedBroker broker)
         };
     }
 
-    private async Task<TimeoutException> TimeoutAsync(string obstacle, bool forConsumers, CancellationToken cancellation)
+    private async Task<TimeoutException> TimeoutAsync(
+        string obstacle, bool forConsumers, bool makesProgress, CancellationToken cancellation)
     {
         (QueueName Queue, MessageId Id)? held =
             forConsumers ? await broker.ReadAsync(FirstHeld, cancellation).ConfigureAwait(false) : null;
@@ -199,7 +210,9 @@ internal sealed class IdleWait(EmbeddedBroker broker)
             EventResponse? delivery = trace.Messages.SelectMany(message => message.Events)
                 .LastOrDefault(step => step.Kind == "delivered" && step.Queue == $"{queue}");
             string client = delivery is null ? "a client" : $"the client {delivery.Client ?? $"of the user {delivery.User}"}";
-            obstacle = $"{client} has not acked or rejected the message {id} of the queue {queue}; {Advice}";
+            obstacle = makesProgress
+                ? $"{client} still works on the queue {queue}; use fewer messages, or a faster handler"
+                : $"{client} has not acked or rejected the message {id} of the queue {queue}; {Advice}";
         }
 
         return new TimeoutException($"the broker is not idle after {ClientTimeout.TotalSeconds} s: {obstacle}");
@@ -216,8 +229,8 @@ internal sealed record Checkpoint(long TimeMs, long DueMs, long Held, long Deliv
     /// <summary>Whether the broker has work of its own, such as dead letters to route.</summary>
     public required bool HasDueWork { get; init; }
 
-    /// <summary>The queues that have had a long poll, and have a message for the next one.</summary>
-    public required QueueName[] AwaitedPolls { get; init; }
+    /// <summary>The queues that have a message for a consumer that is expected back.</summary>
+    public required QueueName[] AwaitedQueues { get; init; }
 
     /// <summary>A client whose consumer of a stream has unacked messages, or has not reached the end; null for none.</summary>
     public required IListedClient? BusyReader { get; init; }

@@ -15,6 +15,9 @@ internal sealed record StartDefinitions
     /// <summary>Whether items that RaftMQ does not support are left out. Otherwise they end the start.</summary>
     public bool SkipsUnsupported { get; init; }
 
+    /// <summary>Whether no client can have changed the cluster. Then every problem is a mistake in the files.</summary>
+    public bool IsClusterNew { get; init; }
+
     /// <summary>The files in the order of their import; set by <see cref="Find"/>.</summary>
     public IReadOnlyList<string> Files { get; private init; } = [];
 

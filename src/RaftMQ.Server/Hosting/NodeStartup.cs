@@ -119,7 +119,7 @@ internal sealed partial class NodeStartup(NodePlan plan, ILogger logger) : IDisp
             LogNote(logger, LogLevel.Warning, file, $"{report.Omitted} more notes are not shown");
         }
 
-        if (!report.Accepted && report.Problems.All(note => note.DependsOnClients))
+        if (!report.Accepted && !plan.Definitions.IsClusterNew && report.Problems.All(note => note.DependsOnClients))
         {
             // No client may keep a node from starting.
             LogIncomplete(logger, file, "nothing is imported, because of the problems above");

@@ -208,12 +208,30 @@ public sealed class IdleTests
         await using IConnection connection = await Clients.ConnectAsync(lost.AmqpUri);
         IChannel channel = await connection.ConfirmingChannelAsync();
         await channel.DeclareAsync("jobs");
-        await HoldAMessageAsync(broker, channel, overHttp: false);
+        await channel.PublishAsync("jobs", "held");
+        (await channel.BasicGetAsync("jobs", autoAck: false)).ShouldNotBeNull();
         await lost.CutOffAsync();
 
         await broker.WaitUntilIdleAsync();
 
-        (await broker.ReadAsync(state => state.Totals(), default)).Ready.ShouldBe(2);
+        (await broker.ReadAsync(state => state.Totals(), default)).Ready.ShouldBe(1);
+    }
+
+    [Fact]
+    public async Task An_advance_waits_for_a_consumer_that_has_lost_its_node()
+    {
+        await using EmbeddedBroker broker = await StartAsync(3);
+        await broker.Client.CreateQueueAsync("jobs");
+        await using IConnection doomed = await Clients.ConnectAsync(broker.AmqpUri);
+        IChannel channel = await doomed.CreateChannelAsync();
+        await channel.BasicConsumeAsync("jobs", autoAck: false, new AsyncEventingBasicConsumer(channel));
+        await broker.Leader.RestartAsync();
+        await broker.Client.PublishAsync("jobs", "one");
+        long began = TimeProvider.System.GetTimestamp();
+
+        await broker.WaitUntilIdleAsync();
+
+        TimeProvider.System.GetElapsedTime(began).TotalSeconds.ShouldBeGreaterThanOrEqualTo(8, "the consumer may come back");
     }
 
     [Theory]

@@ -88,6 +88,9 @@ public sealed class StartTests : IDisposable
     [Theory]
     [InlineData("{ not json", "definitions.json")]
     [InlineData("""{"exchanges": [{"name": "x", "vhost": "/", "type": "wheel"}]}""", "wheel")]
+    [InlineData(
+        """{"bindings": [{"source": "amq.topic", "vhost": "/", "destination": "typo", "destination_type": "queue"}]}""",
+        "'typo' does not exist")]
     public async Task Bad_definitions_fail_the_start_with_the_reason(string text, string reason) =>
         (await Should.ThrowAsync<InvalidOperationException>(EmbeddedBroker.StartAsync(new() { DefinitionsFile = Write(text) })))
             .Message.ShouldContain(reason);
