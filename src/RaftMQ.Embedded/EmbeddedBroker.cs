@@ -40,7 +40,11 @@ public sealed class EmbeddedBroker : IAsyncDisposable
             _http = new LoadBalancer(() => Preferred.HttpUri.Port, BalancedInputs);
         }
 
-        Client = new RaftMQClient(new RaftMQClientOptions { Nodes = [.. Nodes.Select(node => node.HttpUri)] });
+        Client = new RaftMQClient(new RaftMQClientOptions
+        {
+            Nodes = [.. Nodes.Select(node => node.HttpUri)],
+            LoggerFactory = options.LoggerFactory,
+        });
     }
 
     /// <summary>

@@ -21,7 +21,10 @@ public sealed record EmbeddedBrokerOptions
     /// </summary>
     public string? DefinitionsFile { get; init; }
 
-    /// <summary>Gets the log lines of the nodes; null for none. The broker does not dispose it.</summary>
+    /// <summary>
+    /// Gets the log lines of the nodes and of <see cref="EmbeddedBroker.Client"/>, such as the exceptions of handlers; null for
+    /// none. The broker does not dispose it.
+    /// </summary>
     public ILoggerFactory? LoggerFactory { get; init; }
 
     /// <summary>How long clients may keep the broker from becoming idle.</summary>

@@ -43,7 +43,7 @@ public sealed class ShippingTests
 
         _carrier.IsClosed = false;
         await cluster.AdvanceTimeAsync(TimeSpan.FromMinutes(10));
-        
+
         // The broker waits 8 s for a worker that reconnects, but MassTransit may need longer.
         Assert.Equal(Enumerable.Range(1, 20), (await _carrier.WaitForOrdersAsync(20)).Order());
         await worker.StopAsync();

@@ -12,16 +12,16 @@ public sealed record QueueOptions
     /// <summary>A message that has failed this often becomes a dead letter, or is parked. 0 means unlimited.</summary>
     public int? MaxFailures { get; init; }
 
-    /// <summary>The delay after the first failure.</summary>
+    /// <summary>The delay after the first failure. It must not exceed <see cref="MaxRetryDelay"/>.</summary>
     public TimeSpan? RetryDelay { get; init; }
 
-    /// <summary>Multiplies the retry delay after each failure: 1 to 10.</summary>
+    /// <summary>Multiplies the retry delay after each failure: 1 to 10. The default is 2.</summary>
     public int? RetryFactor { get; init; }
 
     /// <summary>The retry delay grows linearly (1 s, 2 s, 3 s), instead of by <see cref="RetryFactor"/>.</summary>
     public bool LinearRetries { get; init; }
 
-    /// <summary>The longest delay after a failure.</summary>
+    /// <summary>The longest delay after a failure. The default is ten minutes.</summary>
     public TimeSpan? MaxRetryDelay { get; init; }
 
     /// <summary>A message that has waited longer expires.</summary>

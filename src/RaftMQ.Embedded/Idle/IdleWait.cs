@@ -155,6 +155,9 @@ internal sealed class IdleWait(EmbeddedBroker broker)
         foreach (QueueName queue in now.AwaitedQueues)
         {
             (long seenAt, TimeSpan patience) = _expected.GetValueOrDefault(queue);
+
+            // A long poll at a node that is cut off goes to another node only when the first one gives up.
+            patience = broker.Nodes.Any(node => node.IsCutOff) ? ReconnectTime : patience;
             if (Clock.GetElapsedTime(Math.Max(began, seenAt)) < patience)
             {
                 return $"the consumers of the queue {queue} still receive its messages";

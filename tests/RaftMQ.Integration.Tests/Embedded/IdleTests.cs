@@ -218,6 +218,21 @@ public sealed class IdleTests
     }
 
     [Fact]
+    public async Task An_advance_waits_longer_for_a_long_poll_while_a_node_is_cut_off()
+    {
+        await using EmbeddedBroker broker = await StartAsync(3);
+        await broker.Client.CreateQueueAsync("jobs");
+        await broker.Client.ReceiveAsync("jobs", wait: TimeSpan.FromMilliseconds(1));
+        await broker.Client.PublishAsync("jobs", "one");
+        await broker.Nodes.First(node => node != broker.Leader).CutOffAsync();
+        long began = TimeProvider.System.GetTimestamp();
+
+        await broker.WaitUntilIdleAsync();
+
+        TimeProvider.System.GetElapsedTime(began).TotalSeconds.ShouldBeGreaterThanOrEqualTo(8, "the consumer may come back");
+    }
+
+    [Fact]
     public async Task An_advance_waits_for_a_consumer_that_has_lost_its_node()
     {
         await using EmbeddedBroker broker = await StartAsync(3);
