@@ -7,8 +7,9 @@ const isWindows = process.platform === 'win32';
 
 // The handlers come first, so that no signal ends the launcher after it has started the program.
 for (const signal of isWindows ? ['SIGINT', 'SIGBREAK'] : ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT']) {
-    // On Windows, the program gets Ctrl-C from the console, and kill() would end the program at once.
-    process.on(signal, () => isWindows || child.kill(signal));
+    // A terminal sends the signals of its keys to the program itself. A second Ctrl-C would end the program at once.
+    const isFromTerminal = isWindows || (process.stderr.isTTY && ['SIGINT', 'SIGQUIT'].includes(signal));
+    process.on(signal, () => isFromTerminal || child.kill(signal));
 }
 
 const child = start();

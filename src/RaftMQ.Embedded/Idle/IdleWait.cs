@@ -92,7 +92,10 @@ internal sealed class IdleWait(EmbeddedBroker broker)
 
             // No client is to blame for the messages of a lost node. The cluster takes them back when it gives the node up.
             began = forConsumers && now.IsHeldAtLostNode ? Clock.GetTimestamp() : began;
-            if (obstacle is not null && Clock.GetElapsedTime(began) >= ClientTimeout)
+
+            // The wait for a consumer that may have left ends by itself, so it must not fail the test.
+            bool awaitsReturn = forConsumers && now is { Held: 0, AwaitedQueues: [_, ..] };
+            if (obstacle is not null && Clock.GetElapsedTime(began) >= ClientTimeout + (awaitsReturn ? ReconnectTime : default))
             {
                 bool makesProgress = deliveredAt is { } last && Clock.GetElapsedTime(last) < ClientTimeout / 3;
                 throw await TimeoutAsync(obstacle, forConsumers, makesProgress, cancellation).ConfigureAwait(false);

@@ -235,7 +235,8 @@ public sealed class IdleTests
     [Fact]
     public async Task An_advance_waits_for_a_consumer_that_has_lost_its_node()
     {
-        await using EmbeddedBroker broker = await StartAsync(3);
+        await using EmbeddedBroker broker =
+            await EmbeddedBroker.StartAsync(new() { Nodes = 3, IdleTimeout = TimeSpan.FromSeconds(6) });
         await broker.Client.CreateQueueAsync("jobs");
         await using IConnection doomed = await Clients.ConnectAsync(broker.AmqpUri);
         IChannel channel = await doomed.CreateChannelAsync();
