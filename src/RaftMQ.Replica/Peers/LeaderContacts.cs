@@ -46,8 +46,9 @@ internal sealed class LeaderContacts(ReplicaContext context)
         && context.Core.Peers.TryGetValue(witness.Node, out PeerProgress? peer) && context.Core.IsActive(peer);
 
     /// <summary>
-    /// Returns the <see cref="StatusReport.Stamp"/> to confirm to a node. Normally this is the last stamp that the node sent. But
-    /// the leader must not confirm a time later than <see cref="LedMs"/>, so a newer stamp is moved back to that time.
+    /// Returns the <see cref="StatusReport.Stamp"/> to confirm to a node: its last stamp, moved to the time at which the node was
+    /// last heard. The node had read that stamp before it arrived, so its clock has reached the result by then. This matters
+    /// while new stamps wait behind a large message. The leader must not confirm a time later than <see cref="LedMs"/>.
     /// </summary>
     public ulong Confirm(NodeId node)
     {
@@ -57,7 +58,7 @@ internal sealed class LeaderContacts(ReplicaContext context)
         }
 
         contact.ConfirmedMs = confirmedMs;
-        return unchecked(contact.Stamp - (ulong)(contact.StampMs - confirmedMs));
+        return unchecked(contact.Stamp + (ulong)(confirmedMs - contact.StampMs));
     }
 
     public void OnReport(StatusReport report)
@@ -157,8 +158,20 @@ internal sealed class LeaderContacts(ReplicaContext context)
             && context.Core.Peers.TryGetValue(voter.Node, out PeerProgress? peer) && context.Core.IsActive(peer)
             && !Stalls(peer, contact);
 
-    private long? ConfirmableMs(Contact contact) =>
-        contact.Stamp != 0 && LedMs is { } ledMs ? Math.Min(contact.StampMs, ledMs) : null;
+    /// <summary>
+    /// A stamp is moved forward only for a short time, so that different speeds of the clocks do not add up. It also stays a
+    /// little behind, because a node ignores a stamp that is ahead of its last tick.
+    /// </summary>
+    private long? ConfirmableMs(Contact contact)
+    {
+        if (contact is not { Stamp: not 0, HeardMs: { } heardMs } || LedMs is not { } ledMs)
+        {
+            return null;
+        }
+
+        long forwardMs = heardMs - contact.StampMs - (context.Options.ReportMilliseconds / 4);
+        return Math.Min(contact.StampMs + Math.Clamp(forwardMs, 0, context.Options.StallMilliseconds), ledMs);
+    }
 
     private Contact ContactOf(PeerProgress peer)
     {

@@ -81,6 +81,24 @@ public sealed class CutOffNodeTests
         node.Replica.ServesUntilMs.ShouldBeInRange(before + 1, lastHeardMs + CutOffMs);
     }
 
+    /// <summary>The message needs 3 s to the leader, and then 4.5 s back. All other messages wait behind it.</summary>
+    [Fact]
+    public void A_node_keeps_serving_while_a_large_message_goes_to_the_leader_and_back()
+    {
+        TestCluster cluster = Started();
+        (TestNode leader, TestNode node) = (cluster.Leader!, cluster.Follower);
+        long began = cluster.NowMs;
+        cluster.Changes = message => IsFrom(message, node) ? [] : [message];
+
+        MsUntil(cluster, () =>
+        {
+            leader.Handle(new PeerBytesInput(node.Replica.Identity.Server));
+            return cluster.NowMs >= began + 3_000;
+        });
+
+        node.Replica.ServesUntilMs.ShouldBeInRange(cluster.NowMs + 4_500, cluster.NowMs + CutOffMs);
+    }
+
     [Fact]
     public void A_confirmation_for_the_previous_process_extends_nothing()
     {
