@@ -113,7 +113,7 @@ public sealed class EmbeddedBroker : IAsyncDisposable
     /// <exception cref="TimeoutException">The broker is not idle after ten seconds. The message names the client.</exception>
     /// <exception cref="InvalidOperationException">Most nodes are killed or cut off.</exception>
     public Task WaitUntilIdleAsync(CancellationToken cancellation = default) =>
-        InTurnAsync(() => Idle.WaitAsync(forConsumers: true, cancellation), cancellation);
+        AdvanceTimeAsync(TimeSpan.Zero, waitForConsumers: true, cancellation);
 
     /// <summary>
     /// Lets time pass for everything that messages and queues wait for: delays, retries, times to live, visibility timeouts and
@@ -271,6 +271,8 @@ public sealed class EmbeddedBroker : IAsyncDisposable
     /// <summary>Only the skipped time counts, so that three waits of ten minutes fit into an advance of thirty.</summary>
     private async Task AdvanceAsync(long remainingMs, bool waitForConsumers, CancellationToken cancellation)
     {
+        await Idle.LetClientsSendAsync(cancellation).ConfigureAwait(false);
+
         // The last entry may be old. A new one tells the log time of this moment.
         await SkipToAsync((FindLeader()?.Status?.LogTimeMs ?? 0) + 1, cancellation).ConfigureAwait(false);
         Checkpoint now = await Idle.WaitAsync(waitForConsumers, cancellation).ConfigureAwait(false);

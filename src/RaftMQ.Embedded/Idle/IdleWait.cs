@@ -64,6 +64,15 @@ internal sealed class IdleWait(EmbeddedBroker broker)
         _delivered = 0;
     }
 
+    /// <summary>
+    /// Gives AMQP clients a moment to send what the test has just published. RabbitMQ.Client and amqplib return from a publish
+    /// without confirms before its bytes have reached a socket.
+    /// </summary>
+    public Task LetClientsSendAsync(CancellationToken cancellation) =>
+        broker.Reachable.Any(node => node.Host?.Broker.Clients.Count > 0)
+            ? Task.Delay(QuietTime, Clock, cancellation)
+            : Task.CompletedTask;
+
     /// <summary>One call at a time.</summary>
     /// <param name="forConsumers">False to wait only for the requests of clients.</param>
     /// <exception cref="TimeoutException">The broker stays busy. The message names the client.</exception>

@@ -1,7 +1,6 @@
 using System.Net.Sockets;
 using RabbitMQ.Client;
 using RabbitMQ.Client.Events;
-using RaftMQ.Client;
 using RaftMQ.Embedded;
 
 namespace RaftMQ.Integration.Tests.Embedded;

@@ -3,7 +3,6 @@ using System.Net;
 using System.Text;
 using Microsoft.Extensions.Logging;
 using RabbitMQ.Client;
-using RaftMQ.Client;
 using RaftMQ.Embedded;
 
 namespace RaftMQ.Integration.Tests.Embedded;
