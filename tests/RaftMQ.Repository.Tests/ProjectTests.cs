@@ -24,6 +24,7 @@ public sealed partial class ProjectTests
         ["Http"] = ["Monitoring", "Broker", "Node", "Queues", "Contracts"],
         ["Connections"] = ["Broker", "Node", "Queues", "Contracts"],
         ["Amqp"] = ["Connections", "Broker", "Node", "Queues", "Contracts"],
+        ["Mqtt"] = ["Connections", "Broker", "Node", "Queues", "Contracts"],
         ["Client"] = ["Contracts"],
         ["Server"] =
         [

@@ -1,0 +1,185 @@
+using System.Buffers;
+using RaftMQ.Mqtt.Wire;
+
+namespace RaftMQ.Integration.Tests.Mqtt.Wire;
+
+public sealed class ValidPacketTests
+{
+    private const string FullConnect = "10 [ 'MQTT' 05 F6 003C [ 11 00000005 21 0006 27 00000007 22 0008 17 00 19 01 15 'm' "
+        + "16 'd' 26 'k' 'v' ] 'c' [ 18 00000009 03 't' ] 'w' 'bye' 'u' 'p' ]";
+
+    private const string FullPublish = "3B [ 'a/b' 0102 [ 01 01 02 00000003 03 't' 08 'r' 09 'c' 26 'k' '2' 26 'k' '1' ] FF ]";
+    private const string FullSubscribe = "82 [ 0007 [ 0B 8001 26 'k' 'v' ] 'a/#' 2D 'b#' 12 ]";
+
+    private static readonly (MqttVersion Version, string Packet)[] Valid =
+    [
+        (MqttVersion.V5, FullConnect),
+        (MqttVersion.V5, FullPublish),
+        (MqttVersion.V5, FullSubscribe),
+        (MqttVersion.V5, "10 [ 'MQTT' 05 40 0000 00 '' 'p' ]"),
+        (MqttVersion.V5, "30 [ '' [ 23 0001 ] ]"),
+        (MqttVersion.V5, "40 [ 0001 ]"),
+        (MqttVersion.V5, "50 [ 0001 10 ]"),
+        (MqttVersion.V5, "62 [ 0001 92 [ 1F 'x' 26 'k' 'v' ] ]"),
+        (MqttVersion.V5, "A2 [ 0001 [ 26 'k' 'v' ] 'a' 'b' ]"),
+        (MqttVersion.V5, "E0 00"),
+        (MqttVersion.V311, "10 [ 'MQTT' 04 02 0000 '' ]"),
+        (MqttVersion.V311, "34 [ 'é/😀' 0001 00 ]"),
+        (MqttVersion.V311, "C0 00"),
+        (MqttVersion.V31, "10 [ 'MQIsdp' 03 CA 0000 'c' ]"),
+        (MqttVersion.V31, "8A [ 0001 'a' 01 ]"),
+    ];
+
+    [Fact]
+    public void A_valid_packet_is_read_when_its_last_byte_arrives()
+    {
+        foreach ((MqttVersion version, string packet) in Valid)
+        {
+            byte[] bytes = Packets.Bytes(packet);
+            Enumerable.Range(0, bytes.Length + 1).Where(length => Packets.Read(bytes.AsSpan(0, length), version) is not null)
+                .ShouldBe([bytes.Length], packet);
+        }
+    }
+
+    [Fact]
+    public void Connect_has_all_its_fields()
+    {
+        ConnectPacket packet = Read<ConnectPacket>(FullConnect);
+
+        (packet.Version, packet.CleanStart, (int)packet.KeepAliveSeconds).ShouldBe((MqttVersion.V5, true, 60));
+        (packet.ClientId, packet.UserName, packet.AuthenticationMethod).ShouldBe(("c", "u", "m"));
+        (packet.SessionExpirySeconds, (int)packet.ReceiveMaximum, packet.MaximumPacketSize).ShouldBe((5u, 6, 7u));
+        ((int)packet.TopicAliasMaximum, packet.RequestProblemInformation).ShouldBe((8, false));
+        packet.Password.ShouldBe("p"u8.ToArray());
+        packet.UserProperties.ShouldBe([new("k", "v")]);
+        WillMessage will = packet.Will.ShouldNotBeNull();
+        (will.Topic, will.Qos, will.Retain, will.DelaySeconds, will.Properties.ContentType).ShouldBe(("w", 2, true, 9u, "t"));
+        will.Payload.ShouldBe("bye"u8.ToArray());
+    }
+
+    [Fact]
+    public void Connect_has_the_defaults_of_the_standard_and_keeps_a_byte_order_mark()
+    {
+        ConnectPacket packet = Read<ConnectPacket>("10 [ 'MQTT' 05 00 0000 00 0004 EFBBBF63 ]");
+
+        (packet.ClientId, (int)packet.ReceiveMaximum, packet.RequestProblemInformation).ShouldBe(("\uFEFFc", 65_535, true));
+    }
+
+    [Theory]
+    [InlineData("'MQTT' 05", 5)]
+    [InlineData("'MQTT' 04", 4)]
+    [InlineData("'MQTT' 09", 4)]
+    [InlineData("'MQIsdp' 03", 3)]
+    [InlineData("'MQTT'", null)]
+    [InlineData("'HTTP' 04", null)]
+    public void The_version_of_a_refusal_follows_from_the_first_bytes(string body, int? level) =>
+        ((int?)ConnectPacket.PeekVersion(Packets.Bytes(body))).ShouldBe(level);
+
+    [Fact]
+    public void Subscribe_and_disconnect_have_all_their_fields()
+    {
+        SubscribePacket packet = Read<SubscribePacket>(FullSubscribe);
+
+        ((int)packet.PacketId, packet.SubscriptionIdentifier).ShouldBe((7, 128));
+        packet.Requests.ShouldBe(
+            [new("a/#", 1, true, true, RetainHandling.Never), new("b#", 2, false, false, RetainHandling.IfNew)]);
+        Read<DisconnectPacket>("E0 [ 04 [ 11 00000002 ] ]").ShouldBe(new DisconnectPacket(ReasonCode.DisconnectWithWill, 2));
+    }
+
+    [Fact]
+    public void A_forwarded_publish_has_the_same_bytes()
+    {
+        byte[] bytes = Packets.Bytes(FullPublish);
+        var output = new ArrayBufferWriter<byte>();
+
+        Forward(bytes, output).ShouldBe(bytes.Length);
+
+        output.WrittenSpan.ToArray().ShouldBe(bytes[..^1]);
+    }
+
+    [Fact]
+    public void A_publish_without_properties_is_forwarded_without_an_allocation()
+    {
+        byte[] bytes = Packets.Bytes("32 [ 'a/é' 0001 00 FF ]");
+        var output = new ArrayBufferWriter<byte>(256);
+        Forward(bytes, output);
+
+        long before = GC.GetAllocatedBytesForCurrentThread();
+        Forward(bytes, output);
+
+        (GC.GetAllocatedBytesForCurrentThread() - before).ShouldBe(0);
+    }
+
+    [Fact]
+    public void The_size_of_a_head_is_known_after_its_property_length()
+    {
+        byte[] start = Packets.Bytes("'a' 0001 8001");
+        var header = new FixedHeader(PacketType.Publish, Flags: 0b0010, RemainingLength: 135, Size: 3);
+
+        for (int length = 0; length <= start.Length; length++)
+        {
+            bool isKnown = PublishPacket.TryMeasureHead(header, start.AsSpan(0, length), MqttVersion.V5, out int size);
+            (isKnown, size).ShouldBe(length == start.Length ? (true, 135) : (false, 0));
+        }
+    }
+
+    [Fact]
+    public void Random_and_damaged_packets_are_read_or_refused_with_one_plain_line()
+    {
+        const int Inputs = 30_000;
+        var random = new Random(1);
+        int refused = 0;
+        for (int i = 0; i < Inputs; i++)
+        {
+            (MqttVersion version, string packet) = Valid[random.Next(Valid.Length)];
+            byte[] bytes = Damaged(Packets.Bytes(packet), random);
+            try
+            {
+                Packets.Read(bytes, i % 5 == 0 ? (MqttVersion)random.Next(3, 6) : version);
+            }
+            catch (MqttException error)
+            {
+                (error.Message.Length < 200 && MqttText.IsAllowed(error.Message)).ShouldBeTrue(error.Message);
+                refused++;
+            }
+        }
+
+        refused.ShouldBeInRange(Inputs / 4, Inputs * 19 / 20);
+    }
+
+    private static byte[] Damaged(byte[] bytes, Random random)
+    {
+        if (random.Next(10) == 0)
+        {
+            random.NextBytes(bytes.AsSpan(2));
+        }
+
+        for (int changes = random.Next(1, 3); changes > 0; changes--)
+        {
+            int at = random.Next(bytes.Length);
+            bytes[at] = (byte)(random.Next(2) == 0 ? random.Next(256) : bytes[at] + random.Next(-2, 3));
+        }
+
+        return bytes;
+    }
+
+    private static T Read<T>(string packet) => Packets.Read(Packets.Bytes(packet), MqttVersion.V5).ShouldBeOfType<T>();
+
+    private static long Forward(ReadOnlySpan<byte> bytes, IBufferWriter<byte> output)
+    {
+        FixedHeader.TryRead(bytes, MqttVersion.V5, out FixedHeader header);
+        var packet = PublishPacket.Read(header, bytes[header.Size..], MqttVersion.V5);
+        var head = new PublishHead
+        {
+            Topic = packet.Topic,
+            PacketId = packet.PacketId,
+            Qos = packet.Qos,
+            Retain = packet.Retain,
+            Dup = packet.Dup,
+            Properties = packet.Properties,
+            PayloadLength = header.RemainingLength - packet.PayloadOffset,
+        };
+        head.WriteTo(output, MqttVersion.V5);
+        return head.PacketSize(MqttVersion.V5);
+    }
+}
