@@ -85,6 +85,15 @@ public readonly record struct ClusterFeatures(int Version)
     public bool HasWaitingLists => Version >= 2;
 
     /// <summary>
+    /// Whether the cluster serves MQTT (docs/decisions/0082). Release 0.1.0 can read neither <see cref="ClaimQueue"/> nor what
+    /// follows it. From version 2 on, the name of the queue of retained messages is reserved.
+    /// </summary>
+    public bool HasMqtt => Version >= 2;
+
+    /// <summary>Whether a publish may have a <see cref="Publish.Key"/>. Release 0.1.0 cannot read one.</summary>
+    public bool HasMessageKeys => Version >= 2;
+
+    /// <summary>
     /// Whether a second declaration of a queue must repeat the arguments that only RaftMQ knows. RabbitMQ does not compare them,
     /// so only version 1 does.
     /// </summary>

@@ -256,6 +256,10 @@ public sealed partial class QueueEngine
     public StreamView? FindStream(uint id) =>
         _state.Queues.Find(id) is { IsStream: true } queue ? new StreamView(queue, _state.NowMs) : null;
 
+    /// <summary>The MQTT session with this queue; null if the queue is missing or has another role.</summary>
+    public SessionInfo? FindSession(QueueName name) =>
+        _state.Queues.Find(name) is { Role: QueueRole.Session } queue ? SessionInfo.Of(queue) : null;
+
     public bool HasGroups(uint id) => _state.Queues.Find(id)?.Messages.Groups is { Count: > 0 };
 
     /// <summary>The group of the message at a position; null if the message has no group.</summary>

@@ -1,6 +1,6 @@
 namespace RaftMQ.Mqtt.Wire;
 
-/// <summary>The syntax and the meaning of topic filters (§4.7), and the filters of shared subscriptions (§4.8.2).</summary>
+/// <summary>The syntax of topic filters (§4.7), and the filters of shared subscriptions (§4.8.2).</summary>
 internal static class TopicFilter
 {
     private const string SharePrefix = "$share/";
@@ -30,33 +30,6 @@ internal static class TopicFilter
         name = isValid ? rest[..end].ToString() : "";
         innerFilter = isValid ? rest[(end + 1)..].ToString() : "";
         return isValid;
-    }
-
-    /// <param name="filter">A valid filter, without the prefix of a shared subscription.</param>
-    public static bool Matches(ReadOnlySpan<byte> filter, ReadOnlySpan<byte> topic)
-    {
-        // A wildcard in the first level does not match a topic that begins with $ [MQTT-4.7.2-1].
-        if (topic is [(byte)'$', ..] && filter is [(byte)'+' or (byte)'#', ..])
-        {
-            return false;
-        }
-
-        var topicLevels = topic.Split((byte)'/');
-        foreach (Range range in filter.Split((byte)'/'))
-        {
-            ReadOnlySpan<byte> level = filter[range];
-            if (level is [(byte)'#'])
-            {
-                return true;
-            }
-
-            if (!topicLevels.MoveNext() || !(level is [(byte)'+'] || level.SequenceEqual(topic[topicLevels.Current])))
-            {
-                return false;
-            }
-        }
-
-        return !topicLevels.MoveNext();
     }
 
     private static string? WildcardProblem(ReadOnlySpan<char> filter)

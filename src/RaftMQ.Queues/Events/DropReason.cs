@@ -43,4 +43,10 @@ public enum DropReason : byte
     /// are lost. Only the client could know how many.
     /// </summary>
     Unconfirmed,
+
+    /// <summary>A newer message has the same key, or is retained for the same topic.</summary>
+    Replaced,
+
+    /// <summary>The publisher has cancelled the message by its key, or an MQTT client has withdrawn its will.</summary>
+    Cancelled,
 }

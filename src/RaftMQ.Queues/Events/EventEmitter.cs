@@ -105,7 +105,7 @@ internal sealed class EventEmitter(EngineState state)
             Count = 1,
             BodyBytes = message.BodyLength,
             RoutingKey = origin?.RoutingKey ?? new(queue.Name.Utf8),
-            IsRoutine = queue.IsOfOneClient,
+            IsRoutine = queue.IsOfOneClient || reason is DropReason.Replaced or DropReason.Cancelled,
             Sender = reason is DropReason.Rejected or DropReason.Purged or DropReason.Deleted ? Sender : default,
         };
         if (reason == DropReason.DeadLetterLost)

@@ -28,6 +28,15 @@ internal static class Footprint
     /// </summary>
     public const int OriginReference = 32;
 
+    /// <summary>The extra bytes for a message in a <see cref="State.KeyIndex"/>.</summary>
+    public const int MessageKey = 96;
+
+    /// <summary>The extra bytes for the queue of an MQTT session, with the table of its subscriptions.</summary>
+    public const int Claim = 512;
+
+    /// <summary>The bytes for an open packet id of an MQTT session.</summary>
+    public const int PacketId = 64;
+
     /// <summary>The extra bytes for a message that has a group, whether it is active or blocked.</summary>
     public const int GroupMember = 96;
 

@@ -174,6 +174,8 @@ public readonly record struct Message : IPageValue
     /// </summary>
     internal Message Returned(Flag flags) => WithFlags(Flag.Alone | Flag.RemoveAtDeadline, flags);
 
+    internal Message WithoutTimeToLive() => this with { BodyWord = BodyLength };
+
     internal Message WithFailures(int failures) =>
         this with { PlaceWord = (PlaceWord & ~(ulong)MaxFailures) | (uint)Math.Min(failures, MaxFailures) };
 

@@ -41,6 +41,11 @@ public sealed class Origin : IEquatable<Origin>
             };
         }
 
+        if (!reader.IsAtEnd)
+        {
+            LastValue = new LastValue(MessageKey.Read(ref reader), (Retention)reader.Number((long)Retention.Copy));
+        }
+
         IsValid = reader.IsValid && reader.IsAtEnd;
         Hash = RecordHash.OfBytes(HashSeeds.Origin, encoded.Span);
     }
@@ -65,6 +70,12 @@ public sealed class Origin : IEquatable<Origin>
     /// rejections in earlier quorum queues.
     /// </summary>
     public int EarlierDeliveries => IsInQuorumQueue ? Rejections : 0;
+
+    /// <summary>Whether a new subscription of an MQTT session has got the message as a retained one.</summary>
+    public bool IsRetainedCopy => LastValue.Retention == Retention.Copy;
+
+    /// <summary>A dead letter has the default value.</summary>
+    internal LastValue LastValue { get; }
 
     /// <summary>How often consumers of quorum queues have dead-lettered the message by rejecting it.</summary>
     internal int Rejections { get; }
@@ -94,7 +105,12 @@ public sealed class Origin : IEquatable<Origin>
     /// <summary>The <see cref="Footprint"/> of the origin.</summary>
     internal int MemoryBytes => ObjectBytes + Encoded.Length + (_deaths.Length * DeathBytes);
 
+    /// <summary>The <see cref="Footprint"/> that each message with this origin has, also if it shares the object.</summary>
+    internal int ReferenceBytes => Footprint.OriginReference + (LastValue.Key.IsEmpty ? 0 : Footprint.MessageKey);
+
     private bool IsValid { get; }
+
+    private Marks OwnMarks => new(HasMoreKeys, WasDelayed, RetryTarget, Rejections, IsInQuorumQueue, PendingId, LastValue);
 
     /// <summary>
     /// RabbitMQ's headers <c>x-first-death-…</c> and <c>x-last-death-…</c>; none if the message was never dead-lettered.
@@ -113,8 +129,8 @@ public sealed class Origin : IEquatable<Origin>
     }
 
     /// <summary>The origin of a message that was just published.</summary>
-    internal static Origin Of(Utf8Text exchange, Utf8Text routingKey, bool hasMoreKeys = false) =>
-        Encode(exchange, routingKey, new Marks(hasMoreKeys, WasDelayed: false), lastExchange: default, []);
+    internal static Origin Of(Utf8Text exchange, Utf8Text routingKey, bool hasMoreKeys = false, LastValue lastValue = default) =>
+        Encode(exchange, routingKey, new Marks(hasMoreKeys, WasDelayed: false, LastValue: lastValue), lastExchange: default, []);
 
     /// <summary>Decodes an origin from a snapshot; null if the bytes are damaged.</summary>
     internal static Origin? Read(ReadOnlyMemory<byte> encoded) =>
@@ -148,17 +164,19 @@ public sealed class Origin : IEquatable<Origin>
         return Encode(target.Exchange, target.RoutingKey ?? RoutingKey, marks, Exchange, deaths);
     }
 
-    internal Origin WithRetryTarget(uint queue) => Encode(
-        Exchange, RoutingKey, new Marks(HasMoreKeys, WasDelayed, queue, Rejections, Id: PendingId), LastExchange, _deaths);
+    internal Origin WithRetryTarget(uint queue) => With(OwnMarks with { RetryTarget = queue, IsInQuorumQueue = false });
 
     internal Origin Delayed(Utf8Text id = default) => WasDelayed && id == PendingId ? this
-        : Encode(Exchange, RoutingKey, new Marks(HasMoreKeys, true, Rejections: Rejections, Id: id), LastExchange, _deaths);
+        : With(OwnMarks with { WasDelayed = true, RetryTarget = 0, IsInQuorumQueue = false, Id = id });
+
+    /// <summary>The origin that the message has in the queue of retained messages.</summary>
+    internal Origin Retained() =>
+        Of(Exchange, RoutingKey, lastValue: new(new MessageKey(MqttTopics.SwapSeparators(RoutingKey), User: 0)));
 
     /// <summary>
     /// Returns the origin that this dead letter has after it enters a quorum queue. The encoded size stays the same.
     /// </summary>
-    internal Origin InQuorumQueue() => Rejections == 0 ? this
-        : Encode(Exchange, RoutingKey, new Marks(HasMoreKeys, WasDelayed, RetryTarget, Rejections, true), LastExchange, _deaths);
+    internal Origin InQuorumQueue() => Rejections == 0 ? this : With(OwnMarks with { IsInQuorumQueue = true, Id = default });
 
     /// <summary>
     /// Whether sending the dead letter to this queue would form a cycle. That is the case if the queue has dead-lettered the
@@ -203,6 +221,8 @@ public sealed class Origin : IEquatable<Origin>
 
     public override int GetHashCode() => KeyedHash.Of(Encoded.Span);
 
+    private Origin With(Marks marks) => Encode(Exchange, RoutingKey, marks, LastExchange, _deaths);
+
     private static Origin Encode(
         Utf8Text exchange, Utf8Text routingKey, Marks marks, Utf8Text lastExchange, IReadOnlyList<Death> deaths)
     {
@@ -233,10 +253,32 @@ public sealed class Origin : IEquatable<Origin>
             writer.Flag(death.IsFirst);
         }
 
+        // Release 0.1.0 cannot read this part. Only requests of cluster version 2 cause it.
+        if (marks.LastValue != default)
+        {
+            marks.LastValue.Key.Write(writer);
+            writer.Number((long)marks.LastValue.Retention);
+        }
+
         return new Origin(writer.Written.ToArray());
     }
 
     private readonly record struct Marks(
         bool HasMoreKeys, bool WasDelayed, uint RetryTarget = 0, int Rejections = 0, bool IsInQuorumQueue = false,
-        Utf8Text Id = default);
+        Utf8Text Id = default, LastValue LastValue = default);
+}
+
+/// <summary>The part of an <see cref="Origin"/> that <see cref="Rules.LastValues"/> needs.</summary>
+internal readonly record struct LastValue(MessageKey Key = default, Retention Retention = Retention.None);
+
+/// <summary>The numbers are part of the snapshot format.</summary>
+internal enum Retention : byte
+{
+    None,
+
+    /// <summary>A will that becomes the retained message of its topic when it is due.</summary>
+    Due,
+
+    /// <inheritdoc cref="Origin.IsRetainedCopy"/>
+    Copy,
 }

@@ -44,6 +44,10 @@ public enum OperationKind : byte
     MuteWarnings = 39,
     ForwardDeadLetters = 40,
     SharePrefetch = 41,
+    ClaimQueue = 42,
+    ChangeFilter = 43,
+    CopyRetained = 44,
+    SettlePackets = 45,
 }
 
 /// <summary>
@@ -115,6 +119,10 @@ internal abstract class OperationType(OperationTraits traits)
         OperationKind.MuteWarnings => new Of<MuteWarnings>(),
         OperationKind.ForwardDeadLetters => new Of<ForwardDeadLetters>(),
         OperationKind.SharePrefetch => new Of<SharePrefetch>(),
+        OperationKind.ClaimQueue => new Of<ClaimQueue>(),
+        OperationKind.ChangeFilter => new Of<ChangeFilter>(),
+        OperationKind.CopyRetained => new Of<CopyRetained>(),
+        OperationKind.SettlePackets => new Of<SettlePackets>(),
     };
 #pragma warning restore CS8524
 

@@ -57,7 +57,36 @@ public readonly record struct Publish(MessageContent Content) : IOperation<Publi
     /// <summary>Whether the headers CC and BCC are routing keys, too; see <see cref="Properties.RoutingHeaders"/>.</summary>
     public bool HasMoreKeys { get; init; }
 
+    /// <summary>
+    /// The message replaces the waiting messages with this key, and keeps the key. Needs
+    /// <see cref="ClusterFeatures.HasMessageKeys"/>.
+    /// </summary>
+    public MessageKey Key { get; init; }
+
+    /// <summary>
+    /// Whether the message is not stored, and only removes the waiting messages with its <see cref="Key"/>. The result counts
+    /// them in <see cref="Published.QueueCount"/>.
+    /// </summary>
+    public bool Cancels { get; init; }
+
+    /// <summary>Whether the message becomes the retained message of its topic. An empty body only removes the former one.</summary>
+    public bool Retains { get; init; }
+
+    /// <summary>
+    /// For an MQTT client: the id of its session within the sender's run. The publish is refused if that session no longer owns
+    /// its queue. Otherwise 0. Needs <see cref="ClusterFeatures.HasMqtt"/>.
+    /// </summary>
+    public uint Session { get; init; }
+
+    /// <summary>
+    /// For QoS 2: the packet id, which stays open in the <see cref="Session"/> until <see cref="SettlePackets.Released"/>. While it
+    /// is open, a publish with this id is a duplicate. Otherwise 0.
+    /// </summary>
+    public ushort PacketId { get; init; }
+
     public OperationKind Kind => OperationKind.Publish;
+
+    private bool HasExtension => !Key.IsEmpty || Cancels || Retains || Session != 0 || PacketId != 0;
 
     static OperationTraits IOperation<Publish>.Traits =>
         new(Placement.InRun, KeyedResult: ResultKind.Published, IsAudited: false);
@@ -81,7 +110,7 @@ public readonly record struct Publish(MessageContent Content) : IOperation<Publi
     void IOperation.Write(PayloadWriter writer)
     {
         int flags = (TimeToLiveMs is null ? 0 : HasTimeToLive) | (DelayMs == 0 ? 0 : HasDelay)
-            | (Id.IsEmpty ? 0 : HasId) | (MustRoute ? HasMustRoute : 0) | (Priority is null ? 0 : HasPriority)
+            | (Id.IsEmpty && !HasExtension ? 0 : HasId) | (MustRoute ? HasMustRoute : 0) | (Priority is null ? 0 : HasPriority)
             | (MayBePartial ? HasMayBePartial : 0) | (HasMoreKeys ? HasHeaderKeys : 0) | (IsStrict ? HasStrictness : 0);
         writer.Byte((byte)flags);
         writer.Number(VirtualHost);
@@ -100,7 +129,11 @@ public readonly record struct Publish(MessageContent Content) : IOperation<Publi
             writer.Number(DelayMs);
         }
 
-        if (!Id.IsEmpty)
+        if (HasExtension)
+        {
+            WriteExtension(writer);
+        }
+        else if (!Id.IsEmpty)
         {
             writer.ShortBytes(Id.Span);
         }
@@ -117,18 +150,52 @@ public readonly record struct Publish(MessageContent Content) : IOperation<Publi
         long? timeToLive = (flags & HasTimeToLive) != 0 ? reader.Number(EngineLimits.MaxDelayMs) : null;
         long delay = (flags & HasDelay) != 0 ? reader.Number(EngineLimits.MaxDelayMs) : 0;
         ReadOnlyMemory<byte> id = (flags & HasId) != 0 ? reader.ShortBytes() : default;
-        return new Publish(MessageContent.Read(ref reader))
+        Publish start = (flags & HasId) != 0 && id.IsEmpty ? ReadExtension(ref reader) : new Publish { Id = id };
+        return start with
         {
+            Content = MessageContent.Read(ref reader),
             VirtualHost = virtualHost,
             Priority = priority,
             TimeToLiveMs = timeToLive,
             DelayMs = delay,
-            Id = id,
             MustRoute = (flags & HasMustRoute) != 0,
             MayBePartial = (flags & HasMayBePartial) != 0,
             IsStrict = (flags & HasStrictness) != 0,
             HasMoreKeys = (flags & HasHeaderKeys) != 0,
         };
+    }
+
+    /// <summary>The message as a queue stores it, without an origin.</summary>
+    /// <param name="entry">The index of the entry that this publish was read from.</param>
+    internal Message ToMessage(ulong entry, long publishedMs) =>
+        new Message(entry, (uint)Content.Offset, (uint)Content.EncodedBytes, (uint)Content.Body.Length, Priority, publishedMs)
+            .ExpiringWithin(TimeToLiveMs);
+
+    /// <summary>The byte of flags is full. So an empty id, which no publish of cluster version 1 has, announces more fields.</summary>
+    private void WriteExtension(PayloadWriter writer)
+    {
+        writer.ShortBytes([]);
+        writer.ShortBytes(Id.Span);
+        Key.Write(writer);
+        writer.Flags(Cancels, Retains);
+        writer.Number(Session);
+        writer.Number(PacketId);
+    }
+
+    private static Publish ReadExtension(ref PayloadReader reader)
+    {
+        var publish = new Publish { Id = reader.ShortBytes(), Key = MessageKey.Read(ref reader) };
+        (bool cancels, bool retains) = reader.Flags();
+        publish = publish with
+        {
+            Cancels = cancels,
+            Retains = retains,
+            Session = reader.SmallNumber(),
+            PacketId = (ushort)reader.Number(ushort.MaxValue),
+        };
+        reader.Require(publish is { HasExtension: true } and not { PacketId: not 0, Session: 0 });
+        reader.Require(!cancels || (!publish.Key.IsEmpty && !retains));
+        return publish;
     }
 
     /// <summary>Checks the routing key, and the keys in CC and BCC, as RabbitMQ does.</summary>

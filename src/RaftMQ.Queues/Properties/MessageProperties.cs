@@ -128,8 +128,7 @@ public sealed record MessageProperties
     /// <param name="encoded">Encoded properties. Damaged properties may have no headers.</param>
     public static Field? FindHeader(ReadOnlyMemory<byte> encoded, ReadOnlySpan<byte> name)
     {
-        var reader = new FieldReader(encoded);
-        foreach (Field header in new FieldTable(ReadUpToHeaders(ref reader, out _)))
+        foreach (Field header in HeadersOf(encoded))
         {
             if (header.Name.Span.SequenceEqual(name))
             {
@@ -140,12 +139,17 @@ public sealed record MessageProperties
         return null;
     }
 
+    /// <summary>Whether the <see cref="DeliveryMode"/> of encoded properties is 2. Allocates nothing.</summary>
+    public static bool IsPersistent(ReadOnlyMemory<byte> encoded) => DeliveryModeOf(encoded) == 2;
+
     /// <summary>Whether the <see cref="DeliveryMode"/> of encoded properties is 1. Allocates nothing.</summary>
-    internal static bool IsTransient(ReadOnlyMemory<byte> encoded)
+    internal static bool IsTransient(ReadOnlyMemory<byte> encoded) => DeliveryModeOf(encoded) == 1;
+
+    /// <summary>The headers of encoded properties. Allocates nothing. Damaged properties may have no headers.</summary>
+    public static FieldTable HeadersOf(ReadOnlyMemory<byte> encoded)
     {
         var reader = new FieldReader(encoded);
-        ReadUpToHeaders(ref reader, out int flags);
-        return (flags & (1 << DeliveryModeBit)) != 0 && reader.TryTake(1, out ReadOnlyMemory<byte> mode) && mode.Span[0] == 1;
+        return new FieldTable(ReadUpToHeaders(ref reader, out _));
     }
 
     /// <summary>
@@ -231,6 +235,13 @@ public sealed record MessageProperties
                 writer.Byte(small);
             }
         }
+    }
+
+    private static byte? DeliveryModeOf(ReadOnlyMemory<byte> encoded)
+    {
+        var reader = new FieldReader(encoded);
+        ReadUpToHeaders(ref reader, out int flags);
+        return (flags & (1 << DeliveryModeBit)) != 0 && reader.TryTake(1, out ReadOnlyMemory<byte> mode) ? mode.Span[0] : null;
     }
 
     /// <summary>Reads the presence bits and the first three properties, and returns the headers, if any.</summary>

@@ -57,7 +57,7 @@ public sealed class EngineResults
     /// <summary>Direct replies, which go to clients without being stored.</summary>
     public IReadOnlyList<DirectReply> Replies => _replies;
 
-    /// <summary>Consumers whose queue was deleted.</summary>
+    /// <summary>Consumers whose queue was deleted, or whose session was taken over.</summary>
     public IReadOnlyList<ConsumerEnd> EndedConsumers => _endedConsumers;
 
     /// <summary>The ids of the queues that have changed and have messages to receive. An id may occur several times.</summary>

@@ -19,7 +19,7 @@ public enum Refusal : byte
 
     NoSuchConsumer,
 
-    /// <summary>The queue belongs to another session.</summary>
+    /// <summary>The queue belongs to another session, or is a queue of MQTT.</summary>
     Locked,
 
     /// <summary>

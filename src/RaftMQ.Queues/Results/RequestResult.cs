@@ -72,6 +72,9 @@ public readonly record struct RequestResult
     /// </summary>
     public int RefusedOperation { get; init; }
 
+    /// <summary>After a <see cref="CopyRetained"/>: the topic at which the next request continues; null at the end.</summary>
+    public string? NextTopic { get; init; }
+
     public Published Published
     {
         get => Holds(ResultKind.Published) ? new(new MessageId(_start, _id), _count) : default;
@@ -147,6 +150,19 @@ public readonly record struct RequestResult
         init => (Kind, _id, _count, _start, _rest) = (ResultKind.RunOpened, value.Id, 0, 0, 0);
     }
 
+    public Claimed Claimed
+    {
+        get => Holds(ResultKind.Claimed) ? new(_id, _count != 0, _start) : default;
+        init => (Kind, _id, _count, _start, _rest) =
+            (ResultKind.Claimed, value.QueueId, value.IsResumed ? 1 : 0, value.NextSequence, 0);
+    }
+
+    public FilterChanged FilterChanged
+    {
+        get => Holds(ResultKind.FilterChanged) ? new(_count != 0, _start) : default;
+        init => (Kind, _id, _count, _start, _rest) = (ResultKind.FilterChanged, 0, value.Existed ? 1 : 0, value.RetainedBelow, 0);
+    }
+
     /// <summary>The two numbers that <see cref="State.KeyResult"/> stores for most kinds of result.</summary>
     internal (uint Id, int Count) IdAndCount => (_id, _count);
 
@@ -170,7 +186,8 @@ public readonly record struct RequestResult
     {
         text.Append($"{Kind} ({_id}, {_count}, {_start}, {_rest}), Refusal = {Refusal}, IsDuplicate = {IsDuplicate}, ")
             .Append($"Setting = {Setting}, Resource = {Resource}, Scope = {Scope}, FullQueue = {FullQueue}, Limit = {Limit}, ")
-            .Append($"RetryAfterMs = {RetryAfterMs}, NextEpoch = {NextEpoch}, RefusedOperation = {RefusedOperation}");
+            .Append($"RetryAfterMs = {RetryAfterMs}, NextEpoch = {NextEpoch}, RefusedOperation = {RefusedOperation}, ")
+            .Append($"NextTopic = {NextTopic}");
         return true;
     }
 }

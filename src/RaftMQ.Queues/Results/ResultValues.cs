@@ -17,6 +17,8 @@ public enum ResultKind : byte
     ExchangeDeleted,
     VirtualHostDeleted,
     RunOpened,
+    Claimed,
+    FilterChanged,
 }
 
 /// <summary>The result of a <see cref="Publish"/>.</summary>
@@ -106,3 +108,14 @@ public readonly record struct VirtualHostDeleted(uint Id, int Queues);
 
 /// <summary>The result of an <see cref="OpenRun"/>.</summary>
 public readonly record struct RunOpened(uint Id);
+
+/// <summary>The result of a <see cref="ClaimQueue"/>.</summary>
+/// <param name="IsResumed">Whether the queue has kept the messages and subscriptions of its former owner.</param>
+/// <param name="NextSequence">Messages with a lower sequence number were in the queue before the claim.</param>
+public readonly record struct Claimed(uint QueueId, bool IsResumed, ulong NextSequence);
+
+/// <summary>The result of a <see cref="ChangeFilter"/>.</summary>
+/// <param name="Existed">Whether the session had a subscription with this filter.</param>
+/// <param name="RetainedBelow">0 if no retained message matches. Otherwise the sequence number of the next retained message. The
+/// subscription gets that message and later ones when they are published, so <see cref="CopyRetained"/> skips them.</param>
+public readonly record struct FilterChanged(bool Existed, ulong RetainedBelow = 0);

@@ -17,6 +17,17 @@ internal sealed class Arrivals(EngineState state, RequestScope scope, Grouping g
     /// <param name="untilMs">The log time until which the message is delayed, or at which it is retried.</param>
     public void Add(Queue queue, Message message, Origin? origin, ulong? group, ulong holder = 0, long untilMs = 0)
     {
+        if (queue.Role == QueueRole.Retained)
+        {
+            // Subscriptions will share the body.
+            message = message.Returned(Message.Flag.Shared | Message.Flag.HasOrigin);
+            origin = origin!.Retained();
+            if (state.Queues.Find(queue.Id) is null)
+            {
+                state.AddNew(queue);
+            }
+        }
+
         queue.Counters.Published++;
         queue.Host.Counters.Enqueued += queue.IsDelayQueue ? 0 : 1;
         scope.Messages++;
@@ -56,6 +67,21 @@ internal sealed class Arrivals(EngineState state, RequestScope scope, Grouping g
         Add(queue, waiting, origin, group, Holder.Delayed, dueMs);
     }
 
+    /// <summary>The delay queue of an exchange. It is created if it is missing; the caller has checked the limits.</summary>
+    public Queue DelayQueueOf(Exchange exchange)
+    {
+        if (state.Queues.Find(exchange.DelayQueue) is not { } queue)
+        {
+            queue = new Queue(
+                state.Memory, exchange.Host, state.Queues.FreeId, exchange.DelayQueue, owner: 0, Exchange.DelayQueueLayers);
+            state.AddNew(queue);
+            scope.Work += Work.Definition;
+            scope.Change(queue);
+        }
+
+        return queue;
+    }
+
     private void Store(Queue queue, in Message message, Origin? origin, ulong? group, ulong holder, long untilMs)
     {
         int priority = queue.Settings.Type == QueueType.Quorum
@@ -63,7 +89,8 @@ internal sealed class Arrivals(EngineState state, RequestScope scope, Grouping g
             : Math.Min(message.Priority ?? 0, queue.Settings.MaxPriority);
         ulong position = Position.Of(priority, queue.NextSequence++);
         queue.Messages.CountNew(message);
-        state.Events.OnEnqueued(queue, position, message, delayMs: holder == Holder.Delayed ? untilMs - state.NowMs : 0);
+        bool hasDelay = holder == Holder.Delayed && untilMs != long.MaxValue;
+        state.Events.OnEnqueued(queue, position, message, delayMs: hasDelay ? untilMs - state.NowMs : 0);
         if (group is { } id)
         {
             queue.Messages.AddGroup(position, GroupMember.Of(id, isActive: false));

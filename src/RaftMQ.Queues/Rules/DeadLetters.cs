@@ -6,7 +6,7 @@ namespace RaftMQ.Queues.Rules;
 /// </summary>
 internal sealed class DeadLetters(
     EngineState state, RequestScope scope, Router router, Space space, Arrivals arrivals, Deduplication deduplication,
-    WaitingLists waiting)
+    WaitingLists waiting, LastValues lastValues)
 {
     /// <summary>
     /// The retry interval for a dead letter whose route depends on its headers. The interval is long, because each attempt costs
@@ -155,6 +155,14 @@ internal sealed class DeadLetters(
         if (Route(queue, queue.Messages.OriginOf(position, message), message.Reason, known, out Origin origin) is { } obstacle)
         {
             return obstacle;
+        }
+
+        bool retains = queue.IsDelayQueue && !_isRetryCopy && origin.LastValue.Retention == Retention.Due
+            && lastValues.TryPlanRetained(queue.Host, message.BodyLength, _targets);
+        if (retains)
+        {
+            // If the will must wait for space now, its topic has no retained message meanwhile. That is better than an outdated one.
+            lastValues.RemoveRetained(queue.Host.Id, origin.RoutingKey);
         }
 
         int routed = _targets.Count;

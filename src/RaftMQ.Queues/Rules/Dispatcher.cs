@@ -109,7 +109,7 @@ internal sealed class Dispatcher(
         {
             // RabbitMQ evicts the head of the queue, even if the head has the highest priority. Blocked messages are evicted,
             // too. Otherwise one stuck group would push out all other groups.
-            queue.Messages.TryGetReadyOrBlocked(0, out StoredMessage victim);
+            queue.TryGetVictim(out StoredMessage victim);
             moves.Detach(queue, victim);
             if (queue.Settings.DeadLetters is not null)
             {
@@ -159,6 +159,14 @@ internal sealed class Dispatcher(
         moves.Detach(queue, stored);
         state.Events.On(EventKind.Returned, queue, stored, EventCause.ConsumerLeft);
         Message message = stored.Message.Returned(Message.Flag.ReceiptClosed | Message.Flag.Redelivered);
+        if (queue.Claim is { } claim)
+        {
+            // The client may have the message and its packet id, so the session must send the message again [MQTT-4.4.0-1].
+            queue.Claim = claim with { UnsentFrom = Math.Max(claim.UnsentFrom, stored.Position + 1) };
+            moves.Return(queue, stored.Position, message.WithoutTimeToLive());
+            return;
+        }
+
         moves.Fail(queue, stored.Position, message, ReturnCause.Disconnected);
     }
 }

@@ -117,7 +117,8 @@ internal sealed class HostAndPolicyChanges(EngineState state, RequestScope scope
         bool hasExchanges = Array.Exists(both, each => each.Targets.HasFlag(Targets.Exchanges));
         long steps = 0;
         var queues = Rematch(
-            names?.Select(name => state.Queues.Find(new QueueName(name.Bytes, host))) ?? state.Queues.Visible,
+            (names?.Select(name => state.Queues.Find(new QueueName(name.Bytes, host))) ?? state.Queues.Visible)
+                .Where(queue => queue?.Role != QueueRole.Retained),
             queue => (
                 queue.Host.Id, isOperator ? queue.Layers.OperatorPolicy : queue.Layers.Policy,
                 RabbitKey.TargetOf(queue.Settings.Type), new Utf8Text(queue.Name.Utf8)));

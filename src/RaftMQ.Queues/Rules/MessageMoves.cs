@@ -309,7 +309,7 @@ internal sealed class MessageMoves(
         (DropReason.Unroutable, _) => Departure.Unroutable,
         (DropReason.Duplicate, _) => Departure.Duplicate,
         (DropReason.Purged, _) => Departure.Purged,
-        (DropReason.Deleted or DropReason.QueueDeleted, _) => Departure.Deleted,
+        (DropReason.Deleted or DropReason.QueueDeleted or DropReason.Replaced or DropReason.Cancelled, _) => Departure.Deleted,
         _ => throw new ArgumentOutOfRangeException(nameof(reason), "only a stored message leaves its queue"),
     };
 
@@ -404,7 +404,8 @@ internal sealed class MessageMoves(
                 Drop(queue, position, message, DropReason.Unroutable);
                 Exchange? exchange = state.Topology.Find(queue.Host.Id, new(queue.Name.Utf8));
                 ExchangeCounters ofDeleted = default;
-                state.CountUnroutable(queue.Host, ref exchange is null ? ref ofDeleted : ref exchange.Counters, isUnheard: false);
+                bool isWill = exchange?.Name == MqttTopics.Exchange;
+                state.CountUnroutable(queue.Host, ref exchange is null ? ref ofDeleted : ref exchange.Counters, isUnheard: isWill);
                 break;
             case DeadLetterOutcome.Duplicate:
                 Drop(queue, position, message, DropReason.Duplicate);

@@ -1,10 +1,20 @@
 namespace RaftMQ.Queues.Rules;
 
 internal sealed class Publishing(
-    EngineState state, RequestScope scope, Router router, Space space, Arrivals arrivals, Deduplication deduplication)
+    EngineState state, RequestScope scope, Router router, Space space, Arrivals arrivals, Deduplication deduplication,
+    LastValues lastValues)
 {
     /// <summary>The queues that get the current message. This list is called the plan.</summary>
     private readonly List<Queue> _targets = [];
+
+    /// <summary>The queues that do not get the current message, but in which its key removes the waiting messages.</summary>
+    private readonly List<Queue> _alsoReplaced = [];
+
+    /// <summary>The queue of the MQTT session that publishes the current message; null for other clients.</summary>
+    private Queue? _session;
+
+    /// <summary>Whether the packet id of the current message is open, so that the message was stored before.</summary>
+    private bool _isResent;
     private KeyHash _id;
 
     /// <summary>
@@ -102,7 +112,12 @@ internal sealed class Publishing(
         return stored;
     }
 
-    public void ForgetTargets() => _targets.Clear();
+    public void ForgetTargets()
+    {
+        _targets.Clear();
+        _alsoReplaced.Clear();
+        _session = null;
+    }
 
     public RequestResult Check(in Publish publish)
     {
@@ -117,7 +132,8 @@ internal sealed class Publishing(
         if (refused.Refusal == Refusal.None)
         {
             MemoryBytes += Space.MemoryBytesOf(_targets, _delayed ?? OriginOf(publish));
-            refused = space.Check(_targets, publish.Content.EncodedBytes, MemoryBytes);
+            refused = _targets.Count == 0 && _session is not null ? state.CheckMemory(_session.Host, MemoryBytes, Growth.Publish)
+                : space.Check(_targets, publish.Content.EncodedBytes, MemoryBytes);
         }
 
         int copies = refused.Refusal == Refusal.None ? _targets.Count : 0;
@@ -128,9 +144,16 @@ internal sealed class Publishing(
     /// <summary>Finds the queues that get the message, without checking their space.</summary>
     public RequestResult Plan(in Publish publish)
     {
-        _targets.Clear();
+        ForgetTargets();
         (_first, _reply, _full) = (null, null, default);
-        MemoryBytes = 0;
+        _session = publish.Session == 0 ? null : state.Queues.ClaimedBy(scope.Run, publish.Session);
+        _isResent = publish.PacketId != 0 && _session?.PacketIds.Values.Contains(OpenPacketIds.Incoming(publish.PacketId)) == true;
+        MemoryBytes = publish.PacketId == 0 || _isResent ? 0 : Footprint.PacketId;
+        if (_isResent || (publish.Session != 0 && _session is null))
+        {
+            return new RequestResult { Refusal = _isResent ? Refusal.None : Refusal.Locked };
+        }
+
         if (publish.Content.Body.Length > state.Limits.MaxMessageBytes)
         {
             return new RequestResult { Refusal = Refusal.MessageTooLarge, Limit = state.Limits.MaxMessageBytes };
@@ -151,7 +174,20 @@ internal sealed class Publishing(
             return new RequestResult { Refusal = Refusal.NoSuchExchange };
         }
 
-        (RoutedQueues, Steps) = (_targets.Count, route.Steps + (_targets.Count * Work.Copy));
+        long steps = route.Steps + (publish.Key.IsEmpty ? 0 : PlanReplacement(envelope, route));
+        bool hasRoute = _targets.Count > 0;
+        if (!TryPlanForMqtt(publish))
+        {
+            return new RequestResult { Refusal = Refusal.QueueExists, FullQueue = MqttQueues.Retained };
+        }
+
+        if (publish.Cancels)
+        {
+            _alsoReplaced.AddRange(_targets);
+            _targets.Clear();
+        }
+
+        (RoutedQueues, Steps) = (_targets.Count, steps + (_targets.Count * Work.Copy));
         bool isGroupValid = TryReadGroup(publish.Content);
         if (state.CheckWork(Steps + (_targets.Count * Work.Queue)) is { Refusal: not Refusal.None } tooMuch)
         {
@@ -165,14 +201,14 @@ internal sealed class Publishing(
             return new RequestResult { Refusal = Refusal.InternalExchange };
         }
 
-        if (_targets.Count == 0 && exchange.IsEmpty && DirectReply.TryRead(publish.Content, out DirectReply reply)
+        if (!hasRoute && exchange.IsEmpty && !publish.Cancels && DirectReply.TryRead(publish.Content, out DirectReply reply)
             && state.Runs.FindNode(reply.Node) is { HasEnded: false })
         {
             _reply = reply;
             return default;
         }
 
-        if (_targets.Count == 0 && publish.MustRoute)
+        if (!hasRoute && publish.MustRoute && !(publish.Cancels && _alsoReplaced.Count > 0))
         {
             return new RequestResult { Refusal = Refusal.NoRoute };
         }
@@ -191,6 +227,23 @@ internal sealed class Publishing(
     public RequestResult Store(in Publish publish)
     {
         var id = new MessageId(state.LastIndex, (uint)publish.Content.Offset);
+        if (_isResent)
+        {
+            return new RequestResult { Published = new(id, QueueCount: 0), IsDuplicate = true };
+        }
+
+        if (publish.PacketId != 0)
+        {
+            _session!.PacketIds = _session.PacketIds.With(_session.Id, OpenPacketIds.Incoming(publish.PacketId), isOpen: true);
+            scope.Change(_session);
+        }
+
+        int removed = RemovePredecessors(publish);
+        if (publish.Cancels)
+        {
+            return new RequestResult { Published = new(id, QueueCount: removed) };
+        }
+
         VirtualHostState host = CountPublish(publish);
         state.Events.OnPublished(publish, isGroupedByKey: _targets.Exists(static to => to.Settings.GroupByRoutingKey));
         if (_reply is { } reply)
@@ -208,16 +261,14 @@ internal sealed class Publishing(
         }
 
         long published = Math.Min(state.NowMs + publish.DelayMs, Message.MaxTimeMs);
-        (uint length, uint bodyLength) = ((uint)publish.Content.EncodedBytes, (uint)publish.Content.Body.Length);
-        Message message = new Message(id.Entry, id.Offset, length, bodyLength, publish.Priority, published)
-            .ExpiringWithin(publish.TimeToLiveMs);
+        Message message = publish.ToMessage(id.Entry, published);
         Origin? origin = OriginOf(publish);
         message = origin is null ? message : message.Returned(Message.Flag.HasOrigin);
         message = _targets.Count == 1 ? message : message.Returned(Message.Flag.Shared);
         foreach (Queue queue in _targets)
         {
             bool isRefused =
-                _full.FullQueue is not null && space.CheckQueue(queue, bodyLength, publish.IsStrict).FullQueue is not null;
+                _full.FullQueue is not null && space.CheckQueue(queue, message.BodyLength, publish.IsStrict).FullQueue is not null;
             ulong? group = _group.IsOfHeader || queue.Settings.GroupByRoutingKey ? _group.Id : null;
             if (queue.IsDelayQueue)
             {
@@ -235,6 +286,59 @@ internal sealed class Publishing(
 
         return _full with { Refusal = Refusal.None, Published = new(id, _targets.Count) };
     }
+
+    /// <summary>
+    /// Finds the queues beside the targets in which a message with the same key may wait. If the message is delayed by an
+    /// exchange, these are the queues behind that exchange; otherwise the delay queues on its route.
+    /// </summary>
+    /// <returns>The most steps of <see cref="Work"/> that the search and the replacements take.</returns>
+    private long PlanReplacement(in Envelope envelope, in Route route)
+    {
+        Route other = router.Find(envelope with { MayWait = route.DelayMs == 0, DelayMs = 1 }, _alsoReplaced);
+        _alsoReplaced.RemoveAll(_targets.ToHashSet().Contains);
+        int queues = _targets.Count + _alsoReplaced.Count;
+        scope.Work += other.Steps + (queues * Work.Visit);
+        return other.Steps + ((long)queues * (Work.Queue + (LastValues.MaxCandidates * (Work.Copy + Work.Message))));
+    }
+
+    /// <summary>
+    /// Leaves out the sessions without a connection if the message has QoS 0, and adds the queue of retained messages.
+    /// </summary>
+    /// <returns>False if the message cannot be retained.</returns>
+    private bool TryPlanForMqtt(in Publish publish)
+    {
+        if (_targets.Exists(IsOfflineSession) && !publish.Cancels && !MessageProperties.IsPersistent(publish.Content.Properties))
+        {
+            _targets.RemoveAll(IsOfflineSession);
+        }
+
+        return !publish.Retains
+            || lastValues.TryPlanRetained(state.VirtualHosts.Find(publish.VirtualHost)!, publish.Content.Body.Length, _targets);
+
+        static bool IsOfflineSession(Queue queue) => queue is { Role: QueueRole.Session, Owner: 0 };
+    }
+
+    /// <summary>Removes the messages that the planned message replaces or cancels, and returns how many its key has found.</summary>
+    private int RemovePredecessors(in Publish publish)
+    {
+        if (publish.Retains)
+        {
+            lastValues.RemoveRetained(publish.VirtualHost, new(publish.Content.RoutingKey));
+        }
+
+        // A duplicate must not remove its own original.
+        if (publish.Key.IsEmpty || (_first is not null && _targets.Count == 0))
+        {
+            return 0;
+        }
+
+        (MessageKey key, DropReason reason) = (publish.Key, publish.Cancels ? DropReason.Cancelled : DropReason.Replaced);
+        return _targets.Concat(_alsoReplaced).Sum(queue => lastValues.Remove(queue, key, reason));
+    }
+
+    private (long Messages, long Bytes) ReplacedIn(Queue queue, MessageKey key) => key.IsEmpty || !queue.Rejects ? default
+        : lastValues.Waiting(queue, key).Aggregate(
+            (Messages: 0L, Bytes: 0L), static (sum, each) => (sum.Messages + 1, sum.Bytes + each.Message.BodyLength));
 
     /// <summary>
     /// Reads the group of the message if a target stores groups. Returns false if its header is invalid. A delay queue ignores an
@@ -284,7 +388,7 @@ internal sealed class Publishing(
         }
 
         bool isUnheard = _exchange is null ? QueueName.LooksGenerated(publish.Content.RoutingKey.Span)
-            : MessageProperties.IsTransient(publish.Content.Properties);
+            : _session is not null || MessageProperties.IsTransient(publish.Content.Properties);
         state.CountUnroutable(host, ref EngineState.CountersOf(host, _exchange), isUnheard);
         state.Events.OnDropped(publish, _exchange, DropReason.Unroutable, isUnheard);
     }
@@ -293,7 +397,7 @@ internal sealed class Publishing(
     /// <returns>The refusal of a full queue if no queue may get the message.</returns>
     private RequestResult CheckQueues(in Publish publish)
     {
-        if (publish.IsStrict && publish is { Priority: > 0 } or { TimeToLiveMs: not null } or { DelayMs: > 0 }
+        if (publish.IsStrict && publish is { Priority: > 0 } or { TimeToLiveMs: not null } or { DelayMs: > 0 } or { Key.IsEmpty: false }
             && _targets.Count > 0 && _targets.TrueForAll(queue => queue.IsStream))
         {
             return new RequestResult { Refusal = Refusal.IdleOption };
@@ -303,7 +407,8 @@ internal sealed class Publishing(
         for (int i = 0; i < _targets.Count; i++)
         {
             Queue queue = _targets[i];
-            RequestResult full = space.CheckQueue(queue, publish.Content.Body.Length, publish.IsStrict);
+            RequestResult full =
+                space.CheckQueue(queue, publish.Content.Body.Length, publish.IsStrict, ReplacedIn(queue, publish.Key));
             bool refusesForAll = full.FullQueue is not null && (!publish.MayBePartial || queue.Settings.AllOrNone);
             queue.Refused += full.FullQueue is null ? 0 : 1;
             if (refusesForAll || (full.FullQueue is not null && !Space.DeadLettersRefused(queue)))
@@ -334,16 +439,16 @@ internal sealed class Publishing(
     private Origin? OriginOf(in Publish publish)
     {
         var exchange = new Utf8Text(publish.Content.Exchange);
-        if (exchange.IsEmpty && !publish.HasMoreKeys)
+        if (exchange.IsEmpty && publish is { HasMoreKeys: false, Key.IsEmpty: true, Retains: false })
         {
             return null;
         }
 
         var routingKey = new Utf8Text(publish.Content.RoutingKey);
         return _origin is { } last && (last.Exchange, last.RoutingKey) == (exchange, routingKey)
-            && last.HasMoreKeys == publish.HasMoreKeys
+            && last.HasMoreKeys == publish.HasMoreKeys && last.LastValue.Key == publish.Key
             ? last
-            : _origin = Origin.Of(exchange, routingKey, publish.HasMoreKeys);
+            : _origin = Origin.Of(exchange, routingKey, publish.HasMoreKeys, new LastValue(publish.Key));
     }
 
     private Origin DelayedOriginOf(in Publish publish)

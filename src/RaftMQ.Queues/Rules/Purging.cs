@@ -19,7 +19,7 @@ internal sealed class Purging(
     public RequestResult Execute(in PurgeQueue purge)
     {
         Treatment treatment = purge.IncludesParked ? Treatment.PurgeWithParked : Treatment.Purge;
-        if (queues.Check(purge.Queue, purge.Session) is { Refusal: not Refusal.None } refused)
+        if (queues.CheckToRemove(purge.Queue, purge.Session) is { Refusal: not Refusal.None } refused)
         {
             return refused;
         }
@@ -42,7 +42,8 @@ internal sealed class Purging(
 
     public RequestResult Execute(in ChangeMessage change)
     {
-        if (queues.CheckNoStream(change.Queue) is { Refusal: not Refusal.None } refused)
+        bool deletesOfMqtt = change.Action == MessageAction.Delete && state.Queues.Find(change.Queue) is { Role: > 0 };
+        if (!deletesOfMqtt && queues.CheckNoStream(change.Queue) is { Refusal: not Refusal.None } refused)
         {
             return refused;
         }

@@ -20,10 +20,7 @@ internal sealed class QueueChanges(EngineState state, RequestScope scope, QueueR
             {
                 OwningUser = declare.OwningUser,
             };
-            state.Queues.NextId = queue.Id + 1;
-            state.Queues.Add(queue);
-            queue.Host.Counters.QueuesCreated++;
-            state.Events.OnChanged(EventKind.Declared, queue);
+            state.AddNew(queue);
         }
 
         if (queue is { HadConsumer: true, Settings.AutoDelete: true })
@@ -53,6 +50,13 @@ internal sealed class QueueChanges(EngineState state, RequestScope scope, QueueR
             : queue.IsLockedFor(scope.Run, session) ? Refusal.Locked
             : Refusal.None,
     };
+
+    /// <summary>
+    /// Like <see cref="Check(QueueName, uint)"/>, for a request that removes messages. An operator, who has no session, may also
+    /// remove those of MQTT.
+    /// </summary>
+    public RequestResult CheckToRemove(QueueName name, uint session) =>
+        session == 0 && state.Queues.Find(name) is { Role: not QueueRole.Ordinary } ? default : Check(name, session);
 
     public RequestResult Execute(in PauseQueue pause)
     {
@@ -194,6 +198,11 @@ internal sealed class QueueChanges(EngineState state, RequestScope scope, QueueR
             return Compare(declare, queue);
         }
 
+        if (state.Features.HasMqtt && declare.Queue == MqttQueues.RetainedOf(declare.Queue.VirtualHost))
+        {
+            return new RequestResult { Refusal = Refusal.Locked };
+        }
+
         long steps = 0;
         layers = state.Policies.Apply(declare.Queue, layers, ref steps);
         scope.Work += steps;
@@ -205,7 +214,7 @@ internal sealed class QueueChanges(EngineState state, RequestScope scope, QueueR
     /// <summary>Checks that an existing queue is what a declaration asks for.</summary>
     private RequestResult Compare(in DeclareQueue declare, Queue queue)
     {
-        if (declare.MustBeNew || queue.Owner != OwnerOf(declare))
+        if (declare.MustBeNew || queue.Owner != OwnerOf(declare) || queue.Role != QueueRole.Ordinary)
         {
             return new RequestResult { Refusal = declare.MustBeNew ? Refusal.QueueExists : Refusal.Locked };
         }
@@ -233,16 +242,19 @@ internal sealed class QueueChanges(EngineState state, RequestScope scope, QueueR
 
     private RequestResult Check(in DeleteQueue delete)
     {
-        RequestResult checkedQueue = Check(delete.Queue, delete.Session);
+        RequestResult checkedQueue = CheckToRemove(delete.Queue, delete.Session);
         if (checkedQueue.Refusal != Refusal.None)
         {
             return checkedQueue;
         }
 
         Queue queue = state.Queues.Find(delete.Queue)!;
+
+        // A shared subscription has members as long as it has its queue.
         return new RequestResult
         {
-            Refusal = delete.IfUnused && queue.Consumers.Subscribed > 0 ? Refusal.InUse
+            Refusal = (delete.IfUnused && queue.Consumers.Subscribed > 0) || queue.Role == QueueRole.SharedSubscription
+                ? Refusal.InUse
                 : delete.IfEmpty && queue.Messages.Count > (delete.IgnoresDelivered ? queue.Messages.Held : 0) ? Refusal.NotEmpty
                 : Refusal.None,
         };

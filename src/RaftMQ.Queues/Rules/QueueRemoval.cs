@@ -5,7 +5,7 @@ namespace RaftMQ.Queues.Rules;
 /// Two things are left for <see cref="Cleanup"/>: the messages, if any of them shares its body with another queue or is on a
 /// waiting list, and the bindings, if there are too many to remove in one request.
 /// </summary>
-internal sealed class QueueRemoval(EngineState state, RequestScope scope, PrefetchSharing sharing)
+internal sealed class QueueRemoval(EngineState state, RequestScope scope, PrefetchSharing sharing, Wills wills)
 {
     public void Remove(Queue queue, EventCause cause = EventCause.None)
     {
@@ -38,7 +38,14 @@ internal sealed class QueueRemoval(EngineState state, RequestScope scope, Prefet
         queue.Active = null;
         queue.Ids.Clear();
         queue.Offsets = StoredOffsets.None;
+        queue.PacketIds = OpenPacketIds.None;
         state.Topology.RemoveBindings(queue);
         state.Queues.Remove(queue);
+
+        // The end of an MQTT session ends the delay of its will [MQTT-3.1.2-8].
+        if (queue.Claim is { } claim)
+        {
+            wills.MakeDueWithin(claim.Will, 0);
+        }
     }
 }

@@ -20,25 +20,31 @@ internal sealed class RequestRules
         var waiting = new WaitingLists(state, scope);
         (_router, var space, var arrivals) = (new Router(state), new Space(state), new Arrivals(state, scope, grouping, waiting));
         var deduplication = new Deduplication(state, scope);
-        _deadLetters = new DeadLetters(state, scope, _router, space, arrivals, deduplication, waiting);
+        var lastValues = new LastValues(state, scope);
+        _deadLetters = new DeadLetters(state, scope, _router, space, arrivals, deduplication, waiting, lastValues);
         var sharing = new PrefetchSharing(state, scope);
-        var removal = new QueueRemoval(state, scope, sharing);
-        var cleanup = new Cleanup(state, scope, removal, waiting);
         Moves = new MessageMoves(state, scope, _deadLetters, grouping, sharing, waiting);
+        lastValues.Moves = Moves;
+        var wills = new Wills(state, scope, arrivals, Moves);
+        var removal = new QueueRemoval(state, scope, sharing, wills);
+        var cleanup = new Cleanup(state, scope, removal, waiting);
         _dispatcher = new Dispatcher(state, scope, Moves, removal, sharing);
         _keys = new KeyedRequests(state, scope);
-        Publishing = new Publishing(state, scope, _router, space, arrivals, deduplication);
+        Publishing = new Publishing(state, scope, _router, space, arrivals, deduplication, lastValues);
         Receiving = new Receiving(state, scope, Moves, grouping);
         Subscribing = new Subscribing(state, scope, Moves, sharing);
         Settling = new Settling(state, scope, Moves, Subscribing);
         Queues = new QueueChanges(state, scope, removal);
-        Topology = new TopologyChanges(state, scope, removal);
+        Topology = new TopologyChanges(state, scope, removal, arrivals);
         state.Topology.OnDeleted = Topology.OnDeleted;
         Accounts = new AccountChanges(state, scope);
         Hosts = new HostAndPolicyChanges(state, scope, Accounts, cleanup);
         Transactions = new Transactions(state, scope, Settling, Publishing, space);
         Purging = new Purging(state, scope, Moves, _deadLetters, Queues);
-        Runs = new Runs(state, scope, Subscribing, removal);
+        Claims = new Claims(state, scope, Subscribing, Settling, removal, wills);
+        Filters = new Filters(state, scope, arrivals, Moves);
+        state.Topology.OnLastMemberLeft = Filters.OnLastMemberLeft;
+        Runs = new Runs(state, scope, Subscribing, removal, Claims);
         Time = new TimeSteps(state, scope, Moves, _dispatcher, removal, cleanup);
     }
 
@@ -63,6 +69,10 @@ internal sealed class RequestRules
     public HostAndPolicyChanges Hosts { get; }
 
     public AccountChanges Accounts { get; }
+
+    public Claims Claims { get; }
+
+    public Filters Filters { get; }
 
     public Runs Runs { get; }
 
@@ -92,7 +102,8 @@ internal sealed class RequestRules
 
     private static bool DefinesNothing(OperationKind kind) => kind is OperationKind.Publish or OperationKind.Settle
         or OperationKind.Receive or OperationKind.Transaction or OperationKind.Subscribe or OperationKind.Cancel
-        or OperationKind.SetPrefetch or OperationKind.StoreOffset or OperationKind.EndSession or OperationKind.AdvanceTime;
+        or OperationKind.SetPrefetch or OperationKind.StoreOffset or OperationKind.EndSession or OperationKind.AdvanceTime
+        or OperationKind.SettlePackets or OperationKind.CopyRetained;
 
     private RequestResult ApplyOnce(in Request request)
     {

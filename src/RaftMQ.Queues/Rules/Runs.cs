@@ -1,6 +1,6 @@
 namespace RaftMQ.Queues.Rules;
 
-internal sealed class Runs(EngineState state, RequestScope scope, Subscribing subscribing, QueueRemoval removal)
+internal sealed class Runs(EngineState state, RequestScope scope, Subscribing subscribing, QueueRemoval removal, Claims claims)
 {
     public RequestResult Execute(in OpenRun open)
     {
@@ -34,6 +34,7 @@ internal sealed class Runs(EngineState state, RequestScope scope, Subscribing su
     public RequestResult Execute(in EndSession end)
     {
         scope.EndsSessions = true;
+        claims.OnDisconnect(end);
         ulong session = Holder.Of(scope.Run, end.Session);
         EndSessions(session, session, end.HasBroken ? EventCause.ConnectionBroke : EventCause.None);
         return default;
@@ -48,7 +49,14 @@ internal sealed class Runs(EngineState state, RequestScope scope, Subscribing su
 
         while (state.Queues.FirstOwnedFrom(first) is { } queue && queue.Owner <= last)
         {
-            removal.Remove(queue, EventCause.OwnerLeft);
+            if (queue.Role == QueueRole.Session)
+            {
+                claims.Release(queue);
+            }
+            else
+            {
+                removal.Remove(queue, EventCause.OwnerLeft);
+            }
         }
     }
 }

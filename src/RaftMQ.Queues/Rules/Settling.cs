@@ -27,6 +27,13 @@ internal sealed class Settling(EngineState state, RequestScope scope, MessageMov
         return new RequestResult { Settled = new(first, settle.Receipts.Count) };
     }
 
+    /// <summary>Accepts one message as part of another operation. Returns false if the receipt is not valid.</summary>
+    public bool TryAccept(Queue queue, Receipt receipt)
+    {
+        scope.Messages++;
+        return SettleOne(queue, new Settle(queue.Id, SettleOutcome.Accept, Receipts: default), receipt) == SettleResult.Done;
+    }
+
     /// <summary>The result that settling a receipt would have. Changes nothing.</summary>
     public static SettleResult Check(Queue queue, in Settle settle, Receipt receipt, out StoredMessage stored)
     {

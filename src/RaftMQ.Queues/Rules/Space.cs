@@ -30,7 +30,14 @@ internal sealed class Space(EngineState state)
         long bytes = queues.Count > 1 ? Footprint.SharedBody : 0;
         foreach (Queue queue in queues)
         {
-            bytes += queue.Messages.BytesOfNext + (origin is null ? 0 : Footprint.OriginReference + origin.MemoryBytes);
+            bytes += queue.Messages.BytesOfNext + (origin is null ? 0 : origin.ReferenceBytes + origin.MemoryBytes);
+            if (queue.Role == QueueRole.Retained)
+            {
+                // The message gets a key and a shared body there, and the first message creates the queue.
+                bytes += Footprint.MessageKey + (2 * QueueName.MaxBytes) + Footprint.SharedBody
+                    + (queue.NextSequence == 1 ? QueueTable.MemoryBytesOf(queue.Name, queue.Layers) : 0);
+            }
+
             if (queue.StoresGroups)
             {
                 bytes += queue.Messages.Groups is { Count: > 0 } ? Footprint.GroupMember : QueueGroups.BytesOf(1);
@@ -46,14 +53,17 @@ internal sealed class Space(EngineState state)
 
     /// <summary>Checks whether the limits of a queue admit a message with a body of this length.</summary>
     /// <param name="isStrict">See <see cref="Operations.Publish.IsStrict"/>.</param>
-    public RequestResult CheckQueue(Queue queue, long bodyLength, bool isStrict = false)
+    /// <param name="replaced">The messages that leave the queue for the new one, and the bytes of their bodies.</param>
+    public RequestResult CheckQueue(
+        Queue queue, long bodyLength, bool isStrict = false, (long Messages, long Bytes) replaced = default)
     {
         if ((isStrict || queue.IsStream) && bodyLength > queue.Settings.MaxBytes)
         {
             return Full(queue, Refusal.MessageTooLarge, QueueSetting.MaxBytes);
         }
 
-        QueueSetting limit = queue.RefusingLimit(bodyLength, _planned.Count == 0 ? default : _planned.GetValueOrDefault(queue));
+        (long messages, long bytes) = _planned.Count == 0 ? default : _planned.GetValueOrDefault(queue);
+        QueueSetting limit = queue.RefusingLimit(bodyLength, (messages - replaced.Messages, bytes - replaced.Bytes));
         return limit == QueueSetting.None ? default : Full(queue, Refusal.QueueFull, limit);
     }
 

@@ -10,7 +10,13 @@ internal sealed class Subscribing(EngineState state, RequestScope scope, Message
         }
 
         Queue queue = state.Queues.Find(subscribe.Queue)!;
+        Add(queue, subscribe);
+        return new RequestResult { Subscribed = new(queue.Id, queue.IsStream ? (long)queue.NextSequence - 1 : null) };
+    }
 
+    /// <summary>Adds a consumer that has passed all checks.</summary>
+    public void Add(Queue queue, in Subscribe subscribe)
+    {
         // A consumer of a stream never gets deliveries here. Its node reads the messages and applies the prefetch.
         var consumer = new Consumer(
             Holder.Of(scope.Run, subscribe.Consumer),
@@ -44,7 +50,6 @@ internal sealed class Subscribing(EngineState state, RequestScope scope, Message
         }
 
         scope.Change(queue);
-        return new RequestResult { Subscribed = new(queue.Id, queue.IsStream ? (long)queue.NextSequence - 1 : null) };
     }
 
     public RequestResult Execute(in SetPrefetch prefetch)
@@ -120,6 +125,21 @@ internal sealed class Subscribing(EngineState state, RequestScope scope, Message
         Changed(consumer, cause);
     }
 
+    /// <summary>Ends the consumers of a session that has lost its claim, and tells their node.</summary>
+    public void EndTakenOver(ulong session)
+    {
+        scope.EndsSessions = true;
+        foreach (Consumer consumer in state.Consumers.OfSessions(session, session))
+        {
+            if (consumer.IsSubscribed)
+            {
+                scope.Results.Add(new ConsumerEnd(consumer.Id, consumer.Queue, IsTakenOver: true));
+            }
+
+            End(consumer);
+        }
+    }
+
     private RequestResult Check(in Subscribe subscribe)
     {
         if (state.Queues.Find(subscribe.Queue) is not { } queue)
@@ -127,7 +147,9 @@ internal sealed class Subscribing(EngineState state, RequestScope scope, Message
             return new RequestResult { Refusal = Refusal.NoSuchQueue };
         }
 
-        if (queue.IsLockedFor(scope.Run, subscribe.Session))
+        bool isOfMqttClient =
+            queue.Role == QueueRole.SharedSubscription && state.Queues.ClaimedBy(scope.Run, subscribe.Session) is not null;
+        if (queue.IsLockedFor(scope.Run, subscribe.Session) && !isOfMqttClient)
         {
             return new RequestResult { Refusal = Refusal.Locked };
         }
@@ -139,7 +161,7 @@ internal sealed class Subscribing(EngineState state, RequestScope scope, Message
 
         return IsShutOut(queue, subscribe)
             ? new RequestResult { Refusal = Refusal.ExclusiveConsumer }
-            : state.CheckConsumer(queue, subscribe.User, JoinsPool(queue, subscribe));
+            : state.CheckConsumer(queue.Host, queue.Consumers.Count == 0, subscribe.User, JoinsPool(queue, subscribe));
     }
 
     private RequestResult Join(Consumer consumer, in SharePrefetch share)

@@ -1,6 +1,6 @@
 namespace RaftMQ.Queues.Rules;
 
-internal sealed class TopologyChanges(EngineState state, RequestScope scope, QueueRemoval removal)
+internal sealed class TopologyChanges(EngineState state, RequestScope scope, QueueRemoval removal, Arrivals arrivals)
 {
     private Topology Topology => state.Topology;
 
@@ -39,7 +39,7 @@ internal sealed class TopologyChanges(EngineState state, RequestScope scope, Que
         state.Events.OnDeclared(exchange);
         if (needsDelayQueue)
         {
-            AddDelayQueue(exchange);
+            arrivals.DelayQueueOf(exchange);
         }
 
         return new RequestResult { Declared = new(0, IsNew: true) };
@@ -170,7 +170,7 @@ internal sealed class TopologyChanges(EngineState state, RequestScope scope, Que
     public RequestResult? ResultOfRepetition(in Bind bind)
     {
         (Exchange? source, Exchange? exchange, Queue? queue) = EndsOf(bind);
-        if (bind.Removes || source is null || (exchange is null && queue is not { Owner: 0 }))
+        if (bind.Removes || source is null || (exchange is null && queue is not { Owner: 0, Role: QueueRole.Ordinary }))
         {
             return null;
         }
@@ -184,16 +184,6 @@ internal sealed class TopologyChanges(EngineState state, RequestScope scope, Que
         Topology.Find(bind.VirtualHost, bind.Exchange),
         bind.ToExchange ? Topology.Find(bind.VirtualHost, bind.Target) : null,
         bind.ToExchange ? null : state.Queues.Find(new QueueName(bind.Target.Bytes, bind.VirtualHost)));
-
-    private void AddDelayQueue(Exchange exchange)
-    {
-        var queue = new Queue(
-            state.Memory, exchange.Host, state.Queues.FreeId, exchange.DelayQueue, owner: 0, Exchange.DelayQueueLayers);
-        state.Queues.NextId = queue.Id + 1;
-        state.Queues.Add(queue);
-        scope.Work += Work.Definition;
-        scope.Change(queue);
-    }
 
     private RequestResult Change(Binding existing, bool removes)
     {
@@ -214,9 +204,7 @@ internal sealed class TopologyChanges(EngineState state, RequestScope scope, Que
             return refused;
         }
 
-        Topology.NextBinding = binding.Id + 1;
-        Topology.Add(binding);
-        state.Events.OnBound(binding);
+        state.AddNew(binding);
         return new RequestResult { Changed = new(binding.Id, HasEffect: true) };
     }
 }

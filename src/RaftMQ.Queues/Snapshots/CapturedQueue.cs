@@ -14,5 +14,7 @@ internal sealed class CapturedQueue(Queue queue)
 
     public StoredOffsets Offsets { get; } = queue.Offsets;
 
+    public OpenPacketIds PacketIds { get; } = queue.PacketIds;
+
     public CapturedKeys[] Ids { get; } = CapturedKeys.Of(queue.Ids);
 }

@@ -7,6 +7,10 @@ internal sealed record QueueRecord(uint Id, QueueName Name, QueueDeclaration Dec
 
     public ulong OwningUser { get; private init; }
 
+    public QueueRole Role { get; private init; }
+
+    public Claim? Claim { get; private init; }
+
     public ulong NextSequence { get; private init; }
 
     public OffsetGaps Gaps { get; private init; } = OffsetGaps.None;
@@ -45,6 +49,8 @@ internal sealed record QueueRecord(uint Id, QueueName Name, QueueDeclaration Dec
     {
         Overrides = queue.Layers.Overrides,
         OwningUser = queue.OwningUser,
+        Role = queue.Role,
+        Claim = queue.Claim,
         NextSequence = queue.NextSequence,
         Gaps = queue.Gaps,
         LastServed = queue.LastServed,
@@ -65,7 +71,15 @@ internal sealed record QueueRecord(uint Id, QueueName Name, QueueDeclaration Dec
     {
         writer.Number(Id);
         writer.Name(Name);
-        writer.Flag(Name.IsOfExchange);
+
+        // Release 0.1.0 reads this byte as one flag. Only requests of cluster version 2 create queues with a role.
+        writer.Flags(Name.IsOfExchange, Role != QueueRole.Ordinary);
+        if (Role != QueueRole.Ordinary)
+        {
+            writer.Number((long)Role);
+            Claim?.Write(writer);
+        }
+
         Declared.Write(writer);
         writer.UInt64(Owner);
         Counters.Write(writer);
@@ -90,11 +104,17 @@ internal sealed record QueueRecord(uint Id, QueueName Name, QueueDeclaration Dec
     public static QueueRecord Read(ref PayloadReader reader)
     {
         uint id = reader.SmallNumber();
-        QueueName name = reader.Name() with { IsOfExchange = reader.Flag() };
+        QueueName name = reader.Name();
+        (bool isOfExchange, bool hasRole) = reader.Flags();
+        name = name with { IsOfExchange = isOfExchange };
+        QueueRole role = hasRole ? (QueueRole)reader.Number((long)QueueRole.Retained) : QueueRole.Ordinary;
+        Claim? claim = role == QueueRole.Session ? Claim.Read(ref reader) : null;
         QueueDeclaration declared = QueueDeclaration.Read(ref reader);
         return new QueueRecord(id, name, declared, reader.UInt64(), QueueCounters.Read(ref reader))
         {
             Overrides = SettingChanges.Read(ref reader) is { IsEmpty: false } overrides ? overrides : SettingChanges.None,
+            Role = role,
+            Claim = claim,
             OwningUser = reader.UInt64(),
             NextSequence = reader.UInt64(),
             Gaps = OffsetGaps.Read(ref reader),
@@ -127,6 +147,8 @@ internal sealed record QueueRecord(uint Id, QueueName Name, QueueDeclaration Dec
         {
             Counters = Counters,
             OwningUser = OwningUser,
+            Role = Role,
+            Claim = Claim,
             NextSequence = NextSequence,
             Gaps = Gaps,
             LastServed = LastServed,

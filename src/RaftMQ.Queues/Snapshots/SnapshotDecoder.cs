@@ -267,8 +267,10 @@ internal sealed class SnapshotDecoder(ClusterFeatures features, bool isDryRun, A
         var messages = new MessageDecoder(_state, queue);
         long groups = NextCount();
         long offsets = NextCount();
+        long packetIds = queue.Role == QueueRole.Session ? NextCount() : 0;
         yield return default;
-        foreach (Step step in Repeat(groups, messages.ReadGroup).Concat(Repeat(offsets, () => ReadOffset(queue))))
+        foreach (Step step in Repeat(groups, messages.ReadGroup).Concat(Repeat(offsets, () => ReadOffset(queue)))
+            .Concat(Repeat(packetIds, () => ReadPacketId(queue))))
         {
             yield return step;
         }
@@ -296,6 +298,12 @@ internal sealed class SnapshotDecoder(ClusterFeatures features, bool isDryRun, A
         {
             queue.Offsets = offsets;
         }
+    }
+
+    private void ReadPacketId(Queue queue)
+    {
+        int id = (int)Next((ref PayloadReader reader) => reader.Number(OpenPacketIds.MaxValue));
+        queue.PacketIds = queue.PacketIds.With(queue.Id, id, isOpen: true);
     }
 
     private void ReadWaiter()

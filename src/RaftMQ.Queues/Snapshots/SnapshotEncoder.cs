@@ -3,9 +3,9 @@ namespace RaftMQ.Queues.Snapshots;
 /// <summary>
 /// Writes a captured state in chunks. The layout: the format (1 byte); the engine's record; the counts of the next seven lists;
 /// runs, virtual hosts, policies, exchanges, consumers, queues and bindings; the generations of request keys. The record of a
-/// queue is followed by its groups, stored offsets, ready messages, held messages, origins and deduplication ids. Deleted queues
-/// that still wait for cleanup follow the other queues. Users, permissions and tokens are last, if there have ever been any. No
-/// record crosses the end of a chunk.
+/// queue is followed by its groups, stored offsets, packet ids, ready messages, held messages, origins and deduplication ids.
+/// Deleted queues that still wait for cleanup follow the other queues. Users, permissions and tokens are last, if there have ever
+/// been any. No record crosses the end of a chunk.
 /// </summary>
 internal sealed class SnapshotEncoder(CapturedState state, int chunkBytes)
 {
@@ -167,6 +167,11 @@ internal sealed class SnapshotEncoder(CapturedState state, int chunkBytes)
         queue.Record.Write(_writer);
         _writer.Number(queue.Groups?.Count ?? 0);
         _writer.Number(queue.Offsets.ByName.Count);
+        if (queue.Record.Role == QueueRole.Session)
+        {
+            _writer.Number(queue.PacketIds.Values.Count);
+        }
+
         yield return default;
         ulong last = 0;
         foreach ((ulong position, GroupMember member) in queue.Groups?.Items() ?? [])
@@ -181,6 +186,12 @@ internal sealed class SnapshotEncoder(CapturedState state, int chunkBytes)
         {
             _writer.Text(name);
             _writer.Number(offset);
+            yield return default;
+        }
+
+        foreach (int id in queue.PacketIds.Values)
+        {
+            _writer.Number(id);
             yield return default;
         }
     }

@@ -31,7 +31,8 @@ internal sealed class StateHash(EngineState state)
     public ulong Of(Queue queue)
     {
         QueueRecord.Of(queue).Write(_writer);
-        return RecordHash.Take(HashSeeds.Queue, _writer) + queue.Messages.Hash + queue.Ids.Hash + queue.Offsets.Hash;
+        return RecordHash.Take(HashSeeds.Queue, _writer) + queue.Messages.Hash + queue.Ids.Hash + queue.Offsets.Hash
+            + queue.PacketIds.Hash;
     }
 
     private ulong OfSmallParts()

@@ -98,6 +98,26 @@ internal sealed class EngineState
         return state;
     }
 
+    /// <summary>Adds a queue that has the id <see cref="QueueTable.FreeId"/>.</summary>
+    public void AddNew(Queue queue)
+    {
+        Queues.NextId = queue.Id + 1;
+        Queues.Add(queue);
+        if (!queue.IsDelayQueue)
+        {
+            queue.Host.Counters.QueuesCreated++;
+            Events.OnChanged(EventKind.Declared, queue);
+        }
+    }
+
+    /// <summary>Adds a binding that has the id <see cref="Topology.FreeBinding"/>.</summary>
+    public void AddNew(Binding binding)
+    {
+        Topology.NextBinding = binding.Id + 1;
+        Topology.Add(binding);
+        Events.OnBound(binding);
+    }
+
     /// <summary>The counters of an exchange; null is the default exchange.</summary>
     public static ref ExchangeCounters CountersOf(VirtualHostState host, Exchange? exchange) =>
         ref exchange is null ? ref host.DefaultExchange : ref exchange.Counters;
@@ -199,13 +219,13 @@ internal sealed class EngineState
     /// the consumers that the virtual host may have. The rule for this share is the same as for the shares of virtual hosts.
     /// </summary>
     /// <param name="user">See <see cref="Consumer.User"/>.</param>
-    public RequestResult CheckConsumer(Queue queue, ulong user, bool joinsPool = false)
+    /// <param name="isFirst">Whether the queue has no consumer yet.</param>
+    public RequestResult CheckConsumer(VirtualHostState host, bool isFirst, ulong user, bool joinsPool = false)
     {
-        VirtualHostState host = queue.Host;
         RequestResult refused = Check(host, Resource.Consumers, 1);
         if (refused.Refusal == Refusal.None)
         {
-            int bytes = Footprint.Consumer + (queue.Consumers.Count == 0 ? Footprint.FirstConsumer : 0);
+            int bytes = Footprint.Consumer + (isFirst ? Footprint.FirstConsumer : 0);
             bytes += joinsPool ? Footprint.PoolMember : 0;
             refused = CheckConsuming(host, Resource.Consumers, Footprint.Consumer + Footprint.FirstConsumer, bytes);
         }

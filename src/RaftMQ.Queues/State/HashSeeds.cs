@@ -28,6 +28,7 @@ internal static class HashSeeds
     public const int Version = 21;
     public const int Pool = 22;
     public const int WaitingList = 23;
+    public const int PacketId = 24;
 
     private const int KindBits = 8;
 

@@ -13,6 +13,9 @@ internal sealed class OriginPages(EngineMemory memory, VirtualHostState host, ui
 
     public ulong Hash { get; private set; }
 
+    /// <summary>Null until a message of the queue has had a key.</summary>
+    public KeyIndex? Keys { get; private set; }
+
     public void Add(ulong position, Origin origin) => Add(
         position,
         _pages.TryGet(position - 1, out Reference before) && before.Origin.Equals(origin) ? before
@@ -23,7 +26,12 @@ internal sealed class OriginPages(EngineMemory memory, VirtualHostState host, ui
     {
         Origin origin = reference.Origin;
         _pages.Add(position, reference);
-        Count(reference.Group == position ? origin : null, 1);
+        Count(origin, endsGroup: reference.Group == position, 1);
+        if (!origin.LastValue.Key.IsEmpty && memory.Origins.StoresItems)
+        {
+            (Keys ??= new KeyIndex()).Add(origin.LastValue.Key, position);
+        }
+
         Hash += HashOf(position, origin);
     }
 
@@ -31,7 +39,12 @@ internal sealed class OriginPages(EngineMemory memory, VirtualHostState host, ui
     {
         (Origin origin, ulong group) = _pages.Remove(position);
         bool wasLast = !_pages.TryGetFrom(group, out _, out Reference left) || left.Group != group;
-        Count(wasLast ? origin : null, -1);
+        Count(origin, endsGroup: wasLast, -1);
+        if (!origin.LastValue.Key.IsEmpty)
+        {
+            Keys!.Remove(origin.LastValue.Key, position);
+        }
+
         Hash -= HashOf(position, origin);
     }
 
@@ -40,6 +53,7 @@ internal sealed class OriginPages(EngineMemory memory, VirtualHostState host, ui
     public void Clear()
     {
         _pages.Clear();
+        Keys = null;
         host.CountSize(-_memoryBytes, -_snapshotBytes);
         (_memoryBytes, _snapshotBytes, Hash) = (0, 0, 0);
     }
@@ -57,10 +71,11 @@ internal sealed class OriginPages(EngineMemory memory, VirtualHostState host, ui
         return sum;
     }
 
-    /// <param name="ofGroup">The origin if the message begins or ends its group; otherwise null.</param>
-    private void Count(Origin? ofGroup, int sign)
+    /// <param name="endsGroup">Whether the message begins or ends its group.</param>
+    private void Count(Origin origin, bool endsGroup, int sign)
     {
-        int memoryBytes = sign * (Footprint.OriginReference + (ofGroup?.MemoryBytes ?? 0));
+        Origin? ofGroup = endsGroup ? origin : null;
+        int memoryBytes = sign * (origin.ReferenceBytes + (ofGroup?.MemoryBytes ?? 0));
         int snapshotBytes = sign * (SnapshotSize.OriginReference + (ofGroup?.Encoded.Length ?? 0));
         _memoryBytes += memoryBytes;
         _snapshotBytes += snapshotBytes;

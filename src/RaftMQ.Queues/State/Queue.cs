@@ -17,8 +17,31 @@ internal sealed class Queue(
 
     public VirtualHostState Host { get; } = host;
 
-    /// <summary>The session that owns an exclusive queue; otherwise 0.</summary>
-    public ulong Owner => owner;
+    /// <summary>
+    /// The session that owns an exclusive queue, or has claimed the queue; otherwise 0. Change it only with
+    /// <see cref="QueueTable.SetOwner"/>.
+    /// </summary>
+    public ulong Owner { get; set; } = owner;
+
+    public QueueRole Role { get; init; }
+
+    /// <summary>Null unless the role is <see cref="QueueRole.Session"/>.</summary>
+    public Claim? Claim { get; set; }
+
+    /// <summary>They count towards the memory of the virtual host.</summary>
+    public OpenPacketIds PacketIds
+    {
+        get;
+        set
+        {
+            long added = value.Values.Count - field.Values.Count;
+            Host.CountSize(added * Footprint.PacketId, added * SnapshotSize.PacketId);
+            field = value;
+        }
+    } = OpenPacketIds.None;
+
+    /// <summary>The bindings of an MQTT session by their <see cref="SessionFilter.Text"/>; derived.</summary>
+    public Dictionary<Utf8Text, Binding> Filters => field ??= [];
 
     /// <inheritdoc cref="Operations.DeclareQueue.OwningUser"/>
     public ulong OwningUser { get; init; }
@@ -143,10 +166,12 @@ internal sealed class Queue(
     public bool AllowsEarlyDeliveries => Settings is { Type: QueueType.Classic, MaxPerGroup: 0 };
 
     /// <summary>Whether the queue ends with its client: it is exclusive, auto-delete, or transient with an expiry.</summary>
-    public bool IsTemporary => owner != 0 || Settings.AutoDelete || (Settings.ExpiresUnusedMs > 0 && !Layers.Declaration.Durable);
+    public bool IsTemporary => Owner != 0 || Role is QueueRole.Session or QueueRole.SharedSubscription || Settings.AutoDelete
+        || (Settings.ExpiresUnusedMs > 0 && !Layers.Declaration.Durable);
 
     /// <summary>Whether the queue is temporary, and no other client can use it or knows its name.</summary>
-    public bool IsOfOneClient => owner != 0 || (IsTemporary && QueueName.LooksGenerated(Name.Utf8.Span));
+    public bool IsOfOneClient =>
+        Owner != 0 || Role == QueueRole.Session || (IsTemporary && QueueName.LooksGenerated(Name.Utf8.Span));
 
     /// <summary>Whether the queue is meant to come and go with its clients, so that its changes are routine.</summary>
     public bool IsShortLived => IsOfOneClient || (IsTemporary && !Layers.Declaration.Durable);
@@ -187,7 +212,8 @@ internal sealed class Queue(
 
     /// <summary>Whether the queue is over a limit and must evict ready or blocked messages.</summary>
     public bool IsOverfull =>
-        !Rejects && Messages.Ready + Messages.Blocked > 0 && ExceededLimit(0, 0) != QueueSetting.None && !IsHandingOver;
+        !Rejects && Messages.Ready + Messages.Blocked > 0 && ExceededLimit(0, 0) != QueueSetting.None && !IsHandingOver
+        && (Claim is null || TryGetVictim(out _));
 
     /// <summary>
     /// Whether a quorum queue is changing its single active consumer, because the channel of the current consumer is closing. As
@@ -263,6 +289,9 @@ internal sealed class Queue(
         UsedAtMs = Settings.ExpiresUnusedMs == formerExpiryMs ? UsedAtMs : nowMs;
     }
 
+    /// <summary>Finds the message that a queue over its limit evicts next.</summary>
+    public bool TryGetVictim(out StoredMessage victim) => Messages.TryGetReadyOrBlocked(Claim?.UnsentFrom ?? 0, out victim);
+
     /// <summary>Adds a detached message to the waiting dead letters.</summary>
     public void AddDeadLetter(ulong position, in Message message, DeathReason reason)
     {
@@ -270,9 +299,10 @@ internal sealed class Queue(
         Messages.AddHeld(position, message.DeadOf(reason), Holder.DeadLetter, long.MaxValue);
     }
 
-    /// <summary>Whether the queue is exclusive to a session other than the given session.</summary>
+    /// <summary>Whether the queue is exclusive to another session, or is a queue of MQTT, which has its own operations.</summary>
     /// <param name="session">The id of the session within the run; 0 for no session.</param>
-    public bool IsLockedFor(uint run, uint session) => owner != 0 && owner != Holder.Of(run, session);
+    public bool IsLockedFor(uint run, uint session) =>
+        Role != QueueRole.Ordinary || (Owner != 0 && Owner != Holder.Of(run, session));
 
     /// <summary>The log time at which the queue is deleted if nobody uses it, in milliseconds.</summary>
     public long UnusedAtMs => Math.Min(
@@ -367,7 +397,8 @@ internal sealed class Queue(
         Accepted = Counters.Accepted,
         Dropped = Counters.Dropped,
         Deliveries = Deliveries,
-        MemoryBytes = QueueTable.MemoryBytesOf(name, Layers) + Messages.MemoryBytes + (Consumers.Count * Footprint.Consumer),
+        MemoryBytes = QueueTable.MemoryBytesOf(name, Layers, Role) + Messages.MemoryBytes
+            + (Consumers.Count * Footprint.Consumer),
         UsedAtMs = UsedAtMs,
         IsAtLimit = IsAtLimit,
         Refused = Refused,
@@ -375,7 +406,7 @@ internal sealed class Queue(
         HasFreeConsumer = Consumers.Count > 0 && Consumers.Next(this, idle: false) != 0,
     };
 
-    public QueueInfo ToInfo() => new(id, name, Settings, owner, NextSequence, Consumers.Count)
+    public QueueInfo ToInfo() => new(id, name, Settings, Owner, NextSequence, Consumers.Count)
     {
         Ready = Messages.Ready,
         Held = Messages.Held,
@@ -389,6 +420,7 @@ internal sealed class Queue(
         Layers = Layers,
         Subscribed = Consumers.Subscribed,
         OwningUser = OwningUser,
+        Role = Role,
         Offsets = IsStream ? (new StreamView(this, nowMs: 0).FirstOffset, (long)NextSequence - 1) : null,
     };
 }

@@ -74,6 +74,9 @@ internal sealed class QueueMessages(EngineMemory memory, VirtualHostState host, 
     /// <summary>Null until a message of the queue has had a group.</summary>
     public QueueGroups? Groups { get; private set; }
 
+    /// <inheritdoc cref="OriginPages.Keys"/>
+    public KeyIndex? Keys => _origins.Keys;
+
     public ulong Hash => _ready.Hash + _held.Hash + _origins.Hash + (Groups?.Hash ?? 0);
 
     /// <summary>

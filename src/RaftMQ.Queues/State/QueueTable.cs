@@ -120,6 +120,13 @@ internal sealed class QueueTable(EngineMemory memory)
         CountSize(queue, -1);
     }
 
+    /// <param name="owner">0 for none.</param>
+    public void SetOwner(Queue queue, ulong owner)
+    {
+        Move(_byOwner, queue.Owner == 0 ? long.MaxValue : (long)queue.Owner, owner == 0 ? long.MaxValue : (long)owner, queue.Id);
+        queue.Owner = owner;
+    }
+
     /// <summary>Gives a queue other overrides or policies.</summary>
     public static void Change(Queue queue, SettingLayers layers, EngineState state)
     {
@@ -170,6 +177,13 @@ internal sealed class QueueTable(EngineMemory memory)
     public Queue? FirstOwnedFrom(ulong owner) =>
         _byOwner.TryGetFrom(owner, 0, out Pair pair) ? _byId[(uint)pair.Second] : null;
 
+    public Queue? FirstOwnedBy(ulong owner) => FirstOwnedFrom(owner) is { } queue && queue.Owner == owner ? queue : null;
+
+    /// <summary>The queue of the MQTT session that a connection owns; null if the connection has lost it.</summary>
+    /// <param name="session">The id of the connection's session within the run.</param>
+    public Queue? ClaimedBy(uint run, uint session) =>
+        FirstOwnedBy(Holder.Of(run, session)) is { Role: QueueRole.Session } queue ? queue : null;
+
     /// <summary>The queue of a virtual host with the earliest deadline, if log time has reached that deadline.</summary>
     public Queue? FirstDue(VirtualHostState host, long nowMs) => host.Due is { } due ? FirstUntil(due, nowMs) : null;
 
@@ -197,8 +211,8 @@ internal sealed class QueueTable(EngineMemory memory)
             ? _byId[(uint)pair.Second]
             : null;
 
-    public static int MemoryBytesOf(QueueName name, SettingLayers layers) =>
-        Footprint.Queue + NameBytesOf(name, layers)
+    public static int MemoryBytesOf(QueueName name, SettingLayers layers, QueueRole role = QueueRole.Ordinary) =>
+        Footprint.Queue + NameBytesOf(name, layers) + (role == QueueRole.Session ? Footprint.Claim : 0)
         + (layers.Declaration.HasPresets ? 0 : Footprint.QueueArguments + layers.Declaration.TextBytes)
         + (layers.Overrides.IsEmpty ? 0 : Footprint.QueueSettings + (layers.Overrides.Count * Footprint.QueueSetting));
 
@@ -209,8 +223,9 @@ internal sealed class QueueTable(EngineMemory memory)
 
         // A snapshot does not name the policies of a deleted queue.
         int policyBytes = queue.IsDeleted ? 0 : NameBytesOf(layers.Policy) + NameBytesOf(layers.OperatorPolicy);
-        int snapshotBytes = SnapshotSize.Queue + NameBytesOf(queue.Name, layers) + policyBytes;
-        queue.Host.CountSize(sign * MemoryBytesOf(queue.Name, layers), sign * snapshotBytes);
+        int snapshotBytes = SnapshotSize.Queue + NameBytesOf(queue.Name, layers) + policyBytes
+            + (queue.Role == QueueRole.Ordinary ? 0 : SnapshotSize.Role);
+        queue.Host.CountSize(sign * MemoryBytesOf(queue.Name, layers, queue.Role), sign * snapshotBytes);
     }
 
     private void MarkChanged(Queue queue)

@@ -27,6 +27,10 @@ internal sealed class Topology(EngineMemory memory, EventEmitter events)
     private readonly Dictionary<Utf8Text, Binding> _byIdentity = [];
     private readonly PairSet _exchangesByHost = new(memory.Indexes);
     private readonly PairSet _bindingsByHost = new(memory.Indexes);
+
+    /// <summary>How many MQTT sessions are members of each shared subscription, by the name of its queue.</summary>
+    private readonly Dictionary<QueueName, int> _members = [];
+
     private long _removedBytes;
 
     /// <summary>
@@ -40,6 +44,9 @@ internal sealed class Topology(EngineMemory memory, EventEmitter events)
     /// hash at that moment.
     /// </summary>
     public Action<Exchange>? OnDeleted { get; set; }
+
+    /// <summary>Called with the name of the queue of a shared subscription that has lost its last member.</summary>
+    public Action<QueueName>? OnLastMemberLeft { get; set; }
 
     /// <summary>Whether the current request may remove more bindings.</summary>
     public bool MayRemove => _removedBytes < RemovalBudgetBytes;
@@ -129,6 +136,7 @@ internal sealed class Topology(EngineMemory memory, EventEmitter events)
         binding.Source.Index.Add(binding);
         IncomingOf(binding).Add(binding);
         _bindingsByHost.Add(binding.Source.VirtualHost, binding.Id);
+        IndexFilter(binding, 1);
         Count(binding, 1);
     }
 
@@ -286,7 +294,40 @@ internal sealed class Topology(EngineMemory memory, EventEmitter events)
         binding.Source.Index.Remove(binding);
         IncomingOf(binding).RemoveAndShrink(binding);
         _bindingsByHost.Remove(binding.Source.VirtualHost, binding.Id);
+        IndexFilter(binding, -1);
         Count(binding, -1);
+    }
+
+    /// <summary>Adds the subscription of an MQTT session to the derived tables (1), or removes it (−1).</summary>
+    private void IndexFilter(Binding binding, int sign)
+    {
+        if (binding.Queue is not { Role: QueueRole.Session } session)
+        {
+            return;
+        }
+
+        // A subscription that is being replaced has its successor in the table already. The key of the table must not keep the
+        // arguments of the former binding in memory.
+        var filter = SessionFilter.Of(binding.Arguments);
+        if (sign > 0 || session.Filters[filter.Text] == binding)
+        {
+            session.Filters.RemoveAndShrink(filter.Text);
+        }
+
+        if (sign > 0)
+        {
+            session.Filters.Add(filter.Text, binding);
+        }
+
+        if (filter.IsShared)
+        {
+            QueueName shared = filter.SharedQueue(session.Host.Id);
+            if ((_members[shared] = _members.GetValueOrDefault(shared) + sign) == 0)
+            {
+                _members.RemoveAndShrink(shared);
+                OnLastMemberLeft?.Invoke(shared);
+            }
+        }
     }
 
     private void Count(Binding binding, int sign)

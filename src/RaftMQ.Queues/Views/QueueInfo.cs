@@ -3,7 +3,7 @@ namespace RaftMQ.Queues.Views;
 /// <summary>The state of a queue at one moment.</summary>
 /// <param name="Id">The id of the queue. A queue that is deleted and declared again gets a new id.</param>
 /// <param name="Settings">The effective settings.</param>
-/// <param name="Owner">The session that owns an exclusive queue; otherwise 0.</param>
+/// <param name="Owner">The session that owns an exclusive queue, or the connection of an MQTT session; otherwise 0.</param>
 /// <param name="NextSequence">The sequence number of the next message; the first is 1.</param>
 /// <param name="Consumers">How many consumers the queue has, including cancelled consumers that still hold messages.</param>
 public sealed record QueueInfo(
@@ -20,6 +20,8 @@ public sealed record QueueInfo(
 
     /// <inheritdoc cref="Operations.DeclareQueue.OwningUser"/>
     public ulong OwningUser { get; init; }
+
+    public QueueRole Role { get; init; }
 
     /// <summary>See <see cref="Operations.PauseQueue"/>.</summary>
     public bool IsPaused { get; init; }

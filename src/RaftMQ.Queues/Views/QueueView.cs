@@ -34,6 +34,8 @@ public readonly struct QueueView
 
     public bool IsPaused => _queue.IsPaused;
 
+    public QueueRole Role => _queue.Role;
+
     /// <inheritdoc cref="QueueStatistics.IsAtLimit"/>
     public bool IsAtLimit => _queue.IsAtLimit;
 

@@ -102,7 +102,7 @@ internal sealed class Subscriptions(ReplicaContext context)
         {
             if (Remove(end.Consumer) is { } ended)
             {
-                OnEnded(ended, SubscriptionEnd.QueueDeleted);
+                OnEnded(ended, end.IsTakenOver ? SubscriptionEnd.TakenOver : SubscriptionEnd.QueueDeleted);
             }
         }
     }

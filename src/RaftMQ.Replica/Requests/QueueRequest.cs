@@ -120,6 +120,7 @@ public readonly record struct QueueRequest
             {
                 Receive { MaxMessages: var messages } => messages,
                 Settle { Receipts.Count: var messages } => messages,
+                CopyRetained => CopyRetained.MaxCopies,
                 _ => 1,
             },
             Key = key,

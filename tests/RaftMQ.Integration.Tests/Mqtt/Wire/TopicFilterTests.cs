@@ -1,6 +1,7 @@
 using System.Text;
 using System.Text.RegularExpressions;
 using RaftMQ.Mqtt.Wire;
+using RaftMQ.Queues.Routing;
 
 namespace RaftMQ.Integration.Tests.Mqtt.Wire;
 
@@ -34,7 +35,7 @@ public sealed class TopicFilterTests
     }
 
     private static bool Matches(string filter, string topic) =>
-        TopicFilter.Matches(Encoding.UTF8.GetBytes(filter), Encoding.UTF8.GetBytes(topic));
+        MqttTopics.Matches(Encoding.UTF8.GetBytes(filter), Encoding.UTF8.GetBytes(topic));
 
     private static IEnumerable<string> Paths(string[] levels, int maxLevels) => maxLevels == 1 ? levels
         : levels.Concat(Paths(levels, maxLevels - 1).SelectMany(_ => levels, (path, level) => $"{path}/{level}"));

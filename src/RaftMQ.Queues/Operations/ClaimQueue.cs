@@ -1,0 +1,91 @@
+namespace RaftMQ.Queues.Operations;
+
+/// <summary>
+/// Makes a connection the owner of the queue of an MQTT session, and subscribes it (docs/decisions/0082). The queue is created,
+/// taken over from its former owner, or replaced. Needs <see cref="ClusterFeatures.HasMqtt"/>.
+/// </summary>
+/// <param name="Session">The id of the new owner within the sender's run, from 1. A session claims only one queue.</param>
+/// <param name="Consumer">The id of its consumer within the sender's run, from 1.</param>
+/// <param name="Prefetch">See <see cref="Subscribe.Prefetch"/>.</param>
+public readonly record struct ClaimQueue(QueueName Queue, uint Session, uint Consumer, int Prefetch) : IOperation<ClaimQueue>
+{
+    /// <summary>
+    /// A will of up to this size, in bytes, needs no space for messages. Only consumers can empty a full broker, and most devices
+    /// cannot connect without their will.
+    /// </summary>
+    public const int SmallWillBytes = 1_024;
+
+    /// <summary>The user, as a tag from <see cref="Users.User.TagOf"/>. No other user can claim the queue.</summary>
+    public ulong User { get; init; }
+
+    /// <summary>Whether an existing queue is replaced by an empty one.</summary>
+    public bool StartsClean { get; init; }
+
+    /// <summary>How long the queue stays after its owner has left, in milliseconds. With 0, it ends with its owner.</summary>
+    public long ExpiryMs { get; init; }
+
+    /// <summary>The length at which the queue drops its oldest messages.</summary>
+    public long MaxMessages { get; init; }
+
+    /// <summary>
+    /// The message that is published to <c>amq.topic</c> after the owner has left; null for none. It may have a time to live and
+    /// a deduplication id, and may be retained.
+    /// </summary>
+    public Publish? Will { get; init; }
+
+    /// <summary>How long the will waits for a new owner, in milliseconds.</summary>
+    public long WillDelayMs { get; init; }
+
+    public OperationKind Kind => OperationKind.ClaimQueue;
+
+    internal bool HasLargeWill => Will?.Content.EncodedBytes > SmallWillBytes;
+
+    static OperationTraits IOperation<ClaimQueue>.Traits => new(Placement.InRun, KeyedResult: null, IsAudited: false);
+
+    bool IOperation.NeedsSpace => HasLargeWill;
+
+    uint IOperation.ChargedVirtualHost => Queue.VirtualHost;
+
+    string? IOperation.QueueText => Queue.ToString();
+
+    // The permission to read is checked for each subscription, so that a device that only publishes does not need it.
+    string? IOperation.MissingPermission(IRights rights) =>
+        rights.MissingOnQueue(Access.Configure, Queue) ?? ((IOperation?)Will)?.MissingPermission(rights);
+
+    AuditedChange IOperation.ChangeOf(in RequestResult result) => default;
+
+    RequestResult IOperation.Execute(RequestRules rules) => rules.Claims.Execute(this);
+
+    void IOperation.Write(PayloadWriter writer)
+    {
+        writer.Name(Queue);
+        writer.Number(Session);
+        writer.Number(Consumer);
+        writer.Number(Prefetch);
+        writer.UInt64(User);
+        writer.Flag(StartsClean);
+        writer.Number(ExpiryMs);
+        writer.Number(MaxMessages);
+        writer.Number(WillDelayMs);
+        writer.Flag(Will is not null);
+        ((IOperation?)Will)?.Write(writer);
+    }
+
+    static ClaimQueue IOperation<ClaimQueue>.Read(ref PayloadReader reader)
+    {
+        QueueName queue = reader.Name();
+        var claim = new ClaimQueue(queue, reader.SmallNumber(), reader.SmallNumber(), (int)reader.Number(Subscribe.MaxPrefetch))
+        {
+            User = reader.UInt64(),
+            StartsClean = reader.Flag(),
+            ExpiryMs = reader.Number(EngineLimits.MaxDelayMs),
+            MaxMessages = reader.Number(EngineLimits.Highest),
+            WillDelayMs = reader.Number(EngineLimits.MaxDelayMs),
+            Will = reader.Flag() ? OperationType.Read<Publish>(ref reader) : null,
+        };
+        reader.Require(claim is { Session: not 0, Consumer: not 0 });
+        reader.Require(claim.Will is not { } will || (will is { DelayMs: 0, Key.IsEmpty: true, Session: 0, HasMoreKeys: false }
+            && will.VirtualHost == queue.VirtualHost && new Utf8Text(will.Content.Exchange) == MqttTopics.Exchange));
+        return claim;
+    }
+}

@@ -1,0 +1,90 @@
+namespace RaftMQ.Queues.Routing;
+
+/// <summary>
+/// MQTT's topics and filters (MQTT 5.0, section 4.7) in terms of the exchange <c>amq.topic</c> (docs/decisions/0082).
+/// </summary>
+public static class MqttTopics
+{
+    /// <summary>The exchange through which all messages of MQTT clients go.</summary>
+    public static Utf8Text Exchange { get; } = Utf8Text.Of("amq.topic");
+
+    /// <summary>
+    /// Turns a topic into its routing key, or a routing key into its topic. Slashes and dots change places, so the topic
+    /// <c>fw/v1.0</c> has the routing key <c>fw.v1/0</c>, and no two topics have the same key.
+    /// </summary>
+    /// <param name="swapped">As long as <paramref name="text"/>.</param>
+    public static void SwapSeparators(ReadOnlySpan<byte> text, Span<byte> swapped)
+    {
+        for (int i = 0; i < text.Length; i++)
+        {
+            swapped[i] = text[i] switch
+            {
+                (byte)'/' => (byte)'.',
+                (byte)'.' => (byte)'/',
+                var other => other,
+            };
+        }
+    }
+
+    /// <inheritdoc cref="SwapSeparators(ReadOnlySpan{byte}, Span{byte})" path="/summary"/>
+    public static Utf8Text SwapSeparators(Utf8Text text)
+    {
+        byte[] swapped = new byte[text.Bytes.Length];
+        SwapSeparators(text.Bytes.Span, swapped);
+        return new Utf8Text(swapped);
+    }
+
+    /// <summary>
+    /// The pattern of a binding that matches all topics of a filter. The pattern matches more than the filter if the filter has
+    /// a literal <c>*</c> as a level, or if a topic begins with <c>$</c>. So the node checks each delivery with
+    /// <see cref="Matches"/>.
+    /// </summary>
+    public static Utf8Text PatternOf(Utf8Text filter)
+    {
+        byte[] pattern = new byte[filter.Bytes.Length];
+        SwapSeparators(filter.Bytes.Span, pattern);
+        pattern.AsSpan().Replace((byte)'+', (byte)'*');
+        return new Utf8Text(pattern);
+    }
+
+    /// <param name="filter">A valid filter, without the prefix of a shared subscription.</param>
+    public static bool Matches(ReadOnlySpan<byte> filter, ReadOnlySpan<byte> topic)
+    {
+        // A wildcard in the first level does not match a topic that begins with $ [MQTT-4.7.2-1].
+        if (topic is [(byte)'$', ..] && filter is [(byte)'+' or (byte)'#', ..])
+        {
+            return false;
+        }
+
+        var topicLevels = topic.Split((byte)'/');
+        foreach (Range range in filter.Split((byte)'/'))
+        {
+            ReadOnlySpan<byte> level = filter[range];
+            if (level is [(byte)'#'])
+            {
+                return true;
+            }
+
+            if (!topicLevels.MoveNext() || !(level is [(byte)'+'] || level.SequenceEqual(topic[topicLevels.Current])))
+            {
+                return false;
+            }
+        }
+
+        return !topicLevels.MoveNext();
+    }
+
+    /// <summary>The lowest and the highest text that a filter can match, when texts are compared byte by byte.</summary>
+    internal static (Utf8Text First, Utf8Text Last) RangeOf(Utf8Text filter)
+    {
+        int wildcard = filter.Bytes.Span.IndexOfAny((byte)'+', (byte)'#');
+        if (wildcard < 0)
+        {
+            return (filter, filter);
+        }
+
+        // The filter a/# also matches a, so the range begins without the last slash. UTF-8 never has the byte 255.
+        var first = new Utf8Text(filter.Bytes[..Math.Max(0, wildcard - 1)]);
+        return (first, new Utf8Text((byte[])[.. filter.Bytes.Span[..wildcard], byte.MaxValue]));
+    }
+}

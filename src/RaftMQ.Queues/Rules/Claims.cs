@@ -1,0 +1,200 @@
+namespace RaftMQ.Queues.Rules;
+
+/// <summary>
+/// The life of an MQTT session: its owners, its wills and its open packet ids (docs/decisions/0082). Each request of a session
+/// names its connection, and is refused unless that connection still owns the queue. So a late request of a former owner changes
+/// nothing, whichever node it comes from.
+/// </summary>
+internal sealed class Claims(
+    EngineState state, RequestScope scope, Subscribing subscribing, Settling settling, QueueRemoval removal, Wills wills)
+{
+    /// <summary>Nearly all claims have the same limit, so their queues share one declaration.</summary>
+    private QueueDeclaration? _lastDeclaration;
+
+    public RequestResult Execute(in ClaimQueue claim)
+    {
+        scope.Work += 4 * Work.Definition;
+        Queue? former = state.Queues.Find(claim.Queue);
+        bool resumes = former is { Claim.OutlivesOwner: true } && !claim.StartsClean;
+        if (Check(claim, former, resumes, out SettingLayers layers) is { Refusal: not Refusal.None } refused)
+        {
+            return refused;
+        }
+
+        if (former is not null)
+        {
+            TakeOver(former, resumes);
+        }
+
+        Queue queue = resumes ? former! : Create(claim, layers);
+        if (layers != queue.Layers)
+        {
+            QueueTable.Change(queue, layers, state);
+        }
+
+        state.Queues.SetOwner(queue, Holder.Of(scope.Run, claim.Session));
+        queue.Claim = queue.Claim! with
+        {
+            OutlivesOwner = claim.ExpiryMs > 0,
+            Will = claim.Will is { } will ? wills.Store(queue.Host, will) : default,
+            WillDelayMs = claim.WillDelayMs,
+        };
+        subscribing.Add(queue, new Subscribe(queue.Name, claim.Consumer, claim.Session, claim.Prefetch) { User = claim.User });
+        return new RequestResult { Claimed = new(queue.Id, resumes, queue.NextSequence) };
+    }
+
+    public RequestResult Execute(in SettlePackets settle)
+    {
+        if (state.Queues.ClaimedBy(scope.Run, settle.Session) is not { } queue)
+        {
+            return new RequestResult { Refusal = Refusal.Locked };
+        }
+
+        foreach (int id in settle.Released.Select(OpenPacketIds.Incoming).Concat(settle.Completed.Select(OpenPacketIds.Outgoing)))
+        {
+            scope.Work += Work.Message;
+            queue.PacketIds = queue.PacketIds.With(queue.Id, id, isOpen: false);
+        }
+
+        foreach (Receipt receipt in settle.Received)
+        {
+            // An id needs less memory than its message has freed. So no limit is checked here.
+            scope.Work += Work.Message;
+            if (settling.TryAccept(queue, receipt))
+            {
+                int id = OpenPacketIds.Outgoing(SettlePackets.PacketIdOf(receipt.Position));
+                queue.PacketIds = queue.PacketIds.With(queue.Id, id, isOpen: true);
+            }
+        }
+
+        scope.Change(queue);
+        return default;
+    }
+
+    /// <summary>Executes what a client has said in its DISCONNECT. Call this before the session ends.</summary>
+    public void OnDisconnect(in EndSession end)
+    {
+        if (state.Queues.ClaimedBy(scope.Run, end.Session) is not { } queue)
+        {
+            return;
+        }
+
+        if (end.WithdrawsWill)
+        {
+            wills.Withdraw(queue.Claim!.Will);
+        }
+
+        if (end.ExpiryMs is { } expiryMs)
+        {
+            QueueTable.Change(queue, WithExpiry(queue.Layers, expiryMs), state);
+            queue.Claim = queue.Claim! with { OutlivesOwner = expiryMs > 0 };
+        }
+    }
+
+    /// <summary>Takes a queue from its owner, whose consumers have ended. The delay of the will begins.</summary>
+    public void Release(Queue queue)
+    {
+        Claim claim = queue.Claim!;
+        state.Queues.SetOwner(queue, 0);
+        scope.Change(queue);
+        if (claim.OutlivesOwner)
+        {
+            wills.MakeDueWithin(claim.Will, claim.WillDelayMs);
+        }
+        else
+        {
+            removal.Remove(queue, EventCause.OwnerLeft);
+        }
+
+        wills.SendIfDue(claim.Will);
+    }
+
+    /// <summary>The override stays even with 0, so that a later change of the expiry needs no memory.</summary>
+    private static SettingLayers WithExpiry(SettingLayers layers, long expiryMs) =>
+        layers.Overrides.TryGet(QueueSetting.ExpiresUnusedMs, out long? present) && present == expiryMs ? layers
+        : layers.With(new SettingChanges().Set(QueueSetting.ExpiresUnusedMs, expiryMs));
+
+    /// <param name="layers">The layers that the queue has afterwards.</param>
+    private RequestResult Check(in ClaimQueue claim, Queue? former, bool resumes, out SettingLayers layers)
+    {
+        layers = resumes ? former!.Layers : new SettingLayers(DeclarationOf(claim));
+        Refusal refusal = former switch
+        {
+            _ when !claim.Queue.IsValid => Refusal.InvalidName,
+            _ when !state.VirtualHosts.Exists(claim.Queue.VirtualHost) => Refusal.NoSuchVirtualHost,
+            _ when state.Consumers.Find(Holder.Of(scope.Run, claim.Consumer)) is not null => Refusal.ConsumerExists,
+            _ when state.Queues.FirstOwnedBy(Holder.Of(scope.Run, claim.Session)) is not null => Refusal.Locked,
+            { Role: QueueRole.Session } => former.OwningUser == claim.User ? Refusal.None : Refusal.Locked,
+
+            // The definitions of RabbitMQ contain its sessions as ordinary queues. An unused one must not keep its device out.
+            null or { Role: QueueRole.Ordinary, Owner: 0, Messages.Count: 0, Consumers.Count: 0 } => Refusal.None,
+            _ => Refusal.Locked,
+        };
+        if (refusal != Refusal.None)
+        {
+            return new RequestResult { Refusal = refusal };
+        }
+
+        long steps = 0;
+        layers = resumes ? layers with { Declaration = DeclarationOf(claim) } : state.Policies.Apply(claim.Queue, layers, ref steps);
+        layers = WithExpiry(layers, claim.ExpiryMs);
+        scope.Work += steps;
+        return CheckLimits(claim, former, layers);
+    }
+
+    /// <summary>A client that replaces its own connection or its own queue needs no further consumer or queue.</summary>
+    private RequestResult CheckLimits(in ClaimQueue claim, Queue? former, SettingLayers layers)
+    {
+        VirtualHostState host = state.VirtualHosts.Find(claim.Queue.VirtualHost)!;
+        long bytes = QueueTable.MemoryBytesOf(claim.Queue, layers, QueueRole.Session)
+            - (former is null ? 0 : QueueTable.MemoryBytesOf(former.Name, former.Layers, former.Role))
+            + (claim.Will is { } will ? wills.MemoryBytesOf(will) : 0);
+        RequestResult result = state.CheckDefinition(host, Resource.Queues, former is null ? 1 : 0, bytes);
+        if (result.Refusal == Refusal.None && former is not { Owner: not 0 })
+        {
+            result = state.CheckConsumer(host, isFirst: true, claim.User);
+        }
+
+        return result.Refusal == Refusal.None && claim.HasLargeWill ? wills.CheckLarge(host, claim.Will!.Value) : result;
+    }
+
+    /// <summary>The limit is an argument and no override, so that a policy can lower it.</summary>
+    private QueueDeclaration DeclarationOf(in ClaimQueue claim) =>
+        _lastDeclaration?.Settings.MaxMessages == claim.MaxMessages ? _lastDeclaration : _lastDeclaration = new QueueDeclaration(
+            QueueType.Classic, FieldTable.Of([new("x-max-length", claim.MaxMessages)]), durable: true, autoDelete: false);
+
+    /// <summary>
+    /// Closes the former connection as if it had broken [MQTT-3.1.4-3]. A will that is due goes out now, before anything that the
+    /// new owner publishes. Otherwise "offline" could replace the "online" of the new connection.
+    /// </summary>
+    private void TakeOver(Queue former, bool resumes)
+    {
+        MessageHandle will = former.Claim?.Will ?? default;
+        if (former.Owner != 0)
+        {
+            subscribing.EndTakenOver(former.Owner);
+            Release(former);
+        }
+
+        if (!resumes && !former.IsDeleted)
+        {
+            removal.Remove(former);
+        }
+
+        wills.SendIfDue(will);
+        wills.WithdrawUnlessDue(will);
+    }
+
+    private Queue Create(in ClaimQueue claim, SettingLayers layers)
+    {
+        var name = new QueueName(claim.Queue.Utf8.ToArray(), claim.Queue.VirtualHost);
+        var queue = new Queue(state.Memory, state.VirtualHosts.Find(name.VirtualHost)!, state.Queues.FreeId, name, 0, layers)
+        {
+            Role = QueueRole.Session,
+            OwningUser = claim.User,
+            Claim = new Claim(),
+        };
+        state.AddNew(queue);
+        return queue;
+    }
+}

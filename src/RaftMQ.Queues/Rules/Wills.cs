@@ -1,0 +1,96 @@
+namespace RaftMQ.Queues.Rules;
+
+/// <summary>
+/// The wills of MQTT sessions (MQTT 5.0, section 3.1.2.5). A will is a message in the delay queue of <c>amq.topic</c>. It has no
+/// deadline while its client is connected. Afterwards it is routed like any due message, and so exactly once. A method does
+/// nothing if the will has left already.
+/// </summary>
+internal sealed class Wills(EngineState state, RequestScope scope, Arrivals arrivals, MessageMoves moves)
+{
+    /// <summary>An upper bound for the memory that <see cref="Store"/> adds, in bytes of <see cref="Footprint"/>.</summary>
+    public long MemoryBytesOf(in Publish will)
+    {
+        QueueName name = QueueName.OfExchange(will.VirtualHost, MqttTopics.Exchange);
+        return Footprint.Message + Footprint.EarlyMessage + Footprint.OriginReference + OriginOf(will).MemoryBytes
+            + (state.Queues.Find(name) is null ? QueueTable.MemoryBytesOf(name, Exchange.DelayQueueLayers) : 0);
+    }
+
+    /// <summary>Checks the limits of messages for a will above <see cref="ClaimQueue.SmallWillBytes"/>.</summary>
+    public RequestResult CheckLarge(VirtualHostState host, in Publish will)
+    {
+        if (will.Content.Body.Length > state.Limits.MaxMessageBytes)
+        {
+            return new RequestResult { Refusal = Refusal.MessageTooLarge, Limit = state.Limits.MaxMessageBytes };
+        }
+
+        return state.Check(host, Resource.Messages, 1) is { Refusal: not Refusal.None } refused ? refused
+            : state.Check(host, Resource.Bytes, will.Content.EncodedBytes);
+    }
+
+    public MessageHandle Store(VirtualHostState host, in Publish will)
+    {
+        Queue queue = arrivals.DelayQueueOf(state.Topology.Find(host.Id, MqttTopics.Exchange)!);
+        var handle = new MessageHandle(queue.Id, Position.Of(0, queue.NextSequence));
+        state.Events.OnPublished(will, isGroupedByKey: false);
+        Message message = will.ToMessage(state.LastIndex, state.NowMs).Returned(Message.Flag.HasOrigin);
+        arrivals.Add(queue, message, OriginOf(will), group: null, Holder.Delayed, untilMs: long.MaxValue);
+        return handle;
+    }
+
+    /// <summary>Gives a will a deadline, unless it has an earlier one.</summary>
+    public void MakeDueWithin(MessageHandle will, long delayMs)
+    {
+        if (Find(will, out StoredMessage stored) is { } queue && stored.UntilMs > state.NowMs + delayMs)
+        {
+            moves.Detach(queue, stored);
+            queue.Messages.AddHeld(stored.Position, stored.Message, Holder.Delayed, state.NowMs + delayMs);
+            Changed(queue);
+        }
+    }
+
+    /// <summary>If the request has spent its budget for dead letters, <see cref="AdvanceTime"/> sends the will.</summary>
+    public void SendIfDue(MessageHandle will)
+    {
+        if (Find(will, out StoredMessage stored) is { } queue && stored.UntilMs <= state.NowMs && scope.DeadLetterWork > 0)
+        {
+            moves.SendDeadLetter(queue, stored);
+            Changed(queue);
+        }
+    }
+
+    public void WithdrawUnlessDue(MessageHandle will)
+    {
+        if (Find(will, out StoredMessage stored) is not null && stored.UntilMs > state.NowMs)
+        {
+            Withdraw(will);
+        }
+    }
+
+    public void Withdraw(MessageHandle will)
+    {
+        if (Find(will, out StoredMessage stored) is { } queue)
+        {
+            moves.Detach(queue, stored);
+            moves.Drop(queue, stored.Position, stored.Message, DropReason.Cancelled);
+            Changed(queue);
+        }
+    }
+
+    private static Origin OriginOf(in Publish will) => Origin
+        .Of(MqttTopics.Exchange, new(will.Content.RoutingKey), lastValue: new(Retention: will.Retains ? Retention.Due : default))
+        .Delayed(new(will.Id));
+
+    /// <summary>The indexes must be right at once, because <see cref="AdvanceTime"/> reads them between its steps.</summary>
+    private void Changed(Queue queue)
+    {
+        state.Queues.Reindex(queue);
+        scope.Change(queue);
+    }
+
+    private Queue? Find(MessageHandle will, out StoredMessage stored)
+    {
+        stored = default;
+        return state.Queues.Find(will.QueueId) is { IsDelayQueue: true } queue
+            && queue.Messages.TryGet(will.Position, out stored) && stored.Holder == Holder.Delayed ? queue : null;
+    }
+}

@@ -1,0 +1,31 @@
+namespace RaftMQ.Queues.State;
+
+/// <summary>
+/// The positions of the messages of a queue that have a <see cref="MessageKey"/>, sorted by key and then by age. The index is
+/// derived from the origins.
+/// </summary>
+internal sealed class KeyIndex
+{
+    private readonly SortedSet<Entry> _entries = new(Comparer<Entry>.Create(Compare));
+
+    public void Add(MessageKey key, ulong position) => _entries.Add(new Entry(key, position));
+
+    public void Remove(MessageKey key, ulong position) => _entries.Remove(new Entry(key, position));
+
+    /// <summary>The positions of the messages with a key, the newest first. Do not change the queue meanwhile.</summary>
+    public IEnumerable<ulong> PositionsOf(MessageKey key) => Between(key, key).Reverse().Select(entry => entry.Position);
+
+    /// <summary>The messages whose keys lie in a range, with both ends. Do not change the queue meanwhile.</summary>
+    public IEnumerable<Entry> InRange(MessageKey first, MessageKey last) => Compare(first, last) > 0 ? [] : Between(first, last);
+
+    private SortedSet<Entry> Between(MessageKey first, MessageKey last) =>
+        _entries.GetViewBetween(new Entry(first, 0), new Entry(last, ulong.MaxValue));
+
+    private static int Compare(Entry one, Entry other) => Compare(one.Key, other.Key) is not 0 and var order ? order
+        : Position.SequenceOf(one.Position).CompareTo(Position.SequenceOf(other.Position));
+
+    private static int Compare(MessageKey one, MessageKey other) =>
+        one.User != other.User ? one.User.CompareTo(other.User) : one.Name.Bytes.Span.SequenceCompareTo(other.Name.Bytes.Span);
+
+    internal readonly record struct Entry(MessageKey Key, ulong Position);
+}

@@ -1,0 +1,44 @@
+namespace RaftMQ.Queues.Views;
+
+/// <summary>What a queue is for. The numbers are part of the snapshot format.</summary>
+/// <remarks>
+/// The engine creates the queues of MQTT itself (docs/decisions/0082). Other clients cannot consume from them, bind them or
+/// publish to them by name, because that would bypass the topic permissions.
+/// </remarks>
+public enum QueueRole : byte
+{
+    /// <summary>A client has declared the queue, or it is a delay queue.</summary>
+    Ordinary,
+
+    /// <summary>The queue is the session of an MQTT client; see <see cref="ClaimQueue"/>.</summary>
+    Session,
+
+    /// <summary>The queue has the messages of a shared subscription. It ends when no session is a member.</summary>
+    SharedSubscription,
+
+    /// <summary>The queue has the retained messages of its virtual host, one for each topic.</summary>
+    Retained,
+}
+
+/// <summary>The names of the queues of MQTT.</summary>
+public static class MqttQueues
+{
+    public const string Retained = "mqtt-retained";
+
+    /// <summary>The longest client id whose session has a valid name, in bytes.</summary>
+    public const int MaxClientIdBytes = QueueName.MaxBytes - 22;
+
+    // RabbitMQ's name, so that permissions and policies for its sessions go on working.
+    private const string SessionPrefix = "mqtt-subscription-";
+    private const string SessionSuffix = "qos1";
+
+    private static readonly Utf8Text RetainedInUtf8 = Utf8Text.Of(Retained);
+
+    public static QueueName RetainedOf(uint virtualHost) => new(RetainedInUtf8.Bytes, virtualHost);
+
+    public static QueueName SessionOf(string clientId, uint virtualHost) =>
+        QueueName.Of($"{SessionPrefix}{clientId}{SessionSuffix}", virtualHost);
+
+    /// <param name="session">The name of a queue with the role <see cref="QueueRole.Session"/>.</param>
+    public static string ClientIdOf(QueueName session) => $"{session}"[SessionPrefix.Length..^SessionSuffix.Length];
+}
