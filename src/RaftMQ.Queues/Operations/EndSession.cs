@@ -4,21 +4,11 @@ namespace RaftMQ.Queues.Operations;
 /// <param name="Session">The id of the session within the sender's run, from 1.</param>
 public readonly record struct EndSession(uint Session) : IOperation<EndSession>
 {
-    private const int BrokenBit = 1;
-    private const int WithdrawsWillBit = 2;
-    private const int ExpiryBit = 4;
-
     /// <summary>
     /// Whether the connection has ended without a closing handshake. Only events show this. Needs
     /// <see cref="ClusterFeatures.NamesClients"/>.
     /// </summary>
     public bool HasBroken { get; init; }
-
-    /// <summary>Whether the will of the claimed queue is removed. Needs <see cref="ClusterFeatures.HasMqtt"/>.</summary>
-    public bool WithdrawsWill { get; init; }
-
-    /// <summary>Replaces <see cref="ClaimQueue.ExpiryMs"/>; null keeps it. Needs <see cref="ClusterFeatures.HasMqtt"/>.</summary>
-    public long? ExpiryMs { get; init; }
 
     public OperationKind Kind => OperationKind.EndSession;
 
@@ -40,29 +30,16 @@ public readonly record struct EndSession(uint Session) : IOperation<EndSession>
     void IOperation.Write(PayloadWriter writer)
     {
         writer.Number(Session);
-        int flags = (HasBroken ? BrokenBit : 0) | (WithdrawsWill ? WithdrawsWillBit : 0) | (ExpiryMs is null ? 0 : ExpiryBit);
-        if (flags != 0)
+        if (HasBroken)
         {
-            writer.Number(flags);
-        }
-
-        if (ExpiryMs is { } expiryMs)
-        {
-            writer.Number(expiryMs);
+            writer.Flag(true);
         }
     }
 
     static EndSession IOperation<EndSession>.Read(ref PayloadReader reader)
     {
-        uint session = reader.SmallNumber();
-        bool hasFlags = !reader.IsAtEnd;
-        long flags = hasFlags ? reader.Number(BrokenBit | WithdrawsWillBit | ExpiryBit) : 0;
-        reader.Require(session != 0 && hasFlags == (flags != 0));
-        return new EndSession(session)
-        {
-            HasBroken = (flags & BrokenBit) != 0,
-            WithdrawsWill = (flags & WithdrawsWillBit) != 0,
-            ExpiryMs = (flags & ExpiryBit) != 0 ? reader.Number(EngineLimits.MaxDelayMs) : null,
-        };
+        var end = new EndSession(reader.SmallNumber()) { HasBroken = !reader.IsAtEnd };
+        reader.Require(end.Session != 0 && (!end.HasBroken || reader.Flag()));
+        return end;
     }
 }

@@ -1,8 +1,9 @@
 namespace RaftMQ.Queues.Operations;
 
 /// <summary>
-/// Records the next steps of a session's exchanges with QoS 2 (MQTT 5.0, section 4.3.3). The operation is idempotent. Each list
-/// has at most <see cref="MaxPackets"/> items. Needs <see cref="ClusterFeatures.HasMqtt"/>.
+/// Records the packets of an MQTT client that change only its session: the steps of QoS 2 (MQTT 5.0, section 4.3.3), and
+/// DISCONNECT. The operation is idempotent. Each list has at most <see cref="MaxPackets"/> items. Needs
+/// <see cref="ClusterFeatures.HasMqtt"/>.
 /// </summary>
 /// <param name="Session">The owner of the session's queue, within the sender's run.</param>
 public readonly record struct SettlePackets(uint Session) : IOperation<SettlePackets>
@@ -20,6 +21,15 @@ public readonly record struct SettlePackets(uint Session) : IOperation<SettlePac
 
     /// <summary>PUBCOMP: the ids of deliveries that may be used again.</summary>
     public IReadOnlyList<ushort> Completed { get; init; } = [];
+
+    /// <summary>
+    /// DISCONNECT: whether the will is removed. This cannot wait for <see cref="EndSession"/>, which follows the results of all
+    /// publishes. By then the client may have connected again, and that takeover would publish the will.
+    /// </summary>
+    public bool WithdrawsWill { get; init; }
+
+    /// <summary>DISCONNECT: replaces <see cref="ClaimQueue.ExpiryMs"/>; null keeps it.</summary>
+    public long? ExpiryMs { get; init; }
 
     public OperationKind Kind => OperationKind.SettlePackets;
 
@@ -47,6 +57,8 @@ public readonly record struct SettlePackets(uint Session) : IOperation<SettlePac
     void IOperation.Write(PayloadWriter writer)
     {
         writer.Number(Session);
+        writer.Flag(WithdrawsWill);
+        writer.Number(ExpiryMs + 1 ?? 0);
         Write(writer, Released);
         Write(writer, Completed);
         writer.Number(Received.Count);
@@ -59,7 +71,13 @@ public readonly record struct SettlePackets(uint Session) : IOperation<SettlePac
 
     static SettlePackets IOperation<SettlePackets>.Read(ref PayloadReader reader)
     {
-        var settle = new SettlePackets(reader.SmallNumber()) { Released = ReadIds(ref reader), Completed = ReadIds(ref reader) };
+        var settle = new SettlePackets(reader.SmallNumber())
+        {
+            WithdrawsWill = reader.Flag(),
+            ExpiryMs = reader.Number(EngineLimits.MaxDelayMs + 1) is > 0 and var stored ? stored - 1 : null,
+            Released = ReadIds(ref reader),
+            Completed = ReadIds(ref reader),
+        };
         var received = new Receipt[reader.Number(MaxPackets)];
         for (int i = 0; i < received.Length; i++)
         {

@@ -67,28 +67,20 @@ internal sealed class Claims(
             }
         }
 
-        scope.Change(queue);
-        return default;
-    }
-
-    /// <summary>Executes what a client has said in its DISCONNECT. Call this before the session ends.</summary>
-    public void OnDisconnect(in EndSession end)
-    {
-        if (state.Queues.ClaimedBy(scope.Run, end.Session) is not { } queue)
-        {
-            return;
-        }
-
-        if (end.WithdrawsWill)
+        if (settle.WithdrawsWill)
         {
             wills.Withdraw(queue.Claim!.Will);
         }
 
-        if (end.ExpiryMs is { } expiryMs)
+        if (settle.ExpiryMs is { } expiryMs)
         {
+            scope.Work += Work.Definition;
             QueueTable.Change(queue, WithExpiry(queue.Layers, expiryMs), state);
             queue.Claim = queue.Claim! with { OutlivesOwner = expiryMs > 0 };
         }
+
+        scope.Change(queue);
+        return default;
     }
 
     /// <summary>Takes a queue from its owner, whose consumers have ended. The delay of the will begins.</summary>

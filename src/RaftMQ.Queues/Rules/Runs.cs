@@ -34,7 +34,6 @@ internal sealed class Runs(EngineState state, RequestScope scope, Subscribing su
     public RequestResult Execute(in EndSession end)
     {
         scope.EndsSessions = true;
-        claims.OnDisconnect(end);
         ulong session = Holder.Of(scope.Run, end.Session);
         EndSessions(session, session, end.HasBroken ? EventCause.ConnectionBroke : EventCause.None);
         return default;
