@@ -9,6 +9,8 @@ public abstract class ClientConnection : IConnectedClient, IMeteredClient, IDisp
     /// <summary>The number of ticks into which <see cref="ConnectionOptions.HandshakeMs"/> is divided.</summary>
     private const int HandshakeTicks = 10;
 
+    private const int ResultsPollMs = 5;
+
     private readonly CancellationToken _socketClosed;
     private readonly ProtocolHandler _handler;
     private readonly Lock _gate = new();
@@ -149,6 +151,9 @@ public abstract class ClientConnection : IConnectedClient, IMeteredClient, IDisp
         }
     }
 
+    /// <summary>Closes the connection of a client that has sent nothing for too long.</summary>
+    public virtual void CloseAsSilent(string reason) => Abort(reason);
+
     /// <inheritdoc/>
     public abstract void Close(SessionEnd reason);
 
@@ -195,6 +200,28 @@ public abstract class ClientConnection : IConnectedClient, IMeteredClient, IDisp
                 HasEnded = true;
                 announce?.Invoke();
             }
+        }
+    }
+
+    /// <summary>Runs an action unless the connection has ended. The connection does not end meanwhile.</summary>
+    protected void IfOpen(Action action)
+    {
+        lock (_gate)
+        {
+            if (!HasEnded)
+            {
+                action();
+            }
+        }
+    }
+
+    /// <summary>Waits for the results of the client's publishes, for <see cref="ConnectionOptions.LastConfirmsMs"/> at most.</summary>
+    protected async Task WaitForLastResultsAsync(Func<bool> arePending)
+    {
+        long began = Clock.GetTimestamp();
+        while (arePending() && !Session.IsCutOff && Clock.GetElapsedTime(began).TotalMilliseconds < _handler.Options.LastConfirmsMs)
+        {
+            await Task.Delay(TimeSpan.FromMilliseconds(ResultsPollMs), Clock);
         }
     }
 

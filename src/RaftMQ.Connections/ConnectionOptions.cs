@@ -18,4 +18,10 @@ public record ConnectionOptions
 
     /// <summary>How long a client may take to disconnect after either side has announced the end.</summary>
     public int LeaveMs { get; init; } = 3_000;
+
+    /// <summary>
+    /// How long a node that sends its clients away waits for the results of their publishes. A stopping node asks its clients to
+    /// leave within 500 ms, and closes the sockets after 1 s.
+    /// </summary>
+    public int LastConfirmsMs { get; init; } = 400;
 }

@@ -7,19 +7,19 @@ public sealed class ConnectionTimers : IAsyncDisposable
     private readonly CancellationTokenSource _ended = new();
     private readonly List<Task> _loops = [];
 
-    /// <param name="eachSecond">The protocol's own check. Its token is cancelled when the timers are disposed.</param>
-    public ConnectionTimers(ClientConnection connection, Func<CancellationToken, Task> eachSecond)
+    /// <param name="eachSecond">The protocol's own check, if any. Its token is cancelled when the timers are disposed.</param>
+    public ConnectionTimers(ClientConnection connection, Func<CancellationToken, Task>? eachSecond = null)
     {
         _connection = connection;
-        _loops.Add(RepeatAsync(TimeSpan.FromSeconds(1), () =>
+        _loops.Add(RepeatAsync(eachSecond is null ? Traffic.Interval : TimeSpan.FromSeconds(1), () =>
         {
             connection.Traffic.OnTick();
-            return eachSecond(_ended.Token);
+            return eachSecond?.Invoke(_ended.Token) ?? Task.CompletedTask;
         }));
     }
 
     /// <summary>
-    /// Aborts the connection if the client sends nothing for more than <paramref name="maxSilentTicks"/>. A tick in which the
+    /// Closes the connection if the client sends nothing for more than <paramref name="maxSilentTicks"/>. A tick in which the
     /// client waits for the node does not count: many clients cannot send while they wait. While a full outbox stops the
     /// reader, a client shows that it is alive by reading.
     /// </summary>
@@ -45,7 +45,7 @@ public sealed class ConnectionTimers : IAsyncDisposable
             sentBytes = _connection.Outbox.SentBytes;
             if (silentTicks > maxSilentTicks)
             {
-                _connection.Abort(reasonOfAbort);
+                _connection.CloseAsSilent(reasonOfAbort);
             }
 
             return Task.CompletedTask;

@@ -3,7 +3,7 @@ namespace RaftMQ.Connections;
 /// <summary>Counts the messages of a connection, and measures their rates as for queues: over the last 5 to 10 seconds.</summary>
 public sealed class Traffic(TimeProvider clock)
 {
-    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(5);
+    internal static readonly TimeSpan Interval = TimeSpan.FromSeconds(5);
 
     private long _published;
     private long _delivered;
@@ -28,7 +28,7 @@ public sealed class Traffic(TimeProvider clock)
 
     public void OnDelivered() => Interlocked.Increment(ref _delivered);
 
-    /// <summary>Call this about once a second.</summary>
+    /// <summary>Call this at least once in five seconds.</summary>
     public void OnTick()
     {
         if (clock.GetElapsedTime(_latest.Timestamp) >= Interval)

@@ -192,7 +192,7 @@ internal sealed class PublishMethods : IPublishListener, IDisposable
         {
             // Without a leader, the client should try another node, which may be able to store the message.
             SendResult(AmqpMethod.BasicNack, isMultiple: false);
-            mustClose = Refusals.IsNoLeader(problem);
+            mustClose = CloseReasons.IsNoLeader(problem);
         }
         else
         {
@@ -228,7 +228,7 @@ internal sealed class PublishMethods : IPublishListener, IDisposable
         Flush();
         _lastTag += HasConfirms ? 1UL : 0;
         _channel.Connection.Counters.Add(ClientEvent.Confirm, HasConfirms ? 1 : 0);
-        RefusalCounters.RecordAmqpPublish(problem.Reason);
+        RefusalCounters.RecordPublish(_channel.Connection.Protocol, problem.Reason);
     }
 
     private void CountPublish()

@@ -3,8 +3,6 @@ namespace RaftMQ.Amqp.Connections;
 /// <summary>The connection of one client. Opens and closes the connection, and holds the state that its channels share.</summary>
 internal sealed class AmqpConnection : ClientConnection
 {
-    private const int ConfirmsPollMs = 5;
-
     /// <summary>
     /// How long the socket stays open after the client's <c>connection.close-ok</c> if the cluster is slow to end the session.
     /// Usually the session ends first, so that a client that connects again can declare its exclusive queues again.
@@ -202,7 +200,8 @@ internal sealed class AmqpConnection : ClientConnection
         _closing = SendCloseAsync(reason);
     });
 
-    public override void Close(SessionEnd reason) => Close(Refusals.Of(reason, Session));
+    public override void Close(SessionEnd reason) =>
+        Close(new AmqpException(ReplyCode.ConnectionForced, CloseReasons.Of(reason, Session)));
 
     public override ClientErrorReport DescribeRefusedLogin(in Credentials shown, Problem problem) =>
         Describe(ClientErrorReport.LoginRefused, new AmqpException(ReplyCode.AccessRefused, problem.What ?? problem.Text));
@@ -226,7 +225,7 @@ internal sealed class AmqpConnection : ClientConnection
     protected override void CloseForLackOfMemory() => Close(Refusals.Of(Memory));
 
     protected override void CloseAfterInternalError() =>
-        Close(new AmqpException(ReplyCode.InternalError, Refusals.InternalError));
+        Close(new AmqpException(ReplyCode.InternalError, CloseReasons.InternalError));
 
     protected override void Dispose(bool disposing)
     {
@@ -245,7 +244,7 @@ internal sealed class AmqpConnection : ClientConnection
         using CancellationTokenRegistration cutOff = Session.CloseWhenCutOff();
         EndHandshakeClock();
         await AddToQuotaAsync(Resource.Connections);
-        _listed = new ListedClient(this, handshake, Socket);
+        _listed = new ListedClient(this, handshake);
         Socket.Features.Get<ConnectionGate.Handshake>()?.Dispose();
         Outbox.Send(FrameWriter.Method(0, AmqpMethod.ConnectionOpenOk, writer => writer.Octet(0)));
         await using var timers = new ConnectionTimers(this, new ConsumerTimeouts(this).CheckAsync);
@@ -274,13 +273,8 @@ internal sealed class AmqpConnection : ClientConnection
     /// </summary>
     private async Task SendCloseAsync(AmqpException reason)
     {
-        long began = Clock.GetTimestamp();
-        while (reason.Code == ReplyCode.ConnectionForced && Channels.Open.Any(channel => channel.HasPendingConfirms)
-            && !Session.IsCutOff && Clock.GetElapsedTime(began).TotalMilliseconds < Options.LastConfirmsMs)
-        {
-            await Task.Delay(TimeSpan.FromMilliseconds(ConfirmsPollMs), Clock);
-        }
-
+        await WaitForLastResultsAsync(
+            () => reason.Code == ReplyCode.ConnectionForced && Channels.Open.Any(channel => channel.HasPendingConfirms));
         AbortAfter(Options.LeaveMs);
         Outbox.Send(reason.ToCloseFrame(0, reason.Method));
     }

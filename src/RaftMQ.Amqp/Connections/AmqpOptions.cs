@@ -14,12 +14,6 @@ public sealed record AmqpOptions : ConnectionOptions
     /// </summary>
     public int HeartbeatSeconds { get; init; } = 60;
 
-    /// <summary>
-    /// How long <c>connection.close</c> with code 320 waits for pending confirms. A stopping node asks its clients to leave
-    /// within 500 ms, and closes the sockets after 1 s.
-    /// </summary>
-    public int LastConfirmsMs { get; init; } = 400;
-
     /// <summary>The name of this node in <c>connection.start</c>.</summary>
     public required string NodeName { get; init; }
 }

@@ -1,59 +1,35 @@
-using Microsoft.AspNetCore.Connections.Features;
 using RaftMQ.Broker.Streams;
 
 namespace RaftMQ.Amqp.Connections;
 
 /// <summary>An open connection, as the management API shows it.</summary>
-internal sealed class ListedClient(AmqpConnection connection, Handshake handshake, ConnectionContext socket) : IListedClient
+internal sealed class ListedClient(AmqpConnection connection, Handshake handshake) : ListedConnection(connection)
 {
-    private static readonly IPEndPoint Unknown = new(IPAddress.None, 0);
+    private readonly AmqpConnection _connection = connection;
 
-    public string Name => field ??= $"{Remote} -> {Local}";
+    public override IEnumerable<ReaderProgress> StreamReaders =>
+        _connection.Channels.Open.SelectMany(channel => channel.Settlements.StreamReaders);
 
-    public string Protocol => connection.Protocol;
+    public override string Mechanism => handshake.Mechanism;
 
-    public uint Session => connection.Session.Id;
+    public override FieldTable Properties => handshake.ClientProperties;
 
-    public Caller Caller => connection.Session.Caller;
+    public override int HeartbeatSeconds => handshake.HeartbeatSeconds;
 
-    public ClientLabel? Label => connection.Label;
+    public override int MaxFrameBytes => _connection.MaxFrameBytes;
 
-    public bool WaitsForNode => connection.WaitsForNode;
+    public override IReadOnlyList<int> Channels => [.. _connection.Channels.Open.Select(channel => (int)channel.Number).Order()];
 
-    public IEnumerable<ReaderProgress> StreamReaders =>
-        connection.Channels.Open.SelectMany(channel => channel.Settlements.StreamReaders);
+    public override bool PublishesWithoutConfirms => _connection.PublishesWithoutConfirms;
 
-    public string Mechanism => handshake.Mechanism;
+    public override ChannelDetails? DescribeChannel(int number) => _connection.Channels.Find(number)?.Describe();
 
-    public bool IsEncrypted { get; } = socket.Features.Get<ITlsHandshakeFeature>() is not null;
+    public override IEnumerable<ConsumerDetails> ConsumersOf(int channel, uint fromId) =>
+        _connection.Channels.Find(channel)?.DescribeConsumers(fromId) ?? [];
 
-    public IPEndPoint Remote { get; } = socket.RemoteEndPoint as IPEndPoint ?? Unknown;
+    public override void Close(string reason) =>
+        _connection.Close(new AmqpException(ReplyCode.ConnectionForced, reason) { IsRoutine = true });
 
-    public IPEndPoint Local { get; } = socket.LocalEndPoint as IPEndPoint ?? Unknown;
-
-    public VirtualHostInfo VirtualHost => connection.Session.VirtualHost;
-
-    public DateTimeOffset ConnectedAt { get; } = connection.Clock.GetUtcNow();
-
-    public FieldTable Properties => handshake.ClientProperties;
-
-    public int HeartbeatSeconds => handshake.HeartbeatSeconds;
-
-    public int MaxFrameBytes => connection.MaxFrameBytes;
-
-    public IReadOnlyList<int> Channels => [.. connection.Channels.Open.Select(channel => (int)channel.Number).Order()];
-
-    public bool PublishesWithoutConfirms => connection.PublishesWithoutConfirms;
-
-    public (double Published, double Delivered) Rates => connection.Traffic.Rates;
-
-    public ChannelDetails? DescribeChannel(int number) => connection.Channels.Find(number)?.Describe();
-
-    public IEnumerable<ConsumerDetails> ConsumersOf(int channel, uint fromId) =>
-        connection.Channels.Find(channel)?.DescribeConsumers(fromId) ?? [];
-
-    public void Close(string reason) =>
-        connection.Close(new AmqpException(ReplyCode.ConnectionForced, reason) { IsRoutine = true });
-
-    public bool CloseChannel(int number, string reason) => connection.Channels.RequestClose(number, reason, isRoutine: true);
+    public override bool CloseChannel(int number, string reason) =>
+        _connection.Channels.RequestClose(number, reason, isRoutine: true);
 }

@@ -3,15 +3,10 @@ namespace RaftMQ.Amqp.Connections;
 /// <summary>Translates the broker's problems into the reply codes and texts that AMQP clients know.</summary>
 internal static class Refusals
 {
-    public const string InternalError = "an internal error; see the log of the node";
-
-    private const string NoLeader = "the cluster has no leader at the moment; connect again";
-    private const string DiskFull = $"a disk is full; {Reason.FreeSpace}, or free space on it";
-
     /// <summary>The refusals with a reply code or a text of their own. Any other is 406 with the problem's text.</summary>
     private static readonly Dictionary<Reason, Translate> Translations = new()
     {
-        [Reason.Internal] = (_, _) => new(ReplyCode.InternalError, InternalError),
+        [Reason.Internal] = (_, _) => new(ReplyCode.InternalError, CloseReasons.InternalError),
         [Reason.NoSuchQueue] = (what, _) => new(ReplyCode.NotFound, $"no {what}"),
         [Reason.NoSuchExchange] = (what, _) => new(ReplyCode.NotFound, $"no {what}"),
         [Reason.NoSuchVirtualHost] = (what, _) => new(ReplyCode.NotAllowed, $"no vhost for {what}"),
@@ -40,21 +35,6 @@ internal static class Refusals
             $"the name of {what} is not allowed; use 1 to {QueueName.MaxBytes} bytes of UTF-8 without control characters"),
     };
 
-    /// <summary>The reasons that concern this node, not the request. They close the connection with 320.</summary>
-    private static readonly Dictionary<Reason, string> OfNode = new()
-    {
-        [Reason.NoLeader] = NoLeader,
-        [Reason.NotReady] = NoLeader,
-        [Reason.NotAMember] = NoLeader,
-        [Reason.Standby] = "this node is a standby; connect to another node",
-        [Reason.NotLeader] = "the node cannot do this now; try again",
-        [Reason.Stopping] = ProtocolHandler.Stopping,
-        [Reason.OutcomeUnknown] = "timed out; the last method may have been executed",
-        [Reason.Overloaded] = "the node is overloaded; try again",
-        [Reason.DiskFull] = DiskFull,
-        [Reason.NodesFull] = DiskFull,
-    };
-
     private delegate AmqpException Translate(string what, Problem problem);
 
     /// <param name="what">The subject of the request, for example "queue 'a' in vhost '/'".</param>
@@ -64,20 +44,9 @@ internal static class Refusals
         { IsAccessDenied: true } => new(ReplyCode.AccessRefused, problem.Text),
         { IsOfAccessCheck: true } when problem.Reason != Reason.Internal => new(ReplyCode.ConnectionForced, problem.Text),
         { IsComplete: true } => new(ReplyCode.PreconditionFailed, problem.Text),
-        _ when OfNode.TryGetValue(problem.Reason, out string? text) => new(ReplyCode.ConnectionForced, text),
+        _ when CloseReasons.OfNode(problem) is { } text => new(ReplyCode.ConnectionForced, text),
         _ when Translations.TryGetValue(problem.Reason, out Translate? translate) => translate(what, problem),
         _ => new(ReplyCode.PreconditionFailed, $"{what}: {problem.Text}"),
-    };
-
-    public static AmqpException Of(SessionEnd end, ConnectedSession session) => end switch
-    {
-        SessionEnd.Lost => new(ReplyCode.ConnectionForced, NoLeader),
-        SessionEnd.CutOff =>
-            new(ReplyCode.ConnectionForced, "this node is cut off from the cluster, or stalls; connect to another one"),
-        SessionEnd.LoginEnded =>
-            new(ReplyCode.ConnectionForced, $"the login of user '{session.Caller.Login.User}' has ended; log in again"),
-        SessionEnd.VirtualHostDeleted => new(ReplyCode.ConnectionForced, $"vhost '{session.VirtualHost.Name}' is deleted"),
-        _ => throw new ArgumentOutOfRangeException(nameof(end)),
     };
 
     /// <summary>The error for a client that is evicted, or cannot get in under pressure.</summary>
@@ -90,12 +59,9 @@ internal static class Refusals
     /// </summary>
     public static AmqpException OfLostMessage(Problem problem) => problem.Reason switch
     {
-        var reason when OfNode.TryGetValue(reason, out string? text) => new(ReplyCode.ConnectionForced, text),
+        _ when CloseReasons.OfNode(problem) is { } text => new(ReplyCode.ConnectionForced, text),
         var reason when reason == Reason.NoSuchVirtualHost => new(ReplyCode.ConnectionForced, "the vhost was deleted"),
         var reason when reason == Reason.Internal => new(ReplyCode.ConnectionForced, problem.Text),
         _ => new(ReplyCode.ResourceError, $"a message was refused: {problem.Text}"),
     };
-
-    /// <summary>Whether this node reaches no leader, so that the client should try another node.</summary>
-    public static bool IsNoLeader(Problem problem) => OfNode.GetValueOrDefault(problem.Reason) == NoLeader;
 }

@@ -56,39 +56,19 @@ public sealed class Subscription
         _hasStarted = true;
         _session.Client.Memory.IsEssential = true;
         await _settlements.StoreStoppedAsync();
-        Subscribed? subscribed = null;
-        while (subscribed is null)
+        RequestResult result = await SubscribeAsync(queue, consumer => new Subscribe(queue, consumer, _session.Id, prefetch.Messages)
         {
-            var subscribe = new Subscribe(queue, _target.Id, _session.Id, prefetch.Messages)
-            {
-                Mode = prefetch.Mode,
-                User = _session.UserTag,
-                Priority = priority,
-                Exclusive = isExclusive,
-                AutoAck = autoAck,
-                Pool = Pool?.ReserveId() ?? 0,
-                PoolLimit = Pool?.Limit ?? 0,
-            };
-            try
-            {
-                subscribed =
-                    (await _session.ExecuteAsync(subscribe, _session.Usual($"{queue}"), consumer: _target)).Reply.Subscribed;
-            }
-            catch (ProblemException refused)
-            {
-                _session.Consumers.ReleaseId(_target.Id);
-                if (refused.Problem.Refusal != Refusal.ConsumerExists)
-                {
-                    throw;
-                }
-
-                _target = new Target(_session, _consumer);
-            }
-        }
-
-        if (subscribed is { NextOffset: not null } ofStream)
+            Mode = prefetch.Mode,
+            User = _session.UserTag,
+            Priority = priority,
+            Exclusive = isExclusive,
+            AutoAck = autoAck,
+            Pool = Pool?.ReserveId() ?? 0,
+            PoolLimit = Pool?.Limit ?? 0,
+        });
+        if (result.Subscribed.NextOffset is not null)
         {
-            await StartCursorAsync(queue, ofStream, stream, prefetch);
+            await StartCursorAsync(queue, result.Subscribed, stream, prefetch);
         }
     }
 
@@ -148,6 +128,30 @@ public sealed class Subscription
     /// <summary>Frees the id of the subscription. Call this after <see cref="IConsumer.OnEnded"/>.</summary>
     public void Release() => _session.Consumers.ReleaseId(_target.Id);
 
+    /// <summary>Executes the request that adds the consumer. If the consumer's id is in use, tries the next id.</summary>
+    /// <param name="operationOf">Makes the operation for the id of the consumer.</param>
+    internal async Task<RequestResult> SubscribeAsync<T>(QueueName queue, Func<uint, T> operationOf)
+        where T : IOperation
+    {
+        while (true)
+        {
+            try
+            {
+                return (await _session.ExecuteAsync(operationOf(_target.Id), _session.Usual($"{queue}"), consumer: _target)).Reply;
+            }
+            catch (ProblemException refused)
+            {
+                _session.Consumers.ReleaseId(_target.Id);
+                if (refused.Problem.Refusal != Refusal.ConsumerExists)
+                {
+                    throw;
+                }
+
+                _target = new Target(_session, _consumer);
+            }
+        }
+    }
+
     private Task SubmitWithRetryAsync<T>(in T operation, Target? cancelled = null)
         where T : IOperation => _session.SubmitWithRetryAsync(_session.Encode(operation), cancelled);
 
@@ -203,7 +207,7 @@ public sealed class Subscription
 
         public void OnSubscribed(in RequestResult result)
         {
-            _awaitsCursor = result.Subscribed.NextOffset is not null;
+            _awaitsCursor = result is { Kind: ResultKind.Subscribed, Subscribed.NextOffset: not null };
             if (!_awaitsCursor)
             {
                 consumer.OnSubscribed();
@@ -225,9 +229,9 @@ public sealed class Subscription
 
         public void OnEnded(SubscriptionEnd end)
         {
-            if (end == SubscriptionEnd.Lost)
+            if (end != SubscriptionEnd.QueueDeleted)
             {
-                session.Client.Close(SessionEnd.Lost);
+                session.Client.Close(end == SubscriptionEnd.Lost ? SessionEnd.Lost : SessionEnd.TakenOver);
             }
 
             lock (_gate)
@@ -271,6 +275,6 @@ public interface IConsumer
     /// consumer must load the payload from the disk with <see cref="ConsumerSession.LoadPayloadsAsync"/>.</param>
     void Deliver(in Delivery delivery, ReadOnlyMemory<byte> payload);
 
-    /// <summary>Called when the queue was deleted, or when the session was lost and closed.</summary>
+    /// <summary>Called when the queue was deleted, or when the session was lost or taken over, and closed.</summary>
     void OnEnded();
 }

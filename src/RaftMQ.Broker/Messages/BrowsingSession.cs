@@ -189,7 +189,7 @@ public sealed class BrowsingSession(BrokerSession session)
     private QueueInfo RequireBrowsable(QueueName queue, QueueInfo? info) => info switch
     {
         null => throw new ProblemException(queue.IsOfExchange ? NoSuchDelayQueue(queue) : Outcomes.NoSuchQueue($"{queue}")),
-        { Owner: not 0 } when info.OwningUser != session.UserTag && session.Caller.Role != UserRole.Admin =>
+        { OwningUser: not 0 } when info.OwningUser != session.UserTag && session.Caller.Role != UserRole.Admin =>
             throw new ProblemException(Problem.Of(
                 Reason.NotPermitted, $"\"{queue}\" is an exclusive queue of another user",
                 "only that user and administrators may see its messages")),

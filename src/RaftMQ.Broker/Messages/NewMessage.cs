@@ -26,6 +26,21 @@ public readonly record struct NewMessage
     /// <inheritdoc cref="Publish.IsStrict"/>
     public bool IsStrict { get; init; }
 
+    /// <inheritdoc cref="Publish.Retains"/>
+    public bool Retains { get; init; }
+
+    /// <inheritdoc cref="Publish.Session"/>
+    public uint Session { get; init; }
+
+    /// <inheritdoc cref="Publish.PacketId"/>
+    public ushort PacketId { get; init; }
+
+    /// <summary>The key of the header <c>x-replace-key</c> or <c>x-cancel-key</c>.</summary>
+    public MessageKey Key { get; private init; }
+
+    /// <inheritdoc cref="Publish.Cancels"/>
+    public bool Cancels { get; private init; }
+
     /// <summary>The queue that the message is sent to by name; null if the client has chosen an exchange.</summary>
     internal QueueName? Queue => Content.Exchange.IsEmpty && MustRoute ? new QueueName(Content.RoutingKey, VirtualHost) : null;
 
@@ -37,14 +52,16 @@ public readonly record struct NewMessage
     private long? TimeToLiveMs { get; init; }
 
     /// <summary>
-    /// Reads the properties that have an effect: priority, expiration, user id, deduplication id, and the routing keys in CC and
-    /// BCC. A message without these properties is not decoded, and causes no allocation.
+    /// Reads the properties that have an effect: priority, expiration, user id, deduplication id, key, and the routing keys in CC
+    /// and BCC. Removes the <see cref="MqttHeaders"/> unless the client speaks MQTT. A message without these properties is not
+    /// decoded, and causes no allocation.
     /// </summary>
     /// <param name="asksToImpersonate">See <see cref="Caller.MayPublishAs"/>.</param>
-    /// <exception cref="ProblemException">The user id or the expiration is invalid, or CC or BCC is not a list.</exception>
+    /// <exception cref="ProblemException">The user id, the expiration or the key is invalid, or CC or BCC is no list.</exception>
     /// <exception cref="FormatException">Such a property is set, and the properties cannot be decoded.</exception>
     public static NewMessage From(uint virtualHost, MessageContent content, Caller caller, bool asksToImpersonate = false)
     {
+        content = caller.Login.ClientId is null ? content with { Properties = MqttHeaders.Without(content.Properties) } : content;
         var message = new NewMessage { VirtualHost = virtualHost, Content = content };
         if (!MayHaveEffect(content.Properties))
         {
@@ -64,14 +81,14 @@ public readonly record struct NewMessage
         message = properties.Expiration is { } expiration ? message.WithExpiration(expiration) : message;
         foreach (Field header in properties.Headers ?? default)
         {
-            message = message.WithHeader(header);
+            message = message.WithHeader(header, caller);
         }
 
         return message with { Priority = properties.Priority };
     }
 
     /// <summary>Returns a message that no longer refers to the publisher's buffers.</summary>
-    public NewMessage Copy() => this with { Content = Content.Copy(), Id = Id.ToArray() };
+    public NewMessage Copy() => this with { Content = Content.Copy(), Id = Id.ToArray(), Key = Key with { Name = Key.Name.Copy() } };
 
     /// <summary>See <see cref="ClusterFeatures.KeyedPublishesHaveAllProperties"/>.</summary>
     /// <param name="properties">The same properties, without those that the fields of an HTTP request have added.</param>
@@ -90,12 +107,18 @@ public readonly record struct NewMessage
         MayBePartial = MayBePartial,
         IsStrict = IsStrict,
         HasMoreKeys = HasMoreKeys,
+        Key = Key,
+        Cancels = Cancels,
+        Retains = Retains,
+        Session = Session,
+        PacketId = PacketId,
     };
 
     private static bool MayHaveEffect(ReadOnlyMemory<byte> properties) =>
         PropertyBytes.HasAny(properties, PropertyBytes.Priority | PropertyBytes.Expiration | PropertyBytes.UserId)
         || properties.Span.IndexOf(RoutingHeaders.Cc) >= 0
-        || properties.Span.IndexOf(DeduplicationHeader.Name) >= 0;
+        || properties.Span.IndexOf(DeduplicationHeader.Name) >= 0
+        || properties.Span.IndexOf("-key"u8) >= 0;
 
     private static ProblemException Refused(string what, string? advice) => new(Problem.Of(Reason.BadValue, what, advice));
 
@@ -114,9 +137,32 @@ public readonly record struct NewMessage
         return this with { TimeToLiveMs = milliseconds, Content = Content with { Properties = properties } };
     }
 
-    private NewMessage WithHeader(Field header)
+    private NewMessage WithKey(Field header, bool cancels, Caller caller)
+    {
+        string name = cancels ? MessageKey.CancelHeader : MessageKey.ReplaceHeader;
+        if (header is not { Type: 'S' or 'x', Value.Length: > 0 and <= byte.MaxValue })
+        {
+            throw Refused($"the header {name} is not a valid key", "use a text of 1 to 255 bytes, not a number");
+        }
+
+        if (!Key.IsEmpty)
+        {
+            throw Refused("the message has two keys", $"use either {MessageKey.ReplaceHeader} or {MessageKey.CancelHeader}, once");
+        }
+
+        return caller.Features.HasMessageKeys
+            ? this with { Key = new MessageKey(new(header.Value), User.TagOf(caller.Login.User)), Cancels = cancels }
+            : throw Refused($"the header {name} needs cluster version 2", "upgrade all nodes first");
+    }
+
+    private NewMessage WithHeader(Field header, Caller caller)
     {
         ReadOnlySpan<byte> name = header.Name.Span;
+        if (Ascii.Equals(name, MessageKey.ReplaceHeader) || Ascii.Equals(name, MessageKey.CancelHeader))
+        {
+            return WithKey(header, cancels: Ascii.Equals(name, MessageKey.CancelHeader), caller);
+        }
+
         if (name.SequenceEqual(DeduplicationHeader.Name))
         {
             return this with { Id = header.Value.Length > byte.MaxValue ? SHA256.HashData(header.Value.Span) : header.Value };

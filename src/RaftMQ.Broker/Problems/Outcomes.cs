@@ -177,7 +177,7 @@ public static class Outcomes
             Reason.BadValue, $"the offset is after the end of \"{queue}\"",
             $"use 0 to {reply.Limit}; the next published message gets offset {reply.Limit}"),
         Refusal.IdleOption => Problem.Of(
-            Reason.BadValue, "a message in a stream has no delay, priority or time to live of its own",
+            Reason.BadValue, "a message in a stream has no delay, priority, key or time to live of its own",
             "leave them out, or publish to a classic or quorum queue"),
         _ => new Problem(Reason.Internal),
     };

@@ -17,7 +17,8 @@ public static class RefusalCounters
 
     public static void RecordHttp(Reason reason) => Refusals.Add(1, MetricTable.Refusals.Tags("http", reason.Token));
 
-    public static void RecordAmqpPublish(Reason reason) => Refusals.Add(1, MetricTable.Refusals.Tags("amqp", reason.Token));
+    public static void RecordPublish(string protocol, Reason reason) =>
+        Refusals.Add(1, MetricTable.Refusals.Tags(protocol, reason.Token));
 
     public static void RecordAmqpError(int replyCode) => AmqpErrors.Add(1, MetricTable.AmqpErrors.Tags($"{replyCode}"));
 

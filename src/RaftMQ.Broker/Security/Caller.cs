@@ -32,11 +32,13 @@ public sealed class Caller
     /// <summary>Whether the right to publish may depend on the routing key for a topic exchange.</summary>
     internal bool HasTopicPermissions => Current is { HasTopicPermissions: true };
 
+    internal ClusterFeatures Features => new(_access.Node.Status.ClusterVersion);
+
     private Rights? Current => _access.Accounts.Latest switch
     {
         _ when Login.Method == LoginMethod.MetricsPort => Rights.OfMetricsPort,
         var accounts when Login.RoleIn(accounts, _access.Clock) is { } role =>
-            new Rights(Login.User, role, accounts, StoredIn(accounts)),
+            new Rights(Login.User, role, accounts, StoredIn(accounts)) { ClientId = Login.ClientId },
         _ => null,
     };
 
@@ -48,8 +50,12 @@ public sealed class Caller
         [.. Encoding.UTF8.GetBytes(Login.Person is { } person ? $"{Login.User}\0{person}" : Login.User), 0, .. key]);
 
     /// <summary>A copy of this caller whose login survives a password change, as a connection to RabbitMQ does.</summary>
-    public Caller ForConnection() =>
-        Login.Method == LoginMethod.Password ? new Caller(_access, Login with { PasswordVersion = null }, Address) : this;
+    /// <param name="clientId">See <see cref="Login.ClientId"/>.</param>
+    public Caller ForConnection(string? clientId = null)
+    {
+        long? passwordVersion = Login.Method == LoginMethod.Password ? null : Login.PasswordVersion;
+        return new Caller(_access, Login with { PasswordVersion = passwordVersion, ClientId = clientId }, Address);
+    }
 
     /// <summary>A copy of this caller that may do everything, whatever happens to its user.</summary>
     internal Caller WithAdminRights() =>

@@ -14,6 +14,9 @@ public sealed record Login(string User, LoginMethod Method)
     /// <summary>Who has logged in, if a group of the OpenID Connect provider has chosen <see cref="User"/>.</summary>
     public string? Person { get; init; }
 
+    /// <summary>The client id of an MQTT connection; null for other protocols.</summary>
+    public string? ClientId { get; init; }
+
     public string? TokenId { get; init; }
 
     /// <summary>The <see cref="User.PasswordVersion"/> that the login depends on, if any.</summary>

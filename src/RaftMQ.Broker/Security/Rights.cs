@@ -29,6 +29,9 @@ internal readonly record struct Rights(string User, UserRole Role, Accounts Acco
     /// </summary>
     public Func<TopicPermission, bool>? IsVoid { get; init; }
 
+    /// <inheritdoc cref="Login.ClientId"/>
+    public string? ClientId { get; init; }
+
     public bool MayPublishWithQueuePermission => Stored?.Tags is null;
 
     public bool HasTopicPermissions => Stored is not null && Accounts.HasTopicPermissions(User);
@@ -58,6 +61,12 @@ internal readonly record struct Rights(string User, UserRole Role, Accounts Acco
         }
 
         string name = Encoding.UTF8.GetString(utf8Name.Span);
+        if (kind == "queue" && name == MqttQueues.Retained && Role != UserRole.Admin)
+        {
+            // The queue has the messages of all topics, so its readers would bypass the topic permissions.
+            return $"only administrators may use the queue \"{name}\"";
+        }
+
         (string verb, string pattern) = access switch
         {
             Access.Configure => ("configure", permission.Configure),
@@ -80,7 +89,7 @@ internal readonly record struct Rights(string User, UserRole Role, Accounts Acco
         (string verb, string pattern) = access == Access.Write ? ("write", patterns.Write) : ("read", patterns.Read);
 
         // The text is RabbitMQ's.
-        return Matches(pattern, routingKey.ToString()) || IsVoid?.Invoke(topic) == true ? null
+        return Matches(WithClientId(pattern), routingKey.ToString()) || IsVoid?.Invoke(topic) == true ? null
             : $"{verb} access to topic '{routingKey}' in exchange '{exchange}' in vhost '{topic.VirtualHostName}' "
                 + $"refused for user '{User}'";
     }
@@ -89,6 +98,13 @@ internal readonly record struct Rights(string User, UserRole Role, Accounts Acco
         Role < UserRole.Operator && UserRules.HasTag(Stored?.Tags, UserRules.Policymaker)
             ? MissingVirtualHost(virtualHost)
             : MissingRole(UserRole.Operator);
+
+    /// <summary>
+    /// A client chooses its id. An id with a slash or a wildcard would reach into the topics of other clients, so it matches
+    /// nothing.
+    /// </summary>
+    private string WithClientId(string pattern) => ClientId is null ? pattern : pattern.Replace(
+        "{client_id}", ClientId.AsSpan().ContainsAny("/+*#") ? "(?!)" : Literal(ClientId.Replace('.', '/')), StringComparison.Ordinal);
 
     /// <summary>Replaces the variables of a topic pattern. As in RabbitMQ, an empty pattern matches only the empty key.</summary>
     private static string Expand(string pattern, TopicPermission topic) => pattern.Length == 0 ? "^$" : pattern

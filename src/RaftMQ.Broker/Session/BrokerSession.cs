@@ -43,6 +43,9 @@ public class BrokerSession
     /// <summary>The dates of log times, as this node knows them. Never waits.</summary>
     public LogCalendar Calendar => Node.Status.Calendar;
 
+    /// <summary>The current log time in milliseconds, as this node estimates it; null if it is not known.</summary>
+    public long? LogTimeMs => Node.Status.LogTimeMs;
+
     /// <summary>What depends on the cluster version that this node knows.</summary>
     public ClusterFeatures Features => new(Node.Status.ClusterVersion);
 
@@ -92,9 +95,10 @@ public class BrokerSession
 
     /// <summary>Opens a virtual host for a client that stays connected. The new session replaces this session.</summary>
     /// <exception cref="ProblemException">The virtual host is missing, or the user has no permission in it.</exception>
-    public async Task<ConnectedSession> OpenAsync(IConnectedClient client, Utf8Text virtualHost)
+    /// <param name="clientId">See <see cref="Login.ClientId"/>.</param>
+    public async Task<ConnectedSession> OpenAsync(IConnectedClient client, Utf8Text virtualHost, string? clientId = null)
     {
-        Caller caller = Caller.ForConnection();
+        Caller caller = Caller.ForConnection(clientId);
         VirtualHostInfo host = await ReadAsync(state => state.FindVirtualHost(virtualHost)) is { IsDeleted: false } found ? found
             : throw new ProblemException(Outcomes.NoSuchVirtualHost($"{virtualHost}"));
         await caller.RequireVirtualHostAsync(host.Id, Aborted);
@@ -395,7 +399,7 @@ public class BrokerSession
     /// </summary>
     private protected virtual bool WasCheckedBefore(in QueueRequest request) => request.ListCount > 0
         || request.Kind is OperationKind.Settle or OperationKind.SetPrefetch or OperationKind.SharePrefetch
-            or OperationKind.Cancel or OperationKind.EndSession;
+            or OperationKind.Cancel or OperationKind.EndSession or OperationKind.SettlePackets;
 
     /// <summary>
     /// The memory of a row with its places in the arrays of a list. A row only refers to the names and arguments in the state,

@@ -197,7 +197,7 @@ public sealed class ConnectedSession : BrokerSession, IHoldingSession
     internal override QueueRequest Encode<T>(in T operation, byte[]? storedKey = null)
     {
         QueueRequest request = base.Encode(operation, storedKey);
-        if (operation is Subscribe or Receive or DeclareQueue { Owner: not 0 })
+        if (operation is Subscribe or Receive or ClaimQueue or DeclareQueue { Owner: not 0 })
         {
             _mayHoldAnything = true;
         }

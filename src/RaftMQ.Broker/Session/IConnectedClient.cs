@@ -42,4 +42,7 @@ public enum SessionEnd
     LoginEnded,
 
     VirtualHostDeleted,
+
+    /// <summary>Another connection has claimed the client's MQTT session.</summary>
+    TakenOver,
 }

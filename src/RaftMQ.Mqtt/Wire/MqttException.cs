@@ -1,10 +1,16 @@
 namespace RaftMQ.Mqtt.Wire;
 
-/// <summary>A client broke the protocol, so its connection ends (MQTT 5 §4.13).</summary>
-/// <param name="message">One line for the log and the reason string. It never contains text of the client.</param>
+/// <summary>A packet is refused. Unless an acknowledgement carries the code, the connection ends (MQTT 5 §4.13).</summary>
+/// <param name="message">One line for the log and the reason string.</param>
 internal sealed class MqttException(ReasonCode code, string message) : Exception(message)
 {
     public ReasonCode Code { get; } = code;
+
+    /// <inheritdoc cref="ClientErrorReport.Routine"/>
+    public bool IsRoutine { get; init; }
+
+    /// <summary>Whether the list of client errors has this error already.</summary>
+    public bool IsRecorded { get; init; }
 
     /// <summary>The packet cannot be parsed.</summary>
     public static MqttException Malformed(string message) => new(ReasonCode.MalformedPacket, message);

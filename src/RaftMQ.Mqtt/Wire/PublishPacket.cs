@@ -1,5 +1,3 @@
-using System.Buffers.Binary;
-
 namespace RaftMQ.Mqtt.Wire;
 
 /// <summary>The properties that a server forwards with a message (MQTT 5 §3.3.2.3). Null means absent.</summary>
@@ -47,7 +45,7 @@ internal readonly ref struct PublishPacket
     /// <summary>Where the payload begins in the body.</summary>
     public int PayloadOffset { get; private init; }
 
-    /// <param name="body">The bytes after the fixed header. The payload may be missing.</param>
+    /// <param name="body">The bytes after the fixed header.</param>
     public static PublishPacket Read(FixedHeader header, ReadOnlySpan<byte> body, MqttVersion version)
     {
         var reader = new FieldReader(body);
@@ -80,34 +78,5 @@ internal readonly ref struct PublishPacket
             Properties = properties.Message,
             PayloadOffset = body.Length - reader.Remaining,
         };
-    }
-
-    /// <summary>Finds the size of the head from its length fields, before the whole packet has arrived.</summary>
-    /// <param name="start">The bytes received after the fixed header. They may reach into the next packet.</param>
-    /// <param name="headSize">May be larger than <paramref name="start"/>.</param>
-    /// <returns>False if more bytes are needed to know the size.</returns>
-    public static bool TryMeasureHead(FixedHeader header, ReadOnlySpan<byte> start, MqttVersion version, out int headSize)
-    {
-        start = start[..Math.Min(start.Length, header.RemainingLength)];
-        bool isKnown = start.Length >= sizeof(ushort);
-        int size = sizeof(ushort);
-        if (isKnown)
-        {
-            size += BinaryPrimitives.ReadUInt16BigEndian(start) + (header.Qos > 0 ? sizeof(ushort) : 0);
-            if (version == MqttVersion.V5)
-            {
-                // An incomplete property length needs at least one more byte.
-                isKnown = VariableInteger.TryRead(start[Math.Min(size, start.Length)..], out int length, out int lengthSize);
-                size += lengthSize + (isKnown ? length : 1);
-            }
-        }
-
-        if (size > header.RemainingLength)
-        {
-            throw FieldReader.EndsEarly("variable header of PUBLISH");
-        }
-
-        headSize = isKnown ? size : 0;
-        return isKnown;
     }
 }

@@ -7,12 +7,13 @@ namespace RaftMQ.Queues.Properties;
 public static class PropertyBytes
 {
     // The presence flags of AMQP 0-9-1, section 4.2.6.1.
+    public const int ContentType = 1 << MessageProperties.ContentTypeBit;
+    public const int CorrelationId = 1 << MessageProperties.CorrelationIdBit;
     public const int Priority = 1 << MessageProperties.PriorityBit;
     public const int ReplyTo = 1 << MessageProperties.ReplyToBit;
     public const int Expiration = 1 << MessageProperties.ExpirationBit;
     public const int UserId = 1 << MessageProperties.UserIdBit;
 
-    private const int First = 1 << MessageProperties.ContentTypeBit;
     private const int Headers = 1 << MessageProperties.HeadersBit;
     private const int DeliveryMode = 1 << MessageProperties.DeliveryModeBit;
 
@@ -68,7 +69,7 @@ public static class PropertyBytes
         int flags = FlagsOf(encoded);
         ReadOnlyMemory<byte> values = encoded.IsEmpty ? encoded : encoded[sizeof(ushort)..];
         var reader = new FieldReader(values);
-        for (int earlier = First; earlier > flag; earlier >>= 1)
+        for (int earlier = ContentType; earlier > flag; earlier >>= 1)
         {
             Skip(ref reader, flags & earlier);
         }

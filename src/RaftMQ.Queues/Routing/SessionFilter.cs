@@ -11,6 +11,9 @@ public readonly record struct SessionFilter(Utf8Text Text, int Qos)
 {
     public const int MaxIdentifier = 268_435_455;
 
+    /// <summary>The longest shared subscription whose queue has a valid name, in bytes.</summary>
+    public const int MaxSharedBytes = QueueName.MaxBytes - 4;
+
     private const string FilterArgument = "x-mqtt-filter";
     private const string QosArgument = "x-mqtt-qos";
     private const string NoLocalArgument = "x-mqtt-no-local";

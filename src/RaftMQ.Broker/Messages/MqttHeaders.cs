@@ -1,0 +1,52 @@
+namespace RaftMQ.Broker.Messages;
+
+/// <summary>
+/// The headers that carry what only a message from MQTT has (docs/decisions/0082). Only the node writes them, so a reader of any
+/// protocol can trust them.
+/// </summary>
+public static class MqttHeaders
+{
+    public const string Prefix = "x-mqtt-";
+
+    /// <summary>The client id of the publisher.</summary>
+    public const string ClientId = "x-mqtt-client-id";
+
+    /// <summary>The number 2 for QoS 2. The delivery mode tells QoS 0 from QoS 1.</summary>
+    public const string Qos = "x-mqtt-publish-qos";
+
+    /// <summary>True if the publisher has set the retain flag.</summary>
+    public const string Retain = "x-mqtt-retain";
+
+    /// <summary>The payload format indicator: true for UTF-8.</summary>
+    public const string PayloadIsUtf8 = "x-mqtt-payload-is-utf8";
+
+    /// <summary>A content type of more than 255 bytes.</summary>
+    public const string ContentType = "x-mqtt-content-type";
+
+    /// <summary>All user properties as a list of names and values, if some of them cannot be headers.</summary>
+    public const string UserProperties = "x-mqtt-user-properties";
+
+    private static readonly Utf8Text PrefixInUtf8 = Utf8Text.Of(Prefix);
+
+    public static bool Contains(in Field header) => header.Name.Span.StartsWith(PrefixInUtf8.Bytes.Span);
+
+    /// <summary>Removes these headers from encoded properties. Properties without them are returned as they are.</summary>
+    /// <exception cref="FormatException">The properties may have such a header, and cannot be decoded.</exception>
+    internal static ReadOnlyMemory<byte> Without(ReadOnlyMemory<byte> encoded)
+    {
+        if (encoded.Span.IndexOf(PrefixInUtf8.Bytes.Span) < 0)
+        {
+            return encoded;
+        }
+
+        if (!MessageProperties.TryRead(encoded, out MessageProperties properties))
+        {
+            throw new FormatException("the properties of a message are not valid");
+        }
+
+        // Bytes that this node cannot parse go, too. A reader might find a header in them.
+        List<Field> kept = [.. properties.Headers ?? default];
+        return kept.RemoveAll(header => Contains(header)) == 0 && properties.Headers is null or { InvalidTail.IsEmpty: true }
+            ? encoded : PropertyBytes.WithHeaders(encoded, FieldTable.Join(kept));
+    }
+}

@@ -1,0 +1,41 @@
+namespace RaftMQ.Connections;
+
+/// <summary>What a client is told when its connection ends for a reason of the node or the session, in any protocol.</summary>
+public static class CloseReasons
+{
+    public const string InternalError = "an internal error; see the log of the node";
+    public const string TakenOver = "another connection has the same client id; give each client its own id";
+
+    private const string NoLeader = "the cluster has no leader at the moment; connect again";
+    private const string DiskFull = $"a disk is full; {Reason.FreeSpace}, or free space on it";
+
+    private static readonly Dictionary<Reason, string> TextsOfNode = new()
+    {
+        [Reason.NoLeader] = NoLeader,
+        [Reason.NotReady] = NoLeader,
+        [Reason.NotAMember] = NoLeader,
+        [Reason.Standby] = "this node is a standby; connect to another node",
+        [Reason.NotLeader] = "the node cannot do this now; try again",
+        [Reason.Stopping] = ProtocolHandler.Stopping,
+        [Reason.OutcomeUnknown] = "timed out; the last method may have been executed",
+        [Reason.Overloaded] = "the node is overloaded; try again",
+        [Reason.DiskFull] = DiskFull,
+        [Reason.NodesFull] = DiskFull,
+    };
+
+    /// <summary>The text for a problem that concerns this node and not the request; null for other problems.</summary>
+    public static string? OfNode(Problem problem) => TextsOfNode.GetValueOrDefault(problem.Reason);
+
+    /// <summary>Whether this node reaches no leader, so that the client should try another node.</summary>
+    public static bool IsNoLeader(Problem problem) => OfNode(problem) == NoLeader;
+
+    public static string Of(SessionEnd end, ConnectedSession session) => end switch
+    {
+        SessionEnd.Lost => NoLeader,
+        SessionEnd.CutOff => "this node is cut off from the cluster, or stalls; connect to another one",
+        SessionEnd.LoginEnded => $"the login of user '{session.Caller.Login.User}' has ended; log in again",
+        SessionEnd.VirtualHostDeleted => $"vhost '{session.VirtualHost.Name}' is deleted",
+        SessionEnd.TakenOver => TakenOver,
+        _ => throw new ArgumentOutOfRangeException(nameof(end)),
+    };
+}

@@ -1,0 +1,57 @@
+using Microsoft.AspNetCore.Connections.Features;
+using RaftMQ.Broker.Streams;
+using RaftMQ.Queues.Properties;
+
+namespace RaftMQ.Connections.Listening;
+
+/// <summary>An open connection, as the management API shows it. The defaults are those of a protocol without channels.</summary>
+public abstract class ListedConnection(ClientConnection connection) : IListedClient
+{
+    private static readonly IPEndPoint Unknown = new(IPAddress.None, 0);
+
+    public string Name => field ??= $"{Remote} -> {Local}";
+
+    public string Protocol => connection.Protocol;
+
+    public uint Session => connection.Session.Id;
+
+    public Caller Caller => connection.Session.Caller;
+
+    public ClientLabel? Label => connection.Label;
+
+    public bool WaitsForNode => connection.WaitsForNode;
+
+    public bool IsEncrypted { get; } = connection.Socket.Features.Get<ITlsHandshakeFeature>() is not null;
+
+    public IPEndPoint Remote { get; } = connection.Socket.RemoteEndPoint as IPEndPoint ?? Unknown;
+
+    public IPEndPoint Local { get; } = connection.Socket.LocalEndPoint as IPEndPoint ?? Unknown;
+
+    public VirtualHostInfo VirtualHost => connection.Session.VirtualHost;
+
+    public DateTimeOffset ConnectedAt { get; } = connection.Clock.GetUtcNow();
+
+    public (double Published, double Delivered) Rates => connection.Traffic.Rates;
+
+    public abstract string Mechanism { get; }
+
+    public abstract FieldTable Properties { get; }
+
+    public abstract int HeartbeatSeconds { get; }
+
+    public abstract int MaxFrameBytes { get; }
+
+    public virtual IEnumerable<ReaderProgress> StreamReaders => [];
+
+    public virtual IReadOnlyList<int> Channels => [];
+
+    public virtual bool PublishesWithoutConfirms => false;
+
+    public virtual ChannelDetails? DescribeChannel(int number) => null;
+
+    public virtual IEnumerable<ConsumerDetails> ConsumersOf(int channel, uint fromId) => [];
+
+    public virtual bool CloseChannel(int number, string reason) => false;
+
+    public abstract void Close(string reason);
+}

@@ -1,0 +1,468 @@
+namespace RaftMQ.Mqtt.Connections;
+
+/// <summary>The connection of one client. Opens and closes the connection, and passes each packet to the part that executes it.</summary>
+internal sealed class MqttConnection : ClientConnection
+{
+    /// <summary>The bytes that a PUBLISH may have besides its payload.</summary>
+    private const int MaxHeadBytes = 64 * 1024;
+
+    /// <summary>The ticks in a keep-alive. The connection is closed after one and a half keep-alives [MQTT-3.1.2-22].</summary>
+    private const int TicksInKeepAlive = 8;
+
+    /// <summary>After the node's last packet, it discards input until the client has been silent for so long.</summary>
+    private static readonly TimeSpan LingerTime = TimeSpan.FromMilliseconds(100);
+
+    /// <summary>The buffer that all connections of a thread share. This is safe, because it is never used across an await.</summary>
+    [ThreadStatic]
+    private static ArrayBufferWriter<byte>? _scratch;
+
+    private readonly PacketReader _packets;
+
+    /// <summary>The CONNECT without its password, its will and its properties, which can be large.</summary>
+    private ConnectPacket? _connect;
+
+    private bool _hasWill;
+    private bool _countsForQuota;
+    private bool _isAccepted;
+    private bool _hasSentDisconnect;
+
+    /// <summary>Why the node closes the connection; null if it does not.</summary>
+    private MqttException? _closedWith;
+
+    /// <summary>Completes when the node's last packet is in the outbox.</summary>
+    private Task _closing = Task.CompletedTask;
+
+    private Publishes? _publishes;
+
+    public MqttConnection(ConnectionContext socket, MqttHandler handler)
+        : base(socket, handler)
+    {
+        Handler = handler;
+        _packets = new PacketReader(this);
+    }
+
+    public MqttHandler Handler { get; }
+
+    public MqttOptions Options => Handler.Options;
+
+    /// <summary>Null until the client has named a protocol that this node knows.</summary>
+    public MqttVersion? Version { get; private set; }
+
+    /// <summary>The size limit of a PUBLISH from the client, in bytes.</summary>
+    public int MaxPacketBytes => Handler.Broker.Limits.MaxMessageBytes + MaxHeadBytes;
+
+    /// <summary>The size limit of a packet to the client, in bytes.</summary>
+    public int MaxBytesToClient => (int)Math.Min(_connect?.MaximumPacketSize ?? uint.MaxValue, int.MaxValue);
+
+    // The parts below exist after the login.
+    public MqttSession MqttSession { get; private set; } = null!;
+
+    public Deliveries Deliveries { get; private set; } = null!;
+
+    public Filters Filters { get; private set; } = null!;
+
+    public Qos2Steps Qos2 { get; private set; } = null!;
+
+    public Publishes Publishes => _publishes!;
+
+    /// <summary>An empty buffer, which is valid until the next use of this property on this thread.</summary>
+    public static ArrayBufferWriter<byte> Scratch
+    {
+        get
+        {
+            _scratch = _scratch is { Capacity: <= MaxHeadBytes } ? _scratch : new();
+            _scratch.ResetWrittenCount();
+            return _scratch;
+        }
+    }
+
+    /// <param name="stopping">Cancelled when the node accepts no more clients.</param>
+    public async Task RunAsync(CancellationToken stopping)
+    {
+        StartSending();
+        using CancellationTokenRegistration stop = stopping.Register(() => Dismiss(ProtocolHandler.Stopping));
+        try
+        {
+            await ServeAsync();
+        }
+        catch (Exception error)
+        {
+            OnError(error);
+        }
+        finally
+        {
+            await EndAsync();
+        }
+    }
+
+    /// <summary>Closes the connection after an exception of any of its parts. Thread-safe.</summary>
+    public void OnError(Exception error)
+    {
+        if (Refusals.Of(error) is { } refusal)
+        {
+            Close(refusal);
+        }
+        else if (!IsDisconnect(error))
+        {
+            Fail(error);
+        }
+    }
+
+    /// <summary>Sends the packets that were written to <see cref="Scratch"/>.</summary>
+    public void Send(ArrayBufferWriter<byte> packets)
+    {
+        if (packets.WrittenCount > 0)
+        {
+            Outbox.Send(packets.WrittenSpan.ToArray());
+        }
+    }
+
+    /// <summary>Writes a PUBACK, PUBREC, PUBREL or PUBCOMP.</summary>
+    public void WriteAck(IBufferWriter<byte> output, PacketType type, ushort id, ReasonCode code = default, string? reason = null) =>
+        PacketWriter.Ack(output, Version!.Value, type, id, code, ReasonIfWanted(reason), MaxBytesToClient);
+
+    /// <summary>Null if the client wants no reason strings in acknowledgements [MQTT-3.1.2-29].</summary>
+    public string? ReasonIfWanted(string? reason) => _connect!.RequestProblemInformation ? reason : null;
+
+    /// <summary>Records a refusal that the client is told in an acknowledgement.</summary>
+    public void Record(MqttException refusal) => Errors.Record(Describe(ClientErrorReport.RequestRefused, refusal));
+
+    /// <summary>The expiry that a session gets if its client asks for so many seconds, in milliseconds.</summary>
+    public long ExpiryMsOf(uint seconds) => Math.Min(seconds * 1_000L, Options.MaxSessionExpiryMs);
+
+    /// <summary>Awaits work of this node. That time does not count against the client's keep-alive.</summary>
+    public async ValueTask WaitForNodeAsync(ValueTask work)
+    {
+        BeginWaitingForNode();
+        try
+        {
+            await work;
+        }
+        finally
+        {
+            EndWaitingForNode();
+        }
+    }
+
+    /// <summary>Tells the client the reason, if its version of MQTT can, and closes. Only the first call counts. Thread-safe.</summary>
+    public void Close(MqttException reason) => End(() =>
+    {
+        if (!reason.IsRecorded)
+        {
+            Errors.Record(Describe(ClientErrorReport.ConnectionClosed, reason));
+        }
+
+        _closedWith = reason;
+        _closing = SendLastPacketAsync(reason);
+        Input.Wake();
+    });
+
+    /// <summary>Closes the connection because the node stops, or because an operator wants it.</summary>
+    public void Dismiss(string reason) => Close(
+        new MqttException(reason == ProtocolHandler.Stopping ? ReasonCode.ServerShuttingDown : ReasonCode.AdministrativeAction, reason)
+        {
+            IsRoutine = true,
+        });
+
+    public override void Close(SessionEnd reason) => Close(new MqttException(
+        reason switch
+        {
+            SessionEnd.Lost or SessionEnd.CutOff => ReasonCode.ServerBusy,
+            SessionEnd.LoginEnded => ReasonCode.NotAuthorized,
+            SessionEnd.VirtualHostDeleted => ReasonCode.AdministrativeAction,
+            SessionEnd.TakenOver => ReasonCode.SessionTakenOver,
+            _ => throw new ArgumentOutOfRangeException(nameof(reason)),
+        },
+        CloseReasons.Of(reason, Session)));
+
+    public override void CloseAsSilent(string reason) => Close(new MqttException(ReasonCode.KeepAliveTimeout, reason));
+
+    public override ClientErrorReport DescribeRefusedLogin(in Credentials shown, Problem problem) =>
+        Describe(ClientErrorReport.LoginRefused, Handshake.RefusalOfLogin(shown, problem));
+
+    // MQTT has no packet for a pause. The client only sees that its acknowledgements are late.
+    public override void OnBlocked(string reason)
+    {
+    }
+
+    public override void OnUnblocked()
+    {
+    }
+
+    protected override void CloseForLackOfMemory() => Close(new MqttException(
+        ReasonCode.QuotaExceeded, $"{Memory.Shortage}; read and acknowledge sooner, or send fewer large messages at once"));
+
+    protected override void CloseAfterInternalError() =>
+        Close(new MqttException(ReasonCode.UnspecifiedError, CloseReasons.InternalError));
+
+    protected override void Dispose(bool disposing)
+    {
+        _packets.Dispose();
+        _publishes?.Dispose();
+        Deliveries?.Dispose();
+        Filters?.Dispose();
+        base.Dispose(disposing);
+    }
+
+    private ClientErrorReport Describe(string kind, MqttException reason) =>
+        Errors.Describe(kind, reason.Message) with { Code = (int)reason.Code, Routine = reason.IsRoutine };
+
+    private async Task ServeAsync()
+    {
+        if (await AcceptAsync() is not { } listed)
+        {
+            return;
+        }
+
+        using CancellationTokenRegistration cutOff = Session.CloseWhenCutOff();
+        await using var timers = new ConnectionTimers(this);
+        if (_connect!.KeepAliveSeconds is > 0 and var seconds)
+        {
+            timers.KeepAlive(
+                TimeSpan.FromSeconds(seconds) / TicksInKeepAlive, maxSilentTicks: (TicksInKeepAlive * 3 / 2) - 1, heartbeat: default,
+                $"the client has sent nothing for 1.5 keep-alives of {seconds} s; the network has failed, or the client is too busy");
+        }
+
+        Handler.Broker.Clients.Add(listed);
+        try
+        {
+            Memory.Time?.Enter();
+            await _packets.ReadAsync(HandleAsync, SendCollectedAsync);
+        }
+        finally
+        {
+            Handler.Broker.Clients.Remove(listed);
+        }
+    }
+
+    /// <summary>Reads and executes the CONNECT. Returns null if the client has left, or was sent away meanwhile.</summary>
+    private async Task<ListedClient?> AcceptAsync()
+    {
+        ConnectPacket? connect = null;
+        await _packets.ReadAsync(
+            (_, body) =>
+            {
+                Version = ConnectPacket.PeekVersion(body.Span);
+                connect = ConnectPacket.Read(body.Span);
+                return ValueTask.FromResult(false);
+            },
+            () => ValueTask.CompletedTask);
+        return connect is null ? null : await StopHandshakeClockAsync(() => AcceptAsync(connect));
+    }
+
+    private async Task<ListedClient?> AcceptAsync(ConnectPacket connect)
+    {
+        _connect = connect with { UserName = null, Password = null, Will = null, UserProperties = [] };
+        var handshake = new Handshake(this, connect);
+        await OpenAsync(handshake);
+        EndHandshakeClock();
+        Settlements settlements = Session.Consumers.CreateSettlements();
+        MqttSession = new MqttSession(Session);
+        Qos2 = new Qos2Steps(this);
+        Filters = new Filters(this, settlements);
+        Deliveries = new Deliveries(this, settlements, connect.ReceiveMaximum);
+        _publishes = new Publishes(this, settlements);
+
+        Claimed claimed = await handshake.ClaimAsync(MqttSession, Deliveries.Subscription);
+        _hasWill = connect.Will is not null;
+        SessionInfo state = claimed.IsResumed ? await MqttSession.ReadAsync() : SessionInfo.Empty;
+        await Filters.ResumeAsync(state.Filters);
+        Publishes.Resume(state.UnreleasedIds);
+        IfOpen(() =>
+        {
+            ArrayBufferWriter<byte> reply = Scratch;
+            PacketWriter.ConnAck(reply, connect.Version, handshake.Accept(claimed.IsResumed), MaxBytesToClient);
+            Send(reply);
+            _isAccepted = true;
+        });
+        if (!_isAccepted)
+        {
+            return null;
+        }
+
+        Deliveries.Begin(claimed, state.UncompletedIds);
+        return new ListedClient(this, handshake.ToProperties(), connect.KeepAliveSeconds);
+    }
+
+    private async Task OpenAsync(Handshake handshake)
+    {
+        Session = await handshake.OpenAsync();
+        Errors.VirtualHost = Session.VirtualHost;
+        if (!Memory.TryJoin(new Tenant(Session.VirtualHost.Id)))
+        {
+            throw new MqttException(ReasonCode.ServerBusy, Memory.Shortage);
+        }
+
+        Outbox.Time = Memory.Time;
+        if (await Handler.Quotas.TryAddAsync(Session, Resource.Connections) is { } refusal)
+        {
+            throw new MqttException(ReasonCode.QuotaExceeded, refusal);
+        }
+
+        _countsForQuota = true;
+        Socket.Features.Get<ConnectionGate.Handshake>()?.Dispose();
+    }
+
+    private async ValueTask<bool> HandleAsync(FixedHeader header, ReadOnlyMemory<byte> body)
+    {
+        if (Execute(header, body) is { IsCompletedSuccessfully: false } work)
+        {
+            await WaitForNodeAsync(work);
+        }
+
+        return !_hasSentDisconnect;
+    }
+
+    private ValueTask Execute(FixedHeader header, ReadOnlyMemory<byte> body)
+    {
+        MqttVersion version = Version!.Value;
+        switch (header.Type)
+        {
+            case PacketType.Publish:
+                return Publishes.PublishAsync(header, body);
+            case PacketType.PubRel:
+                return Publishes.ReleaseAsync(AckPacket.Read(header.Type, body.Span, version).PacketId);
+            case PacketType.PubAck or PacketType.PubRec or PacketType.PubComp:
+                Deliveries.OnAck(header.Type, AckPacket.Read(header.Type, body.Span, version));
+                return Qos2.IsFull ? Qos2.SendAsync() : ValueTask.CompletedTask;
+            case PacketType.Subscribe:
+                return new(Filters.SubscribeAsync(SubscribePacket.Read(body.Span, version)));
+            case PacketType.Unsubscribe:
+                return new(Filters.UnsubscribeAsync(UnsubscribePacket.Read(body.Span, version)));
+            case PacketType.PingReq:
+                ArrayBufferWriter<byte> reply = Scratch;
+                PacketWriter.PingResp(reply);
+                Send(reply);
+                return ValueTask.CompletedTask;
+            case PacketType.Disconnect:
+                return new(DisconnectAsync(DisconnectPacket.Read(body.Span, version)));
+            default:
+                throw MqttException.ProtocolError(header.Type == PacketType.Connect
+                    ? "the client has sent a second CONNECT" : "the client has sent AUTH without an authentication method");
+        }
+    }
+
+    /// <summary>Submits what the packets of one read have left: publishes, acknowledgements and steps of QoS 2.</summary>
+    private async ValueTask SendCollectedAsync()
+    {
+        await Publishes.Publisher.SendAsync(Deliveries.MaxLingering);
+        await Qos2.SendAsync();
+        if (Deliveries.Settlements.MustWait)
+        {
+            await Session.PauseUntilAsync(() => !Deliveries.Settlements.MustWait);
+        }
+    }
+
+    private async Task DisconnectAsync(DisconnectPacket disconnect)
+    {
+        if (disconnect.SessionExpirySeconds > 0 && _connect!.SessionExpirySeconds == 0)
+        {
+            throw MqttException.ProtocolError("DISCONNECT cannot give an expiry to a session that had none in CONNECT");
+        }
+
+        _hasSentDisconnect = true;
+        await SendCollectedAsync();
+
+        // Only the code 0 withdraws the will [MQTT-3.14.4-3].
+        bool withdrawsWill = _hasWill && disconnect.Code == ReasonCode.Success;
+        if (withdrawsWill || disconnect.SessionExpirySeconds is not null)
+        {
+            await MqttSession.DisconnectAsync(withdrawsWill, disconnect.SessionExpirySeconds is { } seconds ? ExpiryMsOf(seconds) : null);
+        }
+    }
+
+    /// <summary>First waits briefly for the results of the publishes. Otherwise the client would send those messages again.</summary>
+    private async Task SendLastPacketAsync(MqttException reason)
+    {
+        AbortAfter(Options.LeaveMs);
+        await WaitForLastResultsAsync(() => _publishes is { Publisher.IsIdle: false });
+        ArrayBufferWriter<byte> last = Scratch;
+        ReasonCode ofConnAck = Refusals.ForConnAck(reason.Code);
+        if (_isAccepted && Version == MqttVersion.V5)
+        {
+            PacketWriter.Disconnect(last, reason.Code, reason.Message, MaxBytesToClient);
+        }
+        else if (!_isAccepted && Version is { } version && PacketWriter.HasConnAck(version, ofConnAck))
+        {
+            PacketWriter.ConnAck(last, version, new ConnAckPacket { Code = ofConnAck, ReasonString = reason.Message }, MaxBytesToClient);
+        }
+
+        Send(last);
+        Outbox.Complete();
+    }
+
+    /// <summary>Everything that the client has sent takes effect before its session ends, and so before its will.</summary>
+    private async Task EndAsync()
+    {
+        End();
+        if (_countsForQuota)
+        {
+            Handler.Quotas.Remove(Session, Resource.Connections);
+        }
+
+        Task closed = _closedWith is null ? Task.CompletedTask : CloseSocketAsync();
+        if (_publishes is not null)
+        {
+            await Publishes.Publisher.FlushAsync();
+            await Qos2.FlushAsync();
+            await Filters.WhenIdleAsync();
+            await Deliveries.EndAsync();
+            await Session.EndAsync(hasBroken: !_hasSentDisconnect && _closedWith?.IsRoutine != true);
+        }
+
+        await _closing;
+        AbortAfter(Options.LeaveMs);
+        Outbox.Complete();
+        await Task.WhenAll(Sending, closed).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    /// <summary>
+    /// Closes the socket without waiting for the end of the session, which needs a leader. If the node closed the socket while the
+    /// client still sends, the client would get a TCP reset instead of the node's last packet. So its input is discarded first.
+    /// </summary>
+    private async Task CloseSocketAsync()
+    {
+        _packets.Dispose();
+        await _closing;
+        await Sending;
+        PipeReader input = Socket.Transport.Input;
+        for (bool maySend = Version == MqttVersion.V5 || !_isAccepted; maySend;)
+        {
+            await TimeSlices.YieldAsync();
+            using var silence = new CancellationTokenSource(LingerTime, Clock);
+            try
+            {
+                ReadResult read = await input.ReadAsync(silence.Token);
+                input.AdvanceTo(read.Buffer.End);
+                maySend = !read.IsCompleted;
+            }
+            catch (OperationCanceledException)
+            {
+                maySend = false;
+            }
+        }
+
+        await Socket.Transport.Output.CompleteAsync();
+    }
+
+    private sealed class ListedClient(MqttConnection connection, FieldTable properties, int keepAliveSeconds)
+        : ListedConnection(connection)
+    {
+        private readonly MqttConnection _connection = connection;
+
+        public override string Mechanism => Caller.Login.Method switch
+        {
+            LoginMethod.Guest => "ANONYMOUS",
+            LoginMethod.Certificate or LoginMethod.NodeCertificate => "EXTERNAL",
+            _ => "PLAIN",
+        };
+
+        public override FieldTable Properties => properties;
+
+        public override int HeartbeatSeconds => keepAliveSeconds;
+
+        public override int MaxFrameBytes => _connection.MaxPacketBytes;
+
+        public override void Close(string reason) => _connection.Dismiss(reason);
+    }
+}

@@ -1,0 +1,140 @@
+namespace RaftMQ.Mqtt.Connections;
+
+/// <summary>Cuts the bytes of a client into packets. A packet that arrives in pieces is collected in paid memory.</summary>
+internal sealed class PacketReader(MqttConnection connection) : IDisposable
+{
+    /// <summary>The size limit of all packets except PUBLISH, in bytes.</summary>
+    private const int MaxControlBytes = 256 * 1024;
+
+    private const int MaxHeaderBytes = 5;
+
+    private readonly MessageBuffer _body = new(connection.Memory);
+
+    /// <summary>The header of the packet in <see cref="_body"/>; null between packets.</summary>
+    private FixedHeader? _header;
+
+    /// <summary>Handles a packet, whose body is valid until the task ends. Returns false to stop reading.</summary>
+    public delegate ValueTask<bool> Handler(FixedHeader header, ReadOnlyMemory<byte> body);
+
+    /// <summary>Reads until the handler stops, the client disconnects, or the connection has ended.</summary>
+    /// <param name="onRead">Runs after all received packets are handled.</param>
+    /// <exception cref="MqttException">A packet is malformed or too large.</exception>
+    public async Task ReadAsync(Handler handle, Func<ValueTask> onRead)
+    {
+        for (bool goesOn = true; goesOn && !connection.HasEnded;)
+        {
+            goesOn = await HandlePacketsAsync(await connection.Input.ReadAsync(), handle);
+            await connection.WaitForNodeAsync(onRead());
+        }
+    }
+
+    public void Dispose() => _body.Dispose();
+
+    /// <returns>Whether to read on.</returns>
+    private async ValueTask<bool> HandlePacketsAsync(ReadResult read, Handler handle)
+    {
+        ReadOnlySequence<byte> rest = read.Buffer;
+        bool needsMore = false;
+        try
+        {
+            while (!connection.HasEnded && TryTake(ref rest, out FixedHeader header, out ReadOnlyMemory<byte> body))
+            {
+                await TimeSlices.YieldAsync();
+                if (!connection.Outbox.HasSpace)
+                {
+                    await connection.Outbox.WhenSpaceAsync();
+                }
+
+                bool goesOn = await handle(header, body);
+                _body.Clear();
+                if (!goesOn || connection.Input.MustReadAgain)
+                {
+                    return goesOn;
+                }
+            }
+
+            needsMore = true;
+            return !read.IsCompleted;
+        }
+        finally
+        {
+            connection.Input.AdvanceTo(rest, needsMore);
+        }
+    }
+
+    /// <returns>False if the packet is incomplete. At most a part of a header is left in <paramref name="rest"/> then.</returns>
+    private bool TryTake(ref ReadOnlySequence<byte> rest, out FixedHeader header, out ReadOnlyMemory<byte> body)
+    {
+        body = default;
+        if (_header is { } begun)
+        {
+            header = begun;
+        }
+        else if (!TryReadHeader(ref rest, out header))
+        {
+            return false;
+        }
+
+        ReadOnlySequence<byte> arrived = rest.Slice(0, Math.Min(rest.Length, header.RemainingLength - _body.Length));
+        rest = rest.Slice(arrived.End);
+        connection.Input.OnFrame((int)arrived.Length);
+        if (_header is null && arrived.First.Length == header.RemainingLength)
+        {
+            body = arrived.First;
+            return true;
+        }
+
+        return TryCollect(header, arrived, out body);
+    }
+
+    private bool TryCollect(FixedHeader header, in ReadOnlySequence<byte> arrived, out ReadOnlyMemory<byte> body)
+    {
+        if (_header is null)
+        {
+            _header = header;
+            connection.Input.OnMessageBegun(header.RemainingLength);
+        }
+
+        foreach (ReadOnlyMemory<byte> piece in arrived)
+        {
+            _body.Append(piece.Span);
+        }
+
+        bool isComplete = _body.Length == header.RemainingLength;
+        body = isComplete ? _body.Join() : default;
+        if (isComplete)
+        {
+            _header = null;
+            connection.Input.OnMessageEnded(header.RemainingLength);
+        }
+
+        return isComplete;
+    }
+
+    private bool TryReadHeader(ref ReadOnlySequence<byte> rest, out FixedHeader header)
+    {
+        Span<byte> start = stackalloc byte[(int)Math.Min(rest.Length, MaxHeaderBytes)];
+        rest.Slice(0, start.Length).CopyTo(start);
+        if (connection.Session is null)
+        {
+            Handshake.RequireConnect(start);
+        }
+
+        if (!FixedHeader.TryRead(start, connection.Version ?? MqttVersion.V311, out header))
+        {
+            return false;
+        }
+
+        int maxBytes = header.Type == PacketType.Publish ? connection.MaxPacketBytes : MaxControlBytes;
+        if (header.Size + header.RemainingLength > maxBytes)
+        {
+            throw new MqttException(
+                ReasonCode.PacketTooLarge,
+                $"{FixedHeader.NameOf(header.Type)} is larger than the maximum of {maxBytes} bytes"
+                    + (header.Type == PacketType.Publish ? " (limits.maxMessageBytes, and the properties)" : ""));
+        }
+
+        rest = rest.Slice(header.Size);
+        return true;
+    }
+}

@@ -1,0 +1,48 @@
+namespace RaftMQ.Mqtt.Connections;
+
+/// <summary>Translates the broker's problems into reason codes.</summary>
+internal static class Refusals
+{
+    /// <summary>The refusals that concern one request, with their codes. Any other is 0x83 with the problem's text.</summary>
+    private static readonly Dictionary<Reason, ReasonCode> Codes = new()
+    {
+        [Reason.MessageTooLarge] = ReasonCode.PacketTooLarge,
+        [Reason.BadQueueName] = ReasonCode.TopicFilterInvalid,
+        [Reason.QueueFull] = ReasonCode.QuotaExceeded,
+        [Reason.LimitReached] = ReasonCode.QuotaExceeded,
+        [Reason.ClusterFull] = ReasonCode.QuotaExceeded,
+        [Reason.MemoryFull] = ReasonCode.QuotaExceeded,
+        [Reason.IdempotencyKeysFull] = ReasonCode.QuotaExceeded,
+        [Reason.TooMuchWork] = ReasonCode.QuotaExceeded,
+    };
+
+    /// <summary>The code and the text for a problem. <see cref="EndsConnection"/> says whether the client may go on.</summary>
+    public static MqttException Of(Problem problem) => problem switch
+    {
+        { Cause: { } cause } => Of(cause),
+        { IsAccessDenied: true } => new(ReasonCode.NotAuthorized, problem.Text),
+        _ when CloseReasons.OfNode(problem) is { } text => new(ReasonCode.ServerBusy, text),
+        _ when problem.Reason == Reason.Internal => new(ReasonCode.UnspecifiedError, CloseReasons.InternalError),
+        _ when problem.Reason == Reason.NoSuchVirtualHost => new(ReasonCode.AdministrativeAction, problem.Text),
+
+        // Only a connection that has lost its session meets a lock.
+        _ when problem.Reason == Reason.QueueLocked => new(ReasonCode.SessionTakenOver, CloseReasons.TakenOver),
+        _ => new(Codes.GetValueOrDefault(problem.Reason, ReasonCode.ImplementationSpecificError), problem.Text),
+    };
+
+    /// <returns>Null if the exception is no refusal.</returns>
+    public static MqttException? Of(Exception error) => error is ProblemException refused ? Of(refused.Problem) : error as MqttException;
+
+    /// <summary>Whether a refusal has a code that no acknowledgement may have, or leaves the outcome of its request open.</summary>
+    public static bool EndsConnection(MqttException refusal) => refusal.Code is not (ReasonCode.NotAuthorized
+        or ReasonCode.QuotaExceeded or ReasonCode.ImplementationSpecificError or ReasonCode.TopicNameInvalid
+        or ReasonCode.TopicFilterInvalid);
+
+    /// <summary>The code of a CONNACK for a code of a DISCONNECT (§3.2.2.2).</summary>
+    public static ReasonCode ForConnAck(ReasonCode code) => code switch
+    {
+        ReasonCode.ServerBusy or ReasonCode.ServerShuttingDown or ReasonCode.SessionTakenOver
+            or ReasonCode.AdministrativeAction => ReasonCode.ServerUnavailable,
+        _ => code,
+    };
+}

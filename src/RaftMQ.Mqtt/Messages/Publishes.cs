@@ -1,0 +1,350 @@
+namespace RaftMQ.Mqtt.Messages;
+
+/// <summary>
+/// PUBLISH and PUBREL from the client. Passes each message to the <see cref="Publisher"/>, and turns the results into PUBACK and
+/// PUBREC, in the order of the messages [MQTT-4.6.0-2] [MQTT-4.6.0-3].
+/// </summary>
+internal sealed class Publishes : IPublishListener, IDisposable
+{
+    /// <summary>The Receive Maximum of MQTT 5. A client of MQTT 3 does not know it, and is only slowed down.</summary>
+    public const ushort MaxUnfinished = 256;
+
+    public const ushort MaxAliases = 16;
+
+    /// <summary>The memory of an item in one of the tables, which grow by doubling.</summary>
+    private const int ItemBytes = 48;
+
+    private readonly MqttConnection _connection;
+    private readonly Reservation _memory;
+    private readonly Lock _gate = new();
+
+    /// <summary>The messages without a result, in their order. A message that this node has refused waits for its turn.</summary>
+    private readonly Queue<Pending> _pending = new();
+
+    /// <summary>The ids of the messages with QoS 2 whose PUBREL is missing. The value says whether PUBREC was sent.</summary>
+    private readonly Dictionary<ushort, bool> _unreleased = [];
+
+    /// <summary>The stored properties for each QoS and retain flag, for messages that have none of their own.</summary>
+    private readonly byte[]?[] _plainProperties = new byte[6][];
+
+    /// <summary>The ids that earlier connections have left open. They do not count for the Receive Maximum.</summary>
+    private HashSet<ushort>? _inherited;
+
+    private byte[]?[]? _aliases;
+    private byte[]? _routingKey;
+
+    /// <summary>The acknowledgements that the next <see cref="Flush"/> sends.</summary>
+    private ArrayBufferWriter<byte>? _acks;
+
+    private int _pendingWithQos1;
+
+    /// <summary>Whether a message got no acknowledgement. The later ones must not get one either, or they would overtake it.</summary>
+    private bool _hasGap;
+
+    public Publishes(MqttConnection connection, Settlements settlements)
+    {
+        _connection = connection;
+        _memory = connection.Memory.Reserve(MemoryUse.Buffered);
+        Publisher = connection.Session.CreatePublisher(this, settlements);
+    }
+
+    public Publisher Publisher { get; }
+
+    /// <summary>Paused messages end with their connection, because the engine refuses them after the session has ended.</summary>
+    public bool IsClosing { get; private set; }
+
+    private ConnectedSession Session => _connection.Session;
+
+    /// <param name="unreleasedIds">See <see cref="SessionInfo.UnreleasedIds"/>.</param>
+    public void Resume(ushort[] unreleasedIds) => _inherited = unreleasedIds.Length == 0 ? null : [.. unreleasedIds];
+
+    /// <summary>The task completes when the body is no longer needed, and there is space for the next message.</summary>
+    /// <exception cref="MqttException">The packet closes the connection.</exception>
+    public ValueTask PublishAsync(FixedHeader header, ReadOnlyMemory<byte> body)
+    {
+        var packet = PublishPacket.Read(header, body.Span, _connection.Version!.Value);
+        var pending = new Pending(packet.PacketId, packet.Qos);
+        RequireQuota(pending);
+        _connection.Traffic.OnPublished();
+        _connection.Handler.Broker.Clients.Counters.OnPublished(body.Length - packet.PayloadOffset);
+        try
+        {
+            return AddAsync(ToMessage(packet, body[packet.PayloadOffset..]), pending);
+        }
+        catch (Exception error) when (Refusals.Of(error) is { } refusal)
+        {
+            Refuse(pending, refusal);
+            return ValueTask.CompletedTask;
+        }
+    }
+
+    /// <summary>Executes a PUBREL.</summary>
+    public async ValueTask ReleaseAsync(ushort id)
+    {
+        bool isOpen, isStored;
+        lock (_gate)
+        {
+            isOpen = _unreleased.Remove(id, out isStored);
+        }
+
+        if (isOpen && !isStored)
+        {
+            // The client has not waited for PUBREC. If its PUBREL overtook the message, the id would stay open.
+            await Publisher.FlushAsync();
+        }
+
+        _connection.Qos2.AddRelease(id, isKnown: _inherited?.Remove(id) == true || isOpen);
+        if (_connection.Qos2.IsFull)
+        {
+            await _connection.Qos2.SendAsync();
+        }
+    }
+
+    public void OnStored(int count)
+    {
+        lock (_gate)
+        {
+            for (int i = 0; i < count; i++)
+            {
+                Acknowledge(_pending.Dequeue());
+                AcknowledgeRefused();
+            }
+        }
+    }
+
+    /// <summary>Never called: a message without subscribers is not returned to its publisher.</summary>
+    public void OnUnroutable(in MessageContent message) => OnStored(1);
+
+    public void OnInvalid(in MessageContent message, Problem problem) => OnRefused(Refusals.Of(problem), problem, mustClose: true);
+
+    public bool OnRefused(Problem problem) => OnRefused(Refusals.Of(problem), problem, mustClose: false);
+
+    public void OnDropped() => _hasGap = true;
+
+    public void Flush()
+    {
+        lock (_gate)
+        {
+            if (_acks is not null)
+            {
+                _connection.Send(_acks);
+                _acks.ResetWrittenCount();
+                _acks = _acks.Capacity > 1_024 ? null : _acks;
+            }
+
+            // The queue of a burst would otherwise stay for as long as the connection.
+            if (_pending is { Count: 0, Capacity: > MaxUnfinished })
+            {
+                _pending.TrimExcess();
+                CountMemory();
+            }
+        }
+    }
+
+    public void Dispose()
+    {
+        IsClosing = true;
+        Publisher.Complete();
+        _memory.Dispose();
+    }
+
+    private async ValueTask AddAsync(NewMessage message, Pending pending)
+    {
+        if (Publisher.MustWait)
+        {
+            await Publisher.WaitAsync();
+        }
+
+        if (pending.Qos == 2 && _connection.Qos2.IsReleasing(pending.Id))
+        {
+            // The client has not waited for PUBCOMP. If its message overtook the PUBREL, it would count as a duplicate.
+            await _connection.Qos2.SendAsync();
+        }
+
+        try
+        {
+            await Publisher.CheckAsync(message);
+        }
+        catch (ProblemException refused)
+        {
+            Refuse(pending, Refusals.Of(refused.Problem));
+            return;
+        }
+
+        Enqueue(pending);
+        await Publisher.AddAsync(message);
+    }
+
+    /// <summary>The message refers to the packet and to a buffer of this object, until the publisher has copied it.</summary>
+    private NewMessage ToMessage(in PublishPacket packet, ReadOnlyMemory<byte> payload)
+    {
+        ReadOnlySpan<byte> topic = TopicOf(packet);
+        MessageMapping.RequirePublishable(topic);
+        _routingKey = _routingKey?.Length >= topic.Length ? _routingKey : new byte[topic.Length];
+        MqttTopics.SwapSeparators(topic, _routingKey);
+        string clientId = Session.Caller.Login.ClientId!;
+        var content = new MessageContent(MqttTopics.Exchange.Bytes, _routingKey.AsMemory(0, topic.Length), payload)
+        {
+            Properties = packet.Properties.IsEmpty
+                ? _plainProperties[(2 * packet.Qos) + (packet.Retain ? 1 : 0)]
+                    ??= MessageMapping.Encode(clientId, packet.Qos, packet.Retain, default)
+                : MessageMapping.Encode(clientId, packet.Qos, packet.Retain, packet.Properties),
+        };
+        if (payload.Length > Session.Limits.MaxMessageBytes)
+        {
+            throw new ProblemException(Outcomes.MessageTooLarge(Session.Limits.MaxMessageBytes, default));
+        }
+
+        NewMessage message = NewMessage.From(Session.VirtualHost.Id, content, Session.Caller);
+        if (message.Cancels && packet.Retain)
+        {
+            throw new MqttException(ReasonCode.ImplementationSpecificError, $"a message with {MessageKey.CancelHeader} cannot be retained");
+        }
+
+        // After a refusal the client uses its packet id again. So with QoS 2, a refused message must be in no queue.
+        return message with
+        {
+            Retains = packet.Retain,
+            Session = Session.Id,
+            PacketId = packet.Qos == 2 ? packet.PacketId : default,
+            MayBePartial = packet.Qos < 2,
+        };
+    }
+
+    /// <summary>Resolves a topic alias, or sets it (§3.3.2.3.4).</summary>
+    private ReadOnlySpan<byte> TopicOf(in PublishPacket packet)
+    {
+        if (packet.TopicAlias == 0)
+        {
+            return packet.Topic;
+        }
+
+        if (packet.TopicAlias > MaxAliases)
+        {
+            throw new MqttException(ReasonCode.TopicAliasInvalid, $"the topic alias is {packet.TopicAlias}; use 1 to {MaxAliases}");
+        }
+
+        // One byte more than the limit is enough to refuse a long topic again.
+        ref byte[]? known = ref (_aliases ??= new byte[MaxAliases][])[packet.TopicAlias - 1];
+        known = packet.Topic.IsEmpty ? known : packet.Topic[..Math.Min(packet.Topic.Length, byte.MaxValue + 1)].ToArray();
+        return known ?? throw MqttException.ProtocolError($"the topic alias {packet.TopicAlias} has no topic on this connection yet");
+    }
+
+    private void RequireQuota(Pending next)
+    {
+        lock (_gate)
+        {
+            if (next.Qos > 0 && _connection.Version == MqttVersion.V5 && _pendingWithQos1 + _unreleased.Count >= MaxUnfinished
+                && !(next.Qos == 2 && _unreleased.ContainsKey(next.Id)))
+            {
+                throw new MqttException(
+                    ReasonCode.ReceiveMaximumExceeded,
+                    $"more than {MaxUnfinished} publishes are unfinished; obey the Receive Maximum of CONNACK");
+            }
+        }
+    }
+
+    /// <summary>Refuses a message before it reaches the publisher.</summary>
+    /// <exception cref="MqttException">No acknowledgement can tell the client.</exception>
+    private void Refuse(Pending pending, MqttException refusal)
+    {
+        if (!CanTell(pending, refusal))
+        {
+            throw refusal;
+        }
+
+        _connection.Record(refusal);
+        Enqueue(pending with { Refusal = refusal });
+        lock (_gate)
+        {
+            AcknowledgeRefused();
+        }
+
+        Flush();
+    }
+
+    private bool CanTell(Pending pending, MqttException refusal) =>
+        pending.Qos > 0 && _connection.Version == MqttVersion.V5 && !Refusals.EndsConnection(refusal);
+
+    /// <returns>False if the refusal closes the connection.</returns>
+    private bool OnRefused(MqttException refusal, Problem problem, bool mustClose)
+    {
+        RefusalCounters.RecordPublish(_connection.Protocol, problem.Reason);
+        lock (_gate)
+        {
+            // A full queue may lose a message with QoS 0, as it may lose a message of AMQP without a confirm.
+            Pending pending = _pending.Dequeue();
+            mustClose |= !CanTell(pending, refusal) && !(pending.Qos == 0 && problem.Reason == Reason.QueueFull);
+            _hasGap |= mustClose;
+            Acknowledge(pending with { Refusal = refusal });
+            AcknowledgeRefused();
+        }
+
+        Flush();
+        if (mustClose)
+        {
+            _connection.Close(refusal);
+        }
+        else
+        {
+            _connection.Record(refusal);
+        }
+
+        return !mustClose;
+    }
+
+    private void Enqueue(Pending pending)
+    {
+        lock (_gate)
+        {
+            _pending.Enqueue(pending);
+            _pendingWithQos1 += pending.Qos == 1 ? 1 : 0;
+            if (pending.Qos == 2)
+            {
+                _unreleased.TryAdd(pending.Id, false);
+            }
+
+            CountMemory();
+        }
+    }
+
+    private void CountMemory()
+    {
+        long bytes = (long)ItemBytes * (_pending.Capacity + _unreleased.Capacity + (_inherited?.Capacity ?? 0));
+        if (bytes != _memory.Bytes)
+        {
+            _memory.Resize(bytes);
+        }
+    }
+
+    private void AcknowledgeRefused()
+    {
+        while (_pending.TryPeek(out Pending next) && next.Refusal is not null)
+        {
+            Acknowledge(_pending.Dequeue());
+        }
+    }
+
+    private void Acknowledge(Pending pending)
+    {
+        _pendingWithQos1 -= pending.Qos == 1 ? 1 : 0;
+        if (pending.Qos == 2 && pending.Refusal is not null)
+        {
+            _unreleased.Remove(pending.Id);
+        }
+        else if (pending.Qos == 2 && _unreleased.ContainsKey(pending.Id))
+        {
+            _unreleased[pending.Id] = true;
+        }
+
+        if (pending.Qos > 0 && !_hasGap)
+        {
+            PacketType type = pending.Qos == 1 ? PacketType.PubAck : PacketType.PubRec;
+            _connection.WriteAck(_acks ??= new(), type, pending.Id, pending.Refusal?.Code ?? default, pending.Refusal?.Message);
+        }
+    }
+
+    /// <param name="Id">0 with QoS 0.</param>
+    /// <param name="Refusal">Why this node has refused the message; null if the publisher has it.</param>
+    private readonly record struct Pending(ushort Id, int Qos, MqttException? Refusal = null);
+}

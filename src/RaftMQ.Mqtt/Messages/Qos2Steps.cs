@@ -1,0 +1,100 @@
+namespace RaftMQ.Mqtt.Messages;
+
+/// <summary>
+/// Commits the client's PUBREL, PUBREC and PUBCOMP (§4.3.3). The packets of one read become one request. Each reply is sent after
+/// the commit, and a packet id is used again only after the commit. Otherwise a failover between the two would lose or repeat a
+/// message. Only the connection's reader calls the methods.
+/// </summary>
+internal sealed class Qos2Steps(MqttConnection connection)
+{
+    /// <summary>Backpressure: the reader waits while so many requests have no result.</summary>
+    private const int MaxRequests = 8;
+
+    private Steps? _collected;
+    private int _requests;
+
+    /// <summary>Completes when the replies of all submitted steps are in the outbox, or the connection is closing.</summary>
+    private Task _replied = Task.CompletedTask;
+
+    /// <summary>Whether <see cref="SendAsync"/> must be called before the next step is added.</summary>
+    public bool IsFull => _collected?.Count == MqttSession.MaxPackets;
+
+    private Steps Collected => _collected ??= new Steps();
+
+    /// <summary>Whether a PUBREL with this id is collected, and not submitted yet.</summary>
+    public bool IsReleasing(ushort id) => _collected?.Released.Exists(each => each.Id == id) == true;
+
+    /// <param name="isKnown">False if no message has the id. The client is told so.</param>
+    public void AddRelease(ushort id, bool isKnown) => Collected.Released.Add((id, isKnown));
+
+    public void AddReceipt(ushort id, Receipt receipt) => Collected.Received.Add((id, receipt));
+
+    public void AddCompletion(ushort id) => Collected.Completed.Add(id);
+
+    /// <summary>Submits the collected steps. The task completes when there is space for more.</summary>
+    public ValueTask SendAsync()
+    {
+        if (_collected is not { } steps)
+        {
+            return ValueTask.CompletedTask;
+        }
+
+        _collected = null;
+        bool mustWait = Interlocked.Increment(ref _requests) >= MaxRequests;
+        _replied = CommitAsync(steps, earlier: _replied);
+        return mustWait ? new ValueTask(_replied) : ValueTask.CompletedTask;
+    }
+
+    /// <summary>Submits the collected steps, and waits for all results.</summary>
+    public async Task FlushAsync()
+    {
+        await SendAsync();
+        await _replied;
+    }
+
+    private async Task CommitAsync(Steps steps, Task earlier)
+    {
+        try
+        {
+            await connection.MqttSession.SettleAsync(
+                [.. steps.Released.Select(each => each.Id)], [.. steps.Received.Select(each => each.Receipt)], steps.Completed);
+            await earlier;
+            Reply(steps);
+        }
+        catch (Exception error)
+        {
+            connection.OnError(error);
+            await earlier;
+        }
+
+        Interlocked.Decrement(ref _requests);
+    }
+
+    private void Reply(Steps steps)
+    {
+        connection.Deliveries.OnCommitted(steps.Received.Select(each => each.Id), steps.Completed);
+        ArrayBufferWriter<byte> replies = MqttConnection.Scratch;
+        foreach ((ushort id, bool isKnown) in steps.Released)
+        {
+            connection.WriteAck(replies, PacketType.PubComp, id, isKnown ? ReasonCode.Success : ReasonCode.PacketIdentifierNotFound);
+        }
+
+        foreach ((ushort id, _) in steps.Received)
+        {
+            connection.WriteAck(replies, PacketType.PubRel, id);
+        }
+
+        connection.Send(replies);
+    }
+
+    private sealed class Steps
+    {
+        public List<(ushort Id, bool IsKnown)> Released { get; } = [];
+
+        public List<(ushort Id, Receipt Receipt)> Received { get; } = [];
+
+        public List<ushort> Completed { get; } = [];
+
+        public int Count => Released.Count + Received.Count + Completed.Count;
+    }
+}

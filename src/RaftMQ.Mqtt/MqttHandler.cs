@@ -1,0 +1,35 @@
+namespace RaftMQ.Mqtt;
+
+/// <summary>Serves MQTT 3.1, 3.1.1 and 5 on the connections of a listener.</summary>
+public sealed class MqttHandler(MessageBroker broker, MqttOptions options, ILogger logger)
+    : ProtocolHandler("mqtt", broker, options, logger)
+{
+    internal new MqttOptions Options => (MqttOptions)base.Options;
+
+    /// <inheritdoc/>
+    protected override async Task ServeAsync(ConnectionContext socket, CancellationToken stopping)
+    {
+        using var client = new MqttConnection(socket, this);
+        await client.RunAsync(stopping);
+    }
+}
+
+public sealed record MqttOptions : ConnectionOptions
+{
+    /// <summary>Devices are many, and their messages are small.</summary>
+    public MqttOptions() => ConnectionBytes = 16 * 1024;
+
+    /// <summary>How long a session stays without a connection at most. A session of MQTT 3 stays this long.</summary>
+    public long MaxSessionExpiryMs { get; init; } = 24 * 60 * 60 * 1_000;
+
+    /// <summary>The number of waiting messages at which a session drops its oldest.</summary>
+    public long MaxQueuedMessages { get; init; } = 100_000;
+
+    /// <summary>The virtual host of a client whose user name has no prefix <c>vhost:</c>.</summary>
+    public string VirtualHost { get; init; } = "/";
+}
+
+/// <summary>A feature of a connection that is a WebSocket. A browser opens it for any page that asks.</summary>
+/// <param name="IsOtherSite">Whether the page belongs to another site than this node.</param>
+/// <param name="NamesForeignHost">See <see cref="Credentials.NamesForeignHost"/>.</param>
+public sealed record WebSocketOrigin(bool IsOtherSite, bool NamesForeignHost);

@@ -1,0 +1,287 @@
+namespace RaftMQ.Mqtt.Subscriptions;
+
+/// <summary>
+/// The messages on their way to the client, from the engine's delivery to the client's last acknowledgement. A message enters the
+/// outbox when it has a free packet id, and the client's Receive Maximum allows one more (§4.9). Its QoS is known only when the
+/// outbox has its payload, so a message with QoS 0 takes an id, too, until it is written. Thread-safe.
+/// </summary>
+internal sealed class Deliveries : IConsumer, IDisposable
+{
+    /// <summary>The most messages that the engine gives to a session before the client acknowledges them.</summary>
+    public const int Prefetch = 256;
+
+    /// <summary>The memory of a message in one of the tables, which grow by doubling.</summary>
+    private const int ItemBytes = 256;
+
+    private readonly MqttConnection _connection;
+    private readonly Reservation _memory;
+    private readonly Lock _gate = new();
+    private readonly Queue<OutgoingPublish> _waiting = new();
+    private readonly Dictionary<ushort, InFlight> _inFlight = [];
+    private readonly int _maxInFlight;
+
+    private ushort _lastSharedId = ushort.MaxValue;
+
+    /// <summary>Whether new messages wait for a CONNACK or a SUBACK.</summary>
+    private bool _isHolding = true;
+
+    /// <param name="receiveMaximum">How many messages with QoS 1 or 2 the client takes before it has acknowledged one.</param>
+    public Deliveries(MqttConnection connection, Settlements settlements, int receiveMaximum)
+    {
+        _connection = connection;
+        _memory = connection.Memory.Reserve(MemoryUse.Buffered);
+        _maxInFlight = Math.Min(receiveMaximum, MqttSession.MaxDeliveryId);
+        Settlements = settlements;
+        Subscription = connection.Session.Consumers.CreateSubscription(this, settlements);
+    }
+
+    private enum Stage
+    {
+        InOutbox,
+        AwaitsPubAck,
+        AwaitsPubRec,
+        CommitsPubRec,
+        AwaitsPubComp,
+        CommitsPubComp,
+    }
+
+    /// <summary>The subscription to the queue of the session.</summary>
+    public Subscription Subscription { get; }
+
+    public Settlements Settlements { get; }
+
+    /// <summary>Messages with a lower sequence number have reached the session before this connection.</summary>
+    public ulong FirstOwnSequence { get; private set; }
+
+    /// <summary>The prefetch of a shared subscription. A member takes no messages that it would only keep waiting.</summary>
+    public int SharedPrefetch => Math.Min(Prefetch, _maxInFlight);
+
+    /// <summary>Acknowledgements linger only while half of the prefetch is free. Otherwise they could delay a delivery.</summary>
+    public int MaxLingering =>
+        ((_connection.Filters.HasShared ? SharedPrefetch : Prefetch) / 2) - _inFlight.Count - _waiting.Count;
+
+    /// <summary>Starts to send, after the CONNACK. First repeats the PUBRELs of earlier connections [MQTT-4.4.0-1].</summary>
+    /// <param name="uncompletedIds">See <see cref="SessionInfo.UncompletedIds"/>.</param>
+    public void Begin(Claimed claimed, ushort[] uncompletedIds)
+    {
+        lock (_gate)
+        {
+            FirstOwnSequence = claimed.NextSequence;
+            ArrayBufferWriter<byte> releases = MqttConnection.Scratch;
+
+            // The oldest id follows that of the next message, because the ids wrap.
+            ulong next = (claimed.NextSequence - 1) % MqttSession.MaxDeliveryId;
+            foreach (ushort id in uncompletedIds.OrderBy(id => id <= next))
+            {
+                _inFlight[id] = new InFlight(default, Stage.AwaitsPubComp);
+                _connection.WriteAck(releases, PacketType.PubRel, id);
+            }
+
+            _connection.Send(releases);
+            Hold(false);
+        }
+    }
+
+    /// <summary>Keeps new messages out of the outbox, or lets them in again.</summary>
+    public void Hold(bool isHolding)
+    {
+        lock (_gate)
+        {
+            _isHolding = isHolding;
+            AdmitWaiting();
+        }
+    }
+
+    public void OnSubscribed()
+    {
+    }
+
+    public void Deliver(in Delivery delivery, ReadOnlyMemory<byte> payload) =>
+        Add(new OutgoingPublish(_connection, delivery, shared: null), payload);
+
+    /// <summary>After a takeover or a loss of the session, the connection is closed already.</summary>
+    public void OnEnded() => _connection.Dismiss("the session was deleted");
+
+    /// <param name="payload">A message that must wait loses it, and the outbox loads it from the log later.</param>
+    public void Add(OutgoingPublish message, ReadOnlyMemory<byte> payload)
+    {
+        lock (_gate)
+        {
+            if (_waiting.Count > 0 || !TryAdmit(message, payload))
+            {
+                message.HasWaited = true;
+                _waiting.Enqueue(message);
+            }
+
+            CountMemory();
+        }
+    }
+
+    /// <summary>Called before the first byte of a message is written.</summary>
+    /// <returns>False if the connection is ending. The message must not be sent, because it may be returned already.</returns>
+    public bool TryBeginSending(OutgoingPublish message, int qos)
+    {
+        lock (_gate)
+        {
+            if (_connection.HasEnded || _connection.Session.IsCutOff)
+            {
+                return false;
+            }
+
+            if (qos == 0)
+            {
+                Free(message.PacketId);
+            }
+            else
+            {
+                _inFlight[message.PacketId] = new InFlight(message.Receipt, qos == 1 ? Stage.AwaitsPubAck : Stage.AwaitsPubRec);
+            }
+
+            return true;
+        }
+    }
+
+    /// <summary>Frees the id of a message that is not sent, and settles the message.</summary>
+    public void Skip(OutgoingPublish message, SettleOutcome outcome)
+    {
+        if (TryBeginSending(message, qos: 0))
+        {
+            Settlements.Add(message.Receipt, outcome);
+        }
+    }
+
+    /// <summary>Executes a PUBACK, PUBREC or PUBCOMP. Only the connection's reader calls this.</summary>
+    /// <exception cref="MqttException">The packet does not match the QoS of its message.</exception>
+    public void OnAck(PacketType type, AckPacket ack)
+    {
+        bool isRefusal = ack.Code >= ReasonCode.UnspecifiedError;
+        lock (_gate)
+        {
+            bool isKnown = _inFlight.TryGetValue(ack.PacketId, out InFlight sent);
+            switch (type, isKnown ? sent.Stage : (Stage?)null)
+            {
+                case (PacketType.PubAck, Stage.AwaitsPubAck):
+                case (PacketType.PubRec, Stage.AwaitsPubRec) when isRefusal:
+                    _connection.Publishes.Publisher.Settle(sent.Receipt, isRefusal ? SettleOutcome.Discard : SettleOutcome.Accept);
+                    Free(ack.PacketId);
+                    break;
+                case (PacketType.PubRec, Stage.AwaitsPubRec):
+                    _inFlight[ack.PacketId] = sent with { Stage = Stage.CommitsPubRec };
+                    _connection.Qos2.AddReceipt(ack.PacketId, sent.Receipt.Receipt);
+                    break;
+                case (PacketType.PubComp, Stage.AwaitsPubComp):
+                    _inFlight[ack.PacketId] = sent with { Stage = Stage.CommitsPubComp };
+                    _connection.Qos2.AddCompletion(ack.PacketId);
+                    break;
+                case (PacketType.PubRec, Stage.AwaitsPubComp or null) when !isRefusal:
+                    SendRelease(ack.PacketId, isKnown ? ReasonCode.Success : ReasonCode.PacketIdentifierNotFound);
+                    break;
+                case (PacketType.PubAck, Stage.AwaitsPubRec) or (not PacketType.PubAck, Stage.AwaitsPubAck):
+                    throw MqttException.ProtocolError($"{FixedHeader.NameOf(type)} does not match the QoS of its message");
+
+                    // Any other packet is a repetition, or belongs to an earlier connection. It changes nothing.
+            }
+        }
+    }
+
+    /// <summary>Called when the log has the client's PUBRECs and PUBCOMPs with these ids.</summary>
+    public void OnCommitted(IEnumerable<ushort> received, List<ushort> completed)
+    {
+        lock (_gate)
+        {
+            foreach (ushort id in received)
+            {
+                _inFlight[id] = new InFlight(default, Stage.AwaitsPubComp);
+            }
+
+            completed.ForEach(Free);
+        }
+    }
+
+    /// <summary>
+    /// Returns the messages that the client has not got, so that they do not count as sent. The connection must have ended.
+    /// </summary>
+    public async Task EndAsync()
+    {
+        if (Unsent().Length > 0)
+        {
+            // Otherwise the engine would deliver the messages again at once.
+            await Task.WhenAll(_connection.Filters.SharedSubscriptions.Append(Subscription).Select(each => each.StopDeliveriesAsync()));
+            Array.ForEach(Unsent(), receipt => Settlements.Add(receipt, SettleOutcome.Unseen));
+        }
+
+        Settlements.Send();
+    }
+
+    public void Dispose() => _memory.Dispose();
+
+    private DeliveryReceipt[] Unsent()
+    {
+        lock (_gate)
+        {
+            IEnumerable<InFlight> inOutbox = _inFlight.Values.Where(each => each.Stage == Stage.InOutbox);
+            return [.. inOutbox.Select(each => each.Receipt), .. _waiting.Select(message => message.Receipt)];
+        }
+    }
+
+    private void SendRelease(ushort id, ReasonCode code)
+    {
+        ArrayBufferWriter<byte> release = MqttConnection.Scratch;
+        _connection.WriteAck(release, PacketType.PubRel, id, code);
+        _connection.Send(release);
+    }
+
+    private void Free(ushort id)
+    {
+        _inFlight.Remove(id);
+        AdmitWaiting();
+    }
+
+    private void AdmitWaiting()
+    {
+        while (_waiting.TryPeek(out OutgoingPublish? next) && TryAdmit(next, payload: default))
+        {
+            _waiting.Dequeue();
+        }
+    }
+
+    private bool TryAdmit(OutgoingPublish message, ReadOnlyMemory<byte> payload)
+    {
+        if (_isHolding || _connection.HasEnded || _inFlight.Count >= _maxInFlight)
+        {
+            return false;
+        }
+
+        ushort id = message.IsShared ? NextSharedId() : MqttSession.PacketIdOf(message.Delivery);
+        if (!_inFlight.TryAdd(id, new InFlight(message.Receipt, Stage.InOutbox)))
+        {
+            return false;
+        }
+
+        message.PacketId = id;
+        _connection.Outbox.Send(message, payload);
+        return true;
+    }
+
+    /// <summary>There is always a free id, because fewer messages are in flight than shared subscriptions have ids.</summary>
+    private ushort NextSharedId()
+    {
+        do
+        {
+            _lastSharedId = (ushort)(_lastSharedId == ushort.MaxValue ? MqttSession.MaxDeliveryId + 1 : _lastSharedId + 1);
+        }
+        while (_inFlight.ContainsKey(_lastSharedId));
+        return _lastSharedId;
+    }
+
+    private void CountMemory()
+    {
+        long bytes = (long)ItemBytes * (_waiting.Capacity + (_inFlight.Capacity / 4));
+        if (bytes != _memory.Bytes)
+        {
+            _memory.Resize(bytes);
+        }
+    }
+
+    private readonly record struct InFlight(DeliveryReceipt Receipt, Stage Stage);
+}
