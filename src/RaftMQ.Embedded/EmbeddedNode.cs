@@ -153,13 +153,15 @@ public sealed class EmbeddedNode
     internal Task<Incidents> ReadDropsAsync() => InspectAsync(async (host, monitor) =>
     {
         List<(string VirtualHost, DropResponse Drop)> all = [];
+        int omitted = 0;
         foreach (VirtualHostInfo each in host.Node.Status.VirtualHosts.Where(each => !each.IsDeleted))
         {
             DropListResponse list = await monitor.Journal.ListDropsAsync(each.Id, source: null).ConfigureAwait(false);
             all.AddRange(list.Drops.Select(drop => ($"{each.Name}", drop)));
+            omitted += list.Omitted;
         }
 
-        return new Incidents([], [.. all.OrderBy(each => each.Drop.TimeMs)]);
+        return new Incidents([], [.. all.OrderBy(each => each.Drop.TimeMs)]) { OmittedDrops = omitted };
     });
 
     /// <summary>Whether the node serves clients under a leader.</summary>

@@ -10,13 +10,16 @@ internal sealed record Incidents(ClientErrorReport[] Errors, (string VirtualHost
 
     public static Incidents None { get; } = new([], []);
 
-    /// <summary>How many older entries are left out.</summary>
-    public int Omitted { get; private init; }
+    /// <summary>How many entries are left out of <see cref="Errors"/>.</summary>
+    public int OmittedErrors { get; private init; }
+
+    /// <summary>How many entries are left out of <see cref="Drops"/>, here or already by the journal.</summary>
+    public int OmittedDrops { get; init; }
 
     public Incidents Plus(Incidents later) =>
         new([.. Errors.Concat(later.Errors).TakeLast(MaxEntries)], [.. Drops.Concat(later.Drops).TakeLast(MaxEntries)])
         {
-            Omitted = Omitted + later.Omitted + Math.Max(0, Errors.Length + later.Errors.Length - MaxEntries)
-                + Math.Max(0, Drops.Length + later.Drops.Length - MaxEntries),
+            OmittedErrors = OmittedErrors + later.OmittedErrors + Math.Max(0, Errors.Length + later.Errors.Length - MaxEntries),
+            OmittedDrops = OmittedDrops + later.OmittedDrops + Math.Max(0, Drops.Length + later.Drops.Length - MaxEntries),
         };
 }

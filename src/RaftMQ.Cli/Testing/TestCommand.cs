@@ -38,6 +38,11 @@ internal static class TestCommand
     {
         List<string> lines = [incidents.Errors is [] ? "no client errors" : "client errors:"];
         lines.AddRange(incidents.Errors.SelectMany(error => ConnectionCommand.TextOf(error).Split('\n')).Select(Indented));
+        if (incidents.OmittedErrors > 0)
+        {
+            lines.Add(Indented($"client errors that are not listed: {incidents.OmittedErrors:N0}"));
+        }
+
         lines.Add(incidents.Drops is [] ? "no lost messages" : "lost messages:");
         foreach ((string virtualHost, DropResponse drop) in incidents.Drops)
         {
@@ -46,9 +51,9 @@ internal static class TestCommand
             lines.AddRange(ofDrop.Select(Indented));
         }
 
-        if (incidents.Omitted > 0)
+        if (incidents.OmittedDrops > 0)
         {
-            lines.Add($"{incidents.Omitted:N0} older entries are left out");
+            lines.Add(Indented($"drops that are not listed: {incidents.OmittedDrops:N0}"));
         }
 
         return string.Join('\n', lines);

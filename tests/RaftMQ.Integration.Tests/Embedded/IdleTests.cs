@@ -4,6 +4,7 @@ using System.Net.Sockets;
 using System.Text;
 using RabbitMQ.Client;
 using RabbitMQ.Client.Events;
+using RaftMQ.Cli.Testing;
 using RaftMQ.Client;
 using RaftMQ.Embedded;
 using RaftMQ.Embedded.Idle;
@@ -272,6 +273,25 @@ public sealed class IdleTests
         Incidents incidents = await broker.ReadIncidentsAsync();
         incidents.Errors.ShouldHaveSingleItem().Code.ShouldBe(404);
         incidents.Drops.ShouldHaveSingleItem().Drop.RoutingKey.ShouldBe("jbos");
+    }
+
+    /// <summary>The journal lists 200 drops of a virtual host, and the report keeps 100 of them.</summary>
+    [Fact]
+    public async Task The_report_counts_the_drops_that_it_does_not_list()
+    {
+        await using EmbeddedBroker broker = await StartAsync(1);
+        await using IConnection connection = await Clients.ConnectAsync(broker.AmqpUri);
+        IChannel channel = await connection.ConfirmingChannelAsync();
+        for (int i = 0; i < 230; i++)
+        {
+            await channel.ExchangeDeclareAsync($"unbound{i}", ExchangeType.Direct);
+            await channel.BasicPublishAsync($"unbound{i}", "key", new byte[1]);
+        }
+
+        Incidents incidents = await broker.ReadIncidentsAsync();
+
+        incidents.Drops.Length.ShouldBe(100);
+        TestCommand.TextOf(incidents).ShouldEndWith("drops that are not listed: 130");
     }
 
     private static Task<EmbeddedBroker> StartAsync(int nodes) =>
