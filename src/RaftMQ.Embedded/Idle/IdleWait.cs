@@ -15,6 +15,9 @@ namespace RaftMQ.Embedded.Idle;
 /// </summary>
 internal sealed class IdleWait(EmbeddedBroker broker)
 {
+    /// <summary>The bound of <see cref="Expected"/>. Clients can poll any number of names, even of missing queues.</summary>
+    public const int MaxExpectedQueues = 10_000;
+
     private const string Advice = "if the test wants that, advance the time with waitForConsumers set to false";
 
     /// <summary>How long an HTTP consumer may take from one message to its next long poll. After that, it has left.</summary>
@@ -40,6 +43,9 @@ internal sealed class IdleWait(EmbeddedBroker broker)
     /// <summary><see cref="Checkpoint.Delivered"/> of the last attempt.</summary>
     private long _delivered;
 
+    /// <summary>The queues whose consumers are expected back.</summary>
+    public ICollection<QueueName> Expected => _expected.Keys;
+
     private static TimeProvider Clock => TimeProvider.System;
 
     private TimeSpan ClientTimeout => broker.Options.IdleTimeout;
@@ -49,14 +55,14 @@ internal sealed class IdleWait(EmbeddedBroker broker)
     {
         if (queue is { } name)
         {
-            _expected[name with { Utf8 = name.Utf8.ToArray() }] = (Clock.GetTimestamp(), BetweenPolls);
+            Expect(name with { Utf8 = name.Utf8.ToArray() }, BetweenPolls);
         }
 
         WatchedInputs.ExcuseRequest();
     }
 
     /// <summary>Thread-safe.</summary>
-    public void OnConsumerLost(QueueName queue) => _expected[queue] = (Clock.GetTimestamp(), ReconnectTime);
+    public void OnConsumerLost(QueueName queue) => Expect(queue, ReconnectTime);
 
     public void Reset()
     {
@@ -123,6 +129,20 @@ internal sealed class IdleWait(EmbeddedBroker broker)
             .SelectMany(each => state.Messages(each.Name, MessageState.Held), (each, held) => (each.Name, held.Message))
             .Select(first => ((QueueName, MessageId)?)(first.Name, new MessageId(first.Message.Entry, first.Message.Offset)))
             .FirstOrDefault();
+
+    /// <summary>Above the bound, forgets the older half. A consumer that is still there returns with its next poll.</summary>
+    private void Expect(QueueName queue, TimeSpan patience)
+    {
+        _expected[queue] = (Clock.GetTimestamp(), patience);
+        if (_expected.Count > MaxExpectedQueues)
+        {
+            foreach (KeyValuePair<QueueName, (long, TimeSpan)> old in
+                _expected.ToArray().OrderByDescending(each => each.Value.SeenAt).Skip(MaxExpectedQueues / 2))
+            {
+                _expected.TryRemove(old);
+            }
+        }
+    }
 
     /// <summary>Looks at the places of a request in their order, so that a request cannot slip behind the search.</summary>
     private string? FindBusyClient()

@@ -8,6 +8,7 @@ using RaftMQ.Cli.Testing;
 using RaftMQ.Client;
 using RaftMQ.Embedded;
 using RaftMQ.Embedded.Idle;
+using RaftMQ.Queues;
 
 namespace RaftMQ.Integration.Tests.Embedded;
 
@@ -176,6 +177,19 @@ public sealed class IdleTests
         await broker.WaitUntilIdleAsync();
 
         TimeProvider.System.GetElapsedTime(began).TotalSeconds.ShouldBeGreaterThanOrEqualTo(2, "the consumer may come back");
+    }
+
+    [Fact]
+    public async Task Only_the_most_recently_polled_queues_are_remembered()
+    {
+        await using EmbeddedBroker broker = await StartAsync(1);
+        QueueName[] queues = [.. Enumerable.Range(0, IdleWait.MaxExpectedQueues + 1).Select(i => QueueName.Of($"q{i}", 1))];
+
+        Array.ForEach(queues, queue => broker.Idle.OnLongPoll(queue));
+
+        HashSet<QueueName> expected = [.. broker.Idle.Expected];
+        expected.Count.ShouldBeLessThanOrEqualTo(IdleWait.MaxExpectedQueues);
+        expected.IsSupersetOf(queues[^1_000..]).ShouldBeTrue();
     }
 
     [Theory]
