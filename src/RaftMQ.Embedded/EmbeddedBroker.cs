@@ -126,7 +126,7 @@ public sealed class EmbeddedBroker : IAsyncDisposable
     /// <param name="duration">From zero to ten years. The real time of the call comes on top.</param>
     /// <param name="waitForConsumers">
     /// False for a test that leaves a message unacked on purpose, for example so that its lease ends. The method then waits only
-    /// for what has reached the sockets.
+    /// for what has reached the sockets, and not for a publisher that is blocked because the broker is full.
     /// </param>
     /// <inheritdoc cref="WaitUntilIdleAsync" path="/exception"/>
     public async Task AdvanceTimeAsync(TimeSpan duration, bool waitForConsumers = true, CancellationToken cancellation = default)

@@ -50,7 +50,7 @@ internal sealed class LoadBalancer : IAsyncDisposable
     private async Task ForwardAsync(TcpClient accepted)
     {
         using TcpClient client = accepted;
-        using var node = new TcpClient { NoDelay = true };
+        using var node = new TcpClient(AddressFamily.InterNetwork) { NoDelay = true };
         try
         {
             client.NoDelay = true;
@@ -59,6 +59,7 @@ internal sealed class LoadBalancer : IAsyncDisposable
             await _inputs.WatchAsync(client.Client, client.Client.RemoteEndPoint, requests, async watched =>
             {
                 await node.ConnectAsync(IPAddress.Loopback, _choosePort(), _stopping.Token).ConfigureAwait(false);
+                watched.ForwardedFrom = node.Client.LocalEndPoint;
                 responses = CopyAsync(ReaderOf(node), client);
                 await CopyAsync(watched, node).ConfigureAwait(false);
             }).ConfigureAwait(false);

@@ -17,6 +17,7 @@ internal sealed class AmqpConnection : ClientConnection
 
     private readonly FrameReader _frames;
     private volatile bool _hasCloseOk;
+    private volatile bool _isBlocked;
     private int _unconfirmedPublishes;
 
     /// <summary>Completes when the node's <c>connection.close</c> is in the outbox.</summary>
@@ -64,6 +65,9 @@ internal sealed class AmqpConnection : ClientConnection
 
     /// <inheritdoc cref="IListedClient.PublishesWithoutConfirms"/>
     public bool PublishesWithoutConfirms => _unconfirmedPublishes != 0;
+
+    /// <inheritdoc cref="IListedClient.IsBlocked"/>
+    public bool IsBlocked => _isBlocked;
 
     /// <param name="stopping">Cancelled when the node accepts no more clients.</param>
     public async Task RunAsync(CancellationToken stopping)
@@ -208,6 +212,7 @@ internal sealed class AmqpConnection : ClientConnection
 
     public override void OnBlocked(string reason)
     {
+        _isBlocked = true;
         if (WantsBlocked)
         {
             Outbox.Send(FrameWriter.Method(0, AmqpMethod.ConnectionBlocked, writer => writer.ShortText(reason)));
@@ -216,6 +221,7 @@ internal sealed class AmqpConnection : ClientConnection
 
     public override void OnUnblocked()
     {
+        _isBlocked = false;
         if (WantsBlocked && !HasEnded)
         {
             Outbox.Send(FrameWriter.Method(0, AmqpMethod.ConnectionUnblocked));

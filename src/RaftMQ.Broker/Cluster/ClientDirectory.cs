@@ -57,6 +57,9 @@ public interface IListedClient
     /// <summary>Whether the node is still executing a request that it has read from the client.</summary>
     bool WaitsForNode { get; }
 
+    /// <summary>Whether the client's publishes are paused, because the broker has no space for them.</summary>
+    bool IsBlocked { get; }
+
     /// <inheritdoc cref="Settlements.StreamReaders"/>
     IEnumerable<ReaderProgress> StreamReaders { get; }
 

@@ -92,7 +92,7 @@ internal sealed class IdleWait(EmbeddedBroker broker)
         {
             long attemptBegan = Clock.GetTimestamp();
             Checkpoint before = await broker.ReadAsync(CheckpointOf, cancellation).ConfigureAwait(false);
-            string? obstacle = FindBusyClient();
+            string? obstacle = FindBusyClient(ignoresBlocked: !forConsumers);
             Checkpoint now = await broker.ReadAsync(CheckpointOf, cancellation).ConfigureAwait(false);
             deliveredAt = activeAt is not null && now.Delivered != _delivered ? Clock.GetTimestamp() : deliveredAt;
             activeAt = now.Held > 0 || now.Delivered != _delivered ? Clock.GetTimestamp() : activeAt;
@@ -145,18 +145,27 @@ internal sealed class IdleWait(EmbeddedBroker broker)
     }
 
     /// <summary>Looks at the places of a request in their order, so that a request cannot slip behind the search.</summary>
-    private string? FindBusyClient()
+    /// <param name="ignoresBlocked">Whether to ignore blocked publishers. Only consumers or time can make space for them.</param>
+    private string? FindBusyClient(bool ignoresBlocked)
     {
-        if (broker.BalancedInputs.FindBusy() is { } balanced)
+        HashSet<EndPoint?> ignored =
+        [
+            .. from node in broker.Reachable
+               from client in node.Host?.Broker.Clients.All ?? []
+               where ignoresBlocked && client.IsBlocked
+               select client.Remote,
+        ];
+        if (broker.BalancedInputs.FindBusy(ignored) is { } balanced)
         {
             return $"the client {balanced} keeps sending";
         }
 
         foreach (EmbeddedNode node in broker.Reachable)
         {
-            EndPoint? sending = node.Inputs.FindBusy();
+            EndPoint? sending = node.Inputs.FindBusy(ignored);
             IReadOnlyList<IListedClient> clients = node.Host?.Broker.Clients.All ?? [];
-            IListedClient? busy = clients.FirstOrDefault(client => client.WaitsForNode || client.Remote.Equals(sending));
+            IListedClient? busy = clients.FirstOrDefault(
+                client => (client.WaitsForNode && !ignored.Contains(client.Remote)) || client.Remote.Equals(sending));
             if (busy is not null || sending is not null)
             {
                 return $"{(busy is null ? $"the client {sending}" : NameOf(busy))} keeps sending, or its request cannot end";

@@ -35,7 +35,9 @@ internal sealed class WatchedInputs
     }
 
     /// <summary>The address of a client whose bytes are not handled yet; null if there is none.</summary>
-    public EndPoint? FindBusy() => _open.Keys.FirstOrDefault(input => input.IsBusy)?.Remote;
+    /// <param name="ignored">The addresses of clients that do not count, as their nodes see them.</param>
+    public EndPoint? FindBusy(IReadOnlySet<EndPoint?> ignored) =>
+        _open.Keys.FirstOrDefault(input => input.IsBusy && !ignored.Contains(input.ForwardedFrom ?? input.Remote))?.Remote;
 
     /// <summary>Connection middleware. It must come first, because it compares its bytes with those of the socket.</summary>
     public ConnectionDelegate Watch(ConnectionDelegate next) => connection => WatchAsync(
@@ -81,6 +83,9 @@ internal sealed class WatchedInput(Socket socket, EndPoint? remote, PipeReader r
     private volatile bool _isExcused;
 
     public EndPoint? Remote => remote;
+
+    /// <summary>At a load balancer: the address under which the node knows this client.</summary>
+    public EndPoint? ForwardedFrom { get; set; }
 
     /// <summary>While this is true, the connection is not busy.</summary>
     public bool IsExcused

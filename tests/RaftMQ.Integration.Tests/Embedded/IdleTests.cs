@@ -1,5 +1,6 @@
 using System.IO.Pipelines;
 using System.Net;
+using System.Net.Http.Json;
 using System.Net.Sockets;
 using System.Text;
 using RabbitMQ.Client;
@@ -163,6 +164,40 @@ public sealed class IdleTests
         polls.ShouldAllBe(poll => !poll.IsCompleted);
 
         static StringContent Waiting() => new("""{"waitMs":60000}""", Encoding.UTF8, "application/json");
+    }
+
+    /// <summary>The publisher fills all buffers: those of the node, of the sockets, and of the load balancer.</summary>
+    [Theory]
+    [InlineData(1)]
+    [InlineData(3)]
+    public async Task A_blocked_publisher_does_not_stop_an_advance_that_does_not_wait_for_consumers(int nodes)
+    {
+        await using EmbeddedBroker broker = await StartAsync(nodes);
+        await broker.Client.CreateQueueAsync("q");
+        await broker.Client.CreateQueueAsync("later");
+        await broker.PublishAsync("later", "due", TenMinutes);
+        using var http = new HttpClient { BaseAddress = broker.HttpUri };
+        (await http.PatchAsJsonAsync("/v1/vhosts/%2F/limits", new { maxMessages = 1 })).EnsureSuccessStatusCode();
+        using TcpClient publisher = await OpenChannelAsync(broker.AmqpUri);
+        byte[] publish =
+        [
+            .. Frame(1, 1, [0, 60, 0, 40, 0, 0, 0, 1, (byte)'q', 0]),
+            .. Frame(2, 1, [0, 60, .. new byte[9], 250, 0, 0]),
+            .. Frame(3, 1, new byte[250]),
+        ];
+        byte[] flood = new byte[200_000 * publish.Length];
+        for (int offset = 0; offset < flood.Length; offset += publish.Length)
+        {
+            publish.CopyTo(flood, offset);
+        }
+
+        Task sending = publisher.GetStream().WriteAsync(flood).AsTask();
+        await Eventually.TrueAsync(() => broker.Leader.Host!.Broker.Backpressure.BlockedConnections == 1, () => "no block");
+
+        await broker.AdvanceTimeAsync(TenMinutes, waitForConsumers: false);
+
+        (await broker.Client.GetQueueAsync("later")).Ready.ShouldBe(1);
+        sending.IsCompleted.ShouldBeFalse();
     }
 
     [Fact]
