@@ -85,6 +85,40 @@ public sealed class AdministrationTests(Chromium chromium, SharedCluster shared)
     }
 
     [BrowserFact]
+    public async Task The_matches_of_a_policy_are_read_only_when_its_row_becomes_visible_or_the_policies_change()
+    {
+        ConsoleCluster cluster = await shared.GetAsync();
+        await cluster.SendAsync("PUT /v1/vhosts/many");
+        await cluster.SendAsync("PUT /v1/queues/last?vhost=many");
+        var settings = new { maxBytes = 900 };
+        for (int i = 10; i < 50; i++)
+        {
+            await cluster.SendAsync($"PUT /v1/policies/p{i}?vhost=many", new { pattern = i < 49 ? $"^q{i}" : "^last", settings });
+        }
+
+        await using Tab tab = await chromium.OpenAsync();
+        int reads = 0;
+        tab.Page.Request += (_, request) => reads += request.Url.Contains("/api/queues/", StringComparison.Ordinal) ? 1 : 0;
+        await tab.Page.Clock.InstallAsync();
+        await tab.Page.GotoAsync($"{cluster.Url(1)}/console#/policies?vhost=many");
+        await NextListAsync();
+        await NextListAsync();
+        int firstReads = reads;
+        await tab.Page.Clock.FastForwardAsync(60_000);
+        await NextListAsync();
+        await NextListAsync();
+
+        firstReads.ShouldBeInRange(1, 20);
+        reads.ShouldBe(firstReads);
+        await tab.Row("^last").ScrollIntoViewIfNeededAsync();
+        await cluster.SendAsync("PUT /v1/policies/winner?vhost=many", new { pattern = "t$", priority = 5, settings });
+        await Expect(tab.Row("^last")).ToContainTextAsync("by winner");
+        await cluster.SendAsync("DELETE /v1/vhosts/many");
+
+        Task NextListAsync() => tab.Page.WaitForResponseAsync("**/api/policies/**");
+    }
+
+    [BrowserFact]
     public async Task A_connection_shows_the_messages_of_its_open_transaction_until_the_commit()
     {
         ConsoleCluster cluster = await shared.GetAsync();

@@ -4,12 +4,12 @@ import { Badge, Card, Heading, Loaded } from '../components/parts.js';
 import { PAGE_SIZE, Search, Table, useListParameters } from '../components/table.js';
 import { api } from '../lib/api.js';
 import { count } from '../lib/format.js';
-import { html } from '../lib/preact.js';
+import { html, useEffect, useRef, useState } from '../lib/preact.js';
 import { useResource } from '../lib/resource.js';
 import { route } from '../lib/route.js';
 
-/** Each policy needs its own requests, so they are rare and small. */
-const MATCHES_REFRESH_MS = 30_000;
+/** Each policy needs its own requests. So they are small, and a timer repeats them only after an error. */
+const MATCHES_OPTIONS = { isStill: true, refreshMs: 30_000 };
 const MAX_MATCHES = 100;
 
 /** @type {Record<string, string>} */
@@ -41,7 +41,10 @@ function Policies({ title, hint, add, kind }) {
     const buttons = (/** @type {Management.Policy} */ each) => html`
         <${ActionButton} kind="quiet" of=${each.name} action=${() => setPolicy(kind, each)}>Change<//>
         <${ActionButton} kind="quiet risky" of=${each.name} action=${() => deletePolicy(kind, each.name)}>Delete<//>`;
-    const name = (/** @type {Management.Policy} */ each) => html`${each.name} <${Displaced} policy=${each} kind=${kind} />`;
+
+    // A change of any policy can change the winner in every row. A new key makes the rows read their matches again.
+    const key = JSON.stringify(resource.data?.items);
+    const name = (/** @type {Management.Policy} */ each) => html`<${PolicyName} key=${key} policy=${each} kind=${kind} />`;
     const columns = [{ title: 'Name', cell: name }, ...COLUMNS];
     return html`
         <${Card} title=${title} hint=${hint + more}
@@ -54,19 +57,31 @@ function Policies({ title, hint, add, kind }) {
         <//>`;
 }
 
+/** @param {{policy: Management.Policy, kind: Management.PolicyKind}} props */
+function PolicyName({ policy, kind }) {
+    const element = useRef(null);
+    const [isVisible, setVisible] = useState(false);
+    useEffect(() => {
+        const observer = new IntersectionObserver(changes => setVisible(changes.at(-1).isIntersecting));
+        observer.observe(element.current);
+        return () => observer.disconnect();
+    }, []);
+    return html`<span ref=${element}>${policy.name}</span> <${Displaced} policy=${policy} kind=${kind} isVisible=${isVisible} />`;
+}
+
 /**
- * Marks a policy that matches queues or exchanges to which another policy applies.
- * @param {{policy: Management.Policy, kind: Management.PolicyKind}} props
+ * Marks a policy that matches queues or exchanges to which another policy applies. Reads them when the row becomes visible.
+ * @param {{policy: Management.Policy, kind: Management.PolicyKind, isVisible: boolean}} props
  */
-function Displaced({ policy, kind }) {
+function Displaced({ policy, kind, isVisible }) {
     const scope = policy['apply-to'];
     const field = kind === 'policies' ? 'policy' : 'operator_policy';
     const filter = { name: policy.pattern, use_regex: true, columns: `type,${field}` };
     const query = { vhost: route.value.vhost, page: 1, page_size: MAX_MATCHES, ...filter };
-    const options = { refreshMs: MATCHES_REFRESH_MS };
-    const hasExchanges = kind === 'policies' && (scope === 'all' || scope === 'exchanges');
-    const queues = useResource(scope === 'exchanges' ? null : api('GET /api/queues/{vhost}', query), options).data;
-    const exchanges = useResource(hasExchanges ? api('GET /api/exchanges/{vhost}', query) : null, options).data;
+    const readsExchanges = isVisible && kind === 'policies' && (scope === 'all' || scope === 'exchanges');
+    const readsQueues = isVisible && scope !== 'exchanges';
+    const queues = useResource(readsQueues ? api('GET /api/queues/{vhost}', query) : null, MATCHES_OPTIONS).data;
+    const exchanges = useResource(readsExchanges ? api('GET /api/exchanges/{vhost}', query) : null, MATCHES_OPTIONS).data;
     const ofScope = queues?.items.filter(({ type }) => type === (QUEUE_TYPES[scope] ?? type));
     const winners = [...(ofScope ?? []), ...(exchanges?.items ?? [])].map(each => each[field]).filter(Boolean);
     const others = winners.filter(winner => winner !== policy.name);
