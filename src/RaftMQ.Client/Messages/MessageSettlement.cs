@@ -1,8 +1,6 @@
 namespace RaftMQ.Client;
 
 /// <summary>What happens to a received message.</summary>
-/// <param name="Message">The received message.</param>
-/// <param name="Kind">The outcome.</param>
 /// <param name="Duration">
 /// For <see cref="SettlementKind.Fail"/> and <see cref="SettlementKind.Release"/>: the time until the next delivery. For
 /// <see cref="SettlementKind.Extend"/>: the length of the lease from now.
