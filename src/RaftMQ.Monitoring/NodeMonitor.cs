@@ -117,9 +117,9 @@ public sealed class NodeMonitor
         _ => null,
     };
 
-    /// <summary>The ports that accept connections now. The AMQP ports are closed while the node serves no clients.</summary>
+    /// <summary>The ports that accept connections now. AMQP and MQTT are closed while the node serves no clients.</summary>
     public IEnumerable<OpenPort> OpenPorts() =>
-        Status.Permit?.HasEnded == true || IsStopping ? Ports.Where(port => port.Use != PortUse.Amqp) : Ports;
+        Status.Permit?.HasEnded == true || IsStopping ? Ports.Where(port => !port.IsForConnectedClients) : Ports;
 
     /// <summary>Call this on the replica's thread.</summary>
     internal Observation Observe(QueueEngine state) =>
@@ -134,8 +134,7 @@ public sealed class NodeMonitor
         using var process = Process.GetCurrentProcess();
         ThreadPool.GetMaxThreads(out int maxThreads, out _);
         NodeGauges gauges = Status.Gauges;
-        int protocols = Ports.Select(port => port.Use).Append(PortUse.Http)
-            .Except([PortUse.Management, PortUse.Peers, PortUse.Metrics]).Count();
+        int protocols = Ports.Any(port => port.IsForConnectedClients) ? 2 : 1;
         return new ProcessFacts
         {
             Pid = process.Id,

@@ -30,6 +30,7 @@ global using RaftMQ.Http.Connections;
 global using RaftMQ.Http.Pipeline.Input;
 global using RaftMQ.Monitoring;
 global using RaftMQ.Monitoring.Status;
+global using RaftMQ.Mqtt;
 global using RaftMQ.Node;
 global using RaftMQ.Node.Limits;
 global using RaftMQ.Queues;

@@ -28,7 +28,7 @@ public sealed partial class ProjectTests
         ["Client"] = ["Contracts"],
         ["Server"] =
         [
-            "Client", "Amqp", "Connections", "Http", "Monitoring", "Broker", "Node", "Transport", "Contracts",
+            "Client", "Amqp", "Mqtt", "Connections", "Http", "Monitoring", "Broker", "Node", "Transport", "Contracts",
             "Replica", "Storage", "Queues", "Consensus",
         ],
         ["Cli"] =

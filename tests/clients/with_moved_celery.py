@@ -80,6 +80,7 @@ def move(program, guide, rabbit, vhost, start):
         """A command of the guide, with the ports of this run."""
         print(f"$ raftmq {line}", flush=True)
         line = line.replace("16672", str(port + 40)).replace("6672", str(port + 20)).replace("127.0.0.1:5672", f"{host}:{amqp}")
+        line += f" --mqtt-port {port + 60} --web-mqtt-port {port + 80}" if line.startswith("dev") else ""
         return start([program, *line.split(), *more], **({"stdout": subprocess.DEVNULL} if line.startswith("dev") else {}))
 
     def worker(broker, side):

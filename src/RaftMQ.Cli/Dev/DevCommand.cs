@@ -16,16 +16,11 @@ internal static class DevCommand
             "--port",
             $"Client port of the first node of a new cluster. The other nodes use the next ports. [default: {DefaultPort}]",
             "PORT", DevPlan.LargestPort);
-        Option<int?> amqpPort = SharedOptions.Number(
-            "--amqp-port",
-            "AMQP port of the first node. The other nodes use the next ports. If a port is in use, a free port is chosen. "
-                + $"[default: {DevPlan.UsualAmqpPort}]",
-            "PORT", DevPlan.LargestPort);
-        Option<int?> managementPort = SharedOptions.Number(
-            "--management-port",
-            "Port of the first node for RabbitMQ's management API. The other nodes use the next ports. If a port is in use, "
-                + $"a free port is chosen. [default: {DevPlan.UsualManagementPort}]",
-            "PORT", DevPlan.LargestPort);
+        Dictionary<DevPort, Option<int?>> firstPorts = DevPort.All.ToDictionary(each => each, each => SharedOptions.Number(
+            each.Option,
+            $"Port of the first node for {each.Purpose}. The other nodes use the next ports. If a port is in use, a free port is "
+                + $"chosen. [default: {each.Usual}]",
+            "PORT", DevPlan.LargestPort));
         var demo = new Option<bool>("--demo")
         {
             Description = "Also run a small shop with three faults, so that the web console has something to show.",
@@ -35,18 +30,19 @@ internal static class DevCommand
 
         var command = new CommandWithExample(
             "dev", "Run a cluster on this machine. If the data folder already has a cluster, that cluster starts again.",
-            "raftmq dev\nraftmq dev --demo\nraftmq dev --nodes 5 --port 9000 --data /tmp/five\nraftmq dev add")
+            "raftmq dev\nraftmq dev --demo\nraftmq dev --nodes 5 --port 9000 --data /tmp/five\nraftmq dev add");
+        foreach (Option option in (Option[])[nodes, port, .. firstPorts.Values, demo, data, logLevel])
         {
-            nodes, port, amqpPort, managementPort, demo, data, logLevel,
-        };
+            command.Add(option);
+        }
+
         command.Add(DevAddCommand.Build());
         command.Add(DevRemoveCommand.Build());
         command.SetAction(
             (arguments, _) => RunAsync(
                 arguments.GetValue(nodes),
                 arguments.GetValue(port),
-                arguments.GetValue(amqpPort) ?? DevPlan.UsualAmqpPort,
-                arguments.GetValue(managementPort) ?? DevPlan.UsualManagementPort,
+                each => arguments.GetValue(firstPorts[each]) ?? each.Usual,
                 arguments.GetRequiredValue(data),
                 arguments.GetResult(logLevel)?.Tokens[0].Value,
                 arguments.GetValue(demo)));
@@ -70,7 +66,7 @@ internal static class DevCommand
     }
 
     private static async Task<int> RunAsync(
-        int? nodes, int? port, int amqpPort, int managementPort, string data, string? logLevel, bool hasDemo)
+        int? nodes, int? port, Func<DevPort, int> firstPort, string data, string? logLevel, bool hasDemo)
     {
         int count = nodes ?? DefaultNodes;
         if (port + count - 1 > DevPlan.LargestPort)
@@ -90,13 +86,20 @@ internal static class DevCommand
             last.RequireFreePorts("stop that process, or begin a new cluster with --port and another folder (--data)");
         }
 
-        DevPlan plan = (last ?? DevPlan.Create(port ?? DefaultPort, count)).WithRabbitPorts(amqpPort, managementPort);
+        DevPlan plan = (last ?? DevPlan.Create(port ?? DefaultPort, count)).WithRabbitPorts(firstPort);
         folder.Save(plan);
         var screen = new DevScreen(OutputQueue.ToStandardOutput(OnSeparateLine), isTerminal: !CommandConsole.IsOutputRedirected);
         foreach (DevNode node in plan.Nodes)
         {
-            screen.Port(node, "AMQP clients", node.AmqpPort, amqpPort + node.Id - 1, "--amqp-port");
-            screen.Port(node, "the management API", node.ManagementPort, managementPort + node.Id - 1, "--management-port");
+            foreach (DevPort each in DevPort.All)
+            {
+                // The usual management port of node 4 is the WebSocket port of node 1. No other program is involved.
+                int usual = firstPort(each) + node.Id - 1;
+                if (firstPort(each) != each.Usual || plan.Nodes.All(other => other.WebMqttPort != usual))
+                {
+                    screen.Port(node, each.Purpose, each.Of(node), usual, each.Option);
+                }
+            }
         }
 
         return await new Supervisor(folder, plan, screen, logLevel, hasDemo).RunAsync(stop);

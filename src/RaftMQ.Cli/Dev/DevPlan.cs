@@ -15,10 +15,6 @@ internal sealed record DevPlan([property: JsonPropertyName("clientPort")] int Fi
     /// <summary>The distance from a node's client port to its preferred peer port.</summary>
     private const int ToPeerPort = 1_000;
 
-    public const int UsualAmqpPort = 5_672;
-
-    public const int UsualManagementPort = 15_672;
-
     /// <summary>The highest id that a new node can get. It is far above the maximum number of members.</summary>
     private const int LargestId = 100;
 
@@ -71,28 +67,31 @@ internal sealed record DevPlan([property: JsonPropertyName("clientPort")] int Fi
     public int ChoosePeerPort(int id) => ChoosePort(id, FirstClientPort + ToPeerPort);
 
     /// <summary>
-    /// Returns the plan with the AMQP port and the management port of each node. Node n gets the first port plus n - 1, or any
-    /// free port if that port is in use.
+    /// Returns the plan with each <see cref="DevPort"/> of each node. Node n gets the first port plus n - 1, or any free port if
+    /// that port is in use.
     /// </summary>
-    public DevPlan WithRabbitPorts(int firstAmqp, int firstManagement)
+    /// <param name="first">Returns the port of node 1.</param>
+    public DevPlan WithRabbitPorts(Func<DevPort, int> first)
     {
-        DevPlan plan = this with { Nodes = [.. Nodes.Select(node => node with { AmqpPort = 0, ManagementPort = 0 })] };
+        DevPlan plan = this with { Nodes = [.. Nodes.Select(node => new DevNode(node.Id, node.PeerPort, node.Joins))] };
         foreach (DevNode node in Nodes)
         {
-            plan = plan.With(plan.WithRabbitPorts(plan.Find(node.Id)!, firstAmqp, firstManagement));
+            plan = plan.With(plan.WithRabbitPorts(plan.Find(node.Id)!, first));
         }
 
         return plan;
     }
 
-    /// <summary>Returns a copy of the node with a free AMQP port and a free management port.</summary>
-    /// <param name="firstAmqp">The usual AMQP port of node 1.</param>
-    /// <param name="firstManagement">The usual management port of node 1.</param>
-    public DevNode WithRabbitPorts(DevNode node, int firstAmqp = UsualAmqpPort, int firstManagement = UsualManagementPort)
+    /// <summary>Returns a copy of the node with a free port for each <see cref="DevPort"/>.</summary>
+    /// <param name="first">Returns the port of node 1; null for the usual ports.</param>
+    public DevNode WithRabbitPorts(DevNode node, Func<DevPort, int>? first = null)
     {
-        int amqp = ChoosePort(node.Id, firstAmqp);
-        DevNode chosen = node with { AmqpPort = amqp };
-        return chosen with { ManagementPort = With(chosen).ChoosePort(node.Id, firstManagement) };
+        foreach (DevPort port in DevPort.All)
+        {
+            node = port.Put(node, With(node).ChoosePort(node.Id, first?.Invoke(port) ?? port.Usual));
+        }
+
+        return node;
     }
 
     private int ChoosePort(int id, int first)
@@ -127,8 +126,7 @@ internal sealed record DevPlan([property: JsonPropertyName("clientPort")] int Fi
     private int ClientPort(int id) => FirstClientPort + id - 1;
 
     private bool IsInPlan(int port) =>
-        Nodes.Any(node => node.PeerPort == port || node.AmqpPort == port || node.ManagementPort == port
-            || ClientPort(node.Id) == port);
+        Nodes.Any(node => node.PeerPort == port || ClientPort(node.Id) == port || DevPort.All.Any(each => each.Of(node) == port));
 
     private bool IsPeerPort(int port) => Nodes.Any(node => node.PeerPort == port);
 
@@ -168,6 +166,12 @@ internal sealed record DevNode(
     /// <summary>The port of the management API; 0 if the port is not chosen yet.</summary>
     public int ManagementPort { get; init; }
 
+    /// <summary>The port for MQTT clients; 0 if the port is not chosen yet.</summary>
+    public int MqttPort { get; init; }
+
+    /// <summary>The port for MQTT over WebSocket; 0 if the port is not chosen yet.</summary>
+    public int WebMqttPort { get; init; }
+
     [JsonIgnore]
     public string PeerAddress => $"127.0.0.1:{PeerPort}";
 
@@ -176,4 +180,28 @@ internal sealed record DevNode(
 
     [JsonIgnore]
     public string ManagementAddress => $"127.0.0.1:{ManagementPort}";
+
+    [JsonIgnore]
+    public string MqttAddress => $"127.0.0.1:{MqttPort}";
+
+    [JsonIgnore]
+    public string WebMqttAddress => $"127.0.0.1:{WebMqttPort}";
+}
+
+/// <summary>A port that clients expect at a usual number. Each start of the cluster chooses these ports again.</summary>
+/// <param name="Option">The option that names the port of node 1.</param>
+/// <param name="Purpose">The use of the port, as the output names it.</param>
+internal sealed record DevPort(string Option, string Purpose, int Usual, Func<DevNode, int> Of, Func<DevNode, int, DevNode> Put)
+{
+    public static IReadOnlyList<DevPort> All { get; } =
+    [
+        new("--amqp-port", "AMQP clients", 5_672, node => node.AmqpPort, (node, port) => node with { AmqpPort = port }),
+        new(
+            "--management-port", "the management API", 15_672, node => node.ManagementPort,
+            (node, port) => node with { ManagementPort = port }),
+        new("--mqtt-port", "MQTT clients", 1_883, node => node.MqttPort, (node, port) => node with { MqttPort = port }),
+        new(
+            "--web-mqtt-port", "MQTT over WebSocket", 15_675, node => node.WebMqttPort,
+            (node, port) => node with { WebMqttPort = port }),
+    ];
 }

@@ -38,7 +38,7 @@ internal static class DevPlanFile
     {
         DevNode? contact = self.Joins ? plan.Nodes.FirstOrDefault(node => node != self) : null;
         var configuration = new DevNodeFile(
-            self.Id, dataFolder, self.AmqpAddress, self.ManagementAddress,
+            self.Id, dataFolder, self.AmqpAddress, self.ManagementAddress, self.MqttAddress, self.WebMqttAddress,
             contact is null ? null : plan.ClientUrl(contact.Id).ToString(),
             [.. plan.Nodes.Select(node => new DevMember(node.Id, plan.ClientAddress(node.Id), node.PeerAddress))]);
         Replace(path, configuration, DevJson.Default.DevNodeFile);
@@ -69,7 +69,8 @@ internal static class DevPlanFile
 /// The configuration file of a <c>dev</c> node: the subset of the keys of <c>raftmq serve</c> that the node needs.
 /// </summary>
 internal sealed record DevNodeFile(
-    int NodeId, string DataFolder, string AmqpListen, string ManagementListen, string? Join, DevMember[] Members);
+    int NodeId, string DataFolder, string AmqpListen, string ManagementListen, string MqttListen, string WebMqttListen,
+    string? Join, DevMember[] Members);
 
 internal sealed record DevMember(int Node, string Client, string Peer);
 

@@ -17,13 +17,14 @@ internal sealed class DevScreen(TextWriter output, bool isTerminal)
     {
         string url = $"http://{plan.ClientAddress(plan.Nodes[0].Id)}";
         var text = new StringBuilder().AppendLine();
-        text.AppendLine($"  {Bold("node  role       HTTP                    AMQP")}");
+        text.AppendLine($"  {Bold("node  role       HTTP                    AMQP                    MQTT")}");
         foreach (NodeView node in nodes)
         {
             string role = node.Role.PadRight(9);
             string http = $"http://{plan.ClientAddress(node.Node)}".PadRight(22);
-            string amqp = $"amqp://{plan.Find(node.Node)!.AmqpAddress}";
-            text.AppendLine($"  {node.Node,-4}  {(node.Role == "Leader" ? Green(role) : role)}  {http}  {amqp}");
+            string amqp = $"amqp://{plan.Find(node.Node)!.AmqpAddress}".PadRight(22);
+            string mqtt = $"mqtt://{plan.Find(node.Node)!.MqttAddress}";
+            text.AppendLine($"  {node.Node,-4}  {(node.Role == "Leader" ? Green(role) : role)}  {http}  {amqp}  {mqtt}");
         }
 
         string invitation = NodeView.AreReady(nodes) ? "Any node accepts any request. Try:"
@@ -35,6 +36,7 @@ internal sealed class DevScreen(TextWriter output, bool isTerminal)
         text.AppendLine($"  Web console: {url}{ConsolePages.Path}");
         text.AppendLine($"  All requests: {url}{ReferencePage.Path}");
         text.Append(PlaygroundPage.IsIncluded ? $"  Raft, live in your browser: {url}{PlaygroundPage.Path}\n" : string.Empty);
+        text.AppendLine($"  MQTT over WebSocket: ws://{plan.Nodes[0].WebMqttAddress}{WebSocketPort.Path}");
         text.AppendLine($"  RabbitMQ's management API: http://{plan.Nodes[0].ManagementAddress}/api").AppendLine();
         text.AppendLine("  Add or remove a node, in a second terminal and this folder:").AppendLine();
         text.AppendLine($"  {DevCommand.InShell("add", folder)}");

@@ -168,6 +168,9 @@ internal static class HealthChecks
     {
         "amqp091" or "amqp0-9-1" => "amqp",
         "amqp/ssl" or "amqp/tls" => "amqps",
+        "mqtt/ssl" or "mqtt/tls" => "mqtts",
+        "web-mqtt" or "http/web-mqtt" => "ws",
+        "web-mqtt/ssl" or "https/web-mqtt" => "wss",
         "management" or "http_api" => "http",
         "prometheus" or "http/prometheus" => "metrics",
         var scheme => scheme,

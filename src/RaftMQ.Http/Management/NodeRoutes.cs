@@ -11,6 +11,8 @@ internal static class NodeRoutes
     public static string ProtocolOf(OpenPort port) => port.Use switch
     {
         PortUse.Amqp => port.UsesTls ? "amqp/ssl" : "amqp",
+        PortUse.Mqtt => port.UsesTls ? "mqtt/ssl" : "mqtt",
+        PortUse.WebMqtt => port.UsesTls ? "https/web-mqtt" : "http/web-mqtt",
         PortUse.Peers => "clustering",
         PortUse.Metrics => "http/prometheus",
         _ => port.UsesTls ? "https" : "http",

@@ -6,8 +6,6 @@ internal static class AuthorizationHeader
     private const string Basic = "Basic ";
     private const string Bearer = "Bearer ";
 
-    private static readonly SearchValues<char> Ipv4Characters = SearchValues.Create("0123456789.");
-
     /// <summary>
     /// Returns the credentials in the Authorization header. Without that header, returns the client certificate of the
     /// connection.
@@ -15,7 +13,10 @@ internal static class AuthorizationHeader
     /// <exception cref="ProblemException">The header has another form.</exception>
     public static Credentials Read(HttpContext context)
     {
-        var client = new Credentials(context.Connection.RemoteIpAddress) { NamesForeignHost = IsForeign(context.Request) };
+        var client = new Credentials(context.Connection.RemoteIpAddress)
+        {
+            NamesForeignHost = OtherSites.NamesForeignHost(context.Request.Headers),
+        };
         StringValues values = context.Request.Headers.Authorization;
         if (values.Count == 0)
         {
@@ -33,16 +34,5 @@ internal static class AuthorizationHeader
                 ? client with { User = user, Secret = password }
                 : throw new ProblemException(new Problem(
                     Reason.NotAuthenticated, "the header Authorization must be there once, with the scheme Basic or Bearer"));
-    }
-
-    /// <summary>
-    /// Whether the Host header has a name that an attacker could own. Nobody can register an IP address, a name without a dot, or
-    /// localhost.
-    /// </summary>
-    private static bool IsForeign(HttpRequest request)
-    {
-        ReadOnlySpan<char> host = request.Headers.Host.ToString();
-        host = host.IndexOf(':') is >= 0 and var colon ? host[..colon] : host;
-        return host.Contains('.') && host.ContainsAnyExcept(Ipv4Characters) && !host.EndsWith(".localhost");
     }
 }

@@ -4,8 +4,10 @@ namespace RaftMQ.Http.Pipeline;
 /// Refuses cross-site requests from browsers. A page of another site cannot read the responses, but it could publish messages,
 /// and remove messages with a GET.
 /// </summary>
-internal static class OtherSites
+public static class OtherSites
 {
+    private static readonly SearchValues<char> Ipv4Characters = SearchValues.Create("0123456789.");
+
     /// <exception cref="ProblemException">Another site has sent the request.</exception>
     public static Task HandleAsync(HttpContext context, RequestDelegate next) =>
         IsForeign(context.Request.Headers) ? throw new ProblemException(new Problem(Reason.CrossSite)) : next(context);
@@ -32,13 +34,24 @@ internal static class OtherSites
 
     /// <summary>
     /// Whether a page of another site has sent the request. Browsers send <c>Sec-Fetch-Site</c> only over TLS and to localhost.
-    /// Elsewhere they send <c>Origin</c>, with every method except GET and HEAD.
+    /// Elsewhere they send <c>Origin</c>, with a WebSocket and with every method except GET and HEAD.
     /// </summary>
-    private static bool IsForeign(IHeaderDictionary headers) => headers["Sec-Fetch-Site"].ToString() switch
+    public static bool IsForeign(IHeaderDictionary headers) => headers["Sec-Fetch-Site"].ToString() switch
     {
         "cross-site" or "same-site" => true,
         "" => headers.Origin.Count > 0
             && !headers.Origin.ToString().EndsWith($"://{headers.Host}", StringComparison.OrdinalIgnoreCase),
         _ => false,
     };
+
+    /// <summary>
+    /// Whether the Host header has a name that an attacker could own. Nobody can register an IP address, a name without a dot, or
+    /// localhost.
+    /// </summary>
+    public static bool NamesForeignHost(IHeaderDictionary headers)
+    {
+        ReadOnlySpan<char> host = headers.Host.ToString();
+        host = host.IndexOf(':') is >= 0 and var colon ? host[..colon] : host;
+        return host.Contains('.') && host.ContainsAnyExcept(Ipv4Characters) && !host.EndsWith(".localhost");
+    }
 }

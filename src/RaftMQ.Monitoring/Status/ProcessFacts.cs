@@ -53,6 +53,15 @@ public enum PortUse
     Peers,
 
     Metrics,
+
+    Mqtt,
+
+    /// <summary>MQTT over WebSocket.</summary>
+    WebMqtt,
 }
 
-public sealed record OpenPort(PortUse Use, string Address, int Port, bool UsesTls);
+public sealed record OpenPort(PortUse Use, string Address, int Port, bool UsesTls)
+{
+    /// <summary>Whether the clients of the port stay connected. Such ports share one limit of connections.</summary>
+    internal bool IsForConnectedClients => Use is PortUse.Amqp or PortUse.Mqtt or PortUse.WebMqtt;
+}

@@ -48,6 +48,12 @@ internal static class MemoryShares
     /// <summary>The limits for clients.</summary>
     public static HttpOptions Http { get; } = new() { MaxConnections = ConnectionsOf(AvailableBytes, OpenFileLimit.OfProcess()) };
 
+    /// <summary>
+    /// The maximum number of connections of a node with a port for MQTT. Devices are many and mostly idle, so their connections
+    /// may take 1/4 of the memory. One user then gets 15,000 connections in a container with 2 GiB.
+    /// </summary>
+    public static int ConnectionsWithMqtt { get; } = ConnectionsWithMqttOf(AvailableBytes, OpenFileLimit.OfProcess());
+
     /// <summary>The default for the maximum size of a message in a new cluster, in bytes.</summary>
     public static int MessageBytes { get; } = MessageBytesOf(AvailableBytes);
 
@@ -94,6 +100,9 @@ internal static class MemoryShares
         int ofFiles = Math.Clamp(room, UsualConnections, HighestMaxConnections);
         return (int)Math.Clamp(available / 8 / ConnectionBytes, 64, ofFiles);
     }
+
+    /// <inheritdoc cref="ConnectionsWithMqtt"/>
+    public static int ConnectionsWithMqttOf(long available, int? openFiles = null) => ConnectionsOf(2 * available, openFiles);
 
     /// <summary>
     /// Returns the memory for the newest log entries: 1/32 of the available memory, from 8 to 512 MiB. Uncommitted entries count

@@ -7,6 +7,8 @@ internal abstract record NodeSettings
 {
     public HttpOptions Http { get; init; } = MemoryShares.Http;
 
+    public MqttOptions Mqtt { get; init; } = new();
+
     /// <summary>
     /// The maximum number of client connections from one remote address. The default is no limit in practice, because all honest
     /// clients may come from one address. A full port evicts the connections that have not logged in.

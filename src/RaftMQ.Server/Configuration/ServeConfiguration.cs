@@ -36,9 +36,16 @@ internal sealed record ServeConfiguration : NodeSettings
     /// <summary>The address to listen on for HTTP clients: <c>clientListen</c>, or else the member's client address.</summary>
     public HostPort ClientListen => Listeners.GetValueOrDefault(ListenerKind.Client) ?? Self.Client;
 
-    /// <summary>The number of protocols that have <c>http.maxConnections</c> connections each.</summary>
-    public int ProtocolCount =>
-        Listeners.Keys.Select(kind => kind.Protocol).Append(Protocol.Http).Except([Protocol.Metrics]).Count();
+    /// <summary>
+    /// How many times the node may have <c>http.maxConnections</c> connections: once for HTTP, and once for AMQP and MQTT
+    /// together.
+    /// </summary>
+    public int ProtocolCount => ServesMqtt || Listeners.Keys.Any(kind => kind.Protocol == Protocol.Amqp) ? 2 : 1;
+
+    public bool ServesMqtt => Listeners.Keys.Any(kind => kind.Protocol is Protocol.Mqtt or Protocol.WebMqtt);
+
+    /// <summary>Whether <c>http.maxConnections</c> is configured. Otherwise it depends on <see cref="ServesMqtt"/>.</summary>
+    public bool SetsMaxConnections { get; init; }
 
     /// <summary>The address to listen on for the other nodes; null for the member's peer address.</summary>
     public HostPort? PeerListen { get; init; }

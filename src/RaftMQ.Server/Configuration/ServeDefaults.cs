@@ -17,8 +17,14 @@ internal static class ServeDefaults
 
     private const string Loopback = "127.0.0.1";
 
-    /// <summary>RabbitMQ's port for AMQP or for the management API. Its port for TLS is one lower.</summary>
-    public static int UsualPort(ListenerKind kind, bool hasTls) => kind.ExamplePort - (hasTls ? 1 : 0);
+    /// <summary>RabbitMQ's port for a protocol.</summary>
+    public static int UsualPort(ListenerKind kind, bool hasTls) => kind.Protocol switch
+    {
+        _ when !hasTls => kind.ExamplePort,
+        Protocol.Mqtt => 8883,
+        Protocol.WebMqtt => 15676,
+        _ => kind.ExamplePort - 1,
+    };
 
     /// <summary>Whether a host stands for all addresses of a machine.</summary>
     public static bool IsWildcard(string host) =>
@@ -31,7 +37,7 @@ internal static class ServeDefaults
     /// <param name="containerFolder">The data folder of a container.</param>
     public static ServeConfiguration Complete(ServeConfiguration configuration, bool fileListsMembers, string containerFolder)
     {
-        configuration = WithLogins(configuration);
+        configuration = WithConnectionsForDevices(WithLogins(configuration));
         if (configuration.DataFolder.Length == 0 && (configuration.IsContainer || !fileListsMembers))
         {
             configuration = configuration with
@@ -69,6 +75,10 @@ internal static class ServeDefaults
 
     private static HostPort Reachable(HostPort? listen, int usualPort) =>
         listen is null || IsWildcard(listen.Host) ? new HostPort(Loopback, listen?.Port ?? usualPort) : listen;
+
+    private static ServeConfiguration WithConnectionsForDevices(ServeConfiguration configuration) =>
+        configuration.SetsMaxConnections || !configuration.ServesMqtt ? configuration
+        : configuration with { Http = configuration.Http with { MaxConnections = MemoryShares.ConnectionsWithMqtt } };
 
     /// <summary>Decides who may log in as guest, and from where.</summary>
     private static ServeConfiguration WithLogins(ServeConfiguration configuration)

@@ -5,14 +5,19 @@ namespace RaftMQ.Server.Hosting;
 /// no file descriptor of this process. Kestrel applies its own limit after the accept, so a burst of connections could use up all
 /// descriptors.
 /// </summary>
-/// <param name="maxOpen">The maximum number of open connections, for all addresses together.</param>
-internal sealed class BoundedTransport(IConnectionListenerFactory transport, int maxOpen) : IConnectionListenerFactory
+/// <param name="freeSockets">Counts the connections that may still be opened. Several transports may share the count.</param>
+internal sealed class BoundedTransport(IConnectionListenerFactory transport, SemaphoreSlim freeSockets)
+    : IConnectionListenerFactory
 {
-    private readonly SemaphoreSlim _free = new(maxOpen);
+    /// <param name="maxOpen">The maximum number of open connections, for all addresses together.</param>
+    public BoundedTransport(IConnectionListenerFactory transport, int maxOpen)
+        : this(transport, new SemaphoreSlim(maxOpen))
+    {
+    }
 
     /// <inheritdoc/>
     public async ValueTask<IConnectionListener> BindAsync(EndPoint endpoint, CancellationToken cancellationToken = default) =>
-        new Listener(await transport.BindAsync(endpoint, cancellationToken), _free);
+        new Listener(await transport.BindAsync(endpoint, cancellationToken), freeSockets);
 
     private sealed class Listener(IConnectionListener listener, SemaphoreSlim free) : IConnectionListener
     {

@@ -20,7 +20,7 @@ internal sealed class HttpsPort(ClientConnections connections, ClientTls tls)
     public void Use(ListenOptions listen)
     {
         listen.Use(next => connections.Bound(next, connection => MarkAsync(connection, next)));
-        tls.Use(listen, SslApplicationProtocol.Http11, UseHttps);
+        tls.Use(listen, Protocol.Http, UseHttps);
         listen.Use(next => connection =>
             connection.Features.Get<OverLimit>() is null ? next(connection) : connections.RefuseAsync(connection));
     }

@@ -14,6 +14,12 @@ internal static class KestrelHost
     /// </summary>
     private const int MaxUnsentBytes = 64 * 1024;
 
+    /// <summary>
+    /// How many connections may wait to be accepted. With Kestrel's 512, most devices of a fleet that reconnects at once lose
+    /// their first SYN, and wait for seconds. Linux lowers the value to <c>net.core.somaxconn</c>, usually 4,096.
+    /// </summary>
+    private const int Backlog = 16_384;
+
     /// <summary>Returns a builder for a server on some ports.</summary>
     /// <param name="logs">The logger factory. The server does not dispose it.</param>
     /// <param name="wrapSockets">Wraps the socket transport, at least in a <see cref="BoundedTransport"/>.</param>
@@ -31,6 +37,7 @@ internal static class KestrelHost
             transport.MaxReadBufferSize = MemoryShares.BufferBytes;
             transport.MaxWriteBufferSize = MemoryShares.BufferBytes;
 
+            transport.Backlog = Backlog;
             transport.CreateBoundListenSocket = endPoint =>
             {
                 // Accepted sockets inherit the option.

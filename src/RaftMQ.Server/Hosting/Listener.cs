@@ -4,7 +4,7 @@ namespace RaftMQ.Server.Hosting;
 internal sealed record Listener(ListenerKind Kind, IPEndPoint Address, bool UsesTls = false)
 {
     /// <summary>The scheme of the port's URL, for example <c>amqps</c>.</summary>
-    public string Scheme => Kind.Protocol.ToString().ToLowerInvariant() + (UsesTls ? "s" : "");
+    public string Scheme => Kind.Protocol.Scheme(UsesTls);
 }
 
 /// <summary>The log lines that say where clients find a node.</summary>
@@ -23,6 +23,10 @@ internal static partial class ListenLog
         else if (listener.Kind == ListenerKind.Amqp)
         {
             LogAmqp(logger, listener.Scheme, listener.Address);
+        }
+        else if (listener.Kind == ListenerKind.Mqtt || listener.Kind == ListenerKind.WebMqtt)
+        {
+            LogMqtt(logger, listener.Scheme, listener.Address, listener.Kind == ListenerKind.WebMqtt ? WebSocketPort.Path : "");
         }
         else if (listener.Kind == ListenerKind.Management)
         {
@@ -45,6 +49,10 @@ internal static partial class ListenLog
 
     [LoggerMessage(Level = LogLevel.Information, EventName = "AmqpListening", Message = "AMQP clients at {Scheme}://{Address}")]
     private static partial void LogAmqp(ILogger logger, string scheme, IPEndPoint address);
+
+    [LoggerMessage(
+        Level = LogLevel.Information, EventName = "MqttListening", Message = "MQTT clients at {Scheme}://{Address}{Path}")]
+    private static partial void LogMqtt(ILogger logger, string scheme, IPEndPoint address, string path);
 
     [LoggerMessage(
         Level = LogLevel.Information, EventName = "PlainListening", Message = "clients without TLS at {Scheme}://{Address}")]

@@ -33,6 +33,8 @@ internal sealed partial class NodeHost : IAsyncDisposable
     private readonly PeerNetwork _network;
     private readonly NodeStartup _startup;
     private readonly ClientConnections _connections;
+    private readonly ProtocolListener _amqpListener;
+    private readonly ProtocolListener _mqttListener;
     private HeapWatch? _heapWatch;
     private IOpenIdProvider? _openId;
     private IDisposable? _export;
@@ -42,7 +44,6 @@ internal sealed partial class NodeHost : IAsyncDisposable
     private StatusSocket? _status;
     private ClientListener? _listener;
     private ClientListener? _metricsListener;
-    private AmqpListener? _amqpListener;
 
     public NodeHost(NodePlan plan, ILoggerFactory logs)
     {
@@ -67,10 +68,15 @@ internal sealed partial class NodeHost : IAsyncDisposable
             Backpressure = Broker.Backpressure,
         };
         Http = new HttpService(Broker, Monitor, _connections);
-        Amqp = new AmqpHandler(
-            Broker,
-            plan.Amqp(MemoryShares.AmqpOf(plan.Node) with { MaxConnections = plan.Http.MaxConnections }),
-            logs.CreateLogger("RaftMQ.Amqp"));
+        AmqpOptions amqp = plan.Amqp(MemoryShares.AmqpOf(plan.Node) with { MaxConnections = plan.Http.MaxConnections });
+        Amqp = new AmqpHandler(Broker, amqp, logs.CreateLogger("RaftMQ.Amqp"));
+
+        // A whole fleet reconnects at once after a fail-over. So only the free connections limit the handshakes of MQTT.
+        Mqtt = new MqttHandler(
+            Broker, plan.Mqtt with { MaxConnections = amqp.MaxConnections, MaxHandshakes = int.MaxValue },
+            logs.CreateLogger("RaftMQ.Mqtt"));
+        _amqpListener = new ProtocolListener(Amqp, plan.ListenersOf(Protocol.Amqp));
+        _mqttListener = new ProtocolListener(Mqtt, plan.ListenersOf(Protocol.Mqtt, Protocol.WebMqtt));
     }
 
     public RaftNode Node { get; }
@@ -82,6 +88,8 @@ internal sealed partial class NodeHost : IAsyncDisposable
     public HttpService Http { get; }
 
     public AmqpHandler Amqp { get; }
+
+    public MqttHandler Mqtt { get; }
 
     private bool SharesPort => _plan.Peers.Listen is null;
 
@@ -103,7 +111,9 @@ internal sealed partial class NodeHost : IAsyncDisposable
         _listener = await ClientListener.StartAsync(
             _plan.ListenersOf(Protocol.Http), _connections, UseApi, _logs,
             SharesPort ? new SharedPort(_connections, _network.AcceptAsync, _logger).Route : null, ports);
-        _amqpListener = await AmqpListener.StartAsync(_plan, Amqp, ports, _logs);
+        var freeSockets = new SemaphoreSlim(_plan.Http.MaxConnections + HttpLimits.MaxClosingConnections);
+        await _amqpListener.StartAsync(ports, freeSockets, _logs);
+        await _mqttListener.StartAsync(ports, freeSockets, _logs);
         if (_plan.ListenersOf(Protocol.Metrics) is [_, ..] metricsPort)
         {
             var scrapers = new ClientConnections(
@@ -137,14 +147,14 @@ internal sealed partial class NodeHost : IAsyncDisposable
     }
 
     /// <summary>
-    /// The first half of an orderly stop. AMQP clients are sent away. If the node hands over, each HTTP response then closes its
-    /// connection, and later no new connection is accepted. So a client that moves to another node loses no request.
+    /// The first half of an orderly stop. AMQP and MQTT clients are sent away. If the node hands over, each HTTP response then
+    /// closes its connection, and later no new connection is accepted. So a client that moves to another node loses no request.
     /// </summary>
     /// <returns>The second half, which ends with the node and its last client.</returns>
     public async Task<Task> BeginStopAsync(bool handOver)
     {
         _startup.Cancel();
-        await _amqpListener!.StopAsync(ListenerStopTimeout);
+        await StopProtocolsAsync();
         Task draining = handOver ? await DrainClientsAsync() : Task.CompletedTask;
         return StopAllAsync();
 
@@ -174,7 +184,7 @@ internal sealed partial class NodeHost : IAsyncDisposable
         _startup.Cancel();
         await Task.WhenAll(Node.KillAsync(), killed.CancelAsync());
         await Task.WhenAll(_network.DisposeAsync().AsTask(), Monitor.Journal.StopAsync(writesRest: false));
-        await Task.WhenAll(_amqpListener!.StopAsync(ListenerStopTimeout), _listener!.StopAsync(ListenerStopTimeout));
+        await Task.WhenAll(StopProtocolsAsync(), _listener!.StopAsync(ListenerStopTimeout));
     }
 
     public async ValueTask DisposeAsync()
@@ -190,9 +200,12 @@ internal sealed partial class NodeHost : IAsyncDisposable
         using IDisposable? export = _export, metrics = _metrics, history = _history, heapWatch = _heapWatch, openId = _openId;
         using IDisposable? problemWatch = _problemWatch;
         await using ClientListener? listener = _listener, metricsListener = _metricsListener;
-        await using AmqpListener? amqpListener = _amqpListener;
+        await using ProtocolListener amqpListener = _amqpListener, mqttListener = _mqttListener;
         using StatusSocket? status = _status;
     }
+
+    private Task StopProtocolsAsync() =>
+        Task.WhenAll(_amqpListener.StopAsync(ListenerStopTimeout), _mqttListener.StopAsync(ListenerStopTimeout));
 
     private MessageBroker CreateBroker()
     {

@@ -113,11 +113,14 @@ internal sealed record NodePlan : NodeSettings
         static PortUse UseOf(ListenerKind kind) => kind switch
         {
             { Protocol: Protocol.Amqp } => PortUse.Amqp,
+            { Protocol: Protocol.Mqtt } => PortUse.Mqtt,
+            { Protocol: Protocol.WebMqtt } => PortUse.WebMqtt,
             { Protocol: Protocol.Metrics } => PortUse.Metrics,
             _ when kind == ListenerKind.Management => PortUse.Management,
             _ => PortUse.Http,
         };
     }
 
-    public Listener[] ListenersOf(Protocol protocol) => [.. Listeners.Where(listener => listener.Kind.Protocol == protocol)];
+    public Listener[] ListenersOf(params Protocol[] protocols) =>
+        [.. Listeners.Where(listener => protocols.Contains(listener.Kind.Protocol))];
 }

@@ -43,7 +43,7 @@ internal sealed class PortSecurity(NodePlan plan, ClientErrors errors)
         {
             Backpressure?.OnRefused(Reason.Overloaded);
             errors.RecordClosed(
-                protocol.ToString().ToLowerInvariant(), connection.RemoteEndPoint,
+                protocol.Name(), connection.RemoteEndPoint,
                 $"its address has {_gate.MaxPerAddress} other connections; if it is a proxy, use the PROXY protocol or raise "
                 + "security.maxConnectionsPerAddress");
         }

@@ -127,7 +127,7 @@ internal sealed record LocalStatus(
 }
 
 /// <summary>A port for clients.</summary>
-/// <param name="Scheme">http, https, amqp, amqps or metrics.</param>
+/// <param name="Scheme">http, https, amqp, amqps, mqtt, mqtts, ws, wss or metrics.</param>
 /// <param name="Address">The IP address that the node listens on.</param>
 internal sealed record LocalListener(string Scheme, string Address, int Port);
 

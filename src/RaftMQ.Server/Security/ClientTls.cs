@@ -10,6 +10,9 @@ namespace RaftMQ.Server.Security;
 /// </summary>
 internal sealed class ClientTls(NodeCertificates certificates, ClientErrors errors)
 {
+    /// <summary>The first byte of an MQTT connection.</summary>
+    private const byte MqttConnect = 0x10;
+
     /// <summary>How long a client may take to begin its handshake.</summary>
     private static readonly TimeSpan HelloTimeout = TimeSpan.FromSeconds(10);
 
@@ -20,13 +23,12 @@ internal sealed class ClientTls(NodeCertificates certificates, ClientErrors erro
     private static readonly TimeSpan HandshakeTimeout = TimeSpan.FromSeconds(60);
 
     /// <summary>Adds TLS to a port.</summary>
-    /// <param name="protocol">The ALPN name of the protocol (RFC 7301). It matters only for clients that use ALPN.</param>
     /// <param name="toClearText">The response to a client without TLS.</param>
-    public void Use(ListenOptions listen, SslApplicationProtocol protocol, ReadOnlyMemory<byte> toClearText = default)
+    public void Use(ListenOptions listen, Protocol protocol, ReadOnlyMemory<byte> toClearText = default)
     {
         listen.Use(next => async connection =>
         {
-            if (await BeginsWithTlsAsync(connection, NameOf(protocol), toClearText))
+            if (await BeginsWithTlsAsync(connection, protocol, toClearText))
             {
                 await next(connection);
             }
@@ -72,25 +74,23 @@ internal sealed class ClientTls(NodeCertificates certificates, ClientErrors erro
             Uri.CheckHostName(serverName) == UriHostNameType.Dns && set.Own.TargetCertificate.MatchesHostname(serverName);
     }
 
-    private static string NameOf(SslApplicationProtocol protocol) => protocol == SslApplicationProtocol.Http11 ? "http" : "amqp";
-
-    /// <summary>Refuses a client without TLS. HTTP and AMQP begin with a letter, and a TLS record does not.</summary>
-    private async Task<bool> BeginsWithTlsAsync(ConnectionContext connection, string protocol, ReadOnlyMemory<byte> toClearText)
+    /// <summary>Refuses a client without TLS. HTTP and AMQP begin with a letter, and MQTT with CONNECT.</summary>
+    private async Task<bool> BeginsWithTlsAsync(ConnectionContext connection, Protocol protocol, ReadOnlyMemory<byte> toClearText)
     {
         try
         {
             using var timeout = new CancellationTokenSource(HelloTimeout, TimeProvider.System);
             ReadResult read = await connection.Transport.Input.ReadAsync(timeout.Token);
             bool hasByte = new SequenceReader<byte>(read.Buffer).TryPeek(out byte first);
-            if (!char.IsAsciiLetter((char)first))
+            if (!char.IsAsciiLetter((char)first) && first != MqttConnect)
             {
                 connection.Transport.Input.AdvanceTo(read.Buffer.Start);
                 return hasByte;
             }
 
             errors.RecordClosed(
-                protocol, connection.RemoteEndPoint,
-                $"it sent clear text to the TLS port {connection.LocalEndPoint}; use {protocol}s://");
+                protocol.Name(), connection.RemoteEndPoint,
+                $"it sent clear text to the TLS port {connection.LocalEndPoint}; use {protocol.Scheme(usesTls: true)}://");
             connection.Transport.Input.AdvanceTo(read.Buffer.End);
             await connection.Transport.Output.WriteAsync(toClearText, timeout.Token);
             return false;
@@ -101,7 +101,7 @@ internal sealed class ClientTls(NodeCertificates certificates, ClientErrors erro
         }
     }
 
-    private SslServerAuthenticationOptions OptionsFor(TlsHandshakeCallbackContext handshake, SslApplicationProtocol protocol)
+    private SslServerAuthenticationOptions OptionsFor(TlsHandshakeCallbackContext handshake, Protocol protocol)
     {
         ConnectionContext connection = handshake.Connection;
         (CertificateSet node, CertificateSet? other) = (certificates.Node, certificates.Public);
@@ -111,7 +111,7 @@ internal sealed class ClientTls(NodeCertificates certificates, ClientErrors erro
         {
             ServerCertificateContext = CertificateFor(handshake.ClientHelloInfo.ServerName, node, other).Own,
             EnabledSslProtocols = SslProtocols.Tls12 | SslProtocols.Tls13,
-            ApplicationProtocols = [protocol],
+            ApplicationProtocols = [protocol.Alpn()],
             AllowRenegotiation = false,
 
             // Disable session resumption, because a resumed session no longer has the client's intermediate certificates.
@@ -129,7 +129,7 @@ internal sealed class ClientTls(NodeCertificates certificates, ClientErrors erro
             if (problem is not null)
             {
                 errors.Record(new(
-                    ClientErrorReport.LoginRefused, NameOf(protocol),
+                    ClientErrorReport.LoginRefused, protocol.Name(),
                     $"its certificate {problem}; `raftmq secure client` creates a valid one",
                     Address: $"{connection.RemoteEndPoint}"));
             }

@@ -9,11 +9,11 @@ public sealed class EmbeddedPlaygroundTests(Chromium chromium)
         Assert.SkipWhen(
             Environment.GetEnvironmentVariable("PUBLISHED_RAFTMQ") is null,
             "a Debug build has no playground; set PUBLISHED_RAFTMQ to the folder of a published program");
-        int[] ports = FreePorts.Take(3);
+        int[] ports = FreePorts.Take(5);
         DirectoryInfo data = Directory.CreateTempSubdirectory("raftmq-playground-");
         using RaftMqProcess dev = RaftMqProcess.Start(
             "dev", "--nodes", "1", "--data", data.FullName, "--port", $"{ports[0]}", "--amqp-port", $"{ports[1]}",
-            "--management-port", $"{ports[2]}");
+            "--management-port", $"{ports[2]}", "--mqtt-port", $"{ports[3]}", "--web-mqtt-port", $"{ports[4]}");
         try
         {
             await Eventually.TrueAsync(() => dev.Output.Contains("Ctrl-C stops it", StringComparison.Ordinal), () => dev.Output);

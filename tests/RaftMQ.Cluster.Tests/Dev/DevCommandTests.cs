@@ -66,8 +66,7 @@ public sealed class DevCommandTests : IDisposable
     public async Task Nodes_are_restarted_and_stopped_when_nobody_reads_the_output()
     {
         using Process dev = RaftMqProcess.StartUnread(
-            "dev", "--port", DevProcess.Text(_run.Port), "--amqp-port", DevProcess.Text(FreePorts.TakeInARow(3)),
-            "--management-port", DevProcess.Text(FreePorts.TakeInARow(3)), "--data", _run.Folder);
+            DevProcess.WithFreePorts("dev", "--port", DevProcess.Text(_run.Port), "--data", _run.Folder));
         await Eventually.TrueAsync(async () => (await _run[1].ReportAsync())?.Phase == "member", () => "no cluster");
         int first = _run.PidOf(1);
         Process.GetProcessById(first).Kill();

@@ -20,17 +20,21 @@ internal sealed class DevProcess : IDisposable
     public NodeClient this[int node] => new(node, Port + node - 1);
 
     /// <summary>
-    /// Starts a process of the program. A new cluster gets free AMQP ports, so that clusters of other tests do not choose the
-    /// same ones.
+    /// Starts a process of the program. A new cluster gets free ports for all protocols, so that clusters of other tests do not
+    /// choose the same ones.
     /// </summary>
     public RaftMqProcess Start(params string[] arguments)
     {
-        bool isCluster = arguments is ["dev", ['-', ..], ..] && !arguments.Contains("--amqp-port");
-        RaftMqProcess process = RaftMqProcess.Start(
-            isCluster ? [.. arguments, "--amqp-port", FirstOfFive(), "--management-port", FirstOfFive()]
-                : arguments);
+        RaftMqProcess process = RaftMqProcess.Start(arguments is ["dev", ['-', ..], ..] ? WithFreePorts(arguments) : arguments);
         _started.Add(process);
         return process;
+    }
+
+    /// <summary>Adds each option for the ports of a protocol that the arguments do not have.</summary>
+    public static string[] WithFreePorts(params string[] arguments)
+    {
+        string[] options = ["--amqp-port", "--management-port", "--mqtt-port", "--web-mqtt-port"];
+        return [.. arguments, .. options.Except(arguments).SelectMany(option => new[] { option, FirstOfFive() })];
     }
 
     /// <summary>Starts the cluster in the folder. A new cluster has three nodes.</summary>

@@ -8,7 +8,10 @@ public sealed class DevScreenTests
 {
     private static readonly DevPlan Plan = new(
         8080,
-        [new DevNode(1, 7001, Joins: false) { AmqpPort = 5672 }, new DevNode(2, 7002, Joins: false) { AmqpPort = 5673 }]);
+        [
+            new DevNode(1, 7001, Joins: false) { AmqpPort = 5672, MqttPort = 1883, WebMqttPort = 15675 },
+            new DevNode(2, 7002, Joins: false) { AmqpPort = 5673, MqttPort = 1884, WebMqttPort = 15676 },
+        ]);
 
     [Fact]
     public void The_table_shows_role_and_address_of_each_node_and_three_commands()
@@ -17,8 +20,9 @@ public sealed class DevScreenTests
             isTerminal: false, screen =>
                 screen.Table(Plan, [new NodeView(1, "Follower", 3), new NodeView(2, "Leader", 3)], "/data"));
 
-        text.ShouldMatch(@"(?m)^  1\s+Follower\s+http://127\.0\.0\.1:8080   amqp://127\.0\.0\.1:5672$");
-        text.ShouldMatch(@"(?m)^  2\s+Leader\s+http://127\.0\.0\.1:8081   amqp://127\.0\.0\.1:5673$");
+        text.ShouldMatch(@"(?m)^  1\s+Follower\s+http://127\.0\.0\.1:8080   amqp://127\.0\.0\.1:5672   mqtt://\S+:1883$");
+        text.ShouldMatch(@"(?m)^  2\s+Leader\s+http://127\.0\.0\.1:8081   amqp://127\.0\.0\.1:5673   mqtt://\S+:1884$");
+        text.ShouldContain("ws://127.0.0.1:15675/ws");
         Regex.Count(text, "(?m)^  curl ").ShouldBe(3);
         text.ShouldMatch(@"(?m)^  \S+ dev add --data /data$");
         text.ShouldContain("Ctrl-C stops it; the data stays in /data");

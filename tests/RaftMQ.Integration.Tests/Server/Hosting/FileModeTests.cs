@@ -20,7 +20,8 @@ public sealed class FileModeTests : NodeProcessTestBase
         string url = $"http://127.0.0.1:{ClientPort}";
 
         Process dev = StartIn(
-            root, $"dev --nodes 1 --port {ClientPort} --amqp-port {FreePorts.Take()} --management-port {FreePorts.Take()}");
+            root, $"dev --nodes 1 --port {ClientPort} --amqp-port {FreePorts.Take()} --management-port {FreePorts.Take()} "
+                + $"--mqtt-port {FreePorts.Take()} --web-mqtt-port {FreePorts.Take()}");
         await UntilLeader();
         await Put("/topic", """{"topic":"orders"}""");
         string cluster = (await Client.GetStringAsync("/v1/cluster", Cancelled)).As<ClusterReport>().Cluster!;

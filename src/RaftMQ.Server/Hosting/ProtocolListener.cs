@@ -3,42 +3,30 @@ using RaftMQ.Connections.Listening;
 
 namespace RaftMQ.Server.Hosting;
 
-/// <summary>The port for AMQP clients, if the node has one.</summary>
-internal sealed class AmqpListener : IAsyncDisposable
+/// <summary>The ports of a protocol whose clients stay connected: AMQP or MQTT.</summary>
+internal sealed class ProtocolListener(ProtocolHandler handler, Listener[] listeners) : IAsyncDisposable
 {
-    private readonly WebApplication? _app;
-    private readonly ProtocolHandler? _handler;
+    private WebApplication? _app;
 
-    private AmqpListener(WebApplication? app, ProtocolHandler? handler) => (_app, _handler) = (app, handler);
-
-    /// <summary>Starts to listen on the AMQP ports of a plan, if the plan has any.</summary>
+    /// <summary>Starts to listen, if the protocol has ports.</summary>
+    /// <param name="freeSockets">The sockets that all such protocols share.</param>
     /// <param name="logs">The logger factory. The listener does not dispose it.</param>
     /// <exception cref="CommandFailedException">An address cannot be used.</exception>
-    public static async Task<AmqpListener> StartAsync(
-        NodePlan plan, ProtocolHandler handler, PortSecurity security, ILoggerFactory logs)
+    public async Task StartAsync(PortSecurity security, SemaphoreSlim freeSockets, ILoggerFactory logs)
     {
-        Listener[] listeners = plan.ListenersOf(Protocol.Amqp);
         if (listeners.Length == 0)
         {
-            return new AmqpListener(null, null);
+            return;
         }
 
-        int maxSockets = plan.Http.MaxConnections + HttpLimits.MaxClosingConnections;
-        WebApplication app = KestrelHost.CreateBuilder(
-            listeners, logs, sockets => new BoundedTransport(handler.ListenWhileServing(sockets), maxSockets),
-            (listener, listen) =>
-            {
-                security.Use(listen, Protocol.Amqp);
-                listen.Use(handler.LimitHandshakes);
-                if (listener.UsesTls)
-                {
-                    AmqpsOutput.Use(listen, security.Tls!);
-                }
-
-                listen.Run(handler.OnConnectedAsync);
-            }).Build();
+        WebApplicationBuilder builder = KestrelHost.CreateBuilder(
+            listeners, logs, sockets => new BoundedTransport(handler.ListenWhileServing(sockets), freeSockets),
+            (listener, listen) => Configure(listener, listen, security));
+        builder.WebHost.ConfigureKestrel(kestrel => WebSocketPort.SetLimits(kestrel, handler.Options));
+        WebApplication app = builder.Build();
+        WebSocketPort.Use(app, handler.OnConnectedAsync, handler.Options);
         await KestrelHost.StartAsync(app, listeners);
-        return new AmqpListener(app, handler);
+        _app = app;
     }
 
     /// <summary>
@@ -51,34 +39,53 @@ internal sealed class AmqpListener : IAsyncDisposable
         {
             using var limit = new CancellationTokenSource(timeout, TimeProvider.System);
             Task stopping = _app.StopAsync(limit.Token);
-            await _handler!.StopAsync(timeout / 2);
+            await handler.StopAsync(timeout / 2);
             await stopping;
         }
     }
 
     public ValueTask DisposeAsync() => _app?.DisposeAsync() ?? ValueTask.CompletedTask;
+
+    private void Configure(Listener listener, ListenOptions listen, PortSecurity security)
+    {
+        Protocol protocol = listener.Kind.Protocol;
+        security.Use(listen, protocol);
+        listen.Use(handler.LimitHandshakes);
+        if (protocol == Protocol.WebMqtt)
+        {
+            WebSocketPort.Use(listen, listener.UsesTls ? security.Tls : null);
+            return;
+        }
+
+        if (listener.UsesTls)
+        {
+            TlsOutput.Use(listen, security.Tls!, protocol);
+        }
+
+        listen.Run(handler.OnConnectedAsync);
+    }
 }
 
 /// <summary>
-/// The output of an AMQP connection with TLS. A flush reports whether the socket is closed, so that the client gets no more
+/// The output of a connection with TLS. A flush reports whether the socket is closed, so that the client gets no more
 /// deliveries. The TLS writer alone never reports a closed socket.
 /// </summary>
 /// <param name="tls">The output above TLS.</param>
 /// <param name="socket">The output below TLS.</param>
-internal sealed class AmqpsOutput(PipeWriter tls, PipeWriter socket) : PipeWriter
+internal sealed class TlsOutput(PipeWriter tls, PipeWriter socket) : PipeWriter
 {
-    /// <summary>Adds TLS to a port for AMQP.</summary>
-    public static void Use(ListenOptions listen, ClientTls tls)
+    /// <summary>Adds TLS to a port.</summary>
+    public static void Use(ListenOptions listen, ClientTls tls, Protocol protocol)
     {
         listen.Use(next => connection =>
         {
             connection.Features.Set(new Pipes(connection.Transport.Input, connection.Transport.Output));
             return next(connection);
         });
-        tls.Use(listen, new SslApplicationProtocol("amqp"));
+        tls.Use(listen, protocol);
         listen.Use(next => connection =>
         {
-            var output = new AmqpsOutput(connection.Transport.Output, connection.Features.Get<Pipes>()!.Output);
+            var output = new TlsOutput(connection.Transport.Output, connection.Features.Get<Pipes>()!.Output);
             connection.Transport = new Pipes(connection.Transport.Input, output);
             return next(connection);
         });

@@ -1,0 +1,95 @@
+using System.Net.WebSockets;
+using Microsoft.AspNetCore.Server.Kestrel.Core;
+using RaftMQ.Connections;
+using RaftMQ.Http.Pipeline;
+
+namespace RaftMQ.Server.Hosting;
+
+/// <summary>
+/// The HTTP part of a port for MQTT over WebSocket (MQTT 5.0, section 6). A connection gets one request. After the upgrade, the
+/// handler of the TCP port serves the client.
+/// </summary>
+internal static class WebSocketPort
+{
+    /// <summary>The path of RabbitMQ.</summary>
+    public const string Path = "/ws";
+
+    /// <summary>The default path of most clients.</summary>
+    private const string OtherPath = "/mqtt";
+
+    private static readonly string[] Subprotocols = ["mqtt", "mqttv3.1"];
+
+    /// <summary>Adds the last middleware of the port. HTTP follows.</summary>
+    /// <param name="tls">Null for clear text.</param>
+    public static void Use(ListenOptions listen, ClientTls? tls)
+    {
+        listen.Protocols = HttpProtocols.Http1;
+        tls?.Use(listen, Protocol.WebMqtt);
+        listen.Use(next => connection =>
+        {
+            connection.Features.Set(connection);
+            return next(connection);
+        });
+    }
+
+    /// <summary>Adds the request pipeline.</summary>
+    /// <param name="serve">Serves a client after the upgrade.</param>
+    public static void Use(IApplicationBuilder app, ConnectionDelegate serve, ConnectionOptions options)
+    {
+        // MQTT has its own keep-alive.
+        app.UseWebSockets(new WebSocketOptions { KeepAliveInterval = TimeSpan.Zero });
+        app.Run(context => ServeAsync(context, serve, options));
+    }
+
+    public static void SetLimits(KestrelServerOptions kestrel, ConnectionOptions options)
+    {
+        kestrel.AddServerHeader = false;
+        kestrel.DisableStringReuse = true;
+        KestrelServerLimits limits = kestrel.Limits;
+        limits.MaxRequestLineSize = HttpLimits.MaxRequestLineBytes;
+        limits.MaxRequestHeadersTotalSize = MemoryShares.Http.MaxHeaderBytes;
+        limits.MaxRequestHeaderCount = HttpLimits.MaxHeaderCount;
+
+        // The first timeout ends with the first byte of the request, and the second begins there.
+        limits.KeepAliveTimeout = TimeSpan.FromMilliseconds(options.HandshakeMs);
+        limits.RequestHeadersTimeout = TimeSpan.FromMilliseconds(options.HandshakeMs);
+
+        // The connection decides when a client is too slow, as on the TCP port.
+        limits.MinResponseDataRate = null;
+    }
+
+    private static async Task ServeAsync(HttpContext context, ConnectionDelegate serve, ConnectionOptions options)
+    {
+        if (context.Request.Path.Value is not (Path or OtherPath))
+        {
+            await RefuseAsync(context, StatusCodes.Status404NotFound);
+            return;
+        }
+
+        string? subprotocol = context.WebSockets.WebSocketRequestedProtocols.FirstOrDefault(Subprotocols.Contains);
+        if (!context.WebSockets.IsWebSocketRequest || subprotocol is null)
+        {
+            await RefuseAsync(context, StatusCodes.Status400BadRequest);
+            return;
+        }
+
+        ConnectionContext socket = context.Features.GetRequiredFeature<ConnectionContext>();
+        IHeaderDictionary headers = context.Request.Headers;
+        socket.Features.Set(new WebSocketOrigin(OtherSites.IsForeign(headers), OtherSites.NamesForeignHost(headers)));
+        using WebSocket webSocket = await context.WebSockets.AcceptWebSocketAsync(subprotocol);
+
+        // Otherwise the connection keeps its headers, in memory that nobody counts.
+        headers.Clear();
+        await using var connection = new WebSocketConnection(webSocket, socket, options);
+        await serve(connection);
+    }
+
+    private static Task RefuseAsync(HttpContext context, int status)
+    {
+        context.Response.StatusCode = status;
+        context.Response.Headers.Connection = "close";
+        context.Response.ContentType = "text/plain";
+        return context.Response.WriteAsync(
+            $"This port is for MQTT over WebSocket. Connect to {Path} or {OtherPath} with the subprotocol mqtt.\n");
+    }
+}
