@@ -15,7 +15,7 @@ internal sealed class WebSocketConnection : ConnectionContext, IDuplexPipe
     private readonly Pipe _received;
     private readonly CancellationTokenSource _closed;
     private readonly Task _receiving;
-    private readonly Lazy<Task> _closing;
+    private Task? _closing;
     private volatile bool _hasReceivedText;
 
     /// <param name="socket">The connection below HTTP. It has the features and the addresses.</param>
@@ -28,7 +28,6 @@ internal sealed class WebSocketConnection : ConnectionContext, IDuplexPipe
             readerScheduler: PipeScheduler.Inline, pauseWriterThreshold: options.ConnectionBytes,
             resumeWriterThreshold: options.ConnectionBytes / 2, useSynchronizationContext: false));
         _closed = CancellationTokenSource.CreateLinkedTokenSource(socket.ConnectionClosed);
-        _closing = new Lazy<Task>(CloseAsync);
         ConnectionId = socket.ConnectionId;
         ConnectionClosed = _closed.Token;
         LocalEndPoint = socket.LocalEndPoint;
@@ -60,7 +59,7 @@ internal sealed class WebSocketConnection : ConnectionContext, IDuplexPipe
     {
         await Input.CompleteAsync();
         await Output.CompleteAsync();
-        await _closing.Value;
+        await _closing!;
         _closed.Dispose();
         await base.DisposeAsync();
     }
@@ -160,7 +159,7 @@ internal sealed class WebSocketConnection : ConnectionContext, IDuplexPipe
         {
             // With an exception, the writer frees its buffers without a blocking write.
             _frames.Complete(exception ?? new OperationCanceledException());
-            _ = connection._closing.Value;
+            connection._closing ??= connection.CloseAsync();
         }
     }
 }

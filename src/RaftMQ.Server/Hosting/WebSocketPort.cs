@@ -15,7 +15,7 @@ internal static class WebSocketPort
     public const string Path = "/ws";
 
     /// <summary>The default path of most clients.</summary>
-    private const string OtherPath = "/mqtt";
+    public const string OtherPath = "/mqtt";
 
     private static readonly string[] Subprotocols = ["mqtt", "mqttv3.1"];
 
