@@ -40,6 +40,7 @@ public abstract class ClientConnection : IConnectedClient, IMeteredClient, IDisp
             _ => Abort("the client took too long to disconnect"), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
         TimeSpan tick = TimeSpan.FromMilliseconds(handler.Options.HandshakeMs) / HandshakeTicks;
         _handshakeTimer = Clock.CreateTimer(_ => OnHandshakeTick(), null, tick, tick);
+        socket.Features.Get<ConnectionGate.Handshake>()?.WaitsForNode = () => WaitsForNode;
     }
 
     public ConnectionContext Socket { get; }

@@ -79,7 +79,8 @@ public sealed class ConnectionGate
     /// <summary>
     /// Counts a connection that has not completed its first step (its first bytes, a handshake or a login), until the result is
     /// disposed. At the limit, the network with the most such connections loses its oldest one. So silent connections cannot keep
-    /// real clients out, however fast they are opened.
+    /// real clients out, however fast they are opened. Within that network, a connection that waits for this node goes last.
+    /// Such connections may exceed the limit by half, so that a fleet that reconnects at once is not evicted.
     /// </summary>
     /// <param name="evict">Closes the connection.</param>
     public Handshake BeginHandshake(EndPoint? remote, Action evict)
@@ -89,9 +90,13 @@ public sealed class ConnectionGate
         Handshake? evicted = null;
         lock (_gate)
         {
-            if (_handshakes.Count >= MaxHandshakes())
+            int limit = MaxHandshakes();
+            if (_handshakes.Count >= limit)
             {
-                evicted = _handshakes.Take(EvictionCandidates).MaxBy(handshake => _handshakesOfAddresses[handshake.Network]);
+                evicted = _handshakes.Take(EvictionCandidates)
+                    .MaxBy(handshake => (_handshakesOfAddresses[handshake.Network], !handshake.WaitsForNode()));
+                bool isSpared = evicted?.WaitsForNode() == true && _handshakes.Count - limit < limit / 2;
+                evicted = isSpared ? null : evicted;
                 evicted?.Dispose();
             }
 
@@ -159,6 +164,9 @@ public sealed class ConnectionGate
     /// <summary>A connection in its handshake. Disposing is idempotent.</summary>
     public sealed class Handshake(ConnectionGate owner, IPAddress network, Action evict) : IDisposable
     {
+        /// <summary>Whether the client has done its part, and waits for a response. It must not block.</summary>
+        public Func<bool> WaitsForNode { get; set; } = () => false;
+
         internal IPAddress Network => network;
 
         internal Action Evict => evict;

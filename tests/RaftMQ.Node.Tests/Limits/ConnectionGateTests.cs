@@ -40,6 +40,36 @@ public sealed class ConnectionGateTests
     }
 
     [Fact]
+    public void A_silent_connection_is_evicted_before_an_older_one_that_waits_for_the_node()
+    {
+        var gate = new ConnectionGate { MaxHandshakes = () => 2 };
+        List<string> evicted = [];
+        using ConnectionGate.Handshake waiting = gate.BeginHandshake(null, () => evicted.Add("waiting"));
+        waiting.WaitsForNode = () => true;
+        using ConnectionGate.Handshake silent = gate.BeginHandshake(null, () => evicted.Add("silent"));
+
+        using ConnectionGate.Handshake next = gate.BeginHandshake(null, () => evicted.Add("next"));
+
+        evicted.ShouldBe(["silent"]);
+    }
+
+    [Theory]
+    [InlineData(150, 0)]
+    [InlineData(160, 10)]
+    public void Connections_that_wait_for_the_node_may_exceed_the_limit_by_half(int count, int expected)
+    {
+        var gate = new ConnectionGate { MaxHandshakes = () => 100 };
+        int evicted = 0;
+
+        for (int i = 0; i < count; i++)
+        {
+            gate.BeginHandshake(null, () => evicted++).WaitsForNode = () => true;
+        }
+
+        evicted.ShouldBe(expected);
+    }
+
+    [Fact]
     public void A_full_port_admits_a_connection_only_if_it_can_replace_a_handshake()
     {
         var gate = new ConnectionGate { MaxConnections = 1, MaxHandshakes = () => 1 };

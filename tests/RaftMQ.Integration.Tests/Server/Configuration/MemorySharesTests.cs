@@ -1,3 +1,4 @@
+using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Entries;
 using RaftMQ.Replica.Capacity;
 using RaftMQ.Server.Configuration;
@@ -69,5 +70,13 @@ public sealed class MemorySharesTests
         MemoryShares.ClientBytesOf(2048 * Megabyte).ShouldBe(256 * Megabyte);
         MemoryShares.MessageBytesOf(768 * Megabyte).ShouldBe(MessageContent.MaxBodyBytes);
         MemoryShares.MessageBytesOf(192 * Megabyte).ShouldBe((int)(4 * Megabyte));
+    }
+
+    [Fact]
+    public void One_user_gets_15000_MQTT_connections_in_a_container_with_2_GiB()
+    {
+        long ofVirtualHost = SharedLimit.ShareOf(MemoryShares.ConnectionsWithMqttOf(1_536 * Megabyte, 65_536), 0);
+
+        SharedLimit.ShareOf(ofVirtualHost, 0).ShouldBeGreaterThanOrEqualTo(15_000);
     }
 }
