@@ -1,6 +1,11 @@
+using RaftMQ.Server.Configuration.RabbitMq;
+
 namespace RaftMQ.Cli.Image;
 
-/// <summary><c>rabbitmq-plugins</c>. RaftMQ has no plugins: a feature is either built in or missing.</summary>
+/// <summary>
+/// <c>rabbitmq-plugins</c>. RaftMQ has no plugins: a feature is either built in or missing. Only the ports for MQTT depend on the
+/// file <c>enabled_plugins</c>, which a node reads at its start.
+/// </summary>
 internal static class Plugins
 {
     /// <summary>The plugins whose feature is built in, each with what its user must know.</summary>
@@ -13,18 +18,24 @@ internal static class Plugins
         ["rabbitmq_delayed_message_exchange"] = "declare an exchange of the type x-delayed-message",
         ["rabbitmq_consistent_hash_exchange"] = "declare an exchange of the type x-consistent-hash",
         ["rabbitmq_auth_mechanism_ssl"] = "EXTERNAL works on a port with TLS",
+        [RabbitMqKeys.MqttPlugin] = "if it is enabled, port 1883 opens at the next start of the node",
+        [RabbitMqKeys.WebMqttPlugin] = "if it is enabled, ports 15675 and 1883 open at the next start of the node",
     };
 
+    private static readonly string[] Switchable = [RabbitMqKeys.MqttPlugin, RabbitMqKeys.WebMqttPlugin];
+
+    /// <param name="variable">Returns an environment variable, or null.</param>
     /// <exception cref="CommandFailedException">
     /// RaftMQ lacks a plugin that the command enables, or cannot disable a built-in feature.
     /// </exception>
-    public static string Run(ToolCall call)
+    public static string Run(ToolCall call, Func<string, string?> variable)
     {
         call.RequireKnownOptions(
             "--offline", "--online", "--enabled", "--implicitly-enabled", "--minimal", "-e", "-E", "-m", "-v");
         string[] names = call.Arguments;
         string[] missing = [.. names.Except(BuiltIn.Keys)];
-        return call.Command switch
+        string file = variable(RabbitMqKeys.PluginsVariable) is { Length: > 0 } named ? named : "/etc/rabbitmq/enabled_plugins";
+        string text = call.Command switch
         {
             "list" => Describe(
                 BuiltIn.Keys.Where(name => names.Length == 0 || name.Contains(names[0], StringComparison.Ordinal))),
@@ -32,12 +43,48 @@ internal static class Plugins
                 throw ToolCall.Wrong("the name of a plugin is missing"),
             "enable" or "set" or "is_enabled" => missing.Length == 0 ? Describe(names) : throw ToolCall.Wrong(
                 $"this is RaftMQ, which does not have {Plural.List(missing, "or")}; `rabbitmq-plugins list` shows what it has"),
-            "disable" => names.Except(missing).FirstOrDefault() is { } builtIn
-                ? throw ToolCall.Wrong($"this is RaftMQ, where {builtIn} is built in and cannot be disabled")
+            "disable" when names.Except(missing).Except(Switchable).FirstOrDefault() is { } builtIn =>
+                throw ToolCall.Wrong($"this is RaftMQ, where {builtIn} is built in and cannot be disabled"),
+            "disable" => missing.Length == 0 ? Describe(names)
                 : $"RaftMQ does not have {Plural.List(missing, "or")}, so there is nothing to disable",
             _ => throw ToolCall.Wrong(
                 "this is RaftMQ, whose rabbitmq-plugins has only enable, set, disable, is_enabled and list"),
         };
+        if (call.Command == "set" || (call.Command != "list" && names.Intersect(Switchable).Any()))
+        {
+            Switch(call.Command, [.. names.Intersect(Switchable)], file);
+        }
+
+        return text;
+    }
+
+    /// <summary>Applies a command to the plugins for MQTT in the file. All other names in the file stay.</summary>
+    private static void Switch(string command, string[] names, string file)
+    {
+        try
+        {
+            string[] old = RabbitMqKeys.ReadPlugins(file);
+            string[] enabled = old.Contains(RabbitMqKeys.WebMqttPlugin) ? Switchable : old;
+            string[] changed = command switch
+            {
+                "enable" => [.. old.Union(names)],
+                "set" => [.. old.Except(Switchable), .. names],
+
+                // The plugin for WebSocket needs the other plugin, so both names disable it.
+                "disable" => [.. old.Except([.. names, RabbitMqKeys.WebMqttPlugin])],
+                _ => names.All(enabled.Contains) ? old
+                    : throw ToolCall.Wrong($"{file} does not enable {Plural.List([.. names.Except(enabled)], "or")}"),
+            };
+            if (!changed.SequenceEqual(old))
+            {
+                File.WriteAllText(file, $"[{string.Join(',', changed)}].\n");
+            }
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException or ConfigurationException)
+        {
+            throw ToolCall.Wrong(
+                $"{file} cannot be changed ({failure.Message}); set RAFTMQ_MQTT_LISTEN or RAFTMQ_WEB_MQTT_LISTEN instead");
+        }
     }
 
     private static string Describe(IEnumerable<string> names) =>

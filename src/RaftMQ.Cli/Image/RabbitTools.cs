@@ -54,7 +54,7 @@ internal static class RabbitTools
         var call = ToolCall.Parse(words);
         string text = call switch
         {
-            { Program: "rabbitmq-plugins" } => Plugins.Run(call),
+            { Program: "rabbitmq-plugins" } => Plugins.Run(call, variable),
             { Command: "help" } => $"{Supported()}. For everything else, see `raftmq --help`.",
             { Program: not "rabbitmqadmin" } when HealthChecks.Has(call.Command) => await HealthChecks.RunAsync(call, variable),
             _ => throw new CommandFailedException(

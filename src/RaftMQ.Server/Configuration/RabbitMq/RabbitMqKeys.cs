@@ -8,6 +8,12 @@ internal sealed partial class RabbitMqKeys(IReadOnlyDictionary<string, string> e
 {
     public const string VariablePrefix = "RABBITMQ_";
 
+    public const string MqttPlugin = "rabbitmq_mqtt";
+
+    public const string WebMqttPlugin = "rabbitmq_web_mqtt";
+
+    public const string PluginsVariable = "RABBITMQ_ENABLED_PLUGINS_FILE";
+
     private const int MaxFileBytes = 1024 * 1024;
     private const int MaxFiles = 100;
 
@@ -15,7 +21,7 @@ internal sealed partial class RabbitMqKeys(IReadOnlyDictionary<string, string> e
     private static readonly string[] BuiltInPlugins =
     [
         "rabbitmq_management", "rabbitmq_management_agent", "rabbitmq_web_dispatch", "rabbitmq_delayed_message_exchange",
-        "rabbitmq_consistent_hash_exchange", "rabbitmq_prometheus",
+        "rabbitmq_consistent_hash_exchange", "rabbitmq_prometheus", MqttPlugin, WebMqttPlugin,
     ];
 
     private readonly OrderedDictionary<string, string> _keys = [];
@@ -24,6 +30,9 @@ internal sealed partial class RabbitMqKeys(IReadOnlyDictionary<string, string> e
     private readonly Dictionary<string, string> _unsetVariables = [];
     private readonly HashSet<string> _takenVariables = [];
     private int _files;
+
+    /// <summary>The names in <c>enabled_plugins</c>.</summary>
+    public IReadOnlyList<string> Plugins { get; private set; } = [];
 
     /// <summary>The keys that no setting has read, with their values.</summary>
     public IEnumerable<KeyValuePair<string, string>> OtherKeys => _keys;
@@ -50,6 +59,11 @@ internal sealed partial class RabbitMqKeys(IReadOnlyDictionary<string, string> e
             throw new ConfigurationException(file, $"the file cannot be read: {failure.Message}");
         }
     }
+
+    /// <summary>Reads a file of the form of <c>enabled_plugins</c>. A missing file names no plugin.</summary>
+    /// <exception cref="ConfigurationException">The file cannot be read.</exception>
+    public static string[] ReadPlugins(string file) => !File.Exists(file) ? []
+        : [.. Plugin().Matches(ReadText(file)).Select(match => match.Groups[1].Value).Where(name => name.Length > 0)];
 
     /// <summary>The value of a variable. Null if it is empty, which Compose makes of an unset <c>${X}</c>.</summary>
     public string? TakeVariable(string name)
@@ -93,7 +107,7 @@ internal sealed partial class RabbitMqKeys(IReadOnlyDictionary<string, string> e
         Array.ForEach(files, ReadFile);
         ReadArguments("RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS");
         ReadArguments("RABBITMQ_SERVER_START_ARGS");
-        ReportPlugins(TakeVariable("RABBITMQ_ENABLED_PLUGINS_FILE") ?? Path.Combine(folder, "enabled_plugins"));
+        ReportPlugins(TakeVariable(PluginsVariable) ?? Path.Combine(folder, "enabled_plugins"));
         if (Path.Combine(folder, "rabbitmq-env.conf") is var variables && File.Exists(variables))
         {
             warnings.Add($"{variables} is ignored; set the variables in the environment of the container");
@@ -226,18 +240,20 @@ internal sealed partial class RabbitMqKeys(IReadOnlyDictionary<string, string> e
         string key = application switch
         {
             "rabbit" => name,
-            "rabbitmq_management" or "rabbitmq_prometheus" =>
+            "rabbitmq_management" or "rabbitmq_prometheus" or MqttPlugin or WebMqttPlugin =>
                 $"{application["rabbitmq_".Length..]}.{name.Replace("_config", "", StringComparison.Ordinal)}",
             _ => $"{application}.{name}",
         };
-        key = key switch { "tcp_listeners" => "listeners.tcp", "ssl_listeners" => "listeners.ssl", _ => key };
+        key = key.Replace("tcp_listeners", "listeners.tcp", StringComparison.Ordinal)
+            .Replace("ssl_listeners", "listeners.ssl", StringComparison.Ordinal);
         IEnumerable<(string Part, string? Text)>? parts = value.Text is not null ? null : key switch
         {
-            "listeners.tcp" or "listeners.ssl" or "auth_backends" or "auth_mechanisms" => value.Items.Select(
+            "listeners.tcp" or "listeners.ssl" or "mqtt.listeners.tcp" or "mqtt.listeners.ssl"
+                or "auth_backends" or "auth_mechanisms" => value.Items.Select(
                 (item, i) => ($"{i + 1}", (string?)(item.Text ?? string.Join(':', item.Items.Select(each => each.Text))))),
             "loopback_users" or "default_user_tags" => value.Items.Select(item => ($"{item.Text}", (string?)"true")),
             "default_permissions" => RabbitMqSettings.PermissionKinds.Zip(value.Items.Select(item => item.Text)),
-            "definitions" or "management.listener" or "management.tcp" or "management.ssl"
+            "definitions" or "management.listener" or "management.tcp" or "management.ssl" or "web_mqtt.tcp" or "web_mqtt.ssl"
                 or "prometheus.tcp" or "prometheus.ssl" or "prometheus.authentication" =>
                 value.Pairs.Select(pair => (pair.Key == "local_path" ? "local.path" : pair.Key, pair.Value.Text)),
             _ => null,
@@ -257,8 +273,8 @@ internal sealed partial class RabbitMqKeys(IReadOnlyDictionary<string, string> e
 
     private void ReportPlugins(string file)
     {
-        string[] plugins = File.Exists(file) ? [.. Plugin().Matches(ReadText(file)).Select(match => match.Groups[1].Value)] : [];
-        if (string.Join(", ", plugins.Where(name => name.Length > 0).Except(BuiltInPlugins)) is { Length: > 0 } others)
+        Plugins = ReadPlugins(file);
+        if (string.Join(", ", Plugins.Except(BuiltInPlugins)) is { Length: > 0 } others)
         {
             warnings.Add($"RaftMQ has no plugins, so these in {file} are ignored: {others}");
         }

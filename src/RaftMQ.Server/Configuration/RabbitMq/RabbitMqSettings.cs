@@ -24,6 +24,7 @@ internal sealed partial class RabbitMqSettings(RabbitMqKeys keys, ICollection<st
         keys.ReadAll(folder);
         RequireOwnLogins();
         configuration = WithQueueType(WithMessageSize(WithLoopbackUsers(WithManagementPort(WithAmqpPort(configuration)))));
+        configuration = WithMqtt(configuration);
         configuration = WithLogLevel(WithLogLevel(WithMetricsPort(configuration), "log.console.level"), "log.default.level");
         return configuration.Definitions.Location is not null ? configuration
             : configuration with { Definitions = configuration.Definitions with { Location = TakeDefinitions(folder) } };
@@ -86,7 +87,8 @@ internal sealed partial class RabbitMqSettings(RabbitMqKeys keys, ICollection<st
     }
 
     private static bool AsksForSecurity(KeyValuePair<string, string> setting) =>
-        SecurityName().IsMatch(setting.Key) && setting.Value is not ("false" or None);
+        setting is { Key: AllowAnonymous, Value: "false" }
+        || (SecurityName().IsMatch(setting.Key) && setting.Value is not ("false" or None));
 
     private static bool IsOpen(ServeConfiguration configuration, ListenerKind kind) =>
         !configuration.Listeners.ContainsKey(kind) && !configuration.ClosedListeners.Contains(kind);
@@ -187,22 +189,29 @@ internal sealed partial class RabbitMqSettings(RabbitMqKeys keys, ICollection<st
         }
 
         bool hasTls = configuration.TlsFolder is not null;
-        string group = hasTls ? "listeners.ssl" : "listeners.tcp";
         if (!hasTls && keys.TakeVariable("RABBITMQ_NODE_PORT") is { } port)
         {
             string host = keys.TakeVariable("RABBITMQ_NODE_IP_ADDRESS") ?? ServeDefaults.AllAddresses;
             return configuration.With(ListenerKind.Amqp, AddressOf($"{host}:{port}", "RABBITMQ_NODE_PORT"));
         }
 
-        if (keys.Take(group) == None && !hasTls)
+        if (!hasTls && keys.Take("listeners.tcp") == None)
         {
             throw new ConfigurationException(
-                group, "RabbitMQ's configuration forbids AMQP in clear text, and this node has no certificates; set "
+                "listeners.tcp", "RabbitMQ's configuration forbids AMQP in clear text, and this node has no certificates; set "
                 + "RAFTMQ_TLS_FOLDER (docs/operations/secure-a-cluster.md), or RAFTMQ_AMQP_LISTEN=off");
         }
 
+        return TakeListener(hasTls ? "listeners.ssl" : "listeners.tcp") is { } address
+            ? configuration.With(ListenerKind.Amqp, address) : configuration;
+    }
+
+    /// <summary>Takes the listener <c>default</c> of a group, or else its first listener. Null if the group has none.</summary>
+    private HostPort? TakeListener(string group)
+    {
+        keys.Take(group);
         string? key = keys.Below(group).OrderBy(each => each != group + ".default").FirstOrDefault();
-        return key is null ? configuration : configuration.With(ListenerKind.Amqp, AddressOf(keys.Take(key) ?? "", key));
+        return key is null ? null : AddressOf(keys.Take(key) ?? "", key);
     }
 
     private ServeConfiguration WithManagementPort(ServeConfiguration configuration)

@@ -132,7 +132,7 @@ public sealed class RabbitToolsTests : IDisposable
     [InlineData("rabbitmqctl add_user anna secret", "use `raftmq user add`")]
     [InlineData("rabbitmqadmin list queues", "use `raftmq queue list`")]
     [InlineData("rabbitmqctl eval 1.", "see `raftmq --help`")]
-    [InlineData("rabbitmq-plugins enable rabbitmq_management rabbitmq_mqtt", "does not have rabbitmq_mqtt;")]
+    [InlineData("rabbitmq-plugins enable rabbitmq_management rabbitmq_stomp", "does not have rabbitmq_stomp;")]
     [InlineData("rabbitmq-plugins disable rabbitmq_management", "cannot be disabled")]
     public async Task What_is_not_true_or_not_possible_fails_with_the_reason(string command, string reason) =>
         (await FailureOfAsync(command)).ShouldContain(reason);
@@ -145,6 +145,21 @@ public sealed class RabbitToolsTests : IDisposable
         (await RunAsync("rabbitmq-plugins enable --offline rabbitmq_management rabbitmq_delayed_message_exchange"))
             .ShouldContain("rabbitmq_delayed_message_exchange is built in");
         (await RunAsync("rabbitmq-plugins enable rabbitmq_consistent_hash_exchange")).ShouldContain("x-consistent-hash");
+    }
+
+    [Fact]
+    public async Task The_plugins_for_MQTT_are_switched_in_the_file_that_a_node_reads()
+    {
+        await File.WriteAllTextAsync(PluginsFile, "[rabbitmq_management].");
+        (await FailureOfAsync("rabbitmq-plugins is_enabled rabbitmq_mqtt")).ShouldContain("does not enable rabbitmq_mqtt");
+
+        await RunAsync("rabbitmq-plugins enable --offline rabbitmq_web_mqtt");
+        (await File.ReadAllTextAsync(PluginsFile)).ShouldBe("[rabbitmq_management,rabbitmq_web_mqtt].\n");
+        await RunAsync("rabbitmq-plugins is_enabled rabbitmq_mqtt");
+
+        await RunAsync("rabbitmq-plugins disable rabbitmq_mqtt");
+        (await File.ReadAllTextAsync(PluginsFile)).ShouldBe("[rabbitmq_management].\n");
+        File.Delete(PluginsFile);
     }
 
     [Fact]
@@ -174,6 +189,8 @@ public sealed class RabbitToolsTests : IDisposable
         await RunAsync("rabbitmqctl ping");
     }
 
+    private string PluginsFile => _path + ".plugins";
+
     private StatusSocket? Open() => StatusSocket.Open(_path, () => _status, NullLogger.Instance);
 
     private async Task<string> RunAsync(string command)
@@ -181,7 +198,13 @@ public sealed class RabbitToolsTests : IDisposable
         await using var output = new StringWriter();
         await RabbitTools.RunAsync(
             command.Replace("PORT", $"{Port}", StringComparison.Ordinal).Split(' '),
-            name => name == HealthChecks.SocketVariable ? _path : null, output);
+            name => name switch
+            {
+                HealthChecks.SocketVariable => _path,
+                "RABBITMQ_ENABLED_PLUGINS_FILE" => PluginsFile,
+                _ => null,
+            },
+            output);
         return output.ToString();
     }
 

@@ -1,0 +1,83 @@
+using RaftMQ.Server.Configuration;
+using static RaftMQ.Integration.Tests.Server.Configuration.FakeRoot;
+
+namespace RaftMQ.Integration.Tests.Server.Configuration.RabbitMq;
+
+/// <summary>What a container makes of RabbitMQ's plugins and keys for MQTT.</summary>
+public sealed class RabbitMqMqttSettingsTests : IDisposable
+{
+    private const string Mqtt = "[rabbitmq_management,rabbitmq_mqtt].";
+    private const string Web = "[rabbitmq_web_mqtt].";
+    private const string Tls = "RAFTMQ_TLS_FOLDER=tls";
+
+    private readonly FakeRoot _root = new();
+
+    public void Dispose() => _root.Dispose();
+
+    [Theory]
+    [InlineData("[rabbitmq_management]. % rabbitmq_mqtt", "", null, null)]
+    [InlineData(Mqtt, "", "[::]:1883", null)]
+    [InlineData(Web, "", "[::]:1883", "[::]:15675")]
+    [InlineData(Web, "", "[::]:8883", "[::]:15676", Tls)]
+    [InlineData(Web, "mqtt.listeners.tcp.1 = 127.0.0.1:1884\nweb_mqtt.tcp.port = 9001", "127.0.0.1:1884", "[::]:9001")]
+    [InlineData(Web, "mqtt.listeners.ssl.default = 9883\nweb_mqtt.ssl.listener = 9443", "[::]:9883", "[::]:9443", Tls)]
+    [InlineData(Web, "mqtt.listeners.tcp = none\nweb_mqtt.tcp.listener = none", null, null)]
+    [InlineData(
+        Web, "[{rabbitmq_mqtt, [{tcp_listeners, [1884]}]}, {rabbitmq_web_mqtt, [{tcp_config, [{port, 9001}]}]}].", "[::]:1884",
+        "[::]:9001")]
+    [InlineData(Web, "", null, "127.0.0.1:9001", "RAFTMQ_MQTT_LISTEN=off", "RAFTMQ_WEB_MQTT_LISTEN=127.0.0.1:9001")]
+    public void The_plugins_open_the_ports_that_RabbitMQ_would_open(
+        string plugins, string keys, string? mqtt, string? webMqtt, params string[] variables)
+    {
+        LoadedConfiguration loaded = Load(plugins, keys, variables);
+
+        (loaded.Configuration.Listeners.GetValueOrDefault(ListenerKind.Mqtt)?.ToString()).ShouldBe(mqtt);
+        (loaded.Configuration.Listeners.GetValueOrDefault(ListenerKind.WebMqtt)?.ToString()).ShouldBe(webMqtt);
+        loaded.Warnings.ShouldBeEmpty();
+    }
+
+    [Theory]
+    [InlineData("60", 60_000)]
+    [InlineData("infinity", 315_360_000_000)]
+    public void The_keys_for_sessions_are_applied(string seconds, long expiryMs)
+    {
+        LoadedConfiguration loaded = Load(
+            Mqtt,
+            $"mqtt.vhost = devices\nmqtt.max_session_expiry_interval_seconds = {seconds}\nmqtt.exchange = amq.topic\n"
+                + "mqtt.allow_anonymous = false");
+
+        (loaded.Configuration.Mqtt.VirtualHost, loaded.Configuration.Mqtt.MaxSessionExpiryMs).ShouldBe(("devices", expiryMs));
+        loaded.Warnings.ShouldBeEmpty();
+    }
+
+    [Theory]
+    [InlineData("mqtt.exchange", "devices", false)]
+    [InlineData("mqtt.prefetch", "10", false)]
+    [InlineData("mqtt.allow_anonymous", "true", false)]
+    [InlineData("web_mqtt.ws_path", "/other", false)]
+    [InlineData("mqtt.listeners.ssl.default", "8883", true)]
+    [InlineData("mqtt.proxy_protocol", "true", true)]
+    [InlineData("mqtt.allow_anonymous", "false", true, "RAFTMQ_SECURITY_GUEST=anywhere")]
+    public void A_key_without_an_effect_is_named(string key, string value, bool isProtection, params string[] variables)
+    {
+        string warning = Load(Web, $"{key} = {value}", variables).Warnings.ShouldHaveSingleItem();
+
+        warning.ShouldContain(key);
+        warning.StartsWith("SECURITY", StringComparison.Ordinal).ShouldBe(isProtection);
+    }
+
+    [Fact]
+    public void A_port_for_MQTT_raises_only_the_default_limit_of_connections()
+    {
+        Load(Mqtt, "").Configuration.Http.MaxConnections.ShouldBe(MemoryShares.ConnectionsWithMqtt);
+        Load(Mqtt, "", "RAFTMQ_HTTP_MAX_CONNECTIONS=100").Configuration.Http.MaxConnections.ShouldBe(100);
+        Load("[].", "").Configuration.Http.MaxConnections.ShouldBe(MemoryShares.Http.MaxConnections);
+    }
+
+    private LoadedConfiguration Load(string plugins, string keys, params string[] variables)
+    {
+        _root.Write("etc/rabbitmq/enabled_plugins", plugins);
+        _root.Write("etc/rabbitmq/rabbitmq.conf", keys);
+        return _root.Load([Container, .. variables]);
+    }
+}
