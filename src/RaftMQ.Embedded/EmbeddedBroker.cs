@@ -24,6 +24,8 @@ public sealed class EmbeddedBroker : IAsyncDisposable
     private readonly SemaphoreSlim _turn = new(1);
     private readonly Lock _gate = new();
     private readonly LoadBalancer? _amqp;
+    private readonly LoadBalancer? _mqtt;
+    private readonly LoadBalancer? _webMqtt;
     private readonly LoadBalancer? _http;
 
     /// <summary>The incidents that no node knows any more, because of a kill or a reset.</summary>
@@ -37,6 +39,8 @@ public sealed class EmbeddedBroker : IAsyncDisposable
         if (Nodes.Count > 1)
         {
             _amqp = new LoadBalancer(() => Preferred.AmqpUri.Port, BalancedInputs);
+            _mqtt = new LoadBalancer(() => Preferred.MqttUri.Port, BalancedInputs);
+            _webMqtt = new LoadBalancer(() => Preferred.WebMqttUri.Port, BalancedInputs);
             _http = new LoadBalancer(() => Preferred.HttpUri.Port, BalancedInputs);
         }
 
@@ -52,6 +56,12 @@ public sealed class EmbeddedBroker : IAsyncDisposable
     /// connects each new client to the leader. So a client loses its connection with the leader, and can connect again.
     /// </summary>
     public Uri AmqpUri => _amqp?.InFrontOf(Nodes[0].AmqpUri) ?? Nodes[0].AmqpUri;
+
+    /// <summary>The address for MQTT clients, which need no user name; see also <see cref="AmqpUri"/>.</summary>
+    public Uri MqttUri => _mqtt?.InFrontOf(Nodes[0].MqttUri) ?? Nodes[0].MqttUri;
+
+    /// <summary>The address for MQTT over WebSocket; see also <see cref="AmqpUri"/>.</summary>
+    public Uri WebMqttUri => _webMqtt?.InFrontOf(Nodes[0].WebMqttUri) ?? Nodes[0].WebMqttUri;
 
     /// <summary>The address of <c>/v1</c>, the management API and the web console; see also <see cref="AmqpUri"/>.</summary>
     public Uri HttpUri => _http?.InFrontOf(Nodes[0].HttpUri) ?? Nodes[0].HttpUri;
@@ -167,10 +177,9 @@ public sealed class EmbeddedBroker : IAsyncDisposable
         IsDisposed = true;
         Client.Dispose();
         await Task.WhenAll(Nodes.Select(node => node.RemoveAsync())).ConfigureAwait(false);
-        if (_amqp is not null && _http is not null)
+        foreach (LoadBalancer balancer in new[] { _amqp, _mqtt, _webMqtt, _http }.OfType<LoadBalancer>())
         {
-            await _amqp.DisposeAsync().ConfigureAwait(false);
-            await _http.DisposeAsync().ConfigureAwait(false);
+            await balancer.DisposeAsync().ConfigureAwait(false);
         }
     }
 

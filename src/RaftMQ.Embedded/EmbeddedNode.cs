@@ -33,6 +33,8 @@ public sealed class EmbeddedNode
     private readonly EmbeddedBroker _broker;
     private readonly List<Socket> _reservations = [];
     private readonly IPEndPoint _amqp;
+    private readonly IPEndPoint _mqtt;
+    private readonly IPEndPoint _webMqtt;
     private readonly IPEndPoint _http;
     private readonly IPEndPoint _peers;
     private MemoryFileSystem? _disk;
@@ -45,6 +47,7 @@ public sealed class EmbeddedNode
         (_broker, Id) = (broker, id);
         _disk = broker.Options.DataFolder is null ? new MemoryFileSystem() : null;
         (_amqp, _http, _peers) = (ReservePort(), ReservePort(), ReservePort());
+        (_mqtt, _webMqtt) = (ReservePort(), ReservePort());
     }
 
     /// <summary>The id of the node, from 1.</summary>
@@ -52,6 +55,12 @@ public sealed class EmbeddedNode
 
     /// <summary>The address of this node for AMQP clients, with user and password.</summary>
     public Uri AmqpUri => new($"amqp://guest:guest@{_amqp}");
+
+    /// <summary>The address of this node for MQTT clients. A client without a user name is the guest.</summary>
+    public Uri MqttUri => new($"mqtt://{_mqtt}");
+
+    /// <summary>The address of this node for MQTT over WebSocket.</summary>
+    public Uri WebMqttUri => new($"ws://{_webMqtt}{WebSocketPort.Path}");
 
     /// <summary>The address of this node for HTTP clients.</summary>
     public Uri HttpUri => new($"http://{_http}");
@@ -101,7 +110,7 @@ public sealed class EmbeddedNode
 
     /// <summary>
     /// Drops all messages between this node and the other nodes. Its clients can still reach it. Their requests wait or fail, and
-    /// after seven seconds of real time the node closes their AMQP connections.
+    /// after seven seconds of real time the node closes their AMQP and MQTT connections.
     /// </summary>
     /// <exception cref="InvalidOperationException">The broker has only this node.</exception>
     public Task CutOffAsync(CancellationToken cancellation = default)
@@ -173,8 +182,8 @@ public sealed class EmbeddedNode
             return false;
         }
 
-        // A node that was without a leader has closed its AMQP port, and opens it a moment after it serves again.
-        Task connecting = ProbeAsync();
+        // A node that was without a leader has closed these ports, and opens them a moment after it serves again.
+        Task connecting = Task.WhenAll(ProbeAsync(_amqp), ProbeAsync(_mqtt), ProbeAsync(_webMqtt));
         await connecting.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         return connecting.IsCompletedSuccessfully;
     }
@@ -213,10 +222,10 @@ public sealed class EmbeddedNode
     /// Connects, and waits until the node has closed the connection. Otherwise the node could begin the probe's handshake after
     /// the handshakes of later clients, and evict one of them for it.
     /// </summary>
-    private async Task ProbeAsync()
+    private static async Task ProbeAsync(IPEndPoint port)
     {
         using var probe = new TcpClient();
-        await probe.ConnectAsync(_amqp).ConfigureAwait(false);
+        await probe.ConnectAsync(port).ConfigureAwait(false);
         NetworkStream stream = probe.GetStream();
         probe.Client.Shutdown(SocketShutdown.Send);
         using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(5), TimeProvider.System);
@@ -297,7 +306,11 @@ public sealed class EmbeddedNode
                     IdleAfterMilliseconds = nodes.Count > 1 ? null : MemoryShares.Node.Replica.IdleAfterMilliseconds,
                 },
             },
-            Listeners = [new Listener(ListenerKind.Client, _http), new Listener(ListenerKind.Amqp, _amqp)],
+            Listeners =
+            [
+                new Listener(ListenerKind.Client, _http), new Listener(ListenerKind.Amqp, _amqp),
+                new Listener(ListenerKind.Mqtt, _mqtt), new Listener(ListenerKind.WebMqtt, _webMqtt),
+            ],
             Peers = new PeerNetworkOptions { Address = $"{_peers}", Listen = _peers, Peers = OtherNodes() },
             DataFolder = Path.Combine(_broker.Options.DataFolder ?? "", $"node-{Id}"),
             JournalFiles = _disk is null ? null : _journal,

@@ -47,6 +47,8 @@ internal sealed class ControlServer
     public JsonObject Describe() => new()
     {
         ["amqpUrl"] = TextOf(Broker.AmqpUri),
+        ["mqttUrl"] = TextOf(Broker.MqttUri),
+        ["webMqttUrl"] = TextOf(Broker.WebMqttUri),
         ["httpUrl"] = TextOf(Broker.HttpUri),
         ["testUrl"] = TextOf(Address),
         ["leader"] = Broker.FindLeader()?.Id,
@@ -54,6 +56,8 @@ internal sealed class ControlServer
         {
             ["id"] = node.Id,
             ["amqpUrl"] = TextOf(node.AmqpUri),
+            ["mqttUrl"] = TextOf(node.MqttUri),
+            ["webMqttUrl"] = TextOf(node.WebMqttUri),
             ["httpUrl"] = TextOf(node.HttpUri),
             ["running"] = node.IsRunning,
             ["cutOff"] = node.IsCutOff,

@@ -12,9 +12,9 @@ internal static class TestCommand
     {
         var words = new Argument<string[]>("COMMAND")
         {
-            Description = "The command that runs the tests, after --. It gets the addresses in AMQP_URL, RAFTMQ_URL and "
-                + "RAFTMQ_TEST_URL. Without a command, the addresses are printed as one line of JSON, and the broker ends when "
-                + "standard input closes.",
+            Description = "The command that runs the tests, after --. It gets the addresses in AMQP_URL, MQTT_URL, "
+                + "WEB_MQTT_URL, RAFTMQ_URL and RAFTMQ_TEST_URL. Without a command, the addresses are printed as one line of "
+                + "JSON, and the broker ends when standard input closes.",
             Arity = ArgumentArity.ZeroOrMore,
         };
         Option<int?> nodes = SharedOptions.Number(
@@ -96,6 +96,8 @@ internal static class TestCommand
         Dictionary<string, string?> variables =
             ClientVariables.Login.Append(ClientVariables.Context).ToDictionary(name => name, _ => (string?)null);
         variables["AMQP_URL"] = ControlServer.TextOf(broker.AmqpUri);
+        variables["MQTT_URL"] = ControlServer.TextOf(broker.MqttUri);
+        variables["WEB_MQTT_URL"] = ControlServer.TextOf(broker.WebMqttUri);
         variables[ClientVariables.Url] = ControlServer.TextOf(broker.HttpUri);
         variables[ClientVariables.TestUrl] = ControlServer.TextOf(control.Address);
         int exitCode = await TestProcess.RunAsync(command, variables);
