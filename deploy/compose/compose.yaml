@@ -23,7 +23,7 @@ services:
     <<: *node
     environment:
       RAFTMQ_NODE_ID: "1"
-    ports: ["127.0.0.1:8080:8080", "127.0.0.1:5671:5671"]
+    ports: ["127.0.0.1:8080:8080", "127.0.0.1:5671:5671", "127.0.0.1:8883:8883"]
     volumes:
       - data-1:/var/lib/rabbitmq
       - ./node.json:/etc/raftmq/node.json:ro
@@ -32,7 +32,7 @@ services:
     <<: *node
     environment:
       RAFTMQ_NODE_ID: "2"
-    ports: ["127.0.0.1:8081:8080", "127.0.0.1:5681:5671"]
+    ports: ["127.0.0.1:8081:8080", "127.0.0.1:5681:5671", "127.0.0.1:8884:8883"]
     volumes:
       - data-2:/var/lib/rabbitmq
       - ./node.json:/etc/raftmq/node.json:ro
@@ -41,7 +41,7 @@ services:
     <<: *node
     environment:
       RAFTMQ_NODE_ID: "3"
-    ports: ["127.0.0.1:8082:8080", "127.0.0.1:5691:5671"]
+    ports: ["127.0.0.1:8082:8080", "127.0.0.1:5691:5671", "127.0.0.1:8885:8883"]
     volumes:
       - data-3:/var/lib/rabbitmq
       - ./node.json:/etc/raftmq/node.json:ro

@@ -23,6 +23,6 @@ COPY app /app
 # /dev/shm is writable for every user, also if the root file system is read-only.
 ENV RAFTMQ_CONTAINER=true RAFTMQ_STATUS_SOCKET=/dev/shm/raftmq.sock HOME=/var/lib/rabbitmq
 VOLUME /var/lib/rabbitmq
-EXPOSE 5672 8080 15672 15692
+EXPOSE 1883 5672 8080 15672 15675 15692
 ENTRYPOINT ["docker-entrypoint.sh"]
 CMD ["rabbitmq-server"]

@@ -15,7 +15,8 @@ VALUES = """
 fullnameOverride: cell-a
 virtualHosts: [orders]
 tls: {publicSecret: wildcard}
-proxyProtocol: {amqpFrom: [10.9.0.5, "fd00::/64"], httpFrom: [10.9.0.5]}
+mqtt: {enabled: true, webSocket: true}
+proxyProtocol: {amqpFrom: [10.9.0.5, "fd00::/64"], httpFrom: [10.9.0.5], mqttFrom: [10.9.0.5]}
 settings: {limits: {maxBytes: 5000000000000}}
 """
 REFUSED = {

@@ -80,11 +80,18 @@ backup:
   # The name of a file on that volume, from which pod 1 creates a new cluster. Follow the guide.
   restore: ""
 
+# More ports for clients: MQTT on 8883, and MQTT over WebSocket on 15676. Without TLS, the ports are 1883 and 15675.
+mqtt:
+  enabled: false
+  webSocket: false
+
 # The addresses and networks of load balancers that send a PROXY header. A connection from there without a header is refused,
 # so list no address of a client. In httpFrom, also list no machine of Kubernetes (probes) and no pod of this release (join).
 proxyProtocol:
   amqpFrom: []
   httpFrom: []
+  mqttFrom: []
+  webMqttFrom: []
 
 # Any other keys of docs/reference/configuration.md, for example: {limits: {maxQueues: 1000}}. A change restarts the pods.
 settings: {}
@@ -98,6 +105,11 @@ service:
     # These two exist only without TLS.
     amqp: 5672
     manager: 15672
+    # These exist only if the value mqtt asks for them: the first two with TLS, and the others without.
+    mqttTls: 8883
+    webMqttTls: 15676
+    mqtt: 1883
+    webMqtt: 15675
 
 # The volume of each pod. Kubernetes refuses to change these values later.
 persistence:

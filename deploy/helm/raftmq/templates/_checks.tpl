@@ -12,19 +12,20 @@
 "": [global, enabled, parentValues, nameOverride, fullnameOverride, image, replicaCount, join, auth, loadDefinition, virtualHosts,
   tls, metrics, backup, proxyProtocol, settings, service, persistence, resources, oneNodePerMachine, topologySpreadConstraints,
   affinity, serviceAccount, podSecurityContext, podLabels, podAnnotations, priorityClassName, nodeSelector, tolerations, env,
-  volumes, volumeMounts]
+  volumes, volumeMounts, mqtt]
 image.: [repository, tag, pullSecrets]
 auth.: [username, password, existingPasswordSecret, existingSecretPasswordKey]
 metrics.: [enabled, serviceMonitor, prometheusRule]
 metrics.serviceMonitor.: [enabled, labels]
 service.: [type, annotations, ports]
-service.ports.: [amqp, amqpTls, manager]
+service.ports.: [amqp, amqpTls, manager, mqtt, mqttTls, webMqtt, webMqttTls]
 persistence.: [enabled, size, storageClass]
 {{- end }}
 
 {{- define "raftmq.advice" -}}
 clustering: replicaCount alone makes the cluster
 extraPlugins: management, Prometheus, delayed and consistent-hash exchanges are built in, and there are no other plugins
+  except MQTT (mqtt.enabled)
 extraConfiguration: use settings, with the keys of docs/reference/configuration.md
 memoryHighWatermark: use resources.limits.memory, from which a node derives its budgets
 extraSecrets: create these Secrets yourself; if one is loadDefinition.existingSecret, the pods wait for it
@@ -119,7 +120,8 @@ persistence.existingClaim: each pod gets its own claim, and RaftMQ cannot read R
 {{- range $key, $advice := dict
   "nodeId" "each pod has its own" "members" "use the value replicaCount" "join" "use the value join" "tls" "use the value tls"
   "proxyProtocol" "use the value proxyProtocol" "dataFolder" "remove it" "clientListen" "remove it" "peerListen" "remove it"
-  "amqpListen" "remove it" "metricsListen" "use the value metrics.enabled" }}
+  "amqpListen" "remove it" "metricsListen" "use the value metrics.enabled"
+  "mqttListen" "use the value mqtt.enabled" "webMqttListen" "use the value mqtt.webSocket" }}
   {{- if hasKey $.Values.settings $key }}
     {{- fail (printf "settings.%s is set by the chart; %s" $key $advice) }}
   {{- end }}

@@ -118,6 +118,17 @@ securityContext:
     drop: ["ALL"]
 {{- end }}
 
+{{/* The open ports for MQTT, as a list in YAML. "key" is the setting, and "value" the key in service.ports. */}}
+{{- define "raftmq.mqttPorts" -}}
+{{- $tls := .Values.tls.enabled }}
+{{- if .Values.mqtt.enabled }}
+- { key: mqttListen, {{ $tls | ternary "name: mqtts, port: 8883, value: mqttTls" "name: mqtt, port: 1883, value: mqtt" }} }
+{{- end }}
+{{- if .Values.mqtt.webSocket }}
+- { key: webMqttListen, name: web-mqtt, {{ $tls | ternary "port: 15676, value: webMqttTls" "port: 15675, value: webMqtt" }} }
+{{- end }}
+{{- end }}
+
 {{/* The settings that a running node gets only by a restart. The members and "join" matter only to a new node. */}}
 {{- define "raftmq.settings" -}}
 {{- $own := dict "dataFolder" "/var/lib/rabbitmq/raftmq" "clientListen" "[::]:8080" "peerListen" "[::]:7001" }}
@@ -125,6 +136,9 @@ securityContext:
   {{- $_ := merge $own (dict "amqpListen" "[::]:5671" "tls" (dict "folder" "/tls")) }}
 {{- else }}
   {{- $_ := merge $own (dict "amqpListen" "[::]:5672" "managementListen" "[::]:15672" "allowInsecure" true) }}
+{{- end }}
+{{- range include "raftmq.mqttPorts" . | fromYamlArray }}
+  {{- $_ := set $own .key (print "[::]:" .port) }}
 {{- end }}
 {{- if .Values.tls.publicSecret }}
   {{- $_ := set $own.tls "publicFolder" "/tls-public" }}

@@ -19,6 +19,9 @@ spec:
         - port: 8080
         - port: 5672
         - port: 15672
+        {{- range include "raftmq.mqttPorts" . | fromYamlArray }}
+        - port: {{ .port }}
+        {{- end }}
         {{- if .Values.metrics.enabled }}
         - port: 15692
         {{- end }}

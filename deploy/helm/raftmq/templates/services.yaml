@@ -38,4 +38,7 @@ spec:
     - { name: amqp, port: {{ $.Values.service.ports.amqp }}, targetPort: 5672 }
     - { name: management, port: {{ $.Values.service.ports.manager }}, targetPort: 15672 }
     {{- end }}
+    {{- range include "raftmq.mqttPorts" $ | fromYamlArray }}
+    - { name: {{ .name }}, port: {{ get $.Values.service.ports .value }}, targetPort: {{ .port }} }
+    {{- end }}
 {{- end }}

@@ -85,6 +85,9 @@ spec:
             - { name: amqp, containerPort: 5672 }
             - { name: management, containerPort: 15672 }
             {{- end }}
+            {{- range include "raftmq.mqttPorts" . | fromYamlArray }}
+            - { name: {{ .name }}, containerPort: {{ .port }} }
+            {{- end }}
             {{- if .Values.metrics.enabled }}
             - { name: metrics, containerPort: 15692 }
             {{- end }}

@@ -93,7 +93,8 @@ public sealed class DeployFileTests
     }
 
     private static string[] ClientPorts(ServeConfiguration node) =>
-        [$"{node.Listeners[ListenerKind.Client].Port}", $"{node.Listeners[ListenerKind.Amqp].Port}"];
+        [.. ListenerKind.Optional.Prepend(ListenerKind.Client).Where(node.Listeners.ContainsKey)
+            .Select(kind => $"{node.Listeners[kind].Port}")];
 
     private static string[] Texts(JsonNode? list) => [.. list!.AsArray().Select(item => $"{item}")];
 
