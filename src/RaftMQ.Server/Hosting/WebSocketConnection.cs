@@ -17,6 +17,7 @@ internal sealed class WebSocketConnection : ConnectionContext, IDuplexPipe
     private readonly Task _receiving;
     private Task? _closing;
     private volatile bool _hasReceivedText;
+    private volatile bool _isBroken;
 
     /// <param name="socket">The connection below HTTP. It has the features and the addresses.</param>
     public WebSocketConnection(WebSocket webSocket, ConnectionContext socket, ConnectionOptions options)
@@ -53,7 +54,12 @@ internal sealed class WebSocketConnection : ConnectionContext, IDuplexPipe
 
     public PipeWriter Output { get; }
 
-    public override void Abort(ConnectionAbortedException abortReason) => _socket.Abort(abortReason);
+    public override void Abort(ConnectionAbortedException abortReason)
+    {
+        // HTTP discards later writes without an error, and ConnectionClosed follows only on another thread.
+        _isBroken = true;
+        _socket.Abort(abortReason);
+    }
 
     public override async ValueTask DisposeAsync()
     {
@@ -126,8 +132,6 @@ internal sealed class WebSocketConnection : ConnectionContext, IDuplexPipe
             WebSocketStream.Create(connection._webSocket, WebSocketMessageType.Binary),
             new StreamPipeWriterOptions(minimumBufferSize: connection._options.ConnectionBytes, leaveOpen: true));
 
-        private bool _isBroken;
-
         public override bool CanGetUnflushedBytes => true;
 
         public override long UnflushedBytes => _frames.UnflushedBytes;
@@ -140,10 +144,11 @@ internal sealed class WebSocketConnection : ConnectionContext, IDuplexPipe
             }
             catch (Exception gone) when (IsDisconnect(gone) || gone is NotSupportedException)
             {
-                _isBroken = true;
+                connection._isBroken = true;
             }
 
-            return new FlushResult(isCanceled: false, _isBroken || connection.ConnectionClosed.IsCancellationRequested);
+            bool isClosed = connection._isBroken || connection.ConnectionClosed.IsCancellationRequested;
+            return new FlushResult(isCanceled: false, isClosed);
         }
 
         public override Memory<byte> GetMemory(int sizeHint = 0) => _frames.GetMemory(sizeHint);

@@ -1,5 +1,5 @@
-using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Limits;
 using RaftMQ.Replica.Capacity;
 using RaftMQ.Server.Configuration;
 

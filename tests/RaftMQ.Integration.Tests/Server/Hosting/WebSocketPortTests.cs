@@ -137,12 +137,13 @@ public sealed class WebSocketPortTests : IAsyncLifetime
 
         Task sending = _client.SendAsync(moreThanAllBuffers, WebSocketMessageType.Binary, endOfMessage: true, Patience);
         Task<FlushResult> flush = connection.Transport.Output.WriteAsync(moreThanAllBuffers, Patience).AsTask();
-        await Task.WhenAny(sending, flush, Task.Delay(500, Patience));
+        byte[] buffered = await ReadAsync(connection, 1);
 
         (sending.IsCompleted, flush.IsCompleted).ShouldBe((false, false));
-        (await connection.Transport.Input.ReadAsync(Patience)).Buffer.Length.ShouldBeLessThan(64 * 1024);
+        buffered.Length.ShouldBeLessThan(64 * 1024);
         connection.Abort();
         (await flush.WaitAsync(Patience)).IsCompleted.ShouldBeTrue();
+        await Should.ThrowAsync<WebSocketException>(sending);
     }
 
     [Fact]
