@@ -26,6 +26,8 @@ public abstract class ClientConnection : IConnectedClient, IMeteredClient, IDisp
     /// <summary>The calls of <see cref="BeginWaitingForNode"/> that have not ended.</summary>
     private int _waitsForNode;
 
+    private volatile bool _isBlocked;
+
     protected ClientConnection(ConnectionContext socket, ProtocolHandler handler)
     {
         Socket = socket;
@@ -65,6 +67,9 @@ public abstract class ClientConnection : IConnectedClient, IMeteredClient, IDisp
 
     /// <inheritdoc/>
     public bool IsDisconnected => HasEnded || Outbox.IsBroken || _socketClosed.IsCancellationRequested;
+
+    /// <inheritdoc cref="IListedClient.IsBlocked"/>
+    public bool IsBlocked => _isBlocked;
 
     public bool IsEvicted => Memory.Level == MemoryLevel.Evicted;
 
@@ -159,10 +164,10 @@ public abstract class ClientConnection : IConnectedClient, IMeteredClient, IDisp
     public abstract void Close(SessionEnd reason);
 
     /// <inheritdoc/>
-    public abstract void OnBlocked(string reason);
+    public virtual void OnBlocked(string reason) => _isBlocked = true;
 
     /// <inheritdoc/>
-    public abstract void OnUnblocked();
+    public virtual void OnUnblocked() => _isBlocked = false;
 
     /// <inheritdoc/>
     public abstract ClientErrorReport DescribeRefusedLogin(in Credentials shown, Problem problem);

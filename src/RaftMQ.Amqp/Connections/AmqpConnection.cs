@@ -17,7 +17,6 @@ internal sealed class AmqpConnection : ClientConnection
 
     private readonly FrameReader _frames;
     private volatile bool _hasCloseOk;
-    private volatile bool _isBlocked;
     private int _unconfirmedPublishes;
 
     /// <summary>Completes when the node's <c>connection.close</c> is in the outbox.</summary>
@@ -65,9 +64,6 @@ internal sealed class AmqpConnection : ClientConnection
 
     /// <inheritdoc cref="IListedClient.PublishesWithoutConfirms"/>
     public bool PublishesWithoutConfirms => _unconfirmedPublishes != 0;
-
-    /// <inheritdoc cref="IListedClient.IsBlocked"/>
-    public bool IsBlocked => _isBlocked;
 
     /// <param name="stopping">Cancelled when the node accepts no more clients.</param>
     public async Task RunAsync(CancellationToken stopping)
@@ -212,7 +208,7 @@ internal sealed class AmqpConnection : ClientConnection
 
     public override void OnBlocked(string reason)
     {
-        _isBlocked = true;
+        base.OnBlocked(reason);
         if (WantsBlocked)
         {
             Outbox.Send(FrameWriter.Method(0, AmqpMethod.ConnectionBlocked, writer => writer.ShortText(reason)));
@@ -221,7 +217,7 @@ internal sealed class AmqpConnection : ClientConnection
 
     public override void OnUnblocked()
     {
-        _isBlocked = false;
+        base.OnUnblocked();
         if (WantsBlocked && !HasEnded)
         {
             Outbox.Send(FrameWriter.Method(0, AmqpMethod.ConnectionUnblocked));

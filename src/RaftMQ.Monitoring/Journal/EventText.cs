@@ -60,6 +60,8 @@ internal static class EventText
         DropReason.QueueDeleted or DropReason.QueueExpired => $"lost when the queue was deleted{WhyDeleted(what)}",
         DropReason.Unconfirmed => $"perhaps lost: the connection of {Who(what.Sender)} "
             + $"{(what.Cause == EventCause.NodeLost ? "ended with its node" : "broke")} {Duration(what.DurationMs)} later",
+        DropReason.Replaced => "replaced by a newer message",
+        DropReason.Cancelled => "cancelled by its publisher",
     };
 #pragma warning restore CS8524
 

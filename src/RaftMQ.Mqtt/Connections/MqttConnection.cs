@@ -180,15 +180,6 @@ internal sealed class MqttConnection : ClientConnection
     public override ClientErrorReport DescribeRefusedLogin(in Credentials shown, Problem problem) =>
         Describe(ClientErrorReport.LoginRefused, Handshake.RefusalOfLogin(shown, problem));
 
-    // MQTT has no packet for a pause. The client only sees that its acknowledgements are late.
-    public override void OnBlocked(string reason)
-    {
-    }
-
-    public override void OnUnblocked()
-    {
-    }
-
     protected override void CloseForLackOfMemory() => Close(new MqttException(
         ReasonCode.QuotaExceeded, $"{Memory.Shortage}; read and acknowledge sooner, or send fewer large messages at once"));
 

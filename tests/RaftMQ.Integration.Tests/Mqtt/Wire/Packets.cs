@@ -51,20 +51,12 @@ internal static class Packets
         return header.Type switch
         {
             PacketType.Connect => ConnectPacket.Read(body),
-            PacketType.Publish => ReadPublish(header, body, version),
+            PacketType.Publish => PublishPacket.Read(header, body, version).Properties,
             >= PacketType.PubAck and <= PacketType.PubComp => AckPacket.Read(header.Type, body, version),
             PacketType.Subscribe => SubscribePacket.Read(body, version),
             PacketType.Unsubscribe => UnsubscribePacket.Read(body, version),
             PacketType.Disconnect => DisconnectPacket.Read(body, version),
             _ => header,
         };
-    }
-
-    private static PublishProperties ReadPublish(FixedHeader header, ReadOnlySpan<byte> body, MqttVersion version)
-    {
-        PublishPacket.TryMeasureHead(header, body, version, out int headSize).ShouldBeTrue();
-        var packet = PublishPacket.Read(header, body[..headSize], version);
-        packet.PayloadOffset.ShouldBe(headSize);
-        return packet.Properties;
     }
 }

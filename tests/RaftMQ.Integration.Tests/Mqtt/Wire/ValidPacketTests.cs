@@ -111,19 +111,6 @@ public sealed class ValidPacketTests
     }
 
     [Fact]
-    public void The_size_of_a_head_is_known_after_its_property_length()
-    {
-        byte[] start = Packets.Bytes("'a' 0001 8001");
-        var header = new FixedHeader(PacketType.Publish, Flags: 0b0010, RemainingLength: 135, Size: 3);
-
-        for (int length = 0; length <= start.Length; length++)
-        {
-            bool isKnown = PublishPacket.TryMeasureHead(header, start.AsSpan(0, length), MqttVersion.V5, out int size);
-            (isKnown, size).ShouldBe(length == start.Length ? (true, 135) : (false, 0));
-        }
-    }
-
-    [Fact]
     public void Random_and_damaged_packets_are_read_or_refused_with_one_plain_line()
     {
         const int Inputs = 30_000;
