@@ -43,7 +43,7 @@ public sealed class TestCluster : IAsyncDisposable, ILoggerFactory
     /// <summary>The clock of Raft and of log time.</summary>
     public TestClock NodeClock { get; } = new();
 
-    /// <summary>The log of AMQP on all nodes, and all other errors.</summary>
+    /// <summary>The log of AMQP and MQTT on all nodes, and all other errors.</summary>
     public RecordedLog Logs { get; } = new();
 
     public RecordedLog Audit { get; } = new();
@@ -185,7 +185,7 @@ public sealed class TestCluster : IAsyncDisposable, ILoggerFactory
     {
         "Audit" => Audit,
         "Clients" => ClientErrors,
-        "Amqp" => Logs,
+        "Amqp" or "Mqtt" => Logs,
         _ => new Errors(Logs),
     };
 

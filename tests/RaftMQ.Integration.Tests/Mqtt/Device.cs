@@ -1,0 +1,166 @@
+using System.Net.Sockets;
+using RaftMQ.Integration.Tests.Mqtt.Wire;
+
+namespace RaftMQ.Integration.Tests.Mqtt;
+
+/// <summary>An MQTT client that sends and expects exact bytes, in the notation of <see cref="Packets"/>.</summary>
+internal sealed class Device : IDisposable
+{
+    /// <summary>The properties of a CONNECT whose session stays for 100 s.</summary>
+    public const string Lasting = "11 00000064";
+
+    private readonly TcpClient _socket = new() { NoDelay = true };
+
+    /// <summary>Opens the socket, and sends nothing.</summary>
+    public static async Task<Device> OpenAsync(TestCluster cluster, int node = 1)
+    {
+        var device = new Device();
+        await device._socket.ConnectAsync("127.0.0.1", cluster.Embedded.Nodes[node - 1].MqttUri.Port);
+        return device;
+    }
+
+    /// <summary>Connects with MQTT 5, and expects that the node accepts the client.</summary>
+    /// <param name="flags">The connect flags: 02 is a clean start, 04 a will, and C0 a user with a password.</param>
+    /// <param name="rest">The payload after the client id.</param>
+    /// <param name="resumes">The expected flag Session Present.</param>
+    public static async Task<Device> ConnectAsync(
+        TestCluster cluster, string id, string properties = "", string flags = "00", string rest = "", bool resumes = false,
+        int node = 1)
+    {
+        Device device = await OpenAsync(cluster, node);
+        await device.SendAsync(Connect(id, properties, flags, rest));
+        (await device.ReadAsync()).ShouldNotBeNull().ShouldMatch($"^20..{(resumes ? "01" : "00")}00");
+        return device;
+    }
+
+    /// <inheritdoc cref="ConnectAsync" path="/param"/>
+    public static string Connect(string id, string properties = "", string flags = "00", string rest = "") =>
+        $"10 [ 'MQTT' 05 {flags} 0000 [ {properties} ] '{id}' {rest} ]";
+
+    public Task SendAsync(string packets) => SendAsync(Packets.Bytes(packets));
+
+    public async Task SendAsync(byte[] bytes) => await _socket.GetStream().WriteAsync(bytes);
+
+    public async Task ExpectAsync(params string[] packets)
+    {
+        foreach (string packet in packets)
+        {
+            (await ReadAsync()).ShouldBe(Convert.ToHexString(Packets.Bytes(packet)));
+        }
+    }
+
+    /// <summary>Expects that the node has sent nothing more, and still serves the client.</summary>
+    public async Task ExpectNothingAsync()
+    {
+        // The reply needs a commit, so it follows the deliveries of all earlier entries.
+        await SendAsync("82 [ 7FFF 00 'nothing' 00 ]");
+        await ExpectAsync("90 [ 7FFF 00 00 ]");
+    }
+
+    /// <summary>Expects a DISCONNECT or a CONNACK with this code, and then the end of the stream.</summary>
+    public async Task ExpectCloseAsync(string code)
+    {
+        (await ReadAsync()).ShouldNotBeNull().ShouldMatch($"^(E0|20)([89A-F].)?..(00)?{code}");
+        (await ReadAsync()).ShouldBeNull();
+    }
+
+    /// <param name="options">The byte of options, whose lowest two bits are the QoS.</param>
+    public async Task SubscribeAsync(string filter, byte options)
+    {
+        await SendAsync($"82 [ 0001 00 '{filter}' {options:X2} ]");
+        await ExpectAsync($"90 [ 0001 00 {options & 3:X2} ]");
+    }
+
+    /// <summary>Publishes with QoS 1, and waits for the PUBACK.</summary>
+    public async Task PublishAsync(string topic, string payload, bool retain = false, string properties = "")
+    {
+        await SendAsync($"{(retain ? 33 : 32)} [ '{topic}' 0001 [ {properties} ] {payload} ]");
+        await ExpectAsync("40 [ 0001 ]");
+    }
+
+    /// <summary>Sends DISCONNECT, and waits until the node has ended the session.</summary>
+    public async Task DisconnectAsync(string body = "")
+    {
+        await SendAsync($"E0 [ {body} ]");
+        while (await ReadAsync() is not null)
+        {
+        }
+    }
+
+    /// <returns>The next packet in hexadecimal digits; null at the end of the stream.</returns>
+    public async Task<string?> ReadAsync()
+    {
+        using var timeout = new CancellationTokenSource(TestCluster.Patience);
+        try
+        {
+            List<byte> packet = [.. await ReadAsync(2, timeout.Token)];
+            while (packet[^1] >= 0x80)
+            {
+                packet.AddRange(await ReadAsync(1, timeout.Token));
+            }
+
+            int length = packet.Skip(1).Select((each, place) => (each & 0x7F) << (7 * place)).Sum();
+            return Convert.ToHexString([.. packet, .. await ReadAsync(length, timeout.Token)]);
+        }
+        catch (IOException)
+        {
+            return null;
+        }
+    }
+
+    public void Dispose() => _socket.Dispose();
+
+    private async Task<byte[]> ReadAsync(int count, CancellationToken timeout)
+    {
+        byte[] bytes = new byte[count];
+        await _socket.GetStream().ReadExactlyAsync(bytes, timeout);
+        return bytes;
+    }
+}
+
+/// <summary>A test with one node, whose end also checks that no connection has left memory or an internal error behind.</summary>
+public abstract class MqttTest : IAsyncLifetime
+{
+    private readonly List<Device> _devices = [];
+
+    protected TestCluster Cluster { get; private set; } = null!;
+
+    public async ValueTask InitializeAsync() => Cluster = await StartAsync();
+
+    public async ValueTask DisposeAsync()
+    {
+        _devices.ForEach(device => device.Dispose());
+        await Cluster.DisposeAsync();
+        Cluster.Logs.Lines.ShouldNotContain(line => line.Contains("internal error", StringComparison.Ordinal));
+        GC.SuppressFinalize(this);
+    }
+
+    protected virtual Task<TestCluster> StartAsync() => TestCluster.StartAsync();
+
+    private protected async Task<Device> OpenAsync(int node = 1) => Keep(await Device.OpenAsync(Cluster, node));
+
+    /// <inheritdoc cref="Device.ConnectAsync"/>
+    private protected async Task<Device> ConnectAsync(
+        string id, string properties = "", string flags = "00", string rest = "", bool resumes = false, int node = 1) =>
+        Keep(await Device.ConnectAsync(Cluster, id, properties, flags, rest, resumes, node));
+
+    private protected async Task<Device> SubscriberAsync(string id, string filter, byte options, string properties = "", int node = 1)
+    {
+        Device device = await ConnectAsync(id, properties, node: node);
+        await device.SubscribeAsync(filter, options);
+        return device;
+    }
+
+    /// <summary>Waits until the cluster knows that a lasting session has no connection.</summary>
+    protected Task UntilOfflineAsync(string id) => Eventually.TrueAsync(
+        async () => await FindQueueAsync($"mqtt-subscription-{id}qos1") is { Owner: 0 }, () => $"{id} is still online");
+
+    protected async Task<Queues.Views.QueueInfo?> FindQueueAsync(string name) =>
+        (await Cluster.QueuesOf(Cluster.Leader!.Value).ReadAsync(state => state.FindQueue(Queues.QueueName.Of(name)), default)).Value;
+
+    private Device Keep(Device device)
+    {
+        _devices.Add(device);
+        return device;
+    }
+}

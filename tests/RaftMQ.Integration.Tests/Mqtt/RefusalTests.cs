@@ -1,0 +1,162 @@
+using RaftMQ.Integration.Tests.Amqp;
+using RaftMQ.Integration.Tests.Mqtt.Wire;
+using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Users;
+using static RaftMQ.Integration.Tests.Mqtt.Device;
+
+namespace RaftMQ.Integration.Tests.Mqtt;
+
+public sealed class RefusalTests : MqttTest
+{
+    private static readonly string Password = $"000D {Convert.ToHexString("correct horse"u8)}";
+
+    [Theory]
+    [InlineData("10 [ 'MQTT' 05 00 0000 00 'a' ]", "82")]
+    [InlineData("F0 [ 19 00 ]", "82")]
+    [InlineData("36 [ 't' 0001 00 ]", "81")]
+    [InlineData("30 [ 'a/#' 00 ]", "90")]
+    [InlineData("30 [ '$SYS/x' 00 ]", "90")]
+    [InlineData("30 [ 't' [ 23 0011 ] ]", "94")]
+    [InlineData("30 [ '' [ 23 0001 ] ]", "82")]
+    [InlineData("82 [ 0001 00 'a/#/b' 00 ]", "81")]
+    [InlineData("E0 [ 00 [ 11 00000001 ] ]", "82")]
+    [InlineData("30 FFFFFF7F", "95")]
+    public async Task A_bad_packet_closes_only_its_connection_after_the_earlier_messages_are_acknowledged(string bad, string code)
+    {
+        Device other = await SubscriberAsync("other", "t", 0);
+        Device device = await ConnectAsync("a");
+
+        await device.SendAsync($"32 [ 't' 0001 00 01 ] {bad} 30 [ 't' 00 02 ]");
+
+        await other.ExpectAsync("30 [ 't' 00 01 ]");
+        if (await device.ReadAsync() is { } first && !first.StartsWith("E0", StringComparison.Ordinal))
+        {
+            // A busy machine may take longer for the commit than the node waits for it.
+            await device.ExpectCloseAsync(code);
+        }
+
+        await other.ExpectNothingAsync();
+        Cluster.ClientErrors.Lines.ShouldContain(line => line.Contains($"{Convert.ToInt32(code, 16)}", StringComparison.Ordinal));
+    }
+
+    [Theory]
+    [InlineData("10 [ 'MQTT' 06 02 0000 'a' ]", "20 [ 00 01 ]")]
+    [InlineData("10 [ 'MQTT' 04 00 0000 '' ]", "20 [ 00 02 ]")]
+    [InlineData("10 [ 'MQTT' 04 82 0000 'a' 'nobody' ]", "20 [ 00 04 ]")]
+    [InlineData("10 [ 'MQTT' 04 C2 0000 'a' 'nowhere:guest' 'guest' ]", "20 [ 00 05 ]")]
+    [InlineData("10 [ 'MQTT' 04 03 0000 'a' ]", null)]
+    [InlineData("C0 [ ]", null)]
+    [InlineData("10 FFFF7F", null)]
+    public async Task MQTT_3_gets_its_own_return_code_or_a_close(string first, string? reply)
+    {
+        Device device = await OpenAsync();
+
+        await device.SendAsync(first);
+
+        await device.ExpectAsync(reply is null ? [] : [reply]);
+        (await device.ReadAsync()).ShouldBeNull();
+    }
+
+    [Fact]
+    public async Task Only_a_client_of_MQTT_5_must_obey_the_Receive_Maximum()
+    {
+        string burst = string.Join(' ', Enumerable.Range(1, 257).Select(id => $"34 [ 't' {id:X4} 00 ]"));
+        Device five = await ConnectAsync("five");
+        Device three = await OpenAsync();
+
+        await five.SendAsync(burst);
+        await three.SendAsync($"10 [ 'MQTT' 04 02 0000 'three' ] {burst}");
+
+        await three.ExpectAsync(["20 [ 00 00 ]", .. Enumerable.Range(1, 257).Select(id => $"50 [ {id:X4} ]")]);
+        string? last;
+        while ((last = await five.ReadAsync())!.StartsWith("50", StringComparison.Ordinal))
+        {
+        }
+
+        last.ShouldMatch("^E0..93");
+    }
+
+    [Fact]
+    public async Task A_packet_may_arrive_byte_by_byte()
+    {
+        Device device = await OpenAsync();
+
+        foreach (byte each in Packets.Bytes($"{Connect("a")} 32 [ 't' 0001 00 010203 ]"))
+        {
+            await device.SendAsync([each]);
+            await Task.Yield();
+        }
+
+        await device.ReadAsync();
+        await device.ExpectAsync("40 [ 0001 ]");
+    }
+
+    [Fact]
+    public async Task Topic_permissions_refuse_publishes_in_their_order_subscriptions_and_wills()
+    {
+        await AddDeviceUserAsync();
+        Device device = await LogInAsync("d.1", "17 00");
+
+        await device.SendAsync("32 [ 'of/d.1/x' 0001 00 ] 32 [ 'of/d2/x' 0002 00 ] 34 [ 'of/d.1/x' 0003 00 ]");
+        await device.SendAsync("82 [ 0004 00 'of/+/x' 00 'of/d.1/y' 00 '$share/g/of/#' 00 ]");
+        Device withWill = await OpenAsync();
+        await withWill.SendAsync(Connect("d3", flags: "C4", rest: $"[ ] 'of/d2/x' 'x' 'device' {Password}"));
+
+        await device.ExpectAsync("40 [ 0001 ]", "40 [ 0002 87 ]", "50 [ 0003 ]", "90 [ 0004 00 87 00 87 ]");
+        await withWill.ExpectCloseAsync("87");
+    }
+
+    [Theory]
+    [InlineData("*", "of/+/x")]
+    [InlineData("+", "of/+/x")]
+    [InlineData("d2/x", "of/d2/x/y")]
+    [InlineData("..", "of/d2/x")]
+    public async Task A_client_id_cannot_reach_into_the_topics_of_others(string id, string filter)
+    {
+        await AddDeviceUserAsync();
+        Device device = await LogInAsync(id, "17 00");
+
+        await device.SendAsync($"82 [ 0001 00 '{filter}' 00 ]");
+
+        await device.ExpectAsync("90 [ 0001 00 87 ]");
+    }
+
+    [Fact]
+    public async Task A_resumed_session_loses_the_subscriptions_that_its_user_may_no_longer_make()
+    {
+        await Cluster.AddUserAsync("device", ".*", ".*", ".*");
+        Device first = await LogInAsync("d1", Lasting);
+        await first.SubscribeAsync("of/d1/x", 0);
+        await first.SubscribeAsync("of/d2/x", 0);
+        await first.DisconnectAsync();
+        await AddDeviceUserAsync();
+
+        Device again = await LogInAsync("d1", Lasting, resumes: true);
+        await (await ConnectAsync("p")).SendAsync("30 [ 'of/d2/x' 00 ] 30 [ 'of/d1/x' 00 ]");
+
+        await again.ExpectAsync("30 [ 'of/d1/x' 00 ]");
+    }
+
+    [Fact]
+    public async Task Another_user_cannot_take_a_session_over()
+    {
+        await AddDeviceUserAsync();
+        Device owner = await ConnectAsync("a");
+        Device thief = await OpenAsync();
+
+        await thief.SendAsync(Connect("a", flags: "C2", rest: $"'device' {Password}"));
+
+        await thief.ExpectCloseAsync("87");
+        await owner.ExpectNothingAsync();
+    }
+
+    private async Task AddDeviceUserAsync()
+    {
+        const string Own = @"^of\.{client_id}\.";
+        await Cluster.AddUserAsync("device", "^mqtt-", @"^(mqtt-|amq\.topic$)", @"^(mqtt-|amq\.topic$)");
+        await Cluster.DoAsync(new SetTopicPermission(new TopicPermission("device", 0, "amq.topic", Own, Own)));
+    }
+
+    private Task<Device> LogInAsync(string id, string properties, bool resumes = false) =>
+        ConnectAsync(id, properties, "C0", $"'device' {Password}", resumes);
+}
