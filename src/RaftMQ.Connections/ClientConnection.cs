@@ -27,6 +27,8 @@ public abstract class ClientConnection : IConnectedClient, IMeteredClient, IDisp
     private int _waitsForNode;
 
     private volatile bool _isBlocked;
+    private CancellationTokenRegistration _cutOff;
+    private bool _countsForQuota;
 
     protected ClientConnection(ConnectionContext socket, ProtocolHandler handler)
     {
@@ -59,8 +61,8 @@ public abstract class ClientConnection : IConnectedClient, IMeteredClient, IDisp
 
     public Traffic Traffic { get; }
 
-    /// <summary>The session with the broker. Null until the handshake has opened the virtual host.</summary>
-    public ConnectedSession Session { get; set; } = null!;
+    /// <summary>The session with the broker. Null until <see cref="TryOpen"/>.</summary>
+    public ConnectedSession Session { get; private set; } = null!;
 
     /// <inheritdoc/>
     public bool HasEnded { get; private set; }
@@ -125,6 +127,26 @@ public abstract class ClientConnection : IConnectedClient, IMeteredClient, IDisp
         }
     }
 
+    /// <summary>
+    /// Ends the handshake of a client that has logged in and has chosen its virtual host. From now on its memory and its time
+    /// count for that virtual host, and the connection is closed when the node is cut off.
+    /// </summary>
+    /// <returns>False if the node lacks memory for the client. See <see cref="ByteBudget.Holder.Shortage"/>.</returns>
+    public bool TryOpen(ConnectedSession session)
+    {
+        Session = session;
+        Errors.VirtualHost = session.VirtualHost;
+        if (!Memory.TryJoin(new Tenant(session.VirtualHost.Id)))
+        {
+            return false;
+        }
+
+        Outbox.Time = Memory.Time;
+        _cutOff = session.CloseWhenCutOff();
+        _handshakeTimer.Dispose();
+        return true;
+    }
+
     /// <summary>Closes the socket. The client does not learn the reason.</summary>
     public void Abort(string reason, bool isRoutine = false)
     {
@@ -180,6 +202,7 @@ public abstract class ClientConnection : IConnectedClient, IMeteredClient, IDisp
 
     protected virtual void Dispose(bool disposing)
     {
+        _cutOff.Dispose();
         _deadline.Dispose();
         _handshakeTimer.Dispose();
         Session?.Close();
@@ -221,17 +244,53 @@ public abstract class ClientConnection : IConnectedClient, IMeteredClient, IDisp
         }
     }
 
-    /// <summary>Waits for the results of the client's publishes, for <see cref="ConnectionOptions.LastConfirmsMs"/> at most.</summary>
-    protected async Task WaitForLastResultsAsync(Func<bool> arePending)
+    /// <summary>Waits for pending work of this node, but only for <see cref="ConnectionOptions.LastConfirmsMs"/>.</summary>
+    protected async Task WaitBrieflyWhileAsync(Func<bool> isPending)
     {
         long began = Clock.GetTimestamp();
-        while (arePending() && !Session.IsCutOff && Clock.GetElapsedTime(began).TotalMilliseconds < _handler.Options.LastConfirmsMs)
+        TimeSpan limit = TimeSpan.FromMilliseconds(_handler.Options.LastConfirmsMs);
+        while (isPending() && !Session.IsCutOff && Clock.GetElapsedTime(began) < limit)
         {
             await Task.Delay(TimeSpan.FromMilliseconds(ResultsPollMs), Clock);
         }
     }
 
-    protected void EndHandshakeClock() => _handshakeTimer.Dispose();
+    /// <summary>Counts the open connection for the quotas until <see cref="LeaveQuota"/>, and no longer as a handshake.</summary>
+    /// <returns>Null if the connection is counted. Otherwise a text that names the limit.</returns>
+    protected async ValueTask<string?> TryEnterQuotaAsync()
+    {
+        string? refusal = await _handler.Quotas.TryAddAsync(Session, Resource.Connections);
+        _countsForQuota = refusal is null;
+        if (_countsForQuota)
+        {
+            Socket.Features.Get<ConnectionGate.Handshake>()?.Dispose();
+        }
+
+        return refusal;
+    }
+
+    /// <summary>Call this once, and before the client learns of the end, so that a client at its limit can connect again.</summary>
+    protected void LeaveQuota()
+    {
+        if (_countsForQuota)
+        {
+            _handler.Quotas.Remove(Session, Resource.Connections);
+        }
+    }
+
+    /// <summary>Keeps the client in the node's list of connections while it is served.</summary>
+    protected async Task ServeListedAsync(IListedClient listed, Func<Task> serve)
+    {
+        _handler.Broker.Clients.Add(listed);
+        try
+        {
+            await serve();
+        }
+        finally
+        {
+            _handler.Broker.Clients.Remove(listed);
+        }
+    }
 
     protected void AbortAfter(int milliseconds) =>
         _deadline.Change(TimeSpan.FromMilliseconds(milliseconds), Timeout.InfiniteTimeSpan);

@@ -1,3 +1,5 @@
+using System.Collections.Concurrent;
+
 namespace RaftMQ.Mqtt;
 
 /// <summary>Serves MQTT 3.1, 3.1.1 and 5 on the connections of a listener.</summary>
@@ -5,6 +7,9 @@ public sealed class MqttHandler(MessageBroker broker, MqttOptions options, ILogg
     : ProtocolHandler("mqtt", broker, options, logger)
 {
     internal new MqttOptions Options => (MqttOptions)base.Options;
+
+    /// <summary>The last connection on this node that has claimed each session, until it has ended the session.</summary>
+    internal ConcurrentDictionary<QueueName, MqttConnection> Owners { get; } = [];
 
     /// <inheritdoc/>
     protected override async Task ServeAsync(ConnectionContext socket, CancellationToken stopping)

@@ -375,7 +375,7 @@ internal sealed class ChannelDispatcher(AmqpConnection connection) : IDisposable
             throw new AmqpException(ReplyCode.NotAllowed, $"{maxChannels} channels are open, the limit of a connection");
         }
 
-        await connection.AddToQuotaAsync(Resource.Channels);
+        await connection.AddChannelToQuotaAsync();
         var channel = new AmqpChannel(number, connection);
         _open[number] = channel;
         channel.Reply(AmqpMethod.ChannelOpenOk, writer => writer.Long(0));

@@ -156,16 +156,13 @@ internal sealed class AmqpConnection : ClientConnection
         }
     }
 
-    /// <summary>Counts this connection, or a new channel of it, against the quotas.</summary>
+    /// <summary>Counts a new channel against the quotas.</summary>
     /// <exception cref="AmqpException">A limit is reached.</exception>
-    public async ValueTask AddToQuotaAsync(Resource resource)
+    public async ValueTask AddChannelToQuotaAsync()
     {
-        if (await Handler.Quotas.TryAddAsync(Session, resource) is { } refusal)
+        if (await Handler.Quotas.TryAddAsync(Session, Resource.Channels) is { } refusal)
         {
-            throw new AmqpException(ReplyCode.NotAllowed, refusal)
-            {
-                Method = resource == Resource.Channels ? AmqpMethod.ChannelOpen : AmqpMethod.ConnectionOpen,
-            };
+            throw new AmqpException(ReplyCode.NotAllowed, refusal) { Method = AmqpMethod.ChannelOpen };
         }
     }
 
@@ -242,12 +239,12 @@ internal sealed class AmqpConnection : ClientConnection
     {
         var handshake = new Handshake(this, _frames, Socket);
         await handshake.RunAsync();
-        Outbox.Time = Memory.Time;
-        using CancellationTokenRegistration cutOff = Session.CloseWhenCutOff();
-        EndHandshakeClock();
-        await AddToQuotaAsync(Resource.Connections);
+        if (await TryEnterQuotaAsync() is { } refusal)
+        {
+            throw new AmqpException(ReplyCode.NotAllowed, refusal) { Method = AmqpMethod.ConnectionOpen };
+        }
+
         _listed = new ListedClient(this, handshake);
-        Socket.Features.Get<ConnectionGate.Handshake>()?.Dispose();
         Outbox.Send(FrameWriter.Method(0, AmqpMethod.ConnectionOpenOk, writer => writer.Octet(0)));
         await using var timers = new ConnectionTimers(this, new ConsumerTimeouts(this).CheckAsync);
         if (handshake.HeartbeatSeconds is > 0 and int seconds)
@@ -258,15 +255,7 @@ internal sealed class AmqpConnection : ClientConnection
                 + "to send heartbeats");
         }
 
-        Handler.Broker.Clients.Add(_listed);
-        try
-        {
-            await _frames.RunAsync();
-        }
-        finally
-        {
-            Handler.Broker.Clients.Remove(_listed);
-        }
+        await ServeListedAsync(_listed, _frames.RunAsync);
     }
 
     /// <summary>
@@ -275,7 +264,7 @@ internal sealed class AmqpConnection : ClientConnection
     /// </summary>
     private async Task SendCloseAsync(AmqpException reason)
     {
-        await WaitForLastResultsAsync(
+        await WaitBrieflyWhileAsync(
             () => reason.Code == ReplyCode.ConnectionForced && Channels.Open.Any(channel => channel.HasPendingConfirms));
         AbortAfter(Options.LeaveMs);
         Outbox.Send(reason.ToCloseFrame(0, reason.Method));
@@ -284,11 +273,7 @@ internal sealed class AmqpConnection : ClientConnection
     private async Task EndAsync()
     {
         Task lingering = LingerAsync();
-        if (_listed is not null)
-        {
-            // Update the counts before connection.close-ok, so that a client at its limit can connect again at once.
-            Handler.Quotas.Remove(Session, Resource.Connections);
-        }
+        LeaveQuota();
 
         // A client that has sent connection.close or close-ok reads all that the node has written.
         await Channels.WhenIdleAsync();

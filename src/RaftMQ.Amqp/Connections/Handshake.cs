@@ -77,11 +77,10 @@ internal sealed class Handshake(AmqpConnection connection, FrameReader frames, C
             writer.Short((ushort)_options.HeartbeatSeconds);
         }));
         int maxFrameBytes = Tune(await frames.ReadMethodAsync(AmqpMethod.ConnectionTuneOk));
-        connection.Session = await OpenAsync(login, await frames.ReadMethodAsync(AmqpMethod.ConnectionOpen));
-        connection.Errors.VirtualHost = connection.Session.VirtualHost;
+        ConnectedSession session = await OpenAsync(login, await frames.ReadMethodAsync(AmqpMethod.ConnectionOpen));
 
         // The memory of large frames is counted for a virtual host, so large frames are allowed only after connection.open.
-        if (!connection.Memory.TryJoin(new Tenant(connection.Session.VirtualHost.Id)))
+        if (!connection.TryOpen(session))
         {
             throw Refusals.Of(connection.Memory);
         }

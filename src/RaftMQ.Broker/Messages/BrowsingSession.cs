@@ -110,6 +110,7 @@ public sealed class BrowsingSession(BrokerSession session)
             }
         }
 
+        await session.Queues.RequireOwnAsync(queue);
         await session.ExecuteAsync(
             new ChangeMessage(queue, handle, action, target),
             queue.IsOfExchange ? OfDelayQueue(queue) : session.Usual($"{queue}"), key);

@@ -23,6 +23,9 @@ public static class MqttHeaders
     /// <summary>A content type of more than 255 bytes.</summary>
     public const string ContentType = "x-mqtt-content-type";
 
+    /// <summary>A message expiry interval that is longer than the longest time to live, in seconds.</summary>
+    public const string ExpirySeconds = "x-mqtt-expiry-seconds";
+
     /// <summary>All user properties as a list of names and values, if some of them cannot be headers.</summary>
     public const string UserProperties = "x-mqtt-user-properties";
 

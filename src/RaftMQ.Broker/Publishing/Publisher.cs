@@ -173,6 +173,16 @@ public sealed partial class Publisher
         return isFlushed;
     }
 
+    /// <summary>
+    /// Like <see cref="FlushAsync"/>, but does not wait for messages that are paused. A client whose acknowledgements follow in
+    /// the same stream must go on, because they may free the space.
+    /// </summary>
+    public async Task FlushUnlessPausedAsync()
+    {
+        await SendAsync();
+        await WhenDecidedAsync(_added);
+    }
+
     /// <summary>Signals that no more messages follow. The background loop ends after the last result. Idempotent.</summary>
     public void Complete()
     {

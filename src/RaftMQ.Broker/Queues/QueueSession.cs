@@ -72,6 +72,7 @@ public sealed class QueueSession(BrokerSession session)
     /// <returns>The number of deleted messages.</returns>
     public async Task<long> DeleteAsync(QueueName queue, DeleteQueueOptions options, string? key = null)
     {
+        await RequireOwnAsync(queue);
         var delete = new DeleteQueue(queue, session.OwnerId)
         {
             IfEmpty = options.IfEmpty,
@@ -83,13 +84,32 @@ public sealed class QueueSession(BrokerSession session)
 
     /// <summary>Deletes the messages that are in a queue now and that no consumer holds.</summary>
     /// <returns>The number of deleted messages.</returns>
-    public Task<long> PurgeAsync(QueueName queue, bool includeParked, string? key = null) => ExecuteInStepsAsync(
-        queue, key, last => new PurgeQueue(queue, session.OwnerId)
+    public async Task<long> PurgeAsync(QueueName queue, bool includeParked, string? key = null)
+    {
+        await RequireOwnAsync(queue);
+        return await ExecuteInStepsAsync(queue, key, last => new PurgeQueue(queue, session.OwnerId)
         {
             QueueId = last.QueueId,
             Below = last.ContinueBelow,
             IncludesParked = includeParked,
         });
+    }
+
+    /// <summary>
+    /// Refuses to remove messages from the MQTT session or shared subscription of another user. The permissions alone do not
+    /// protect it, because each device that chooses its own client id may configure the queues of all sessions.
+    /// </summary>
+    internal async ValueTask RequireOwnAsync(QueueName queue)
+    {
+        if (session is not ConnectedSession && session.Caller.Role != UserRole.Admin && queue.Utf8.Span.StartsWith("mqtt-"u8)
+            && await session.ReadAsync(state => state.FindQueue(queue)) is { Role: not QueueRole.Ordinary } found
+            && found.OwningUser != session.UserTag)
+        {
+            throw new ProblemException(Problem.Of(
+                Reason.NotPermitted, $"\"{queue}\" belongs to the MQTT clients of another user",
+                "only that user and administrators may remove it or its messages"));
+        }
+    }
 
     /// <summary>Stops or resumes the deliveries of a queue. Needs the configure permission.</summary>
     public async Task PauseAsync(QueueName queue, bool isPaused, string? key = null) =>

@@ -11,6 +11,8 @@ internal readonly record struct Rights(string User, UserRole Role, Accounts Acco
     /// <summary>The usual pattern for all names.</summary>
     public const string AllNames = ".*";
 
+    private const string ClientIdVariable = "{client_id}";
+
     /// <summary>The timeout of a pattern match. A match that times out denies access.</summary>
     private static readonly TimeSpan MatchTime = TimeSpan.FromMilliseconds(250);
 
@@ -89,7 +91,7 @@ internal readonly record struct Rights(string User, UserRole Role, Accounts Acco
         (string verb, string pattern) = access == Access.Write ? ("write", patterns.Write) : ("read", patterns.Read);
 
         // The text is RabbitMQ's.
-        return Matches(WithClientId(pattern), routingKey.ToString()) || IsVoid?.Invoke(topic) == true ? null
+        return MatchesTopic(pattern, routingKey.ToString()) || IsVoid?.Invoke(topic) == true ? null
             : $"{verb} access to topic '{routingKey}' in exchange '{exchange}' in vhost '{topic.VirtualHostName}' "
                 + $"refused for user '{User}'";
     }
@@ -103,8 +105,17 @@ internal readonly record struct Rights(string User, UserRole Role, Accounts Acco
     /// A client chooses its id. An id with a slash or a wildcard would reach into the topics of other clients, so it matches
     /// nothing.
     /// </summary>
-    private string WithClientId(string pattern) => ClientId is null ? pattern : pattern.Replace(
-        "{client_id}", ClientId.AsSpan().ContainsAny("/+*#") ? "(?!)" : Literal(ClientId.Replace('.', '/')), StringComparison.Ordinal);
+    private bool MatchesTopic(string pattern, string routingKey)
+    {
+        if (ClientId is null || !pattern.Contains(ClientIdVariable, StringComparison.Ordinal))
+        {
+            return Matches(pattern, routingKey);
+        }
+
+        // A cache would keep a pattern for each device. A connection remembers its permitted topics anyway.
+        string literal = ClientId.AsSpan().ContainsAny("/+*#") ? "(?!)" : Literal(ClientId.Replace('.', '/'));
+        return Matches(pattern.Replace(ClientIdVariable, literal, StringComparison.Ordinal), routingKey, isCached: false);
+    }
 
     /// <summary>Replaces the variables of a topic pattern. As in RabbitMQ, an empty pattern matches only the empty key.</summary>
     private static string Expand(string pattern, TopicPermission topic) => pattern.Length == 0 ? "^$" : pattern
@@ -114,11 +125,12 @@ internal readonly record struct Rights(string User, UserRole Role, Accounts Acco
     /// <summary>Escapes a name. With its closing brace escaped, too, a name cannot contain a variable.</summary>
     private static string Literal(string name) => Regex.Escape(name).Replace("}", @"\}", StringComparison.Ordinal);
 
-    private static bool Matches(string pattern, string name)
+    private static bool Matches(string pattern, string name, bool isCached = true)
     {
         try
         {
-            return pattern == AllNames || (pattern.Length > 0 && Compiled.GetValue(pattern, Compile).IsMatch(name));
+            return pattern == AllNames
+                || (pattern.Length > 0 && (isCached ? Compiled.GetValue(pattern, Compile) : Compile(pattern)).IsMatch(name));
         }
         catch (Exception unusable) when (unusable is RegexMatchTimeoutException or ArgumentException)
         {

@@ -15,6 +15,12 @@ public sealed class MqttSession(ConnectedSession session)
     /// <inheritdoc cref="SettlePackets.MaxDeliveryId"/>
     public const ushort MaxDeliveryId = SettlePackets.MaxDeliveryId;
 
+    /// <summary>
+    /// Retained messages are copied while fewer messages wait in the session. The copies that are made before the SUBACK survive
+    /// the connection. More would let a few subscribers fill the broker.
+    /// </summary>
+    private const int MaxWaitingCopies = 2_048;
+
     private static readonly TimeSpan SpacePoll = TimeSpan.FromMilliseconds(5);
 
     public QueueName Queue { get; } = MqttQueues.SessionOf(session.Caller.Login.ClientId!, session.VirtualHost.Id);
@@ -61,11 +67,11 @@ public sealed class MqttSession(ConnectedSession session)
         (await session.ExecuteAsync(new ChangeFilter(Queue, session.Id, filter) { Removes = true }, $"{Queue}"))
         .Reply.FilterChanged.Existed;
 
-    /// <summary>Copies the first retained messages that match a new subscription into the session.</summary>
+    /// <summary>Copies the retained messages that match a new subscription into the session, while it has space.</summary>
     /// <param name="below">See <see cref="FilterChanged.RetainedBelow"/>.</param>
     /// <returns>Null if all messages are copied. Otherwise the argument for <see cref="CopyMoreRetainedAsync"/>.</returns>
     public Task<RetainedCursor?> CopyRetainedAsync(SessionFilter filter, ulong below) =>
-        CopyAsync(new RetainedCursor(filter.Text, below, From: default));
+        CopyWhileSpaceAsync(new RetainedCursor(filter.Text, below, From: default));
 
     /// <summary>Copies the remaining retained messages, as fast as the client takes them. Ends with the connection.</summary>
     public async Task CopyMoreRetainedAsync(RetainedCursor first)
@@ -73,9 +79,7 @@ public sealed class MqttSession(ConnectedSession session)
         TimeSpan pause = SpacePoll;
         for (RetainedCursor? cursor = first; cursor is not null && !session.Client.HasEnded;)
         {
-            ReadResult<long?> ready =
-                await session.Node.ReadUncommittedAsync(state => state.CountsOf(Queue)?.Ready, session.Aborted);
-            RetainedCursor? next = ready.Value == 0 ? await CopyAsync(cursor) : cursor;
+            RetainedCursor? next = await CopyWhileSpaceAsync(cursor);
             if (next == cursor)
             {
                 await Task.Delay(pause, session.Clock);
@@ -98,6 +102,21 @@ public sealed class MqttSession(ConnectedSession session)
     /// <param name="expiryMs">The new expiry of the session; null keeps it.</param>
     public Task DisconnectAsync(bool withdrawsWill, long? expiryMs) => session.SubmitWithRetryAsync(
         session.Encode(new SettlePackets(session.Id) { WithdrawsWill = withdrawsWill, ExpiryMs = expiryMs }));
+
+    private async Task<RetainedCursor?> CopyWhileSpaceAsync(RetainedCursor first)
+    {
+        bool HasSpace(QueueEngine state) => state.FindQueue(Queue) is { } queue
+            && (queue.Ready == 0 || queue.Ready < Math.Min(MaxWaitingCopies, queue.Settings.MaxMessages ?? long.MaxValue));
+
+        RetainedCursor? cursor = first;
+        for (RetainedCursor? last = null; cursor is not null && cursor != last && !session.Client.HasEnded;)
+        {
+            last = cursor;
+            cursor = (await session.Node.ReadUncommittedAsync(HasSpace, session.Aborted)).Value ? await CopyAsync(cursor) : cursor;
+        }
+
+        return cursor;
+    }
 
     /// <returns>The same cursor if the broker has no space for the copies now.</returns>
     private async Task<RetainedCursor?> CopyAsync(RetainedCursor cursor)

@@ -7,7 +7,7 @@ internal sealed class Handshake(MqttConnection connection, ConnectPacket connect
 {
     private const byte TlsHandshake = 22;
 
-    /// <summary>Lower than the limit of a client that asks for none. The client then knows how long its session stays.</summary>
+    /// <summary>MQTT 3 cannot ask for an expiry, so its lasting sessions get the longest one.</summary>
     private readonly long _expiryMs = connect.Version == MqttVersion.V5 ? connection.ExpiryMsOf(connect.SessionExpirySeconds)
         : connect.CleanStart ? 0 : connection.Options.MaxSessionExpiryMs;
 
@@ -18,7 +18,7 @@ internal sealed class Handshake(MqttConnection connection, ConnectPacket connect
     /// <exception cref="MqttException">The text says what the client seems to speak.</exception>
     public static void RequireConnect(ReadOnlySpan<byte> first)
     {
-        if (first.IsEmpty || (PacketType)(first[0] >> 4) == PacketType.Connect && first[0] != TlsHandshake)
+        if (first.IsEmpty || ((PacketType)(first[0] >> 4) == PacketType.Connect && first[0] != TlsHandshake))
         {
             return;
         }
@@ -63,20 +63,25 @@ internal sealed class Handshake(MqttConnection connection, ConnectPacket connect
         return await OpenAsync(login, colon < 0 ? connection.Options.VirtualHost : name[..colon]);
     }
 
-    /// <summary>Claims the session. From then on the former connection is closed, and the will is in force.</summary>
-    /// <exception cref="MqttException">The client may not have the session, or its will is not allowed.</exception>
-    public async Task<Claimed> ClaimAsync(MqttSession session, Subscription subscription)
+    /// <exception cref="MqttException">The will is not valid, or the cluster does not know MQTT yet.</exception>
+    /// <exception cref="ProblemException">The will is not permitted.</exception>
+    public async Task<ClaimOptions> ToClaimAsync()
     {
         if (!connection.Session.Features.HasMqtt)
         {
             throw new MqttException(ReasonCode.ServerUnavailable, "MQTT needs cluster version 2; upgrade all nodes first");
         }
 
+        long willDelayMs = Math.Min((connect.Will?.DelaySeconds ?? 0) * 1_000L, EngineLimits.MaxDelayMs);
+        return new(connect.CleanStart, _expiryMs, connection.Options.MaxQueuedMessages, await WillAsync(), willDelayMs);
+    }
+
+    /// <summary>Claims the session. From then on the former connection is closed, and the will is in force.</summary>
+    /// <exception cref="MqttException">The client may not have the session.</exception>
+    public static async Task<Claimed> ClaimAsync(MqttSession session, Subscription subscription, ClaimOptions options)
+    {
         try
         {
-            long willDelayMs = Math.Min((connect.Will?.DelaySeconds ?? 0) * 1_000L, EngineLimits.MaxDelayMs);
-            var options = new ClaimOptions(
-                connect.CleanStart, _expiryMs, connection.Options.MaxQueuedMessages, await WillAsync(), willDelayMs);
             return await session.ClaimAsync(subscription, Deliveries.Prefetch, options);
         }
         catch (ProblemException refused) when (refused.Problem.Reason == Reason.QueueLocked)
@@ -143,7 +148,7 @@ internal sealed class Handshake(MqttConnection connection, ConnectPacket connect
         }
         catch (ProblemException refused) when (refused.Problem.IsAccessDenied)
         {
-            throw Handshake.RefusalOfLogin(credentials, refused.Problem);
+            throw RefusalOfLogin(credentials, refused.Problem);
         }
     }
 

@@ -12,17 +12,20 @@ internal sealed class MqttConnection : ClientConnection
     /// <summary>After the node's last packet, it discards input until the client has been silent for so long.</summary>
     private static readonly TimeSpan LingerTime = TimeSpan.FromMilliseconds(100);
 
+    /// <summary>How long a connection waits for its predecessor on this node to end the session. Then it takes the session.</summary>
+    private static readonly TimeSpan SuccessionTime = TimeSpan.FromSeconds(1);
+
     /// <summary>The buffer that all connections of a thread share. This is safe, because it is never used across an await.</summary>
     [ThreadStatic]
     private static ArrayBufferWriter<byte>? _scratch;
 
     private readonly PacketReader _packets;
+    private readonly TaskCompletionSource _sessionEnded = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     /// <summary>The CONNECT without its password, its will and its properties, which can be large.</summary>
     private ConnectPacket? _connect;
 
     private bool _hasWill;
-    private bool _countsForQuota;
     private bool _isAccepted;
     private bool _hasSentDisconnect;
 
@@ -47,6 +50,9 @@ internal sealed class MqttConnection : ClientConnection
 
     /// <summary>Null until the client has named a protocol that this node knows.</summary>
     public MqttVersion? Version { get; private set; }
+
+    /// <summary>Whether the client has sent a password or a token, or has a certificate.</summary>
+    public bool HasCredentials { get; private set; }
 
     /// <summary>The size limit of a PUBLISH from the client, in bytes.</summary>
     public int MaxPacketBytes => Handler.Broker.Limits.MaxMessageBytes + MaxHeadBytes;
@@ -75,6 +81,8 @@ internal sealed class MqttConnection : ClientConnection
             return _scratch;
         }
     }
+
+    private bool OwesReplies => _publishes is not null && !(_publishes.Publisher.IsIdle && Qos2.IsIdle);
 
     /// <param name="stopping">Cancelled when the node accepts no more clients.</param>
     public async Task RunAsync(CancellationToken stopping)
@@ -115,6 +123,18 @@ internal sealed class MqttConnection : ClientConnection
         {
             Outbox.Send(packets.WrittenSpan.ToArray());
         }
+    }
+
+    /// <summary>Sends one packet whose size the client does not control alone [MQTT-3.1.2-24].</summary>
+    /// <exception cref="MqttException">The packet is too large for the client.</exception>
+    public void SendOne(ArrayBufferWriter<byte> packet) => Send(packet.WrittenCount <= MaxBytesToClient ? packet
+        : throw new MqttException(ReasonCode.PacketTooLarge, "the reply exceeds the client's Maximum Packet Size; raise that limit"));
+
+    /// <summary>Waits until the replies to all earlier packets are sent, except those to publishes that wait for space.</summary>
+    public async Task ReplyToEarlierAsync()
+    {
+        await Publishes.Publisher.FlushUnlessPausedAsync();
+        await Qos2.FlushAsync();
     }
 
     /// <summary>Writes a PUBACK, PUBREC, PUBREL or PUBCOMP.</summary>
@@ -205,7 +225,6 @@ internal sealed class MqttConnection : ClientConnection
             return;
         }
 
-        using CancellationTokenRegistration cutOff = Session.CloseWhenCutOff();
         await using var timers = new ConnectionTimers(this);
         if (_connect!.KeepAliveSeconds is > 0 and var seconds)
         {
@@ -214,27 +233,21 @@ internal sealed class MqttConnection : ClientConnection
                 $"the client has sent nothing for 1.5 keep-alives of {seconds} s; the network has failed, or the client is too busy");
         }
 
-        Handler.Broker.Clients.Add(listed);
-        try
-        {
-            Memory.Time?.Enter();
-            await _packets.ReadAsync(HandleAsync, SendCollectedAsync);
-        }
-        finally
-        {
-            Handler.Broker.Clients.Remove(listed);
-        }
+        Memory.Time?.Enter();
+        await ServeListedAsync(listed, () => _packets.ReadAsync(HandleAsync, SendCollectedAsync));
     }
 
     /// <summary>Reads and executes the CONNECT. Returns null if the client has left, or was sent away meanwhile.</summary>
     private async Task<ListedClient?> AcceptAsync()
     {
         ConnectPacket? connect = null;
+        using Reservation parsed = Memory.Reserve(MemoryUse.Buffered);
         await _packets.ReadAsync(
             (_, body) =>
             {
                 Version = ConnectPacket.PeekVersion(body.Span);
                 connect = ConnectPacket.Read(body.Span);
+                parsed.Add(PacketReader.ParsedBytesOf(body));
                 return ValueTask.FromResult(false);
             },
             () => ValueTask.CompletedTask);
@@ -243,10 +256,10 @@ internal sealed class MqttConnection : ClientConnection
 
     private async Task<ListedClient?> AcceptAsync(ConnectPacket connect)
     {
+        HasCredentials = connect.Password is not null || Socket.Features.Get<CertificateLogin>() is not null;
         _connect = connect with { UserName = null, Password = null, Will = null, UserProperties = [] };
         var handshake = new Handshake(this, connect);
         await OpenAsync(handshake);
-        EndHandshakeClock();
         Settlements settlements = Session.Consumers.CreateSettlements();
         MqttSession = new MqttSession(Session);
         Qos2 = new Qos2Steps(this);
@@ -254,7 +267,14 @@ internal sealed class MqttConnection : ClientConnection
         Deliveries = new Deliveries(this, settlements, connect.ReceiveMaximum);
         _publishes = new Publishes(this, settlements);
 
-        Claimed claimed = await handshake.ClaimAsync(MqttSession, Deliveries.Subscription);
+        ClaimOptions options = await handshake.ToClaimAsync();
+        if (Handler.Owners.TryGetValue(MqttSession.Queue, out MqttConnection? former))
+        {
+            await SucceedAsync(former);
+        }
+
+        Claimed claimed = await Handshake.ClaimAsync(MqttSession, Deliveries.Subscription, options);
+        Handler.Owners[MqttSession.Queue] = this;
         _hasWill = connect.Will is not null;
         SessionInfo state = claimed.IsResumed ? await MqttSession.ReadAsync() : SessionInfo.Empty;
         await Filters.ResumeAsync(state.Filters);
@@ -263,35 +283,43 @@ internal sealed class MqttConnection : ClientConnection
         {
             ArrayBufferWriter<byte> reply = Scratch;
             PacketWriter.ConnAck(reply, connect.Version, handshake.Accept(claimed.IsResumed), MaxBytesToClient);
-            Send(reply);
+            SendOne(reply);
             _isAccepted = true;
         });
-        if (!_isAccepted)
+        if (_isAccepted)
         {
-            return null;
+            Deliveries.Begin(claimed, state.UncompletedIds);
         }
 
-        Deliveries.Begin(claimed, state.UncompletedIds);
-        return new ListedClient(this, handshake.ToProperties(), connect.KeepAliveSeconds);
+        return _isAccepted ? new ListedClient(this, handshake.ToProperties(), connect.KeepAliveSeconds) : null;
     }
 
     private async Task OpenAsync(Handshake handshake)
     {
-        Session = await handshake.OpenAsync();
-        Errors.VirtualHost = Session.VirtualHost;
-        if (!Memory.TryJoin(new Tenant(Session.VirtualHost.Id)))
+        if (!TryOpen(await handshake.OpenAsync()))
         {
             throw new MqttException(ReasonCode.ServerBusy, Memory.Shortage);
         }
 
-        Outbox.Time = Memory.Time;
-        if (await Handler.Quotas.TryAddAsync(Session, Resource.Connections) is { } refusal)
+        if (await TryEnterQuotaAsync() is { } refusal)
         {
             throw new MqttException(ReasonCode.QuotaExceeded, refusal);
         }
+    }
 
-        _countsForQuota = true;
-        Socket.Features.Get<ConnectionGate.Handshake>()?.Dispose();
+    /// <summary>
+    /// Lets the former connection of the session finish if it is on this node. Many clients publish, send DISCONNECT, and connect
+    /// again at once. The claim must not overtake those packets: it would lock them out, and publish the will.
+    /// </summary>
+    private async Task SucceedAsync(MqttConnection former)
+    {
+        if (former.Session.Caller.Login.User == Session.Caller.Login.User)
+        {
+            bool IsBusy() => !former.HasEnded && (former.Input.HasUnhandledBytes || former.WaitsForNode || former.IsDisconnected);
+            await WaitBrieflyWhileAsync(IsBusy);
+            former.Close(SessionEnd.TakenOver);
+            await former._sessionEnded.Task.WaitAsync(SuccessionTime, Clock).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
     }
 
     private async ValueTask<bool> HandleAsync(FixedHeader header, ReadOnlyMemory<byte> body)
@@ -317,20 +345,35 @@ internal sealed class MqttConnection : ClientConnection
                 Deliveries.OnAck(header.Type, AckPacket.Read(header.Type, body.Span, version));
                 return Qos2.IsFull ? Qos2.SendAsync() : ValueTask.CompletedTask;
             case PacketType.Subscribe:
-                return new(Filters.SubscribeAsync(SubscribePacket.Read(body.Span, version)));
+                return KeepParsedAsync(body, () => Filters.SubscribeAsync(SubscribePacket.Read(body.Span, version)));
             case PacketType.Unsubscribe:
-                return new(Filters.UnsubscribeAsync(UnsubscribePacket.Read(body.Span, version)));
+                return KeepParsedAsync(body, () => Filters.UnsubscribeAsync(UnsubscribePacket.Read(body.Span, version)));
             case PacketType.PingReq:
-                ArrayBufferWriter<byte> reply = Scratch;
-                PacketWriter.PingResp(reply);
-                Send(reply);
-                return ValueTask.CompletedTask;
+                return PingAsync();
             case PacketType.Disconnect:
                 return new(DisconnectAsync(DisconnectPacket.Read(body.Span, version)));
             default:
                 throw MqttException.ProtocolError(header.Type == PacketType.Connect
                     ? "the client has sent a second CONNECT" : "the client has sent AUTH without an authentication method");
         }
+    }
+
+    /// <summary>Pays for the objects of a packet while it is executed.</summary>
+    private async ValueTask KeepParsedAsync(ReadOnlyMemory<byte> body, Func<Task> execute)
+    {
+        using Reservation parsed = Memory.Reserve(MemoryUse.Buffered);
+        parsed.Add(PacketReader.ParsedBytesOf(body));
+        await execute();
+    }
+
+    /// <summary>The reply follows the earlier replies, unless they take so long that the client could give the node up.</summary>
+    private async ValueTask PingAsync()
+    {
+        await SendCollectedAsync();
+        await WaitBrieflyWhileAsync(() => OwesReplies && !IsBlocked);
+        ArrayBufferWriter<byte> reply = Scratch;
+        PacketWriter.PingResp(reply);
+        Send(reply);
     }
 
     /// <summary>Submits what the packets of one read have left: publishes, acknowledgements and steps of QoS 2.</summary>
@@ -366,7 +409,7 @@ internal sealed class MqttConnection : ClientConnection
     private async Task SendLastPacketAsync(MqttException reason)
     {
         AbortAfter(Options.LeaveMs);
-        await WaitForLastResultsAsync(() => _publishes is { Publisher.IsIdle: false });
+        await WaitBrieflyWhileAsync(() => OwesReplies);
         ArrayBufferWriter<byte> last = Scratch;
         ReasonCode ofConnAck = Refusals.ForConnAck(reason.Code);
         if (_isAccepted && Version == MqttVersion.V5)
@@ -378,33 +421,46 @@ internal sealed class MqttConnection : ClientConnection
             PacketWriter.ConnAck(last, version, new ConnAckPacket { Code = ofConnAck, ReasonString = reason.Message }, MaxBytesToClient);
         }
 
-        Send(last);
+        if (last.WrittenCount <= MaxBytesToClient)
+        {
+            Send(last);
+        }
+
         Outbox.Complete();
     }
 
-    /// <summary>Everything that the client has sent takes effect before its session ends, and so before its will.</summary>
     private async Task EndAsync()
     {
         End();
-        if (_countsForQuota)
-        {
-            Handler.Quotas.Remove(Session, Resource.Connections);
-        }
-
+        LeaveQuota();
         Task closed = _closedWith is null ? Task.CompletedTask : CloseSocketAsync();
         if (_publishes is not null)
         {
-            await Publishes.Publisher.FlushAsync();
-            await Qos2.FlushAsync();
-            await Filters.WhenIdleAsync();
-            await Deliveries.EndAsync();
-            await Session.EndAsync(hasBroken: !_hasSentDisconnect && _closedWith?.IsRoutine != true);
+            await EndSessionAsync();
         }
 
         await _closing;
         AbortAfter(Options.LeaveMs);
         Outbox.Complete();
         await Task.WhenAll(Sending, closed).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    /// <summary>Everything that the client has sent takes effect before its session ends, and so before its will.</summary>
+    private async Task EndSessionAsync()
+    {
+        try
+        {
+            await Publishes.Publisher.FlushAsync();
+            await Qos2.FlushAsync();
+            await Deliveries.EndAsync();
+        }
+        finally
+        {
+            await Session.EndAsync(hasBroken: !_hasSentDisconnect && _closedWith?.IsRoutine != true);
+            Handler.Owners.TryRemove(new(MqttSession.Queue, this));
+            _sessionEnded.SetResult();
+            await Filters.WhenIdleAsync();
+        }
     }
 
     /// <summary>

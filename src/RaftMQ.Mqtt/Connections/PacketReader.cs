@@ -16,6 +16,9 @@ internal sealed class PacketReader(MqttConnection connection) : IDisposable
     /// <summary>Handles a packet, whose body is valid until the task ends. Returns false to stop reading.</summary>
     public delegate ValueTask<bool> Handler(FixedHeader header, ReadOnlyMemory<byte> body);
 
+    /// <summary>An upper bound for the memory of a parsed packet. A filter of one byte becomes a string in a list.</summary>
+    public static long ParsedBytesOf(ReadOnlyMemory<byte> body) => 16L * body.Length;
+
     /// <summary>Reads until the handler stops, the client disconnects, or the connection has ended.</summary>
     /// <param name="onRead">Runs after all received packets are handled.</param>
     /// <exception cref="MqttException">A packet is malformed or too large.</exception>

@@ -41,6 +41,7 @@ internal static class MessageMapping
     {
         bool isShortType = properties.ContentType is not { } type || IsShort(type);
         bool isCorrelationId = properties.CorrelationData is { Length: <= byte.MaxValue } data && Utf8.IsValid(data);
+        long? expiryMs = properties.ExpirySeconds * 1_000L;
         IReadOnlyList<KeyValuePair<string, string>> ofUser = properties.UserProperties ?? [];
         List<KeyValuePair<string, object?>> plain =
             [.. ofUser.Where(each => MayBeHeader(each.Key)).DistinctBy(each => each.Key).Select(ToHeader)];
@@ -51,6 +52,7 @@ internal static class MessageMapping
             new(MqttHeaders.Retain, retain ? true : null),
             new(MqttHeaders.PayloadIsUtf8, properties.PayloadIsUtf8),
             new(MqttHeaders.ContentType, isShortType ? null : properties.ContentType),
+            new(MqttHeaders.ExpirySeconds, expiryMs > EngineLimits.MaxDelayMs ? expiryMs / 1_000 : null),
             new(MqttHeaders.UserProperties, plain.Count == ofUser.Count ? null : ToList(ofUser)),
             new(ResponseTopicHeader, properties.ResponseTopic is { } topic ? SwapSeparators(topic) : null),
             new(CorrelationHeader, isCorrelationId ? null : properties.CorrelationData),
@@ -61,7 +63,7 @@ internal static class MessageMapping
             DeliveryMode = qos == 0 ? (byte)1 : (byte)2,
             ContentType = isShortType ? properties.ContentType : null,
             CorrelationId = isCorrelationId ? Encoding.UTF8.GetString(properties.CorrelationData!) : null,
-            Expiration = properties.ExpirySeconds is { } seconds ? $"{Math.Min(seconds * 1_000L, EngineLimits.MaxDelayMs)}" : null,
+            Expiration = expiryMs is { } ms ? $"{Math.Min(ms, EngineLimits.MaxDelayMs)}" : null,
         }.Encode();
         return encoded.Length <= MaxEncodedBytes ? encoded : throw new MqttException(
             ReasonCode.PacketTooLarge, $"the properties of the message need more than {MaxEncodedBytes} bytes; send fewer");
@@ -103,11 +105,12 @@ internal static class MessageMapping
         object? Find(string name) => headers.Find(header => header.Key == name).Value;
         byte[]? correlation = Find(CorrelationHeader) as byte[] ?? (stored.CorrelationId is { } id ? Encoding.UTF8.GetBytes(id) : null);
         string? responseTopic = TextOf(Find(ResponseTopicHeader)) is { Length: > 0 } key ? SwapSeparators(key) : null;
+        long? expiryMs = (Find(MqttHeaders.ExpirySeconds) as long?) * 1_000;
         return new PublishProperties
         {
             PayloadIsUtf8 = Find(MqttHeaders.PayloadIsUtf8) as bool?,
             ExpirySeconds = long.TryParse(stored.Expiration, CultureInfo.InvariantCulture, out long ms)
-                ? (uint)Math.Max(0, (ms - waitedMs + 999) / 1_000) : null,
+                ? (uint)Math.Max(0, ((expiryMs ?? ms) - waitedMs + 999) / 1_000) : null,
             ContentType = TextOf(Find(MqttHeaders.ContentType) ?? stored.ContentType),
             ResponseTopic = responseTopic.AsSpan().ContainsAny('+', '#') ? null : responseTopic,
             CorrelationData = correlation?.Length <= MqttText.MaxBytes ? correlation : null,

@@ -19,6 +19,9 @@ internal sealed class Qos2Steps(MqttConnection connection)
     /// <summary>Whether <see cref="SendAsync"/> must be called before the next step is added.</summary>
     public bool IsFull => _collected?.Count == MqttSession.MaxPackets;
 
+    /// <summary>Whether all submitted steps have their replies. Thread-safe.</summary>
+    public bool IsIdle => _replied.IsCompleted;
+
     private Steps Collected => _collected ??= new Steps();
 
     /// <summary>Whether a PUBREL with this id is collected, and not submitted yet.</summary>

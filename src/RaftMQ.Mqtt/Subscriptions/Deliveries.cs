@@ -20,7 +20,7 @@ internal sealed class Deliveries : IConsumer, IDisposable
     private readonly Dictionary<ushort, InFlight> _inFlight = [];
     private readonly int _maxInFlight;
 
-    private ushort _lastSharedId = ushort.MaxValue;
+    private bool _isResumed;
 
     /// <summary>Whether new messages wait for a CONNACK or a SUBACK.</summary>
     private bool _isHolding = true;
@@ -30,7 +30,7 @@ internal sealed class Deliveries : IConsumer, IDisposable
     {
         _connection = connection;
         _memory = connection.Memory.Reserve(MemoryUse.Buffered);
-        _maxInFlight = Math.Min(receiveMaximum, MqttSession.MaxDeliveryId);
+        _maxInFlight = receiveMaximum;
         Settlements = settlements;
         Subscription = connection.Session.Consumers.CreateSubscription(this, settlements);
     }
@@ -67,6 +67,7 @@ internal sealed class Deliveries : IConsumer, IDisposable
         lock (_gate)
         {
             FirstOwnSequence = claimed.NextSequence;
+            _isResumed = claimed.IsResumed;
             ArrayBufferWriter<byte> releases = MqttConnection.Scratch;
 
             // The oldest id follows that of the next message, because the ids wrap.
@@ -173,7 +174,9 @@ internal sealed class Deliveries : IConsumer, IDisposable
                     _inFlight[ack.PacketId] = sent with { Stage = Stage.CommitsPubComp };
                     _connection.Qos2.AddCompletion(ack.PacketId);
                     break;
-                case (PacketType.PubRec, Stage.AwaitsPubComp or null) when !isRefusal:
+
+                // In a resumed session, an unknown id may belong to a message that is not resent yet. A PUBREL would double it.
+                case (PacketType.PubRec, Stage.AwaitsPubComp or null) when !isRefusal && (isKnown || !_isResumed):
                     SendRelease(ack.PacketId, isKnown ? ReasonCode.Success : ReasonCode.PacketIdentifierNotFound);
                     break;
                 case (PacketType.PubAck, Stage.AwaitsPubRec) or (not PacketType.PubAck, Stage.AwaitsPubAck):
@@ -252,7 +255,7 @@ internal sealed class Deliveries : IConsumer, IDisposable
             return false;
         }
 
-        ushort id = message.IsShared ? NextSharedId() : MqttSession.PacketIdOf(message.Delivery);
+        ushort id = message.IsShared ? SharedIdOf(message.Delivery) : MqttSession.PacketIdOf(message.Delivery);
         if (!_inFlight.TryAdd(id, new InFlight(message.Receipt, Stage.InOutbox)))
         {
             return false;
@@ -263,16 +266,12 @@ internal sealed class Deliveries : IConsumer, IDisposable
         return true;
     }
 
-    /// <summary>There is always a free id, because fewer messages are in flight than shared subscriptions have ids.</summary>
-    private ushort NextSharedId()
-    {
-        do
-        {
-            _lastSharedId = (ushort)(_lastSharedId == ushort.MaxValue ? MqttSession.MaxDeliveryId + 1 : _lastSharedId + 1);
-        }
-        while (_inFlight.ContainsKey(_lastSharedId));
-        return _lastSharedId;
-    }
+    /// <summary>
+    /// The ids above those of the session's own queue. As there, a resent message gets the same id. Each shared queue begins at
+    /// another id, so that their messages seldom wait for each other.
+    /// </summary>
+    private static ushort SharedIdOf(in Delivery delivery) =>
+        (ushort)(0x8000 | (Position.SequenceOf(delivery.Position) + (delivery.Queue * (ulong)Prefetch)));
 
     private void CountMemory()
     {

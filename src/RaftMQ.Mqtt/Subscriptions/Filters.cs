@@ -48,7 +48,7 @@ internal sealed class Filters(MqttConnection connection, Settlements settlements
     public async Task SubscribeAsync(SubscribePacket packet)
     {
         RequireValid(packet.Requests.Select(request => request.Filter));
-        await connection.Publishes.Publisher.FlushAsync();
+        await connection.ReplyToEarlierAsync();
 
         // A message for a new filter can arrive before this node has the result, and would match no filter yet.
         connection.Deliveries.Hold(true);
@@ -56,7 +56,7 @@ internal sealed class Filters(MqttConnection connection, Settlements settlements
             packet.Requests, request => request.Filter, request => SubscribeAsync(request, packet.SubscriptionIdentifier));
         ArrayBufferWriter<byte> reply = MqttConnection.Scratch;
         PacketWriter.SubAck(reply, connection.Version!.Value, packet.PacketId, codes, reason, connection.MaxBytesToClient);
-        connection.Send(reply);
+        connection.SendOne(reply);
         connection.Deliveries.Hold(false);
     }
 
@@ -64,11 +64,11 @@ internal sealed class Filters(MqttConnection connection, Settlements settlements
     public async Task UnsubscribeAsync(UnsubscribePacket packet)
     {
         RequireValid(packet.Filters);
-        await connection.Publishes.Publisher.FlushAsync();
+        await connection.ReplyToEarlierAsync();
         (ReasonCode[] codes, string? reason) = await ExecuteAsync(packet.Filters, filter => filter, UnsubscribeAsync);
         ArrayBufferWriter<byte> reply = MqttConnection.Scratch;
         PacketWriter.UnsubAck(reply, connection.Version!.Value, packet.PacketId, codes, reason, connection.MaxBytesToClient);
-        connection.Send(reply);
+        connection.SendOne(reply);
     }
 
     /// <summary>Combines the subscriptions that match a message of the session's queue [MQTT-3.3.4-2] [MQTT-3.3.4-4].</summary>
@@ -94,17 +94,20 @@ internal sealed class Filters(MqttConnection connection, Settlements settlements
                     grant = Grant.Add(grant, filter, identifiers);
                 }
             }
-        }
 
-        // A delivery that has begun is completed even after UNSUBSCRIBE [MQTT-3.10.4-3]. Otherwise the client would keep its id.
-        bool hasLostFilter = wasSent && !isOwn && topic.Bytes.Span is not [(byte)'$', ..];
-        return grant ?? (hasLostFilter ? new Grant(Qos: 2, RetainAsPublished: false) : null);
+            // A delivery that has begun is completed even after UNSUBSCRIBE [MQTT-3.10.4-3]. Otherwise the client keeps its id.
+            return grant ?? (wasSent && !IsRouted(topic) ? new Grant(Qos: 2, RetainAsPublished: false) : null);
+        }
     }
 
     /// <summary>Completes when no retained messages are being copied. The connection must have ended.</summary>
     public Task WhenIdleAsync() => _copying;
 
     public void Dispose() => _memory.Dispose();
+
+    /// <summary>Whether a current subscription brings a topic into the session, even though it does not want the message.</summary>
+    private bool IsRouted(Utf8Text topic) => _exact.Keys.Concat(_withWildcards.Keys).Any(filter =>
+        MqttTopics.IsRoutedBy(filter, topic));
 
     private static void RequireValid(IEnumerable<string> filters)
     {
@@ -122,7 +125,10 @@ internal sealed class Filters(MqttConnection connection, Settlements settlements
         var codes = new ReasonCode[items.Count];
         string? reason = null;
         Dictionary<string, Task> running = [];
-        for (int i = 0; i < items.Count && !connection.HasEnded; i++)
+        Array.Fill(codes, ReasonCode.UnspecifiedError);
+
+        // A client that has left gets no reply, so it must not keep the node busy with thousands of items.
+        for (int i = 0; i < items.Count && (i < MaxAtOnce || !connection.IsDisconnected); i++)
         {
             if (running.Count == MaxAtOnce || running.ContainsKey(filterOf(items[i])))
             {
@@ -134,7 +140,7 @@ internal sealed class Filters(MqttConnection connection, Settlements settlements
         }
 
         await Task.WhenAll(running.Values);
-        return connection.HasEnded ? throw new OperationCanceledException() : (codes, connection.ReasonIfWanted(reason));
+        return (codes, connection.ReasonIfWanted(reason));
 
         async Task ExecuteOneAsync(int index)
         {
@@ -144,9 +150,11 @@ internal sealed class Filters(MqttConnection connection, Settlements settlements
             }
             catch (Exception error) when (Refusals.Of(error) is { } refusal && !Refusals.EndsConnection(refusal))
             {
+                // A client without credentials is not told about permissions; the standard has 0x80 for that (§3.9.3).
                 connection.Record(refusal);
-                codes[index] = refusal.Code;
-                reason ??= refusal.Message;
+                bool isHidden = refusal.Code == ReasonCode.NotAuthorized && !connection.HasCredentials;
+                codes[index] = isHidden ? ReasonCode.UnspecifiedError : refusal.Code;
+                reason ??= isHidden ? null : refusal.Message;
             }
         }
     }

@@ -63,9 +63,7 @@ internal sealed class OutgoingPublish(MqttConnection connection, in Delivery del
             PacketId = PacketId,
             Qos = _qos,
             Retain = Delivery.Origin?.IsRetainedCopy == true || (flags.Retain && grant.RetainAsPublished),
-
-            // The id of a shared message is new, also if another member has had the message.
-            Dup = _qos > 0 && Delivery.IsRedelivered && !IsShared,
+            Dup = _qos > 0 && Delivery.IsRedelivered,
             Properties = hasProperties ? MessageMapping.PropertiesOf(message, WaitedMs) : default,
             SubscriptionIdentifiers = CollectionsMarshal.AsSpan(identifiers),
             PayloadLength = message.Content.Body.Length,

@@ -54,7 +54,7 @@ internal readonly record struct FixedHeader(PacketType Type, byte Flags, int Rem
         var start = new FixedHeader((PacketType)(bytes[0] >> 4), (byte)(bytes[0] & 0x0F), RemainingLength: 0, Size: 1);
         start.RequireFromClient(version);
         start.RequireValidFlags(version);
-        if (!VariableInteger.TryRead(bytes[1..], out int length, out int lengthSize))
+        if (!VariableInteger.TryRead(bytes[1..], out int length, out int lengthSize, mayBePadded: version != MqttVersion.V5))
         {
             return false;
         }

@@ -146,8 +146,7 @@ internal struct PropertySet
                 _message = _message with { CorrelationData = reader.Binary("correlation data").ToArray() };
                 break;
             case PropertyId.UserProperty:
-                _userProperties ??= [];
-                _userProperties.Add(new(reader.Text("name of a user property"), reader.Text("value of a user property")));
+                AddUserProperty(ref reader);
                 break;
             case PropertyId.WillDelayInterval:
                 WillDelaySeconds = reader.UInt32("will delay interval");
@@ -164,6 +163,18 @@ internal struct PropertySet
                 ReadConnectionValue(ref reader, id);
                 break;
         }
+    }
+
+    private void AddUserProperty(ref FieldReader reader)
+    {
+        // Each pair becomes two objects, which are many times as large as its bytes.
+        const int MaxUserProperties = 1_000;
+        if ((_userProperties ??= []).Count == MaxUserProperties)
+        {
+            throw new MqttException(ReasonCode.PacketTooLarge, $"a packet may have {MaxUserProperties} user properties");
+        }
+
+        _userProperties.Add(new(reader.Text("name of a user property"), reader.Text("value of a user property")));
     }
 
     private void ReadConnectionValue(ref FieldReader reader, PropertyId id)

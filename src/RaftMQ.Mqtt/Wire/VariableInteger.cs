@@ -8,7 +8,8 @@ internal static class VariableInteger
     private const int MoreFollows = 0x80;
 
     /// <returns>False if more bytes are needed.</returns>
-    public static bool TryRead(ReadOnlySpan<byte> bytes, out int value, out int size)
+    /// <param name="mayBePadded">Only MQTT 5 demands the fewest bytes. Small devices reserve a fixed number of them.</param>
+    public static bool TryRead(ReadOnlySpan<byte> bytes, out int value, out int size, bool mayBePadded = false)
     {
         value = 0;
         size = 0;
@@ -16,7 +17,7 @@ internal static class VariableInteger
         {
             value |= (next & ~MoreFollows) << (7 * size);
             size++;
-            if (next == 0 && size > 1)
+            if (next == 0 && size > 1 && !mayBePadded)
             {
                 throw MqttException.Malformed("a variable byte integer is padded; use the fewest bytes that hold the value");
             }

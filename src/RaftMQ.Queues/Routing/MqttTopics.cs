@@ -74,6 +74,14 @@ public static class MqttTopics
         return !topicLevels.MoveNext();
     }
 
+    /// <summary>Whether the <see cref="PatternOf">binding of a filter</see> matches a topic.</summary>
+    public static bool IsRoutedBy(Utf8Text filter, Utf8Text topic)
+    {
+        // An additional first level keeps $ out of the first place.
+        string levels = string.Join('/', $"/{filter}".Split('/').Select(level => level == "*" ? "+" : level));
+        return Matches(Encoding.UTF8.GetBytes(levels), [(byte)'/', .. topic.Bytes.Span]);
+    }
+
     /// <summary>The lowest and the highest text that a filter can match, when texts are compared byte by byte.</summary>
     internal static (Utf8Text First, Utf8Text Last) RangeOf(Utf8Text filter)
     {

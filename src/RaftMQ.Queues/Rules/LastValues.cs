@@ -57,7 +57,7 @@ internal sealed class LastValues(EngineState state, RequestScope scope)
     }
 
     /// <summary>
-    /// Adds the queue of retained messages to a route, unless the body is empty [MQTT-3.3.1-6]. If the queue does not exist, it
+    /// Adds the queue of retained messages to a route, unless the body is empty [MQTT-3.3.1-7]. If the queue does not exist, it
     /// is created when it gets the message, so a refused publish leaves nothing behind. Changes nothing.
     /// </summary>
     /// <returns>False if an ordinary queue from before cluster version 2 has the name.</returns>

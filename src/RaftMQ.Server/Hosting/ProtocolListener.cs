@@ -62,6 +62,11 @@ internal sealed class ProtocolListener(ProtocolHandler handler, Listener[] liste
             TlsOutput.Use(listen, security.Tls!, protocol);
         }
 
+        if (protocol == Protocol.Mqtt)
+        {
+            listen.Use(ReadAhead.Around);
+        }
+
         listen.Run(handler.OnConnectedAsync);
     }
 }
@@ -110,6 +115,6 @@ internal sealed class TlsOutput(PipeWriter tls, PipeWriter socket) : PipeWriter
     public override void CancelPendingFlush() => tls.CancelPendingFlush();
 
     public override void Complete(Exception? exception = null) => tls.Complete(exception);
-
-    private sealed record Pipes(PipeReader Input, PipeWriter Output) : IDuplexPipe;
 }
+
+internal sealed record Pipes(PipeReader Input, PipeWriter Output) : IDuplexPipe;

@@ -66,7 +66,7 @@ internal static class WebSocketPort
             return;
         }
 
-        string? subprotocol = context.WebSockets.WebSocketRequestedProtocols.FirstOrDefault(Subprotocols.Contains);
+        string? subprotocol = Subprotocols.FirstOrDefault(context.WebSockets.WebSocketRequestedProtocols.Contains);
         if (!context.WebSockets.IsWebSocketRequest || subprotocol is null)
         {
             await RefuseAsync(context, StatusCodes.Status400BadRequest);

@@ -108,6 +108,17 @@ internal sealed class Device : IDisposable
         }
     }
 
+    /// <param name="resets">Whether the node gets a TCP reset, as from a client that has not read all its input.</param>
+    public void Close(bool resets)
+    {
+        if (resets)
+        {
+            _socket.Client.Close(timeout: 0);
+        }
+
+        Dispose();
+    }
+
     public void Dispose() => _socket.Dispose();
 
     private async Task<byte[]> ReadAsync(int count, CancellationToken timeout)

@@ -3,6 +3,7 @@ using MQTTnet;
 using MQTTnet.Formatter;
 using MQTTnet.Protocol;
 using RabbitMQ.Client;
+using RabbitMQ.Client.Events;
 using RabbitMQ.Client.Exceptions;
 using static RaftMQ.Integration.Tests.Mqtt.Device;
 
@@ -71,7 +72,7 @@ public sealed class OtherProtocolTests : MqttTest
 
         IChannel publisher = await connection.CreateChannelAsync(new CreateChannelOptions(true, true));
         await publisher.BasicPublishAsync("", queue, false, new BasicProperties { Persistent = true }, new byte[] { 1 });
-        await ExpectLockedAsync(channel => channel.BasicGetAsync(queue, autoAck: true));
+        await ExpectLockedAsync(channel => channel.BasicConsumeAsync(queue, autoAck: true, new AsyncEventingBasicConsumer(channel)));
         await ExpectLockedAsync(channel => channel.QueueBindAsync(queue, "amq.topic", "#"));
 
         (await FindQueueAsync(queue))!.Counters.Published.ShouldBe(published);

@@ -1,5 +1,8 @@
+using System.Net;
+using System.Text;
 using RaftMQ.Integration.Tests.Amqp;
 using RaftMQ.Integration.Tests.Mqtt.Wire;
+using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Users;
 using static RaftMQ.Integration.Tests.Mqtt.Device;
@@ -44,6 +47,7 @@ public sealed class RefusalTests : MqttTest
     [InlineData("10 [ 'MQTT' 04 00 0000 '' ]", "20 [ 00 02 ]")]
     [InlineData("10 [ 'MQTT' 04 82 0000 'a' 'nobody' ]", "20 [ 00 04 ]")]
     [InlineData("10 [ 'MQTT' 04 C2 0000 'a' 'nowhere:guest' 'guest' ]", "20 [ 00 05 ]")]
+    [InlineData("10 8D8000 'MQTT' 04 00 0000 'a' E0 [ ]", "20 [ 00 00 ]")]
     [InlineData("10 [ 'MQTT' 04 03 0000 'a' ]", null)]
     [InlineData("C0 [ ]", null)]
     [InlineData("10 FFFF7F", null)]
@@ -148,6 +152,52 @@ public sealed class RefusalTests : MqttTest
 
         await thief.ExpectCloseAsync("87");
         await owner.ExpectNothingAsync();
+    }
+
+    [Fact]
+    public async Task Only_its_user_and_administrators_may_delete_or_purge_a_session_over_HTTP()
+    {
+        await Cluster.AddUserAsync("eve", ".*", ".*", ".*");
+        await AddDeviceUserAsync();
+        await (await LogInAsync("d1", Lasting)).DisconnectAsync();
+
+        (await SendAsync("eve", HttpMethod.Post, "/purge")).ShouldBe(HttpStatusCode.Forbidden);
+        (await SendAsync("eve", HttpMethod.Delete, "")).ShouldBe(HttpStatusCode.Forbidden);
+        (await SendAsync("device", HttpMethod.Delete, "")).ShouldBeLessThan(HttpStatusCode.Ambiguous);
+
+        async Task<HttpStatusCode> SendAsync(string user, HttpMethod method, string path)
+        {
+            using var http = new HttpClient();
+            using var request = new HttpRequestMessage(method, new Uri(Cluster.Urls[0], $"v1/queues/mqtt-subscription-d1qos1{path}"));
+            request.Headers.Authorization = new("Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes($"{user}:correct horse")));
+            return (await http.SendAsync(request)).StatusCode;
+        }
+    }
+
+    [Fact]
+    public async Task A_device_whose_publish_waits_for_space_can_still_subscribe_and_empty_the_broker()
+    {
+        await (await SubscriberAsync("a", "t", 1, Lasting)).DisconnectAsync();
+        await SubscriberAsync("w", "online", 0);
+        await (await ConnectAsync("p")).PublishAsync("t", "01");
+        await Cluster.DoAsync(new ChangeVirtualHostLimits(0, ResourceLimits.None.With(Resource.Messages, 1)));
+        Device device = await ConnectAsync("a", Lasting, resumes: true);
+        await device.ExpectAsync("32 [ 't' 0001 00 01 ]");
+
+        await device.SendAsync("32 [ 'online' 0005 00 ] 82 [ 0006 00 'x' 00 ] C0 [ ] 40 [ 0001 ]");
+
+        await device.ExpectAsync("90 [ 0006 00 00 ]", "D0 [ ]", "40 [ 0005 ]");
+    }
+
+    [Fact]
+    public async Task A_packet_has_a_limited_number_of_user_properties()
+    {
+        byte[] pairs = [.. Enumerable.Repeat(Packets.Bytes("26 '' ''"), 2_000).SelectMany(pair => pair)];
+        Device device = await ConnectAsync("a");
+
+        await device.SendAsync([.. Packets.Bytes("30 954E 't' 904E"), .. pairs]);
+
+        await device.ExpectCloseAsync("95");
     }
 
     private async Task AddDeviceUserAsync()

@@ -101,6 +101,37 @@ public sealed class SessionTests : MqttTest
         await watcher.ExpectNothingAsync();
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_client_that_leaves_without_waiting_and_returns_at_once_loses_no_message_and_sends_no_will(bool resets)
+    {
+        Needs.Linux("the bytes before a reset");
+        Device watcher = await SubscriberAsync("w", "#", 0);
+
+        for (int i = 0; i < 20; i++)
+        {
+            Device device = await ConnectAsync("a", flags: "06", rest: Will);
+            await device.SendAsync("82 [ 0001 00 'x' 00 ] A2 [ 0002 00 'x' ]");
+            await device.ExpectAsync("90 [ 0001 00 00 ]");
+            await device.SendAsync($"30 [ 't' 00 {i:X2} ] E0 [ ]");
+            device.Close(resets);
+        }
+
+        await watcher.ExpectAsync([.. Enumerable.Range(0, 20).Select(i => $"30 [ 't' 00 {i:X2} ]")]);
+        await watcher.ExpectNothingAsync();
+    }
+
+    [Fact]
+    public async Task Replies_keep_the_order_of_the_clients_packets()
+    {
+        Device device = await ConnectAsync("a");
+
+        await device.SendAsync("32 [ 't' 0001 00 ] 82 [ 0002 00 'x' 00 ] 62 [ 0003 ] A2 [ 0004 00 'x' ]");
+
+        await device.ExpectAsync("40 [ 0001 ]", "90 [ 0002 00 00 ]", "70 [ 0003 92 ]", "B0 [ 0004 00 00 ]");
+    }
+
     [Fact]
     public async Task A_delayed_will_is_sent_and_retained_unless_its_client_returns_in_time()
     {

@@ -76,7 +76,7 @@ public sealed class SubscriptionTests : MqttTest
     [Fact]
     public async Task More_retained_messages_than_one_request_copies_all_arrive_once()
     {
-        string[] topics = [.. Enumerable.Range(1_000, 900).Select(number => $"r/{number}")];
+        string[] topics = [.. Enumerable.Range(1_000, 3_000).Select(number => $"r/{number}")];
         Device publisher = await ConnectAsync("p");
         await publisher.SendAsync(string.Join(' ', topics.Select(topic => $"31 [ '{topic}' 00 01 ]")));
         await publisher.ExpectNothingAsync();
@@ -85,6 +85,35 @@ public sealed class SubscriptionTests : MqttTest
 
         await device.ExpectAsync([.. topics.Select(topic => $"31 [ '{topic}' 00 01 ]")]);
         await device.ExpectNothingAsync();
+    }
+
+    [Fact]
+    public async Task The_retained_messages_of_an_acknowledged_subscription_survive_its_connection()
+    {
+        Device publisher = await OpenAsync();
+        await publisher.SendAsync("10 [ 'MQTT' 04 02 0000 'p' ]");
+        await publisher.SendAsync(string.Join(' ', Enumerable.Range(1, 1_000).Select(id => $"33 [ 'r/{id}' {id:X4} 01 ]")));
+        await publisher.ExpectAsync(["20 [ 00 00 ]", .. Enumerable.Range(1, 1_000).Select(id => $"40 [ {id:X4} ]")]);
+
+        (await SubscriberAsync("a", "r/#", 1, Lasting)).Dispose();
+        await UntilOfflineAsync("a");
+
+        (await FindQueueAsync("mqtt-subscription-aqos1"))!.Ready.ShouldBe(1_000);
+    }
+
+    [Fact]
+    public async Task A_delivery_that_has_begun_is_completed_after_UNSUBSCRIBE_and_a_reconnect()
+    {
+        Device first = await SubscriberAsync("a", "$own", 2, Lasting);
+        await first.SendAsync("34 [ '$own' 0009 00 01 ]");
+        await first.ReadAsync();
+        await first.ReadAsync();
+        await first.SendAsync("A2 [ 0002 00 '$own' ]");
+        await first.ExpectAsync("B0 [ 0002 00 00 ]");
+
+        Device again = await ConnectAsync("a", Lasting, resumes: true);
+
+        await again.ExpectAsync("3C [ '$own' 0001 00 01 ]");
     }
 
     [Fact]
@@ -128,11 +157,11 @@ public sealed class SubscriptionTests : MqttTest
         Device publisher = await ConnectAsync("p");
         await publisher.PublishAsync("t", "01");
         await publisher.PublishAsync("t", "02");
-        await one.ExpectAsync("32 [ 't' 8000 00 01 ]");
-        await two.ExpectAsync("32 [ 't' 8000 00 02 ]");
+        await ExpectSharedAsync(one, "32", "01");
+        await ExpectSharedAsync(two, "32", "02");
 
         await one.DisconnectAsync();
-        await two.ExpectAsync("32 [ 't' 8001 00 01 ]");
+        await ExpectSharedAsync(two, "3A", "01");
         await two.DisconnectAsync();
 
         (await FindQueueAsync("mqtt-share-g/t")).ShouldBeNull();
@@ -146,7 +175,9 @@ public sealed class SubscriptionTests : MqttTest
 
         Device again = await ConnectAsync("a", Lasting, resumes: true);
 
-        await again.ExpectAsync("32 [ 't' 8000 00 01 ]");
+        string id = await ExpectSharedAsync(again, "32", "01");
+        await again.DisconnectAsync();
+        await (await ConnectAsync("a", Lasting, resumes: true)).ExpectAsync($"3A [ 't' {id} 00 01 ]");
     }
 
     [Theory]
@@ -171,5 +202,13 @@ public sealed class SubscriptionTests : MqttTest
         await device.SendAsync("30 [ 'a' [ 23 0010 ] ] 30 [ '' [ 23 0010 ] ] 30 [ 'b' [ 23 0010 ] ] 30 [ '' [ 23 0010 ] ]");
 
         await device.ExpectAsync("30 [ 'a' 00 ]", "30 [ 'a' 00 ]", "30 [ 'b' 00 ]", "30 [ 'b' 00 ]");
+    }
+
+    /// <returns>The packet id, which is one of the higher half.</returns>
+    private static async Task<string> ExpectSharedAsync(Device member, string firstByte, string payload)
+    {
+        string packet = (await member.ReadAsync()).ShouldNotBeNull();
+        packet.ShouldMatch($"^{firstByte}07000174[89A-F]...00{payload}$");
+        return packet[10..14];
     }
 }
