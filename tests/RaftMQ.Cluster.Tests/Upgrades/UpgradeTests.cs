@@ -33,7 +33,10 @@ public sealed class UpgradeTests : IDisposable
         _cluster = new ServeCluster(
             Newcomer, initialMembers: Voters, timeouts: ServeCluster.LongTimeouts, wal: new { snapshotAfterBytes = 4 << 20 },
             limits: new { idempotencyKeyWindowMs = 3_600_000 },
-            machines: [.. Machine.OnLoopback(Newcomer).Select(each => each with { Amqp = FreePorts.TakeAddress() })]);
+            machines:
+            [
+                .. Machine.OnLoopback(Newcomer).Select(each => MqttCase.WithPort(each with { Amqp = FreePorts.TakeAddress() })),
+            ]);
         _accounting = new Accounting(_cluster, "load", nodes: [.. _cluster.Nodes.Take(Voters)], requestRate: new RequestRate(20));
         int seed = int.Parse(Environment.GetEnvironmentVariable("UPGRADE_SEED") ?? "0", CultureInfo.InvariantCulture);
         _load = new RandomLoad(_cluster, Voters, seed);
@@ -127,6 +130,7 @@ public sealed class UpgradeTests : IDisposable
         await ExerciseAsync(leader: 2, version: 1);
         await RestartAsync(1, New);
         await ExerciseAsync(leader: 3, version: 1);
+        await MqttCase.RequireRefusalAsync(_cluster.MachineOf(1));
     }
 
     private async Task UpgradeStandbyAsync(string state)
@@ -145,8 +149,10 @@ public sealed class UpgradeTests : IDisposable
 
         // Unless it has just taken a snapshot, this node replays a log that has both versions.
         await RestartAsync(1, New);
+        await MqttCase.LeaveSessionAsync(_cluster.MachineOf(1));
         await ExerciseAsync(leader: 1, NewVersion);
         await WipeAsync(2);
+        await MqttCase.ResumeSessionAsync(_cluster.MachineOf(2));
     }
 
     private async Task UpgradeLastMemberAsync()

@@ -163,7 +163,7 @@ public sealed class RefusalTests : MqttTest
 
         (await SendAsync("eve", HttpMethod.Post, "/purge")).ShouldBe(HttpStatusCode.Forbidden);
         (await SendAsync("eve", HttpMethod.Delete, "")).ShouldBe(HttpStatusCode.Forbidden);
-        (await SendAsync("device", HttpMethod.Delete, "")).ShouldBeLessThan(HttpStatusCode.Ambiguous);
+        ((int)await SendAsync("device", HttpMethod.Delete, "")).ShouldBeInRange(200, 204);
 
         async Task<HttpStatusCode> SendAsync(string user, HttpMethod method, string path)
         {
