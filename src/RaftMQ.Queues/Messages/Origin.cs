@@ -18,6 +18,12 @@ public sealed class Origin : IEquatable<Origin>
 
     private readonly Death[] _deaths;
 
+    /// <summary>
+    /// Where <see cref="LastValue"/> begins in <see cref="Encoded"/>; 0 if it is the default. A field for the value would make
+    /// each origin 32 bytes larger. <see cref="ObjectBytes"/> cannot grow, because nodes of release 0.1.0 must count the same.
+    /// </summary>
+    private readonly int _lastValueOffset;
+
     private Origin(ReadOnlyMemory<byte> encoded)
     {
         var reader = new PayloadReader(encoded);
@@ -43,7 +49,8 @@ public sealed class Origin : IEquatable<Origin>
 
         if (!reader.IsAtEnd)
         {
-            LastValue = new LastValue(MessageKey.Read(ref reader), (Retention)reader.Number((long)Retention.Copy));
+            _lastValueOffset = reader.Offset;
+            ReadLastValue(ref reader);
         }
 
         IsValid = reader.IsValid && reader.IsAtEnd;
@@ -75,7 +82,19 @@ public sealed class Origin : IEquatable<Origin>
     public bool IsRetainedCopy => LastValue.Retention == Retention.Copy;
 
     /// <summary>A dead letter has the default value.</summary>
-    internal LastValue LastValue { get; }
+    internal LastValue LastValue
+    {
+        get
+        {
+            if (_lastValueOffset == 0)
+            {
+                return default;
+            }
+
+            var reader = new PayloadReader(Encoded, _lastValueOffset);
+            return ReadLastValue(ref reader);
+        }
+    }
 
     /// <summary>How often consumers of quorum queues have dead-lettered the message by rejecting it.</summary>
     internal int Rejections { get; }
@@ -220,6 +239,9 @@ public sealed class Origin : IEquatable<Origin>
     public override bool Equals(object? obj) => Equals(obj as Origin);
 
     public override int GetHashCode() => KeyedHash.Of(Encoded.Span);
+
+    private static LastValue ReadLastValue(ref PayloadReader reader) =>
+        new(MessageKey.Read(ref reader), (Retention)reader.Number((long)Retention.Copy));
 
     private Origin With(Marks marks) => Encode(Exchange, RoutingKey, marks, LastExchange, _deaths);
 

@@ -69,7 +69,10 @@ public readonly record struct Publish(MessageContent Content) : IOperation<Publi
     /// </summary>
     public bool Cancels { get; init; }
 
-    /// <summary>Whether the message becomes the retained message of its topic. An empty body only removes the former one.</summary>
+    /// <summary>
+    /// Whether the message becomes the retained message of its topic. An empty body only removes the former one. Such a publish
+    /// goes to <c>amq.topic</c>, has a routing key in valid UTF-8 that is not empty, and has no <see cref="DelayMs"/>.
+    /// </summary>
     public bool Retains { get; init; }
 
     /// <summary>
@@ -79,8 +82,8 @@ public readonly record struct Publish(MessageContent Content) : IOperation<Publi
     public uint Session { get; init; }
 
     /// <summary>
-    /// For QoS 2: the packet id, which stays open in the <see cref="Session"/> until <see cref="SettlePackets.Released"/>. While it
-    /// is open, a publish with this id is a duplicate. Otherwise 0.
+    /// For QoS 2: the packet id, which stays open in the <see cref="Session"/> until <see cref="SettlePackets.Released"/>. While
+    /// it is open, a publish with this id is a duplicate. Otherwise 0.
     /// </summary>
     public ushort PacketId { get; init; }
 
@@ -151,9 +154,11 @@ public readonly record struct Publish(MessageContent Content) : IOperation<Publi
         long delay = (flags & HasDelay) != 0 ? reader.Number(EngineLimits.MaxDelayMs) : 0;
         ReadOnlyMemory<byte> id = (flags & HasId) != 0 ? reader.ShortBytes() : default;
         Publish start = (flags & HasId) != 0 && id.IsEmpty ? ReadExtension(ref reader) : new Publish { Id = id };
+        MessageContent content = MessageContent.Read(ref reader);
+        reader.Require(!start.Retains || (delay == 0 && HasTopic(content)));
         return start with
         {
-            Content = MessageContent.Read(ref reader),
+            Content = content,
             VirtualHost = virtualHost,
             Priority = priority,
             TimeToLiveMs = timeToLive,
@@ -171,7 +176,7 @@ public readonly record struct Publish(MessageContent Content) : IOperation<Publi
         new Message(entry, (uint)Content.Offset, (uint)Content.EncodedBytes, (uint)Content.Body.Length, Priority, publishedMs)
             .ExpiringWithin(TimeToLiveMs);
 
-    /// <summary>The byte of flags is full. So an empty id, which no publish of cluster version 1 has, announces more fields.</summary>
+    /// <summary>The byte of flags is full. So an empty id, which cluster version 1 never writes, announces more fields.</summary>
     private void WriteExtension(PayloadWriter writer)
     {
         writer.ShortBytes([]);
@@ -181,6 +186,9 @@ public readonly record struct Publish(MessageContent Content) : IOperation<Publi
         writer.Number(Session);
         writer.Number(PacketId);
     }
+
+    private static bool HasTopic(in MessageContent content) => new Utf8Text(content.Exchange) == MqttTopics.Exchange
+        && !content.RoutingKey.IsEmpty && System.Text.Unicode.Utf8.IsValid(content.RoutingKey.Span);
 
     private static Publish ReadExtension(ref PayloadReader reader)
     {

@@ -19,13 +19,7 @@ internal sealed class Arrivals(EngineState state, RequestScope scope, Grouping g
     {
         if (queue.Role == QueueRole.Retained)
         {
-            // Subscriptions will share the body.
-            message = message.Returned(Message.Flag.Shared | Message.Flag.HasOrigin);
-            origin = origin!.Retained();
-            if (state.Queues.Find(queue.Id) is null)
-            {
-                state.AddNew(queue);
-            }
+            (message, origin) = Retain(queue, message, origin!);
         }
 
         queue.Counters.Published++;
@@ -53,7 +47,7 @@ internal sealed class Arrivals(EngineState state, RequestScope scope, Grouping g
         }
         else
         {
-            message = message.ExpiringWithin(queue.Settings.TimeToLiveMs);
+            message = message.ExpiringWithin(TimeToLiveIn(queue, message, origin));
         }
 
         Store(queue, message, origin, queue.StoresGroups ? group : null, holder, untilMs);
@@ -81,6 +75,27 @@ internal sealed class Arrivals(EngineState state, RequestScope scope, Grouping g
 
         return queue;
     }
+
+    /// <summary>Creates the queue of retained messages if it is new, and returns the message as that queue stores it.</summary>
+    private (Message Message, Origin Origin) Retain(Queue queue, in Message message, Origin origin)
+    {
+        if (state.Queues.Find(queue.Id) is null)
+        {
+            state.AddNew(queue);
+        }
+
+        // Subscriptions will share the body.
+        return (message.Returned(Message.Flag.Shared | Message.Flag.HasOrigin), origin.Retained());
+    }
+
+    /// <summary>
+    /// The time to live that a queue gives to a new message, in milliseconds after its publish. The copy of a retained message
+    /// may have been published long ago, so the time of the queue begins with the copy.
+    /// </summary>
+    private long? TimeToLiveIn(Queue queue, in Message message, Origin? origin) =>
+        queue.Settings.TimeToLiveMs is { } ms && origin is { IsRetainedCopy: true }
+            ? Math.Min(ms + Math.Max(0, state.NowMs - message.PublishedMs), EngineLimits.MaxDelayMs)
+            : queue.Settings.TimeToLiveMs;
 
     private void Store(Queue queue, in Message message, Origin? origin, ulong? group, ulong holder, long untilMs)
     {

@@ -116,6 +116,7 @@ internal sealed class Claims(
             _ when !state.VirtualHosts.Exists(claim.Queue.VirtualHost) => Refusal.NoSuchVirtualHost,
             _ when state.Consumers.Find(Holder.Of(scope.Run, claim.Consumer)) is not null => Refusal.ConsumerExists,
             _ when state.Queues.FirstOwnedBy(Holder.Of(scope.Run, claim.Session)) is not null => Refusal.Locked,
+            _ when claim.Queue == MqttQueues.RetainedOf(claim.Queue.VirtualHost) => Refusal.Locked,
             { Role: QueueRole.Session } => former.OwningUser == claim.User ? Refusal.None : Refusal.Locked,
 
             // The definitions of RabbitMQ contain its sessions as ordinary queues. An unused one must not keep its device out.
@@ -128,7 +129,8 @@ internal sealed class Claims(
         }
 
         long steps = 0;
-        layers = resumes ? layers with { Declaration = DeclarationOf(claim) } : state.Policies.Apply(claim.Queue, layers, ref steps);
+        layers = resumes ? layers with { Declaration = DeclarationOf(claim) }
+            : state.Policies.Apply(claim.Queue, layers, ref steps);
         layers = WithExpiry(layers, claim.ExpiryMs);
         scope.Work += steps;
         return CheckLimits(claim, former, layers);

@@ -90,11 +90,11 @@ internal sealed class DeadLetters(
     /// <summary>
     /// Sends a dead letter back to the queue that last dead-lettered it. The caller must have detached the message.
     /// </summary>
-    /// <returns>False if that queue is deleted or full. Then nothing has changed.</returns>
+    /// <returns>False if that queue is deleted, full or a queue of MQTT. Then nothing has changed.</returns>
     public bool TrySendBack(Queue queue, ulong position, in Message message)
     {
         Death death = queue.Messages.OriginOf(position, message)!.Deaths[0];
-        if (state.Queues.Find(new QueueName(death.Queue.Bytes, queue.Name.VirtualHost)) is not { } source)
+        if (state.Queues.Find(new QueueName(death.Queue.Bytes, queue.Host.Id)) is not { Role: QueueRole.Ordinary } source)
         {
             return false;
         }
@@ -161,7 +161,7 @@ internal sealed class DeadLetters(
             && lastValues.TryPlanRetained(queue.Host, message.BodyLength, _targets);
         if (retains)
         {
-            // If the will must wait for space now, its topic has no retained message meanwhile. That is better than an outdated one.
+            // If the will must wait for space, its topic has no retained message meanwhile. That is better than an outdated one.
             lastValues.RemoveRetained(queue.Host.Id, origin.RoutingKey);
         }
 

@@ -118,7 +118,8 @@ internal sealed class Filters(EngineState state, RequestScope scope, Arrivals ar
             bytes += route.MemoryBytes + QueueTable.MemoryBytesOf(shared.Name, shared.Layers);
         }
 
-        refused = refused.Refusal != Refusal.None ? refused : state.CheckDefinition(session.Host, Resource.Bindings, amount, bytes);
+        refused = refused.Refusal != Refusal.None ? refused
+            : state.CheckDefinition(session.Host, Resource.Bindings, amount, bytes);
         if (refused.Refusal != Refusal.None)
         {
             return refused;

@@ -405,7 +405,8 @@ internal sealed class MessageMoves(
                 Exchange? exchange = state.Topology.Find(queue.Host.Id, new(queue.Name.Utf8));
                 ExchangeCounters ofDeleted = default;
                 bool isWill = exchange?.Name == MqttTopics.Exchange;
-                state.CountUnroutable(queue.Host, ref exchange is null ? ref ofDeleted : ref exchange.Counters, isUnheard: isWill);
+                state.CountUnroutable(
+                    queue.Host, ref exchange is null ? ref ofDeleted : ref exchange.Counters, isUnheard: isWill);
                 break;
             case DeadLetterOutcome.Duplicate:
                 Drop(queue, position, message, DropReason.Duplicate);

@@ -2,13 +2,10 @@ namespace RaftMQ.Queues.Rules;
 
 internal sealed class Publishing(
     EngineState state, RequestScope scope, Router router, Space space, Arrivals arrivals, Deduplication deduplication,
-    LastValues lastValues)
+    Replacements replacements)
 {
     /// <summary>The queues that get the current message. This list is called the plan.</summary>
     private readonly List<Queue> _targets = [];
-
-    /// <summary>The queues that do not get the current message, but in which its key removes the waiting messages.</summary>
-    private readonly List<Queue> _alsoReplaced = [];
 
     /// <summary>The queue of the MQTT session that publishes the current message; null for other clients.</summary>
     private Queue? _session;
@@ -115,7 +112,7 @@ internal sealed class Publishing(
     public void ForgetTargets()
     {
         _targets.Clear();
-        _alsoReplaced.Clear();
+        replacements.Forget();
         _session = null;
     }
 
@@ -132,8 +129,12 @@ internal sealed class Publishing(
         if (refused.Refusal == Refusal.None)
         {
             MemoryBytes += Space.MemoryBytesOf(_targets, _delayed ?? OriginOf(publish));
-            refused = _targets.Count == 0 && _session is not null ? state.CheckMemory(_session.Host, MemoryBytes, Growth.Publish)
-                : space.Check(_targets, publish.Content.EncodedBytes, MemoryBytes);
+            refused = space.Check(_targets, publish.Content.EncodedBytes, MemoryBytes);
+        }
+
+        if (refused.Refusal == Refusal.None && _targets.Count == 0 && publish.PacketId != 0 && !_isResent)
+        {
+            refused = space.CheckMemory(_session!.Host, MemoryBytes);
         }
 
         int copies = refused.Refusal == Refusal.None ? _targets.Count : 0;
@@ -145,13 +146,16 @@ internal sealed class Publishing(
     public RequestResult Plan(in Publish publish)
     {
         ForgetTargets();
-        (_first, _reply, _full) = (null, null, default);
-        _session = publish.Session == 0 ? null : state.Queues.ClaimedBy(scope.Run, publish.Session);
-        _isResent = publish.PacketId != 0 && _session?.PacketIds.Values.Contains(OpenPacketIds.Incoming(publish.PacketId)) == true;
-        MemoryBytes = publish.PacketId == 0 || _isResent ? 0 : Footprint.PacketId;
-        if (_isResent || (publish.Session != 0 && _session is null))
+        (_first, _reply, _full, _delayed) = (null, null, default, null);
+        (RoutedQueues, Steps, MemoryBytes) = (0, 0, 0);
+        if (!TryFindSession(publish))
         {
-            return new RequestResult { Refusal = _isResent ? Refusal.None : Refusal.Locked };
+            return new RequestResult { Refusal = Refusal.Locked };
+        }
+
+        if (_isResent)
+        {
+            return default;
         }
 
         if (publish.Content.Body.Length > state.Limits.MaxMessageBytes)
@@ -164,61 +168,8 @@ internal sealed class Publishing(
             return new RequestResult { Refusal = Refusal.NoSuchVirtualHost };
         }
 
-        var exchange = new Utf8Text(publish.Content.Exchange);
-        var routingKey = new Utf8Text(publish.Content.RoutingKey);
-        var envelope = new Envelope(publish.VirtualHost, exchange, routingKey, publish.Content.Properties, publish.HasMoreKeys);
-        Route route = router.Find(envelope with { MayWait = true, DelayMs = publish.DelayMs }, _targets);
-        scope.Work += route.Steps + (_targets.Count * Work.Comparison);
-        if (!route.HasExchange)
-        {
-            return new RequestResult { Refusal = Refusal.NoSuchExchange };
-        }
-
-        long steps = route.Steps + (publish.Key.IsEmpty ? 0 : PlanReplacement(envelope, route));
-        bool hasRoute = _targets.Count > 0;
-        if (!TryPlanForMqtt(publish))
-        {
-            return new RequestResult { Refusal = Refusal.QueueExists, FullQueue = MqttQueues.Retained };
-        }
-
-        if (publish.Cancels)
-        {
-            _alsoReplaced.AddRange(_targets);
-            _targets.Clear();
-        }
-
-        (RoutedQueues, Steps) = (_targets.Count, steps + (_targets.Count * Work.Copy));
-        bool isGroupValid = TryReadGroup(publish.Content);
-        if (state.CheckWork(Steps + (_targets.Count * Work.Queue)) is { Refusal: not Refusal.None } tooMuch)
-        {
-            return tooMuch;
-        }
-
-        _exchange = exchange.IsEmpty ? null : state.Topology.Find(publish.VirtualHost, exchange)!;
-        (_delayMs, _delayed) = (route.DelayMs, route.DelayMs > 0 ? DelayedOriginOf(publish) : null);
-        if (_exchange is { Settings.IsInternal: true })
-        {
-            return new RequestResult { Refusal = Refusal.InternalExchange };
-        }
-
-        if (!hasRoute && exchange.IsEmpty && !publish.Cancels && DirectReply.TryRead(publish.Content, out DirectReply reply)
-            && state.Runs.FindNode(reply.Node) is { HasEnded: false })
-        {
-            _reply = reply;
-            return default;
-        }
-
-        if (!hasRoute && publish.MustRoute && !(publish.Cancels && _alsoReplaced.Count > 0))
-        {
-            return new RequestResult { Refusal = Refusal.NoRoute };
-        }
-
-        if (!isGroupValid)
-        {
-            return new RequestResult { Refusal = Refusal.InvalidGroup };
-        }
-
-        return publish.Id.IsEmpty ? default : CheckId(publish);
+        return Route(publish, out bool hasRoute) is { Refusal: not Refusal.None } refused ? refused
+            : CheckRoute(publish, hasRoute);
     }
 
     /// <summary>
@@ -232,13 +183,8 @@ internal sealed class Publishing(
             return new RequestResult { Published = new(id, QueueCount: 0), IsDuplicate = true };
         }
 
-        if (publish.PacketId != 0)
-        {
-            _session!.PacketIds = _session.PacketIds.With(_session.Id, OpenPacketIds.Incoming(publish.PacketId), isOpen: true);
-            scope.Change(_session);
-        }
-
-        int removed = RemovePredecessors(publish);
+        OpenPacketId(publish.PacketId);
+        int removed = replacements.Execute(publish, _targets, isDuplicate: _first is not null && _targets.Count == 0);
         if (publish.Cancels)
         {
             return new RequestResult { Published = new(id, QueueCount: removed) };
@@ -260,15 +206,113 @@ internal sealed class Publishing(
             return new RequestResult { Published = new(firstId, QueueCount: 0), IsDuplicate = _first is not null };
         }
 
+        AddCopies(publish);
+        return _full with { Refusal = Refusal.None, Published = new(id, _targets.Count) };
+    }
+
+    private static bool IsOfflineSession(Queue queue) => queue is { Role: QueueRole.Session, Owner: 0 };
+
+    /// <returns>False if the publish comes from an MQTT connection that owns no session in the virtual host.</returns>
+    private bool TryFindSession(in Publish publish)
+    {
+        _session = publish.Session == 0 ? null : state.Queues.ClaimedBy(scope.Run, publish.Session);
+        _isResent = publish.PacketId != 0 && _session is not null
+            && _session.PacketIds.Values.Contains(OpenPacketIds.Incoming(publish.PacketId));
+        MemoryBytes += publish.PacketId == 0 || _isResent ? 0 : Footprint.PacketId;
+        return publish.Session == 0 || _session?.Host.Id == publish.VirtualHost;
+    }
+
+    /// <param name="packetId">0 for none.</param>
+    private void OpenPacketId(ushort packetId)
+    {
+        if (packetId != 0)
+        {
+            _session!.PacketIds = _session.PacketIds.With(_session.Id, OpenPacketIds.Incoming(packetId), isOpen: true);
+            scope.Change(_session);
+        }
+    }
+
+    /// <summary>Fills the plan with the queues on the route of the message.</summary>
+    /// <param name="hasRoute">Whether the route has a queue, even if the plan has none.</param>
+    private RequestResult Route(in Publish publish, out bool hasRoute)
+    {
+        var exchange = new Utf8Text(publish.Content.Exchange);
+        var routingKey = new Utf8Text(publish.Content.RoutingKey);
+        var envelope = new Envelope(publish.VirtualHost, exchange, routingKey, publish.Content.Properties, publish.HasMoreKeys);
+        Route route = router.Find(envelope with { MayWait = true, DelayMs = publish.DelayMs }, _targets);
+        scope.Work += route.Steps + (_targets.Count * Work.Comparison);
+        hasRoute = _targets.Count > 0;
+        if (!route.HasExchange)
+        {
+            return new RequestResult { Refusal = Refusal.NoSuchExchange };
+        }
+
+        Steps = route.Steps + replacements.Plan(publish, envelope with { MayWait = route.DelayMs == 0 }, _targets);
+        hasRoute |= publish.Cancels && replacements.HasOtherQueues;
+
+        // A session without a connection keeps no message with QoS 0.
+        if (_targets.Exists(IsOfflineSession) && !MessageProperties.IsPersistent(publish.Content.Properties))
+        {
+            _targets.RemoveAll(IsOfflineSession);
+        }
+
+        if (publish.Retains && !replacements.TryPlanRetained(publish, _targets))
+        {
+            return new RequestResult { Refusal = Refusal.QueueExists, FullQueue = MqttQueues.Retained };
+        }
+
+        RoutedQueues = _targets.Count;
+        Steps += _targets.Count * Work.Copy;
+        _delayMs = route.DelayMs;
+        _exchange = exchange.IsEmpty ? null : state.Topology.Find(publish.VirtualHost, exchange)!;
+        return default;
+    }
+
+    private RequestResult CheckRoute(in Publish publish, bool hasRoute)
+    {
+        bool isGroupValid = TryReadGroup(publish.Content);
+        if (state.CheckWork(Steps + (_targets.Count * Work.Queue)) is { Refusal: not Refusal.None } tooMuch)
+        {
+            return tooMuch;
+        }
+
+        _delayed = _delayMs > 0 ? DelayedOriginOf(publish) : null;
+        if (_exchange is { Settings.IsInternal: true })
+        {
+            return new RequestResult { Refusal = Refusal.InternalExchange };
+        }
+
+        if (!hasRoute && _exchange is null && !publish.Cancels && DirectReply.TryRead(publish.Content, out DirectReply reply)
+            && state.Runs.FindNode(reply.Node) is { HasEnded: false })
+        {
+            _reply = reply;
+            return default;
+        }
+
+        if (!hasRoute && publish.MustRoute)
+        {
+            return new RequestResult { Refusal = Refusal.NoRoute };
+        }
+
+        if (!isGroupValid)
+        {
+            return new RequestResult { Refusal = Refusal.InvalidGroup };
+        }
+
+        return publish.Id.IsEmpty ? default : CheckId(publish);
+    }
+
+    private void AddCopies(in Publish publish)
+    {
         long published = Math.Min(state.NowMs + publish.DelayMs, Message.MaxTimeMs);
-        Message message = publish.ToMessage(id.Entry, published);
+        Message message = publish.ToMessage(state.LastIndex, published);
         Origin? origin = OriginOf(publish);
         message = origin is null ? message : message.Returned(Message.Flag.HasOrigin);
         message = _targets.Count == 1 ? message : message.Returned(Message.Flag.Shared);
         foreach (Queue queue in _targets)
         {
-            bool isRefused =
-                _full.FullQueue is not null && space.CheckQueue(queue, message.BodyLength, publish.IsStrict).FullQueue is not null;
+            bool isRefused = _full.FullQueue is not null
+                && space.CheckQueue(queue, message.BodyLength, publish.IsStrict).FullQueue is not null;
             ulong? group = _group.IsOfHeader || queue.Settings.GroupByRoutingKey ? _group.Id : null;
             if (queue.IsDelayQueue)
             {
@@ -283,62 +327,7 @@ internal sealed class Publishing(
                 deduplication.Remember(queue, _id, message);
             }
         }
-
-        return _full with { Refusal = Refusal.None, Published = new(id, _targets.Count) };
     }
-
-    /// <summary>
-    /// Finds the queues beside the targets in which a message with the same key may wait. If the message is delayed by an
-    /// exchange, these are the queues behind that exchange; otherwise the delay queues on its route.
-    /// </summary>
-    /// <returns>The most steps of <see cref="Work"/> that the search and the replacements take.</returns>
-    private long PlanReplacement(in Envelope envelope, in Route route)
-    {
-        Route other = router.Find(envelope with { MayWait = route.DelayMs == 0, DelayMs = 1 }, _alsoReplaced);
-        _alsoReplaced.RemoveAll(_targets.ToHashSet().Contains);
-        int queues = _targets.Count + _alsoReplaced.Count;
-        scope.Work += other.Steps + (queues * Work.Visit);
-        return other.Steps + ((long)queues * (Work.Queue + (LastValues.MaxCandidates * (Work.Copy + Work.Message))));
-    }
-
-    /// <summary>
-    /// Leaves out the sessions without a connection if the message has QoS 0, and adds the queue of retained messages.
-    /// </summary>
-    /// <returns>False if the message cannot be retained.</returns>
-    private bool TryPlanForMqtt(in Publish publish)
-    {
-        if (_targets.Exists(IsOfflineSession) && !publish.Cancels && !MessageProperties.IsPersistent(publish.Content.Properties))
-        {
-            _targets.RemoveAll(IsOfflineSession);
-        }
-
-        return !publish.Retains
-            || lastValues.TryPlanRetained(state.VirtualHosts.Find(publish.VirtualHost)!, publish.Content.Body.Length, _targets);
-
-        static bool IsOfflineSession(Queue queue) => queue is { Role: QueueRole.Session, Owner: 0 };
-    }
-
-    /// <summary>Removes the messages that the planned message replaces or cancels, and returns how many its key has found.</summary>
-    private int RemovePredecessors(in Publish publish)
-    {
-        if (publish.Retains)
-        {
-            lastValues.RemoveRetained(publish.VirtualHost, new(publish.Content.RoutingKey));
-        }
-
-        // A duplicate must not remove its own original.
-        if (publish.Key.IsEmpty || (_first is not null && _targets.Count == 0))
-        {
-            return 0;
-        }
-
-        (MessageKey key, DropReason reason) = (publish.Key, publish.Cancels ? DropReason.Cancelled : DropReason.Replaced);
-        return _targets.Concat(_alsoReplaced).Sum(queue => lastValues.Remove(queue, key, reason));
-    }
-
-    private (long Messages, long Bytes) ReplacedIn(Queue queue, MessageKey key) => key.IsEmpty || !queue.Rejects ? default
-        : lastValues.Waiting(queue, key).Aggregate(
-            (Messages: 0L, Bytes: 0L), static (sum, each) => (sum.Messages + 1, sum.Bytes + each.Message.BodyLength));
 
     /// <summary>
     /// Reads the group of the message if a target stores groups. Returns false if its header is invalid. A delay queue ignores an
@@ -397,8 +386,8 @@ internal sealed class Publishing(
     /// <returns>The refusal of a full queue if no queue may get the message.</returns>
     private RequestResult CheckQueues(in Publish publish)
     {
-        if (publish.IsStrict && publish is { Priority: > 0 } or { TimeToLiveMs: not null } or { DelayMs: > 0 } or { Key.IsEmpty: false }
-            && _targets.Count > 0 && _targets.TrueForAll(queue => queue.IsStream))
+        bool hasOption = publish is { Priority: > 0 } or { TimeToLiveMs: not null } or { DelayMs: > 0 } or { Key.IsEmpty: false };
+        if (publish.IsStrict && hasOption && _targets.Count > 0 && _targets.TrueForAll(queue => queue.IsStream))
         {
             return new RequestResult { Refusal = Refusal.IdleOption };
         }
@@ -407,8 +396,8 @@ internal sealed class Publishing(
         for (int i = 0; i < _targets.Count; i++)
         {
             Queue queue = _targets[i];
-            RequestResult full =
-                space.CheckQueue(queue, publish.Content.Body.Length, publish.IsStrict, ReplacedIn(queue, publish.Key));
+            (long Messages, long Bytes) freed = replacements.FreedIn(queue, publish.Key);
+            RequestResult full = space.CheckQueue(queue, publish.Content.Body.Length, publish.IsStrict, freed);
             bool refusesForAll = full.FullQueue is not null && (!publish.MayBePartial || queue.Settings.AllOrNone);
             queue.Refused += full.FullQueue is null ? 0 : 1;
             if (refusesForAll || (full.FullQueue is not null && !Space.DeadLettersRefused(queue)))
@@ -439,7 +428,7 @@ internal sealed class Publishing(
     private Origin? OriginOf(in Publish publish)
     {
         var exchange = new Utf8Text(publish.Content.Exchange);
-        if (exchange.IsEmpty && publish is { HasMoreKeys: false, Key.IsEmpty: true, Retains: false })
+        if (exchange.IsEmpty && publish is { HasMoreKeys: false, Key.IsEmpty: true })
         {
             return null;
         }

@@ -48,7 +48,8 @@ internal sealed class Receiving(EngineState state, RequestScope scope, MessageMo
             { SingleActiveConsumer: true, Type: not QueueType.Classic } => Refusal.SingleActiveConsumer,
             _ => isIdTaken ? Refusal.ConsumerExists : Refusal.None,
         };
-        return refusal == Refusal.None && receive.Consumer != 0 ? state.CheckConsumer(queue.Host, queue.Consumers.Count == 0, receive.User)
+        return refusal == Refusal.None && receive.Consumer != 0
+            ? state.CheckConsumer(queue.Host, queue.Consumers.Count == 0, receive.User)
             : new RequestResult { Refusal = refusal };
     }
 

@@ -30,7 +30,8 @@ internal sealed class RequestRules
         var cleanup = new Cleanup(state, scope, removal, waiting);
         _dispatcher = new Dispatcher(state, scope, Moves, removal, sharing);
         _keys = new KeyedRequests(state, scope);
-        Publishing = new Publishing(state, scope, _router, space, arrivals, deduplication, lastValues);
+        var replacements = new Replacements(state, scope, _router, lastValues);
+        Publishing = new Publishing(state, scope, _router, space, arrivals, deduplication, replacements);
         Receiving = new Receiving(state, scope, Moves, grouping);
         Subscribing = new Subscribing(state, scope, Moves, sharing);
         Settling = new Settling(state, scope, Moves, Subscribing);

@@ -89,6 +89,12 @@ internal sealed class Space(EngineState state)
             return tooLarge;
         }
 
+        return CheckMemory(host, memoryBytes);
+    }
+
+    /// <summary>Checks the memory that a publish adds, together with that of the transaction so far.</summary>
+    public RequestResult CheckMemory(VirtualHostState host, long memoryBytes)
+    {
         Growth growth = _plannedMemory.Freed > 0 ? Growth.Move : Growth.Publish;
         return state.CheckMemory(host, memoryBytes + _plannedMemory.Added - _plannedMemory.Freed, growth);
     }

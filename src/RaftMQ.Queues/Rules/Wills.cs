@@ -51,11 +51,19 @@ internal sealed class Wills(EngineState state, RequestScope scope, Arrivals arri
     /// <summary>If the request has spent its budget for dead letters, <see cref="AdvanceTime"/> sends the will.</summary>
     public void SendIfDue(MessageHandle will)
     {
-        if (Find(will, out StoredMessage stored) is { } queue && stored.UntilMs <= state.NowMs && scope.DeadLetterWork > 0)
+        if (Find(will, out StoredMessage stored) is not { } queue || stored.UntilMs > state.NowMs)
         {
-            moves.SendDeadLetter(queue, stored);
-            Changed(queue);
+            return;
         }
+
+        if (scope.DeadLetterWork <= 0)
+        {
+            scope.Results.DeadLetters.Add(DeadLetterOutcome.NoWorkLeft);
+            return;
+        }
+
+        moves.SendDeadLetter(queue, stored);
+        Changed(queue);
     }
 
     public void WithdrawUnlessDue(MessageHandle will)

@@ -34,7 +34,7 @@ internal static class SnapshotSize
     /// <summary>Without its name, its arguments, and the names in its overrides and of its policies.</summary>
     public const int Queue = 481 + OffsetGaps.MaxEncodedBytes;
 
-    /// <summary>What a queue of MQTT has beyond <see cref="Queue"/>: its role, its claim, and the count of its packet ids.</summary>
+    /// <summary>What a queue of MQTT has beyond <see cref="Queue"/>: its role, its claim, and a count of packet ids.</summary>
     public const int Role = 1 + 28 + 3;
 
     public const int PacketId = 3;

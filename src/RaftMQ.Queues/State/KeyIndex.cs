@@ -6,7 +6,9 @@ namespace RaftMQ.Queues.State;
 /// </summary>
 internal sealed class KeyIndex
 {
-    private readonly SortedSet<Entry> _entries = new(Comparer<Entry>.Create(Compare));
+    private static readonly Comparer<Entry> Order = Comparer<Entry>.Create(Compare);
+
+    private readonly SortedSet<Entry> _entries = new(Order);
 
     public void Add(MessageKey key, ulong position) => _entries.Add(new Entry(key, position));
 
@@ -16,7 +18,19 @@ internal sealed class KeyIndex
     public IEnumerable<ulong> PositionsOf(MessageKey key) => Between(key, key).Reverse().Select(entry => entry.Position);
 
     /// <summary>The messages whose keys lie in a range, with both ends. Do not change the queue meanwhile.</summary>
-    public IEnumerable<Entry> InRange(MessageKey first, MessageKey last) => Compare(first, last) > 0 ? [] : Between(first, last);
+    /// <remarks>The result is not the view itself, because LINQ's <c>Any</c> would count all items of that collection.</remarks>
+    public IEnumerable<Entry> InRange(MessageKey first, MessageKey last)
+    {
+        if (Compare(first, last) > 0)
+        {
+            yield break;
+        }
+
+        foreach (Entry entry in Between(first, last))
+        {
+            yield return entry;
+        }
+    }
 
     private SortedSet<Entry> Between(MessageKey first, MessageKey last) =>
         _entries.GetViewBetween(new Entry(first, 0), new Entry(last, ulong.MaxValue));

@@ -311,9 +311,9 @@ internal sealed class Queue(
 
     /// <summary>
     /// Whether the queue is in use, so that it cannot expire. As in RabbitMQ, unacknowledged messages do not keep a classic queue
-    /// in use, unless they have a lease: a lease promises its holder the time to finish.
+    /// in use, unless they have a lease: a lease promises its holder the time to finish. A shared subscription has members.
     /// </summary>
-    private bool IsInUse => Messages.DeadLetters > 0
+    private bool IsInUse => Messages.DeadLetters > 0 || Role == QueueRole.SharedSubscription
         || (Settings.Type == QueueType.Classic ? Consumers.Subscribed + Messages.Leased : Consumers.Count + Messages.Held) > 0;
 
     /// <summary>
