@@ -13,6 +13,9 @@ internal static class DerivedState
         {
             (QueueMessages messages, QueueConsumers consumers) = (queue.Messages, queue.Consumers);
             yield return new { queue.Id, queue.Indexed, messages.Bytes, queue.NextWaiter };
+            yield return string.Join(',', messages.Keys?.InRange(default, new(new(new byte[] { 255 }), ulong.MaxValue)) ?? []);
+            yield return string.Join(',', queue.Filters.OrderBy(each => each.Value.Id).Select(each => (each.Key, each.Value.Id)));
+            yield return state.Queues.FirstOwnedFrom(queue.Owner)?.Id ?? 0;
             yield return new { messages.Ready, messages.Held, messages.Delayed, messages.Isolated, messages.Parked };
             yield return new
             {

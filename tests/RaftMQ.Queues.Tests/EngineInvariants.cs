@@ -3,6 +3,7 @@ using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Messages;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
+using RaftMQ.Queues.Routing;
 using RaftMQ.Queues.Snapshots;
 using RaftMQ.Queues.State;
 using RaftMQ.Queues.Views;
@@ -10,8 +11,8 @@ using RaftMQ.Queues.Views;
 namespace RaftMQ.Queues.Tests;
 
 /// <summary>
-/// The invariants Q1 to Q12 of the engine, checked after each entry. They are listed in the README of the engine. Q7 and a part
-/// of Q8 are in <see cref="RequestInvariants"/>.
+/// The invariants of the engine, checked after each entry. They are listed in its RULES.md. Q7, a part of Q8, and Q14 to Q17 are
+/// in <see cref="RequestInvariants"/>.
 /// </summary>
 internal sealed class EngineInvariants
 {
@@ -24,6 +25,7 @@ internal sealed class EngineInvariants
     private (uint, FenceSet)[] _fencesBefore = [];
     private NodeRunInfo[] _runsBefore = [];
     private long _publishedBefore;
+    private long _deletedBefore;
 
     public void BeforeEntry(QueueEngine engine)
     {
@@ -32,6 +34,7 @@ internal sealed class EngineInvariants
         _fencesBefore = [.. engine.VirtualHosts().Select(FencesOf)];
         _runsBefore = [.. engine.State.Runs.InOrder];
         _publishedBefore = Published(engine);
+        _deletedBefore = DeletedOneByOne(engine);
     }
 
     /// <returns>A restored copy of the engine.</returns>
@@ -49,6 +52,8 @@ internal sealed class EngineInvariants
 
         CheckPools(engine.State);
         CheckWaitingLists(engine.State);
+        CheckSessions(engine.State);
+        CheckSharedAndRetained(engine.State);
         CheckDeliveryCounts(engine, results);
         CheckDeliveries(engine, results);
         CheckBudget(engine, payload, results);
@@ -165,6 +170,38 @@ internal sealed class EngineInvariants
         }
     }
 
+    private static void CheckSessions(EngineState state)
+    {
+        Queue[] sessions = [.. state.Queues.InOrder.Where(queue => queue.Role == QueueRole.Session)];
+        sessions.Any(queue => queue is { Owner: 0 } and ({ Consumers.Subscribed: > 0 } or { Settings.ExpiresUnusedMs: 0 }))
+            .ShouldBeFalse("Q21: a session without an owner has no subscribed consumer, and has an expiry");
+        state.Queues.InOrder.Where(queue => queue.IsDelayQueue)
+            .SelectMany(queue => queue.Messages.InOrder()
+                .Where(stored => stored is { Holder: Holder.Delayed, UntilMs: long.MaxValue })
+                .Select(stored => new MessageHandle(queue.Id, stored.Position)))
+            .Except(sessions.Where(queue => queue.Owner != 0).Select(queue => queue.Claim!.Will))
+            .ShouldBeEmpty("Q21: a will without a deadline belongs to a session with an owner");
+    }
+
+    private static void CheckSharedAndRetained(EngineState state)
+    {
+        // The dead bindings of a deleted session count until they are removed.
+        QueueName[] withMembers = [.. state.Queues.InOrder.Concat(state.Queues.PendingCleanup).SelectMany(queue => queue.Filters
+            .Select(each => new SessionFilter(each.Key, 0)).Where(filter => filter.IsShared)
+            .Select(filter => filter.SharedQueue(queue.Host.Id))).Distinct()];
+        state.Queues.InOrder.Where(queue => queue is { Role: QueueRole.SharedSubscription, Host.Info.IsDeleted: false })
+            .Select(queue => queue.Name).ToHashSet()
+            .SetEquals(withMembers.Where(name => state.VirtualHosts.Exists(name.VirtualHost)))
+            .ShouldBeTrue("Q22: a shared subscription has its queue exactly while it has a member");
+        foreach (Queue queue in state.Queues.InOrder.Where(queue => queue.Role == QueueRole.Retained))
+        {
+            int topics = queue.Messages.InOrder()
+                .DistinctBy(stored => queue.Messages.OriginOf(stored.Position, stored.Message)!.RoutingKey).Count();
+            (queue.Messages.Ready == topics && queue.Messages.Count == topics)
+                .ShouldBeTrue("Q22: the retained messages are ready, and have different topics");
+        }
+    }
+
     private void CheckDeliveryCounts(QueueEngine engine, EngineResults results)
     {
         if (!results.Requests.Any(result => result.IsDuplicate))
@@ -213,11 +250,14 @@ internal sealed class EngineInvariants
         Batch.TryRead(payload, out Batch batch).ShouldBeTrue();
         EngineLimits limits = engine.Limits;
         long max = limits.WorkPerMessage * (Published(engine) - _publishedBefore);
+        max += limits.WorkPerMessage * Math.Max(0, DeletedOneByOne(engine) - _deletedBefore);
         foreach (Request request in batch)
         {
             max += request.ReadOperation() switch
             {
                 EndSession or EndRun or OpenRun => limits.WorkPerAdvance,
+                ClaimQueue => Math.Max(limits.WorkPerAdvance, limits.WorkPerRequest),
+                SettlePackets settle => limits.WorkPerRequest + (limits.WorkPerMessage * settle.Received.Count),
                 AdvanceTime => limits.WorkPerAdvance + limits.WorkPerRequest,
                 Settle settle => limits.WorkPerRequest + (limits.WorkPerMessage * settle.Receipts.Count),
                 Transaction transaction => limits.WorkPerRequest
@@ -233,6 +273,10 @@ internal sealed class EngineInvariants
 
     private static long Published(QueueEngine engine) =>
         engine.CountsOfDeleted.Counters.Published + engine.State.Queues.InOrder.Sum(queue => queue.Counters.Published);
+
+    /// <summary>Each message that a key removes raises the budget.</summary>
+    private static long DeletedOneByOne(QueueEngine engine) =>
+        engine.State.Queues.InOrder.Sum(queue => queue.Counters[Departure.Deleted]);
 
     private static (uint, FenceSet) FencesOf(VirtualHostInfo host) => (host.Epoch, host.BrokenFences);
 

@@ -193,6 +193,7 @@ internal sealed class Comparison
             SameItems(
                 $"offsets of {queue.Name}", engine.FindStream(queue.Name)?.StoredOffsets.AsEnumerable() ?? [],
                 queue.Offsets.OrderBy(each => $"{each.Key}", StringComparer.Ordinal));
+            CompareSession(engine.FindSession(queue.Name), queue);
         }
 
         CompareTopology(engine);
@@ -208,6 +209,17 @@ internal sealed class Comparison
                 $"{resource} of the virtual hosts",
                 engine.VirtualHosts().Select(host => engine.Used(host.Id, resource)),
                 engine.VirtualHosts().Select(host => uses[host.Id].Sum()));
+        }
+    }
+
+    private void CompareSession(SessionInfo? session, ModelQueue queue)
+    {
+        Same($"{queue.Name} is a session", session is not null, queue.Claim is not null);
+        if (session is not null)
+        {
+            SameItems($"filters of {queue.Name}", session.Filters, Model.Filters.Of(queue).Select(each => each.Filter));
+            SameItems($"unreleased ids of {queue.Name}", session.UnreleasedIds, queue.Claim!.Unreleased);
+            SameItems($"uncompleted ids of {queue.Name}", session.UncompletedIds, queue.Claim.Uncompleted);
         }
     }
 
@@ -273,6 +285,7 @@ internal sealed class Comparison
         SameItems("deliveries of the restored engine", _otherResults.Deliveries, _results.Deliveries);
         SameItems("settled of the restored engine", _otherResults.Settled, _results.Settled);
         SameItems("published of the restored engine", _otherResults.Published, _results.Published);
+        Same("work of the restored engine", _otherResults.Work, _results.Work);
         if (entry.Index % StepsPerStateCheck == 0)
         {
             Same("hash of the restored engine", _restored.ComputeStateHash(), _engine.ComputeStateHash());
@@ -303,6 +316,8 @@ internal sealed class Comparison
             Parked = queue.HeldBy(Holder.Parked).Count(),
             Bytes = queue.Messages.Sum(message => message.Length),
             Counters = queue.Counters,
+            Role = queue.Role,
+            OwningUser = queue.OwningUser,
             Layers = queue.Layers with
             {
                 Policy = Model.Policies.Of(queue),

@@ -51,6 +51,9 @@ internal sealed record HistoryStep(long WaitMs, uint Run, long Offset, byte[][] 
             Publish publish => Describe(publish),
             Transaction transaction => string.Join(
                 "; ", ["Transaction", .. transaction.Settles.Select(Describe), .. transaction.Publishes.Select(Describe)]),
+            ClaimQueue { Will: { } will } claim => $"{claim with { Will = null }} will {Describe(will)}",
+            SettlePackets settle => $"{settle} released {string.Join(',', settle.Released)} "
+                + $"completed {string.Join(',', settle.Completed)} received {string.Join(',', settle.Received)}",
             Bind bind => $"{bind} {Convert.ToHexString(bind.Arguments.Encoded.Span)}",
             _ => $"{operation}",
         };

@@ -12,6 +12,9 @@ namespace RaftMQ.Queues.Tests.Model;
 /// </summary>
 internal sealed class RandomHistory
 {
+    /// <summary>The histories from this seed on have message keys, MQTT sessions, or both.</summary>
+    public const int FirstSeedWithMqtt = 1_000_000;
+
     private const int Nodes = 2;
 
     private readonly int _seed;
@@ -29,6 +32,8 @@ internal sealed class RandomHistory
             HasSmallLimits = seed % 2 == 0,
             HasLongQueues = seed % 50 == 7,
             HasPools = seed % 9 is 2 or 6,
+            HasKeys = seed >= FirstSeedWithMqtt && seed % 19 < 9,
+            HasMqtt = seed >= FirstSeedWithMqtt && seed % 19 >= 4,
         };
     }
 

@@ -44,8 +44,10 @@ public sealed class RandomHistoryTests
     {
         var reached = new Reached();
         var failures = new ConcurrentBag<(int Seed, HistoryCheck Run)>();
-        Parallel.For(0, count, new ParallelOptions { MaxDegreeOfParallelism = Environment.ProcessorCount }, (seed, loop) =>
+        var options = new ParallelOptions { MaxDegreeOfParallelism = Environment.ProcessorCount };
+        Parallel.For(0, count + (count / 2), options, (number, loop) =>
         {
+            int seed = number < count ? number : RandomHistory.FirstSeedWithMqtt + number - count;
             var run = new HistoryCheck(seed);
             run.Run(reached);
             if (run.Difference is not null)

@@ -12,6 +12,7 @@ internal sealed class RandomRequests(RandomChoices random, RandomTopology topolo
 {
     private readonly List<(uint Queue, Receipt Receipt)> _receipts = [];
     private readonly List<byte[]> _withKeys = [];
+    private readonly RandomMqtt _mqtt = new(random, topology, model);
     private uint _run;
     private uint _lastConsumer;
     private int _lastBody;
@@ -24,6 +25,12 @@ internal sealed class RandomRequests(RandomChoices random, RandomTopology topolo
 
     /// <summary>Whether most consumers share a prefetch.</summary>
     public bool HasPools { get; init; }
+
+    /// <summary>Whether many publishes have a key, as soon as the cluster version allows that.</summary>
+    public bool HasKeys { get; init; }
+
+    /// <summary>Whether half of the requests come from MQTT connections, as soon as the cluster version allows that.</summary>
+    public bool HasMqtt { get; init; }
 
     /// <summary>Keeps the receipts of the last entry, to settle them late.</summary>
     public void RememberReceipts()
@@ -87,7 +94,12 @@ internal sealed class RandomRequests(RandomChoices random, RandomTopology topolo
 
     private IOperation NextOperation()
     {
-        QueueName queue = topology.NextQueue();
+        QueueName queue = HasMqtt && random.OneIn(8) ? _mqtt.NextQueue() : topology.NextQueue();
+        if (HasMqtt && model.Features.HasMqtt && random.OneIn(2))
+        {
+            return _mqtt.Next(_run, NewConsumer(), NextPublish(queue));
+        }
+
         uint session = (uint)random.Next(3);
         if (model.Queues.TrueForAll(each => each.Name.IsOfExchange) || random.OneIn(25))
         {
@@ -178,7 +190,11 @@ internal sealed class RandomRequests(RandomChoices random, RandomTopology topolo
         },
     };
 
-    private Publish NextPublish(QueueName queue)
+    private Publish NextPublish(QueueName queue) => HasKeys && model.Features.HasMessageKeys && !random.OneIn(3)
+        ? NextPublishWithoutKey(queue) with { Key = _mqtt.NextKey(), Cancels = random.OneIn(6) }
+        : NextPublishWithoutKey(queue);
+
+    private Publish NextPublishWithoutKey(QueueName queue)
     {
         bool isForQueue = !topology.HasExchanges || random.OneIn(3);
         byte[] body = Encoding.UTF8.GetBytes($"m{++_lastBody}" + new string('.', random.Next(4)));

@@ -58,7 +58,7 @@ internal sealed class RandomTopology(int seed, RandomChoices random, ModelEngine
     public bool HasHashes { get; } = seed % 4 == 2;
 
     /// <summary>Whether most new exchanges are delayed exchanges, and many messages have the header x-delay.</summary>
-    public bool HasDelays => HasExchanges && !HasBroadcast && seed % 17 < 4;
+    public bool HasDelays => HasExchanges && !HasBroadcast && seed % 17 < (seed < RandomHistory.FirstSeedWithMqtt ? 4 : 10);
 
     /// <summary>Whether most bindings and dead letters use one fanout exchange, so that a letter has several targets.</summary>
     private bool HasBroadcast => seed % 7 == 0;

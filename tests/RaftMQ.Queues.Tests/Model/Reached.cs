@@ -79,6 +79,13 @@ internal sealed class Reached
         "keeps a due message for a full queue", "makes a message due", "deletes waiting messages", "leaves waiting messages",
         "waits in a pool", "passes a turn in a pool", "Settle calls a waiting consumer", "SharePrefetch calls a waiting consumer",
         "fetches a due message", "fetches a dead letter", "Receive fetches a due message", "Receive fetches a dead letter",
+        "replaces in Ordinary", "replaces in an exchange", "replaces in Retained", "replaces in Session",
+        "Transaction replaces in Ordinary", "resumes a session", "replaces Session", "replaces Ordinary", "ends a former owner",
+        "returns a message to a session", "knows the packet id", "Transaction knows the packet id", "opens an outgoing id",
+        "ClaimQueue removes a will", "SettlePackets removes a will", "AdvanceTime gives a will its deadline", "retains a will",
+        .. ((string[])["ClaimQueue", "EndSession", "OpenRun"]).Select(kind => $"{kind} routes a due message: Sent"),
+        "ChangeFilter ends a shared subscription", "AdvanceTime ends a shared subscription",
+        "copies a retained message", "stops copying",
         "alone", "redelivered", "to a receive", "to a consumer", "several pages", "skipped", "returned to a full queue",
     ];
 

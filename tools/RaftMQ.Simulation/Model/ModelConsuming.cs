@@ -2,6 +2,7 @@ using RaftMQ.Queues.Messages;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
 using RaftMQ.Queues.Settings;
+using RaftMQ.Queues.Views;
 
 namespace RaftMQ.Simulation.Model;
 
@@ -74,6 +75,8 @@ internal sealed class ModelConsuming(ModelEngine engine)
     public RequestResult Do(Subscribe subscribe)
     {
         (ModelQueue? queue, Refusal refusal) = engine.Find(subscribe.Queue, subscribe.Session);
+        bool isShared = queue?.Role == QueueRole.SharedSubscription && engine.Sessions.ClaimedBy(subscribe.Session) is not null;
+        refusal = isShared ? Refusal.None : refusal;
         refusal = refusal != Refusal.None ? refusal
             : FindConsumer(subscribe.Consumer).Consumer is not null ? Refusal.ConsumerExists
             : queue!.Settings.Type is QueueType.Quorum or QueueType.Stream ? Refusal.None
@@ -83,12 +86,13 @@ internal sealed class ModelConsuming(ModelEngine engine)
             : Refusal.None;
         RequestResult refused = refusal != Refusal.None ? new RequestResult { Refusal = refusal }
             : engine.Shared.CheckConsumer(subscribe.Queue.VirtualHost, subscribe.User);
-        if (refused.Refusal != Refusal.None)
-        {
-            return refused;
-        }
+        return refused.Refusal != Refusal.None ? refused : Add(queue!, subscribe);
+    }
 
-        bool isQuorum = queue!.Settings.Type == QueueType.Quorum;
+    /// <summary>Adds a consumer that has passed all checks.</summary>
+    public RequestResult Add(ModelQueue queue, Subscribe subscribe)
+    {
+        bool isQuorum = queue.Settings.Type == QueueType.Quorum;
         queue.Subscribe(new ModelConsumer
         {
             Id = Holder.Of(engine.Run, subscribe.Consumer),
@@ -163,7 +167,7 @@ internal sealed class ModelConsuming(ModelEngine engine)
     public ulong HolderOf(Receive receive) =>
         receive.Consumer == 0 ? Holder.OfReceive(engine.Index, engine.Place) : Holder.Of(engine.Run, receive.Consumer);
 
-    private (ModelQueue? Queue, ModelConsumer? Consumer) FindConsumer(uint id) => engine.Queues
+    public (ModelQueue? Queue, ModelConsumer? Consumer) FindConsumer(uint id) => engine.Queues
         .SelectMany(queue => queue.Consumers, (queue, consumer) => (queue, consumer))
         .FirstOrDefault(pair => pair.consumer.Id == Holder.Of(engine.Run, id));
 }

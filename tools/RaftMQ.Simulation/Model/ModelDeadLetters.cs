@@ -111,7 +111,7 @@ internal sealed class ModelDeadLetters(ModelEngine engine)
     public bool TryReturn(ModelQueue queue, ModelMessage message)
     {
         Death death = message.Origin!.Deaths[0];
-        ModelQueue? source = engine.Find(new QueueName(death.Queue.Bytes, queue.Name.VirtualHost));
+        ModelQueue? source = engine.FindOrdinary(new QueueName(death.Queue.Bytes, queue.Name.VirtualHost));
         DeadLetterOutcome outcome = source is null ? default : engine.NextDeadLetter();
         if (source is null || !source.HasSpaceFor(message) || SharedObstacle(queue, 1, outcome) is not null)
         {

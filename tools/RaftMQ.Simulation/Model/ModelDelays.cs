@@ -98,9 +98,19 @@ internal sealed class ModelDelays(ModelEngine engine)
             engine.Exchanges.Route(host, exchange, keys, HeadersOf(origin, own), properties ?? default);
         routed = engine.DeadLetters.GivenRoute?.Queues ?? routed;
         bool readsKeys = origin.HasMoreKeys && engine.Exchanges.Find(host, exchange) is not null;
-        return properties is null && (hasReadHeaders || readsKeys) ? DeadLetterOutcome.NeedsHeaders
-            : routed.Length == 0 ? DeadLetterOutcome.Unroutable
-            : Move(queue, message, routed, ofEngine);
+        if (properties is null && (hasReadHeaders || readsKeys))
+        {
+            return DeadLetterOutcome.NeedsHeaders;
+        }
+
+        if (origin.Retention == Retention.Due && engine.Retained.MayRetain(host))
+        {
+            engine.Record("retains a will");
+            engine.Retained.Remove(host, origin.RoutingKey);
+            routed = [.. routed, .. engine.Retained.RouteOf(host, message.BodyLength)];
+        }
+
+        return routed.Length == 0 ? DeadLetterOutcome.Unroutable : Move(queue, message, routed, ofEngine);
     }
 
     private DeadLetterOutcome Move(ModelQueue from, ModelMessage message, ModelQueue[] routed, DeadLetterOutcome ofEngine)

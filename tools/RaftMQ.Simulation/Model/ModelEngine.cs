@@ -29,6 +29,7 @@ internal sealed class ModelEngine
         (Exchanges, Policies, QueueChanges) = (new(this), new(this), new(this));
         (Shared, Delays, Pools, WaitingLists) = (new(this), new(this), new(this), new(this));
         (Publishing, DeadLetters, Keys) = (new(this), new(this), new(this, _consuming));
+        (Sessions, Filters, Retained) = (new(this, _consuming), new(this), new(this));
     }
 
     public ModelExchanges Exchanges { get; }
@@ -50,6 +51,12 @@ internal sealed class ModelEngine
     public ModelKeyedRequests Keys { get; }
 
     public ModelLimits Shared { get; }
+
+    public ModelSessions Sessions { get; }
+
+    public ModelFilters Filters { get; }
+
+    public ModelRetained Retained { get; }
 
     public ClusterFeatures Features { get; set; } = ClusterFeatures.Newest;
 
@@ -124,7 +131,11 @@ internal sealed class ModelEngine
             : Refusal.None);
     }
 
-    public bool MayUse(ModelQueue queue, uint session) => queue.Owner == 0 || queue.Owner == SessionOf(session);
+    /// <summary>The queue with this name, unless it is a queue of MQTT.</summary>
+    public ModelQueue? FindOrdinary(QueueName name) => Find(name) is { Role: QueueRole.Ordinary } queue ? queue : null;
+
+    public bool MayUse(ModelQueue queue, uint session) =>
+        queue.Role == QueueRole.Ordinary && (queue.Owner == 0 || queue.Owner == SessionOf(session));
 
     public ulong SessionOf(uint id) => id == 0 ? 0 : Holder.Of(Run, id);
 
@@ -138,6 +149,9 @@ internal sealed class ModelEngine
         && (completion.Resource, completion.RefusedOperation) == (resource, place)
             ? completion with { RetryAfterMs = 0, RefusedOperation = 0 }
             : null;
+
+    /// <summary>Whether the engine may have lacked the memory to copy the retained message of this topic.</summary>
+    public bool MayLackMemoryFor(string topic) => HasMemoryLimit && _results.Requests[Place].NextTopic == topic;
 
     /// <summary>The engine's outcome of the next attempt to send a dead letter.</summary>
     public DeadLetterOutcome NextDeadLetter() => _results.DeadLetters.ElementAtOrDefault(Results.DeadLetters++);
@@ -176,6 +190,10 @@ internal sealed class ModelEngine
         Bind bind => Exchanges.Do(bind),
         SetPolicy set => Policies.Do(set),
         DeletePolicy delete => Policies.Do(delete),
+        ClaimQueue claim => Sessions.Do(claim),
+        SettlePackets settle => Sessions.Do(settle),
+        ChangeFilter change => Filters.Do(change),
+        CopyRetained copy => Retained.Do(copy),
         EndSession end => _runs.Do(end),
         OpenRun open => _runs.Do(open),
         EndRun end => _runs.Do(end),

@@ -53,7 +53,8 @@ internal sealed class ModelExchanges(ModelEngine engine)
     {
         var passed = new List<ModelExchange>();
         Utf8Text[] names = exchange.IsEmpty ? keys : [];
-        HashSet<ModelQueue> queues = [.. names.Select(key => engine.Find(new(key.Bytes, virtualHost))).OfType<ModelQueue>()];
+        HashSet<ModelQueue> queues =
+            [.. names.Select(key => engine.FindOrdinary(new(key.Bytes, virtualHost))).OfType<ModelQueue>()];
         Pass(Find(virtualHost, exchange));
         bool hasReadHeaders = passed.Where(each => each.Settings.Type == ExchangeType.Headers)
             .SelectMany(BindingsFrom).Any(ModelPatterns.AsksForHeaders)
@@ -154,6 +155,7 @@ internal sealed class ModelExchanges(ModelEngine engine)
             if (Bindings.Find(each => each.VirtualHost == host) is { } binding)
             {
                 Bindings.Remove(binding);
+                engine.Filters.AbandonQueuesWithoutMembers();
             }
             else if (engine.Queues.Find(each => each.Name.VirtualHost == host) is { } queue)
             {
@@ -283,12 +285,17 @@ internal sealed class ModelExchanges(ModelEngine engine)
         }
         else if (changes)
         {
-            existing = new BindingInfo(
-                ++_lastBinding, bind.VirtualHost, bind.Exchange, bind.Target, bind.ToExchange, bind.RoutingKey, bind.Arguments);
-            Bindings.Add(existing);
+            existing = Add(bind);
         }
 
         return new RequestResult { Changed = new(existing?.Id ?? 0, changes) };
+    }
+
+    public BindingInfo Add(Bind bind)
+    {
+        Bindings.Add(new BindingInfo(
+            ++_lastBinding, bind.VirtualHost, bind.Exchange, bind.Target, bind.ToExchange, bind.RoutingKey, bind.Arguments));
+        return Bindings[^1];
     }
 
     /// <summary>
@@ -337,10 +344,11 @@ internal sealed class ModelExchanges(ModelEngine engine)
     }
 
     /// <summary>Removes bindings, and the auto-delete exchanges that lose their last binding.</summary>
-    private int Remove(Predicate<BindingInfo> which)
+    public int Remove(Predicate<BindingInfo> which)
     {
         ModelExchange[] losing = [.. All.Where(exchange => BindingsFrom(exchange).Any(binding => which(binding)))];
         int count = Bindings.RemoveAll(which);
+        engine.Filters.AbandonQueuesWithoutMembers();
         foreach (ModelExchange exchange in losing)
         {
             if (exchange.Settings.AutoDelete && All.Contains(exchange) && !BindingsFrom(exchange).Any())

@@ -27,8 +27,13 @@ internal sealed record ModelOrigin(Utf8Text Exchange, Utf8Text RoutingKey, param
 
     public int EarlierDeliveries { get; init; }
 
-    private object Values =>
-        (Exchange, RoutingKey, HasMoreKeys, WasDelayed, PendingId, RetryTarget, LastExchange, Rejections, EarlierDeliveries);
+    public MessageKey Key { get; init; }
+
+    public Retention Retention { get; init; }
+
+    private object Values => (
+        Exchange, RoutingKey, HasMoreKeys, WasDelayed, PendingId, RetryTarget, LastExchange, Rejections, EarlierDeliveries, Key,
+        Retention);
 
     public static ModelOrigin? Of(Origin? from) => from is null ? null : new(from.Exchange, from.RoutingKey, from.Deaths)
     {
@@ -39,6 +44,8 @@ internal sealed record ModelOrigin(Utf8Text Exchange, Utf8Text RoutingKey, param
         Rejections = from.Rejections,
         EarlierDeliveries = from.EarlierDeliveries,
         LastExchange = from.LastExchange,
+        Key = from.LastValue.Key,
+        Retention = from.LastValue.Retention,
     };
 
     public bool Equals(ModelOrigin? other) =>

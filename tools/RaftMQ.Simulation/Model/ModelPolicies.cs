@@ -7,6 +7,7 @@ using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Policies;
 using RaftMQ.Queues.Results;
 using RaftMQ.Queues.Settings;
+using RaftMQ.Queues.Views;
 
 namespace RaftMQ.Simulation.Model;
 
@@ -95,7 +96,7 @@ internal sealed class ModelPolicies(ModelEngine engine)
     }
 
     private static bool Matches(Policy policy, ModelQueue queue) =>
-        policy.VirtualHost == queue.Name.VirtualHost && !queue.Name.IsOfExchange
+        policy.VirtualHost == queue.Name.VirtualHost && !queue.Name.IsOfExchange && queue.Role != QueueRole.Retained
         && policy.Targets.HasFlag(RabbitKey.TargetOf(queue.Layers.Declaration.Type))
         && Matches(policy, new Utf8Text(queue.Name.Utf8));
 

@@ -6,6 +6,7 @@ using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Properties;
 using RaftMQ.Queues.Results;
 using RaftMQ.Queues.Settings;
+using RaftMQ.Queues.Views;
 
 namespace RaftMQ.Simulation.Model;
 
@@ -34,25 +35,39 @@ internal sealed class ModelPublishing(ModelEngine engine)
     /// <param name="place">The index of the publish among the transaction's operations.</param>
     public RequestResult Check(Publish publish, List<ModelChange> changes, int place = 0)
     {
+        ModelQueue? session = engine.Sessions.ClaimedBy(publish.Session);
+        if (publish.Session != 0 && session?.Name.VirtualHost != publish.VirtualHost)
+        {
+            return new RequestResult { Refusal = Refusal.Locked };
+        }
+
+        return session?.Claim!.Unreleased.Contains(publish.PacketId) == true ? default : CheckNew(publish, changes, place);
+    }
+
+    private RequestResult CheckNew(Publish publish, List<ModelChange> changes, int place)
+    {
         int length = publish.Content.EncodedBytes;
         var exchangeName = new Utf8Text(publish.Content.Exchange);
         ModelExchange? exchange = engine.Exchanges.Find(publish.VirtualHost, exchangeName);
-        ModelQueue[] all = Route(publish);
+        bool hasRoute = Route(publish).Length > 0 || (publish.Cancels && OtherRoute(publish).Length > 0);
+        ModelQueue[] all = Targets(publish);
         ModelQueue[] queues = [.. all.Where(queue => FindId(queue, publish) is null)];
         int newIds = queues.Count(queue => Deduplicates(queue, publish));
         (Refusal refusal, long limit) =
             publish.Content.Body.Length > engine.Limits.MaxMessageBytes ? (Refusal.MessageTooLarge, engine.Limits.MaxMessageBytes)
             : !engine.Exchanges.HasVirtualHost(publish.VirtualHost) ? (Refusal.NoSuchVirtualHost, 0)
             : exchange is null && !exchangeName.IsEmpty ? (Refusal.NoSuchExchange, 0)
+            : publish.Retains && !engine.Retained.MayRetain(publish.VirtualHost) ? (Refusal.QueueExists, 0)
             : exchange?.Settings.IsInternal == true ? (Refusal.InternalExchange, 0)
-            : all.Length == 0 && publish.MustRoute ? (Refusal.NoRoute, 0)
+            : !hasRoute && publish.MustRoute ? (Refusal.NoRoute, 0)
             : all.Any(queue => queue.Settings.MaxPerGroup > 0)
                 && GroupHeaderOf(publish) is not (null or { Type: 'S' or 'x', Value.Length: >= 1 and <= 255 })
                 ? (Refusal.InvalidGroup, 0)
             : (Refusal.None, 0L);
         if (refusal != Refusal.None)
         {
-            return new RequestResult { Refusal = refusal, Limit = limit };
+            string? inTheWay = refusal == Refusal.QueueExists ? MqttQueues.Retained : null;
+            return new RequestResult { Refusal = refusal, Limit = limit, FullQueue = inTheWay };
         }
 
         if (newIds > 0 && Ids.Check(publish.VirtualHost, newIds, place) is { Refusal: not Refusal.None } tooManyIds)
@@ -61,19 +76,20 @@ internal sealed class ModelPublishing(ModelEngine engine)
         }
 
         ModelMessage message = MessageOf(publish);
-        bool hasOptions = publish.Priority > 0 || publish.TimeToLiveMs is not null || publish.DelayMs > 0;
+        bool hasOptions = publish.Priority > 0 || publish.TimeToLiveMs is not null || publish.DelayMs > 0 || !publish.Key.IsEmpty;
         if (publish.IsStrict && hasOptions && queues.Length > 0 && queues.All(queue => queue.Settings.IsStream))
         {
             return new RequestResult { Refusal = Refusal.IdleOption };
         }
 
+        ModelChange[] planned = [.. changes, .. Replaced(queues, publish)];
         ModelQueue[] full =
-            [.. queues.Where(queue => CheckSpace(queue, message, changes, publish.IsStrict).Refusal != Refusal.None)];
+            [.. queues.Where(queue => CheckSpace(queue, message, planned, publish.IsStrict).Refusal != Refusal.None)];
         ModelQueue[] targets = [.. queues.Where(queue => !full.Contains(queue) || DeadLettersRefused(queue))];
         ModelQueue? refusing = Array.Find(full, queue => !publish.MayBePartial || queue.Settings.AllOrNone)
             ?? (targets.Length == 0 ? full.FirstOrDefault() : null);
         RequestResult space = refusing is null ? CheckShared(targets, length, changes)
-            : CheckSpace(refusing, message, changes, publish.IsStrict);
+            : CheckSpace(refusing, message, planned, publish.IsStrict);
         if (space.Refusal == Refusal.None)
         {
             changes.AddRange(
@@ -87,7 +103,29 @@ internal sealed class ModelPublishing(ModelEngine engine)
     public RequestResult Store(Publish publish)
     {
         MessageId id = IdOf(publish);
-        ModelQueue[] all = Route(publish);
+        if (publish.PacketId != 0 && !engine.Sessions.TryOpen(publish))
+        {
+            engine.Record("knows the packet id");
+            return new RequestResult { IsDuplicate = true, Published = new(id, QueueCount: 0) };
+        }
+
+        if (publish.Retains)
+        {
+            engine.Retained.Remove(publish.VirtualHost, new(publish.Content.RoutingKey));
+        }
+
+        if (publish.Cancels)
+        {
+            int removed = OtherRoute(publish).Concat(Route(publish)).Sum(queue => queue.RemoveFoundBy(publish.Key));
+            return new RequestResult { Published = new(id, removed) };
+        }
+
+        return StoreNew(publish, id);
+    }
+
+    private RequestResult StoreNew(Publish publish, MessageId id)
+    {
+        ModelQueue[] all = Targets(publish);
         ModelQueue[] queues = [.. all.Where(queue => FindId(queue, publish) is null)];
         if (queues.Length == 0 && all.Length > 0)
         {
@@ -100,10 +138,12 @@ internal sealed class ModelPublishing(ModelEngine engine)
         }
 
         ModelMessage message = MessageOf(publish);
-        RequestResult Check(ModelQueue queue) => CheckSpace(queue, message, [], publish.IsStrict);
+        RequestResult Check(ModelQueue queue) => CheckSpace(queue, message, [.. Replaced([queue], publish)], publish.IsStrict);
         ModelQueue[] full = [.. queues.Where(queue => publish.MayBePartial && Check(queue).Refusal != Refusal.None)];
         RequestResult firstFull = full.Length > 0 ? Check(full[0]) : default;
         queues = [.. queues.Where(queue => !full.Contains(queue) || DeadLettersRefused(queue))];
+        queues.Concat(OtherRoute(publish)).Where(queue => queue.Role != QueueRole.Retained).ToList()
+            .ForEach(queue => queue.RemoveFoundBy(publish.Key));
         foreach (ModelQueue queue in queues)
         {
             if (queue.Name.IsOfExchange)
@@ -167,7 +207,11 @@ internal sealed class ModelPublishing(ModelEngine engine)
         ((List<Field?>)[.. ModelPatterns.HeadersIn(publish.Content.Properties)])
             .Find(header => header!.Value.Name.Span.SequenceEqual("x-group-id"u8));
 
-    private ModelMessage MessageOf(Publish publish)
+    /// <summary>What the key of a publish would remove from the queues.</summary>
+    private static IEnumerable<ModelChange> Replaced(ModelQueue[] queues, Publish publish) => queues.SelectMany(
+        queue => queue.FoundBy(publish.Key), (queue, found) => new ModelChange(queue, -1, -found.BodyLength, 0));
+
+    public ModelMessage MessageOf(Publish publish)
     {
         MessageContent content = publish.Content;
         long delayMs = publish.DelayMs;
@@ -182,10 +226,11 @@ internal sealed class ModelPublishing(ModelEngine engine)
             ExpiresMs = publishedMs + publish.TimeToLiveMs ?? 0,
             Holder = delayMs > 0 ? Holder.Delayed : 0,
             UntilMs = delayMs > 0 ? publishedMs : 0,
-            Origin = content.Exchange.IsEmpty && !publish.HasMoreKeys ? null
+            Origin = content.Exchange.IsEmpty && !publish.HasMoreKeys && publish.Key.IsEmpty ? null
                 : new ModelOrigin(new Utf8Text(content.Exchange), new Utf8Text(content.RoutingKey))
                 {
                     HasMoreKeys = publish.HasMoreKeys,
+                    Key = publish.Key,
                 },
         };
     }
@@ -213,12 +258,33 @@ internal sealed class ModelPublishing(ModelEngine engine)
     public ModelKey? FindId(ModelQueue queue, Publish publish) =>
         Deduplicates(queue, publish) ? Ids.Find(NameOf(queue, publish), engine.NowMs) : null;
 
-    public ModelQueue[] Route(Publish publish)
+    /// <summary>The queues that get a message, unless they are full or know its id.</summary>
+    public ModelQueue[] Targets(Publish publish)
+    {
+        bool isPersistent = MessageProperties.TryRead(publish.Content.Properties, out MessageProperties properties)
+            && properties.DeliveryMode == 2;
+        return publish.Cancels ? [] :
+        [
+            .. Route(publish).Where(queue => isPersistent || queue is not { Role: QueueRole.Session, Owner: 0 }),
+            .. publish.Retains ? engine.Retained.RouteOf(publish.VirtualHost, publish.Content.Body.Length) : [],
+        ];
+    }
+
+    private ModelQueue[] Route(Publish publish) => Route(publish, DelayMsOf(publish));
+
+    /// <summary>The further queues in which the key of a publish acts.</summary>
+    private ModelQueue[] OtherRoute(Publish publish)
+    {
+        ModelQueue[] own = publish.Key.IsEmpty ? [] : Route(publish);
+        return publish.Key.IsEmpty ? [] : [.. Route(publish, own.Any(queue => queue.Name.IsOfExchange) ? 0 : 1).Except(own)];
+    }
+
+    private ModelQueue[] Route(Publish publish, long delayMs)
     {
         MessageContent content = publish.Content;
         FieldTable headers = ModelPatterns.HeadersIn(content.Properties);
         Utf8Text[] keys = ModelPatterns.RoutingKeys(new Utf8Text(content.RoutingKey), publish.HasMoreKeys ? headers : default);
         return engine.Exchanges.Route(
-            publish.VirtualHost, new(content.Exchange), keys, headers, content.Properties, DelayMsOf(publish)).Queues;
+            publish.VirtualHost, new(content.Exchange), keys, headers, content.Properties, delayMs).Queues;
     }
 }

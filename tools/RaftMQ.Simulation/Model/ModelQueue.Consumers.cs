@@ -7,7 +7,6 @@ namespace RaftMQ.Simulation.Model;
 /// </summary>
 internal sealed partial class ModelQueue
 {
-    private bool _isAbandoned;
     private ModelConsumer? _singleActive;
     private int _lastTurn;
     private int _lastServedTurn;
@@ -17,6 +16,9 @@ internal sealed partial class ModelQueue
     /// this period, the queue is kept even if its last consumer disappears with a lost node.
     /// </summary>
     public long KeptUntilMs { get; set; }
+
+    /// <summary>Whether the queue is deleted when it is served next.</summary>
+    public bool IsAbandoned { get; set; }
 
     public bool HasReady => Ready.Any();
 
@@ -44,7 +46,7 @@ internal sealed partial class ModelQueue
             _singleActive = _singleActive == consumer ? InOrder.FirstOrDefault(other => other.IsActive) : _singleActive;
             UsedMs = engine.NowMs;
             bool isLast = Subscribers == 0 && Settings.AutoDelete;
-            _isAbandoned |= isLast && !(withNode && KeptUntilMs > engine.NowMs);
+            IsAbandoned |= isLast && !(withNode && KeptUntilMs > engine.NowMs);
         }
     }
 
@@ -75,10 +77,10 @@ internal sealed partial class ModelQueue
         }
     }
 
-    /// <summary>Deletes a queue with AutoDelete that has lost its last consumer.</summary>
+    /// <summary>Deletes a queue that has lost its last consumer with AutoDelete, or its last member.</summary>
     public void DeleteIfAbandoned()
     {
-        if (_isAbandoned)
+        if (IsAbandoned)
         {
             engine.QueueChanges.Delete(this);
         }

@@ -120,6 +120,21 @@ internal sealed partial class ModelQueue
         }
     }
 
+    /// <summary>Takes a message back from an ended consumer. The client of a session may have the message already.</summary>
+    private void ReturnFromEnded(ModelMessage message)
+    {
+        if (Claim is null)
+        {
+            Return(message, closesReceipt: true, SettleOutcome.Close);
+            return;
+        }
+
+        engine.Record("returns a message to a session");
+        Claim.LastReturned = Math.Max(Claim.LastReturned, message.Position);
+        (message.IsReceiptClosed, message.IsRedelivered, message.ExpiresMs) = (true, true, 0);
+        Join(message);
+    }
+
     /// <summary>The delay with a factor has a jitter, so the model uses the production code for it.</summary>
     private long RetryDelayOf(ulong position, int failures) => Settings.RetryFactor is null
         ? Math.Min(Settings.RetryDelayMs * failures, Settings.MaxRetryDelayMs)
@@ -168,7 +183,8 @@ internal sealed partial class ModelQueue
         (message.IsAlone, message.IsRemovedAtDeadline) = (false, false);
     }
 
-    private bool IsInUse => HeldBy(Holder.DeadLetter).Any() || (Settings.Type == QueueType.Classic
+    private bool IsInUse => HeldBy(Holder.DeadLetter).Any() || Role == QueueRole.SharedSubscription
+        || (Settings.Type == QueueType.Classic
         ? Subscribers > 0 || Messages.Exists(message => Holder.IsReceive(message.Holder) && message.UntilMs != long.MaxValue)
         : Consumers.Count > 0 || Messages.Exists(message => Holder.IsReceive(message.Holder)));
 
@@ -288,6 +304,29 @@ internal sealed partial class ModelQueue
             below);
         Purge(treated, Departure.Purged);
         return (treated.Length, isMoreLeft);
+    }
+
+    /// <summary>The messages that a key finds, the newest first.</summary>
+    public ModelMessage[] FoundBy(MessageKey key) =>
+    [
+        .. Messages.Where(message => !key.IsEmpty && !Settings.IsStream && message.Origin?.Key == key)
+            .OrderByDescending(message => Position.SequenceOf(message.Position)).Take(8)
+            .Where(message => Name.IsOfExchange ? message.Holder != Holder.Parked : Waiting.Contains(message)),
+    ];
+
+    /// <summary>Removes the messages that a key finds, and returns their number.</summary>
+    public int RemoveFoundBy(MessageKey key)
+    {
+        ModelMessage[] found = FoundBy(key);
+        if (found.Length > 0)
+        {
+            engine.Record($"replaces in {(Name.IsOfExchange ? "an exchange" : Role)}");
+            Purge(found, Departure.Deleted);
+            engine.Work += found.Length * engine.Limits.WorkPerMessage;
+            engine.MarkChanged(this);
+        }
+
+        return found.Length;
     }
 
     public void Purge(ModelMessage[] treated, Departure why)

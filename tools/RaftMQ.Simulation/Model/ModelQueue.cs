@@ -24,7 +24,14 @@ internal sealed partial class ModelQueue(ModelEngine engine, uint id, DeclareQue
 
     public QueueName Name { get; } = declaration.Queue;
 
-    public ulong Owner { get; } = owner;
+    public ulong Owner { get; set; } = owner;
+
+    public ulong OwningUser { get; } = declaration.OwningUser;
+
+    public QueueRole Role { get; init; }
+
+    /// <summary>Null unless the queue is an MQTT session.</summary>
+    public ModelClaim? Claim { get; init; }
 
     /// <summary>The declaration and the overrides, without the policies.</summary>
     public SettingLayers Layers { get; set => (field, _settings) = (value, null); } =
@@ -69,7 +76,8 @@ internal sealed partial class ModelQueue(ModelEngine engine, uint id, DeclareQue
 
     private IEnumerable<ModelMessage> Ready => Messages.Where(message => message.Holder == 0);
 
-    private IEnumerable<ModelMessage> Evictable => Messages.Where(message => message.Holder is 0 or Holder.Blocked);
+    private IEnumerable<ModelMessage> Evictable =>
+        Messages.Where(message => message.Holder is 0 or Holder.Blocked && !(message.Position <= Claim?.LastReturned));
 
     private IEnumerable<ModelMessage> Isolated => Messages.Where(message => message.Holder == Holder.Isolated);
 
@@ -116,6 +124,7 @@ internal sealed partial class ModelQueue(ModelEngine engine, uint id, DeclareQue
     /// <summary>Adds a message at the next position of its priority.</summary>
     public void Add(ModelMessage message, DeathReason reason = default)
     {
+        message = Role == QueueRole.Retained ? engine.Retained.OnArrival(this, message) : message;
         Counters.Published++;
         engine.Work += engine.Limits.WorkPerMessage;
         engine.MarkChanged(this);
@@ -137,7 +146,7 @@ internal sealed partial class ModelQueue(ModelEngine engine, uint id, DeclareQue
                 ? message.Origin : null;
             message = message with { Origin = origin, PublishedMs = engine.NowMs, ExpiresMs = 0, Holder = 0, UntilMs = 0 };
         }
-        else if (message.PublishedMs + Settings.TimeToLiveMs is { } expiresMs)
+        else if (Math.Max(message.PublishedMs, engine.NowMs) + Settings.TimeToLiveMs is { } expiresMs)
         {
             message.ExpiresMs = message.ExpiresMs == 0 ? expiresMs : Math.Min(message.ExpiresMs, expiresMs);
         }
@@ -179,8 +188,7 @@ internal sealed partial class ModelQueue(ModelEngine engine, uint id, DeclareQue
         engine.Pools.MarkCalledQueues();
         if (NextEnded is { } ended)
         {
-            ModelMessage message = HeldBy(ended.Id).First();
-            Return(message, closesReceipt: true, SettleOutcome.Close);
+            ReturnFromEnded(HeldBy(ended.Id).First());
         }
         else if (Isolated.Any() && Next(idle: true) is { } idle)
         {

@@ -34,9 +34,10 @@ internal sealed class ModelQueueChanges(ModelEngine engine)
         {
             _ when !declare.Queue.IsValid => Refusal.InvalidName,
             _ when !engine.Exchanges.HasVirtualHost(declare.Queue.VirtualHost) => Refusal.NoSuchVirtualHost,
+            null when engine.Features.HasMqtt && $"{declare.Queue}" == MqttQueues.Retained => Refusal.Locked,
             null => declare.MustExist ? Refusal.NoSuchQueue : Refusal.None,
             _ when declare.MustBeNew => Refusal.QueueExists,
-            _ when queue!.Owner != owner => Refusal.Locked,
+            _ when queue!.Owner != owner || queue.Role != QueueRole.Ordinary => Refusal.Locked,
             _ when current.Type != received.Type => Refusal.SettingsDiffer,
             _ => received.HasPresets || current.Difference(received, engine.Features.ComparesOwnArguments) is null
                 ? Refusal.None : Refusal.SettingsDiffer,
@@ -69,10 +70,17 @@ internal sealed class ModelQueueChanges(ModelEngine engine)
         return new RequestResult { Declared = new(queue.Id, isNew) };
     }
 
-    public ModelQueue Add(DeclareQueue declare, ulong owner)
+    public ModelQueue Add(DeclareQueue declare, ulong owner) => Add(New(declare, QueueRole.Ordinary, owner));
+
+    /// <summary>A queue that has the next id, and is not added yet.</summary>
+    public ModelQueue New(DeclareQueue declare, QueueRole role, ulong owner = 0) =>
+        new(engine, _lastQueue + 1, declare, owner) { Role = role, Claim = role == QueueRole.Session ? new() : null };
+
+    public ModelQueue Add(ModelQueue queue)
     {
-        engine.Queues.Add(new ModelQueue(engine, ++_lastQueue, declare, owner));
-        return engine.Queues[^1];
+        _lastQueue = queue.Id;
+        engine.Queues.Add(queue);
+        return queue;
     }
 
     public RequestResult Do(ChangeQueue change)
@@ -93,9 +101,10 @@ internal sealed class ModelQueueChanges(ModelEngine engine)
 
     public RequestResult Do(DeleteQueue delete)
     {
-        (ModelQueue? queue, Refusal refusal) = engine.Find(delete.Queue, delete.Session);
+        (ModelQueue? queue, Refusal refusal) = FindToRemove(delete.Queue, delete.Session);
         refusal = refusal != Refusal.None ? refusal
-            : delete.IfUnused && queue!.Consumers.Any(consumer => consumer.IsActive) ? Refusal.InUse
+            : queue!.Role == QueueRole.SharedSubscription ? Refusal.InUse
+            : delete.IfUnused && queue.Consumers.Any(consumer => consumer.IsActive) ? Refusal.InUse
             : delete.IfEmpty && queue!.Messages.Exists(each => !delete.IgnoresDelivered || Holder.IsQueue(each.Holder))
                 ? Refusal.NotEmpty
             : Refusal.None;
@@ -111,7 +120,7 @@ internal sealed class ModelQueueChanges(ModelEngine engine)
 
     public RequestResult Do(PurgeQueue purge)
     {
-        (ModelQueue? queue, Refusal refusal) = engine.Find(purge.Queue, purge.Session);
+        (ModelQueue? queue, Refusal refusal) = FindToRemove(purge.Queue, purge.Session);
         if (refusal != Refusal.None || (purge.QueueId != 0 && purge.QueueId != queue!.Id))
         {
             return refusal == Refusal.None ? new RequestResult { Purged = default } : new RequestResult { Refusal = refusal };
@@ -168,7 +177,8 @@ internal sealed class ModelQueueChanges(ModelEngine engine)
 
     public RequestResult Do(ChangeMessage change)
     {
-        (ModelQueue? queue, Refusal refusal) = engine.Find(change.Queue, 0);
+        (ModelQueue? queue, Refusal refusal) =
+            change.Action == MessageAction.Delete ? FindToRemove(change.Queue, 0) : engine.Find(change.Queue, 0);
         (ModelQueue? target, Refusal ofTarget) = engine.Find(new QueueName(change.Target.Bytes, change.Queue.VirtualHost), 0);
         ModelMessage? message = queue?.Id == change.Handle.QueueId ? queue.Find(change.Handle.Position) : null;
         refusal = change.Action switch
@@ -259,7 +269,13 @@ internal sealed class ModelQueueChanges(ModelEngine engine)
 
         queue.Messages.Clear();
         queue.Consumers.Clear();
+        engine.Sessions.MakeWillDue(queue, engine.NowMs);
     }
+
+    /// <summary>A request without a session may also remove the messages of MQTT.</summary>
+    private (ModelQueue? Queue, Refusal Refusal) FindToRemove(QueueName name, uint session) =>
+        session == 0 && engine.Find(name) is { Role: not QueueRole.Ordinary } queue ? (queue, Refusal.None)
+            : engine.Find(name, session);
 
     private static QueueSetting FirstDifference(QueueSettings one, QueueSettings other) =>
         Enum.GetValues<QueueSetting>().Skip(1)

@@ -70,11 +70,10 @@ internal sealed class ModelRuns(ModelEngine engine)
         return default;
     }
 
-    /// <summary>Ends consumers, and deletes the exclusive queues of their session or run.</summary>
+    /// <summary>Ends consumers. Then releases the claimed queues of their session or run, and deletes its other queues.</summary>
     private void EndConsumers(Func<ModelConsumer, bool> consumers, Func<ulong, bool> owners)
     {
-        engine.Work = engine.Limits.WorkPerAdvance;
-        foreach (ModelQueue queue in engine.Queues.ToArray())
+        foreach (ModelQueue queue in engine.Queues)
         {
             foreach (ModelConsumer consumer in queue.Consumers.Where(consumers))
             {
@@ -83,10 +82,21 @@ internal sealed class ModelRuns(ModelEngine engine)
             }
 
             queue.RemoveConsumersWithoutMessages();
-            if (queue.Owner != 0 && owners(queue.Owner))
+        }
+
+        foreach (ModelQueue queue in engine.Queues.FindAll(each => each.Owner != 0 && owners(each.Owner))
+            .OrderBy(each => each.Owner))
+        {
+            if (queue.Claim is null)
             {
                 engine.QueueChanges.Delete(queue);
             }
+            else
+            {
+                engine.Sessions.Release(queue);
+            }
         }
+
+        engine.Work = engine.Limits.WorkPerAdvance;
     }
 }

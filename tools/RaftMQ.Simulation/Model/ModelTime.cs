@@ -58,6 +58,7 @@ internal sealed class ModelTime(ModelEngine engine)
         while (work > 0 && NextWithWork(host) is { } next)
         {
             _lastServed[host] = next.Id;
+            next.DeleteIfAbandoned();
             for (int turn = engine.Limits.WorkPerTurn; turn > 0 && work > 0 && next.HasWork; turn--)
             {
                 next.Serve();

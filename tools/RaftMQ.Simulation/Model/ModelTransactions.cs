@@ -76,7 +76,7 @@ internal sealed class ModelTransactions(ModelEngine engine)
                 return refused with { RefusedOperation = place };
             }
 
-            routed += engine.Publishing.Route(transaction.Publishes[i]).Length;
+            routed += engine.Publishing.Targets(transaction.Publishes[i]).Length;
             if (routed > MaxRouted)
             {
                 return new RequestResult { Refusal = Refusal.TooManyRoutedMessages, Limit = MaxRouted, RefusedOperation = place };

@@ -1,0 +1,124 @@
+using System.Text;
+using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Messages;
+using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Properties;
+using RaftMQ.Queues.Routing;
+using RaftMQ.Queues.Views;
+
+namespace RaftMQ.Queues.Tests.Model;
+
+/// <summary>Makes the requests of MQTT connections. Their ids and names overlap with those of other clients.</summary>
+internal sealed class RandomMqtt(RandomChoices random, RandomTopology topology, ModelEngine model)
+{
+    private const int Sessions = 6;
+
+    private static readonly string[] Topics = ["a", "a", "b", "a/b", "a/b", "a/", "a.b", "a/b/c", "$a", "ab", "ü"];
+
+    private static readonly string[] Filters =
+        ["#", "#", "#", "+", "a", "a/#", "a/+", "+/b", "a.b", "$share/g/#", "$share/g/#", "$share/h/a/+"];
+
+    private static readonly string[] Names = [MqttQueues.Retained, "mqtt-share-g/#", "s", "sb"];
+
+    /// <summary>A queue of MQTT, for the operations of other clients.</summary>
+    public QueueName NextQueue() => QueueName.Of(random.Pick(Names), topology.NextVirtualHost());
+
+    public MessageKey NextKey() => new(Utf8Text.Of(random.Pick("a", "a", "a", "b")), random.OneIn(8) ? 0UL : 1);
+
+    /// <param name="ordinary">A publish whose options the request may use.</param>
+    public IOperation Next(uint run, uint newConsumer, Publish ordinary)
+    {
+        List<ModelQueue> owned = model.Queues.FindAll(queue => queue.Claim is not null && Holder.RunOf(queue.Owner) == run);
+        if (owned.Count == 0 || random.OneIn(10))
+        {
+            return NextClaim(newConsumer, ordinary);
+        }
+
+        ModelQueue queue = random.Pick(owned);
+        uint session = random.OneIn(15) ? NextSession() : (uint)queue.Owner;
+        Utf8Text[] filters = [.. model.Filters.Of(queue).Select(each => each.Filter.Text)];
+        uint host = queue.Name.VirtualHost;
+        return random.Next(filters.Length == 0 ? 6 : 32) switch
+        {
+            < 4 => NextFilterChange(queue.Name, session, filters),
+            < 16 => NextPublish(host, session, ordinary),
+            < 18 => new Transaction(
+                [], [.. Enumerable.Range(0, 3).Select(_ => NextPublish(host, session, ordinary) with { MayBePartial = false })]),
+            < 22 => new CopyRetained(session, random.Pick(filters), random.OneIn(4) ? (ulong)random.Next(5) : 1_000)
+            {
+                From = random.OneIn(4) ? Utf8Text.Of(random.Pick(Topics)) : default,
+            },
+            < 26 => NextSettle(queue, session),
+            < 28 => new Subscribe(QueueName.Of("mqtt-share-g/#", host), newConsumer, session, random.Next(3)),
+            < 30 => new Bind(host, MqttTopics.Exchange, Utf8Text.Of(random.Pick("a", "b", "x")), Utf8Text.Of("#"))
+            {
+                ToExchange = random.OneIn(3),
+            },
+            _ => new EndSession(session),
+        };
+    }
+
+    private uint NextSession() => (uint)random.Next(1, Sessions + 1);
+
+    private long NextExpiryMs() => random.Pick(0, 10, 100, 100_000, 100_000);
+
+    private ClaimQueue NextClaim(uint consumer, Publish ordinary)
+    {
+        QueueName name = random.OneIn(6) ? topology.NextQueue()
+            : QueueName.Of(random.OneIn(40) ? random.Pick(Names) : random.Pick("s", "s", "sb"), topology.NextVirtualHost());
+        Publish will = NextPublish(name.VirtualHost, session: 0, ordinary) with { Key = default, Cancels = false, DelayMs = 0 };
+        return new ClaimQueue(name, NextSession(), consumer, random.Next(4))
+        {
+            User = random.OneIn(10) ? 2UL : 1,
+            StartsClean = random.OneIn(4),
+            ExpiryMs = NextExpiryMs(),
+            MaxMessages = random.Pick(0, 1, 2, 3, 100, 100),
+            Will = random.OneIn(3) ? null
+                : will with { Content = random.OneIn(10) ? will.Content with { Body = new byte[1_024] } : will.Content },
+            WillDelayMs = random.Pick(0, 0, 5, 50),
+        };
+    }
+
+    private ChangeFilter NextFilterChange(QueueName queue, uint session, Utf8Text[] present)
+    {
+        bool removes = random.OneIn(5);
+        Utf8Text text = present.Length > 0 && (removes || random.OneIn(5)) ? random.Pick(present)
+            : Utf8Text.Of(random.OneIn(40) ? "$share/g/".PadRight(QueueName.MaxBytes, 'x') : random.Pick(Filters));
+        var filter = new SessionFilter(text, random.Next(3)) { NoLocal = random.OneIn(5), Identifier = random.Next(2) };
+        return new ChangeFilter(random.OneIn(20) ? NextQueue() : queue, session, filter) { Removes = removes };
+    }
+
+    private Publish NextPublish(uint host, uint session, Publish ordinary)
+    {
+        MessageProperties.TryRead(ordinary.Content.Properties, out MessageProperties? read);
+        MessageProperties properties = (read ?? new()) with { DeliveryMode = random.Pick<byte?>(2, 2, 1, null) };
+        Utf8Text routingKey = MqttTopics.SwapSeparators(Utf8Text.Of(random.Pick(Topics)));
+        byte[] body = Encoding.UTF8.GetBytes(random.OneIn(8) ? "" : $"p{random.Next(100)}");
+        bool retains = !ordinary.Cancels && random.OneIn(2);
+        return ordinary with
+        {
+            Content = new MessageContent(MqttTopics.Exchange.Bytes, routingKey.Bytes, body) { Properties = properties.Encode() },
+            VirtualHost = session != 0 && random.OneIn(30) ? topology.NextVirtualHost() : host,
+            HasMoreKeys = false,
+            Retains = retains,
+            DelayMs = retains ? 0 : ordinary.DelayMs,
+            Session = session,
+            PacketId = session != 0 && random.OneIn(3) ? NextPacketId() : default,
+        };
+    }
+
+    private ushort NextPacketId() => (ushort)random.Next(1, 4);
+
+    private SettlePackets NextSettle(ModelQueue queue, uint session) => new(session)
+    {
+        WithdrawsWill = random.OneIn(5),
+        ExpiryMs = random.OneIn(5) ? NextExpiryMs() : null,
+        Released = random.OneIn(2) ? [NextPacketId()] : [],
+        Completed = random.OneIn(2) ? [NextPacketId(), NextPacketId()] : [],
+        Received =
+        [
+            .. queue.Messages.Where(message => random.OneIn(Holder.IsQueue(message.Holder) ? 8 : 2))
+                .Select(message => new Receipt(message.Position, Math.Max(1, message.DeliveryCount))),
+        ],
+    };
+}

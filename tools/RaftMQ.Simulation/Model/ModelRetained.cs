@@ -1,0 +1,118 @@
+using System.Text;
+using RaftMQ.Queues;
+using RaftMQ.Queues.Limits;
+using RaftMQ.Queues.Messages;
+using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Results;
+using RaftMQ.Queues.Settings;
+using RaftMQ.Queues.Views;
+
+namespace RaftMQ.Simulation.Model;
+
+/// <summary>The retained messages of MQTT.</summary>
+internal sealed class ModelRetained(ModelEngine engine)
+{
+    private const int MaxCopies = 256;
+    private const int MaxVisits = 4_096;
+
+    /// <summary>False if another kind of queue has the name of the queue of retained messages.</summary>
+    public bool MayRetain(uint host) => engine.Find(NameIn(host)) is null or { Role: QueueRole.Retained };
+
+    /// <summary>What a message that is retained adds to its route. A missing queue is added when it gets the message.</summary>
+    public ModelQueue[] RouteOf(uint host, long bodyLength)
+    {
+        var declaration = new QueueDeclaration(QueueType.Classic, default, durable: true, autoDelete: false);
+        return bodyLength == 0 ? []
+            : [Find(host) ?? engine.QueueChanges.New(new DeclareQueue(NameIn(host), declaration), QueueRole.Retained)];
+    }
+
+    public void Remove(uint host, Utf8Text routingKey) => Find(host)?.RemoveFoundBy(KeyOf(routingKey));
+
+    /// <summary>Returns a message as the queue of retained messages stores it.</summary>
+    public ModelMessage OnArrival(ModelQueue queue, ModelMessage message)
+    {
+        if (!engine.Queues.Contains(queue))
+        {
+            engine.QueueChanges.Add(queue);
+        }
+
+        (Utf8Text exchange, Utf8Text routingKey) = (message.Origin!.Exchange, message.Origin.RoutingKey);
+        return message with { IsShared = true, Origin = new ModelOrigin(exchange, routingKey) { Key = KeyOf(routingKey) } };
+    }
+
+    /// <summary>See <see cref="FilterChanged.RetainedBelow"/>.</summary>
+    public ulong Below(uint host, string filter) => InRange(host, filter, from: "").Any() ? Find(host)!.NextSequence : 0;
+
+    public RequestResult Do(CopyRetained copy)
+    {
+        if (engine.Sessions.ClaimedBy(copy.Session) is not { } session)
+        {
+            return new RequestResult { Refusal = Refusal.Locked };
+        }
+
+        (uint host, string filter, int copies) = (session.Name.VirtualHost, $"{copy.Filter}", 0);
+        bool hasFilter = engine.Filters.Of(session).Any(each => each.Filter.Text == copy.Filter);
+        IEnumerable<(string, ModelMessage)> candidates = hasFilter ? InRange(host, filter, $"{copy.From}") : [];
+        foreach ((int visits, (string topic, ModelMessage message)) in candidates.Index())
+        {
+            bool isWanted = Position.SequenceOf(message.Position) < copy.Below && Matches(filter, topic)
+                && (message.ExpiresMs == 0 || engine.NowMs <= message.ExpiresMs);
+            RequestResult limit = engine.Shared.Check(host, Resource.Messages, isWanted ? 1 : 0);
+            bool stops = copies == MaxCopies || !session.HasSpaceFor(message) || limit.Refusal != Refusal.None
+                || engine.MayLackMemoryFor(topic);
+            if (visits == MaxVisits || (isWanted && copies > 0 && stops))
+            {
+                engine.Record("stops copying");
+                return new RequestResult { NextTopic = topic };
+            }
+
+            if (limit.Refusal != Refusal.None)
+            {
+                return limit;
+            }
+
+            if (isWanted)
+            {
+                engine.Record("copies a retained message");
+                session.Add(message with { Origin = message.Origin! with { Key = default, Retention = Retention.Copy } });
+                copies++;
+            }
+        }
+
+        return default;
+    }
+
+    private static QueueName NameIn(uint host) => QueueName.Of("mqtt-retained", host);
+
+    private static MessageKey KeyOf(Utf8Text routingKey) => new(Utf8Text.Of(ModelFilters.Swapped($"{routingKey}")), User: 0);
+
+    private static bool Matches(string filter, string topic) =>
+        !(topic[0] == '$' && filter[0] is '+' or '#') && Matches(filter.Split('/'), topic.Split('/'));
+
+    private static bool Matches(string[] filter, string[] topic) => filter switch
+    {
+        [] => topic is [],
+        ["#", ..] => true,
+        _ => topic is not [] && (filter[0] == "+" || filter[0] == topic[0]) && Matches(filter[1..], topic[1..]),
+    };
+
+    /// <summary>Texts in this form have the order of their UTF-8 bytes.</summary>
+    private static string Sortable(string text) => Convert.ToHexString(Encoding.UTF8.GetBytes(text));
+
+    private static bool IsAtMost(string one, string other) => string.CompareOrdinal(Sortable(one), Sortable(other)) <= 0;
+
+    private ModelQueue? Find(uint host) => MayRetain(host) ? engine.Find(NameIn(host)) : null;
+
+    /// <summary>The messages from a topic, or else from the literal prefix of a filter, to the end of that prefix.</summary>
+    private IEnumerable<(string Topic, ModelMessage Message)> InRange(uint host, string filter, string from)
+    {
+        string prefix = filter.Split('+', '#')[0];
+        bool hasWildcard = prefix != filter;
+        string first = hasWildcard && prefix != "" ? prefix[..^1] : prefix;
+        return (Find(host)?.Messages ?? []).Select(message => (Topic: $"{message.Origin!.Key.Name}", Message: message))
+            .Where(each => IsAtMost(from == "" ? first : from, each.Topic))
+            .Where(each => IsAtMost(each.Topic, prefix)
+                || (hasWildcard && each.Topic.StartsWith(prefix, StringComparison.Ordinal)))
+            .OrderBy(each => Sortable(each.Topic), StringComparer.Ordinal);
+    }
+}

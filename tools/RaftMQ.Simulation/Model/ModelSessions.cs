@@ -1,0 +1,243 @@
+using RaftMQ.Queues;
+using RaftMQ.Queues.Limits;
+using RaftMQ.Queues.Messages;
+using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Properties;
+using RaftMQ.Queues.Results;
+using RaftMQ.Queues.Settings;
+using RaftMQ.Queues.Views;
+
+namespace RaftMQ.Simulation.Model;
+
+/// <summary>What the queue of an MQTT session has beyond an ordinary queue.</summary>
+internal sealed class ModelClaim
+{
+    public long ExpiryMs { get; set; }
+
+    /// <summary>The will of the last owner. It may have left its delay queue.</summary>
+    public (ModelQueue Queue, ModelMessage Message)? Will { get; set; }
+
+    public long WillDelayMs { get; set; }
+
+    /// <summary>The highest position that has returned from an ended consumer.</summary>
+    public ulong LastReturned { get; set; }
+
+    public SortedSet<ushort> Unreleased { get; } = [];
+
+    public SortedSet<ushort> Uncompleted { get; } = [];
+}
+
+/// <summary>The owners, wills and packet ids of MQTT sessions.</summary>
+internal sealed class ModelSessions(ModelEngine engine, ModelConsuming consuming)
+{
+    public ModelQueue? ClaimedBy(uint session) =>
+        engine.Queues.Find(queue => session != 0 && queue.Claim is not null && queue.Owner == engine.SessionOf(session));
+
+    public RequestResult Do(ClaimQueue claim)
+    {
+        ModelQueue? former = engine.Find(claim.Queue);
+        if (Check(claim, former) is { Refusal: not Refusal.None } refused)
+        {
+            return refused;
+        }
+
+        bool resumes = former?.Claim?.ExpiryMs > 0 && !claim.StartsClean;
+        bool hadOwner = former is { Owner: not 0 };
+        if (former is not null)
+        {
+            TakeOver(former, resumes);
+        }
+
+        var declaration = new QueueDeclaration(
+            QueueType.Classic, FieldTable.Of([new("x-max-length", claim.MaxMessages)]), durable: true, autoDelete: false);
+        var declare = new DeclareQueue(claim.Queue, declaration) { OwningUser = claim.User };
+        ModelQueue queue = resumes ? former! : engine.QueueChanges.Add(engine.QueueChanges.New(declare, QueueRole.Session));
+        queue.Layers = queue.Layers with { Declaration = declaration };
+        SetExpiry(queue, claim.ExpiryMs);
+        queue.Owner = engine.SessionOf(claim.Session);
+        queue.Claim!.Will = claim.Will is { } will ? Store(will) : null;
+        queue.Claim.WillDelayMs = claim.WillDelayMs;
+        consuming.Add(queue, new Subscribe(claim.Queue, claim.Consumer, claim.Session, claim.Prefetch) { User = claim.User });
+        engine.Work = hadOwner ? engine.Limits.WorkPerAdvance : engine.Work;
+        return new RequestResult { Claimed = new(queue.Id, resumes, queue.NextSequence) };
+    }
+
+    public RequestResult Do(SettlePackets settle)
+    {
+        if (ClaimedBy(settle.Session) is not { Claim: { } claim } queue)
+        {
+            return new RequestResult { Refusal = Refusal.Locked };
+        }
+
+        claim.Unreleased.ExceptWith(settle.Released);
+        claim.Uncompleted.ExceptWith(settle.Completed);
+        foreach (Receipt receipt in settle.Received)
+        {
+            engine.Work += engine.Limits.WorkPerMessage;
+            if (queue.Settle(receipt, new Settle(queue.Id, SettleOutcome.Accept, default)) == SettleResult.Done)
+            {
+                engine.Record("opens an outgoing id");
+                claim.Uncompleted.Add((ushort)(1 + ((Position.SequenceOf(receipt.Position) - 1) % 32_767)));
+            }
+        }
+
+        if (settle.WithdrawsWill)
+        {
+            RemoveWill(queue);
+        }
+
+        SetExpiry(queue, settle.ExpiryMs ?? claim.ExpiryMs);
+        engine.MarkChanged(queue);
+        return default;
+    }
+
+    /// <summary>Opens the packet id of a publish. Returns false if the id is open already.</summary>
+    public bool TryOpen(Publish publish)
+    {
+        ModelQueue queue = ClaimedBy(publish.Session)!;
+        bool isNew = queue.Claim!.Unreleased.Add(publish.PacketId);
+        if (isNew)
+        {
+            engine.MarkChanged(queue);
+        }
+
+        return isNew;
+    }
+
+    public void Release(ModelQueue queue)
+    {
+        queue.Owner = 0;
+        engine.MarkChanged(queue);
+        MakeWillDue(queue, engine.NowMs + queue.Claim!.WillDelayMs);
+        if (queue.Claim.ExpiryMs == 0)
+        {
+            engine.QueueChanges.Delete(queue);
+        }
+
+        SendWillIfDue(queue);
+    }
+
+    /// <summary>Gives the will of a queue a deadline, unless it has an earlier one.</summary>
+    public void MakeWillDue(ModelQueue queue, long dueMs)
+    {
+        if (WillOf(queue) is var (delayQueue, will) && will.UntilMs > dueMs)
+        {
+            engine.Record("gives a will its deadline");
+            will.UntilMs = dueMs;
+            engine.MarkChanged(delayQueue);
+        }
+    }
+
+    private static (ModelQueue Queue, ModelMessage Message)? WillOf(ModelQueue queue) =>
+        queue.Claim?.Will is var (delayQueue, will) && will.Holder == Holder.Delayed
+            && delayQueue.Find(will.Position) is not null ? queue.Claim.Will : null;
+
+    private RequestResult Check(ClaimQueue claim, ModelQueue? former)
+    {
+        uint host = claim.Queue.VirtualHost;
+        Refusal refusal = former switch
+        {
+            _ when !claim.Queue.IsValid => Refusal.InvalidName,
+            _ when !engine.Exchanges.HasVirtualHost(host) => Refusal.NoSuchVirtualHost,
+            _ when consuming.FindConsumer(claim.Consumer).Consumer is not null => Refusal.ConsumerExists,
+            _ when engine.Queues.Exists(queue => queue.Owner == engine.SessionOf(claim.Session)) => Refusal.Locked,
+            _ when $"{claim.Queue}" == MqttQueues.Retained => Refusal.Locked,
+            null or { Role: QueueRole.Ordinary, Owner: 0, Messages: [], Consumers: [] } => Refusal.None,
+            _ => former.Role == QueueRole.Session && former.OwningUser == claim.User ? Refusal.None : Refusal.Locked,
+        };
+        int largeWillBytes = claim.Will?.Content.EncodedBytes is > 1_024 and var bytes ? bytes : 0;
+        int maxBytes = engine.Limits.MaxMessageBytes;
+        RequestResult[] checks =
+        [
+            new() { Refusal = refusal },
+            engine.Shared.Check(host, Resource.Queues, former is null ? 1 : 0),
+            former is { Owner: not 0 } ? default : engine.Shared.CheckConsumer(host, claim.User),
+            largeWillBytes > 0 && claim.Will!.Value.Content.Body.Length > maxBytes
+                ? new() { Refusal = Refusal.MessageTooLarge, Limit = maxBytes } : default,
+            engine.Shared.Check(host, Resource.Messages, Math.Sign(largeWillBytes)),
+            engine.Shared.Check(host, Resource.Bytes, largeWillBytes),
+        ];
+        return Array.Find(checks, check => check.Refusal != Refusal.None);
+    }
+
+    private void TakeOver(ModelQueue former, bool resumes)
+    {
+        engine.Record(resumes ? "resumes a session" : $"replaces {former.Role}");
+        if (former.Owner != 0)
+        {
+            EndConsumersOf(former.Owner);
+            Release(former);
+        }
+
+        if (!resumes)
+        {
+            engine.QueueChanges.Delete(former);
+        }
+
+        SendWillIfDue(former);
+        if (WillOf(former)?.Message.UntilMs > engine.NowMs)
+        {
+            RemoveWill(former);
+        }
+    }
+
+    private void EndConsumersOf(ulong owner)
+    {
+        foreach ((ModelQueue queue, ModelConsumer consumer) in engine.Queues
+            .SelectMany(queue => queue.Consumers, (queue, consumer) => (queue, consumer))
+            .Where(each => each.consumer.Session == owner).OrderBy(each => each.consumer.Id).ToArray())
+        {
+            if (consumer.IsActive)
+            {
+                engine.Record("ends a former owner");
+                engine.Results.EndedConsumers.Add(new ConsumerEnd(consumer.Id, queue.Id, IsTakenOver: true));
+            }
+
+            queue.Unsubscribe(consumer, ends: true, withNode: false);
+            queue.RemoveConsumersWithoutMessages();
+            engine.MarkChanged(queue);
+        }
+    }
+
+    private void SetExpiry(ModelQueue queue, long expiryMs)
+    {
+        long before = queue.Settings.ExpiresUnusedMs;
+        queue.Claim!.ExpiryMs = expiryMs;
+        queue.Layers = queue.Layers.With(new SettingChanges().Set(QueueSetting.ExpiresUnusedMs, expiryMs));
+        queue.UsedMs = queue.Settings.ExpiresUnusedMs == before ? queue.UsedMs : engine.NowMs;
+    }
+
+    private (ModelQueue, ModelMessage) Store(Publish will)
+    {
+        var name = QueueName.OfExchange(will.VirtualHost, ModelFilters.Exchange);
+        ModelQueue queue = engine.Find(name) ?? engine.QueueChanges.Add(new DeclareQueue(name, QueueSettings.Default), owner: 0);
+        ModelMessage message = engine.Publishing.MessageOf(will);
+        Retention retention = will.Retains ? Retention.Due : Retention.None;
+        queue.Add(message with
+        {
+            Holder = Holder.Delayed,
+            UntilMs = long.MaxValue,
+            Origin = message.Origin! with { WasDelayed = true, PendingId = new(will.Id), Retention = retention },
+        });
+        return (queue, queue.Messages[^1]);
+    }
+
+    private void SendWillIfDue(ModelQueue queue)
+    {
+        if (WillOf(queue) is var (delayQueue, will) && will.UntilMs <= engine.NowMs)
+        {
+            engine.Delays.Send(delayQueue, will);
+            engine.MarkChanged(delayQueue);
+        }
+    }
+
+    private void RemoveWill(ModelQueue queue)
+    {
+        if (WillOf(queue) is var (delayQueue, will))
+        {
+            engine.Record("removes a will");
+            delayQueue.Purge([will], Departure.Deleted);
+            engine.MarkChanged(delayQueue);
+        }
+    }
+}
