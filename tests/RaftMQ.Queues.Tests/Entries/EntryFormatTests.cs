@@ -4,6 +4,7 @@ using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Messages;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Settings;
+using RaftMQ.Queues.Tests.Rules;
 
 namespace RaftMQ.Queues.Tests.Entries;
 
@@ -56,6 +57,12 @@ public sealed class EntryFormatTests
         new ChangeVirtualHostLimits(19, ResourceLimits.None.With(Resource.Queues, 0).With(Resource.Connections, null)),
         new DeleteVirtualHost(Utf8Text.Of("shop")) { IfEmpty = true },
         new Receive(Name, 1, 0) { Consumer = 20, User = ulong.MaxValue },
+        new Publish(MessageContent.For(Name, default)) { Key = new(Utf8Text.Of("key"), ulong.MaxValue), Cancels = true },
+        Mqtt.Retained("a/b", "body") with { Id = new byte[3], Session = 21, PacketId = ushort.MaxValue },
+        Mqtt.Connect("device", 22) with { StartsClean = true, Will = Mqtt.Retained("a", "will"), WillDelayMs = 23 },
+        new ChangeFilter(Name, 24, new(Utf8Text.Of("$share/g/#"), 1) { NoLocal = true, Identifier = 25 }) { Removes = true },
+        new CopyRetained(26, Utf8Text.Of("a/+"), 27) { From = Utf8Text.Of("a/b") },
+        new SettlePackets(28) { Released = [1, 2], Received = [new(3, 4)], Completed = [5], WithdrawsWill = true, ExpiryMs = 0 },
     ];
 
     [Fact]

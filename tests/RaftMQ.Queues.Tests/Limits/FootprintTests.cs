@@ -7,6 +7,7 @@ using RaftMQ.Queues.Results;
 using RaftMQ.Queues.Settings;
 using RaftMQ.Queues.Snapshots;
 using RaftMQ.Queues.Tests.Pages;
+using RaftMQ.Queues.Tests.Rules;
 
 namespace RaftMQ.Queues.Tests.Limits;
 
@@ -147,6 +148,48 @@ public sealed class FootprintTests
         Send(Pools, i => Request.Encode(new SharePrefetch((uint)i + 1, 1) { Consumer = (uint)i + 1 }));
 
         GC.GetTotalMemory(forceFullCollection: true).ShouldBeLessThan(before + _engine.MemoryBytes);
+    }
+
+    [SlowTheory]
+    [InlineData(1)]
+    [InlineData(200)]
+    public void The_engine_estimates_the_memory_and_the_snapshot_of_MQTT_and_of_message_keys(int nameBytes)
+    {
+        const int Sessions = 4_000;
+        Fill(queues: 1, messages: 0, held: 0, keys: 0, consumers: 0);
+        long before = GC.GetTotalMemory(forceFullCollection: true) - _engine.MemoryBytes;
+
+        ShouldFit("keys in one queue", (_, name) => Keyed(Name(0), name));
+        ShouldFit("sessions", (id, name) => Mqtt.Connect(name, id, prefetch: 0) with { MaxMessages = 1_000 + id });
+        ShouldFit("wills", (id, name) => Mqtt.Connect(name, Sessions + id, prefetch: 0) with
+        {
+            Will = Mqtt.Retained(name, "w"),
+            MaxMessages = 1_000 + id,
+        });
+        ShouldFit("filters", (id, name) => Mqtt.Filter(name, Sessions + id, $"{name}/+"));
+        ShouldFit("shared subscriptions", (id, name) => Mqtt.Filter(name, Sessions + id, $"$share/{name}/none"));
+        ShouldFit("packet ids", (id, _) => Mqtt.Message("none/x/y", "") with { Session = Sessions + id, PacketId = 1 });
+        ShouldFit("retained messages", (_, name) => Mqtt.Retained($"{name}/a", "m"));
+        ShouldFit("copies", (id, name) => new CopyRetained(Sessions + id, Utf8Text.Of($"{name}/+"), long.MaxValue));
+        ShouldFit(
+            "queues with one key",
+            (id, _) => new DeclareQueue(Name((int)id), QueueSettings.Default), (id, name) => Keyed(Name((int)id), name));
+        using EngineSnapshot snapshot = _engine.Capture();
+        snapshot.Encode(10_000).Sum(chunk => (long)chunk.Length).ShouldBeLessThanOrEqualTo(_engine.MaxSnapshotBytes);
+
+        static Publish Keyed(QueueName queue, string key) =>
+            new(MessageContent.For(queue, default)) { Key = new MessageKey(Utf8Text.Of(key), User: 1) };
+
+        void ShouldFit(string what, params Func<uint, string, IOperation>[] operations)
+        {
+            foreach (Func<uint, string, IOperation> operation in operations)
+            {
+                Send(Sessions, i => Request.Encode(operation((uint)i + 1, $"{i}".PadRight(nameBytes, 'x'))));
+                _results.Requests.ShouldAllBe(result => result.Refusal == Refusal.None, what);
+            }
+
+            GC.GetTotalMemory(forceFullCollection: true).ShouldBeLessThan(before + _engine.MemoryBytes, what);
+        }
     }
 
     [Fact]

@@ -1,0 +1,35 @@
+using System.Text;
+using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Properties;
+using RaftMQ.Queues.Routing;
+using RaftMQ.Queues.Views;
+
+namespace RaftMQ.Queues.Tests.Rules;
+
+/// <summary>The requests of MQTT connections. The consumer of a connection has the id of its session.</summary>
+internal static class Mqtt
+{
+    public static QueueName QueueOf(string client) => MqttQueues.SessionOf(client, virtualHost: 0);
+
+    public static ClaimQueue Connect(string client, uint session, int prefetch = 10) =>
+        new(QueueOf(client), session, Consumer: session, prefetch) { User = 1, ExpiryMs = 60_000, MaxMessages = 1_000 };
+
+    public static ChangeFilter Filter(string client, uint session, string filter) =>
+        new(QueueOf(client), session, new SessionFilter(Utf8Text.Of(filter), Qos: 2));
+
+    public static Publish Message(string topic, string body, byte deliveryMode = 2) => new(
+        new MessageContent(
+            MqttTopics.Exchange.Bytes, MqttTopics.SwapSeparators(Utf8Text.Of(topic)).Bytes, Encoding.UTF8.GetBytes(body))
+        {
+            Properties = new MessageProperties { DeliveryMode = deliveryMode }.Encode(),
+        });
+
+    public static Publish Retained(string topic, string body) => Message(topic, body) with { Retains = true };
+
+    public static QueueInfo Session(this TestEngine test, string client) => test.Queue($"{QueueOf(client)}");
+
+    /// <summary>The bodies of all messages of a queue.</summary>
+    public static string[] Bodies(this TestEngine test, QueueName queue) =>
+        [.. test.Engine.Messages(queue).Select(stored => test.BodyOf(stored.Message))];
+}

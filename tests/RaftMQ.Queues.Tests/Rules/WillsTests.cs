@@ -1,0 +1,127 @@
+using System.Diagnostics;
+using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Results;
+using RaftMQ.Queues.Settings;
+using RaftMQ.Queues.Views;
+using static RaftMQ.Queues.Tests.Rules.Mqtt;
+
+namespace RaftMQ.Queues.Tests.Rules;
+
+public sealed class WillsTests
+{
+    private static readonly QueueName Watcher = QueueName.Of("watcher");
+    private static readonly Bind Watch = new(0, Utf8Text.Of("amq.topic"), Utf8Text.Of("watcher"), Utf8Text.Of("#"));
+
+    private readonly TestEngine _test = new();
+
+    public WillsTests()
+    {
+        _test.Declare("watcher");
+        _test.Do(Watch);
+    }
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(60_000)]
+    public void A_will_is_sent_once_if_its_node_dies(long expiryMs)
+    {
+        _test.Do(WithWill(1) with { ExpiryMs = expiryMs });
+
+        _test.EndRun(_test.Run);
+
+        _test.Bodies(Watcher).ShouldBe(["offline"]);
+        _test.Run = _test.OpenRun(node: 1, former: _test.Run);
+        _test.Do(Connect("d", 1));
+        _test.Do(new EndSession(1));
+        _test.Wait(100_000);
+        _test.Bodies(Watcher).ShouldBe(["offline"]);
+    }
+
+    [Fact]
+    public void A_will_goes_out_before_the_first_publish_of_the_new_owner()
+    {
+        _test.Do(WithWill(1));
+
+        _test.DoTogether(Request.Encode(WithWill(2)), Request.Encode(Retained("state", "online") with { Session = 2 }));
+
+        _test.Wait(1_000);
+        _test.Bodies(Watcher).ShouldBe(["offline", "online"]);
+        _test.Bodies(MqttQueues.RetainedOf(0)).ShouldBe(["online"]);
+    }
+
+    [Theory]
+    [InlineData(5_000, 60_000)]
+    [InlineData(60_000, 5_000)]
+    public void A_will_waits_for_its_delay_or_for_the_end_of_its_session(long willDelayMs, long expiryMs)
+    {
+        _test.Do(WithWill(1) with { WillDelayMs = willDelayMs, ExpiryMs = expiryMs });
+        _test.Wait(100_000);
+        _test.Do(new EndSession(1));
+
+        _test.Wait(4_999);
+        _test.Bodies(Watcher).ShouldBeEmpty();
+        _test.Wait(1);
+        _test.Bodies(Watcher).ShouldBe(["offline"]);
+    }
+
+    [Fact]
+    public void A_will_is_removed_by_a_connection_in_time_and_by_a_normal_disconnect()
+    {
+        _test.Do(WithWill(1) with { WillDelayMs = 5_000 });
+        _test.Do(new EndSession(1));
+
+        _test.Do(WithWill(2));
+        _test.Do(new SettlePackets(2) { WithdrawsWill = true });
+        _test.Do(new EndSession(2));
+
+        _test.Wait(100_000);
+        _test.Bodies(Watcher).ShouldBeEmpty();
+    }
+
+    /// <summary>The end of a run takes fixed steps for each session. Only the wills have a budget.</summary>
+    [SlowTheory]
+    [InlineData(0)]
+    [InlineData(60_000)]
+    public void The_end_of_a_run_with_20000_sessions_is_bounded_and_each_will_follows_once(long expiryMs)
+    {
+        const int Sessions = 20_000;
+        const int MaxStepsPerSession = 100;
+        (var engine, var results, var writer, ulong batch) = (new QueueEngine(), new EngineResults(), new BatchWriter(), 0);
+        Apply(BatchWriter.Alone(new OpenRun(1, 0, 1)));
+        Send(new DeclareQueue(Watcher, QueueSettings.Default), Watch);
+        for (uint i = 1; i <= Sessions; i++)
+        {
+            Send(
+                Connect($"{i}", i) with { ExpiryMs = expiryMs, Will = Retained($"state/{i}", "offline") },
+                Filter($"{i}", i, $"commands/{i}/#"));
+        }
+
+        long start = Stopwatch.GetTimestamp();
+        Apply(BatchWriter.Alone(new EndRun(1)));
+
+        TestContext.Current.TestOutputHelper!.WriteLine(
+            $"{Stopwatch.GetElapsedTime(start)}, {results.Work} steps, {engine.FindQueue(Watcher)!.Ready} wills");
+        results.Work.ShouldBeLessThan(engine.Limits.MaxWorkPerEntry + (Sessions * MaxStepsPerSession));
+        engine.FindQueue(Watcher)!.Ready.ShouldBeInRange(1, Sessions / 2);
+        for (int i = 0; engine.NextAdvanceMs <= engine.LastTimeMs; i++)
+        {
+            i.ShouldBeLessThan(100);
+            Apply(BatchWriter.Alone(default(AdvanceTime)));
+            results.Work.ShouldBeLessThan(2L * engine.Limits.MaxWorkPerEntry);
+        }
+
+        (engine.FindQueue(Watcher)!.Ready, engine.FindQueue(MqttQueues.RetainedOf(0))!.Ready).ShouldBe((Sessions, Sessions));
+
+        void Apply(byte[] payload) => engine.Apply(new CommittedEntry(engine.LastIndex + 1, 1_000_000, payload), results);
+
+        void Send(params IOperation[] operations)
+        {
+            Array.ForEach(operations, operation => writer.TryAdd(Request.Encode(operation)));
+            Apply(writer.Complete(1, ++batch));
+            results.Requests.Count(result => result.Refusal == Refusal.None).ShouldBe(operations.Length);
+        }
+    }
+
+    private static ClaimQueue WithWill(uint session) => Connect("d", session) with { Will = Retained("state", "offline") };
+}
