@@ -49,6 +49,7 @@ internal static class Failures
         "I25" => "A node stops serving before others get the messages of its consumers",
         "I26" => "Groups keep their order, and all nodes read the same stream",
         "I27" => "A node whose disk hangs loses its consumers to the healthy majority",
+        "I28" => "An MQTT session gets each message with QoS 2 once and in order",
         _ => null,
     };
 }

@@ -5,6 +5,7 @@ using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Messages;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Properties;
+using RaftMQ.Queues.Routing;
 using RaftMQ.Queues.Settings;
 using RaftMQ.Queues.Views;
 using RaftMQ.Replica.Requests;
@@ -126,8 +127,8 @@ internal sealed class RequestMix(SimulatedCluster cluster, Plan plan)
         < 15 when Reference?.FindVirtualHost(TopologyMix.Host) is { } host => QueueName.Of($"v{host.Id}", host.Id),
 
         // Sometimes choose the newest queue, because it is often the temporary queue of a session.
-        >= 90 when Reference?.State.Queues.InOrder is [.., { IsDelayQueue: false } newest] && newest.Name != TopicQueue =>
-            newest.Name,
+        >= 90 when Reference?.State.Queues.InOrder is [.., { IsDelayQueue: false, Role: QueueRole.Ordinary } newest]
+            && newest.Name != TopicQueue => newest.Name,
         _ => QueueName.Of(_queues[1 + random.Below(_queues.Length - 1)]),
     };
 
@@ -138,7 +139,7 @@ internal sealed class RequestMix(SimulatedCluster cluster, Plan plan)
         QueueInfo[] full =
         [
             .. (Reference?.Queues() ?? [])
-                .Where(queue => queue.Owner == 0
+                .Where(queue => queue is { Owner: 0, Role: QueueRole.Ordinary }
                     && (queue.Ready + queue.Isolated + queue.Parked + queue.Held > 0 || HasDeadLetters(queue))),
         ];
         if (full.Length == 0)
@@ -224,7 +225,8 @@ internal sealed class RequestMix(SimulatedCluster cluster, Plan plan)
     /// Returns a request that deletes an exchange with overdue messages; null if there is none. The targets of these messages may
     /// never have space.
     /// </summary>
-    private ClientRequest? DeleteOverdue() => Reference?.ExchangeViews().Where(each => each.Overdue > 0)
+    private ClientRequest? DeleteOverdue() => Reference?.ExchangeViews()
+        .Where(each => each.Overdue > 0 && new Utf8Text(each.Name.Utf8) != MqttTopics.Exchange)
         .Select(each => (ClientRequest?)ClientRequest.Of(
             new DeleteExchange(each.Name.VirtualHost, new(each.Name.Utf8)) { DeletesMessages = true }))
         .FirstOrDefault();

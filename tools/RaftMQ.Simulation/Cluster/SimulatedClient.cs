@@ -17,6 +17,7 @@ internal sealed class SimulatedClient
 {
     private const long LastPatienceUs = 60_000_000;
     private const int Connections = 2;
+    private const int Devices = 2;
 
     private readonly SimulatedCluster _cluster;
     private readonly Plan _plan;
@@ -27,6 +28,7 @@ internal sealed class SimulatedClient
     private readonly bool _usesKeys;
     private readonly int _attempts;
     private readonly ClientSettles _settles;
+    private readonly SimulatedDevice? _device;
     private ClientRequest? _request;
     private ClientRequest? _responded;
     private Attempt? _inFlight;
@@ -50,6 +52,8 @@ internal sealed class SimulatedClient
         _misbehaves = (misbehaves || plan.Settings.HasShortKeyWindow) && plan.IsOn(FaultKind.Clients);
         _usesKeys |= _misbehaves && plan.Settings.HasShortKeyWindow;
         _settles = new ClientSettles(cluster, _random, _usesKeys);
+        bool hasDevice = id < Devices && plan.Random.Fork(Purpose.Clients).Fork(6).Percent(20);
+        _device = hasDevice ? new SimulatedDevice(cluster, id, _random.Fork(1)) : null;
         Number = -id;
     }
 
@@ -99,6 +103,7 @@ internal sealed class SimulatedClient
         }
 
         _session?.OnEnded(_request!, ending);
+        _device?.OnEnded(_request!, ending, _inFlight!.Operation.Result.Reply.Refusal);
         (_inFlight, _pending) = (null, null);
         if (_probe is { } probe)
         {
@@ -213,7 +218,7 @@ internal sealed class SimulatedClient
             return _cluster.Clients.Drain ? _cluster.Clients.Requests.DrawRemaining(_random) : null;
         }
 
-        if (NextOfSession() is { } ofSession)
+        if ((NextOfDevice() ?? NextOfSession()) is { } ofSession)
         {
             return ofSession;
         }
@@ -255,6 +260,18 @@ internal sealed class SimulatedClient
         int percent = _plan.InitialNodes == 1 ? 10 : 3;
         _session = _random.Percent(percent) ? new SimulatedSession(_cluster, _cluster.Nodes[_node].Process!, _random) : null;
         return _session?.Next();
+    }
+
+    /// <summary>Returns the next request of the client's MQTT device, or null. A device stays with a node that serves.</summary>
+    private ClientRequest? NextOfDevice()
+    {
+        if (_device is null || _random.Percent(30))
+        {
+            return null;
+        }
+
+        _node = _device.Node != 0 && _cluster.MayServe(_device.Node) ? _device.Node : _node;
+        return _device.Next(_cluster.Nodes[_node].Process!);
     }
 
     private void Ask(SimulatedNode node, ClientRequest request)

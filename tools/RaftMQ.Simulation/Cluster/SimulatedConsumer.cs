@@ -15,7 +15,7 @@ internal sealed class SimulatedConsumer(
 
     public uint Session => session;
 
-    public bool AcceptsEarlyDeliveries => true;
+    public bool AcceptsEarlyDeliveries { get; init; } = true;
 
     public bool HasSubscribed { get; private set; }
 

@@ -1,4 +1,7 @@
 using RaftMQ.Consensus;
+using RaftMQ.Queues;
+using RaftMQ.Queues.Routing;
+using RaftMQ.Queues.Views;
 using RaftMQ.Replica;
 using RaftMQ.Replica.Peers;
 using RaftMQ.Simulation.Cluster;
@@ -297,8 +300,10 @@ internal sealed class LivenessPhase
         ReferenceMachine? reference = _cluster.Model.Cluster?.Reference;
         reference?.CatchUp();
 
-        // Ignore exclusive queues, because only the owning session can drain them.
-        return reference?.Machine.State.Queues.InOrder.All(queue => queue.Messages.Count == 0 || queue.Owner != 0) != false;
+        // Ignore exclusive queues, because only the owning session can drain them. The same holds for the queues and the wills
+        // of MQTT.
+        return reference?.Machine.State.Queues.InOrder.All(queue => queue.Messages.Count == 0 || queue.Owner != 0
+            || queue.Role != QueueRole.Ordinary || queue.Name == QueueName.OfExchange(0, MqttTopics.Exchange)) != false;
     }
 
     /// <summary>The leader with the highest term among the nodes with healthy links, or null.</summary>

@@ -318,4 +318,7 @@ public enum Situation
 
     /// <summary>A crash lost the entry of an early delivery, and the message was delivered again.</summary>
     EarlyDeliveryLost,
+
+    /// <summary>An MQTT client connected again while an exchange with QoS 2 was unfinished.</summary>
+    Qos2Resumed,
 }

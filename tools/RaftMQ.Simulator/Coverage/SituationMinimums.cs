@@ -112,6 +112,7 @@ internal static class SituationMinimums
         new(Situation.BytesAsContact, "bytes of a message on a slow link noticed", Usual),
         new(Situation.DeliveredEarly, "delivery of a single node before its sync", Usual),
         new(Situation.EarlyDeliveryLost, "early delivery lost in a crash, and repeated", Usual),
+        new(Situation.Qos2Resumed, "MQTT session resumed during QoS 2", Usual),
     ];
 }
 
