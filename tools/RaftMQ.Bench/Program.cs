@@ -3,11 +3,13 @@ using RaftMQ.Bench;
 using RaftMQ.Bench.Comparison;
 using RaftMQ.Bench.Flows;
 using RaftMQ.Bench.Micro;
+using RaftMQ.Bench.Mqtt;
 
-var root = new RootCommand("Measures RaftMQ and other AMQP brokers. Needs Linux.")
+var root = new RootCommand("Measures RaftMQ and other AMQP and MQTT brokers. Needs Linux.")
 {
     FlowCommand.Build(),
     CompareCommand.Build(),
+    MqttCommand.Build(),
     MicroCommand.Build(),
 };
 

@@ -7,7 +7,10 @@ namespace RaftMQ.Bench.Clusters;
 /// <summary>The nodes of a broker on loopback, with their data in a temporary folder. Nodes are numbered from 0.</summary>
 internal abstract class Cluster : IDisposable
 {
-    private const int PortCount = 12;
+    /// <summary>The unacked deliveries that RaftMQ allows an MQTT client. The other brokers get the same limit.</summary>
+    protected const int MqttPrefetch = 256;
+
+    private const int PortCount = 15;
     private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(30);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50);
 
@@ -37,6 +40,7 @@ internal abstract class Cluster : IDisposable
         /// <summary>HTTP of RaftMQ, and the port mapper of RabbitMQ.</summary>
         Control,
         Https,
+        Mqtt,
     }
 
     public SetUp SetUp { get; }
@@ -60,6 +64,8 @@ internal abstract class Cluster : IDisposable
     private bool HasRelays => SetUp.RoundTrip > TimeSpan.Zero;
 
     public Uri AddressOf(int node) => new($"{(SetUp.HasTls ? "amqps" : "amqp")}://127.0.0.1:{Port(PortKind.Amqp, node)}");
+
+    public IPEndPoint MqttAddressOf(int node) => new(IPAddress.Loopback, Port(PortKind.Mqtt, node));
 
     public string FolderOf(int node) => Path.Combine(Folder, $"node{node + 1}");
 
@@ -138,8 +144,10 @@ internal abstract class Cluster : IDisposable
 
     protected abstract int? LeaderIfCaughtUp(string queue);
 
-    protected virtual bool IsReady() =>
-        AllNodes.All(node => Succeeds(socket => socket.Connect(IPAddress.Loopback, Port(PortKind.Amqp, node))));
+    protected virtual bool IsReady() => AllListen(PortKind.Amqp) && (!SetUp.HasMqtt || AllListen(PortKind.Mqtt));
+
+    protected bool AllListen(PortKind kind) =>
+        AllNodes.All(node => Succeeds(socket => socket.Connect(IPAddress.Loopback, Port(kind, node))));
 
     protected int Port(PortKind kind, int node) => _firstPort + ((int)kind * AllNodes.Count) + node;
 

@@ -27,6 +27,9 @@ internal sealed partial class NodeMeter
         _threadsBefore = _threads.ToDictionary(thread => thread.Key, thread => thread.Value.Seconds);
     }
 
+    /// <summary>The processor time so far. Unlike <see cref="Finish"/>, this is too quick to interrupt a load.</summary>
+    public double ProcessorSeconds => Counters().Seconds - _before.Seconds;
+
     private string ProcessFolder => $"/proc/{_cluster.ProcessIdOf(_node)}";
 
     /// <summary>Call this about once a second: the time of a thread cannot be read after the thread has ended.</summary>

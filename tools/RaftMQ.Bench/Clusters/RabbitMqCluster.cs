@@ -2,7 +2,7 @@ using System.Text.Json.Nodes;
 
 namespace RaftMQ.Bench.Clusters;
 
-/// <summary>The nodes of RabbitMQ, with default settings and no plugins.</summary>
+/// <summary>The nodes of RabbitMQ, with default settings. The only plugin is MQTT, if the set-up has MQTT.</summary>
 internal sealed class RabbitMqCluster : Cluster
 {
     private readonly string[] _names;
@@ -25,6 +25,10 @@ internal sealed class RabbitMqCluster : Cluster
         {
             string folder = Directory.CreateDirectory(FolderOf(node)).FullName;
             File.WriteAllLines(Path.Combine(folder, "rabbitmq.conf"), ConfigurationOf(node));
+            if (setUp.HasMqtt)
+            {
+                File.WriteAllText(Path.Combine(folder, "enabled_plugins"), "[rabbitmq_mqtt].\n");
+            }
         }
 
         // A quorum queue gets replicas only on the nodes that have joined. A node listens after it has joined.
@@ -92,6 +96,12 @@ internal sealed class RabbitMqCluster : Cluster
                 "ssl_options.verify = verify_none",
             ]
             : [$"listeners.tcp.1 = {AddressOf(node).Authority}"];
+        if (SetUp.HasMqtt)
+        {
+            lines.Add($"mqtt.listeners.tcp.1 = {MqttAddressOf(node)}");
+            lines.Add($"mqtt.prefetch = {MqttPrefetch}");
+        }
+
         if (SetUp.IsPod)
         {
             lines.Add("total_memory_available_override_value = 1GiB");

@@ -43,11 +43,20 @@ internal sealed class RaftMqCluster : Cluster
             variables["RAFTMQ_SECURITY_GUEST"] = "loopback";
         }
 
+        if (SetUp.HasMqtt)
+        {
+            variables["RAFTMQ_MQTT_LISTEN"] = $"{MqttAddressOf(node)}";
+        }
+
         if (SetUp.IsPod)
         {
-            // In a container, .NET takes three quarters of the memory for its heap. The value is hexadecimal.
             variables["DOTNET_PROCESSOR_COUNT"] = "1";
-            variables["DOTNET_GCHeapHardLimit"] = $"{768 << 20:x}";
+        }
+
+        if (SetUp.MemoryBytes is { } memoryBytes)
+        {
+            // In a container, .NET takes three quarters of the memory for its heap. The value is hexadecimal.
+            variables["DOTNET_GCHeapHardLimit"] = $"{memoryBytes / 4 * 3:x}";
         }
 
         // A supervised node exits when its standard input closes, so the node never outlives this process.

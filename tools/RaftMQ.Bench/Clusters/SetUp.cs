@@ -19,6 +19,7 @@ internal sealed record SetUp(string Name, string Title, int NodeCount, string Qu
         Title = "As in a cloud: one node, classic queues",
         SyncDelay = TimeSpan.FromMilliseconds(2),
         IsPod = true,
+        MemoryBytes = 1L << 30,
     };
 
     public static readonly SetUp CloudCluster = Zones with
@@ -27,6 +28,7 @@ internal sealed record SetUp(string Name, string Title, int NodeCount, string Qu
         Title = "As in a cloud: three nodes, quorum queues",
         SyncDelay = CloudNode.SyncDelay,
         IsPod = true,
+        MemoryBytes = CloudNode.MemoryBytes,
         HasTls = true,
     };
 
@@ -43,4 +45,10 @@ internal sealed record SetUp(string Name, string Title, int NodeCount, string Qu
 
     /// <summary>For the clients, and between the nodes.</summary>
     public bool HasTls { get; init; }
+
+    /// <summary>Whether each node also has a port for MQTT, without TLS.</summary>
+    public bool HasMqtt { get; init; }
+
+    /// <summary>A node of RaftMQ behaves as in a container with this much memory. Null means the memory of the machine.</summary>
+    public long? MemoryBytes { get; init; }
 }

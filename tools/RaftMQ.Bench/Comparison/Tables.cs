@@ -49,6 +49,18 @@ internal sealed class Tables(ComparedFlow[] flows, List<Disk> disks, long second
     public static IEnumerable<IGrouping<SetUp, Row>> BySetUp(IEnumerable<Row> rows) =>
         SetUp.All.SelectMany(setUp => rows.Where(row => row.Flow.SetUp == setUp)).GroupBy(row => row.Flow.SetUp);
 
+    public static double Median<T>(List<T> rounds, Func<T, double> figure)
+    {
+        double[] sorted = [.. rounds.Select(figure).Order()];
+        return (sorted[(sorted.Length - 1) / 2] + sorted[sorted.Length / 2]) / 2;
+    }
+
+    public static string Table(string[] head, IEnumerable<string[]> rows)
+    {
+        static string Line(string[] cells) => $"| {string.Join(" | ", cells)} |";
+        return string.Join('\n', [Line(head), $"|{string.Concat(head.Select(_ => "---|"))}", .. rows.Select(Line)]);
+    }
+
     private string TableOf(IGrouping<SetUp, Row> rows)
     {
         string theirs = flows.SelectMany(flow => flow.RabbitMq).FirstOrDefault()?.Broker ?? "RabbitMQ";
@@ -77,18 +89,6 @@ internal sealed class Tables(ComparedFlow[] flows, List<Disk> disks, long second
             PerMessage(node => (double)node.ReadBytes / flow.Settings.Load.Size),
             PerMessage(node => (double)node.WrittenBytes / flow.Settings.Load.Size),
         ];
-    }
-
-    private static double Median<T>(List<T> rounds, Func<T, double> figure)
-    {
-        double[] sorted = [.. rounds.Select(figure).Order()];
-        return (sorted[(sorted.Length - 1) / 2] + sorted[sorted.Length / 2]) / 2;
-    }
-
-    private static string Table(string[] head, IEnumerable<string[]> rows)
-    {
-        static string Line(string[] cells) => $"| {string.Join(" | ", cells)} |";
-        return string.Join('\n', [Line(head), $"|{string.Concat(head.Select(_ => "---|"))}", .. rows.Select(Line)]);
     }
 }
 
