@@ -5,6 +5,9 @@ public record ConnectionOptions
 {
     public int MaxConnections { get; init; } = 4_096;
 
+    /// <summary>Returns how many connections the open files allow at the moment, beside those of HTTP.</summary>
+    public Func<int> Room { get; init; } = () => int.MaxValue;
+
     /// <summary>The maximum number of connections that have not logged in yet.</summary>
     public int MaxHandshakes { get; init; } = 1_024;
 

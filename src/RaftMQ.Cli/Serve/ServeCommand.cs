@@ -62,12 +62,13 @@ internal static partial class ServeCommand
         }
 
         ServeConfiguration configuration = loaded.Configuration;
+        int? openFiles = OpenFileLimit.OfProcess();
+        int ofMetrics = configuration.Listeners.ContainsKey(ListenerKind.Metrics) ? OpenFileLimit.OfMetricsPort : 0;
         configuration = configuration with
         {
             AllowInsecure = configuration.AllowInsecure == true || allowInsecure,
-            Http = OpenFileLimit.LimitConnections(
-                configuration.Http, OpenFileLimit.OfProcess(), logger, configuration.ProtocolCount,
-                reserved: configuration.Listeners.ContainsKey(ListenerKind.Metrics) ? OpenFileLimit.OfMetricsPort : 0),
+            Http = OpenFileLimit.LimitConnections(configuration.Http, openFiles, logger, configuration.ShareOfSockets, ofMetrics),
+            MaxClientSockets = OpenFileLimit.RoomOf(openFiles - ofMetrics),
         };
         JoiningNode? joining = configuration.Join is { } member ? new(member, logger, stop) : null;
         NodeCertificates? certificates = null;

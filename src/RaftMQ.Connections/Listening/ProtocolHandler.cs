@@ -32,7 +32,7 @@ public abstract class ProtocolHandler : ConnectionHandler
         broker.Clients.AddProtocol(protocol);
         _gate = new ConnectionGate
         {
-            MaxHandshakes = () => Math.Min(options.MaxHandshakes, (options.MaxConnections - broker.Clients.Count + 1) / 2),
+            MaxHandshakes = () => Math.Min(options.MaxHandshakes, (FreeConnections + 1) / 2),
         };
     }
 
@@ -45,6 +45,8 @@ public abstract class ProtocolHandler : ConnectionHandler
     public ILogger Logger { get; }
 
     public ConnectionQuotas Quotas { get; }
+
+    private int FreeConnections => Math.Min(Options.MaxConnections, Options.Room()) - Broker.Clients.Count;
 
     /// <summary>Drains a stopping node. The clients are closed one by one, so that they do not all reconnect at once.</summary>
     /// <param name="time">The time over which the closing of the clients is spread.</param>
@@ -88,13 +90,14 @@ public abstract class ProtocolHandler : ConnectionHandler
     {
         // Only clients that have logged in count here. An evicted connection may still be closing, and must not keep out the
         // client that has evicted it. ConnectionQuotas enforces the exact limit at the login.
-        if (Broker.Clients.Count < Options.MaxConnections)
+        if (FreeConnections > 0)
         {
             await ServeAsync(connection, _stopping.Token);
         }
         else
         {
-            RecordRefusal(connection, "the node is full (http.maxConnections)");
+            string cause = Options.Room() < Options.MaxConnections ? "HTTP uses the other open files" : "http.maxConnections";
+            RecordRefusal(connection, $"the node is full ({cause})");
         }
     }
 

@@ -4,11 +4,12 @@ namespace RaftMQ.Http.Connections;
 /// Passes the connections of clients through a <see cref="ConnectionGate"/>. A connection over the limit gets an error response
 /// to its first request, and is closed. Only a few such connections may wait for their first request at the same time.
 /// </summary>
-public sealed class ClientConnections(HttpOptions options, ByteBudget memory)
+/// <param name="room">Returns the limit of connections, where other protocols can lower it; null for that of the options.</param>
+public sealed class ClientConnections(HttpOptions options, ByteBudget memory, Func<int>? room = null)
 {
     private readonly CancellationTokenSource _draining = new();
     private readonly ConnectionGate _refused = new() { MaxHandshakes = () => HttpLimits.MaxRefusedConnections };
-    private readonly ConnectionGate _gate = GateFor(options.MaxConnections);
+    private readonly ConnectionGate _gate = GateFor(room ?? (() => options.MaxConnections));
 
     public ClientErrors? Errors { get; init; }
 
@@ -26,6 +27,9 @@ public sealed class ClientConnections(HttpOptions options, ByteBudget memory)
     public CancellationToken Draining => _draining.Token;
 
     public int Count => _gate.Count;
+
+    /// <summary>How many more connections are admitted.</summary>
+    public int Free => _gate.MaxConnections() - Count;
 
     /// <summary>The whole response to a liveness probe on a connection over the limit.</summary>
     private static ReadOnlySpan<byte> Alive =>
@@ -100,13 +104,13 @@ public sealed class ClientConnections(HttpOptions options, ByteBudget memory)
     /// A connection is in its handshake until its first login. If such connections hold a twentieth of a full port, a new one
     /// replaces the oldest. Otherwise a user could take the tenth that is kept for others, by not logging in.
     /// </summary>
-    private static ConnectionGate GateFor(int maxConnections)
+    private static ConnectionGate GateFor(Func<int> maxConnections)
     {
         ConnectionGate gate = null!;
         return gate = new ConnectionGate
         {
             MaxConnections = maxConnections,
-            MaxHandshakes = () => gate.Count < maxConnections ? int.MaxValue : Math.Max(8, maxConnections / 20),
+            MaxHandshakes = () => gate.Count < maxConnections() ? int.MaxValue : Math.Max(8, maxConnections() / 20),
         };
     }
 
@@ -132,9 +136,11 @@ public sealed class ClientConnections(HttpOptions options, ByteBudget memory)
     {
         RefusalCounters.RecordHttp(Reason.Overloaded);
         Backpressure?.OnRefused(Reason.Overloaded);
-        var problem = new Problem(Reason.Overloaded, $"{options.MaxConnections} connections are open (http.maxConnections)")
+        int limit = _gate.MaxConnections();
+        string cause = limit < options.MaxConnections ? "AMQP and MQTT use the other open files" : "http.maxConnections";
+        var problem = new Problem(Reason.Overloaded, $"{limit} connections are open ({cause})")
         {
-            Limit = options.MaxConnections,
+            Limit = limit,
             Setting = "http.maxConnections",
         };
         (int status, ReadOnlyMemory<byte> body, string mediaType) = dialect.Encode(problem);

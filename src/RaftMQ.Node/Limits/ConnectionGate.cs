@@ -22,7 +22,8 @@ public sealed class ConnectionGate
     private int _count;
     private int _countOfUsers;
 
-    public int MaxConnections { get; init; } = int.MaxValue;
+    /// <summary>Returns the current limit of connections.</summary>
+    public Func<int> MaxConnections { get; init; } = () => int.MaxValue;
 
     /// <summary>The limit for one <see cref="NetworkOf">network</see>. Loopback addresses are exempt.</summary>
     public int MaxPerAddress { get; init; } = int.MaxValue;
@@ -64,7 +65,7 @@ public sealed class ConnectionGate
             && NetworkOf(address) is var counted && !IPAddress.IsLoopback(counted) ? counted : null;
         lock (_gate)
         {
-            if ((_count >= MaxConnections && _handshakes.Count < MaxHandshakes())
+            if ((_count >= MaxConnections() && _handshakes.Count < MaxHandshakes())
                 || (network is not null && _ofAddresses.GetValueOrDefault(network) >= MaxPerAddress))
             {
                 return null;
@@ -138,7 +139,7 @@ public sealed class ConnectionGate
             lock (owner._gate)
             {
                 own = owner._ofUsers.GetValueOrDefault(user);
-                if (own > 0 && own >= SharedLimit.ShareOf(owner.MaxConnections, owner._countOfUsers - own))
+                if (own > 0 && own >= SharedLimit.ShareOf(owner.MaxConnections(), owner._countOfUsers - own))
                 {
                     return false;
                 }

@@ -94,15 +94,17 @@ internal static class MemoryShares
     /// fits the limit of open files, so that more memory never causes a warning at the start.
     /// </summary>
     /// <param name="openFiles">The limit of open files; null for none.</param>
-    public static int ConnectionsOf(long available, int? openFiles = null)
+    /// <param name="share">The part of the sockets that one protocol may have.</param>
+    public static int ConnectionsOf(long available, int? openFiles = null, double share = OpenFileLimit.ShareWithAmqp)
     {
-        int room = OpenFileLimit.RoomOf(openFiles - OpenFileLimit.OfMetricsPort, ports: 2);
+        int room = OpenFileLimit.RoomOf(openFiles - OpenFileLimit.OfMetricsPort, share);
         int ofFiles = Math.Clamp(room, UsualConnections, HighestMaxConnections);
         return (int)Math.Clamp(available / 8 / ConnectionBytes, 64, ofFiles);
     }
 
     /// <inheritdoc cref="ConnectionsWithMqtt"/>
-    public static int ConnectionsWithMqttOf(long available, int? openFiles = null) => ConnectionsOf(2 * available, openFiles);
+    public static int ConnectionsWithMqttOf(long available, int? openFiles = null) =>
+        ConnectionsOf(2 * available, openFiles, OpenFileLimit.ShareWithMqtt);
 
     /// <summary>
     /// Returns the memory for the newest log entries: 1/32 of the available memory, from 8 to 512 MiB. Uncommitted entries count

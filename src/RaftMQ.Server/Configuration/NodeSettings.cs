@@ -7,6 +7,9 @@ internal abstract record NodeSettings
 {
     public HttpOptions Http { get; init; } = MemoryShares.Http;
 
+    /// <summary>The connections of all protocols together that the limit of open files allows.</summary>
+    public int MaxClientSockets { get; init; } = int.MaxValue;
+
     public MqttOptions Mqtt { get; init; } = new();
 
     /// <summary>

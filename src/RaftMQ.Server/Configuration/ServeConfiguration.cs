@@ -36,11 +36,11 @@ internal sealed record ServeConfiguration : NodeSettings
     /// <summary>The address to listen on for HTTP clients: <c>clientListen</c>, or else the member's client address.</summary>
     public HostPort ClientListen => Listeners.GetValueOrDefault(ListenerKind.Client) ?? Self.Client;
 
-    /// <summary>
-    /// How many times the node may have <c>http.maxConnections</c> connections: once for HTTP, and once for AMQP and MQTT
-    /// together.
-    /// </summary>
-    public int ProtocolCount => ServesMqtt || Listeners.Keys.Any(kind => kind.Protocol == Protocol.Amqp) ? 2 : 1;
+    /// <summary>The part of the sockets for clients that HTTP may have, and the part that AMQP and MQTT may have together.</summary>
+    public double ShareOfSockets =>
+        ServesMqtt ? OpenFileLimit.ShareWithMqtt
+        : Listeners.Keys.Any(kind => kind.Protocol == Protocol.Amqp) ? OpenFileLimit.ShareWithAmqp
+        : 1;
 
     public bool ServesMqtt => Listeners.Keys.Any(kind => kind.Protocol is Protocol.Mqtt or Protocol.WebMqtt);
 

@@ -21,6 +21,7 @@ internal sealed class ClientListener : IAsyncDisposable
     /// <param name="logs">The logger factory. The listener does not dispose it.</param>
     /// <param name="sniffer">Middleware that sees each connection before the HTTP server does; null for none.</param>
     /// <param name="security">TLS, the PROXY protocol and the limit for each remote address; null for none.</param>
+    /// <param name="places">The sockets that this port shares with other protocols; null if it shares none.</param>
     /// <exception cref="CommandFailedException">An address cannot be used.</exception>
     public static async Task<ClientListener> StartAsync(
         IReadOnlyList<Listener> listeners,
@@ -28,13 +29,15 @@ internal sealed class ClientListener : IAsyncDisposable
         Action<IApplicationBuilder> use,
         ILoggerFactory logs,
         Func<ConnectionDelegate, ConnectionDelegate>? sniffer = null,
-        PortSecurity? security = null)
+        PortSecurity? security = null,
+        ClientSockets? places = null)
     {
         HttpsPort? https = security?.Tls is { } tls ? new HttpsPort(connections, tls) : null;
         int maxSockets =
             connections.Options.MaxConnections + HttpLimits.ConnectionsAboveMax + (sniffer is null ? 0 : SharedPort.MaxPeers);
         WebApplicationBuilder builder = KestrelHost.CreateBuilder(
-            listeners, logs, sockets => new BoundedTransport(sockets, maxSockets), (listener, listen) =>
+            listeners, logs, sockets => new BoundedTransport(places?.BoundHttp(sockets) ?? sockets, maxSockets),
+            (listener, listen) =>
             {
                 listen.Protocols = HttpProtocols.Http1;
                 if (sniffer is not null)

@@ -32,6 +32,7 @@ internal sealed partial class NodeHost : IAsyncDisposable
     private readonly ILogger _logger;
     private readonly PeerNetwork _network;
     private readonly NodeStartup _startup;
+    private readonly ClientSockets _sockets;
     private readonly ClientConnections _connections;
     private readonly ProtocolListener _amqpListener;
     private readonly ProtocolListener _mqttListener;
@@ -62,18 +63,23 @@ internal sealed partial class NodeHost : IAsyncDisposable
             Threads = Node.Threads,
             MaxOpenFiles = OpenFileLimit.OfProcess(),
         };
-        _connections = new ClientConnections(plan.Http, Broker.Memory)
+        _sockets = new ClientSockets(plan.Http.MaxConnections, plan.MaxClientSockets);
+        _connections = new ClientConnections(plan.Http, Broker.Memory, _sockets.RoomForHttp)
         {
             Errors = Broker.ClientErrors,
             Backpressure = Broker.Backpressure,
         };
         Http = new HttpService(Broker, Monitor, _connections);
-        AmqpOptions amqp = plan.Amqp(MemoryShares.AmqpOf(plan.Node) with { MaxConnections = plan.Http.MaxConnections });
+        AmqpOptions amqp = plan.Amqp(MemoryShares.AmqpOf(plan.Node) with
+        {
+            MaxConnections = plan.Http.MaxConnections,
+            Room = () => _sockets.RoomBeside(_connections.Count),
+        });
         Amqp = new AmqpHandler(Broker, amqp, logs.CreateLogger("RaftMQ.Amqp"));
 
         // A whole fleet reconnects at once after a fail-over. So only the free connections limit the handshakes of MQTT.
         Mqtt = new MqttHandler(
-            Broker, plan.Mqtt with { MaxConnections = amqp.MaxConnections, MaxHandshakes = int.MaxValue },
+            Broker, plan.Mqtt with { MaxConnections = amqp.MaxConnections, Room = amqp.Room, MaxHandshakes = int.MaxValue },
             logs.CreateLogger("RaftMQ.Mqtt"));
         _amqpListener = new ProtocolListener(Amqp, plan.ListenersOf(Protocol.Amqp));
         _mqttListener = new ProtocolListener(Mqtt, plan.ListenersOf(Protocol.Mqtt, Protocol.WebMqtt));
@@ -110,10 +116,9 @@ internal sealed partial class NodeHost : IAsyncDisposable
         var ports = new PortSecurity(_plan, Broker.ClientErrors) { Killed = killed, Backpressure = Broker.Backpressure };
         _listener = await ClientListener.StartAsync(
             _plan.ListenersOf(Protocol.Http), _connections, UseApi, _logs,
-            SharesPort ? new SharedPort(_connections, _network.AcceptAsync, _logger).Route : null, ports);
-        var freeSockets = new SemaphoreSlim(_plan.Http.MaxConnections + HttpLimits.MaxClosingConnections);
-        await _amqpListener.StartAsync(ports, freeSockets, _logs);
-        await _mqttListener.StartAsync(ports, freeSockets, _logs);
+            SharesPort ? new SharedPort(_connections, _network.AcceptAsync, _logger).Route : null, ports, _sockets);
+        await _amqpListener.StartAsync(ports, _sockets, _logs);
+        await _mqttListener.StartAsync(ports, _sockets, _logs);
         if (_plan.ListenersOf(Protocol.Metrics) is [_, ..] metricsPort)
         {
             var scrapers = new ClientConnections(

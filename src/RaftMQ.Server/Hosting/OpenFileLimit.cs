@@ -16,6 +16,12 @@ internal static partial class OpenFileLimit
     /// <summary>The minimum limit of open files. With a lower limit the node does not start.</summary>
     public const int MinFiles = 512;
 
+    /// <summary>HTTP and AMQP each get half of the sockets.</summary>
+    public const double ShareWithAmqp = 0.5;
+
+    /// <summary>Devices are many. So HTTP, or AMQP and MQTT together, may take all but an eighth, if the others leave it.</summary>
+    public const double ShareWithMqtt = 0.875;
+
     private const string Advice = "LimitNOFILE= in the systemd unit, or ulimit -n";
 
     /// <summary>The most descriptors that the metrics port uses.</summary>
@@ -38,15 +44,16 @@ internal static partial class OpenFileLimit
     }
 
     /// <summary>How many client connections each protocol may have within a limit of open files; null for no limit.</summary>
-    public static int RoomOf(int? limit, int ports) =>
-        ((limit ?? int.MaxValue) - ReservedForNode - HttpLimits.ConnectionsAboveMax) / ports;
+    /// <param name="share">The part of the sockets that one protocol may have.</param>
+    public static int RoomOf(int? limit, double share = 1) =>
+        (int)(((limit ?? int.MaxValue) - ReservedForNode - HttpLimits.ConnectionsAboveMax) * share);
 
     /// <summary>Lowers the maximum number of client connections to fit the limit of open files, and logs the change.</summary>
     /// <param name="limit">The limit of the process; null for none.</param>
-    /// <param name="ports">How many protocols the node serves. Each protocol gets the same number of connections.</param>
+    /// <param name="share">The part of the sockets that one protocol may have.</param>
     /// <param name="reserved">The descriptors of another port.</param>
     /// <exception cref="CommandFailedException">The limit is too low for a node.</exception>
-    public static HttpOptions LimitConnections(HttpOptions options, int? limit, ILogger logger, int ports = 1, int reserved = 0)
+    public static HttpOptions LimitConnections(HttpOptions options, int? limit, ILogger logger, double share = 1, int reserved = 0)
     {
         if (limit < MinFiles + reserved)
         {
@@ -55,13 +62,13 @@ internal static partial class OpenFileLimit
                 $"this process may open {limit} files, but a node needs {MinFiles + reserved}; raise the limit ({Advice})");
         }
 
-        int room = RoomOf(limit - reserved, ports);
+        int room = RoomOf(limit - reserved, share);
         if (options.MaxConnections <= room)
         {
             return options;
         }
 
-        int needed = (options.MaxConnections * ports) + reserved + ReservedForNode + HttpLimits.ConnectionsAboveMax;
+        int needed = (int)Math.Ceiling(options.MaxConnections / share) + reserved + ReservedForNode + HttpLimits.ConnectionsAboveMax;
         LogLowered(logger, limit!.Value, room, options.MaxConnections, needed, Advice);
         return options with { MaxConnections = room };
     }

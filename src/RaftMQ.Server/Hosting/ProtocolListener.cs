@@ -9,10 +9,9 @@ internal sealed class ProtocolListener(ProtocolHandler handler, Listener[] liste
     private WebApplication? _app;
 
     /// <summary>Starts to listen, if the protocol has ports.</summary>
-    /// <param name="freeSockets">The sockets that all such protocols share.</param>
     /// <param name="logs">The logger factory. The listener does not dispose it.</param>
     /// <exception cref="CommandFailedException">An address cannot be used.</exception>
-    public async Task StartAsync(PortSecurity security, SemaphoreSlim freeSockets, ILoggerFactory logs)
+    public async Task StartAsync(PortSecurity security, ClientSockets places, ILoggerFactory logs)
     {
         if (listeners.Length == 0)
         {
@@ -20,7 +19,7 @@ internal sealed class ProtocolListener(ProtocolHandler handler, Listener[] liste
         }
 
         WebApplicationBuilder builder = KestrelHost.CreateBuilder(
-            listeners, logs, sockets => new BoundedTransport(handler.ListenWhileServing(sockets), freeSockets),
+            listeners, logs, sockets => places.BoundProtocol(handler.ListenWhileServing(sockets)),
             (listener, listen) => Configure(listener, listen, security));
         builder.WebHost.ConfigureKestrel(kestrel => WebSocketPort.SetLimits(kestrel, handler.Options));
         WebApplication app = builder.Build();

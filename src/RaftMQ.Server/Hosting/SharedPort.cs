@@ -17,7 +17,7 @@ internal sealed partial class SharedPort(
 
     private readonly ConnectionGate _silent = new()
     {
-        MaxHandshakes = () => Math.Max(HttpLimits.MaxRefusedConnections, clients.Options.MaxConnections - clients.Count),
+        MaxHandshakes = () => Math.Max(HttpLimits.MaxRefusedConnections, clients.Free),
     };
 
     private enum Kind

@@ -112,9 +112,9 @@ public sealed class SessionTests : MqttTest
         for (int i = 0; i < 20; i++)
         {
             Device device = await ConnectAsync("a", flags: "06", rest: Will);
-            await device.SendAsync("82 [ 0001 00 'x' 00 ] A2 [ 0002 00 'x' ]");
-            await device.ExpectAsync("90 [ 0001 00 00 ]");
-            await device.SendAsync($"30 [ 't' 00 {i:X2} ] E0 [ ]");
+
+            // One write, so the node has received all packets before a reply to the closed socket fails.
+            await device.SendAsync($"82 [ 0001 00 'x' 00 ] A2 [ 0002 00 'x' ] 30 [ 't' 00 {i:X2} ] E0 [ ]");
             device.Close(resets);
         }
 

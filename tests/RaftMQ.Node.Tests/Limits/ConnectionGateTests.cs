@@ -72,7 +72,7 @@ public sealed class ConnectionGateTests
     [Fact]
     public void A_full_port_admits_a_connection_only_if_it_can_replace_a_handshake()
     {
-        var gate = new ConnectionGate { MaxConnections = 1, MaxHandshakes = () => 1 };
+        var gate = new ConnectionGate { MaxConnections = () => 1, MaxHandshakes = () => 1 };
         using ConnectionGate.Ticket first = gate.TryEnter(null)!;
         gate.TryEnter(null).ShouldBeNull();
 

@@ -9,8 +9,11 @@ namespace RaftMQ.Bench.Mqtt;
 /// <summary>Scenarios with many sessions. Each scenario prints its figures, and returns whether all checks passed.</summary>
 internal static class Devices
 {
-    /// <summary>A node keeps these files for itself and its metrics port, and gives half of the rest to MQTT.</summary>
+    /// <summary>A node keeps these files for itself and its metrics port.</summary>
     private const int ReservedFiles = 448 + 128;
+
+    /// <summary>MQTT gets 7/8 of the other files, and one virtual host 9/10 of those.</summary>
+    private const double ShareOfFiles = 0.875 * 0.9;
     private const double ReconnectTimeoutSeconds = 120;
     private const double WillTimeoutSeconds = 60;
     private const double RepeatedWillSeconds = 2;
@@ -18,12 +21,12 @@ internal static class Devices
     public static bool Idle(RaftMqCluster cluster, int count, double warmUpSeconds, double seconds)
     {
         int openFiles = OpenFileLimit();
-        int online = Math.Min(count, (openFiles - ReservedFiles) / 2);
+        int online = Math.Min(count, (int)((openFiles - ReservedFiles) * ShareOfFiles));
         if (online < count)
         {
             Console.WriteLine(
                 $"idle: THE LIMIT OF {openFiles:N0} OPEN FILES ALLOWS ONLY {online:N0} OF {count:N0} CONNECTIONS. The other "
-                + $"sessions are created, but stay offline. Raise `ulimit -Hn` to {(2 * count) + ReservedFiles:N0}.");
+                + $"sessions are created, but stay offline. Raise `ulimit -Hn` to {Math.Ceiling(count / ShareOfFiles) + ReservedFiles:N0}.");
         }
 
         long emptyBytes = new NodeMeter(cluster, 0).Finish(null).ResidentBytes;
