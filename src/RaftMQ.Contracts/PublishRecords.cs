@@ -83,6 +83,18 @@ public record MessageRequest
     /// </summary>
     [MaxLength(FieldBounds.MaxTextBytes)]
     public string? DeduplicationId { get; init; }
+
+    /// <summary>
+    /// The key of the message. The message replaces your waiting messages with the same key. It becomes the header x-replace-key.
+    /// </summary>
+    [MaxLength(FieldBounds.MaxTextBytes)]
+    public string? ReplaceKey { get; init; }
+
+    /// <summary>
+    /// Removes your waiting messages with this key, and stores nothing. Omit the body, and all fields that do not affect routing.
+    /// </summary>
+    [MaxLength(FieldBounds.MaxTextBytes)]
+    public string? CancelKey { get; init; }
 }
 
 /// <summary>A message to publish to an exchange. Set either body or bodyBase64.</summary>
@@ -118,9 +130,10 @@ public sealed record ExchangePublishRequest : ExchangeMessageRequest
 /// <summary>The result of each published message, in the order of the request.</summary>
 public sealed record PublishResponse(IReadOnlyList<PublishedMessageResponse> Messages);
 
-/// <summary>The id of a published message, or the reason why the message was refused.</summary>
+/// <summary>The id of a published message, the result of a cancellation, or the reason for a refusal.</summary>
 /// <param name="Id">The id of the message.</param>
 /// <param name="Duplicate">Whether the message was published before.</param>
 /// <param name="Queues">How many queues and delayed exchanges got the message, if it went to an exchange.</param>
+/// <param name="Cancelled">How many messages a cancelKey has removed. A repeated transaction does not have this field.</param>
 public sealed record PublishedMessageResponse(
-    string? Id = null, bool? Duplicate = null, long? Queues = null, ProblemResponse? Error = null);
+    string? Id = null, bool? Duplicate = null, long? Queues = null, ProblemResponse? Error = null, long? Cancelled = null);

@@ -38,7 +38,7 @@ public sealed class MessageSession(BrokerSession session)
             {
                 OperationResult result = results[list].OfPublish(i);
                 Problem? problem = result.IsComplete ? null : session.ProblemOf(result, OfTarget(messages[next]));
-                published[next] = ResultOf(result.Reply) with { Problem = problem };
+                published[next] = ResultOf(result.Reply, messages[next]) with { Problem = problem };
             }
         }
 
@@ -143,7 +143,7 @@ public sealed class MessageSession(BrokerSession session)
         Transaction transaction =
             ToTransaction([.. settlements.Select(each => each.ToOperation(each.Receipts[0]!.Value.Queue))], messages);
         Explain explain = OfTransaction([.. settlements.Select(each => $"{each.Queue}")], messages);
-        return [.. (await session.ExecuteAsync(transaction, explain, key)).Published.Select(ResultOf)];
+        return [.. (await session.ExecuteAsync(transaction, explain, key)).Published.Zip(messages, ResultOf)];
     }
 
     /// <summary>Checks a message before it is added to a transaction. The first message may exceed the byte limit.</summary>
@@ -160,8 +160,9 @@ public sealed class MessageSession(BrokerSession session)
         }
     }
 
-    internal static PublishResult ResultOf(RequestResult reply) =>
-        new(reply.Published.Id, reply.Published.QueueCount, reply.IsDuplicate);
+    internal static PublishResult ResultOf(RequestResult reply, NewMessage message) => message.Cancels
+        ? new(reply.Published.Id, Queues: 0, reply.IsDuplicate) { Cancelled = reply.Published.QueueCount }
+        : new(reply.Published.Id, reply.Published.QueueCount, reply.IsDuplicate);
 
     internal static Transaction ToTransaction(Settle[] settles, IReadOnlyList<NewMessage> messages) =>
         new(settles, [.. messages.Select(message => message.ToOperation())]);

@@ -187,6 +187,12 @@ public readonly record struct PublishResult(MessageId Id, int Queues, bool IsDup
     /// <summary>Why the message was refused, or why its outcome is unknown; null if it was published.</summary>
     public Problem? Problem { get; init; }
 
-    /// <summary>Whether the message has matched a queue. A duplicate has matched a queue, although no queue stores it.</summary>
-    public bool IsRouted => Queues > 0 || IsDuplicate;
+    /// <summary>How many messages a cancellation has removed; null if the publish is no cancellation.</summary>
+    public int? Cancelled { get; init; }
+
+    /// <summary>
+    /// Whether the message has matched a queue. A duplicate has matched a queue, although no queue stores it. A cancellation
+    /// counts as routed even if it removes nothing.
+    /// </summary>
+    public bool IsRouted => Queues > 0 || IsDuplicate || Cancelled is not null;
 }

@@ -145,7 +145,7 @@ public sealed class ConnectedSession : BrokerSession, IHoldingSession
             Consumers.DeadLetters.OnSettled(settle, Task.CompletedTask);
         }
 
-        return [.. result.Published.Select(MessageSession.ResultOf)];
+        return [.. result.Published.Zip(messages, MessageSession.ResultOf)];
     }
 
     /// <summary>

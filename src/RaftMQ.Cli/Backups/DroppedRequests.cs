@@ -65,7 +65,8 @@ internal sealed class DroppedRequests
         {
             _ when result.Refusal != Refusal.None => JsonNamingPolicy.KebabCaseLower.ConvertName(result.Refusal.ToString()),
             _ when result.IsDuplicate => null,
-            OperationKind.Publish when result.Published.QueueCount == 0 => "no-route",
+            OperationKind.Publish when result.Published.QueueCount == 0 =>
+                request.ReadOperation() is Publish { Cancels: true } ? "it cancels no message" : "no-route",
             OperationKind.Settle when results.Settled.Take(result.Settled.Receipts).Any(each => each != SettleResult.Done) =>
                 "it acks or returns a message that the client does not hold",
             _ => null,

@@ -6,6 +6,9 @@ namespace RaftMQ.Http.Messages;
 internal readonly struct NewMessages(HttpRequest http, BrokerSession session, Utf8Text name, bool isExchange, string example)
 {
     private static readonly string[] NotInQuery = ["body", "bodyBase64", "contentType", "headers"];
+    private static readonly string[] HeadersOfCancellation =
+        [MessageKey.CancelHeader, "CC", "BCC", TraceHeaders.Parent, TraceHeaders.State];
+
     private static readonly string DeduplicationHeaderName = Encoding.UTF8.GetString(DeduplicationHeader.Name);
 
     /// <summary>Whether the messages do not get the trace context of the request.</summary>
@@ -59,7 +62,13 @@ internal readonly struct NewMessages(HttpRequest http, BrokerSession session, Ut
             throw Refused("bodyBase64", "there are both body and bodyBase64", "send one of them");
         }
 
-        byte[] payload = message.Body?.Bytes ?? Decode(message.BodyBase64 ?? throw JsonBody.Missing("body", example));
+        byte[] payload = message switch
+        {
+            { Body: { } body } => body.Bytes,
+            { BodyBase64: { } base64 } => Decode(base64),
+            { CancelKey: not null } => [],
+            _ => throw JsonBody.Missing("body", example),
+        };
         if (message is { Body.IsJson: true, ContentType: null })
         {
             message = message with { ContentType = MediaType.Json };
@@ -92,7 +101,8 @@ internal readonly struct NewMessages(HttpRequest http, BrokerSession session, Ut
         IQueryCollection query = http.Query;
         var message = new ExchangeMessageRequest
         {
-            ContentType = http.ContentType,
+            // Many HTTP clients send a content type even without a body. A cancellation must not be refused for that.
+            ContentType = query.ContainsKey("cancelKey") ? null : http.ContentType,
             MessageId = query["messageId"],
             CorrelationId = query["correlationId"],
             ReplyTo = query["replyTo"],
@@ -108,6 +118,8 @@ internal readonly struct NewMessages(HttpRequest http, BrokerSession session, Ut
             DelayMs = Number(query["delayMs"]),
             TimeToLiveMs = Number(query["timeToLiveMs"]),
             DeduplicationId = query["deduplicationId"],
+            ReplaceKey = query["replaceKey"],
+            CancelKey = query["cancelKey"],
             RoutingKey = query["routingKey"],
             MustRoute = query["mustRoute"] != "false",
         };
@@ -124,6 +136,11 @@ internal readonly struct NewMessages(HttpRequest http, BrokerSession session, Ut
             : new MessageContent(name.Bytes, Utf8Text.Of(routed.RoutingKey ?? "").Bytes, payload);
         NewMessage message = NewMessage.From(
             session.VirtualHost.Id, content with { Properties = EncodeProperties(request, headers) }, session.Caller);
+        if (message.Cancels && IdleFieldOfCancellation(request, payload, headers) is { } idle)
+        {
+            throw Refused(idle, $"a cancellation stores no message, so \"{idle}\" would have no effect", "leave it out");
+        }
+
         if (!session.Features.KeyedPublishesHaveAllProperties && http.Headers.ContainsKey(HeaderNames.IdempotencyKey))
         {
             MessageRequest older = request with { Priority = null, TimeToLiveMs = null, DeduplicationId = null };
@@ -133,6 +150,36 @@ internal readonly struct NewMessages(HttpRequest http, BrokerSession session, Ut
         return message with { IsStrict = true, DelayMs = request.DelayMs ?? 0, MustRoute = routed?.MustRoute ?? true };
     }
 
+    /// <summary>
+    /// Returns a field that a cancellation cannot use; null if there is none. A cancellation is routed like a message, and an
+    /// exchange may route by the headers, the message id, the correlation id or the timestamp.
+    /// </summary>
+    private string? IdleFieldOfCancellation(MessageRequest request, byte[] payload, FieldTable? headers)
+    {
+        if (payload.Length > 0)
+        {
+            return request.BodyBase64 is null ? "body" : "bodyBase64";
+        }
+
+        List<Field> own = [.. headers ?? default];
+        if (!isExchange && own.Exists(header => !HeadersOfCancellation.Contains($"{new Utf8Text(header.Name)}")))
+        {
+            return "headers";
+        }
+
+        foreach (JsonPropertyInfo field in HttpJson.TypeOf<MessageRequest>().Properties)
+        {
+            bool isAllowed = field.Name is "cancelKey" or "body" or "bodyBase64" or "headers"
+                || (isExchange && field.Name is "messageId" or "correlationId" or "timestamp");
+            if (!isAllowed && field.Get!(request) is not null)
+            {
+                return field.Name;
+            }
+        }
+
+        return null;
+    }
+
     private byte[] EncodeProperties(MessageRequest request, FieldTable? headers)
     {
         if (request.Group == "")
@@ -140,6 +187,7 @@ internal readonly struct NewMessages(HttpRequest http, BrokerSession session, Ut
             throw Refused("group", "the group is empty", "name a group, or leave the field out");
         }
 
+        headers = WithKey(headers, request);
         headers = WithHeader(headers, MessageGroup.Header, "group", request.Group);
         headers = WithHeader(headers, DeduplicationHeaderName, "deduplicationId", request.DeduplicationId);
         var properties = new MessageProperties
@@ -191,6 +239,16 @@ internal readonly struct NewMessages(HttpRequest http, BrokerSession session, Ut
         byte[] encoded = (properties with { Headers = FieldTable.Join([.. own, .. FieldTable.Of(added)]) }).Encode();
         return encoded.Length <= MessageContent.MaxPropertyBytes ? encoded : null;
     }
+
+    private static FieldTable? WithKey(FieldTable? headers, MessageRequest request) => request switch
+    {
+        { ReplaceKey: not null, CancelKey: not null } =>
+            throw Refused("cancelKey", "there are both replaceKey and cancelKey", "send one of them"),
+        { ReplaceKey: "" } => throw Refused("replaceKey", "the replaceKey is empty", "use a text of 1 to 255 bytes"),
+        { CancelKey: "" } => throw Refused("cancelKey", "the cancelKey is empty", "use a text of 1 to 255 bytes"),
+        { CancelKey: { } key } => WithHeader(headers, MessageKey.CancelHeader, "cancelKey", key),
+        _ => WithHeader(headers, MessageKey.ReplaceHeader, "replaceKey", request.ReplaceKey),
+    };
 
     /// <summary>Adds the header for which a field of the request stands.</summary>
     private static FieldTable? WithHeader(FieldTable? headers, string header, string field, string? value)

@@ -54,7 +54,10 @@ internal static class PublishEndpoints
         await SubmitAsync(context, session, messages, key, confirm);
     }
 
-    public static string IdOf(PublishResult result) => $"{result.Id.Entry}-{result.Id.Offset}";
+    /// <summary>Describes a publish that has succeeded. A cancellation is stored nowhere, so it has no id.</summary>
+    public static PublishedMessageResponse ResponseOf(PublishResult result, bool showsQueues) => result.Cancelled is { } count
+        ? new(Duplicate: result.IsDuplicate, Cancelled: count)
+        : new($"{result.Id.Entry}-{result.Id.Offset}", result.IsDuplicate, showsQueues ? result.Queues : null);
 
     private static async ValueTask<NewMessage[]> ReadAsync<T>(
         HttpContext context, string target, bool raw, Func<T, IReadOnlyList<MessageRequest>?> listOf)
@@ -128,8 +131,8 @@ internal static class PublishEndpoints
         }
 
         Dictionary<Problem, PublishedMessageResponse>? errors = null;
-        PublishedMessageResponse[] each = Array.ConvertAll(results, result => result.Problem is { } problem ? ErrorOf(problem)
-            : new PublishedMessageResponse(IdOf(result), result.IsDuplicate, isExchange ? result.Queues : null));
+        PublishedMessageResponse[] each = Array.ConvertAll(
+            results, result => result.Problem is { } problem ? ErrorOf(problem) : ResponseOf(result, showsQueues: isExchange));
         if (SummaryOf(results) is { } summary)
         {
             return ProblemWriter.SendWithPartsAsync(context, summary, body => body with { Messages = each });

@@ -53,10 +53,14 @@ internal static class SettleEndpoints
         NewMessage[] messages = [.. (body.Value.Publish ?? []).Select(each => MessageOf(context.Request, session, each, key))];
         await NewMessages.RequireNamedQueuesAsync(session, messages);
         PublishResult[] results = await session.Messages.CommitAsync(settlements, messages, key.Text);
-        var response = new PublishResponse(
-            Array.ConvertAll(results, result => new PublishedMessageResponse(PublishEndpoints.IdOf(result), result.IsDuplicate)));
+        var response = new PublishResponse(Array.ConvertAll(results, ResponseOf));
         JsonResponse.WriteRecord(context.Response, StatusCodes.Status200OK, response);
     }
+
+    /// <summary>The cluster does not remember the counts of a transaction, so a repeated cancellation has no count.</summary>
+    private static PublishedMessageResponse ResponseOf(PublishResult result) =>
+        result is { IsDuplicate: true, Cancelled: not null } ? new(Duplicate: true)
+            : PublishEndpoints.ResponseOf(result, showsQueues: false);
 
     private static Settlement SettlementOf(QueueName queue, SettleMessagesRequest request, ReceiptSigner signer)
     {

@@ -68,6 +68,7 @@ internal sealed class VersionCases(ServeCluster cluster, StateHashes hashes)
         await DeletePolicyOfDeletedExchangeAsync(new HostClient(cluster, node, "cleanup"));
         await RetryPublishAtEachVoterAsync($"retry-{++_retries}");
         await DeclareWithInvalidOwnArgumentAsync($"idle-{_retries}");
+        await ReplaceByKeyAsync(new HostClient(cluster, node, "cleanup"));
         await LogInAtEachVoterAsync(new HostClient(cluster, node, "cleanup"), $"reader-{_retries}");
     }
 
@@ -115,6 +116,23 @@ internal sealed class VersionCases(ServeCluster cluster, StateHashes hashes)
         {
             await new HostClient(cluster, node, "cleanup").SendAsync("POST queues/inbox/messages", message, key: key);
         }
+    }
+
+    /// <summary>An old node treats a key as an ordinary header. A new node must refuse the key until the version is 2.</summary>
+    private async Task ReplaceByKeyAsync(HostClient client)
+    {
+        object message = new { body = "x", headers = new Dictionary<string, string> { ["x-replace-key"] = "k" } };
+        try
+        {
+            await client.SendAsync("POST queues/inbox/messages", new { messages = new[] { message, message } });
+        }
+        catch (HttpRequestException refused) when (refused.Message.Contains("cluster version 2", StringComparison.Ordinal))
+        {
+            return;
+        }
+
+        await hashes.UntilComparedAsync();
+        await client.SendAsync("POST queues/inbox/purge");
     }
 
     /// <summary>Only a new node accepts such a declaration. An old node must then ignore the argument, too.</summary>
