@@ -67,6 +67,7 @@ internal sealed class TargetQueue : IAsyncDisposable
         _sent.Add(++_lastNumber, message);
         _sentBytes += message.Body.Length;
         string exchange = isDirect ? "" : _exchange ??= await DeclareExchangeAsync();
+        RenameKeyHeaders(message.Properties.Headers);
         await _sender.SendAsync(
             _channel.BasicPublishAsync(exchange, message.RoutingKey, mandatory: true, message.Properties, message.Body));
     }
@@ -125,6 +126,21 @@ internal sealed class TargetQueue : IAsyncDisposable
         catch (Exception failure) when (RemoteBroker.IsRemote(failure))
         {
             // The connection is gone.
+        }
+    }
+
+    /// <summary>
+    /// At the target, all moved messages belong to one user. So messages of different users with the same key would replace each
+    /// other. RabbitMQ also stores a message with <c>x-cancel-key</c>, which the target would not store.
+    /// </summary>
+    private static void RenameKeyHeaders(IDictionary<string, object?>? headers)
+    {
+        foreach (string name in (ReadOnlySpan<string>)["x-replace-key", "x-cancel-key"])
+        {
+            if (headers is not null && headers.Remove(name, out object? key))
+            {
+                headers[$"x-moved-{name["x-".Length..]}"] = key;
+            }
         }
     }
 

@@ -38,6 +38,25 @@ public sealed class MigrationTests : IAsyncLifetime
         (await _source.CountAsync("short", "ready")).ShouldBe(0);
     }
 
+    [Fact]
+    public async Task Messages_of_different_users_with_the_same_key_all_arrive()
+    {
+        await _source.FillAsync("jobs", []);
+        await _source.SendAsync("PUT", "api/users/other", """{"password":"a chosen password","tags":""}""");
+        await _source.SendAsync("PUT", "api/permissions/%2F/other", """{"configure":"","write":".*","read":""}""");
+        var properties = new BasicProperties { Headers = new Dictionary<string, object?> { ["x-replace-key"] = "k" } };
+        foreach ((string user, string password) in new[] { ("guest", "guest"), ("other", "a chosen password") })
+        {
+            IChannel channel = await _source.OpenAsync("/", user, password);
+            await channel.BasicPublishAsync("", "jobs", mandatory: true, properties, Encoding.UTF8.GetBytes(user), Cancelled);
+        }
+
+        await Eventually.TrueAsync(async () => await _source.CountAsync("jobs", "ready") == 2, () => "a message is missing");
+        await RunAsync();
+
+        (await _target.TakeAllAsync("jobs")).ShouldBe(["guest", "other"], ignoreOrder: true);
+    }
+
     [Theory]
     [InlineData("--dry-run", "would move 3 messages of 2 queues; nothing was changed", 2)]
     [InlineData("--queue=jobs", "moved 2 messages of 1 queue", 0)]
