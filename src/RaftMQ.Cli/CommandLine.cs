@@ -40,6 +40,7 @@ internal static class CommandLine
         root.Add(UserCommand.Build());
         root.Add(TokenCommand.Build());
         root.Add(PublishCommand.Build());
+        root.Add(CancelCommand.Build());
         root.Add(ReceiveCommand.Build());
         root.Add(ReadCommand.Build());
         root.Add(PeekCommand.Build());

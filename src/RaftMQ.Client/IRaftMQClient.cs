@@ -17,6 +17,23 @@ public interface IRaftMQClient
     Task<PublishedMessage> PublishAsync(OutboundMessage message, CancellationToken cancellationToken = default);
 
     /// <summary>
+    /// Removes the waiting messages that your user has published to a queue with this <see cref="PublishOptions.ReplaceKey"/>. A
+    /// message that a consumer has received is not removed. Needs only the write permission.
+    /// </summary>
+    /// <returns>How many messages were removed.</returns>
+    Task<long> CancelAsync(string queue, string key, CancellationToken cancellationToken = default);
+
+    /// <summary>
+    /// Like <see cref="CancelAsync"/>, but for all queues and delayed exchanges that a message with this routing key reaches. If
+    /// it reaches none, the error is <c>no-route</c>.
+    /// </summary>
+    /// <param name="headers">The headers of the message, if the exchange routes by headers.</param>
+    /// <returns>How many messages were removed. A message counts once for each queue.</returns>
+    Task<long> CancelInExchangeAsync(
+        string exchange, string routingKey, string key, IReadOnlyDictionary<string, object>? headers = null,
+        CancellationToken cancellationToken = default);
+
+    /// <summary>
     /// Settles and publishes messages atomically, in one request. Retries never execute the transaction twice. If a receipt is
     /// stale, the error is <c>stale-receipt</c>. If the request is too large (16 MiB, less on a small node), the status is 413.
     /// </summary>

@@ -50,6 +50,17 @@ public sealed partial class RaftMQClient : IRaftMQClient, IDisposable
     }
 
     /// <inheritdoc/>
+    public Task<long> CancelAsync(string queue, string key, CancellationToken cancellationToken = default) =>
+        SendCancellationAsync(OutboundMessage.ToQueue(queue, ""), key, cancellationToken);
+
+    /// <inheritdoc/>
+    public Task<long> CancelInExchangeAsync(
+        string exchange, string routingKey, string key, IReadOnlyDictionary<string, object>? headers = null,
+        CancellationToken cancellationToken = default) =>
+        SendCancellationAsync(
+            OutboundMessage.ToExchange(exchange, routingKey, "", new() { Headers = headers }), key, cancellationToken);
+
+    /// <inheritdoc/>
     public async Task<IReadOnlyList<PublishedMessage>> CommitAsync(
         IReadOnlyList<MessageSettlement> settlements, IReadOnlyList<OutboundMessage> messages,
         CancellationToken cancellationToken = default)
@@ -288,4 +299,16 @@ public sealed partial class RaftMQClient : IRaftMQClient, IDisposable
 
     [LoggerMessage(LogLevel.Information, "A request is retried: {Problem}")]
     private partial void LogRetry(string problem);
+
+    /// <param name="route">An empty message with the route of the cancellation.</param>
+    private async Task<long> SendCancellationAsync(OutboundMessage route, string key, CancellationToken cancellationToken)
+    {
+        ArgumentException.ThrowIfNullOrEmpty(key);
+        JsonObject properties = route.Options.ToJson(route.RoutingKey);
+        properties["cancelKey"] = key;
+        PublishResponse response =
+            await ValueAsync(() => _api.PublishAsync(route.Destination, properties, route.Body, cancellationToken))
+                .ConfigureAwait(false);
+        return response.Messages[0].Cancelled.GetValueOrDefault();
+    }
 }

@@ -6,7 +6,9 @@ internal static class PublishCommand
 
     public static Command Build()
     {
-        var target = new PublishTarget();
+        var target = new PublishTarget(
+            "publish", "BODY", "The message. Without it, or with -, it is read from standard input.",
+            "Publish to this exchange.");
         var source = new PublishInput();
         Option<JsonObject> headers = HeaderOption.Build("A header of the message. Can be given several times.");
         Field[] fields = RequestFields.MessageProperties();
@@ -25,6 +27,12 @@ internal static class PublishCommand
             {
                 throw new CommandFailedException(
                     ExitCode.Configuration, "with --deduplication-id, --lines would store only the first line; omit one of them");
+            }
+
+            if (source.HasLines(call.Arguments) && properties.ContainsKey("replaceKey"))
+            {
+                throw new CommandFailedException(
+                    ExitCode.Configuration, "with --replace-key, --lines would keep only the last line; omit one of them");
             }
 
             if (call.Get(headers) is { } given)

@@ -1,7 +1,8 @@
 namespace RaftMQ.Cli.Messages;
 
 /// <summary>Where a message goes: <c>QUEUE [BODY]</c>, or <c>--exchange NAME --routing-key KEY [BODY]</c>.</summary>
-internal sealed class PublishTarget
+/// <param name="argument">The name of the last argument. A cancellation has a key in the place of the body.</param>
+internal sealed class PublishTarget(string commandName, string argument, string argumentHelp, string exchangeHelp)
 {
     private readonly Argument<string?> _queue = new("QUEUE")
     {
@@ -9,15 +10,15 @@ internal sealed class PublishTarget
         Arity = ArgumentArity.ZeroOrOne,
     };
 
-    private readonly Argument<string?> _body = new("BODY")
+    private readonly Argument<string?> _body = new(argument)
     {
-        Description = "The message. Without it, or with -, it is read from standard input.",
+        Description = argumentHelp,
         Arity = ArgumentArity.ZeroOrOne,
     };
 
     private readonly Option<string> _exchange = new("--exchange")
     {
-        Description = "Publish to this exchange.",
+        Description = exchangeHelp,
         HelpName = "EXCHANGE",
     };
 
@@ -59,6 +60,6 @@ internal sealed class PublishTarget
         return (Destination.Exchange(exchange), first);
     }
 
-    private static CommandFailedException Wrong(string what) =>
-        new(ExitCode.Configuration, $"{what}; see `raftmq publish --help`");
+    private CommandFailedException Wrong(string what) =>
+        new(ExitCode.Configuration, $"{what}; see `raftmq {commandName} --help`");
 }

@@ -50,6 +50,7 @@ internal static class RequestFields
         Field.Number("timeToLiveMs", "The message expires after this time. [default: the queue's time to live]"),
         Field.Text("group", "The group of the message, in a queue with --max-per-group.", "NAME"),
         Field.Text("deduplicationId", "Store only one message with this id.", "ID"),
+        Field.Text("replaceKey", "Replace your waiting messages with this key. `raftmq cancel` removes the message.", "KEY"),
         Field.Text("contentType", "The media type of the body, such as application/json.", "TYPE"),
         Field.Text("contentEncoding", "How the body is encoded already, such as gzip.", "NAME"),
         Field.Text("messageId", "Your own id of the message. Consumers can read it.", "ID"),

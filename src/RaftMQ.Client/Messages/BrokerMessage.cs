@@ -4,6 +4,7 @@ namespace RaftMQ.Client;
 public abstract class BrokerMessage
 {
     private const string DeduplicationHeader = "x-deduplication-header";
+    private const string ReplaceKeyHeader = "x-replace-key";
 
     private protected BrokerMessage()
     {
@@ -15,9 +16,10 @@ public abstract class BrokerMessage
         Id = message.Id;
         Body = message.Body is { } text ? Encoding.UTF8.GetBytes(text) : Convert.FromBase64String(message.BodyBase64 ?? "");
 
-        // A copy of the headers must not make a new message a duplicate of this message.
+        // A copy of the headers must not make a new message a duplicate of this message, or make it replace another message.
         Dictionary<string, object> headers = WireValues.HeadersOf(message.Headers);
         DeduplicationId = headers.Remove(DeduplicationHeader, out object? id) ? $"{id}" : null;
+        ReplaceKey = headers.Remove(ReplaceKeyHeader, out object? key) ? $"{key}" : null;
         Headers = headers;
         PublishedAt = DateTimeOffset.FromUnixTimeMilliseconds(message.PublishedMs);
         Timestamp = WireValues.TimeOfSeconds(message.Timestamp);
@@ -93,6 +95,9 @@ public abstract class BrokerMessage
 
     /// <summary>The publisher's <see cref="PublishOptions.DeduplicationId"/>. It is not among the headers.</summary>
     public string? DeduplicationId { get; init; }
+
+    /// <summary>The publisher's <see cref="PublishOptions.ReplaceKey"/>. It is not among the headers.</summary>
+    public string? ReplaceKey { get; init; }
 
     /// <summary>Correlates a reply with its request.</summary>
     public string? CorrelationId { get; init; }

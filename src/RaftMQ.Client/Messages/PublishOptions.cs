@@ -18,6 +18,11 @@ public sealed record PublishOptions
     /// <summary>A queue stores only one message with this id within its <see cref="QueueOptions.DeduplicationWindow"/>.</summary>
     public string? DeduplicationId { get; init; }
 
+    /// <summary>
+    /// The message replaces your waiting messages with this key. <see cref="IRaftMQClient.CancelAsync"/> removes it by this key.
+    /// </summary>
+    public string? ReplaceKey { get; init; }
+
     /// <summary>The headers. Each value is a string, a bool, an int, a long, a double or a <see cref="JsonElement"/>.</summary>
     public IReadOnlyDictionary<string, object>? Headers { get; init; }
 
@@ -50,7 +55,7 @@ public sealed record PublishOptions
 
     /// <param name="routingKey">Null for a message to a queue.</param>
     internal JsonObject ToJson(string? routingKey) => WireValues.ObjectOf(
-        ("delayMs", Delay?.WholeMs()), ("timeToLiveMs", TimeToLive?.WholeMs()),
+        ("delayMs", Delay?.WholeMs()), ("timeToLiveMs", TimeToLive?.WholeMs()), ("replaceKey", ReplaceKey),
         ("priority", Priority), ("group", Group), ("deduplicationId", DeduplicationId), ("contentType", ContentType),
         ("contentEncoding", ContentEncoding), ("messageId", MessageId), ("correlationId", CorrelationId),
         ("replyTo", ReplyTo), ("type", Type), ("timestamp", Timestamp?.ToUnixTimeSeconds()), ("appId", AppId),

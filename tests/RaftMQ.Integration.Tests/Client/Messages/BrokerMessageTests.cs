@@ -56,6 +56,24 @@ public sealed class BrokerMessageTests : ClientTest
     }
 
     [Fact]
+    public async Task A_key_replaces_and_cancels_but_a_copy_of_the_headers_has_no_key()
+    {
+        await Client.CreateQueueAsync("keyed");
+        await Client.BindAsync("amq.direct", "keyed", "r");
+        await Client.PublishAsync("keyed", "old", new() { ReplaceKey = "k" });
+        await Client.PublishAsync("keyed", "new", new() { ReplaceKey = "k" });
+        ReceivedMessage received = await NextAsync("keyed");
+        await Client.PublishAsync("keyed", "copy", new() { Headers = received.Headers });
+
+        (received.Text, received.ReplaceKey).ShouldBe(("new", "k"));
+        (await Client.CancelAsync("keyed", "k")).ShouldBe(0);
+        await Client.PublishAsync("keyed", "one", new() { ReplaceKey = "1" });
+        await Client.PublishToExchangeAsync("amq.direct", "r", "two", new() { ReplaceKey = "2" });
+        (await Client.CancelAsync("keyed", "1")).ShouldBe(1);
+        (await Client.CancelInExchangeAsync("amq.direct", "r", "2")).ShouldBe(1);
+    }
+
+    [Fact]
     public async Task A_timestamp_beyond_the_year_9999_does_not_stop_a_receiver()
     {
         using var http = new HttpClient();
