@@ -269,7 +269,9 @@ public abstract class ClientConnection : IConnectedClient, IMeteredClient, IDisp
         return refusal;
     }
 
-    /// <summary>Call this once, and before the client learns of the end, so that a client at its limit can connect again.</summary>
+    /// <summary>
+    /// Call this once, and before the client learns of the end, so that a client at its limit can connect again.
+    /// </summary>
     protected void LeaveQuota()
     {
         if (_countsForQuota)

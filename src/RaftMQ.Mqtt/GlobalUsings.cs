@@ -20,7 +20,6 @@ global using RaftMQ.Mqtt.Connections;
 global using RaftMQ.Mqtt.Messages;
 global using RaftMQ.Mqtt.Subscriptions;
 global using RaftMQ.Mqtt.Wire;
-global using RaftMQ.Node;
 global using RaftMQ.Node.Limits;
 global using RaftMQ.Queues;
 global using RaftMQ.Queues.Entries;

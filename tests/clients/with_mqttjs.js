@@ -42,7 +42,8 @@ async function main() {
     }
     await Promise.all(complete);
 
-    const retained = new Promise(resolve => clients[1].on('message', (topic, payload) => topic === 'mqttjs-state' && resolve(`${payload}`)));
+    const retained = new Promise(
+        resolve => clients[1].on('message', (topic, payload) => topic === 'mqttjs-state' && resolve(`${payload}`)));
     await clients[1].subscribeAsync('mqttjs-state');
     assert.equal(await retained, 'before');
     assert(reconnects > 0, 'no client has lost its node');

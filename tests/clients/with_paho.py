@@ -139,4 +139,5 @@ for reader, counter in pairs:
     for device in reader, counter:
         assert len(device.sessions) > 1 and all(device.sessions[1:]), f"a session was not resumed: {device.sessions}"
 assert watcher.received == ["0", "1", "2"], f"the wills were {watcher.received}"
-print(f"paho: {sum(counter.sent for _, counter in pairs)} messages with QoS 2 and 3 wills arrived once and in order, through 3 kills")
+sent = sum(counter.sent for _, counter in pairs)
+print(f"paho: {sent} messages with QoS 2 and 3 wills arrived once and in order, through 3 kills")

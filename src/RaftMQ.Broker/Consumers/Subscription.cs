@@ -56,7 +56,7 @@ public sealed class Subscription
         _hasStarted = true;
         _session.Client.Memory.IsEssential = true;
         await _settlements.StoreStoppedAsync();
-        RequestResult result = await SubscribeAsync(queue, consumer => new Subscribe(queue, consumer, _session.Id, prefetch.Messages)
+        RequestResult result = await SubscribeAsync(queue, id => new Subscribe(queue, id, _session.Id, prefetch.Messages)
         {
             Mode = prefetch.Mode,
             User = _session.UserTag,
@@ -137,7 +137,9 @@ public sealed class Subscription
         {
             try
             {
-                return (await _session.ExecuteAsync(operationOf(_target.Id), _session.Usual($"{queue}"), consumer: _target)).Reply;
+                RequestResult result =
+                    await _session.ExecuteAsync(operationOf(_target.Id), _session.Usual($"{queue}"), consumer: _target);
+                return result.Reply;
             }
             catch (ProblemException refused)
             {

@@ -88,7 +88,8 @@ public readonly record struct NewMessage
     }
 
     /// <summary>Returns a message that no longer refers to the publisher's buffers.</summary>
-    public NewMessage Copy() => this with { Content = Content.Copy(), Id = Id.ToArray(), Key = Key with { Name = Key.Name.Copy() } };
+    public NewMessage Copy() =>
+        this with { Content = Content.Copy(), Id = Id.ToArray(), Key = Key with { Name = Key.Name.Copy() } };
 
     /// <summary>See <see cref="ClusterFeatures.KeyedPublishesHaveAllProperties"/>.</summary>
     /// <param name="properties">The same properties, without those that the fields of an HTTP request have added.</param>
@@ -147,7 +148,8 @@ public readonly record struct NewMessage
 
         if (!Key.IsEmpty)
         {
-            throw Refused("the message has two keys", $"use either {MessageKey.ReplaceHeader} or {MessageKey.CancelHeader}, once");
+            throw Refused(
+                "the message has two keys", $"use either {MessageKey.ReplaceHeader} or {MessageKey.CancelHeader}, once");
         }
 
         return caller.Features.HasMessageKeys

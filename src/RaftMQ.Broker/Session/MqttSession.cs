@@ -30,7 +30,9 @@ public sealed class MqttSession(ConnectedSession session)
 
     /// <summary>Creates, resumes or replaces the session, and subscribes to its queue. The former connection is closed.</summary>
     /// <param name="subscription">Must not have started.</param>
-    /// <exception cref="ProblemException">A permission is missing, another user has the session, or a limit is reached.</exception>
+    /// <exception cref="ProblemException">
+    /// A permission is missing, another user has the session, or a limit is reached.
+    /// </exception>
     public async Task<Claimed> ClaimAsync(Subscription subscription, int prefetch, ClaimOptions options) =>
         (await subscription.SubscribeAsync(Queue, consumer => new ClaimQueue(Queue, session.Id, consumer, prefetch)
         {
@@ -46,7 +48,8 @@ public sealed class MqttSession(ConnectedSession session)
     public async Task<SessionInfo> ReadAsync()
     {
         // This node has applied the claim, and from then on only this connection changes these values.
-        ReadResult<SessionInfo?> read = await session.Node.ReadUncommittedAsync(state => state.FindSession(Queue), session.Aborted);
+        ReadResult<SessionInfo?> read =
+            await session.Node.ReadUncommittedAsync(state => state.FindSession(Queue), session.Aborted);
         return (read.Outcome == RequestOutcome.Replied ? read.Value : await session.ReadAsync(state => state.FindSession(Queue)))
             ?? SessionInfo.Empty;
     }
@@ -94,7 +97,8 @@ public sealed class MqttSession(ConnectedSession session)
     /// <param name="released">See <see cref="SettlePackets.Released"/>.</param>
     /// <param name="received">See <see cref="SettlePackets.Received"/>.</param>
     /// <param name="completed">See <see cref="SettlePackets.Completed"/>.</param>
-    public async Task SettleAsync(IReadOnlyList<ushort> released, IReadOnlyList<Receipt> received, IReadOnlyList<ushort> completed) =>
+    public async Task SettleAsync(
+        IReadOnlyList<ushort> released, IReadOnlyList<Receipt> received, IReadOnlyList<ushort> completed) =>
         await session.ExecuteAsync(
             new SettlePackets(session.Id) { Released = released, Received = received, Completed = completed }, $"{Queue}");
 
@@ -112,7 +116,8 @@ public sealed class MqttSession(ConnectedSession session)
         for (RetainedCursor? last = null; cursor is not null && cursor != last && !session.Client.HasEnded;)
         {
             last = cursor;
-            cursor = (await session.Node.ReadUncommittedAsync(HasSpace, session.Aborted)).Value ? await CopyAsync(cursor) : cursor;
+            ReadResult<bool> hasSpace = await session.Node.ReadUncommittedAsync(HasSpace, session.Aborted);
+            cursor = hasSpace.Value ? await CopyAsync(cursor) : cursor;
         }
 
         return cursor;

@@ -33,7 +33,10 @@ internal sealed class Handshake(MqttConnection connection, ConnectPacket connect
                 MqttException.ProtocolError("the client speaks HTTP; MQTT over WebSocket has its own port (webMqttListen)"),
 
             // Health checks and port scanners do this.
-            _ => new MqttException(ReasonCode.ProtocolError, "the first packet is no CONNECT; check the port") { IsRoutine = true },
+            _ => new MqttException(ReasonCode.ProtocolError, "the first packet is no CONNECT; check the port")
+            {
+                IsRoutine = true,
+            },
         };
     }
 
@@ -139,7 +142,8 @@ internal sealed class Handshake(MqttConnection connection, ConnectPacket connect
         if (origin is { IsOtherSite: true } && (secret is null || user == Login.Guest.User))
         {
             throw new MqttException(
-                ReasonCode.NotAuthorized, "a page of another site must send the password or the token of a user other than guest");
+                ReasonCode.NotAuthorized,
+                "a page of another site must send the password or the token of a user other than guest");
         }
 
         try

@@ -1,6 +1,8 @@
 namespace RaftMQ.Mqtt.Connections;
 
-/// <summary>The connection of one client. Opens and closes the connection, and passes each packet to the part that executes it.</summary>
+/// <summary>
+/// The connection of one client. Opens and closes the connection, and passes each packet to the part that executes it.
+/// </summary>
 internal sealed class MqttConnection : ClientConnection
 {
     /// <summary>The bytes that a PUBLISH may have besides its payload.</summary>
@@ -12,10 +14,14 @@ internal sealed class MqttConnection : ClientConnection
     /// <summary>After the node's last packet, it discards input until the client has been silent for so long.</summary>
     private static readonly TimeSpan LingerTime = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>How long a connection waits for its predecessor on this node to end the session. Then it takes the session.</summary>
+    /// <summary>
+    /// How long a connection waits for its predecessor on this node to end the session. Then it takes the session.
+    /// </summary>
     private static readonly TimeSpan SuccessionTime = TimeSpan.FromSeconds(1);
 
-    /// <summary>The buffer that all connections of a thread share. This is safe, because it is never used across an await.</summary>
+    /// <summary>
+    /// The buffer that all connections of a thread share. This is safe, because it is never used across an await.
+    /// </summary>
     [ThreadStatic]
     private static ArrayBufferWriter<byte>? _scratch;
 
@@ -128,7 +134,8 @@ internal sealed class MqttConnection : ClientConnection
     /// <summary>Sends one packet whose size the client does not control alone [MQTT-3.1.2-24].</summary>
     /// <exception cref="MqttException">The packet is too large for the client.</exception>
     public void SendOne(ArrayBufferWriter<byte> packet) => Send(packet.WrittenCount <= MaxBytesToClient ? packet
-        : throw new MqttException(ReasonCode.PacketTooLarge, "the reply exceeds the client's Maximum Packet Size; raise that limit"));
+        : throw new MqttException(
+            ReasonCode.PacketTooLarge, "the reply exceeds the client's Maximum Packet Size; raise that limit"));
 
     /// <summary>Waits until the replies to all earlier packets are sent, except those to publishes that wait for space.</summary>
     public async Task ReplyToEarlierAsync()
@@ -138,7 +145,8 @@ internal sealed class MqttConnection : ClientConnection
     }
 
     /// <summary>Writes a PUBACK, PUBREC, PUBREL or PUBCOMP.</summary>
-    public void WriteAck(IBufferWriter<byte> output, PacketType type, ushort id, ReasonCode code = default, string? reason = null) =>
+    public void WriteAck(
+        IBufferWriter<byte> output, PacketType type, ushort id, ReasonCode code = default, string? reason = null) =>
         PacketWriter.Ack(output, Version!.Value, type, id, code, ReasonIfWanted(reason), MaxBytesToClient);
 
     /// <summary>Null if the client wants no reason strings in acknowledgements [MQTT-3.1.2-29].</summary>
@@ -164,7 +172,9 @@ internal sealed class MqttConnection : ClientConnection
         }
     }
 
-    /// <summary>Tells the client the reason, if its version of MQTT can, and closes. Only the first call counts. Thread-safe.</summary>
+    /// <summary>
+    /// Tells the client the reason, if its version of MQTT can, and closes. Only the first call counts. Thread-safe.
+    /// </summary>
     public void Close(MqttException reason) => End(() =>
     {
         if (!reason.IsRecorded)
@@ -179,7 +189,8 @@ internal sealed class MqttConnection : ClientConnection
 
     /// <summary>Closes the connection because the node stops, or because an operator wants it.</summary>
     public void Dismiss(string reason) => Close(
-        new MqttException(reason == ProtocolHandler.Stopping ? ReasonCode.ServerShuttingDown : ReasonCode.AdministrativeAction, reason)
+        new MqttException(
+            reason == ProtocolHandler.Stopping ? ReasonCode.ServerShuttingDown : ReasonCode.AdministrativeAction, reason)
         {
             IsRoutine = true,
         });
@@ -229,8 +240,10 @@ internal sealed class MqttConnection : ClientConnection
         if (_connect!.KeepAliveSeconds is > 0 and var seconds)
         {
             timers.KeepAlive(
-                TimeSpan.FromSeconds(seconds) / TicksInKeepAlive, maxSilentTicks: (TicksInKeepAlive * 3 / 2) - 1, heartbeat: default,
-                $"the client has sent nothing for 1.5 keep-alives of {seconds} s; the network has failed, or the client is too busy");
+                TimeSpan.FromSeconds(seconds) / TicksInKeepAlive, maxSilentTicks: (TicksInKeepAlive * 3 / 2) - 1,
+                heartbeat: default,
+                $"the client has sent nothing for 1.5 keep-alives of {seconds} s; "
+                + "the network has failed, or the client is too busy");
         }
 
         Memory.Time?.Enter();
@@ -318,13 +331,15 @@ internal sealed class MqttConnection : ClientConnection
             bool IsBusy() => !former.HasEnded && (former.Input.HasUnhandledBytes || former.WaitsForNode || former.IsDisconnected);
             await WaitBrieflyWhileAsync(IsBusy);
             former.Close(SessionEnd.TakenOver);
-            await former._sessionEnded.Task.WaitAsync(SuccessionTime, Clock).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await former._sessionEnded.Task.WaitAsync(SuccessionTime, Clock)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 
     private async ValueTask<bool> HandleAsync(FixedHeader header, ReadOnlyMemory<byte> body)
     {
-        if (Execute(header, body) is { IsCompletedSuccessfully: false } work)
+        ValueTask work = ExecuteAsync(header, body);
+        if (!work.IsCompletedSuccessfully)
         {
             await WaitForNodeAsync(work);
         }
@@ -332,7 +347,7 @@ internal sealed class MqttConnection : ClientConnection
         return !_hasSentDisconnect;
     }
 
-    private ValueTask Execute(FixedHeader header, ReadOnlyMemory<byte> body)
+    private ValueTask ExecuteAsync(FixedHeader header, ReadOnlyMemory<byte> body)
     {
         MqttVersion version = Version!.Value;
         switch (header.Type)
@@ -401,11 +416,14 @@ internal sealed class MqttConnection : ClientConnection
         bool withdrawsWill = _hasWill && disconnect.Code == ReasonCode.Success;
         if (withdrawsWill || disconnect.SessionExpirySeconds is not null)
         {
-            await MqttSession.DisconnectAsync(withdrawsWill, disconnect.SessionExpirySeconds is { } seconds ? ExpiryMsOf(seconds) : null);
+            await MqttSession.DisconnectAsync(
+                withdrawsWill, disconnect.SessionExpirySeconds is { } seconds ? ExpiryMsOf(seconds) : null);
         }
     }
 
-    /// <summary>First waits briefly for the results of the publishes. Otherwise the client would send those messages again.</summary>
+    /// <summary>
+    /// First waits briefly for the results of the publishes. Otherwise the client would send those messages again.
+    /// </summary>
     private async Task SendLastPacketAsync(MqttException reason)
     {
         AbortAfter(Options.LeaveMs);
@@ -418,7 +436,8 @@ internal sealed class MqttConnection : ClientConnection
         }
         else if (!_isAccepted && Version is { } version && PacketWriter.HasConnAck(version, ofConnAck))
         {
-            PacketWriter.ConnAck(last, version, new ConnAckPacket { Code = ofConnAck, ReasonString = reason.Message }, MaxBytesToClient);
+            PacketWriter.ConnAck(
+                last, version, new ConnAckPacket { Code = ofConnAck, ReasonString = reason.Message }, MaxBytesToClient);
         }
 
         if (last.WrittenCount <= MaxBytesToClient)
@@ -464,8 +483,9 @@ internal sealed class MqttConnection : ClientConnection
     }
 
     /// <summary>
-    /// Closes the socket without waiting for the end of the session, which needs a leader. If the node closed the socket while the
-    /// client still sends, the client would get a TCP reset instead of the node's last packet. So its input is discarded first.
+    /// Closes the socket without waiting for the end of the session, which needs a leader. If the node closed the socket while
+    /// the client still sends, the client would get a TCP reset instead of the node's last packet. So its input is discarded
+    /// first.
     /// </summary>
     private async Task CloseSocketAsync()
     {

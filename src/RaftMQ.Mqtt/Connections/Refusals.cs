@@ -31,9 +31,12 @@ internal static class Refusals
     };
 
     /// <returns>Null if the exception is no refusal.</returns>
-    public static MqttException? Of(Exception error) => error is ProblemException refused ? Of(refused.Problem) : error as MqttException;
+    public static MqttException? Of(Exception error) =>
+        error is ProblemException refused ? Of(refused.Problem) : error as MqttException;
 
-    /// <summary>Whether a refusal has a code that no acknowledgement may have, or leaves the outcome of its request open.</summary>
+    /// <summary>
+    /// Whether a refusal has a code that no acknowledgement may have, or leaves the outcome of its request open.
+    /// </summary>
     public static bool EndsConnection(MqttException refusal) => refusal.Code is not (ReasonCode.NotAuthorized
         or ReasonCode.QuotaExceeded or ReasonCode.ImplementationSpecificError or ReasonCode.TopicNameInvalid
         or ReasonCode.TopicFilterInvalid);

@@ -103,7 +103,8 @@ internal static class MessageMapping
         }
 
         object? Find(string name) => headers.Find(header => header.Key == name).Value;
-        byte[]? correlation = Find(CorrelationHeader) as byte[] ?? (stored.CorrelationId is { } id ? Encoding.UTF8.GetBytes(id) : null);
+        byte[]? correlation = Find(CorrelationHeader) as byte[]
+            ?? (stored.CorrelationId is { } id ? Encoding.UTF8.GetBytes(id) : null);
         string? responseTopic = TextOf(Find(ResponseTopicHeader)) is { Length: > 0 } key ? SwapSeparators(key) : null;
         long? expiryMs = (Find(MqttHeaders.ExpirySeconds) as long?) * 1_000;
         return new PublishProperties
@@ -114,17 +115,20 @@ internal static class MessageMapping
             ContentType = TextOf(Find(MqttHeaders.ContentType) ?? stored.ContentType),
             ResponseTopic = responseTopic.AsSpan().ContainsAny('+', '#') ? null : responseTopic,
             CorrelationData = correlation?.Length <= MqttText.MaxBytes ? correlation : null,
-            UserProperties = [.. Find(MqttHeaders.UserProperties) is List<object?> all ? FromList(all) : UserPropertiesOf(headers)],
+            UserProperties =
+                [.. Find(MqttHeaders.UserProperties) is List<object?> all ? FromList(all) : UserPropertiesOf(headers)],
         };
     }
 
     private static bool IsShort(string text) => Encoding.UTF8.GetByteCount(text) <= byte.MaxValue;
 
     /// <summary>CC and BCC must be lists of routing keys, and the other names are those that this class writes itself.</summary>
-    private static bool MayBeHeader(string name) => IsShort(name) && !name.StartsWith(MqttHeaders.Prefix, StringComparison.Ordinal)
+    private static bool MayBeHeader(string name) =>
+        IsShort(name) && !name.StartsWith(MqttHeaders.Prefix, StringComparison.Ordinal)
         && name is not ("CC" or "BCC" or ResponseTopicHeader or CorrelationHeader);
 
-    private static KeyValuePair<string, object?> ToHeader(KeyValuePair<string, string> property) => new(property.Key, property.Value);
+    private static KeyValuePair<string, object?> ToHeader(KeyValuePair<string, string> property) =>
+        new(property.Key, property.Value);
 
     private static List<object?> ToList(IEnumerable<KeyValuePair<string, string>> properties) =>
         [.. properties.SelectMany(property => new[] { property.Key, property.Value })];

@@ -38,7 +38,9 @@ internal sealed class Publishes : IPublishListener, IDisposable
 
     private int _pendingWithQos1;
 
-    /// <summary>Whether a message got no acknowledgement. The later ones must not get one either, or they would overtake it.</summary>
+    /// <summary>
+    /// Whether a message got no acknowledgement. The later ones must not get one either, or they would overtake it.
+    /// </summary>
     private bool _hasGap;
 
     public Publishes(MqttConnection connection, Settlements settlements)
@@ -115,7 +117,8 @@ internal sealed class Publishes : IPublishListener, IDisposable
     /// <summary>Never called: a message without subscribers is not returned to its publisher.</summary>
     public void OnUnroutable(in MessageContent message) => OnStored(1);
 
-    public void OnInvalid(in MessageContent message, Problem problem) => OnRefused(Refusals.Of(problem), problem, mustClose: true);
+    public void OnInvalid(in MessageContent message, Problem problem) =>
+        OnRefused(Refusals.Of(problem), problem, mustClose: true);
 
     public bool OnRefused(Problem problem) => OnRefused(Refusals.Of(problem), problem, mustClose: false);
 
@@ -198,7 +201,8 @@ internal sealed class Publishes : IPublishListener, IDisposable
         NewMessage message = NewMessage.From(Session.VirtualHost.Id, content, Session.Caller);
         if (message.Cancels && packet.Retain)
         {
-            throw new MqttException(ReasonCode.ImplementationSpecificError, $"a message with {MessageKey.CancelHeader} cannot be retained");
+            throw new MqttException(
+                ReasonCode.ImplementationSpecificError, $"a message with {MessageKey.CancelHeader} cannot be retained");
         }
 
         // After a refusal the client uses its packet id again. So with QoS 2, a refused message must be in no queue.
@@ -221,13 +225,15 @@ internal sealed class Publishes : IPublishListener, IDisposable
 
         if (packet.TopicAlias > MaxAliases)
         {
-            throw new MqttException(ReasonCode.TopicAliasInvalid, $"the topic alias is {packet.TopicAlias}; use 1 to {MaxAliases}");
+            throw new MqttException(
+                ReasonCode.TopicAliasInvalid, $"the topic alias is {packet.TopicAlias}; use 1 to {MaxAliases}");
         }
 
         // One byte more than the limit is enough to refuse a long topic again.
         ref byte[]? known = ref (_aliases ??= new byte[MaxAliases][])[packet.TopicAlias - 1];
         known = packet.Topic.IsEmpty ? known : packet.Topic[..Math.Min(packet.Topic.Length, byte.MaxValue + 1)].ToArray();
-        return known ?? throw MqttException.ProtocolError($"the topic alias {packet.TopicAlias} has no topic on this connection yet");
+        return known
+            ?? throw MqttException.ProtocolError($"the topic alias {packet.TopicAlias} has no topic on this connection yet");
     }
 
     private void RequireQuota(Pending next)

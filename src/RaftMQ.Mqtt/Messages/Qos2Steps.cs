@@ -79,7 +79,8 @@ internal sealed class Qos2Steps(MqttConnection connection)
         ArrayBufferWriter<byte> replies = MqttConnection.Scratch;
         foreach ((ushort id, bool isKnown) in steps.Released)
         {
-            connection.WriteAck(replies, PacketType.PubComp, id, isKnown ? ReasonCode.Success : ReasonCode.PacketIdentifierNotFound);
+            connection.WriteAck(
+                replies, PacketType.PubComp, id, isKnown ? ReasonCode.Success : ReasonCode.PacketIdentifierNotFound);
         }
 
         foreach ((ushort id, _) in steps.Received)

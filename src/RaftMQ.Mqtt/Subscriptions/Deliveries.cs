@@ -163,7 +163,8 @@ internal sealed class Deliveries : IConsumer, IDisposable
             {
                 case (PacketType.PubAck, Stage.AwaitsPubAck):
                 case (PacketType.PubRec, Stage.AwaitsPubRec) when isRefusal:
-                    _connection.Publishes.Publisher.Settle(sent.Receipt, isRefusal ? SettleOutcome.Discard : SettleOutcome.Accept);
+                    _connection.Publishes.Publisher.Settle(
+                        sent.Receipt, isRefusal ? SettleOutcome.Discard : SettleOutcome.Accept);
                     Free(ack.PacketId);
                     break;
                 case (PacketType.PubRec, Stage.AwaitsPubRec):
@@ -209,7 +210,8 @@ internal sealed class Deliveries : IConsumer, IDisposable
         if (Unsent().Length > 0)
         {
             // Otherwise the engine would deliver the messages again at once.
-            await Task.WhenAll(_connection.Filters.SharedSubscriptions.Append(Subscription).Select(each => each.StopDeliveriesAsync()));
+            await Task.WhenAll(
+                _connection.Filters.SharedSubscriptions.Append(Subscription).Select(each => each.StopDeliveriesAsync()));
             Array.ForEach(Unsent(), receipt => Settlements.Add(receipt, SettleOutcome.Unseen));
         }
 

@@ -105,7 +105,9 @@ internal sealed class Filters(MqttConnection connection, Settlements settlements
 
     public void Dispose() => _memory.Dispose();
 
-    /// <summary>Whether a current subscription brings a topic into the session, even though it does not want the message.</summary>
+    /// <summary>
+    /// Whether a current subscription brings a topic into the session, even though it does not want the message.
+    /// </summary>
     private bool IsRouted(Utf8Text topic) => _exact.Keys.Concat(_withWildcards.Keys).Any(filter =>
         MqttTopics.IsRoutedBy(filter, topic));
 
@@ -117,7 +119,9 @@ internal sealed class Filters(MqttConnection connection, Settlements settlements
         }
     }
 
-    /// <summary>Executes the items of a packet. Different filters are executed at the same time, and equal ones in order.</summary>
+    /// <summary>
+    /// Executes the items of a packet. Different filters are executed at the same time, and equal ones in order.
+    /// </summary>
     /// <returns>The code of each item, and the reason of the first refusal.</returns>
     private async Task<(ReasonCode[] Codes, string? Reason)> ExecuteAsync<T>(
         IReadOnlyList<T> items, Func<T, string> filterOf, Func<T, Task<ReasonCode>> execute)
@@ -188,7 +192,8 @@ internal sealed class Filters(MqttConnection connection, Settlements settlements
 
         bool wantsRetained = request.RetainHandling == RetainHandling.Always
             || (request.RetainHandling == RetainHandling.IfNew && !changed.Existed);
-        if (wantsRetained && changed.RetainedBelow > 0 && await Session.CopyRetainedAsync(filter, changed.RetainedBelow) is { } rest)
+        if (wantsRetained && changed.RetainedBelow > 0
+            && await Session.CopyRetainedAsync(filter, changed.RetainedBelow) is { } rest)
         {
             lock (_gate)
             {
@@ -291,7 +296,8 @@ internal sealed class Filters(MqttConnection connection, Settlements settlements
     private Dictionary<Utf8Text, SessionFilter> TableOf(SessionFilter filter) =>
         TopicFilter.HasWildcard(filter.Text.Bytes.Span) ? _withWildcards : _exact;
 
-    private static int BytesOf(SessionFilter filter) => FilterBytes + filter.Text.Bytes.Length + (filter.IsShared ? WorkerBytes : 0);
+    private static int BytesOf(SessionFilter filter) =>
+        FilterBytes + filter.Text.Bytes.Length + (filter.IsShared ? WorkerBytes : 0);
 }
 
 /// <summary>What the matching subscriptions together allow for a message.</summary>

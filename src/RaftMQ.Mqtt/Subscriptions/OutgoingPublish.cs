@@ -38,7 +38,8 @@ internal sealed class OutgoingPublish(MqttConnection connection, in Delivery del
     protected override bool WriteHead(SendBuffer output)
     {
         // The engine drops and counts an expired message when it returns. It ignores the receipt of a message that has left.
-        if (!HasPayload || (HasWaited && Delivery.Message.ExpiresMs is > 0 and var expiresMs && connection.Session.LogTimeMs > expiresMs))
+        if (!HasPayload
+            || (HasWaited && Delivery.Message.ExpiresMs is > 0 and var expiresMs && connection.Session.LogTimeMs > expiresMs))
         {
             return Skip(SettleOutcome.Unseen);
         }
@@ -105,7 +106,8 @@ internal sealed class OutgoingPublish(MqttConnection connection, in Delivery del
             : shared.Match(topic, identifiers);
 
         // QoS 0 means at most once. Another connection may have sent the message, or the client was offline when it arrived.
-        bool isOld = IsShared ? Delivery.IsRedelivered : Position.SequenceOf(Delivery.Position) < connection.Deliveries.FirstOwnSequence;
+        bool isOld = IsShared ? Delivery.IsRedelivered
+            : Position.SequenceOf(Delivery.Position) < connection.Deliveries.FirstOwnSequence;
         return isOld && (flags.Qos == 0 || grant?.Qos == 0) ? null : grant;
     }
 
@@ -121,7 +123,8 @@ internal sealed class OutgoingPublish(MqttConnection connection, in Delivery del
 
         if (head.PacketSize(version) > connection.MaxBytesToClient)
         {
-            return Discard(ReasonCode.PacketTooLarge, "a message was dropped, because it exceeds the client's Maximum Packet Size");
+            return Discard(
+                ReasonCode.PacketTooLarge, "a message was dropped, because it exceeds the client's Maximum Packet Size");
         }
 
         if (!connection.Deliveries.TryBeginSending(this, _qos))

@@ -1,6 +1,3 @@
-using System.Buffers;
-using System.Text;
-
 namespace RaftMQ.Mqtt.Wire;
 
 /// <summary>

@@ -1,5 +1,3 @@
-using System.Buffers;
-
 namespace RaftMQ.Mqtt.Wire;
 
 /// <summary>

@@ -36,7 +36,9 @@ internal sealed record ServeConfiguration : NodeSettings
     /// <summary>The address to listen on for HTTP clients: <c>clientListen</c>, or else the member's client address.</summary>
     public HostPort ClientListen => Listeners.GetValueOrDefault(ListenerKind.Client) ?? Self.Client;
 
-    /// <summary>The part of the sockets for clients that HTTP may have, and the part that AMQP and MQTT may have together.</summary>
+    /// <summary>
+    /// The part of the sockets for clients that HTTP may have, and the part that AMQP and MQTT may have together.
+    /// </summary>
     public double ShareOfSockets =>
         ServesMqtt ? OpenFileLimit.ShareWithMqtt
         : Listeners.Keys.Any(kind => kind.Protocol == Protocol.Amqp) ? OpenFileLimit.ShareWithAmqp

@@ -36,7 +36,7 @@ internal sealed class ClientListener : IAsyncDisposable
         int maxSockets =
             connections.Options.MaxConnections + HttpLimits.ConnectionsAboveMax + (sniffer is null ? 0 : SharedPort.MaxPeers);
         WebApplicationBuilder builder = KestrelHost.CreateBuilder(
-            listeners, logs, sockets => new BoundedTransport(places?.BoundHttp(sockets) ?? sockets, maxSockets),
+            listeners, logs, sockets => new BoundedTransport(places is null ? sockets : places.BoundHttp(sockets), maxSockets),
             (listener, listen) =>
             {
                 listen.Protocols = HttpProtocols.Http1;

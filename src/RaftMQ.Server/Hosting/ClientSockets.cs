@@ -20,8 +20,8 @@ internal sealed class ClientSockets(int maxOfEach, int maxTogether)
     /// <summary>How many connections one kind may have while the other has <paramref name="ofOtherKind"/>.</summary>
     public int RoomBeside(int ofOtherKind) => Math.Min(maxOfEach, maxTogether - Math.Min(ofOtherKind, maxOfEach));
 
-    public IConnectionListenerFactory BoundHttp(IConnectionListenerFactory transport) => new BoundedTransport(transport, _free);
+    public BoundedTransport BoundHttp(IConnectionListenerFactory transport) => new(transport, _free);
 
-    public IConnectionListenerFactory BoundProtocol(IConnectionListenerFactory transport) =>
-        new BoundedTransport(new BoundedTransport(transport, _free), _freeForProtocols);
+    public BoundedTransport BoundProtocol(IConnectionListenerFactory transport) =>
+        new(new BoundedTransport(transport, _free), _freeForProtocols);
 }

@@ -19,7 +19,9 @@ internal static partial class OpenFileLimit
     /// <summary>HTTP and AMQP each get half of the sockets.</summary>
     public const double ShareWithAmqp = 0.5;
 
-    /// <summary>Devices are many. So HTTP, or AMQP and MQTT together, may take all but an eighth, if the others leave it.</summary>
+    /// <summary>
+    /// Devices are many. So HTTP, or AMQP and MQTT together, may take all but an eighth, if the others leave it.
+    /// </summary>
     public const double ShareWithMqtt = 0.875;
 
     private const string Advice = "LimitNOFILE= in the systemd unit, or ulimit -n";
@@ -53,7 +55,8 @@ internal static partial class OpenFileLimit
     /// <param name="share">The part of the sockets that one protocol may have.</param>
     /// <param name="reserved">The descriptors of another port.</param>
     /// <exception cref="CommandFailedException">The limit is too low for a node.</exception>
-    public static HttpOptions LimitConnections(HttpOptions options, int? limit, ILogger logger, double share = 1, int reserved = 0)
+    public static HttpOptions LimitConnections(
+        HttpOptions options, int? limit, ILogger logger, double share = 1, int reserved = 0)
     {
         if (limit < MinFiles + reserved)
         {
@@ -68,7 +71,8 @@ internal static partial class OpenFileLimit
             return options;
         }
 
-        int needed = (int)Math.Ceiling(options.MaxConnections / share) + reserved + ReservedForNode + HttpLimits.ConnectionsAboveMax;
+        int needed = (int)Math.Ceiling(options.MaxConnections / share)
+            + reserved + ReservedForNode + HttpLimits.ConnectionsAboveMax;
         LogLowered(logger, limit!.Value, room, options.MaxConnections, needed, Advice);
         return options with { MaxConnections = room };
     }

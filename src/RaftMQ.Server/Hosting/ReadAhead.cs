@@ -9,7 +9,9 @@ internal static class ReadAhead
 {
     private const int MaxBytes = 16 * 1024;
 
-    /// <summary>The handler continues on the thread that has received the bytes, so the copy costs no further work item.</summary>
+    /// <summary>
+    /// The handler continues on the thread that has received the bytes, so the copy costs no further work item.
+    /// </summary>
     private static readonly PipeOptions Options = new(
         readerScheduler: PipeScheduler.Inline, pauseWriterThreshold: MaxBytes, resumeWriterThreshold: MaxBytes / 2,
         useSynchronizationContext: false);

@@ -5,7 +5,9 @@ using MQTTnet.Protocol;
 
 namespace RaftMQ.Cluster.Tests.Upgrades;
 
-/// <summary>The case for <c>HasMqtt</c>: no session before cluster version 2, and afterwards one that a snapshot carries.</summary>
+/// <summary>
+/// The case for <c>HasMqtt</c>: no session before cluster version 2, and afterwards one that a snapshot carries.
+/// </summary>
 internal static class MqttCase
 {
     private const string Variable = "RAFTMQ_MQTT_LISTEN";

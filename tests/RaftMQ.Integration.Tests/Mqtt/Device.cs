@@ -155,7 +155,8 @@ public abstract class MqttTest : IAsyncLifetime
         string id, string properties = "", string flags = "00", string rest = "", bool resumes = false, int node = 1) =>
         Keep(await Device.ConnectAsync(Cluster, id, properties, flags, rest, resumes, node));
 
-    private protected async Task<Device> SubscriberAsync(string id, string filter, byte options, string properties = "", int node = 1)
+    private protected async Task<Device> SubscriberAsync(
+        string id, string filter, byte options, string properties = "", int node = 1)
     {
         Device device = await ConnectAsync(id, properties, node: node);
         await device.SubscribeAsync(filter, options);
@@ -167,7 +168,8 @@ public abstract class MqttTest : IAsyncLifetime
         async () => await FindQueueAsync($"mqtt-subscription-{id}qos1") is { Owner: 0 }, () => $"{id} is still online");
 
     protected async Task<Queues.Views.QueueInfo?> FindQueueAsync(string name) =>
-        (await Cluster.QueuesOf(Cluster.Leader!.Value).ReadAsync(state => state.FindQueue(Queues.QueueName.Of(name)), default)).Value;
+        (await Cluster.QueuesOf(Cluster.Leader!.Value)
+            .ReadAsync(state => state.FindQueue(Queues.QueueName.Of(name)), default)).Value;
 
     private Device Keep(Device device)
     {

@@ -72,7 +72,8 @@ public sealed class OtherProtocolTests : MqttTest
 
         IChannel publisher = await connection.CreateChannelAsync(new CreateChannelOptions(true, true));
         await publisher.BasicPublishAsync("", queue, false, new BasicProperties { Persistent = true }, new byte[] { 1 });
-        await ExpectLockedAsync(channel => channel.BasicConsumeAsync(queue, autoAck: true, new AsyncEventingBasicConsumer(channel)));
+        await ExpectLockedAsync(
+            channel => channel.BasicConsumeAsync(queue, autoAck: true, new AsyncEventingBasicConsumer(channel)));
         await ExpectLockedAsync(channel => channel.QueueBindAsync(queue, "amq.topic", "#"));
 
         (await FindQueueAsync(queue))!.Counters.Published.ShouldBe(published);
@@ -108,7 +109,8 @@ public sealed class OtherProtocolTests : MqttTest
         using IMqttClient client = new MqttClientFactory().CreateMqttClient();
         var received = Channel.CreateUnbounded<(MqttQualityOfServiceLevel, byte[])>();
         client.ApplicationMessageReceivedAsync += each => received.Writer.WriteAsync(
-            (each.ApplicationMessage.QualityOfServiceLevel, System.Buffers.BuffersExtensions.ToArray(each.ApplicationMessage.Payload)))
+            (each.ApplicationMessage.QualityOfServiceLevel,
+                System.Buffers.BuffersExtensions.ToArray(each.ApplicationMessage.Payload)))
             .AsTask();
         MqttClientOptionsBuilder options = new MqttClientOptionsBuilder().WithProtocolVersion(version).WithClientId("stock");
         await client.ConnectAsync((overWebSocket
@@ -123,7 +125,8 @@ public sealed class OtherProtocolTests : MqttTest
                 byte[] payload = System.Security.Cryptography.RandomNumberGenerator.GetBytes(size);
                 await client.PublishBinaryAsync("t", payload, qos);
 
-                (MqttQualityOfServiceLevel gotQos, byte[] got) = await received.Reader.ReadAsync().AsTask().WaitAsync(TestCluster.Patience);
+                (MqttQualityOfServiceLevel gotQos, byte[] got) =
+                    await received.Reader.ReadAsync().AsTask().WaitAsync(TestCluster.Patience);
                 (gotQos, got.AsSpan().SequenceEqual(payload)).ShouldBe((qos, true));
             }
         }

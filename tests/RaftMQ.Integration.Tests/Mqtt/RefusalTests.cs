@@ -168,7 +168,8 @@ public sealed class RefusalTests : MqttTest
         async Task<HttpStatusCode> SendAsync(string user, HttpMethod method, string path)
         {
             using var http = new HttpClient();
-            using var request = new HttpRequestMessage(method, new Uri(Cluster.Urls[0], $"v1/queues/mqtt-subscription-d1qos1{path}"));
+            using var request = new HttpRequestMessage(
+                method, new Uri(Cluster.Urls[0], $"v1/queues/mqtt-subscription-d1qos1{path}"));
             request.Headers.Authorization = new("Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes($"{user}:correct horse")));
             return (await http.SendAsync(request)).StatusCode;
         }

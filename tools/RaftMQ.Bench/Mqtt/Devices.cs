@@ -26,7 +26,8 @@ internal static class Devices
         {
             Console.WriteLine(
                 $"idle: THE LIMIT OF {openFiles:N0} OPEN FILES ALLOWS ONLY {online:N0} OF {count:N0} CONNECTIONS. The other "
-                + $"sessions are created, but stay offline. Raise `ulimit -Hn` to {Math.Ceiling(count / ShareOfFiles) + ReservedFiles:N0}.");
+                + "sessions are created, but stay offline. "
+                + $"Raise `ulimit -Hn` to {Math.Ceiling(count / ShareOfFiles) + ReservedFiles:N0}.");
         }
 
         long emptyBytes = new NodeMeter(cluster, 0).Finish(null).ResidentBytes;
