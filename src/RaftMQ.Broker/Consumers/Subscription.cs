@@ -137,7 +137,7 @@ public sealed class Subscription
         {
             try
             {
-                RequestResult result =
+                OperationResult result =
                     await _session.ExecuteAsync(operationOf(_target.Id), _session.Usual($"{queue}"), consumer: _target);
                 return result.Reply;
             }

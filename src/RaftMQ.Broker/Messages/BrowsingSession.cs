@@ -50,7 +50,7 @@ public sealed class BrowsingSession(BrokerSession session)
         QueueName queue, MessageState state, MessageCursor? after, string text, int maxMessages)
     {
         // Choose the messages first, so that none is skipped when consumers take messages between two pages.
-        await session.Caller.RequireReadAsync(queue, session.Aborted);
+        await RequireReadAsync(queue);
         (QueueInfo? seen, (StoredMessage[] all, bool hasMore)) = await session.ScanAsync(engine => (
             engine.FindQueue(queue), FirstOf(engine.Messages(queue, state, after), MaxSearchedMessages, MaxSearchedBytes)));
         QueueInfo info = RequireBrowsable(queue, seen);
@@ -179,6 +179,12 @@ public sealed class BrowsingSession(BrokerSession session)
     private async ValueTask<bool> HasTopicPermissionAsync(QueueName queue) => queue.IsOfExchange && await session.ReadAsync(
         state => state.Accounts.FindTopicPermission(session.Caller.Login.User, queue.VirtualHost, $"{queue}") is not null);
 
+    private ValueTask RequireReadAsync(QueueName queue)
+    {
+        session.Queues.RequireNoWills(queue);
+        return session.Caller.RequireReadAsync(queue, session.Aborted);
+    }
+
     /// <summary>The refusal does not quote the routing key, because the key is a part of the message.</summary>
     private PeekedMessage RequireTopic(Access access, QueueName exchange, PeekedMessage message) =>
         session.Caller.MayUseTopic(access, exchange, message.RoutingKey) ? message : throw new ProblemException(Problem.Of(
@@ -200,7 +206,7 @@ public sealed class BrowsingSession(BrokerSession session)
     private async Task<(QueueInfo Queue, PeekedMessage[] Messages)> LoadAsync(
         QueueName queue, Func<QueueEngine, StoredMessage[]> find, bool blocks = false)
     {
-        await session.Caller.RequireReadAsync(queue, session.Aborted);
+        await RequireReadAsync(queue);
         QueueInfo? seen = null;
         StoredMessage[] found = [];
         bool[] haveGroups = [];

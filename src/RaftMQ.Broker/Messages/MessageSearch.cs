@@ -76,7 +76,8 @@ public sealed class MessageSearch(BrokerSession session, string text)
         return [.. all.Where(MayRead).OrderBy(list => (list.Start.QueueId, list.Start.State))];
 
         // The search in an exchange checks the topic of each message.
-        bool MayRead(MessageList list) => list.Queue.IsOfExchange ? session.Caller.MayRead(list.Queue)
+        bool MayRead(MessageList list) => MqttQueues.HasWills(list.Queue) ? session.Caller.Role == UserRole.Admin
+            : list.Queue.IsOfExchange ? session.Caller.MayRead(list.Queue)
             : session.Caller.MayRead(list.Queue, list.OwningUser, default);
     }
 

@@ -101,13 +101,25 @@ public sealed class QueueSession(BrokerSession session)
     /// </summary>
     internal async ValueTask RequireOwnAsync(QueueName queue)
     {
+        RequireNoWills(queue);
         if (session is not ConnectedSession && session.Caller.Role != UserRole.Admin && queue.Utf8.Span.StartsWith("mqtt-"u8)
             && await session.ReadAsync(state => state.FindQueue(queue)) is { Role: not QueueRole.Ordinary } found
             && found.OwningUser != session.UserTag)
         {
             throw new ProblemException(Problem.Of(
-                Reason.NotPermitted, $"\"{queue}\" belongs to the MQTT clients of another user",
-                "only that user and administrators may remove it or its messages"));
+                Reason.NotPermitted, $"\"{queue}\" belongs to the MQTT clients of other users",
+                "only administrators, and the user of a session, may remove it or its messages"));
+        }
+    }
+
+    /// <summary>The wills of all users wait together, so only administrators may see, send or remove them.</summary>
+    internal void RequireNoWills(QueueName queue)
+    {
+        if (MqttQueues.HasWills(queue) && session.Caller.Role != UserRole.Admin)
+        {
+            throw new ProblemException(Problem.Of(
+                Reason.NotPermitted, $"the messages that wait in \"{queue}\" are the wills of MQTT clients",
+                "only administrators may see or change them"));
         }
     }
 

@@ -83,9 +83,10 @@ internal sealed class Publishes : IPublishListener, IDisposable
     /// <summary>Executes a PUBREL.</summary>
     public async ValueTask ReleaseAsync(ushort id)
     {
-        bool isOpen, isStored;
+        bool isOpen, isStored, isInherited;
         lock (_gate)
         {
+            isInherited = _inherited?.Remove(id) == true;
             isOpen = _unreleased.Remove(id, out isStored);
         }
 
@@ -95,7 +96,7 @@ internal sealed class Publishes : IPublishListener, IDisposable
             await Publisher.FlushAsync();
         }
 
-        _connection.Qos2.AddRelease(id, isKnown: _inherited?.Remove(id) == true || isOpen);
+        _connection.Qos2.AddRelease(id, isKnown: isInherited || isOpen);
         if (_connection.Qos2.IsFull)
         {
             await _connection.Qos2.SendAsync();
@@ -334,6 +335,13 @@ internal sealed class Publishes : IPublishListener, IDisposable
     private void Acknowledge(Pending pending)
     {
         _pendingWithQos1 -= pending.Qos == 1 ? 1 : 0;
+        if (pending.Qos == 2 && (_unreleased.GetValueOrDefault(pending.Id) || _inherited?.Contains(pending.Id) == true))
+        {
+            // The message is stored already [MQTT-4.3.3-10]. After a refusal the client would give the open id to a new message,
+            // and that message would count as a duplicate.
+            pending = pending with { Refusal = null };
+        }
+
         if (pending.Qos == 2 && pending.Refusal is not null)
         {
             _unreleased.Remove(pending.Id);

@@ -17,6 +17,15 @@ internal sealed class Filters(MqttConnection connection, Settlements settlements
     /// <summary>The memory of the consumer of a shared subscription, or of an unfinished copy of retained messages.</summary>
     private const int WorkerBytes = 1_024;
 
+    /// <summary>One session may have a fifth of <c>limits.maxBindings</c>, so that it cannot keep the others out.</summary>
+    private const int SessionsInLimit = 5;
+
+    /// <summary>A shared subscription may create a queue, and a copy of each message. It counts as this many bindings.</summary>
+    private const int BindingsOfShared = 100;
+
+    /// <summary>A filter counts once for every 16 levels, as a binding does.</summary>
+    private const int LevelsInBinding = 16;
+
     private readonly Reservation _memory = connection.Memory.Reserve(MemoryUse.Buffered);
     private readonly Lock _gate = new();
     private readonly Utf8Text _clientId = Utf8Text.Of(connection.Session.Caller.Login.ClientId!);
@@ -28,6 +37,9 @@ internal sealed class Filters(MqttConnection connection, Settlements settlements
 
     /// <summary>Copies the remaining retained messages of all subscriptions, one subscription after the other.</summary>
     private Task _copying = Task.CompletedTask;
+
+    /// <summary>The sum of <see cref="BindingsOf"/>.</summary>
+    private int _bindings;
 
     public bool HasShared => _shared.Count > 0;
 
@@ -177,6 +189,8 @@ internal sealed class Filters(MqttConnection connection, Settlements settlements
             throw new MqttException(ReasonCode.TopicFilterInvalid, $"the topic filter has more than {maxBytes} bytes");
         }
 
+        RequireRoom(filter);
+
         // With QoS 2, a message would have to wait for a member that may never return (§4.8.2).
         filter = filter.IsShared ? filter with { Qos = Math.Min(filter.Qos, 1) } : filter;
         FilterChanged changed = await Session.SubscribeAsync(filter);
@@ -202,6 +216,23 @@ internal sealed class Filters(MqttConnection connection, Settlements settlements
         }
 
         return (ReasonCode)filter.Qos;
+    }
+
+    /// <summary>The filters of one group are checked before any of them is counted, so a group may exceed the limit.</summary>
+    private void RequireRoom(SessionFilter filter)
+    {
+        int max = Math.Max(connection.Session.Limits.MaxBindings / SessionsInLimit, BindingsOfShared);
+        lock (_gate)
+        {
+            if (_bindings + BindingsOf(filter) > max
+                && !_shared.ContainsKey(filter.Text) && !TableOf(filter).ContainsKey(filter.Text))
+            {
+                throw new MqttException(
+                    ReasonCode.QuotaExceeded,
+                    $"a session may have {max} subscriptions, and a shared one counts as {BindingsOfShared}; "
+                    + "use wildcards, or raise limits.maxBindings");
+            }
+        }
     }
 
     private async Task CopyMoreAsync(RetainedCursor rest, Task earlier)
@@ -259,7 +290,7 @@ internal sealed class Filters(MqttConnection connection, Settlements settlements
         {
             if (!filter.IsShared)
             {
-                _memory.Add(TableOf(filter).Remove(filter.Text) ? 0 : BytesOf(filter));
+                Count(filter, TableOf(filter).Remove(filter.Text) ? 0 : 1);
                 TableOf(filter).Add(filter.Text, filter);
             }
             else if (_shared.TryGetValue(filter.Text, out SharedSubscription? present))
@@ -278,7 +309,7 @@ internal sealed class Filters(MqttConnection connection, Settlements settlements
             lock (_gate)
             {
                 _shared.Add(filter.Text, started);
-                _memory.Add(BytesOf(filter));
+                Count(filter, 1);
             }
         }
     }
@@ -288,10 +319,21 @@ internal sealed class Filters(MqttConnection connection, Settlements settlements
         lock (_gate)
         {
             bool existed = _shared.Remove(filter.Text, out shared) || TableOf(filter).Remove(filter.Text);
-            _memory.Release(existed ? BytesOf(filter) : 0);
+            Count(filter, existed ? -1 : 0);
             return existed;
         }
     }
+
+    /// <param name="change">1 for a new filter, -1 for a removed one, otherwise 0.</param>
+    private void Count(SessionFilter filter, int change)
+    {
+        _bindings += change * BindingsOf(filter);
+        _memory.Add(Math.Max(change, 0) * BytesOf(filter));
+        _memory.Release(Math.Max(-change, 0) * BytesOf(filter));
+    }
+
+    private static int BindingsOf(SessionFilter filter) =>
+        filter.IsShared ? BindingsOfShared : 1 + (filter.Text.Bytes.Span.Count((byte)'/') / LevelsInBinding);
 
     private Dictionary<Utf8Text, SessionFilter> TableOf(SessionFilter filter) =>
         TopicFilter.HasWildcard(filter.Text.Bytes.Span) ? _withWildcards : _exact;

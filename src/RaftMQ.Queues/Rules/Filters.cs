@@ -166,7 +166,7 @@ internal sealed class Filters(EngineState state, RequestScope scope, Arrivals ar
         shared = new Queue(state.Memory, session.Host, state.Queues.FreeId, name, owner: 0, layers)
         {
             Role = QueueRole.SharedSubscription,
-            OwningUser = session.OwningUser,
+            OwningUser = MqttQueues.NoUser,
         };
         return state.Check(session.Host, Resource.Queues, 1);
     }

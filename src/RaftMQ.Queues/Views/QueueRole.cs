@@ -28,6 +28,12 @@ public static class MqttQueues
     /// <summary>The longest client id whose session has a valid name, in bytes.</summary>
     public const int MaxClientIdBytes = QueueName.MaxBytes - 22;
 
+    /// <summary>
+    /// The <see cref="QueueInfo.OwningUser"/> of a shared subscription. Its members come and go, so only administrators may look
+    /// at its messages or remove them.
+    /// </summary>
+    public const ulong NoUser = ulong.MaxValue;
+
     // RabbitMQ's name, so that permissions and policies for its sessions go on working.
     private const string SessionPrefix = "mqtt-subscription-";
     private const string SessionSuffix = "qos1";
@@ -35,6 +41,9 @@ public static class MqttQueues
     private static readonly Utf8Text RetainedInUtf8 = Utf8Text.Of(Retained);
 
     public static QueueName RetainedOf(uint virtualHost) => new(RetainedInUtf8.Bytes, virtualHost);
+
+    /// <summary>Whether a name stands for the wills of a virtual host, which wait in the exchange of MQTT.</summary>
+    public static bool HasWills(QueueName name) => name.IsOfExchange && new Utf8Text(name.Utf8) == MqttTopics.Exchange;
 
     public static QueueName SessionOf(string clientId, uint virtualHost) =>
         QueueName.Of($"{SessionPrefix}{clientId}{SessionSuffix}", virtualHost);

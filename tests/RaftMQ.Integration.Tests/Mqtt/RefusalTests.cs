@@ -161,18 +161,59 @@ public sealed class RefusalTests : MqttTest
         await AddDeviceUserAsync();
         await (await LogInAsync("d1", Lasting)).DisconnectAsync();
 
-        (await SendAsync("eve", HttpMethod.Post, "/purge")).ShouldBe(HttpStatusCode.Forbidden);
-        (await SendAsync("eve", HttpMethod.Delete, "")).ShouldBe(HttpStatusCode.Forbidden);
-        ((int)await SendAsync("device", HttpMethod.Delete, "")).ShouldBeInRange(200, 204);
+        const string Session = "v1/queues/mqtt-subscription-d1qos1";
+        (await SendAsync("eve", HttpMethod.Post, $"{Session}/purge")).ShouldBe(HttpStatusCode.Forbidden);
+        (await SendAsync("eve", HttpMethod.Delete, Session)).ShouldBe(HttpStatusCode.Forbidden);
+        ((int)await SendAsync("device", HttpMethod.Delete, Session)).ShouldBeInRange(200, 204);
+    }
 
-        async Task<HttpStatusCode> SendAsync(string user, HttpMethod method, string path)
+    [Theory]
+    [InlineData("GET", "v1/queues/mqtt-share-g%2Ft/messages")]
+    [InlineData("POST", "v1/queues/mqtt-share-g%2Ft/purge")]
+    [InlineData("GET", "v1/exchanges/amq.topic/messages")]
+    [InlineData("GET", "v1/exchanges/amq.topic/messages/2.0.1")]
+    [InlineData("POST", "v1/exchanges/amq.topic/messages/2.0.1/send")]
+    public async Task Wills_and_shared_subscriptions_belong_to_no_user(string method, string path)
+    {
+        await Cluster.AddUserAsync("device", ".*", ".*", ".*");
+        await ConnectAsync("other", flags: "06", rest: "00 'will' 'x'");
+        await (await LogInAsync("d1", Lasting)).SubscribeAsync("$share/g/t", 1);
+
+        (await SendAsync("device", new HttpMethod(method), path)).ShouldBe(HttpStatusCode.Forbidden);
+    }
+
+    [Fact]
+    public async Task One_session_cannot_take_all_bindings()
+    {
+        Device device = await ConnectAsync("a");
+        for (int i = 0; i < 200; i++)
         {
-            using var http = new HttpClient();
-            using var request = new HttpRequestMessage(
-                method, new Uri(Cluster.Urls[0], $"v1/queues/mqtt-subscription-d1qos1{path}"));
-            request.Headers.Authorization = new("Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes($"{user}:correct horse")));
-            return (await http.SendAsync(request)).StatusCode;
+            await device.SubscribeAsync($"$share/g{i}/t", 0);
         }
+
+        await device.SendAsync("82 [ 0001 00 'x' 00 '$share/g0/t' 00 ]");
+        (await device.ReadAsync()).ShouldNotBeNull().Replace(" ", "").ShouldEndWith("9700");
+
+        await SubscriberAsync("other", "x", 0);
+        await device.SendAsync("A2 [ 0002 00 '$share/g0/t' ]");
+        await device.ExpectAsync("B0 [ 0002 00 00 ]");
+        await device.SubscribeAsync("x", 0);
+    }
+
+    [Fact]
+    public async Task A_stored_message_with_QoS_2_is_acknowledged_again_after_its_permission_is_gone()
+    {
+        await Cluster.AddUserAsync("device", ".*", ".*", ".*");
+        Device first = await LogInAsync("d1", Lasting);
+        await first.SendAsync("34 [ 'of/d2/x' 0007 00 01 ]");
+        await first.ExpectAsync("50 [ 0007 ]");
+        await first.DisconnectAsync();
+        await AddDeviceUserAsync();
+        Device again = await LogInAsync("d1", Lasting, resumes: true);
+
+        await again.SendAsync("3C [ 'of/d2/x' 0007 00 01 ]");
+
+        await again.ExpectAsync("50 [ 0007 ]");
     }
 
     [Fact]
@@ -199,6 +240,14 @@ public sealed class RefusalTests : MqttTest
         await device.SendAsync([.. Packets.Bytes("30 954E 't' 904E"), .. pairs]);
 
         await device.ExpectCloseAsync("95");
+    }
+
+    private async Task<HttpStatusCode> SendAsync(string user, HttpMethod method, string path)
+    {
+        using var http = new HttpClient();
+        using var request = new HttpRequestMessage(method, new Uri(Cluster.Urls[0], path));
+        request.Headers.Authorization = new("Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes($"{user}:correct horse")));
+        return (await http.SendAsync(request)).StatusCode;
     }
 
     private async Task AddDeviceUserAsync()

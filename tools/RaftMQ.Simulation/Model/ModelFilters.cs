@@ -96,7 +96,7 @@ internal sealed class ModelFilters(ModelEngine engine)
         engine.Exchanges.Add(own);
         if (route is { } toShared)
         {
-            var declare = new DeclareQueue(shared!.Value, session.Layers.Declaration) { OwningUser = session.OwningUser };
+            var declare = new DeclareQueue(shared!.Value, session.Layers.Declaration) { OwningUser = MqttQueues.NoUser };
             engine.MarkChanged(engine.QueueChanges.Add(engine.QueueChanges.New(declare, QueueRole.SharedSubscription)));
             engine.Exchanges.Add(toShared);
         }
