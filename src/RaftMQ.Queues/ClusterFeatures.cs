@@ -90,6 +90,15 @@ public readonly record struct ClusterFeatures(int Version)
     /// </summary>
     public bool HasMqtt => Version >= 2;
 
+    /// <summary>The maximum number of users, and separately of permissions, of topic permissions and of tokens.</summary>
+    public int MaxAccountsOfEach => Version >= 2 ? 100_000 : 10_000;
+
+    /// <summary>
+    /// Whether each change of the accounts counts a step of <see cref="Work"/> for every permission and token. From version 2 on,
+    /// a change counts only the records that it visits.
+    /// </summary>
+    public bool CountsWorkForAllAccounts => Version < 2;
+
     /// <summary>Whether a publish may have a <see cref="Publish.Key"/>. Release 0.1.0 cannot read one.</summary>
     public bool HasMessageKeys => Version >= 2;
 

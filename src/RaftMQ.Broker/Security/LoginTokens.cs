@@ -34,7 +34,7 @@ internal sealed class LoginTokens(MessageBroker access)
         using IDisposable turn = await WaitForTurnAsync(user, cancellation);
         Accounts accounts = await access.Accounts.ReadAsync(cancellation);
         CountLogin(accounts.FindUser(user) ?? throw new ProblemException(Outcomes.NoSuchUser(user)));
-        foreach (Token old in accounts.Tokens.Where(token => token.User == user && TokenText.IsOfLogin(token.Id))
+        foreach (Token old in accounts.TokensOf(user).Where(token => TokenText.IsOfLogin(token.Id))
             .OrderByDescending(token => token.ExpiresMs).Skip(MaxPerUser - 1))
         {
             await SubmitAsync(caller, new DeleteToken(old.Id), cancellation);

@@ -38,12 +38,7 @@ internal sealed class AccountChanges(EngineState state, RequestScope scope)
 
     public RequestResult Execute(DeleteUser delete) => Accounts.FindUser(delete.Name) is null
         ? Refused(Refusal.NoSuchUser)
-        : Change(Accounts.WithoutPermissions(permission => permission.User == delete.Name)
-            .WithoutTopicPermissions(topic => topic.User == delete.Name) with
-        {
-            UserSet = Accounts.UserSet.Without(delete.Name),
-            TokenSet = Accounts.TokenSet.Without(token => token.User == delete.Name),
-        });
+        : Change(Accounts.WithoutUser(delete.Name));
 
     public RequestResult Execute(in SetPermission set)
     {
@@ -55,7 +50,7 @@ internal sealed class AccountChanges(EngineState state, RequestScope scope)
 
     public RequestResult Execute(DeletePermission delete) => Accounts.FindUser(delete.User) is null
         ? Refused(Refusal.NoSuchUser)
-        : Change(Accounts.WithoutPermissions(each => each.User == delete.User && each.VirtualHost == delete.VirtualHost));
+        : Change(Accounts.FindPermission(delete.User, delete.VirtualHost) is { } found ? Accounts.Without([found]) : Accounts);
 
     public RequestResult Execute(in SetTopicPermission set)
     {
@@ -68,11 +63,13 @@ internal sealed class AccountChanges(EngineState state, RequestScope scope)
                 isNew: Accounts.FindTopicPermission(topic.User, topic.VirtualHost, topic.Exchange) is null);
     }
 
-    public RequestResult Execute(DeleteTopicPermission delete) => Accounts.FindUser(delete.User) is null
-        ? Refused(Refusal.NoSuchUser)
-        : Change(Accounts.WithoutTopicPermissions(each =>
-            each.User == delete.User && each.VirtualHost == delete.VirtualHost
-            && (delete.Exchange is null || each.Exchange == delete.Exchange)));
+    public RequestResult Execute(DeleteTopicPermission delete) => delete switch
+    {
+        _ when Accounts.FindUser(delete.User) is null => Refused(Refusal.NoSuchUser),
+        { Exchange: null } => Change(Accounts.Without(Accounts.TopicPermissionsOf(delete.User, delete.VirtualHost))),
+        _ => Change(Accounts.FindTopicPermission(delete.User, delete.VirtualHost, delete.Exchange) is { } found
+            ? Accounts.Without([found]) : Accounts),
+    };
 
     public RequestResult Execute(in AddToken add)
     {
@@ -83,19 +80,24 @@ internal sealed class AccountChanges(EngineState state, RequestScope scope)
 
         // Remove expired tokens only when their space is needed. The date may be wrong, and a removal cannot be undone.
         RequestResult result = Change(Accounts.With(add.Token));
+        if (result.Refusal == Refusal.None)
+        {
+            return result;
+        }
+
         long dateMs = state.Calendar.DateOf(state.NowMs);
-        return result.Refusal == Refusal.None ? result
-            : Change((Accounts with { TokenSet = Accounts.TokenSet.Without(token => token.ExpiresMs < dateMs) }).With(add.Token));
+        CountScan(Accounts.TokenSet.Count);
+        return Change(Accounts.Without(Accounts.Tokens.Where(token => token.ExpiresMs < dateMs)).With(add.Token));
     }
 
-    public RequestResult Execute(in DeleteToken delete) => Accounts.FindToken(delete.Id) is null
-        ? Refused(Refusal.NoSuchToken)
-        : Change(Accounts with { TokenSet = Accounts.TokenSet.Without(delete.Id) });
+    public RequestResult Execute(in DeleteToken delete) =>
+        Accounts.FindToken(delete.Id) is { } token ? Change(Accounts.Without([token])) : Refused(Refusal.NoSuchToken);
 
     public void RemovePermissionsIn(uint virtualHost)
     {
-        Accounts rest = Accounts.WithoutPermissions(permission => permission.VirtualHost == virtualHost)
-            .WithoutTopicPermissions(topic => topic.VirtualHost == virtualHost);
+        CountScan(Accounts.PermissionSet.Count + Accounts.TopicSet.Count);
+        Accounts rest = Accounts.Without(Accounts.Permissions.Where(permission => permission.VirtualHost == virtualHost))
+            .Without(Accounts.TopicPermissions.Where(topic => topic.VirtualHost == virtualHost));
         if (rest.EncodedBytes != Accounts.EncodedBytes)
         {
             Change(rest);
@@ -105,14 +107,17 @@ internal sealed class AccountChanges(EngineState state, RequestScope scope)
     private RequestResult Declare(Accounts changed, bool isNew) =>
         Change(changed) is { Refusal: not Refusal.None } refused ? refused : new RequestResult { Declared = new(0, isNew) };
 
+    private void CountScan(int records) => scope.Work += state.Features.CountsWorkForAllAccounts ? 0 : records;
+
     private RequestResult Change(Accounts changed)
     {
-        // Some changes scan all permissions and tokens.
-        scope.Work += Work.Definition + Accounts.PermissionSet.Count + Accounts.TopicSet.Count + Accounts.TokenSet.Count;
+        scope.Work += state.Features.CountsWorkForAllAccounts
+            ? Work.Definition + Accounts.Count - Accounts.UserSet.Count
+            : Work.Definition * Math.Max(1, Accounts.Count - changed.Count);
         int[] counts = [changed.UserSet.Count, changed.PermissionSet.Count, changed.TopicSet.Count, changed.TokenSet.Count];
-        if (counts.Max() > Accounts.MaxOfEach)
+        if (counts.Max() > state.Features.MaxAccountsOfEach)
         {
-            return new RequestResult { Refusal = Refusal.TooManyAccounts, Limit = Accounts.MaxOfEach };
+            return new RequestResult { Refusal = Refusal.TooManyAccounts, Limit = state.Features.MaxAccountsOfEach };
         }
 
         if (state.CheckCluster(changed.MemoryBytes - Accounts.MemoryBytes, Accounts.MemoryBytes)

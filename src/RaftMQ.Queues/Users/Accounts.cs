@@ -3,9 +3,6 @@ namespace RaftMQ.Queues.Users;
 /// <summary>All users, permissions and tokens at one moment. The object is immutable, so any thread may read it.</summary>
 public sealed record Accounts
 {
-    /// <summary>The maximum number of users, and separately of permissions, of topic permissions and of tokens.</summary>
-    public const int MaxOfEach = 10_000;
-
     /// <summary>
     /// The fixed memory of one user, permission or token, in bytes: its objects, and its node in the sorted set.
     /// </summary>
@@ -40,24 +37,28 @@ public sealed record Accounts
     /// <summary>All tokens, in the order of their ids. Expired tokens may be included.</summary>
     public IEnumerable<Token> Tokens => TokenSet.InOrder;
 
-    internal RecordSet<User> UserSet { get; init; } = new(HashSeeds.User);
+    internal RecordSet<User> UserSet { get; private init; } = new(HashSeeds.User);
 
-    internal RecordSet<Permission> PermissionSet { get; init; } = new(HashSeeds.Permission);
+    internal RecordSet<Permission> PermissionSet { get; private init; } = new(HashSeeds.Permission);
 
     internal RecordSet<TopicPermission> TopicSet { get; private init; } = new(HashSeeds.TopicPermission);
 
-    internal RecordSet<Token> TokenSet { get; init; } = new(HashSeeds.Token);
+    internal RecordSet<Token> TokenSet { get; private init; } = new(HashSeeds.Token);
 
     internal ulong Hash => UserSet.Hash + PermissionSet.Hash + TopicSet.Hash + TokenSet.Hash
         + (ulong)(4 * Version) + (HasHadGuest ? 2u : 0) + (HasHadFirstAdmin ? 1u : 0);
 
     internal long EncodedBytes => UserSet.Bytes + PermissionSet.Bytes + TopicSet.Bytes + TokenSet.Bytes;
 
-    internal long MemoryBytes =>
-        (2 * EncodedBytes) + ((UserSet.Count + PermissionSet.Count + TopicSet.Count + TokenSet.Count) * (long)RecordMemoryBytes);
+    internal int Count => UserSet.Count + PermissionSet.Count + TopicSet.Count + TokenSet.Count;
+
+    internal long MemoryBytes => (2 * EncodedBytes) + (Count * (long)RecordMemoryBytes);
 
     /// <summary>The names of the users in <see cref="TopicSet"/>; derived.</summary>
     private ImmutableHashSet<string> UsersWithTopics { get; init; } = [];
+
+    /// <summary>The tokens of <see cref="TokenSet"/> by their users; derived.</summary>
+    private RecordSet<Token> TokensByUser { get; init; } = new(HashSeeds.Token);
 
     public User? FindUser(string name) => UserSet.Find(name);
 
@@ -67,9 +68,12 @@ public sealed record Accounts
     public bool HasTopicPermissions(string user) => !UsersWithTopics.IsEmpty && UsersWithTopics.Contains(user);
 
     public TopicPermission? FindTopicPermission(string user, uint virtualHost, string exchange) =>
-        TopicSet.Find($"{KeyOf(user, virtualHost)}\n{exchange}");
+        TopicSet.Find(KeyOf(user, virtualHost, exchange));
 
     public Token? FindToken(string id) => TokenSet.Find(id);
+
+    /// <summary>The tokens of one user, in the order of their ids. Expired tokens may be included.</summary>
+    public IEnumerable<Token> TokensOf(string user) => TokensByUser.StartingWith($"{user}\n");
 
     /// <summary>Shows only the version, so that no hash is logged.</summary>
     public override string ToString() => string.Create(CultureInfo.InvariantCulture, $"accounts, version {Version}");
@@ -81,21 +85,53 @@ public sealed record Accounts
 
     internal Accounts With(TopicPermission topic) => this with
     {
-        TopicSet = TopicSet.With($"{KeyOf(topic.User, topic.VirtualHost)}\n{topic.Exchange}", topic),
+        TopicSet = TopicSet.With(KeyOf(topic.User, topic.VirtualHost, topic.Exchange), topic),
         UsersWithTopics = UsersWithTopics.Add(topic.User),
     };
 
-    internal Accounts With(Token token) => this with { TokenSet = TokenSet.With(token.Id, token) };
-
-    internal Accounts WithoutPermissions(Func<Permission, bool> isRemoved) =>
-        this with { PermissionSet = PermissionSet.Without(isRemoved) };
-
-    internal Accounts WithoutTopicPermissions(Func<TopicPermission, bool> isRemoved)
+    internal Accounts With(Token token) => this with
     {
-        RecordSet<TopicPermission> rest = TopicSet.Without(isRemoved);
-        return rest.Count == TopicSet.Count ? this
-            : this with { TopicSet = rest, UsersWithTopics = [.. rest.InOrder.Select(topic => topic.User)] };
+        TokenSet = TokenSet.With(token.Id, token),
+        TokensByUser = (FindToken(token.Id) is { } former ? TokensByUser.Without(KeyOf(former)) : TokensByUser)
+            .With(KeyOf(token), token),
+    };
+
+    internal IEnumerable<TopicPermission> TopicPermissionsOf(string user, uint virtualHost) =>
+        TopicSet.StartingWith(KeyOf(user, virtualHost, exchange: ""));
+
+    /// <summary>Removes a user with its permissions and tokens.</summary>
+    internal Accounts WithoutUser(string name) =>
+        Without(PermissionSet.StartingWith($"{name}\n")).Without(TopicSet.StartingWith($"{name}\n")).Without(TokensOf(name)) with
+        {
+            UserSet = UserSet.Without(name),
+        };
+
+    internal Accounts Without(IEnumerable<Permission> permissions) => this with
+    {
+        PermissionSet = permissions.Aggregate(PermissionSet, (rest, each) => rest.Without(KeyOf(each.User, each.VirtualHost))),
+    };
+
+    internal Accounts Without(IEnumerable<TopicPermission> topics)
+    {
+        (RecordSet<TopicPermission> rest, ImmutableHashSet<string> users) = (TopicSet, UsersWithTopics);
+        foreach (TopicPermission topic in topics)
+        {
+            rest = rest.Without(KeyOf(topic.User, topic.VirtualHost, topic.Exchange));
+            users = rest.StartingWith($"{topic.User}\n").Any() ? users : users.Remove(topic.User);
+        }
+
+        return this with { TopicSet = rest, UsersWithTopics = users };
     }
+
+    internal Accounts Without(IEnumerable<Token> tokens) => tokens.Aggregate(this, (rest, token) => rest with
+    {
+        TokenSet = rest.TokenSet.Without(token.Id),
+        TokensByUser = rest.TokensByUser.Without(KeyOf(token)),
+    });
+
+    private static string KeyOf(Token token) => $"{token.User}\n{token.Id}";
+
+    private static string KeyOf(string user, uint virtualHost, string exchange) => $"{KeyOf(user, virtualHost)}\n{exchange}";
 
     /// <summary>
     /// The key of a permission. The line break is a safe separator, because no user name has a control character.

@@ -12,19 +12,29 @@ internal sealed record RecordSet<T>(int Kind)
 
     public int Count => Records.Count;
 
-    public IEnumerable<T> InOrder => Records.Values;
+    public IEnumerable<T> InOrder => Records.Select(entry => entry.Record);
 
-    private ImmutableSortedDictionary<string, T> Records { get; init; } =
-        ImmutableSortedDictionary.Create<string, T>(StringComparer.Ordinal);
+    /// <summary>A sorted dictionary cannot begin to enumerate at a key, so this is a set.</summary>
+    private ImmutableSortedSet<Entry> Records { get; init; } = [];
 
-    public T? Find(string key) => Records.GetValueOrDefault(key);
+    public T? Find(string key) => Records.TryGetValue(new Entry(key, null!), out Entry found) ? found.Record : null;
+
+    /// <summary>The records whose keys begin with a text. Visits no other records.</summary>
+    public IEnumerable<T> StartingWith(string prefix)
+    {
+        int found = Records.IndexOf(new Entry(prefix, null!));
+        for (int i = found < 0 ? ~found : found; i < Count && Records[i].Key.StartsWith(prefix, StringComparison.Ordinal); i++)
+        {
+            yield return Records[i].Record;
+        }
+    }
 
     /// <summary>Adds a record, or replaces the record with the same key.</summary>
     public RecordSet<T> With(string key, T record)
     {
         RecordSet<T> rest = Without(key);
         (ulong hash, int bytes) = Measure(record);
-        return rest with { Records = rest.Records.Add(key, record), Hash = rest.Hash + hash, Bytes = rest.Bytes + bytes };
+        return rest with { Records = rest.Records.Add(new(key, record)), Hash = rest.Hash + hash, Bytes = rest.Bytes + bytes };
     }
 
     public RecordSet<T> Without(string key)
@@ -35,16 +45,18 @@ internal sealed record RecordSet<T>(int Kind)
         }
 
         (ulong hash, int bytes) = Measure(record);
-        return this with { Records = Records.Remove(key), Hash = Hash - hash, Bytes = Bytes - bytes };
+        return this with { Records = Records.Remove(new(key, record)), Hash = Hash - hash, Bytes = Bytes - bytes };
     }
-
-    public RecordSet<T> Without(Func<T, bool> isRemoved) =>
-        Records.Where(pair => isRemoved(pair.Value)).Aggregate(this, (rest, pair) => rest.Without(pair.Key));
 
     private (ulong Hash, int Bytes) Measure(T record)
     {
         var writer = new PayloadWriter();
         record.Write(writer);
         return (RecordHash.OfBytes(HashSeeds.Of(Kind, 0), writer.Written.Span), writer.Count);
+    }
+
+    private readonly record struct Entry(string Key, T Record) : IComparable<Entry>
+    {
+        public int CompareTo(Entry other) => string.CompareOrdinal(Key, other.Key);
     }
 }

@@ -127,15 +127,49 @@ public sealed class AccountChangesTests
         Accounts.ShouldBeSameAs(before);
     }
 
-    [Fact]
-    public void There_is_a_limit_and_existing_users_can_still_change()
+    [Theory]
+    [InlineData(1, 10_000)]
+    [InlineData(2, 100_000)]
+    public void There_is_a_limit_and_existing_users_can_still_change(int version, int limit)
     {
-        foreach (int[] numbers in Enumerable.Range(2, Accounts.MaxOfEach - 2).Chunk(BatchWriter.MaxRequests))
+        // A TestEngine writes and restores a snapshot after each entry, which takes minutes for so many users.
+        var engine = new QueueEngine { Features = new ClusterFeatures(version) };
+        var results = new EngineResults();
+        ulong batches = 0;
+        engine.Apply(new CommittedEntry(1, 0, BatchWriter.Alone(new OpenRun(1, 0, Nonce: 7))), results);
+        uint run = results.Requests[0].RunOpened.Id;
+        foreach (int[] numbers in Enumerable.Range(1, limit).Chunk(BatchWriter.MaxRequests))
         {
-            _engine.DoTogether([.. numbers.Select(number => Request.Encode(new SetUser($"user {number}")))]);
+            Do([.. numbers.Select(number => new SetUser($"user {number}"))]).ShouldBe(Refusal.None);
         }
 
-        _engine.Do(new SetUser("one more")).Refusal.ShouldBe(Refusal.TooManyAccounts);
-        _engine.Do(new SetUser("ada") { Role = UserRole.None }).Refusal.ShouldBe(Refusal.None);
+        Do(new SetUser("one more")).ShouldBe(Refusal.TooManyAccounts);
+        Do(new SetUser("user 1") { Role = UserRole.Monitor }).ShouldBe(Refusal.None);
+
+        Refusal Do(params SetUser[] changes)
+        {
+            var writer = new BatchWriter();
+            Array.ForEach(changes, change => writer.TryAdd(Request.Encode(change)).ShouldBeTrue());
+            batches++;
+            engine.Apply(new CommittedEntry(batches + 1, 0, writer.Complete(run, batches)), results);
+            return results.Requests[^1].Refusal;
+        }
+    }
+
+    [Fact]
+    public void The_work_of_a_change_does_not_grow_with_the_accounts_of_other_users()
+    {
+        _engine.Do(new DeleteUser("ada"));
+        long workAmongFew = _engine.Results.Work;
+        _engine.Do(new SetUser("bobby"));
+        _engine.DoTogether([.. Enumerable.Range(0, 100).Select(
+            number => Request.Encode(new AddToken(new Token($"{number}", "bobby", "hash", _engine.Now + 1_000, ""))))]);
+
+        _engine.Do(new DeleteUser("bob"));
+
+        _engine.Results.Work.ShouldBe(workAmongFew);
+        Accounts.TokensOf("bob").ShouldBeEmpty();
+        Accounts.TokensOf("bobby").Count().ShouldBe(100);
+        Accounts.HasTopicPermissions("bob").ShouldBeFalse();
     }
 }
