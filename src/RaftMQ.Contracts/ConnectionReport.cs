@@ -1,6 +1,6 @@
 namespace RaftMQ.Contracts;
 
-/// <summary>An AMQP connection.</summary>
+/// <summary>An AMQP or MQTT connection.</summary>
 /// <param name="Id">The id for closing the connection.</param>
 /// <param name="Session">The session id, which the list of consumers refers to.</param>
 /// <param name="Node">The node that the client is connected to.</param>
@@ -26,9 +26,35 @@ public sealed record ConnectionReport(
     string Id, string Session, uint Node, string Name, string? ClientName, string? Product, string User, string Vhost, bool Tls,
     long ConnectedMs, int ChannelCount, int[] Channels, int Consumers, int Held, bool WithoutConfirms = false,
     double PublishRate = 0, double DeliveryRate = 0, string[]? Queues = null, string? Person = null, string? Address = null,
-    int Uncommitted = 0);
+    int Uncommitted = 0)
+{
+    /// <summary>The protocol with its version, for example AMQP 0-9-1 or MQTT 5.0.</summary>
+    public string Protocol { get; init; } = "AMQP 0-9-1";
 
-/// <summary>One page of the AMQP connections of all nodes.</summary>
+    /// <summary>Only for an MQTT connection. Such a connection lists no channels, consumers or unsettled messages.</summary>
+    public MqttClientReport? Mqtt { get; init; }
+}
+
+/// <summary>What an MQTT client has sent in its CONNECT.</summary>
+/// <param name="ClientId">The client id. The node chooses one if the client sends none.</param>
+/// <param name="Version">The version of MQTT.</param>
+/// <param name="Queue">The queue of the client's session.</param>
+/// <param name="KeepAliveSeconds">The keep-alive; 0 for none.</param>
+/// <param name="CleanStart">Whether the client has asked for a new session.</param>
+/// <param name="SessionExpiryMs">How long the session outlives the connection.</param>
+/// <param name="Will">Missing if the client has no will.</param>
+public sealed record MqttClientReport(
+    string ClientId, [property: AllowedValues("3.1", "3.1.1", "5.0")] string Version, string Queue, int KeepAliveSeconds,
+    bool CleanStart, long SessionExpiryMs, WillReport? Will);
+
+/// <summary>The message that is published if the connection of an MQTT client breaks.</summary>
+/// <param name="Topic">The topic of the message.</param>
+/// <param name="Qos">The QoS of the message.</param>
+/// <param name="Retain">Whether the message is retained.</param>
+/// <param name="DelaySeconds">How long the message waits for the client to come back.</param>
+public sealed record WillReport(string Topic, int Qos, bool Retain, long DelaySeconds);
+
+/// <summary>One page of the AMQP and MQTT connections of all nodes.</summary>
 /// <param name="Connections">The connections. Unless the request names a field, they are ordered by node and name.</param>
 /// <param name="Total">The number of connections that match the search.</param>
 /// <param name="Unreachable">The nodes that have not responded.</param>

@@ -129,7 +129,7 @@ public static class Outcomes
             $"at most {reply.Limit} bytes fit into \"{queue}\" ({SettingText.NameOf(reply.Setting)} of the queue)"),
         Refusal.MessageTooLarge => MessageTooLarge(reply.Limit, QueueName.Of(queue)),
         Refusal.InvalidName => new Problem(Reason.BadQueueName),
-        Refusal.Locked => new Problem(Reason.QueueLocked, $"\"{queue}\"") { Queue = queue },
+        Refusal.Locked => Locked(queue) with { Queue = queue },
         Refusal.NoSuchExchange => new Problem(Reason.NoSuchExchange),
         Refusal.Reserved => new Problem(Reason.ReservedExchange),
         Refusal.InternalExchange => new Problem(Reason.InternalExchange),
@@ -211,6 +211,22 @@ public static class Outcomes
     /// <summary>The exception for a refusal that a read has found, without a request to the engine.</summary>
     internal static ProblemException Refused(in RequestResult reply, QueueName queue) =>
         new(ProblemOf(reply, $"{queue}")! with { Refusal = reply.Refusal });
+
+    /// <summary>The engine's reply does not have the role of the queue, so the name must tell it.</summary>
+    private static Problem Locked(string queue) => MqttQueues.RoleByName(queue) switch
+    {
+        QueueRole.Session => Problem.Of(
+            Reason.QueueLocked, $"\"{queue}\" is the session of an MQTT client, and only that client can use it",
+            "bind your own queue to amq.topic; over HTTP you can browse, purge or delete the session"),
+        QueueRole.SharedSubscription => Problem.Of(
+            Reason.QueueLocked, $"\"{queue}\" is a shared subscription of MQTT, and only its members can use it",
+            "bind your own queue to amq.topic; the subscription ends when its last member has left"),
+        QueueRole.Retained => Problem.Of(
+            Reason.QueueLocked, $"\"{queue}\" is reserved for the retained messages of MQTT",
+            "publish and subscribe over MQTT; over HTTP an administrator can browse or delete the messages"),
+        QueueRole.Ordinary => new Problem(Reason.QueueLocked, $"\"{queue}\""),
+        _ => throw new UnreachableException(),
+    };
 
     private static Problem LimitReached(in RequestResult reply)
     {

@@ -1,3 +1,5 @@
+using RaftMQ.Queues.Views;
+
 namespace RaftMQ.Cli.Migrate;
 
 /// <summary>
@@ -88,7 +90,7 @@ internal sealed class DefinitionCopy(RemoteBroker source, RemoteBroker target, M
                     ExitCode.Configuration, $"--from: {source.HttpUrl} has no virtual host '{host}'");
         }
 
-        KeepQueues(document, (_, name) => options.Includes(name));
+        KeepQueues(document, (_, name) => options.Includes(name) && MqttQueues.RoleByName(name) == QueueRole.Ordinary);
     }
 
     /// <summary>

@@ -1,3 +1,5 @@
+using RaftMQ.Queues.Views;
+
 namespace RaftMQ.Cli.Migrate;
 
 /// <summary>A queue as the management API of the source lists it. The counts of RabbitMQ are some seconds old.</summary>
@@ -16,6 +18,12 @@ internal sealed class ListedQueue(JsonObject json)
     public bool IsQuorum { get; } = $"{json["type"]}" == "quorum";
 
     public bool IsExclusive { get; } = IsTrue(json["exclusive"]);
+
+    /// <summary>
+    /// Whether the queue belongs to MQTT. RabbitMQ gives its sessions the same names. A copy would be an ordinary queue, and would
+    /// keep the client from opening its session at the target.
+    /// </summary>
+    public bool IsOfMqtt => MqttQueues.RoleByName(Name) != QueueRole.Ordinary;
 
     public bool IsAutoDelete { get; } = IsTrue(Overridden(json, "autoDelete", json["auto_delete"]));
 

@@ -104,8 +104,14 @@ internal sealed class Migration(RemoteBroker source, RemoteBroker target, Migrat
     private async Task<ListedQueue[]> ListAsync(bool hasDetails, CancellationToken cancellation)
     {
         string query = hasDetails || source.IsRaftMq ? "" : "?disable_stats=true&enable_queue_totals=true";
-        return [.. (await source.ListAsync($"api/queues{HostPath}{query}", cancellation))
-            .Select(json => new ListedQueue(json)).Where(queue => options.Includes(queue.Name))];
+        ILookup<bool, ListedQueue> isOfMqtt = (await source.ListAsync($"api/queues{HostPath}{query}", cancellation))
+            .Select(json => new ListedQueue(json)).Where(queue => options.Includes(queue.Name)).ToLookup(queue => queue.IsOfMqtt);
+        if (hasDetails)
+        {
+            WarnOf(isOfMqtt[true], "MQTT sessions and retained messages are NOT moved; the clients must subscribe again");
+        }
+
+        return [.. isOfMqtt[false]];
     }
 
     private void Track(ListedQueue[] queues)
@@ -360,7 +366,8 @@ internal sealed class Migration(RemoteBroker source, RemoteBroker target, Migrat
             Warn($"at the source, {problem!["text"]}");
         }
 
-        return exchanges.Select(exchange => new LeftMessages(
+        // The delayed messages of amq.topic are the wills of MQTT clients.
+        return exchanges.Where(exchange => $"{exchange["name"]}" != "amq.topic").Select(exchange => new LeftMessages(
                 $"{exchange["vhost"]}", null, "delayed", ListedQueue.Count(exchange["messages_delayed"]),
                 $"they wait in the exchange '{exchange["name"]}'; repeat the command when they are due, or use --follow"))
             .Where(left => left.Messages != 0);

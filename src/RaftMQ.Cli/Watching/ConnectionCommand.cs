@@ -5,7 +5,7 @@ internal static class ConnectionCommand
     private const int MaxListed = ConnectionList.MaxListed;
 
     public static Command Build() => new CommandWithExample(
-        "connection", "List and close the AMQP connections of all nodes, and show the errors of clients.",
+        "connection", "List and close the connections of all nodes, and show the errors of clients.",
         "raftmq connection list --search billing\nraftmq connection errors")
     {
         List(), Errors(), Close(),
@@ -40,9 +40,11 @@ internal static class ConnectionCommand
             ApiReply<ConnectionList> reply =
                 await call.Api.ListConnectionsAsync(call.Get(search) ?? "", MaxListed, call.Cancellation);
             string[] login = reply.Value.Connections.Any(each => each.Person is not null) ? ["user", "person"] : ["user"];
+            string[] protocol = reply.Value.Connections.Any(each => each.Mqtt is not null) ? ["protocol"] : [];
             Table table = Rows.Of(
                 reply, "connections",
-                ["id", "name", "clientName", .. login, "vhost", "channelCount", "consumers", "held", "withoutConfirms"]);
+                ["id", "name", .. protocol, "clientName", .. login,
+                    "vhost", "channelCount", "consumers", "held", "withoutConfirms"]);
             call.Print(reply, table, "no connections");
             foreach (uint node in reply.Value.Unreachable)
             {

@@ -1,6 +1,6 @@
 namespace RaftMQ.Http.Connections;
 
-/// <summary>The AMQP connections of all nodes (<c>docs/reference/overview.md</c>).</summary>
+/// <summary>The AMQP and MQTT connections of all nodes (<c>docs/reference/overview.md</c>).</summary>
 internal static class ConnectionEndpoints
 {
     private const string DefaultReason = "closed by an operator";
@@ -14,8 +14,9 @@ internal static class ConnectionEndpoints
         api.MapDelete("/v1/connections/{connection}/channels/{channel}", CloseChannelAsync).Requires(Requirement.Operator);
     }
 
-    /// <summary>List the AMQP connections of all nodes.</summary>
-    /// <param name="search">List only connections with this text in their id, name, clientName, user, person or vhost.</param>
+    /// <summary>List the AMQP and MQTT connections of all nodes.</summary>
+    /// <param name="search">List only connections with this text in their id, name, clientName, user, person or vhost.
+    /// AMQP or MQTT finds the connections of that protocol.</param>
     /// <param name="sort">The field to sort by. The name is clientName, or else product. The rate is the sum of both rates.
     /// Without sort and order, the list is ordered by node and address.</param>
     /// <param name="order">The sort order: ascending or descending.</param>
@@ -42,9 +43,9 @@ internal static class ConnectionEndpoints
     internal static async Task<Ok<ClientErrorList>> ListClientErrorsAsync(MonitorSession monitor, string? search = null) =>
         TypedResults.Ok(await monitor.Clients.ListErrorsAsync(search));
 
-    /// <summary>Close an AMQP connection with its channels and consumers.</summary>
+    /// <summary>Close an AMQP connection with its channels and consumers, or an MQTT connection.</summary>
     /// <param name="connection">The id or the session of the connection.</param>
-    /// <param name="reason">The reason that is sent to the AMQP client.</param>
+    /// <param name="reason">The reason that is sent to the client.</param>
     internal static async Task<Ok<EmptyResponse>> CloseConnectionAsync(
         BrokerSession session, string connection, string reason = DefaultReason)
     {

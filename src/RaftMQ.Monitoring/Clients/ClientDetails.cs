@@ -1,3 +1,4 @@
+using System.Text.Json.Serialization;
 using System.Text.RegularExpressions;
 
 namespace RaftMQ.Monitoring.Clients;
@@ -17,7 +18,7 @@ public enum ClientDepth
     Consumers,
 }
 
-/// <summary>Selects AMQP clients. A filter that is null selects everything.</summary>
+/// <summary>Selects connected clients. A filter that is null selects everything.</summary>
 public sealed record ClientQuery(ClientDepth Depth)
 {
     /// <summary>The ids of virtual hosts.</summary>
@@ -30,7 +31,7 @@ public sealed record ClientQuery(ClientDepth Depth)
     /// <summary>The name of a queue. Only its consumers are listed, with their channels and connections.</summary>
     public string? Queue { get; init; }
 
-    /// <summary>A substring of the id, the names, the user, the person or the virtual host of a connection.</summary>
+    /// <summary>A substring of the id, the names, the protocol, the user, the person or the virtual host of a connection.</summary>
     public string? Search { get; init; }
 
     /// <summary>The most connections of each node. Only for <see cref="ClientDepth.Summaries"/>.</summary>
@@ -106,7 +107,7 @@ public sealed record ClientList(IReadOnlyList<ConnectionDetails> Connections, IR
     public IReadOnlyList<uint> Unreachable { get; init; } = [];
 }
 
-/// <summary>An AMQP connection. <see cref="IListedClient"/> explains the fields.</summary>
+/// <summary>An AMQP or MQTT connection. <see cref="IListedClient"/> explains the fields.</summary>
 /// <param name="Properties">The client properties, as a field table. Only for <see cref="ClientDepth.Connections"/>.</param>
 public sealed record ConnectionDetails(
     uint Node, string Name, string VirtualHost, string User, string Mechanism, bool IsEncrypted, string Host, int Port,
@@ -125,6 +126,12 @@ public sealed record ConnectionDetails(
     public string? ClientName { get; init; }
 
     public string? Product { get; init; }
+
+    /// <summary>Null for an AMQP connection.</summary>
+    public MqttClientReport? Mqtt { get; init; }
+
+    [JsonIgnore]
+    public string Protocol => Mqtt is null ? "AMQP 0-9-1" : $"MQTT {Mqtt.Version}";
 
     /// <summary>The first 100 channels. Only for <see cref="ClientDepth.Summaries"/>, like the three counts.</summary>
     public int[] FirstChannels { get; init; } = [];
@@ -147,7 +154,11 @@ public sealed record ConnectionDetails(
     public ConnectionReport ToReport() => new(
         RemoteClients.IdOf(Node, Session, ConnectedMs), $"{Node}-{Session}", Node, Name, ClientName, Product, User, VirtualHost,
         IsEncrypted, ConnectedMs, ChannelCount, FirstChannels, Consumers, Unsettled, WithoutConfirms, PublishRate, DeliveryRate,
-        Queues, Person, PeerHost.Contains(':') ? $"[{PeerHost}]:{PeerPort}" : $"{PeerHost}:{PeerPort}", Uncommitted);
+        Queues, Person, PeerHost.Contains(':') ? $"[{PeerHost}]:{PeerPort}" : $"{PeerHost}:{PeerPort}", Uncommitted)
+    {
+        Protocol = Protocol,
+        Mqtt = Mqtt,
+    };
 }
 
 /// <summary>The numbers of AMQP connections and channels, on one node or on several.</summary>

@@ -1,6 +1,6 @@
 namespace RaftMQ.Monitoring.Clients;
 
-/// <summary>Describes the AMQP clients of this node, on behalf of any node.</summary>
+/// <summary>Describes the AMQP and MQTT clients of this node, on behalf of any node.</summary>
 internal sealed class NodeClients(IQueueService queues, ClientDirectory clients, Sampler history, uint node)
 {
     /// <summary>A page ends at this size, because it shares the link to another node with the log.</summary>
@@ -13,8 +13,11 @@ internal sealed class NodeClients(IQueueService queues, ClientDirectory clients,
 
     // The sizes of the records without the texts and tables that a client chooses.
     private const int ConnectionBytes = 800;
+    private const int MqttBytes = 250;
     private const int ChannelBytes = 150;
     private const int ConsumerBytes = 200;
+
+    private const string MqttProtocol = "mqtt";
 
     private static readonly Figure[] Churn =
         [Figure.ConnectionsOpened, Figure.ConnectionsClosed, Figure.ChannelsOpened, Figure.ChannelsClosed];
@@ -39,9 +42,13 @@ internal sealed class NodeClients(IQueueService queues, ClientDirectory clients,
         ClientQuery query = request.Query;
         ClientPosition start = request.From ?? new("", 0, 0);
         HashSet<uint>? hosts = query.VirtualHosts?.ToHashSet();
+
+        // MQTT has no channels, so a fleet would only make a list of channels or consumers expensive.
+        bool listsMqtt = query.Depth < ClientDepth.Channels || query.Connection is not null;
         IListedClient[] matching =
         [
             .. clients.All.Where(client => (query.Connection ?? client.Name) == client.Name
+                && (listsMqtt || client.Protocol != MqttProtocol)
                 && hosts?.Contains(client.VirtualHost.Id) != false && (query.Search is null || Contains(client, query.Search))),
         ];
         var page = new PageBuilder(query, node);
@@ -92,6 +99,7 @@ internal sealed class NodeClients(IQueueService queues, ClientDirectory clients,
             Person = client.Caller.Login.Person,
             ClientName = PropertyOf(client, "connection_name"u8),
             Product = PropertyOf(client, "product"u8),
+            Mqtt = client.Protocol == MqttProtocol ? DescribeMqtt(client) : null,
             WithoutConfirms = client.PublishesWithoutConfirms,
             PublishRate = client.Rates.Published,
             DeliveryRate = client.Rates.Delivered,
@@ -104,13 +112,31 @@ internal sealed class NodeClients(IQueueService queues, ClientDirectory clients,
         };
     }
 
+    /// <summary>The node itself writes the properties of an MQTT connection.</summary>
+    private static MqttClientReport DescribeMqtt(IListedClient client)
+    {
+        Dictionary<string, object?> all = [];
+        foreach (Field field in client.Properties)
+        {
+            all[$"{new Utf8Text(field.Name)}"] = field.ToObject();
+        }
+
+        string id = (string)all["client_id"]!;
+        WillReport? will = all.GetValueOrDefault("will_topic") is string topic
+            ? new(topic, (int)(long)all["will_qos"]!, (bool)all["will_retain"]!, (long)all["will_delay_seconds"]!)
+            : null;
+        return new(
+            id, (string)all["mqtt_version"]!, $"{MqttQueues.SessionOf(id, client.VirtualHost.Id)}", client.HeartbeatSeconds,
+            (bool)all["clean_start"]!, (long)all["session_expiry_ms"]!, will);
+    }
+
     private bool Contains(IListedClient client, string text)
     {
         string?[] fields =
         [
             RemoteClients.IdOf(node, client.Session, client.ConnectedAt.ToUnixTimeMilliseconds()), client.Name,
             client.Caller.Login.User, client.Caller.Login.Person, client.VirtualHost.Name.ToString(),
-            PropertyOf(client, "connection_name"u8),
+            PropertyOf(client, "connection_name"u8), client.Protocol.ToUpperInvariant(),
         ];
         return fields.Any(each => each?.Contains(text, StringComparison.Ordinal) == true);
     }
@@ -154,7 +180,8 @@ internal sealed class NodeClients(IQueueService queues, ClientDirectory clients,
                 _connections.Add(connection);
                 _bytes += ConnectionBytes + (6 * connection.FirstChannels.Length)
                     + (2 * (connection.Queues.Sum(queue => queue.Length) + $"{connection.Person}{connection.SortKey}".Length))
-                    + (2 * (connection.Properties.Length + $"{connection.ClientName}{connection.Product}".Length));
+                    + (2 * (connection.Properties.Length + $"{connection.ClientName}{connection.Product}".Length))
+                    + (connection.Mqtt is { } mqtt ? MqttBytes + (2 * $"{mqtt.ClientId}{mqtt.Queue}{mqtt.Will?.Topic}".Length) : 0);
             }
 
             return _next is null;

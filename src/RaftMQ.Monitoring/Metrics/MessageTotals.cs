@@ -48,6 +48,10 @@ internal sealed class MessageTotals(IQueueService queues, ClusterPoll poll, Func
             meter, () => Current() is { Totals: not null } last ? [new(last.Unroutable)] : []);
         MetricTable.StreamLag.ObserveSeries<long>(
             meter, () => Current() is { Totals: not null } last ? [new(last.StreamLag)] : []);
+        MetricTable.MqttSessions.ObserveSeries<long>(meter, () => Current() is { Totals: not null, Mqtt: var mqtt }
+            ? [new(mqtt.Online, "online"), new(mqtt.Offline, "offline")] : []);
+        MetricTable.MqttRetained.ObserveSeries<long>(
+            meter, () => Current() is { Totals: not null } last ? [new(last.Mqtt.Retained)] : []);
         MetricTable.Diagnoses.ObserveSeries(meter, () => Current().Diagnoses);
         MetricTable.Problems.ObserveSeries(meter, () => Current().Problems);
         MetricTable.NodesFull.Observe(meter, () => queues.Status.IsClusterFull || Current().LacksMemory ? 1L : 0);
@@ -106,6 +110,8 @@ internal sealed class MessageTotals(IQueueService queues, ClusterPoll poll, Func
 
         public long StreamLag { get; init; }
 
+        public MqttCounts Mqtt { get; init; }
+
         public IEnumerable<Metric.Sample<long>> Diagnoses { get; init; } = [];
 
         public IEnumerable<Metric.Sample<long>> Problems { get; init; } = [];
@@ -124,6 +130,7 @@ internal sealed class MessageTotals(IQueueService queues, ClusterPoll poll, Func
             return new(survey.Sum(maySee: null).Counts, state.Unroutable, state.Returned, lacksMemory)
             {
                 StreamLag = survey.StreamLag,
+                Mqtt = survey.Mqtt,
                 FreeMemoryBytes = lacksMemory ? 0 : Math.Max(0, mostBytes - state.MemoryBytes),
                 Diagnoses =
                     from rule in RuleTable.Alarming

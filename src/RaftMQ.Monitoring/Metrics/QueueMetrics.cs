@@ -93,7 +93,9 @@ internal static class QueueMetrics
         IEnumerable<(QueueName, MessageCounts, IEnumerable<(Utf8Text, long)>)> QueuesOf(QueueEngine engine)
         {
             hosts = engine.VirtualHosts();
-            return engine.QueueViews().Where(queue => queue.IsVisible)
+
+            // Each device has a session, so the sessions of a fleet would have too many series.
+            return engine.QueueViews().Where(queue => queue.IsVisible && queue.Role != QueueRole.Session)
                 .Select(queue => (queue.Name, queue.Counts, engine.FindStream(queue.Id) is { } stream ? LagsOf(stream) : []));
         }
 

@@ -15,6 +15,8 @@ internal sealed record QueueSurvey(Dictionary<uint, HostSurvey> Hosts, LimitUse[
     /// <summary>The largest lag of a named reader of a stream.</summary>
     public long StreamLag { get; private set; }
 
+    public MqttCounts Mqtt { get; private set; }
+
     /// <summary>The notices and warnings that are not muted, also those that the overview does not name.</summary>
     public IEnumerable<(Verdict, QueueName)> AllFindings =>
         Hosts.Values.SelectMany(host => host.Findings).SelectMany(each => each.Value.Subjects, (each, name) => (each.Key, name));
@@ -157,6 +159,13 @@ internal sealed record QueueSurvey(Dictionary<uint, HostSurvey> Hosts, LimitUse[
 
         HostSurvey host = Hosts[queue.Name.VirtualHost];
         host.Count(counts);
+        Mqtt = queue.Role switch
+        {
+            QueueRole.Session when queue.HasOwner => Mqtt with { Online = Mqtt.Online + 1 },
+            QueueRole.Session => Mqtt with { Offline = Mqtt.Offline + 1 },
+            QueueRole.Retained => Mqtt with { Retained = Mqtt.Retained + counts.Total },
+            _ => Mqtt,
+        };
         if (queue.IsVisible)
         {
             host.Judge(new(moment, queue), withTexts);
@@ -185,6 +194,9 @@ internal sealed record QueueSurvey(Dictionary<uint, HostSurvey> Hosts, LimitUse[
         };
     }
 }
+
+/// <summary>The numbers of MQTT sessions and of retained messages.</summary>
+internal readonly record struct MqttCounts(int Online, int Offline, long Retained);
 
 /// <summary>The sums of one virtual host, and its queues that need attention.</summary>
 internal sealed class HostSurvey(VirtualHostInfo host, long diskBytes, HostStatistics statistics)

@@ -141,6 +141,11 @@ public static class MetricTable
     public static readonly Metric Unroutable = Counter(
         "raftmq.messages.unroutable", Message, "Messages that were dropped, because no binding routed them to a queue");
 
+    public static readonly Metric MqttSessions = Gauge(
+        "raftmq.mqtt.sessions", "{session}", "MQTT sessions by their state: online or offline", "state");
+
+    public static readonly Metric MqttRetained = Gauge("raftmq.mqtt.retained.messages", Message, "Retained messages of MQTT");
+
     public static readonly Metric StreamLag = Gauge(
         "raftmq.stream.lag", Message, "The largest lag of a named reader of a stream, even if the reader is down");
 

@@ -48,6 +48,15 @@ public static class MqttQueues
     public static QueueName SessionOf(string clientId, uint virtualHost) =>
         QueueName.Of($"{SessionPrefix}{clientId}{SessionSuffix}", virtualHost);
 
+    /// <summary>The role that a name suggests. An ordinary queue may have such a name, too.</summary>
+    public static QueueRole RoleByName(string name) => name switch
+    {
+        Retained => QueueRole.Retained,
+        _ when name.StartsWith(SessionPrefix, StringComparison.Ordinal) => QueueRole.Session,
+        _ when name.StartsWith("mqtt-share-", StringComparison.Ordinal) => QueueRole.SharedSubscription,
+        _ => QueueRole.Ordinary,
+    };
+
     /// <param name="session">The name of a queue with the role <see cref="QueueRole.Session"/>.</param>
     public static string ClientIdOf(QueueName session) => $"{session}"[SessionPrefix.Length..^SessionSuffix.Length];
 }

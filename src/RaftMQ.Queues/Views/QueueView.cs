@@ -36,6 +36,9 @@ public readonly struct QueueView
 
     public QueueRole Role => _queue.Role;
 
+    /// <summary>Whether a connection owns the queue. An MQTT session without an owner is offline.</summary>
+    public bool HasOwner => _queue.Owner != 0;
+
     /// <inheritdoc cref="QueueStatistics.IsAtLimit"/>
     public bool IsAtLimit => _queue.IsAtLimit;
 

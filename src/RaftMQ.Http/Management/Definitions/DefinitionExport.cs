@@ -131,7 +131,10 @@ internal sealed class DefinitionExport(HttpContext context, DefinitionSet defini
     private IEnumerable<(string, IEnumerable<JsonObject>)> ListsOfHosts()
     {
         // An exclusive queue ends with its connection, so neither the queue nor its bindings are definitions.
-        HashSet<QueueName> exclusive = [.. definitions.Queues.Where(queue => queue.Owner != 0).Select(queue => queue.Name)];
+        // The same holds for the queues of MQTT, which only MQTT clients can create.
+        ILookup<bool, QueueInfo> isDefinition =
+            definitions.Queues.ToLookup(queue => queue is { Owner: 0, Role: QueueRole.Ordinary });
+        HashSet<QueueName> omitted = [.. isDefinition[false].Select(queue => queue.Name)];
         ILookup<string, Policy> policies = definitions.Policies.ToLookup(policy =>
             !HasKeyOfRabbitMq(policy) ? OwnPolicies : policy.IsOperator ? "parameters" : "policies");
         IEnumerable<VirtualHostInfo> limited = definitions.VirtualHosts.Where(host => host.Limits.Resources.Any());
@@ -140,13 +143,13 @@ internal sealed class DefinitionExport(HttpContext context, DefinitionSet defini
             ("parameters", Describe(limited, host => host.Id, LimitRoutes.ParameterOf).Concat(Policies("parameters"))),
             ("policies", Policies("policies")),
             (OwnPolicies, Policies(OwnPolicies)),
-            ("queues", Describe(definitions.Queues.Where(each => each.Owner == 0), each => each.Name.VirtualHost, DescribeQueue)),
+            ("queues", Describe(isDefinition[true], each => each.Name.VirtualHost, DescribeQueue)),
             ("exchanges", Describe(
                 definitions.Exchanges.Where(each => !each.Name.Bytes.Span.StartsWith("amq."u8)),
                 each => each.VirtualHost, (each, host) => WithoutState(QueueJson.Of(each, host)))),
             ("bindings", Describe(
                 definitions.Bindings.Where(each =>
-                    each.ToExchange || !exclusive.Contains(new(each.Target.Bytes, each.VirtualHost))),
+                    each.ToExchange || !omitted.Contains(new(each.Target.Bytes, each.VirtualHost))),
                 each => each.VirtualHost, (each, host) => WithoutState(QueueJson.Of(each, host)))),
         ];
 

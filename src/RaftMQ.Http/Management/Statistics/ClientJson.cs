@@ -34,7 +34,7 @@ internal static class ClientJson
             ["vhost"] = connection.VirtualHost,
             ["user"] = connection.User,
             ["auth_mechanism"] = connection.Mechanism,
-            ["protocol"] = "AMQP 0-9-1",
+            ["protocol"] = connection.Protocol,
             ["type"] = "network",
             ["state"] = "running",
             ["ssl"] = connection.IsEncrypted,
