@@ -30,6 +30,9 @@ public sealed record MapNode([property: AllowedValues("publisher", "exchange", "
     /// <summary>The messages in a queue, in all states.</summary>
     public long? Messages { get; init; }
 
+    /// <summary>Only for the one node that stands for all MQTT sessions: their number.</summary>
+    public int? Sessions { get; init; }
+
     /// <summary>True for a queue that exists only for one client, such as a reply queue.</summary>
     public bool? Temporary { get; init; }
 

@@ -75,10 +75,11 @@ public sealed record QueueResponse(
 /// <param name="Advice">What to do; missing if nothing is to do.</param>
 public sealed record FindingResponse(
     [property: AllowedValues(
-        "paused", "losing", "unconfirmed", "deleted", "unbound", "dead-letters", "no-dead-letter-route", "full", "failing",
-        "expiry-blocked", "stalled-consumer", "at-prefetch", "no-consumer", "blocked-group", "growing", "parked", "purged",
-        "no-retention", "reader-overtaken", "stream", "delaying", "dropping", "flowing", "unacked", "delayed", "unused",
-        "unroutable", "no-subscriber", "exchange-overdue", "exchange-deleted", "idle")]
+        "paused", "shared-client-id", "session-full", "losing", "unconfirmed", "deleted", "unbound", "dead-letters",
+        "no-dead-letter-route", "full", "failing", "expiry-blocked", "stalled-consumer", "at-prefetch", "no-consumer",
+        "blocked-group", "growing", "parked", "purged", "no-retention", "reader-overtaken", "stream", "retained", "offline",
+        "delaying", "dropping", "flowing", "unacked", "delayed", "unused", "unroutable", "no-subscriber", "exchange-overdue",
+        "exchange-deleted", "idle")]
     string State,
     [property: AllowedValues("warning", "notice", "normal")] string Severity, string Text, string? Advice)
 {

@@ -39,7 +39,12 @@ public sealed class DiagnosisSession
     /// <exception cref="ProblemException">The state is not one that a queue, or an exchange, can warn about.</exception>
     public static uint WarningOf(string state, bool isOfExchange)
     {
-        Rule[] rules = [.. RuleTable.Alarming.Where(rule => rule.Subjects.HasFlag(Targets.Exchanges) == isOfExchange)];
+        // The queues of MQTT are locked, so their warnings cannot be muted.
+        Rule[] rules =
+        [
+            .. RuleTable.Alarming.Where(
+                rule => rule.Subjects.HasFlag(Targets.Exchanges) == isOfExchange && rule.Scope != RuleScope.Mqtt),
+        ];
         return Array.Find(rules, rule => rule.State == state)?.Mask ?? throw new ProblemException(Problem.Of(
             Reason.BadValue, $"{(isOfExchange ? "an exchange" : "a queue")} has no warning \"{state}\"",
             $"use {string.Join(", ", rules.Select(rule => rule.State))}"));

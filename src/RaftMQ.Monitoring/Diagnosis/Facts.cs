@@ -1,3 +1,5 @@
+using RaftMQ.Queues.Routing;
+
 namespace RaftMQ.Monitoring.Diagnosis;
 
 /// <summary>
@@ -28,7 +30,7 @@ internal readonly struct Facts
     {
         (Moment, Queue, Name, Counts, Muted) = (moment, queue, queue.Name, queue.Counts, queue.Muted);
         (Kind, Stalled) = (RabbitKey.TargetOf(queue.Settings.Type), queue.StalledSince(moment.NowMs - RuleTable.StalledMs));
-        Recent = moment.RecentOf(Name);
+        (Role, Recent) = (queue.Role, moment.RecentOf(Name));
     }
 
     public Facts(Observation moment, ExchangeView exchange)
@@ -47,6 +49,9 @@ internal readonly struct Facts
     public Observation Moment { get; }
 
     public Targets Kind { get; }
+
+    /// <summary>Ordinary for an exchange, and for a deleted queue.</summary>
+    public QueueRole Role { get; }
 
     public QueueName Name { get; }
 
@@ -163,9 +168,16 @@ internal readonly struct Facts
     public long Unheard => (Exchange.Unroutable.CountAt(NowMs), Exchange.Unheard.CountAt(NowMs)) switch
     {
         var (others, transient) when Exchange.Type == ExchangeType.Fanout => others + transient,
-        (_, > 0 and var transient) when !Exchange.HasLastingBinding => transient,
+        (_, > 0 and var transient) when IsUnheardOnlyFromMqtt || !Exchange.HasLastingBinding => transient,
         _ => 0,
     };
+
+    /// <summary>
+    /// Whether only MQTT clients have lately published to topics without a subscriber. The counters do not know the protocol, but
+    /// the journal keeps only the drops of the other protocols.
+    /// </summary>
+    public bool IsUnheardOnlyFromMqtt =>
+        new Utf8Text(Name.Utf8) == MqttTopics.Exchange && !Array.Exists(Recent, each => IsUnroutable(each) && each.What.IsRoutine);
 
     /// <summary>The latest removal of a binding from a queue that was in use until then.</summary>
     public JournalEvent? RemovedBinding =>
@@ -219,6 +231,8 @@ internal readonly struct Facts
     /// </summary>
     public bool IsIntended(DropReason reason) => reason switch
     {
+        DropReason.Expired when Role != QueueRole.Ordinary => true,
+        DropReason.OverLimit when Role != QueueRole.Ordinary => false,
         DropReason.Expired => Queue.IsTemporary || KeepsNewest || Settings.TimeToLiveMs == 0,
         DropReason.OverLimit => Queue.IsTemporary || KeepsNewest,
         _ => false,

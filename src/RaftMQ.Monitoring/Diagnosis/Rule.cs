@@ -11,6 +11,16 @@ internal enum Severity
     Warning,
 }
 
+internal enum RuleScope
+{
+    Ordinary,
+
+    /// <summary>Sessions, shared subscriptions and the queue of retained messages.</summary>
+    Mqtt,
+
+    All,
+}
+
 /// <summary>Returns null if a rule does not apply. Runs for every queue, each second while the overview is watched.</summary>
 internal delegate Severity? Test(in Facts facts);
 
@@ -43,6 +53,9 @@ internal sealed class Rule(string state, Targets subjects, Test test, Func<Facts
     /// <summary>Whether the rule examines queues that were deleted lately, instead of its <see cref="Subjects"/>.</summary>
     public bool IsOfDeletedQueues { get; init; }
 
+    /// <summary>Which queues the rule examines. Most advice cannot be followed for the queues of MQTT.</summary>
+    public RuleScope Scope { get; init; }
+
     /// <summary>Whether the finding names another virtual host in which a queue of this name has a consumer.</summary>
     public bool NamesOtherHost { get; init; }
 
@@ -65,10 +78,13 @@ internal sealed class Rule(string state, Targets subjects, Test test, Func<Facts
 
     public uint Mask => Bit is { } bit ? 1u << bit : 0;
 
-    public Verdict? Judge(in Facts facts) =>
-        (IsOfDeletedQueues ? facts.Deletion is not null : (Subjects & facts.Kind) != 0) && test(facts) is { } severity
-            ? new Verdict(this, severity, IsMuted: severity > Severity.Normal && (facts.Muted & Mask) != 0)
-            : null;
+    public Verdict? Judge(in Facts facts) => Examines(facts) && test(facts) is { } severity
+        ? new Verdict(this, severity, IsMuted: severity > Severity.Normal && (facts.Muted & Mask) != 0)
+        : null;
+
+    private bool Examines(in Facts facts) =>
+        Scope != (facts.Role == QueueRole.Ordinary ? RuleScope.Mqtt : RuleScope.Ordinary)
+        && (IsOfDeletedQueues ? facts.Deletion is not null : (Subjects & facts.Kind) != 0);
 }
 
 /// <summary>One thing that a user can do.</summary>

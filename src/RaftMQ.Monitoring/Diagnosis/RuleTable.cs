@@ -43,7 +43,8 @@ internal static class RuleTable
     private const int GrowingMs = 60 * 60_000;
 
     /// <summary>The state of a queue to which no other rule applies.</summary>
-    public static Rule Idle { get; } = new("idle", Targets.AllQueues, (in _) => Normal, Sentences.Idle);
+    public static Rule Idle { get; } =
+        new("idle", Targets.AllQueues, (in _) => Normal, Sentences.Idle) { Scope = RuleScope.All };
 
     /// <summary>Among findings of equal severity, the earlier rule comes first.</summary>
     public static ImmutableArray<Rule> All { get; } =
@@ -54,6 +55,7 @@ internal static class RuleTable
             Title = "Deliveries paused",
             Advice = q => [new("to deliver again", $"queue resume {q.Argument}")],
         },
+        .. MqttRules.Warnings,
         new("losing", Targets.Queues, (in q) => If(q.Lost > 0, Warning), Sentences.Losing)
         {
             Bit = 1,
@@ -163,6 +165,7 @@ internal static class RuleTable
         {
             Bit = 5,
             Title = "Consumer stalled",
+            Scope = RuleScope.All,
             Since = q => q.DateOf(q.Stalled.SinceMs),
             NamesConsumers = true,
             Advice = CheckConsumers,
@@ -254,13 +257,17 @@ internal static class RuleTable
                 new("to read all messages", $"read {q.Argument}"),
             ],
         },
+        .. MqttRules.States,
         new("delaying", Targets.Queues, (in q) => If(q is { IsForWaiting: true, Counts.Counters.Published: > 0 }, Normal),
             Sentences.Delaying),
         new("dropping", Targets.Queues, (in q) => If(q.LostOnPurpose > 0 || q.IsFullOfNewest, Normal), Sentences.Dropping)
         {
             Advice = q => [new("to see what was dropped", $"drops --queue {q.Argument}")],
         },
-        new("flowing", Targets.Queues, (in q) => If(q.Rate(Figure.Accepted) > 0, Normal), Sentences.Flowing),
+        new("flowing", Targets.Queues, (in q) => If(q.Rate(Figure.Accepted) > 0, Normal), Sentences.Flowing)
+        {
+            Scope = RuleScope.All,
+        },
         new("unacked", Targets.Queues, Unacked, Sentences.Unacked)
         {
             Bit = 13,
@@ -466,7 +473,8 @@ internal static class RuleTable
     /// <summary>Some libraries send all messages as transient ones, so a forgotten binding looks like an event.</summary>
     private static Severity? NoSubscriber(in Facts x) => If(
         x is { Unheard: > 0, MissedBinding: null },
-        x.Exchange is { IsDefault: false, LeadsAnywhere: false, Type: not ExchangeType.Fanout } ? Notice : Normal);
+        x is { IsUnheardOnlyFromMqtt: false, Exchange: { IsDefault: false, LeadsAnywhere: false, Type: not ExchangeType.Fanout } }
+            ? Notice : Normal);
 
     /// <summary>The age counts from the publish. Without a backlog, that is about the time of the delivery.</summary>
     private static Severity? Unacked(in Facts q) => q is not { Counts.Held: > 0, Stalled.Held: 0 } ? null

@@ -171,6 +171,8 @@ internal static class Sentences
         _ => WhyDropped(drop.Reason),
     };
 
+    public static string Duration(long ms) => ms < 2_000 ? Plural.Of(ms / 1_000, "second") : EventText.Duration(ms);
+
     private static string CauseOf(EventCause cause) => CauseOf(cause switch
     {
         EventCause.Expired => DeathReason.Expired,
@@ -237,8 +239,6 @@ internal static class Sentences
 
     private static string Rates(Facts q) =>
         $"{PerSecond(q.Rate(Figure.Enqueued))} arrive and {PerSecond(q.Rate(Figure.Accepted))} are acked";
-
-    private static string Duration(long ms) => ms < 2_000 ? Plural.Of(ms / 1_000, "second") : EventText.Duration(ms);
 
     private static string Ago(Facts facts, JournalEvent happened) => $"{Duration(facts.AgeMs(happened))} ago";
 

@@ -1,3 +1,5 @@
+using RaftMQ.Queues.Routing;
+
 namespace RaftMQ.Monitoring.Journal;
 
 /// <summary>Describes events in words. A text does not name the queue or exchange to which its event belongs.</summary>
@@ -8,6 +10,7 @@ internal static class EventText
     public static string Of(in QueueEvent what, IReadOnlyList<string> queues) => what.Kind switch
     {
         EventKind.Published => Published(what),
+        EventKind.Enqueued when what.Cause == EventCause.Will => "waits until the connection of its client ends",
         EventKind.Enqueued => what.DurationMs > 0 ? $"delayed for {Duration(what.DurationMs)}" : "arrived",
         EventKind.Replied => "sent as a direct reply, without a queue",
         EventKind.Delivered => $"delivered{(what.Count > 1 ? " again" : "")}{WithoutAck(what)} to {Who(what.Sender)}",
@@ -16,6 +19,7 @@ internal static class EventText
         EventKind.Returned => Returned(what),
         EventKind.Delayed => $"waits {Duration(what.DurationMs)} before the next delivery",
         EventKind.DeadLettered => $"{Death(what.Cause)}dead-lettered{To(queues)}",
+        EventKind.Moved when what.Cause == EventCause.Will => $"the client is gone; the will was published{To(queues)}",
         EventKind.Moved => what.Subject.IsOfExchange ? $"the delay ended; routed{To(queues)}" : $"moved{To(queues)}{By(what)}",
         EventKind.Parked => $"{Death(what.Cause)}parked",
         EventKind.Redriven => $"{(what.Subject.IsOfExchange ? "the delay was ended" : "redriven")}{By(what)}",
@@ -30,6 +34,8 @@ internal static class EventText
         EventKind.Bound => $"{Binding(what)} was added{By(what)}",
         EventKind.Unbound => Unbound(what),
         EventKind.ConsumerJoined => $"{Who(what.Sender)} began to consume{WithoutAck(what)}",
+        EventKind.ConsumerLeft when what.Cause == EventCause.TakenOver =>
+            $"{Who(what.Sender)} took the session from another connection with the same client id",
         EventKind.ConsumerLeft => $"{Who(what.Sender)} stopped consuming{WhyLeft(what.Cause)}",
         EventKind.VirtualHostDeleted => throw new UnreachableException("The journal does not store this event."),
     };
@@ -50,6 +56,7 @@ internal static class EventText
         DropReason.TooManyParked => "dropped, because the queue had too many parked messages",
         DropReason.DeadLetterLost => $"{Death(what.Cause)}dropped, because the dead letter "
             + (what.HadRoute ? "found its target full, or would have formed a cycle" : "had no route"),
+        DropReason.Unroutable when !what.IsLoss => $"nobody subscribes to the topic {TopicOf(what)}",
         DropReason.Unroutable when what.Subject.Utf8.IsEmpty => $"dropped, because no queue has the name {what.RoutingKey}",
         DropReason.Unroutable => $"dropped, because no binding matched the key {KeyOf(what.RoutingKey)}",
         DropReason.Returned => $"returned to {Who(what.Sender)}, because the key {KeyOf(what.RoutingKey)} had no route",
@@ -61,6 +68,8 @@ internal static class EventText
         DropReason.Unconfirmed => $"perhaps lost: the connection of {Who(what.Sender)} "
             + $"{(what.Cause == EventCause.NodeLost ? "ended with its node" : "broke")} {Duration(what.DurationMs)} later",
         DropReason.Replaced => "replaced by a newer message",
+        DropReason.Cancelled when what.Cause == EventCause.Will =>
+            "withdrawn, because the client disconnected normally, or came back in time",
         DropReason.Cancelled => "cancelled by its publisher",
     };
 #pragma warning restore CS8524
@@ -112,9 +121,15 @@ internal static class EventText
         _ => Plural.Of(ms / 3_600_000, "hour"),
     };
 
-    private static string Published(in QueueEvent what) => (what.Subject.Utf8.IsEmpty
-        ? $"published to the queue {what.RoutingKey}"
-        : $"published to {what.Subject} with the key {KeyOf(what.RoutingKey)}") + (By(what) is [_, ..] by ? $",{by}" : "");
+    private static string Published(in QueueEvent what) => what switch
+    {
+        { Cause: EventCause.Mqtt } => $"published to the MQTT topic {TopicOf(what)}",
+        { Cause: EventCause.Will } => $"stored as a will for the MQTT topic {TopicOf(what)}",
+        { Subject.Utf8.IsEmpty: true } => $"published to the queue {what.RoutingKey}",
+        _ => $"published to {what.Subject} with the key {KeyOf(what.RoutingKey)}",
+    } + (By(what) is [_, ..] by ? $",{by}" : "");
+
+    private static Utf8Text TopicOf(in QueueEvent what) => MqttTopics.SwapSeparators(what.RoutingKey);
 
     private static string Returned(in QueueEvent what) => what.Cause switch
     {

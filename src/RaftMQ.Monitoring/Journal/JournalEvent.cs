@@ -75,7 +75,7 @@ internal readonly record struct Repeats(long Count, long FirstMs, long LastMs)
 /// <summary>Each section has its own share of the budget, so its events never push out those of another section.</summary>
 internal enum JournalSection
 {
-    /// <summary>The ordinary steps of messages, and the changes of private queues.</summary>
+    /// <summary>The ordinary steps of messages, the drops that are no losses, and the changes of private queues.</summary>
     Traffic,
 
     Losses,

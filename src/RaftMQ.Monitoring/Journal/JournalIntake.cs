@@ -17,7 +17,8 @@ internal sealed class JournalIntake(long maxPendingBytes, Action onFilling, Acti
     /// <summary>From this size on, the pending events are written at once. So a few pooled buffers are enough.</summary>
     private const int WrittenTogetherBytes = 512 * 1024;
 
-    private const int MaxNamedConsumers = 16_384;
+    /// <summary>Each MQTT client has a consumer.</summary>
+    private const int MaxNamedConsumers = 32_768;
 
     /// <summary>From this many summaries on, a new one stands for all routing keys of its subject.</summary>
     private const int MaxSummariesByKey = 256;
@@ -174,7 +175,7 @@ internal sealed class JournalIntake(long maxPendingBytes, Action onFilling, Acti
                 _pending.DeletedHosts.Add(host);
                 Recent.Remove(host);
                 break;
-            case { Kind: EventKind.Dropped }:
+            case { Kind: EventKind.Dropped, IsLoss: true }:
                 AddLoss(tenant, next);
                 break;
             case { Kind: > EventKind.Dropped, IsRoutine: false }:

@@ -151,7 +151,7 @@ public sealed class JournalSession
     private static EventResponse ResponseOf(JournalEvent happened, List<string> queues)
     {
         QueueEvent what = happened.What;
-        bool isLoss = what is { Kind: EventKind.Dropped or EventKind.Purged } or { Kind: EventKind.Deleted, Count: > 0 };
+        bool isLoss = what is { IsLoss: true } or { Kind: EventKind.Purged } or { Kind: EventKind.Deleted, Count: > 0 };
         string doubt = happened.IsUncertain ? ", unless it had left during a gap of the journal" : "";
         return new EventResponse(happened.TimeMs, NameOf(what.Kind), EventText.Of(what, queues) + doubt, isLoss)
         {

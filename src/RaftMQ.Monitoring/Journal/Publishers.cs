@@ -10,21 +10,25 @@ internal sealed class Publishers
 
     private const int MaxCount = 1_024;
 
+    /// <summary>Each device has its own name, so a fleet would leave no place for other services.</summary>
+    private static readonly Utf8Text MqttClients = Utf8Text.Of(MapGraph.MqttClients);
+
     private readonly Dictionary<(Utf8Text Service, QueueName Target), Flow> _flows = [];
     private long _cleanedMs;
 
     /// <summary>A batch mostly has many messages of one flow. To compare two names is cheaper than to hash them.</summary>
     private Flow? _last;
 
-    /// <summary>Leaves out replies, because each client has its own reply queue.</summary>
+    /// <summary>Leaves out wills, and replies, because each client has its own reply queue.</summary>
     public void Add(in QueueEvent published, long nowMs)
     {
-        if (published.IsRoutine)
+        if (published.IsRoutine || published.Cause == EventCause.Will)
         {
             return;
         }
 
         Utf8Text service = published.Sender.Client.IsEmpty ? published.Sender.User : published.Sender.Client;
+        service = published.Cause == EventCause.Mqtt ? MqttClients : service;
         QueueName target = published.Subject.Utf8.IsEmpty
             ? new QueueName(published.RoutingKey.Bytes, published.Subject.VirtualHost) : published.Subject;
         if (_last is null || !_last.Service.Equals(service) || !_last.Target.Equals(target))

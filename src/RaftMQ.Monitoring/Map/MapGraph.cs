@@ -10,6 +10,10 @@ internal sealed class MapGraph
     /// <summary>Stands for all clients whose names the user may not see.</summary>
     public const string HiddenService = "hidden clients";
 
+    /// <summary>Stands for all MQTT clients, as a publisher and as a consumer.</summary>
+    public const string MqttClients = "MQTT clients";
+
+    private const string MqttSessions = "MQTT sessions";
     private const string Publisher = "publisher";
     private const string Consumer = "consumer";
 
@@ -21,7 +25,35 @@ internal sealed class MapGraph
     /// <summary>The indexes of an edge are set only in the response.</summary>
     private readonly Dictionary<(string Kind, NodeKey From, NodeKey To), MapEdge> _edges = [];
 
+    /// <summary>The names of the queues that are folded into the node <see cref="MqttSessions"/>.</summary>
+    private readonly HashSet<string> _sessions = [];
+
     public void Add(MapNode node) => _nodes[KeyOf(node)] = node;
+
+    /// <summary>Adds an MQTT session to the one node of all sessions. Call this before the bindings are added.</summary>
+    /// <returns>The node of all sessions.</returns>
+    public MapNode AddSession(MapNode session)
+    {
+        _sessions.Add(session.Name);
+        MapNode all = _nodes.GetValueOrDefault(new(Queue, MqttSessions)) ?? new(Queue, MqttSessions);
+        bool isWorse = session.Severity is not null && all.Severity != Warning;
+        return _nodes[KeyOf(all)] = all with
+        {
+            Sessions = _sessions.Count,
+            State = isWorse ? session.State : all.State,
+            Severity = isWorse ? session.Severity : all.Severity,
+            Rate = (all.Rate ?? 0) + (session.Rate ?? 0),
+            DeliveryRate = (all.DeliveryRate ?? 0) + (session.DeliveryRate ?? 0),
+            Messages = (all.Messages ?? 0) + session.Messages,
+        };
+    }
+
+    public void AddMqttConsumers(MapNode queue, int consumers)
+    {
+        var service = new MapNode(Consumer, MqttClients);
+        Add(service);
+        Change("consume", KeyOf(queue), KeyOf(service), edge => edge with { Count = (edge.Count ?? 0) + consumers });
+    }
 
     /// <summary>Adds the edge to the dead-letter target of a queue, or to the alternate exchange of an exchange.</summary>
     public void AddFallback(MapNode source, QueueName target, long deadLetters)
@@ -33,7 +65,7 @@ internal sealed class MapGraph
     }
 
     public void Add(BindingInfo binding) => Change(
-        "binding", new(Exchange, $"{binding.Exchange}"), new(binding.ToExchange ? Exchange : Queue, $"{binding.Target}"),
+        "binding", new(Exchange, $"{binding.Exchange}"), TargetOf(binding),
         edge => edge with { Count = (edge.Count ?? 0) + 1, RoutingKey = edge.RoutingKey ?? $"{binding.RoutingKey}" });
 
     /// <param name="mayName">Whether the map may name the consumers of a queue.</param>
@@ -84,7 +116,7 @@ internal sealed class MapGraph
 
     private static int RankOf(MapNode node) => node switch
     {
-        { Severity: Warning } => 0,
+        { Severity: Warning } or { Sessions: not null } => 0,
         { Temporary: true } => 2,
         _ => 1,
     };
@@ -94,6 +126,12 @@ internal sealed class MapGraph
     private static NodeKey KeyOf(QueueName name) => new(name.IsOfExchange ? Exchange : Queue, Facts.NameOf(name));
 
     private static bool IsDefault(QueueName name) => name is { IsOfExchange: true, Utf8.IsEmpty: true };
+
+    private NodeKey TargetOf(BindingInfo binding) => $"{binding.Target}" switch
+    {
+        var name when binding.ToExchange => new(Exchange, name),
+        var name => new(Queue, _sessions.Contains(name) ? MqttSessions : name),
+    };
 
     /// <summary>Adds a node for a queue or an exchange. If the target exists, its real node is kept, or comes later.</summary>
     private NodeKey AddTarget(QueueName target)

@@ -21,12 +21,7 @@ public sealed class MapSession
             virtualHost, state => PlacesOf(state, virtualHost), _ => virtualHost, filter: place => place is not null);
         foreach (Place place in places.OfType<Place>())
         {
-            graph.Add(place.Node);
-            if (place.Fallback is { } target)
-            {
-                graph.AddFallback(place.Node, target, place.DeadLetters);
-            }
-
+            place.AddTo(graph);
             await TimeSlices.YieldAsync();
         }
 
@@ -121,7 +116,11 @@ public sealed class MapSession
             { Exchange.IsEmpty: true, RoutingKey: { } name } => new QueueName(name.Bytes, host),
             var route => QueueName.OfExchange(host, route.Exchange),
         };
-        return new Place(node, target, queue.Counts.Counters[Departure.DeadLettered]);
+        return new Place(node, target, queue.Counts.Counters[Departure.DeadLettered])
+        {
+            Role = queue.Role,
+            Consumers = queue.Counts.Consumers,
+        };
     }
 
     private static Place PlaceOf(Observation moment, ExchangeView exchange, Utf8Text alternate)
@@ -150,5 +149,26 @@ public sealed class MapSession
 
     /// <summary>A queue or an exchange.</summary>
     /// <param name="Fallback">The dead-letter target of a queue, or the alternate exchange of an exchange.</param>
-    private sealed record Place(MapNode Node, QueueName? Fallback, long DeadLetters = 0);
+    private sealed record Place(MapNode Node, QueueName? Fallback, long DeadLetters = 0)
+    {
+        public QueueRole Role { get; init; }
+
+        public int Consumers { get; init; }
+
+        public void AddTo(MapGraph graph)
+        {
+            MapNode shown = Role == QueueRole.Session ? graph.AddSession(Node) : Node;
+            graph.Add(shown);
+            if (Fallback is { } target)
+            {
+                graph.AddFallback(shown, target, DeadLetters);
+            }
+
+            // The lists of consumers have no MQTT clients.
+            if (Role != QueueRole.Ordinary && Consumers > 0)
+            {
+                graph.AddMqttConsumers(shown, Consumers);
+            }
+        }
+    }
 }

@@ -9,6 +9,17 @@ internal sealed class EventEmitter(EngineState state)
     /// <summary>The window of the recent arrivals of a queue, and of the recent deliveries to a consumer without acks.</summary>
     private const int WindowMs = 5 * 60_000;
 
+    /// <summary>
+    /// If two connections with one client id are on the same node, the node breaks the first before the second claims the
+    /// session. So a claim within this time after a broken connection counts as a takeover, too.
+    /// </summary>
+    private const int SuccessionMs = 1_000;
+
+    private const int MaxBrokenSessions = 1_024;
+
+    /// <summary>The MQTT sessions that have just lost their connection. A count must outlive a replaced queue.</summary>
+    private readonly Dictionary<QueueName, (long AtMs, Takeovers? Takeovers)> _brokenSessions = [];
+
     /// <summary>Null if nobody wants the events.</summary>
     public IEventSink? Sink { get; set; }
 
@@ -25,6 +36,7 @@ internal sealed class EventEmitter(EngineState state)
         {
             QueueEvent published = Of(EventKind.Published, publish);
             published.IsGroupedByKey = isGroupedByKey;
+            published.Cause = Request == OperationKind.ClaimQueue ? EventCause.Will : published.Cause;
             published.IsRoutine = publish.Content.Exchange.IsEmpty && QueueName.LooksGenerated(publish.Content.RoutingKey.Span);
             Sink.Record(published);
         }
@@ -83,7 +95,8 @@ internal sealed class EventEmitter(EngineState state)
     public void On(EventKind kind, Queue queue, ulong position, in Message message, long delayMs = 0) =>
         SinkForStep(queue)?.Record(Of(kind, queue, position, message) with
         {
-            Cause = kind is EventKind.DeadLettered or EventKind.Parked && !queue.IsDelayQueue ? CauseOf(message.Reason) : default,
+            Cause = kind is EventKind.DeadLettered or EventKind.Parked && !queue.IsDelayQueue ? CauseOf(message.Reason)
+                : WillOrNone(queue),
             DurationMs = delayMs,
         });
 
@@ -105,7 +118,8 @@ internal sealed class EventEmitter(EngineState state)
             Count = 1,
             BodyBytes = message.BodyLength,
             RoutingKey = origin?.RoutingKey ?? new(queue.Name.Utf8),
-            IsRoutine = queue.IsOfOneClient || reason is DropReason.Replaced or DropReason.Cancelled,
+            IsRoutine = reason is DropReason.Replaced or DropReason.Cancelled
+                || (queue.IsOfOneClient && (queue.Role, reason) is not (QueueRole.Session, DropReason.OverLimit)),
             Sender = reason is DropReason.Rejected or DropReason.Purged or DropReason.Deleted ? Sender : default,
         };
         if (reason == DropReason.DeadLetterLost)
@@ -145,7 +159,8 @@ internal sealed class EventEmitter(EngineState state)
         if (deleted.Count > 0)
         {
             DropReason reason = cause == EventCause.Unused ? DropReason.QueueExpired : DropReason.QueueDeleted;
-            Sink?.Record(deleted with { Kind = EventKind.Dropped, Reason = reason, IsRoutine = queue.IsOfOneClient });
+            bool isRoutine = queue.IsOfOneClient || queue.Role == QueueRole.SharedSubscription;
+            Sink?.Record(deleted with { Kind = EventKind.Dropped, Reason = reason, IsRoutine = isRoutine });
         }
 
         if (!queue.IsDelayQueue)
@@ -154,14 +169,34 @@ internal sealed class EventEmitter(EngineState state)
         }
     }
 
-    public void OnJoined(Queue queue, Consumer consumer) => Sink?.Record(Of(EventKind.ConsumerJoined, queue) with
+    public void OnJoined(Queue queue, Consumer consumer)
     {
-        Consumer = consumer.Id,
-        Cause = consumer.AutoAck ? EventCause.WithoutAck : EventCause.None,
-    });
+        if (queue.Role == QueueRole.Session && _brokenSessions.Remove(queue.Name, out (long AtMs, Takeovers? Takeovers) broken)
+            && state.NowMs - broken.AtMs <= SuccessionMs)
+        {
+            queue.Activity.Takeovers = Takeovers.After(broken.Takeovers, Sender.Address, state.NowMs);
+        }
+
+        Sink?.Record(Of(EventKind.ConsumerJoined, queue) with
+        {
+            Consumer = consumer.Id,
+            Cause = consumer.AutoAck ? EventCause.WithoutAck : EventCause.None,
+        });
+    }
 
     public void OnLeft(Queue queue, Consumer consumer, EventCause cause)
     {
+        cause = Request == OperationKind.ClaimQueue && queue.Role == QueueRole.Session ? EventCause.TakenOver : cause;
+        if (queue.Role == QueueRole.Session && cause is EventCause.TakenOver or EventCause.ConnectionBroke)
+        {
+            if (_brokenSessions.Count >= MaxBrokenSessions)
+            {
+                _brokenSessions.Clear();
+            }
+
+            _brokenSessions[queue.Name] = (state.NowMs, queue.Activity.Takeovers);
+        }
+
         QueueEvent left = Of(EventKind.ConsumerLeft, queue) with { Consumer = consumer.Id, Cause = cause };
         left.Sender = cause == EventCause.QueueDeleted ? default : Sender;
         if (cause is EventCause.ConnectionBroke or EventCause.NodeLost
@@ -195,7 +230,7 @@ internal sealed class EventEmitter(EngineState state)
             Cause = binding switch
             {
                 { Source.IsDeleted: true } => EventCause.ExchangeDeleted,
-                { IsDead: false } when Request == OperationKind.Bind => EventCause.None,
+                { IsDead: false } when Request is OperationKind.Bind or OperationKind.ChangeFilter => EventCause.None,
                 _ => EventCause.TargetDeleted,
             },
             Count = arrivals.CountAt(state.NowMs, WindowMs),
@@ -216,6 +251,10 @@ internal sealed class EventEmitter(EngineState state)
         DeathReason.QueueFull => EventCause.QueueFull,
     };
 #pragma warning restore CS8524
+
+    /// <summary>The exchange of MQTT delays no messages, so its delay queue has only wills.</summary>
+    private static EventCause WillOrNone(Queue queue) =>
+        queue.IsDelayQueue && new Utf8Text(queue.Name.Utf8) == MqttTopics.Exchange ? EventCause.Will : EventCause.None;
 
     /// <summary>Null if the sink refuses the step. The caller then builds no event.</summary>
     private IEventSink? SinkForStep(Queue queue) => Sink?.AdmitsStep(queue.Name.VirtualHost, queue.Id) == true ? Sink : null;
@@ -242,6 +281,7 @@ internal sealed class EventEmitter(EngineState state)
     private QueueEvent Of(EventKind kind, in Publish publish) =>
         new(kind, QueueName.OfExchange(publish.VirtualHost, new(publish.Content.Exchange)))
         {
+            Cause = publish.Session != 0 ? EventCause.Mqtt : EventCause.None,
             Sender = Sender,
             Message = new MessageId(state.LastIndex, (uint)publish.Content.Offset),
             Length = (uint)publish.Content.EncodedBytes,
@@ -251,6 +291,7 @@ internal sealed class EventEmitter(EngineState state)
 
     private QueueEvent Of(EventKind kind, Queue queue, ulong position, in Message message) => new(kind, queue.Name)
     {
+        Cause = WillOrNone(queue),
         Sender = kind is EventKind.Enqueued or EventKind.DeadLettered or EventKind.Parked or EventKind.Delayed ? default : Sender,
         QueueId = queue.Id,
         OwningUser = queue.OwningUser,

@@ -37,6 +37,13 @@ public record struct QueueEvent(EventKind Kind, QueueName Subject)
     /// </summary>
     public bool IsRoutine { get; set; }
 
+    /// <summary>
+    /// Whether the event is a drop that somebody may miss. A publisher wants its message to be replaced or cancelled, and in MQTT
+    /// a topic without a subscriber is normal.
+    /// </summary>
+    public readonly bool IsLoss => Kind == EventKind.Dropped && (Reason, Cause) is not
+        ((DropReason.Replaced or DropReason.Cancelled, _) or (DropReason.Unroutable, EventCause.Mqtt or EventCause.Will));
+
     /// <summary>The default value unless the event concerns exactly one message.</summary>
     public MessageId Message { get; set; }
 
@@ -190,4 +197,13 @@ public enum EventCause : byte
 
     // The settings of a queue change:
     Policy,
+
+    /// <summary>An MQTT client has published the message.</summary>
+    Mqtt,
+
+    /// <summary>The message is the will of an MQTT client.</summary>
+    Will,
+
+    /// <summary>A consumer leaves, because a new connection has the same MQTT client id. The sender is the new one.</summary>
+    TakenOver,
 }

@@ -174,7 +174,8 @@ internal sealed class Queue(
         Owner != 0 || Role == QueueRole.Session || (IsTemporary && QueueName.LooksGenerated(Name.Utf8.Span));
 
     /// <summary>Whether the queue is meant to come and go with its clients, so that its changes are routine.</summary>
-    public bool IsShortLived => IsOfOneClient || (IsTemporary && !Layers.Declaration.Durable);
+    public bool IsShortLived =>
+        IsOfOneClient || Role == QueueRole.SharedSubscription || (IsTemporary && !Layers.Declaration.Durable);
 
     /// <inheritdoc cref="QueueName.IsOfExchange"/>
     public bool IsDelayQueue => name.IsOfExchange;

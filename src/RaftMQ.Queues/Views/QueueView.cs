@@ -212,6 +212,9 @@ public sealed class QueueActivity
     /// <summary>Of the messages with many attempts that nobody has acknowledged, the message with the most.</summary>
     public RepeatedMessage? Repeated { get; internal set; }
 
+    /// <summary>Only for an MQTT session; null if no connection has taken the session from another one.</summary>
+    public Takeovers? Takeovers { get; internal set; }
+
     /// <summary>The drops for one of the reasons up to <see cref="DropReason.DeadLetterLost"/>.</summary>
     public Streak LostBy(DropReason reason) => _losses?[(int)reason] ?? default;
 
@@ -228,6 +231,24 @@ public sealed class QueueActivity
             _losses ??= new Streak[(int)DropReason.DeadLetterLost + 1];
             _losses[(int)reason] = _losses[(int)reason].Plus(1, nowMs);
         }
+    }
+}
+
+/// <summary>How often lately a connection has taken an MQTT session from one that was open, or had just broken.</summary>
+/// <param name="Address">The address of the last connection that did so.</param>
+/// <param name="FormerAddress">The address of the one before.</param>
+public sealed record Takeovers(SlidingCount Recent, Utf8Text Address, Utf8Text FormerAddress)
+{
+    private const int WindowMs = 60_000;
+
+    /// <summary>The takeovers of the last one or two minutes.</summary>
+    public long CountAt(long nowMs) => Recent.CountAt(nowMs, WindowMs);
+
+    internal static Takeovers After(Takeovers? former, Utf8Text address, long nowMs)
+    {
+        SlidingCount recent = former?.Recent ?? default;
+        recent.Add(nowMs, WindowMs);
+        return new Takeovers(recent, address.Copy(), former?.Address ?? default);
     }
 }
 
