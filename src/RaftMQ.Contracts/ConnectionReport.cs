@@ -45,7 +45,7 @@ public sealed record ConnectionReport(
 /// <param name="Will">Missing if the client has no will.</param>
 public sealed record MqttClientReport(
     string ClientId, [property: AllowedValues("3.1", "3.1.1", "5.0")] string Version, string Queue, int KeepAliveSeconds,
-    bool CleanStart, long SessionExpiryMs, WillReport? Will);
+    bool CleanStart, long SessionExpiryMs, WillReport? Will = null);
 
 /// <summary>The message that is published if the connection of an MQTT client breaks.</summary>
 /// <param name="Topic">The topic of the message.</param>

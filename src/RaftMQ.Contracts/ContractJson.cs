@@ -30,6 +30,7 @@ namespace RaftMQ.Contracts;
 [JsonSerializable(typeof(ReceiveMessagesRequest))]
 [JsonSerializable(typeof(ReceiveResponse))]
 [JsonSerializable(typeof(PeekResponse))]
+[JsonSerializable(typeof(RetainedListResponse))]
 [JsonSerializable(typeof(MoveMessageRequest))]
 [JsonSerializable(typeof(ReadStreamRequest))]
 [JsonSerializable(typeof(ReadStreamResponse))]

@@ -40,6 +40,13 @@ public sealed record QueueResponse(
     [AllowedValues("classic", "quorum", "stream")]
     public string Type { get; init; } = "classic";
 
+    /// <summary>Only for a queue of MQTT. Other clients cannot publish to such a queue, receive from it or change it.</summary>
+    [AllowedValues("session", "shared-subscription", "retained")]
+    public string? Role { get; init; }
+
+    /// <summary>Only for the role session.</summary>
+    public MqttSessionResponse? Session { get; init; }
+
     /// <summary>The operator policy that applies to the queue; missing for none.</summary>
     public string? OperatorPolicy { get; init; }
 
@@ -132,7 +139,11 @@ public sealed record QueueDiagnosis(
 /// <param name="Next">The value of the parameter "after" for the next page; null on the last page.</param>
 /// <param name="Total">How many queues match the search.</param>
 public sealed record QueueListResponse(
-    IEnumerable<QueueResponse> Queues, [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] string? Next, int Total);
+    IEnumerable<QueueResponse> Queues, [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] string? Next, int Total)
+{
+    /// <summary>Only with sessions=fold: the sums over the MQTT sessions that match the search.</summary>
+    public SessionTotals? Sessions { get; init; }
+}
 
 /// <summary>The queue exists with the requested settings.</summary>
 /// <param name="Created">False if the queue existed before.</param>

@@ -260,6 +260,27 @@ public sealed partial class QueueEngine
     public SessionInfo? FindSession(QueueName name) =>
         _state.Queues.Find(name) is { Role: QueueRole.Session } queue ? SessionInfo.Of(queue) : null;
 
+    /// <summary>
+    /// The retained messages whose topics begin as a filter does, in the order of their topics. The caller must still match each
+    /// topic, so that it can bound its work. Apply no entry while you enumerate.
+    /// </summary>
+    /// <param name="from">The first topic; empty for the beginning.</param>
+    public IEnumerable<(Utf8Text Topic, StoredMessage Message)> RetainedNear(uint virtualHost, Utf8Text filter, Utf8Text from)
+    {
+        if (_state.Queues.Find(MqttQueues.RetainedOf(virtualHost)) is not { Role: QueueRole.Retained, Messages: var messages })
+        {
+            yield break;
+        }
+
+        (Utf8Text first, Utf8Text last) = MqttTopics.RangeOf(filter);
+        first = from.Bytes.Span.SequenceCompareTo(first.Bytes.Span) > 0 ? from : first;
+        foreach (KeyIndex.Entry entry in messages.Keys?.InRange(new(first, User: 0), new(last, User: 0)) ?? [])
+        {
+            messages.TryGet(entry.Position, out StoredMessage stored);
+            yield return (entry.Key.Name, stored);
+        }
+    }
+
     public bool HasGroups(uint id) => _state.Queues.Find(id)?.Messages.Groups is { Count: > 0 };
 
     /// <summary>The group of the message at a position; null if the message has no group.</summary>

@@ -1,3 +1,5 @@
+using RaftMQ.Queues.Routing;
+
 namespace RaftMQ.Broker.Messages;
 
 /// <summary>
@@ -42,6 +44,49 @@ public sealed class BrowsingSession(BrokerSession session)
 
         throw queue.IsOfExchange ? new ProblemException(NoSuchWaitingMessage)
             : Outcomes.Refused(new RequestResult { Refusal = Refusal.NoSuchMessage }, queue);
+    }
+
+    /// <summary>Finds the retained messages of MQTT that match a filter, among the next 5,000 topics.</summary>
+    /// <param name="from">The first topic; empty for the first page.</param>
+    /// <returns>Also the first topic of the next page; null after the last page.</returns>
+    public async Task<(PeekedMessage[] Messages, Utf8Text? Next)> FindRetainedAsync(
+        Utf8Text filter, Utf8Text from, int maxMessages)
+    {
+        QueueName queue = MqttQueues.RetainedOf(session.VirtualHost.Id);
+        Utf8Text? next = null;
+        try
+        {
+            return ((await LoadAsync(queue, Find)).Messages, next);
+        }
+        catch (ProblemException missing) when (missing.Problem.Reason == Reason.NoSuchQueue)
+        {
+            // The first retained message creates the queue.
+            return ([], null);
+        }
+
+        StoredMessage[] Find(QueueEngine engine)
+        {
+            (List<StoredMessage> found, int visited, long bytes) = ([], 0, 0);
+            next = null;
+            foreach ((Utf8Text topic, StoredMessage stored) in engine.RetainedNear(queue.VirtualHost, filter, from))
+            {
+                bool matches = MqttTopics.Matches(filter.Bytes.Span, topic.Bytes.Span);
+                bytes += matches ? stored.Message.Length : 0;
+                bool isFull = found.Count == maxMessages || (found.Count > 0 && bytes > MaxPeekBytes);
+                if (++visited > MaxSearchedMessages || (matches && isFull))
+                {
+                    next = topic;
+                    break;
+                }
+
+                if (matches)
+                {
+                    found.Add(stored);
+                }
+            }
+
+            return [.. found];
+        }
     }
 
     /// <summary>Finds a text in the next 5,000 messages or 32 MiB of a state; see <see cref="PeekedMessage.Has"/>.</summary>
@@ -251,6 +296,9 @@ public readonly record struct PeekedMessage(
 
     /// <summary>Names the message in a request that changes it.</summary>
     public MessageHandle Handle => new(Message.Delivery.Queue, Stored.Position);
+
+    /// <summary>The routing key as an MQTT topic.</summary>
+    public Utf8Text Topic => MqttTopics.SwapSeparators(RoutingKey);
 
     internal MessageId Id => new(Stored.Message.Entry, Stored.Message.Offset);
 

@@ -175,8 +175,10 @@ public sealed class QueueSession(BrokerSession session)
 
     /// <summary>One page of the queues of a virtual host.</summary>
     /// <param name="sortKey">Runs on the replica's thread. Null sorts by name, and so do equal keys.</param>
+    /// <param name="hasRole">Selects queues by their role; null selects all.</param>
     public async Task<ListPage<QueueInfo>> ListAsync(
-        uint virtualHost, PageQuery query, Func<QueueEngine, Func<QueueView, long>>? sortKey = null)
+        uint virtualHost, PageQuery query, Func<QueueEngine, Func<QueueView, long>>? sortKey = null,
+        Func<QueueRole, bool>? hasRole = null)
     {
         (QueueName Name, long? Key)[] all =
             await session.ListAsync(virtualHost, KeysOf, each => each.Name.VirtualHost, filter: each => each.Key is not null);
@@ -192,8 +194,28 @@ public sealed class QueueSession(BrokerSession session)
             return state.QueueViews().Select(queue => (queue.Name, IsListed(queue) ? keyOf(queue) : (long?)null));
         }
 
-        bool IsListed(QueueView queue) =>
-            queue.IsVisible && queue.Name.VirtualHost == virtualHost && query.Finds(queue.Name.Utf8);
+        bool IsListed(QueueView queue) => queue.IsVisible && queue.Name.VirtualHost == virtualHost
+            && hasRole?.Invoke(queue.Role) != false && query.Finds(queue.Name.Utf8);
+    }
+
+    /// <summary>Describes the MQTT sessions among some queues. The client must be permitted to see the queues.</summary>
+    public async Task<Dictionary<QueueName, MqttSessionResponse>> DescribeSessionsAsync(
+        IEnumerable<QueueInfo> queues, bool withFilters)
+    {
+        QueueName[] names = [.. queues.Where(queue => queue.Role == QueueRole.Session).Select(queue => queue.Name)];
+        return names is [] ? [] : await session.ScanAsync(
+            state => names.Select(state.ViewOf).OfType<QueueView>().Where(queue => queue.Role == QueueRole.Session)
+                .ToDictionary(queue => queue.Name, queue => Describe(state, queue)),
+            isLarge: withFilters);
+
+        MqttSessionResponse Describe(QueueEngine state, QueueView queue) =>
+            new(MqttQueues.ClientIdOf(queue.Name), queue.HasOwner, queue.Settings.ExpiresUnusedMs)
+            {
+                OfflineSinceMs = queue.HasOwner ? null : state.Calendar.DateOf(queue.UsedAtMs),
+                Filters = !withFilters ? null : Array.ConvertAll(
+                    state.FindSession(queue.Name)!.Filters,
+                    each => new MqttFilterResponse($"{each.Text}", each.Qos, each.NoLocal, each.RetainAsPublished)),
+            };
     }
 
     /// <summary>Lists the consumers of a queue on all nodes, up to <paramref name="limit"/>.</summary>

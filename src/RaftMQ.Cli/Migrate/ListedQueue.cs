@@ -20,8 +20,8 @@ internal sealed class ListedQueue(JsonObject json)
     public bool IsExclusive { get; } = IsTrue(json["exclusive"]);
 
     /// <summary>
-    /// Whether the queue belongs to MQTT. RabbitMQ gives its sessions the same names. A copy would be an ordinary queue, and would
-    /// keep the client from opening its session at the target.
+    /// Whether the queue belongs to MQTT. RabbitMQ gives its sessions the same names. A copy would be an ordinary queue, and
+    /// would keep the client from opening its session at the target.
     /// </summary>
     public bool IsOfMqtt => MqttQueues.RoleByName(Name) != QueueRole.Ordinary;
 

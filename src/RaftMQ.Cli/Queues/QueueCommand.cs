@@ -53,7 +53,9 @@ internal static class QueueCommand
                 : reply.Value.Queues.Any(queue => queue.Blocked > 0) ? ["blocked"] : [];
             string[] fields = ["type", "ready", "held", "delayed", "parked", "consumers", .. more];
             var table = new Table(["queue", .. fields.Select(Field.TitleOf), "published/s", "acked/s", "oldest", "state"]);
-            foreach ((QueueResponse queue, JsonElement json) in reply.Value.Queues.Zip(reply.Items("queues")))
+            ILookup<bool, (QueueResponse First, JsonElement Second)> isFolded = reply.Value.Queues.Zip(reply.Items("queues"))
+                .ToLookup(each => each.First.Session is not null && call.Get(search) is null);
+            foreach ((QueueResponse queue, JsonElement json) in isFolded[false])
             {
                 QueueDiagnosis? now = queue.Diagnosis;
                 table.Add([
@@ -63,7 +65,15 @@ internal static class QueueCommand
                 ]);
             }
 
-            call.Print(reply, table, "no queues");
+            call.Print(reply, table, isFolded[true].Any() ? "no queues except MQTT sessions" : "no queues");
+            if (isFolded[true].Select(each => each.First).ToArray() is [_, ..] sessions)
+            {
+                int online = sessions.Count(each => each.Session!.Online);
+                await CommandConsole.Error.WriteLineAsync(
+                    $"{Plural.Of(sessions.Length, "MQTT session")} ({online:N0} online) with "
+                    + $"{Plural.Of(sessions.Sum(each => each.Ready + each.Held), "message")}; "
+                    + "to list them, add --search mqtt-subscription");
+            }
         });
 
         static string RateOf(double? rate) => rate?.ToString(rate < 10 ? "0.#" : "0", CultureInfo.InvariantCulture) ?? Field.None;
@@ -91,11 +101,16 @@ internal static class QueueCommand
             IEnumerable<string> hidden = reply.Value.NextOffset is null ? [] : RequestFields.QueueSettings()
                 .Select(field => field.Name)
                 .Except(SettingTable.Rows.Where(row => row.IsOf(QueueType.Stream)).Select(row => row.Name));
-            Table table = Rows.Without(reply, ["offsets", "overrides", .. hidden]);
+            Table table = Rows.Without(reply, ["offsets", "overrides", "filters", .. hidden]);
             table.Add("overrides", string.Join(", ", reply.Value.Overrides?.Keys.Select(Field.TitleOf) ?? [Field.None]));
             foreach (OffsetResponse reader in reply.Value.Offsets ?? [])
             {
                 table.Add($"reader {reader.Reader}", $"offset {reader.Offset}, lag {reader.Lag}");
+            }
+
+            foreach (MqttFilterResponse filter in reply.Value.Session?.Filters ?? [])
+            {
+                table.Add("filter", $"{filter.Filter} (QoS {filter.Qos})");
             }
 
             call.Print(reply, table, "");

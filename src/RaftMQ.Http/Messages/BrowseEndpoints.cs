@@ -3,6 +3,8 @@ namespace RaftMQ.Http.Messages;
 /// <summary>Looking at messages, and changing single messages (<c>docs/operations/stuck-queues.md</c>).</summary>
 internal static class BrowseEndpoints
 {
+    private const int RetainedBodyBytes = 256;
+
     public static void Map(IEndpointRouteBuilder routes)
     {
         RouteGroupBuilder api = routes.MapFeature("Messages").InVirtualHost().Requires(Requirement.ReadsQueue);
@@ -11,6 +13,9 @@ internal static class BrowseEndpoints
         api.MapDelete("/v1/queues/{queue}/messages/{handle}", DeleteMessageAsync);
         api.MapPost("/v1/queues/{queue}/messages/{handle}/redrive", RedriveMessageAsync);
         api.MapPost("/v1/queues/{queue}/messages/{handle}/move", MoveMessageAsync);
+
+        api = routes.MapFeature("Messages").InVirtualHost().Requires(Requirement.UsesVirtualHost);
+        api.MapGet("/v1/retained", ListRetainedAsync).AndHead();
 
         api = routes.MapFeature("Exchanges").InVirtualHost().Requires(Requirement.UsesVirtualHost);
         api.MapGet("/v1/exchanges/{exchange}/messages", PeekDelayedMessagesAsync).AndHead().Produces<PeekResponse>();
@@ -54,6 +59,28 @@ internal static class BrowseEndpoints
     internal static Task<Ok<EmptyResponse>> MoveMessageAsync(
         BrokerSession session, string queue, string handle, JsonBody<MoveMessageRequest> body, IdempotencyKey key) =>
         ChangeAsync(session, session.QueueNamed(queue), handle, MessageAction.Move, key, body.Value.Queue);
+
+    /// <summary>Find the retained messages of MQTT by a topic filter. Only for administrators.</summary>
+    /// <param name="filter">A topic, or a filter with the wildcards + and #.</param>
+    /// <param name="limit">The maximum number of messages in the response.</param>
+    /// <param name="from">Continue the list: the value of "next" in the previous response.</param>
+    internal static async Task<Ok<RetainedListResponse>> ListRetainedAsync(
+        BrokerSession session, [MaxLength(QueueName.MaxBytes)] string filter = "#", [Range(1, 100)] int limit = 100,
+        [MaxLength(QueueName.MaxBytes)] string? from = null)
+    {
+        string[] levels = filter.Split('/');
+        if (levels[..^1].Contains("#") || Array.Exists(levels, level => level.Length > 1 && level.AsSpan().ContainsAny('+', '#')))
+        {
+            throw FieldRule.Refused(
+                "filter", Reason.BadValue, "the topic filter is not valid",
+                "a wildcard must be a whole level, and # must be the last level, as in home/+/lights/#");
+        }
+
+        (PeekedMessage[] found, Utf8Text? next) =
+            await session.Browsing.FindRetainedAsync(Utf8Text.Of(filter), Utf8Text.Of(from ?? ""), limit);
+        return TypedResults.Ok(new RetainedListResponse(
+            Array.ConvertAll(found, each => RetainedOf(each, session.Calendar)), next?.ToString()));
+    }
 
     /// <summary>Look at the messages that wait in a delayed exchange, the earliest first.</summary>
     /// <param name="limit">The maximum number of messages in the response.</param>
@@ -149,6 +176,15 @@ internal static class BrowseEndpoints
                 writer.WriteNumber("bodyBytes", payload.Length);
             }
         }
+    }
+
+    private static RetainedMessageResponse RetainedOf(PeekedMessage peeked, LogCalendar calendar)
+    {
+        ReadOnlySpan<byte> payload = peeked.Message.Content.Body.Span;
+        ReadOnlySpan<byte> shown = payload.Length <= RetainedBodyBytes ? payload : payload[..CutAt(payload, RetainedBodyBytes)];
+        return new(
+            $"{peeked.Topic}", $"{peeked.Handle}", calendar.DateOf(peeked.Stored.Message.PublishedMs), payload.Length,
+            Utf8.IsValid(shown) ? System.Text.Encoding.UTF8.GetString(shown) : null);
     }
 
     /// <summary>Returns the length to which a payload is cut, so that no UTF-8 character is split.</summary>

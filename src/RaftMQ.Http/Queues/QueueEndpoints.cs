@@ -28,13 +28,16 @@ internal static class QueueEndpoints
     /// <param name="order">The sort order: ascending or descending.</param>
     /// <param name="offset">How many queues to skip.</param>
     /// <param name="diagnose">Add what each queue is doing, with its rates.</param>
+    /// <param name="sessions">What to do with the queues of MQTT sessions: list them like other queues, fold them into their
+    /// sums, or list only them.</param>
     internal static async Task<Ok<QueueListResponse>> ListQueuesAsync(
         BrokerSession session, MonitorSession monitor, string? search, [Range(1, 1_000)] int limit = 100, string? after = null,
         [AllowedValues(
             "name", "state", "age", "rate", "ready", "held", "delayed", "blocked", "parked", "bytes", "consumers", "published",
             "accepted")]
         string sort = "name",
-        [AllowedValues("asc", "desc")] string order = "asc", [Range(0, int.MaxValue)] int offset = 0, bool diagnose = false)
+        [AllowedValues("asc", "desc")] string order = "asc", [Range(0, int.MaxValue)] int offset = 0, bool diagnose = false,
+        [AllowedValues("list", "fold", "only")] string sessions = "list")
     {
         if (!string.IsNullOrEmpty(after) && (sort, order) != ("name", "asc"))
         {
@@ -49,11 +52,18 @@ internal static class QueueEndpoints
             Offset = offset,
             IsDescending = order == "desc",
         };
-        ListPage<QueueInfo> page = await monitor.Diagnosis.ListQueuesAsync(session.VirtualHost.Id, query, sort);
-        IEnumerable<QueueResponse> queues = !diagnose ? page.Items.Select(ResponseOf)
+        ListPage<QueueInfo> page = await monitor.Diagnosis.ListQueuesAsync(
+            session.VirtualHost.Id, query, sort,
+            hasRole: role => sessions == "list" || (role == QueueRole.Session) == (sessions == "only"));
+        Dictionary<QueueName, MqttSessionResponse> mqtt =
+            await session.Queues.DescribeSessionsAsync(page.Items, withFilters: false);
+        IEnumerable<QueueResponse> queues = !diagnose ? page.Items.Select(queue => ResponseOf(queue, mqtt))
             : (await monitor.Diagnosis.DiagnoseAsync(page.Items.Select(queue => queue.Name)))
-                .Select(each => ResponseOf(each.Queue) with { Diagnosis = each.Diagnosis });
-        return TypedResults.Ok(new QueueListResponse(queues, page.Next, page.Total));
+                .Select(each => ResponseOf(each.Queue, mqtt) with { Diagnosis = each.Diagnosis });
+        return TypedResults.Ok(new QueueListResponse(queues, page.Next, page.Total)
+        {
+            Sessions = sessions == "fold" ? await monitor.Diagnosis.SumSessionsAsync(session.VirtualHost.Id, query) : null,
+        });
     }
 
     /// <summary>Create a queue with the presets, or confirm that it exists with the settings that the body names.</summary>
@@ -77,7 +87,7 @@ internal static class QueueEndpoints
         QueueName name = session.QueueNamed(queue);
         (QueueInfo found, QueueDiagnosis? diagnosis) = diagnose ? await monitor.Diagnosis.DiagnoseAsync(name)
             : (await session.Queues.FindAsync(name) ?? throw new ProblemException(Outcomes.NoSuchQueue(queue)), null!);
-        return TypedResults.Ok(ResponseOf(found) with
+        return TypedResults.Ok(ResponseOf(found, await session.Queues.DescribeSessionsAsync([found], withFilters: true)) with
         {
             Diagnosis = diagnosis is null ? null : diagnosis with { Origins = OriginsOf(found) },
             Offsets = found.Settings.IsStream ? (await StreamEndpoints.ListOffsetsAsync(session, queue)).Value!.Offsets : null,
@@ -161,7 +171,7 @@ internal static class QueueEndpoints
 
     private static Ok<MessageCountResponse> Count(long messages) => TypedResults.Ok(new MessageCountResponse(messages));
 
-    private static QueueResponse ResponseOf(QueueInfo queue) => new(
+    private static QueueResponse ResponseOf(QueueInfo queue, Dictionary<QueueName, MqttSessionResponse> sessions) => new(
         $"{queue.Name}", queue.Settings.IsStream ? 0 : queue.Ready + queue.Isolated, queue.Held, queue.Delayed, queue.Parked,
         queue.Bytes, queue.Subscribed, queue.Counters.Published, queue.Counters.Accepted, queue.Counters[Departure.DeadLettered],
         queue.Counters[Departure.Moved], queue.Counters[Departure.Expired], queue.Counters[Departure.OverLimit],
@@ -170,6 +180,8 @@ internal static class QueueEndpoints
     {
         Stored = queue.Settings.IsStream ? queue.Ready : null,
         Type = QueueDeclaration.NameOf(queue.Settings.Type),
+        Role = queue.Role == QueueRole.Ordinary ? null : JsonNamingPolicy.KebabCaseLower.ConvertName($"{queue.Role}"),
+        Session = sessions.GetValueOrDefault(queue.Name),
         OperatorPolicy = queue.OperatorPolicy?.ToString(),
         Overrides = queue.Layers.Overrides.IsEmpty ? null : SettingValues.Of(queue.Layers.Overrides),
         Blocked = queue.Blocked,

@@ -31,7 +31,7 @@ public sealed record ClientQuery(ClientDepth Depth)
     /// <summary>The name of a queue. Only its consumers are listed, with their channels and connections.</summary>
     public string? Queue { get; init; }
 
-    /// <summary>A substring of the id, the names, the protocol, the user, the person or the virtual host of a connection.</summary>
+    /// <summary>A substring of the id, names, protocol, user, person or virtual host of a connection.</summary>
     public string? Search { get; init; }
 
     /// <summary>The most connections of each node. Only for <see cref="ClientDepth.Summaries"/>.</summary>

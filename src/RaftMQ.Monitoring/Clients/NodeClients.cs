@@ -180,8 +180,9 @@ internal sealed class NodeClients(IQueueService queues, ClientDirectory clients,
                 _connections.Add(connection);
                 _bytes += ConnectionBytes + (6 * connection.FirstChannels.Length)
                     + (2 * (connection.Queues.Sum(queue => queue.Length) + $"{connection.Person}{connection.SortKey}".Length))
-                    + (2 * (connection.Properties.Length + $"{connection.ClientName}{connection.Product}".Length))
-                    + (connection.Mqtt is { } mqtt ? MqttBytes + (2 * $"{mqtt.ClientId}{mqtt.Queue}{mqtt.Will?.Topic}".Length) : 0);
+                    + (2 * (connection.Properties.Length + $"{connection.ClientName}{connection.Product}".Length));
+                _bytes += connection.Mqtt is not { } mqtt ? 0
+                    : MqttBytes + (2 * $"{mqtt.ClientId}{mqtt.Queue}{mqtt.Will?.Topic}".Length);
             }
 
             return _next is null;

@@ -96,12 +96,44 @@ public sealed class DiagnosisSession
 
     /// <summary>One page of the queues of a virtual host.</summary>
     /// <param name="sort">name, state, age, rate, or the name of a count in <see cref="QueueResponse"/>.</param>
-    public Task<ListPage<QueueInfo>> ListQueuesAsync(uint virtualHost, PageQuery query, string sort) =>
-        _session.Queues.ListAsync(virtualHost, query, sort == "name" ? null : state =>
+    /// <param name="hasRole">Selects queues by their role; null selects all.</param>
+    public Task<ListPage<QueueInfo>> ListQueuesAsync(
+        uint virtualHost, PageQuery query, string sort, Func<QueueRole, bool>? hasRole = null)
+    {
+        return _session.Queues.ListAsync(virtualHost, query, sort == "name" ? null : KeyOf, hasRole);
+
+        Func<QueueView, long> KeyOf(QueueEngine state)
         {
             (Observation moment, Func<Facts, long> key) = (_monitor.Observe(state), SortKeys[sort]);
             return queue => key(new Facts(moment, queue));
-        });
+        }
+    }
+
+    /// <summary>Adds up the MQTT sessions of a virtual host that the search of a query finds.</summary>
+    public async Task<SessionTotals> SumSessionsAsync(uint virtualHost, PageQuery query)
+    {
+        await _session.RequireVisibleAsync(virtualHost);
+        var sum = new SessionTotals(0, 0, 0, 0, 0, 0);
+        await _session.ScanInStepsAsync(TotalsOfEach, each => sum = each is null ? sum : new(
+            sum.Online + each.Online, sum.Offline + each.Offline, sum.Warnings + each.Warnings, sum.Ready + each.Ready,
+            sum.Held + each.Held, sum.Bytes + each.Bytes));
+        return sum;
+
+        // Yields null for other queues, so that the steps stay short.
+        IEnumerable<SessionTotals?> TotalsOfEach(QueueEngine state)
+        {
+            Observation moment = _monitor.Observe(state);
+            return state.QueueViews().Select(queue => queue is { IsVisible: true, Role: QueueRole.Session }
+                && queue.Name.VirtualHost == virtualHost && query.Finds(queue.Name.Utf8) ? TotalsOf(new(moment, queue)) : null);
+        }
+    }
+
+    private static SessionTotals TotalsOf(Facts session)
+    {
+        int online = session.Queue.HasOwner ? 1 : 0;
+        bool hasWarning = RuleTable.Alarming.Any(rule => rule.Judge(session)?.Severity == Severity.Warning);
+        return new(online, 1 - online, hasWarning ? 1 : 0, session.Counts.Ready, session.Counts.Held, session.Counts.Bytes);
+    }
 
     private void PayFor(IEnumerable<Report[]> subjects) =>
         _session.Connection.PayForResponse(subjects.Sum(reports => BytesPerSubject + reports.Sum(report => report.Bytes)));

@@ -176,8 +176,8 @@ internal readonly struct Facts
     /// Whether only MQTT clients have lately published to topics without a subscriber. The counters do not know the protocol, but
     /// the journal keeps only the drops of the other protocols.
     /// </summary>
-    public bool IsUnheardOnlyFromMqtt =>
-        new Utf8Text(Name.Utf8) == MqttTopics.Exchange && !Array.Exists(Recent, each => IsUnroutable(each) && each.What.IsRoutine);
+    public bool IsUnheardOnlyFromMqtt => new Utf8Text(Name.Utf8) == MqttTopics.Exchange
+        && !Array.Exists(Recent, each => IsUnroutable(each) && each.What.IsRoutine);
 
     /// <summary>The latest removal of a binding from a queue that was in use until then.</summary>
     public JournalEvent? RemovedBinding =>

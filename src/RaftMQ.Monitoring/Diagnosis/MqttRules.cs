@@ -58,9 +58,9 @@ internal static class MqttRules
     private static string SharedClientIdText(Facts q)
     {
         Takeovers takeovers = q.Queue.Activity.Takeovers!;
-        string addresses = takeovers.Address == takeovers.FormerAddress ? $"both from {takeovers.Address}"
-            : $"from {takeovers.FormerAddress} and {takeovers.Address}";
-        return $"two clients seem to use the client id \"{MqttQueues.ClientIdOf(q.Name)}\"{(q.NamesClients ? $", {addresses}" : "")}; "
+        string addresses = takeovers.Address == takeovers.FormerAddress ? $", both from {takeovers.Address}"
+            : $", from {takeovers.FormerAddress} and {takeovers.Address}";
+        return $"two clients seem to use the client id \"{MqttQueues.ClientIdOf(q.Name)}\"{(q.NamesClients ? addresses : "")}; "
             + $"they have disconnected each other {takeovers.CountAt(q.NowMs):N0} times in the last two minutes";
     }
 

@@ -22,6 +22,7 @@ public sealed class ConsoleCluster : IDisposable
         Machine[] machines = [.. Machine.OnLoopback(MaxNodes).Select((machine, i) => machine with
         {
             Amqp = FreePorts.TakeAddress(),
+            Mqtt = FreePorts.TakeAddress(),
             Environment = new Dictionary<string, string> { ["RAFTMQ_SECURITY_GUEST"] = i == 0 ? "loopback" : "off" },
         })];
 

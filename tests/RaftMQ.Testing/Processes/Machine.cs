@@ -21,6 +21,9 @@ public sealed record Machine(IPEndPoint Client, IPEndPoint Peer)
     /// <summary>The AMQP address, or null for none. The port uses TLS if the node has certificates.</summary>
     public IPEndPoint? Amqp { get; init; }
 
+    /// <summary>The MQTT address, or null for none.</summary>
+    public IPEndPoint? Mqtt { get; init; }
+
     /// <summary>An additional HTTP address without TLS, for a node with certificates.</summary>
     public IPEndPoint? PlainClient { get; init; }
 

@@ -226,7 +226,10 @@ public sealed partial class ServeCluster : IDisposable
         }
 
         (string Key, IPEndPoint? Address)[] listeners =
-            [("amqpListen", own.Amqp), ("plainClientListen", own.PlainClient), ("plainAmqpListen", own.PlainAmqp)];
+        [
+            ("amqpListen", own.Amqp), ("mqttListen", own.Mqtt), ("plainClientListen", own.PlainClient),
+            ("plainAmqpListen", own.PlainAmqp),
+        ];
         foreach ((string key, IPEndPoint? address) in listeners.Where(listener => listener.Address is not null))
         {
             configuration[key] = address!.ToString();

@@ -57,6 +57,19 @@ public sealed class MigrationTests : IAsyncLifetime
         (await _target.TakeAllAsync("jobs")).ShouldBe(["guest", "other"], ignoreOrder: true);
     }
 
+    [Fact]
+    public async Task The_queue_of_an_MQTT_session_is_neither_copied_nor_moved()
+    {
+        await _source.FillAsync("jobs", ["a"]);
+        await _source.FillAsync("mqtt-subscription-lampqos1", ["b"]);
+
+        MigrationReport report = await RunAsync();
+
+        report.Moved.ShouldBe(1);
+        (await _source.CountAsync("mqtt-subscription-lampqos1", "ready")).ShouldBe(1);
+        (await _target.CountAsync("mqtt-subscription-lampqos1", "ready")).ShouldBeNull();
+    }
+
     [Theory]
     [InlineData("--dry-run", "would move 3 messages of 2 queues; nothing was changed", 2)]
     [InlineData("--queue=jobs", "moved 2 messages of 1 queue", 0)]

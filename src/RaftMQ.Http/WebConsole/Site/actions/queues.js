@@ -97,8 +97,11 @@ export const deleteQueue = queue =>
         loss: (_, now) =>
             !now
                 ? COUNTING
-                : `The queue, its bindings and its ${count(messagesOf(now), 'message')} will be lost.`
-                  + (now.consumers > 0 ? ` Its ${count(now.consumers, 'consumer')} will be cancelled.` : ''),
+                : now.session
+                  ? `The session, its subscriptions and its ${count(messagesOf(now), 'message')} will be lost.`
+                    + (now.session.online ? ' The client will be disconnected.' : '')
+                  : `The queue, its bindings and its ${count(messagesOf(now), 'message')} will be lost.`
+                    + (now.consumers > 0 ? ` Its ${count(now.consumers, 'consumer')} will be cancelled.` : ''),
         name: queue,
         takesKey: true,
 

@@ -43,7 +43,7 @@ const REMEDIES = {
 };
 
 /** @param {string} state */
-export const stateName = state => (state === 'no-dead-letter-route' ? 'no dead-letter route' : state.replace('-', ' '));
+export const stateName = state => (state === 'no-dead-letter-route' ? 'no dead-letter route' : state.replaceAll('-', ' '));
 
 /** @param {{finding: Api.FindingResponse}} props */
 export function StateBadge({ finding: { state, severity, muted } }) {
@@ -54,12 +54,14 @@ export function StateBadge({ finding: { state, severity, muted } }) {
 /**
  * The first finding, and all others that are not normal. `remedy` returns the button that helps.
  * @param {{kind: 'queue' | 'exchange', name: string, findings: Api.FindingResponse[], muted: string[], children?: unknown,
- *     remedy?: (finding: Api.FindingResponse) => unknown}} props
+ *     remedy?: (finding: Api.FindingResponse) => unknown, mayMute?: boolean}} props
  */
-export function Findings({ kind, name, findings, muted, remedy, children }) {
+export function Findings({ kind, name, findings, muted, remedy, mayMute = true, children }) {
     const shown = findings.filter(({ severity }, index) => index === 0 || severity !== 'normal');
     const silent = muted.filter(state => !shown.some(finding => finding.state === state));
-    const muteButton = (/** @type {string} */ state) => html`
+    const muteButton = (/** @type {string} */ state) =>
+        mayMute
+        && html`
         <${ActionButton} kind="quiet" of=${stateName(state)} action=${() => mute(kind, name, state, !muted.includes(state))}>
             ${muted.includes(state) ? 'Unmute' : 'Mute'}
         <//>`;
@@ -104,7 +106,7 @@ export const Diagnosis = ({
         diagnosis: { findings, muted, idleArguments },
     },
 }) => html`
-    <${Findings} kind="queue" name=${queue.queue} findings=${findings} muted=${muted}
+    <${Findings} kind="queue" name=${queue.queue} findings=${findings} muted=${muted} mayMute=${!queue.role}
         remedy=${(/** @type {Api.FindingResponse} */ finding) => REMEDIES[finding.state]?.(queue, finding)}>
         ${
             idleArguments

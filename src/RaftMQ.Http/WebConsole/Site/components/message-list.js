@@ -74,7 +74,7 @@ const mayBeRedriven = ({ state, failures }) => state === 'parked' || (state === 
 
 /**
  * The places that have messages. The first column names a message.
- * @type {Record<'queue' | 'stream' | 'exchange', {columns: (keyof typeof COLUMNS)[], actions: MessageAction[]}>}
+ * @type {Record<'queue' | 'mqtt' | 'stream' | 'exchange', {columns: (keyof typeof COLUMNS)[], actions: MessageAction[]}>}
  */
 const PLACES = {
     queue: {
@@ -83,6 +83,13 @@ const PLACES = {
             { label: 'Download', one: downloadMessage },
             { label: 'Redrive', one: redriveMessage, several: redriveSeveral, applies: mayBeRedriven },
             { label: 'Move', one: moveMessage, several: moveSeveral },
+            { label: 'Delete', kind: 'risky', one: deleteMessage, several: deleteSeveral },
+        ],
+    },
+    mqtt: {
+        columns: ['id', 'trace', 'state', 'age', 'expires', 'key', 'deliveries', 'size', 'body'],
+        actions: [
+            { label: 'Download', one: downloadMessage },
             { label: 'Delete', kind: 'risky', one: deleteMessage, several: deleteSeveral },
         ],
     },
@@ -246,6 +253,7 @@ function Lines({ place, name, list, messages }) {
 export function WholeMessage({ place, name, message }) {
     const { id, handle, bodyBytes } = message;
     const isInExchange = place === 'exchange';
+    const where = place === 'mqtt' ? 'queue' : place;
     const request = isInExchange
         ? inHost('GET /v1/exchanges/{exchange}/messages/{handle}', { exchange: name, handle })
         : inHost('GET /v1/queues/{queue}/messages/{handle}', { queue: name, handle });
@@ -255,7 +263,7 @@ export function WholeMessage({ place, name, message }) {
     const whole = { ...message, body, bodyBase64, bodyBytes: data ? null : bodyBytes };
     return html`
         <${Message} message=${whole} isInExchange=${isInExchange}>
-            ${error?.code === 'no-such-message' && html`<${Badge} tone="warning">no longer in the ${place}<//>`}
+            ${error?.code === 'no-such-message' && html`<${Badge} tone="warning">no longer in the ${where}<//>`}
             ${PLACES[place].actions
                 .filter(({ applies }) => !applies || applies(whole))
                 .map(

@@ -17,12 +17,16 @@ export const sum = (items, numberOf) => items.reduce((total, item) => total + (n
  * The page of a place, or null.
  * @param {Place} place
  */
-export function addressOf({ kind, name }) {
+export function addressOf({ kind, name, sessions }) {
+    if (sessions) {
+        return link('queues', '', { sessions: 'only' });
+    }
+
     if (kind === 'queue' || kind === 'exchange') {
         return link(`${kind}s`, name);
     }
 
-    return hasRole('monitor') ? link('connections', '', { search: name }) : null;
+    return hasRole('monitor') ? link('connections', '', { search: name === 'MQTT clients' ? 'MQTT' : name }) : null;
 }
 
 /**
@@ -65,11 +69,18 @@ function detailsOf({ kind, members }, isWithoutAcks) {
     const messages = sum(members, place => place.messages);
     return [
         isGroup && count(members.length, kind),
+        !isGroup && first.sessions && count(first.sessions, 'session'),
         remark,
         !isGroup && !remark && (first.type ?? (kind !== 'queue' && !isWithoutAcks && kind)),
         isWithoutAcks && 'without acks',
         perSecond > 0 && `${rate(perSecond)}/s${remark ? ' in all' : ''}`,
-        kind === 'queue' && !isGroup && !remark && !first.type && perSecond === 0 && stateName(first.state ?? 'idle'),
+        kind === 'queue'
+            && !isGroup
+            && !remark
+            && !first.type
+            && !first.sessions
+            && perSecond === 0
+            && stateName(first.state ?? 'idle'),
         kind === 'queue' && !isGroup && !remark && messages === 0 && 'empty',
     ].filter(Boolean);
 }

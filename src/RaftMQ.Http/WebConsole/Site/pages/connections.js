@@ -4,7 +4,7 @@ import { Badge, Card, Count, Empty, Facts, Heading, Loaded } from '../components
 import { Pager, Search, Table, useListParameters } from '../components/table.js';
 import { api } from '../lib/api.js';
 import { raftmq } from '../lib/command.js';
-import { count, number, rate, time } from '../lib/format.js';
+import { count, duration, number, rate, time } from '../lib/format.js';
 import { hasRole } from '../lib/login.js';
 import { html } from '../lib/preact.js';
 import { useResource } from '../lib/resource.js';
@@ -18,6 +18,9 @@ const MAX_QUEUES = 3;
 
 /** @param {Api.ConnectionReport} connection */
 const nameOf = ({ clientName, product, id }) => clientName || product || id;
+
+/** @param {Api.ConnectionReport} connection */
+const kindOf = ({ mqtt, protocol, channelCount }) => (mqtt ? protocol : count(channelCount, 'channel'));
 
 /** @param {number[]} channels */
 const listOf = channels => channels.slice(0, MAX_CHANNELS).join(', ') + (channels.length > MAX_CHANNELS ? ', …' : '');
@@ -45,7 +48,7 @@ const COLUMNS = [
             ${each.withoutConfirms && html`<${Badge} tone="warning">without confirms<//>`}
             ${each.uncommitted > 0 && html`<${Badge} tone="accent">${number(each.uncommitted)} uncommitted<//>`}
             <p class="hint">${each.address} to node ${each.node}</p>
-            <p class="hint">${count(each.channelCount, 'channel')}, since ${time(each.connectedMs)}</p>`,
+            <p class="hint">${kindOf(each)}, since ${time(each.connectedMs)}</p>`,
     },
     {
         title: 'User',
@@ -56,14 +59,17 @@ const COLUMNS = [
         title: 'Consumers',
         sort: 'consumers',
         isMinor: ({ consumers }) => !consumers,
-        cell: each => html`<${Count} value=${each.consumers} /><p class="hint">${queuesOf(each, MAX_QUEUES)}</p>`,
+        cell: each =>
+            each.mqtt
+                ? html`<a href=${link('queues', each.mqtt.queue, { vhost: each.vhost })}>Session</a>`
+                : html`<${Count} value=${each.consumers} /><p class="hint">${queuesOf(each, MAX_QUEUES)}</p>`,
     },
     {
         title: 'Unacked',
         sort: 'held',
         isNumber: true,
         isMinor: ({ held }) => !held,
-        cell: ({ held }) => html`<${Count} value=${held} />`,
+        cell: ({ held, mqtt }) => html`<${Count} value=${mqtt ? null : held} />`,
     },
     {
         title: 'Per second',
@@ -79,10 +85,11 @@ const close = connection =>
     defineAction({
         title: `Close the connection of ${nameOf(connection)}`,
         verb: 'Close connection',
-        loss:
-            `This closes ${count(connection.channelCount, 'channel')} and cancels `
-            + `${count(connection.consumers, 'consumer')}. The connection's exclusive queues will be lost. `
-            + 'Its unacked messages are requeued. Most clients reconnect.',
+        loss: connection.mqtt
+            ? "The client's will is published. A session without an expiry will be lost. Most clients reconnect."
+            : `This closes ${count(connection.channelCount, 'channel')} and cancels `
+              + `${count(connection.consumers, 'consumer')}. The connection's exclusive queues will be lost. `
+              + 'Its unacked messages are requeued. Most clients reconnect.',
         request: () => api('DELETE /v1/connections/{connection}', { connection: connection.id }),
         command: () => raftmq('connection close', [connection.id]),
         done: () => 'Closed the connection.',
@@ -133,7 +140,7 @@ export function ConnectionsPage() {
     return html`
         <${Heading} title="Connections"><${Search} label="Search clients and users" /><//>
         <${ClientErrors} search=${search} showsAll=${route.value.parameters.errors === 'all'} />
-        <${Card} title="AMQP clients" hint=${hint}>
+        <${Card} title="Clients" hint=${hint}>
             <${Loaded} resource=${resource}>
                 ${({ connections, unreachable }) => html`
                     ${unreachable.map(
@@ -142,7 +149,7 @@ export function ConnectionsPage() {
                     )}
                     <${Table} rows=${connections} rowKey=${each => each.id}
                         columns=${COLUMNS} buttons=${hasRole('operator') && buttonsOf}
-                        empty=${search ? `No connection matches "${search}".` : 'No AMQP client is connected.'} />
+                        empty=${search ? `No connection matches "${search}".` : 'No AMQP or MQTT client is connected.'} />
                     <${Pager} total=${Math.min(total, MAX_LISTED)} />`}
             <//>
         <//>`;
@@ -173,7 +180,21 @@ export function ConnectionPage() {
 }
 
 /** @param {Api.ConnectionReport} connection */
-const Details = ({ name, address, product, user, person, vhost, node, session, tls, connectedMs, queues, ...rates }) => html`
+const Details = ({
+    name,
+    address,
+    product,
+    user,
+    person,
+    vhost,
+    node,
+    session,
+    tls,
+    connectedMs,
+    queues,
+    mqtt,
+    ...rates
+}) => html`
     <${Card} title="Client">
         <${Facts} facts=${[
             ['Address', address],
@@ -190,6 +211,29 @@ const Details = ({ name, address, product, user, person, vhost, node, session, t
             ['Delivered/s', rate(rates.deliveryRate)],
         ]} />
     <//>
+    ${mqtt ? html`<${Mqtt} mqtt=${mqtt} vhost=${vhost} />` : html`<${Channels} name=${name} />`}`;
+
+/** @param {Api.WillReport} will */
+const willOf = ({ topic, qos, retain, delaySeconds }) =>
+    [topic, `QoS ${qos}`, retain && 'retained', delaySeconds > 0 && `after ${duration(1000 * delaySeconds)}`]
+        .filter(Boolean)
+        .join(', ');
+
+/** @param {{mqtt: Api.MqttClientReport, vhost: string}} props */
+const Mqtt = ({ mqtt: { clientId, version, queue, keepAliveSeconds, cleanStart, sessionExpiryMs, will }, vhost }) => html`
+    <${Card} title="MQTT">
+        <${Facts} facts=${[
+            ['Client id', html`<a href=${link('queues', queue, { vhost })}>${clientId}</a>`],
+            ['Version', version],
+            ['Keep-alive', keepAliveSeconds ? `${number(keepAliveSeconds)} s` : 'none'],
+            ['Clean start', cleanStart ? 'yes' : 'no'],
+            ['Session ends', sessionExpiryMs ? `${duration(sessionExpiryMs)} after the connection` : 'with the connection'],
+            ['Will', will ? willOf(will) : 'none'],
+        ]} />
+    <//>`;
+
+/** @param {{name: string}} props */
+const Channels = ({ name }) => html`
     <${Card} title="Channels">
         <${Loaded} resource=${useResource(api('GET /api/connections/{name}/channels', { name }))}>
             ${channels => html`

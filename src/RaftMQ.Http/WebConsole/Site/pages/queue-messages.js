@@ -39,7 +39,7 @@ function MessageSearch({ search = '' }) {
 
 /**
  * The pages of a peek. The node's cursors only lead forward, so those of the earlier pages are kept.
- * @param {'queue' | 'stream' | 'exchange'} place @param {string} name @param {(typeof STATES)[number]['id']} [state]
+ * @param {'queue' | 'mqtt' | 'stream' | 'exchange'} place @param {string} name @param {(typeof STATES)[number]['id']} [state]
  */
 function usePeek(place, name, state) {
     const search = useStore(route).parameters.search || undefined;
@@ -151,9 +151,9 @@ const FoundInStream = ({ name }) => html`<${PeekedMessages} peek=${usePeek('stre
 function MessagesByState({ queue }) {
     const { parameters } = useStore(route);
     const state = STATES.find(({ id }) => id === parameters.state) ?? STATES[0];
-    const peek = usePeek('queue', queue.queue, state.id);
+    const peek = usePeek(queue.role ? 'mqtt' : 'queue', queue.queue, state.id);
     const { data, isPrevious } = peek.list.resource;
-    const hasDeadLetters = state.id === 'ready' && !isPrevious && data?.messages.some(message => message.deaths);
+    const hasDeadLetters = !queue.role && state.id === 'ready' && !isPrevious && data?.messages.some(message => message.deaths);
     const buttons = html`
         <${MessageSearch} search=${peek.search} />
         ${queue.parked > 0 && html`<${ActionButton} action=${() => redrive(queue)}>Redrive parked<//>`}

@@ -18,6 +18,7 @@ import { html } from '../lib/preact.js';
 import { useResource } from '../lib/resource.js';
 import { link, route } from '../lib/route.js';
 import { useStore } from '../lib/store.js';
+import { RetainedMessages, Session } from './mqtt.js';
 import { BlockingMessages, QueueMessages } from './queue-messages.js';
 
 export function QueuePage() {
@@ -26,27 +27,18 @@ export function QueuePage() {
     const resource = useResource(inHost('GET /v1/queues/{queue}', { queue: name, diagnose: true }));
     const history = useResource(inHost('GET /v1/queues/{queue}/history', { queue: name }), { refreshMs: 5_000 });
     return html`
-        <a class="back" href=${link('queues')}>All queues</a>
-        <${Heading} title=${name}>
-            ${
-                resource.data
-                && html`
-                <${ActionButton} kind="primary" action=${() => publishToQueue(name)}>Publish<//>
-                ${resource.data.type !== 'stream' && html`<${ActionButton} action=${() => receiveOne(name)}>Receive one<//>`}
-                ${
-                    resource.data.type !== 'stream'
-                    && !resource.data.paused
-                    && html`
-                    <${ActionButton} action=${() => pauseQueue(name)}>Pause deliveries<//>`
-                }
-                <${ActionButton} kind="risky" action=${() => purgeQueue(name)}>Purge<//>
-                <${ActionButton} kind="risky" action=${() => deleteQueue(name)}>Delete<//>`
-            }
-        <//>
+        ${
+            resource.data?.session
+                ? html`<a class="back" href=${link('queues', '', { sessions: 'only' })}>All MQTT sessions</a>`
+                : html`<a class="back" href=${link('queues')}>All queues</a>`
+        }
+        <${Heading} title=${name}>${resource.data && html`<${Buttons} ...${resource.data} />`}<//>
         ${resource.data && html`<${Diagnosis} queue=${resource.data} />`}
         <${Loaded} resource=${resource}>
             ${queue => html`
-                <${QueueMessages} queue=${queue} />
+                ${queue.session && html`<${Session} queue=${queue} />`}
+                ${queue.role === 'retained' && hasRole('admin') && html`<${RetainedMessages} />`}
+                ${queue.role !== 'retained' && html`<${QueueMessages} queue=${queue} />`}
                 ${queue.blocked > 0 && html`<${BlockingMessages} name=${name} />`}
                 <${Traffic} key=${queue.type} points=${queueHistory} of=${queue.type === 'stream' ? 'stream' : 'queue'}
                     events=${history.data?.events} />`}
@@ -57,9 +49,25 @@ export function QueuePage() {
             resource.data
             && html`
             ${resource.data.type === 'stream' && html`<${Stream} ...${resource.data} />`}
-            <div class="pair"><${Consumers} name=${name} /><${QueueBindings} name=${name} /></div>
+            ${!resource.data.role && html`<div class="pair"><${Consumers} name=${name} /><${QueueBindings} name=${name} /></div>`}
+            ${resource.data.role && resource.data.consumers > 0 && html`<${Consumers} name=${name} />`}
             <div class="pair"><${Settings} queue=${resource.data} /><${Totals} queue=${resource.data} /></div>`
         }`;
+}
+
+/**
+ * The queues of MQTT can only be purged and deleted, and a shared subscription not even that.
+ * @param {Api.QueueResponse} queue
+ */
+function Buttons({ queue: name, type, role, paused }) {
+    const isQueue = !role && type !== 'stream';
+    const mayRemove = role === 'retained' ? hasRole('admin') : role !== 'shared-subscription';
+    return html`
+        ${!role && html`<${ActionButton} kind="primary" action=${() => publishToQueue(name)}>Publish<//>`}
+        ${isQueue && html`<${ActionButton} action=${() => receiveOne(name)}>Receive one<//>`}
+        ${isQueue && !paused && html`<${ActionButton} action=${() => pauseQueue(name)}>Pause deliveries<//>`}
+        ${mayRemove && html`<${ActionButton} kind="risky" action=${() => purgeQueue(name)}>Purge<//>`}
+        ${mayRemove && html`<${ActionButton} kind="risky" action=${() => deleteQueue(name)}>Delete<//>`}`;
 }
 
 const MAX_READERS = 100;
@@ -136,7 +144,7 @@ function QueueBindings({ name }) {
 function Settings({ queue }) {
     const { origins } = queue.diagnosis;
     const shown = settingsOf(queue.type).filter(({ id }, index) => index < 4 || id in origins);
-    const isOverridden = (/** @type {SettingName} */ id) => id in (queue.overrides ?? {}) && id in origins;
+    const isOverridden = (/** @type {SettingName} */ id) => !queue.role && id in (queue.overrides ?? {}) && id in origins;
     const settingText = (/** @type {Setting} */ { id, format = String, unset = 'none' }, value = queue.settings[id]) =>
         value == null ? unset : id === 'deadLetterQueue' ? html`<${QueueLink} name=${String(value)} />` : format(value);
     const factOf = (/** @type {Setting} */ setting) => [
@@ -156,7 +164,7 @@ function Settings({ queue }) {
     ].slice(0, queue.operatorPolicy ? 2 : 1);
     return html`
         <${Card} title="Settings" hint="The badge says where a value comes from."
-            buttons=${html`<${ActionButton} action=${() => changeQueue(queue)}>Change settings<//>`}>
+            buttons=${!queue.role && html`<${ActionButton} action=${() => changeQueue(queue)}>Change settings<//>`}>
             <${Facts} facts=${[['Type', queue.type], ...shown.map(factOf), ...policies]} />
         <//>`;
 }

@@ -2,12 +2,14 @@ import { createQueue } from '../actions/queues.js';
 import { ActionButton } from '../components/action.js';
 import { Sparkline } from '../components/chart.js';
 import { StateBadge } from '../components/diagnosis.js';
-import { Count, Heading, Loaded, QueueLink } from '../components/parts.js';
+import { Badge, Count, Heading, Loaded, QueueLink } from '../components/parts.js';
 import { Pager, Search, Table, useListParameters } from '../components/table.js';
 import { inHost } from '../lib/api.js';
-import { bytes, duration, number, rate } from '../lib/format.js';
+import { bytes, count, duration, moment, number, rate } from '../lib/format.js';
 import { html } from '../lib/preact.js';
 import { useResource } from '../lib/resource.js';
+import { link, route } from '../lib/route.js';
+import { useStore } from '../lib/store.js';
 
 /** @type {(title: string, sort: QueueListParameters['sort'] & keyof Api.QueueResponse, tone?: string)
  *     => Column<Api.QueueResponse>} */
@@ -67,9 +69,77 @@ const COLUMNS = [
     },
 ];
 
+/** @type {Column<Api.QueueResponse>[]} */
+const SESSION_COLUMNS = [
+    {
+        title: 'Client id',
+        sort: 'name',
+        cell: ({ queue, session }) => html`<a href=${link('queues', queue)}>${session?.clientId ?? queue}</a>`,
+    },
+    {
+        title: 'Client',
+        sort: 'consumers',
+        cell: ({ session }) => session && (session.online ? 'online' : `offline since ${moment(session.offlineSinceMs)}`),
+    },
+    ...COLUMNS.filter(({ sort }) => ['state', 'age', 'rate', 'ready', 'held', 'bytes'].includes(sort)),
+];
+
+/**
+ * The cells of the one row that stands for all MQTT sessions, by the sort keys of the columns.
+ * @param {Api.SessionTotals} totals @param {string} search @returns {Record<string, unknown>}
+ */
+const cellsOf = ({ online, offline, warnings, ready, held, bytes: size }, search) => ({
+    name: html`<a href=${link('queues', '', { sessions: 'only', search })}>${count(online + offline, 'MQTT session')}</a>`,
+    state:
+        warnings > 0
+            ? html`<${Badge} tone="warning">${count(warnings, 'warning')}<//>`
+            : html`<${Badge}>${number(online)} online<//>`,
+    ready: html`<${Count} value=${ready} />`,
+    held: html`<${Count} value=${held} />`,
+    consumers: html`<${Count} value=${online} />`,
+    bytes: html`<span class=${size ? '' : 'faint'}>${bytes(size)}</span>`,
+});
+
+/**
+ * The first row is null if it stands for the MQTT sessions.
+ * @param {{data: Api.QueueListResponse, search: string, empty: string}} props
+ */
+function FoldedTable({ data: { queues, sessions }, search, empty }) {
+    const cells = sessions?.online + sessions?.offline > 0 && cellsOf(sessions, search);
+
+    /** @type {Column<Api.QueueResponse>[]} */
+    const columns = COLUMNS.map(column => ({
+        ...column,
+        cell: queue => (queue ? column.cell(queue) : cells[column.sort]),
+        isMinor: queue => (queue ? column.isMinor?.(queue) : !['state', 'ready'].includes(column.sort)),
+    }));
+    const rows = cells ? [null, ...queues] : queues;
+    return html`<${Table} rows=${rows} rowKey=${queue => queue?.queue ?? ''} columns=${columns} empty=${empty} />`;
+}
+
 export function QueuesPage() {
+    return useStore(route).parameters.sessions === 'only' ? html`<${Sessions} />` : html`<${Queues} />`;
+}
+
+function Sessions() {
     const list = useListParameters();
-    const queues = useResource(inHost('GET /v1/queues', { ...list, diagnose: true }));
+    const sessions = useResource(inHost('GET /v1/queues', { ...list, diagnose: true, sessions: 'only' }));
+    const empty = list.search ? `No session has "${list.search}" in its client id.` : 'No MQTT client has a session here.';
+    return html`
+        <a class="back" href=${link('queues')}>All queues</a>
+        <${Heading} title="MQTT sessions"><${Search} label="Search client ids" /><//>
+        <div class="card wide-table">
+            <${Loaded} resource=${sessions}>
+                ${data => html`
+                    <${Table} rows=${data.queues} rowKey=${queue => queue.queue} columns=${SESSION_COLUMNS} empty=${empty} />
+                    <${Pager} total=${data.total} />`}
+            <//>
+        </div>`;
+}
+
+function Queues() {
+    const list = useListParameters();
+    const queues = useResource(inHost('GET /v1/queues', { ...list, diagnose: true, sessions: 'fold' }));
     const empty = list.search
         ? `No queue has "${list.search}" in its name.`
         : 'There are no queues here. Create one, or let a client declare it.';
@@ -81,7 +151,7 @@ export function QueuesPage() {
         <div class="card wide-table queues">
             <${Loaded} resource=${queues}>
                 ${data => html`
-                    <${Table} rows=${data.queues} rowKey=${queue => queue.queue} columns=${COLUMNS} empty=${empty} />
+                    <${FoldedTable} data=${data} search=${list.search} empty=${empty} />
                     <${Pager} total=${data.total} />`}
             <//>
         </div>`;
