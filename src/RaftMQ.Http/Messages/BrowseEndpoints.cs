@@ -69,7 +69,8 @@ internal static class BrowseEndpoints
         [MaxLength(QueueName.MaxBytes)] string? from = null)
     {
         string[] levels = filter.Split('/');
-        if (levels[..^1].Contains("#") || Array.Exists(levels, level => level.Length > 1 && level.AsSpan().ContainsAny('+', '#')))
+        if (levels.SkipLast(1).Contains("#")
+            || Array.Exists(levels, level => level.Length > 1 && level.AsSpan().ContainsAny('+', '#')))
         {
             throw FieldRule.Refused(
                 "filter", Reason.BadValue, "the topic filter is not valid",
