@@ -25,12 +25,20 @@ function connect(clientId, first) {
 async function main() {
     const clients = await Promise.all(servers.map((_, node) => connect(`mqttjs-${node}`, node)));
     let reconnects = 0;
-    const complete = clients.map(client => new Promise(resolve => {
-        const seen = new Set();
-        client.on('error', () => {});
-        client.on('connect', connack => { assert(connack.sessionPresent); reconnects++; });
-        client.on('message', (topic, payload) => { if (seen.add(`${payload}`).size === count) resolve(); });
-    }));
+    const complete = clients.map(
+        client =>
+            new Promise(resolve => {
+                const seen = new Set();
+                client.on('error', () => {});
+                client.on('connect', connack => {
+                    assert(connack.sessionPresent);
+                    reconnects++;
+                });
+                client.on('message', (topic, payload) => {
+                    if (seen.add(`${payload}`).size === count) resolve();
+                });
+            }),
+    );
     await Promise.all(clients.map(client => client.subscribeAsync('mqttjs/+', { qos: 1 })));
     await clients[0].publishAsync('mqttjs-state', 'before', { qos: 1, retain: true });
 
@@ -42,8 +50,9 @@ async function main() {
     }
     await Promise.all(complete);
 
-    const retained = new Promise(
-        resolve => clients[1].on('message', (topic, payload) => topic === 'mqttjs-state' && resolve(`${payload}`)));
+    const retained = new Promise(resolve =>
+        clients[1].on('message', (topic, payload) => topic === 'mqttjs-state' && resolve(`${payload}`)),
+    );
     await clients[1].subscribeAsync('mqttjs-state');
     assert.equal(await retained, 'before');
     assert(reconnects > 0, 'no client has lost its node');
@@ -51,4 +60,7 @@ async function main() {
     console.log(`mqttjs: three clients got all ${count} messages over WebSocket, after ${reconnects} reconnect(s)`);
 }
 
-main().catch(error => { console.error(error); process.exit(1); });
+main().catch(error => {
+    console.error(error);
+    process.exit(1);
+});

@@ -44,6 +44,9 @@ public sealed class MqttSession(ConnectedSession session)
             WillDelayMs = options.WillDelayMs,
         })).Claimed;
 
+    /// <summary>Whether a connection on any node has the session.</summary>
+    public async Task<bool> IsConnectedAsync() => await session.ReadAsync(state => state.FindQueue(Queue)) is { Owner: not 0 };
+
     /// <summary>Reads the subscriptions and the open packet ids of a session that this connection has resumed.</summary>
     public async Task<SessionInfo> ReadAsync()
     {

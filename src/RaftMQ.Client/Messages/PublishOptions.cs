@@ -50,6 +50,9 @@ public sealed record PublishOptions
     /// <summary>The name of your application.</summary>
     public string? AppId { get; init; }
 
+    /// <summary>1 or 2, as in AMQP. For MQTT, 2 is QoS 1; without it an offline device does not get the message.</summary>
+    public byte? DeliveryMode { get; init; }
+
     /// <summary>For an exchange: whether a message that no queue gets is refused with <c>no-route</c>. True by default.</summary>
     public bool MustRoute { get; init; } = true;
 
@@ -59,6 +62,7 @@ public sealed record PublishOptions
         ("priority", Priority), ("group", Group), ("deduplicationId", DeduplicationId), ("contentType", ContentType),
         ("contentEncoding", ContentEncoding), ("messageId", MessageId), ("correlationId", CorrelationId),
         ("replyTo", ReplyTo), ("type", Type), ("timestamp", Timestamp?.ToUnixTimeSeconds()), ("appId", AppId),
+        ("deliveryMode", DeliveryMode),
         ("headers", Headers is null ? null : WireValues.JsonOf(Headers)), ("routingKey", routingKey),
         ("mustRoute", routingKey is null || MustRoute ? null : false));
 }

@@ -281,7 +281,14 @@ internal sealed class MqttConnection : ClientConnection
         _publishes = new Publishes(this, settlements);
 
         ClaimOptions options = await handshake.ToClaimAsync();
-        if (Handler.Owners.TryGetValue(MqttSession.Queue, out MqttConnection? former))
+        MqttConnection? former = Handler.Owners.GetValueOrDefault(MqttSession.Queue);
+        if (IsDisconnected && former?.IsDisconnected != true && await MqttSession.IsConnectedAsync())
+        {
+            // The client has given up waiting for this node, and has connected again. The old CONNECT must not take over.
+            return null;
+        }
+
+        if (former is not null)
         {
             await SucceedAsync(former);
         }
@@ -291,7 +298,7 @@ internal sealed class MqttConnection : ClientConnection
         _hasWill = connect.Will is not null;
         SessionInfo state = claimed.IsResumed ? await MqttSession.ReadAsync() : SessionInfo.Empty;
         await Filters.ResumeAsync(state.Filters);
-        Publishes.Resume(state.UnreleasedIds);
+        Publishes.Resume(claimed.IsResumed, state.UnreleasedIds);
         IfOpen(() =>
         {
             ArrayBufferWriter<byte> reply = Scratch;

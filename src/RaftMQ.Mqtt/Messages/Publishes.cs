@@ -6,13 +6,16 @@ namespace RaftMQ.Mqtt.Messages;
 /// </summary>
 internal sealed class Publishes : IPublishListener, IDisposable
 {
-    /// <summary>The Receive Maximum of MQTT 5. A client of MQTT 3 does not know it, and is only slowed down.</summary>
+    /// <summary>The Receive Maximum of MQTT 5. See <see cref="CloseIfOverLimitAsync"/>.</summary>
     public const ushort MaxUnfinished = 256;
 
     public const ushort MaxAliases = 16;
 
     /// <summary>The memory of an item in one of the tables, which grow by doubling.</summary>
     private const int ItemBytes = 48;
+
+    /// <summary>How long a client may rest above the Receive Maximum.</summary>
+    private static readonly TimeSpan TimeOverLimit = TimeSpan.FromMilliseconds(500);
 
     private readonly MqttConnection _connection;
     private readonly Reservation _memory;
@@ -36,7 +39,12 @@ internal sealed class Publishes : IPublishListener, IDisposable
     /// <summary>The acknowledgements that the next <see cref="Flush"/> sends.</summary>
     private ArrayBufferWriter<byte>? _acks;
 
-    private int _pendingWithQos1;
+    private bool _isResumed;
+
+    /// <summary>Changes with each PUBREL, and each result of a PUBLISH.</summary>
+    private int _progress;
+
+    private bool _isOverLimit;
 
     /// <summary>
     /// Whether a message got no acknowledgement. The later ones must not get one either, or they would overtake it.
@@ -57,8 +65,10 @@ internal sealed class Publishes : IPublishListener, IDisposable
 
     private ConnectedSession Session => _connection.Session;
 
+    /// <param name="isResumed">Whether the session had an earlier connection.</param>
     /// <param name="unreleasedIds">See <see cref="SessionInfo.UnreleasedIds"/>.</param>
-    public void Resume(ushort[] unreleasedIds) => _inherited = unreleasedIds.Length == 0 ? null : [.. unreleasedIds];
+    public void Resume(bool isResumed, ushort[] unreleasedIds) =>
+        (_isResumed, _inherited) = (isResumed, unreleasedIds.Length == 0 ? null : [.. unreleasedIds]);
 
     /// <summary>The task completes when the body is no longer needed, and there is space for the next message.</summary>
     /// <exception cref="MqttException">The packet closes the connection.</exception>
@@ -66,7 +76,6 @@ internal sealed class Publishes : IPublishListener, IDisposable
     {
         var packet = PublishPacket.Read(header, body.Span, _connection.Version!.Value);
         var pending = new Pending(packet.PacketId, packet.Qos);
-        RequireQuota(pending);
         _connection.Traffic.OnPublished();
         _connection.Handler.Broker.Clients.Counters.OnPublished(body.Length - packet.PayloadOffset);
         try
@@ -83,10 +92,11 @@ internal sealed class Publishes : IPublishListener, IDisposable
     /// <summary>Executes a PUBREL.</summary>
     public async ValueTask ReleaseAsync(ushort id)
     {
-        bool isOpen, isStored, isInherited;
+        bool isOpen, isStored;
         lock (_gate)
         {
-            isInherited = _inherited?.Remove(id) == true;
+            _progress++;
+            _inherited?.Remove(id);
             isOpen = _unreleased.Remove(id, out isStored);
         }
 
@@ -96,7 +106,8 @@ internal sealed class Publishes : IPublishListener, IDisposable
             await Publisher.FlushAsync();
         }
 
-        _connection.Qos2.AddRelease(id, isKnown: isInherited || isOpen);
+        // An earlier connection may have released the id and lost its PUBCOMP. Clients report 0x92 as a failed publish.
+        _connection.Qos2.AddRelease(id, isKnown: isOpen || _isResumed);
         if (_connection.Qos2.IsFull)
         {
             await _connection.Qos2.SendAsync();
@@ -237,18 +248,34 @@ internal sealed class Publishes : IPublishListener, IDisposable
             ?? throw MqttException.ProtocolError($"the topic alias {packet.TopicAlias} has no topic on this connection yet");
     }
 
-    private void RequireQuota(Pending next)
+    /// <summary>
+    /// Enforces the Receive Maximum (§3.3.4). MQTT.js ignores that limit, and its PUBRELs come after its whole burst. So a client
+    /// above the limit is only slowed down, as one of MQTT 3 is, until it has all acknowledgements and still releases nothing.
+    /// </summary>
+    private async Task CloseIfOverLimitAsync()
     {
-        lock (_gate)
+        long quietSince = _connection.Clock.GetTimestamp();
+        for (int seen = _progress; _connection.Clock.GetElapsedTime(quietSince) < TimeOverLimit;)
         {
-            if (next.Qos > 0 && _connection.Version == MqttVersion.V5 && _pendingWithQos1 + _unreleased.Count >= MaxUnfinished
-                && !(next.Qos == 2 && _unreleased.ContainsKey(next.Id)))
+            await Task.Delay(TimeOverLimit / 5, _connection.Clock);
+            lock (_gate)
             {
-                throw new MqttException(
-                    ReasonCode.ReceiveMaximumExceeded,
-                    $"more than {MaxUnfinished} publishes are unfinished; obey the Receive Maximum of CONNACK");
+                _isOverLimit = _unreleased.Count > MaxUnfinished && !IsClosing;
+                if (!_isOverLimit)
+                {
+                    return;
+                }
+
+                if (seen != _progress || _pending.Count > 0 || _connection.WaitsForNode)
+                {
+                    (seen, quietSince) = (_progress, _connection.Clock.GetTimestamp());
+                }
             }
         }
+
+        _connection.Close(new MqttException(
+            ReasonCode.ReceiveMaximumExceeded,
+            $"more than {MaxUnfinished} publishes are unfinished; obey the Receive Maximum of CONNACK"));
     }
 
     /// <summary>Refuses a message before it reaches the publisher.</summary>
@@ -305,10 +332,15 @@ internal sealed class Publishes : IPublishListener, IDisposable
         lock (_gate)
         {
             _pending.Enqueue(pending);
-            _pendingWithQos1 += pending.Qos == 1 ? 1 : 0;
             if (pending.Qos == 2)
             {
                 _unreleased.TryAdd(pending.Id, false);
+            }
+
+            if (_unreleased.Count > MaxUnfinished && !_isOverLimit && _connection.Version == MqttVersion.V5)
+            {
+                _isOverLimit = true;
+                _ = CloseIfOverLimitAsync();
             }
 
             CountMemory();
@@ -334,7 +366,7 @@ internal sealed class Publishes : IPublishListener, IDisposable
 
     private void Acknowledge(Pending pending)
     {
-        _pendingWithQos1 -= pending.Qos == 1 ? 1 : 0;
+        _progress++;
         if (pending.Qos == 2 && (_unreleased.GetValueOrDefault(pending.Id) || _inherited?.Contains(pending.Id) == true))
         {
             // The message is stored already [MQTT-4.3.3-10]. After a refusal the client would give the open id to a new message,

@@ -50,9 +50,11 @@ internal sealed class Filters(MqttConnection connection, Settlements settlements
     /// <summary>Takes over the subscriptions of a resumed session. Removes those that its user may no longer make.</summary>
     public async Task ResumeAsync(SessionFilter[] filters)
     {
-        foreach (SessionFilter[] group in filters.Chunk(MaxAtOnce))
+        // A connection that was taken over stops, so that a flood of CONNECTs does this work only once.
+        foreach (SessionFilter[] group in filters.Chunk(MaxAtOnce).TakeWhile(_ => !connection.HasEnded))
         {
             await Task.WhenAll(group.Select(ResumeAsync));
+            await TimeSlices.YieldAsync();
         }
     }
 
@@ -149,6 +151,7 @@ internal sealed class Filters(MqttConnection connection, Settlements settlements
             if (running.Count == MaxAtOnce || running.ContainsKey(filterOf(items[i])))
             {
                 await Task.WhenAll(running.Values);
+                await TimeSlices.YieldAsync();
                 running.Clear();
             }
 

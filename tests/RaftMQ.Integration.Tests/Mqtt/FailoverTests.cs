@@ -34,6 +34,23 @@ public sealed class FailoverTests : MqttTest
     }
 
     [Fact]
+    public async Task A_CONNECT_that_its_client_has_abandoned_at_a_stalled_node_does_not_take_the_session_over()
+    {
+        uint stalled = Cluster.Nodes.Last(node => node != Cluster.Leader);
+        Cluster.Lose(stalled, _ => true);
+        Device abandoned = await Device.OpenAsync(Cluster, (int)stalled);
+        await abandoned.SendAsync(Connect("a"));
+        Device live = await ConnectAsync("a", node: (int)Cluster.Leader!.Value);
+        abandoned.Dispose();
+        await live.PublishAsync("t", "01");
+
+        Cluster.Lose(stalled, null);
+        await (await ConnectAsync("other", node: (int)stalled)).PublishAsync("t", "02");
+
+        await live.ExpectNothingAsync();
+    }
+
+    [Fact]
     public async Task A_takeover_closes_the_connection_on_another_node()
     {
         Device first = await ConnectAsync("a", node: 2);

@@ -80,6 +80,25 @@ public sealed class RefusalTests : MqttTest
         last.ShouldMatch("^E0..93");
     }
 
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    public async Task A_burst_over_the_Receive_Maximum_is_accepted_if_the_client_finishes_it(int qos)
+    {
+        int[] ids = [.. Enumerable.Range(1, 600)];
+        IEnumerable<string> releases = qos == 2 ? ids.Select(id => $"62 [ {id:X4} ]") : [];
+        Device device = await ConnectAsync("a");
+
+        await device.SendAsync(string.Join(' ', ids.Select(id => $"3{2 * qos} [ 't' {id:X4} 00 ]").Concat(releases)));
+
+        for (int i = 0; i < qos * ids.Length; i++)
+        {
+            (await device.ReadAsync()).ShouldNotBeNull().ShouldMatch("^[457]0");
+        }
+
+        await device.ExpectNothingAsync();
+    }
+
     [Fact]
     public async Task A_packet_may_arrive_byte_by_byte()
     {
@@ -214,6 +233,10 @@ public sealed class RefusalTests : MqttTest
         await again.SendAsync("3C [ 'of/d2/x' 0007 00 01 ]");
 
         await again.ExpectAsync("50 [ 0007 ]");
+
+        // The second PUBREL stands for one whose PUBCOMP an earlier connection has lost.
+        await again.SendAsync("62 [ 0007 ] 62 [ 0008 ]");
+        await again.ExpectAsync("70 [ 0007 ]", "70 [ 0008 ]");
     }
 
     [Fact]
