@@ -34,7 +34,7 @@ async function main() {
                     assert(connack.sessionPresent);
                     reconnects++;
                 });
-                client.on('message', (topic, payload) => {
+                client.on('message', (_topic, payload) => {
                     if (seen.add(`${payload}`).size === count) resolve();
                 });
             }),

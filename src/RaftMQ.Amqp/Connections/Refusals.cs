@@ -43,6 +43,7 @@ internal static class Refusals
         { Cause: { } cause } => Of(cause, what),
         { IsAccessDenied: true } => new(ReplyCode.AccessRefused, problem.Text),
         { IsOfAccessCheck: true } when problem.Reason != Reason.Internal => new(ReplyCode.ConnectionForced, problem.Text),
+        { IsComplete: true } when problem.Reason == Reason.QueueLocked => new(ReplyCode.ResourceLocked, problem.Text),
         { IsComplete: true } => new(ReplyCode.PreconditionFailed, problem.Text),
         _ when CloseReasons.OfNode(problem) is { } text => new(ReplyCode.ConnectionForced, text),
         _ when Translations.TryGetValue(problem.Reason, out Translate? translate) => translate(what, problem),

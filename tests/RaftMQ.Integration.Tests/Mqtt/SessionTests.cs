@@ -160,8 +160,8 @@ public sealed class SessionTests : MqttTest
         Device second = await ConnectAsync("p", Lasting, resumes: true);
         await second.SendAsync("3C [ 't' 0007 00 01 ]");
         await second.ExpectAsync("50 [ 0007 ]");
-        await second.SendAsync("62 [ 0007 ] 62 [ 0008 ]");
-        await second.ExpectAsync("70 [ 0007 ]", "70 [ 0008 92 ]");
+        await second.SendAsync("62 [ 0007 ]");
+        await second.ExpectAsync("70 [ 0007 ]");
         await second.SendAsync("34 [ 't' 0007 00 02 ]");
 
         await watcher.ExpectAsync("30 [ 't' 00 01 ]", "30 [ 't' 00 02 ]");

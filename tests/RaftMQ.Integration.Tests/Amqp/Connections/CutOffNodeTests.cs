@@ -33,7 +33,7 @@ public sealed class CutOffNodeTests
 
         await TestCluster.EventuallyAsync(() => seen.Count == 2);
         seen.ShouldBe(["first", "second, True, 320"]);
-        first.CloseReason!.ReplyText.ShouldContain(Wording.Of("cut off", "Refusals.cs"));
+        first.CloseReason!.ReplyText.ShouldContain(Wording.Of("cut off", "CloseReasons.cs"));
     }
 
     [Fact]
