@@ -220,6 +220,7 @@ internal static class ExpectedAccess
             POST /v1/cluster/members/{node}/promote | {}
             DELETE /v1/cluster/members/{node}
             GET /v1/backup
+            GET /v1/retained
             PUT /api/cluster-name | {"name": "other"}
             PUT /api/feature-flags/{flag}/enable
             PUT /v1/vhosts/{vhost}

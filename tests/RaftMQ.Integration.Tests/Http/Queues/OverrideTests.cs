@@ -134,7 +134,7 @@ public sealed class OverrideTests
 
         Reply refused = await service.Post(Jobs + "/messages", $$"""{"body":"m","{{option}}":5}""");
 
-        refused.ShouldBeProblem(Reason.BadValue, "no delay, priority or time to live");
+        refused.ShouldBeProblem(Reason.BadValue, "no delay, priority, key or time to live");
         (await service.Get(Jobs)).Json.GetProperty("published").GetInt32().ShouldBe(0);
     }
 
