@@ -66,44 +66,26 @@ internal sealed class FrameReader(AmqpConnection connection)
     /// <param name="onRead">Runs after all received frames are handled.</param>
     private async Task ReadAsync(Func<Frame, ValueTask<bool>> handle, Func<ValueTask> onRead)
     {
+        MeteredReader.TryTake<Frame> tryTake = TryTake;
         for (bool goesOn = true; goesOn;)
         {
-            goesOn = await HandleFramesAsync(await connection.Input.ReadAsync(), handle);
+            ReadResult read = await connection.Input.ReadAsync();
+            if (connection.IsEvicted)
+            {
+                connection.Input.AdvanceTo(read.Buffer.Slice(read.Buffer.End), needsMore: false);
+                throw Refusals.Of(connection.Memory);
+            }
+
+            goesOn = await connection.Input.HandleAsync(read, tryTake, handle);
             await onRead();
         }
     }
 
-    /// <returns>Whether to read on.</returns>
-    private async ValueTask<bool> HandleFramesAsync(ReadResult read, Func<Frame, ValueTask<bool>> handle)
+    private bool TryTake(ref ReadOnlySequence<byte> rest, out Frame frame)
     {
-        ReadOnlySequence<byte> rest = read.Buffer;
-        bool needsMore = false;
-        try
-        {
-            if (connection.IsEvicted)
-            {
-                rest = rest.Slice(rest.End);
-                throw Refusals.Of(connection.Memory);
-            }
-
-            while (Frame.TryRead(ref rest, connection.MaxFrameBytes, out Frame frame))
-            {
-                await TimeSlices.YieldAsync();
-                connection.Input.OnFrame(frame.Payload.Length);
-                bool goesOn = await handle(frame);
-                if (!goesOn || connection.Input.MustReadAgain)
-                {
-                    return goesOn;
-                }
-            }
-
-            needsMore = true;
-            return !read.IsCompleted;
-        }
-        finally
-        {
-            connection.Input.AdvanceTo(rest, needsMore);
-        }
+        bool isWhole = Frame.TryRead(ref rest, connection.MaxFrameBytes, out frame);
+        connection.Input.OnFrame(isWhole ? frame.Payload.Length : 0);
+        return isWhole;
     }
 
     private ValueTask<bool> HandleAsync(Frame frame)

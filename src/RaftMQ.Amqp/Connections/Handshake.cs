@@ -10,8 +10,6 @@ internal sealed class Handshake(AmqpConnection connection, FrameReader frames, C
     /// </summary>
     private const int FirstFrameBytes = 8_192;
 
-    private const byte TlsHandshake = 22;
-
     private static readonly byte[] ProtocolHeader = [.. "AMQP"u8, 0, 0, 9, 1];
 
     /// <summary>The header of AMQP 0-9. Perl's clients send it, but speak 0-9-1. RabbitMQ accepts that.</summary>
@@ -90,18 +88,13 @@ internal sealed class Handshake(AmqpConnection connection, FrameReader frames, C
 
     private static void RecordWrongHeader(ConnectionErrors errors, ReadOnlySpan<byte> first)
     {
-        if (first.StartsWith("PROXY "u8) || first.StartsWith("\r\n\r\n\0"u8))
+        if (WrongPort.Explain(first, "amqp") is { } advice)
         {
-            errors.RecordAbort(
-                "the client began with a PROXY header; if it is your load balancer, add it to proxyProtocol.amqpFrom");
+            errors.RecordAbort(advice);
         }
         else if (first.StartsWith("AMQP"u8))
         {
             errors.RecordAbort("the client speaks another version of AMQP; use a library for AMQP 0-9-1");
-        }
-        else if (first.StartsWith(TlsHandshake))
-        {
-            errors.RecordAbort("the client began with TLS, but this port has none; use amqp:// instead of amqps://");
         }
         else if (!first.IsEmpty)
         {

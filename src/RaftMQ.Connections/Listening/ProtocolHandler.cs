@@ -89,7 +89,7 @@ public abstract class ProtocolHandler : ConnectionHandler
     public override async Task OnConnectedAsync(ConnectionContext connection)
     {
         // Only clients that have logged in count here. An evicted connection may still be closing, and must not keep out the
-        // client that has evicted it. ConnectionQuotas enforces the exact limit at the login.
+        // client that has evicted it. ConnectionQuotas enforces MaxConnections exactly, at the login.
         if (FreeConnections > 0)
         {
             await ServeAsync(connection, _stopping.Token);

@@ -21,6 +21,9 @@ public sealed class MeteredReader(PipeReader input, ClientConnection connection)
     /// <summary>The sizes of all incomplete messages. The frames of several channels may be interleaved.</summary>
     private long _announcedBytes;
 
+    /// <summary>Takes the next whole frame from the received bytes. Returns false if more bytes are needed.</summary>
+    public delegate bool TryTake<TFrame>(ref ReadOnlySequence<byte> rest, out TFrame frame);
+
     /// <summary>The number of reads so far. The number rises while the client is alive.</summary>
     public int Reads => _reads;
 
@@ -33,10 +36,10 @@ public sealed class MeteredReader(PipeReader input, ClientConnection connection)
     public long PayloadBytes => _handledBytes + _partialBytes;
 
     /// <summary>
-    /// Whether the caller must read again before it handles the next frame, because memory is scarce. What is kept of a frame can
+    /// Whether another read must come before the next frame is handled, because memory is scarce. What is kept of a frame can
     /// be many times as large as the frame.
     /// </summary>
-    public bool MustReadAgain => connection.Memory.BytesOf(MemoryUse.Incoming) > _incomingBytesAtRead + ByteBudget.SmallBytes
+    private bool MustReadAgain => connection.Memory.BytesOf(MemoryUse.Incoming) > _incomingBytesAtRead + ByteBudget.SmallBytes
         && connection.Memory.Level != MemoryLevel.Ample;
 
     /// <summary>
@@ -60,6 +63,35 @@ public sealed class MeteredReader(PipeReader input, ClientConnection connection)
 
         _incomingBytesAtRead = connection.Memory.BytesOf(MemoryUse.Incoming);
         return read;
+    }
+
+    /// <summary>Handles the frames of one read, one after the other.</summary>
+    /// <param name="handle">Handles a frame, whose bytes are valid until the task ends. Returns false to stop reading.</param>
+    /// <returns>Whether to read on.</returns>
+    public async ValueTask<bool> HandleAsync<TFrame>(
+        ReadResult read, TryTake<TFrame> tryTake, Func<TFrame, ValueTask<bool>> handle)
+    {
+        ReadOnlySequence<byte> rest = read.Buffer;
+        bool needsMore = false;
+        try
+        {
+            while (tryTake(ref rest, out TFrame frame))
+            {
+                await TimeSlices.YieldAsync();
+                bool goesOn = await handle(frame);
+                if (!goesOn || MustReadAgain)
+                {
+                    return goesOn;
+                }
+            }
+
+            needsMore = true;
+            return !read.IsCompleted;
+        }
+        finally
+        {
+            AdvanceTo(rest, needsMore);
+        }
     }
 
     /// <summary>Adds the size of a message to the <see cref="Reservation.AnnouncedBytes"/>. Thread-safe.</summary>

@@ -5,11 +5,13 @@ namespace RaftMQ.Http.Connections;
 /// to its first request, and is closed. Only a few such connections may wait for their first request at the same time.
 /// </summary>
 /// <param name="room">Returns the limit of connections, where other protocols can lower it; null for that of the options.</param>
-public sealed class ClientConnections(HttpOptions options, ByteBudget memory, Func<int>? room = null)
+/// <param name="maxWithoutLogin">Keeps clients without a login from taking the sockets of other protocols.</param>
+public sealed class ClientConnections(
+    HttpOptions options, ByteBudget memory, Func<int>? room = null, int maxWithoutLogin = int.MaxValue)
 {
     private readonly CancellationTokenSource _draining = new();
     private readonly ConnectionGate _refused = new() { MaxHandshakes = () => HttpLimits.MaxRefusedConnections };
-    private readonly ConnectionGate _gate = GateFor(room ?? (() => options.MaxConnections));
+    private readonly ConnectionGate _gate = GateFor(room ?? (() => options.MaxConnections), maxWithoutLogin);
 
     public ClientErrors? Errors { get; init; }
 
@@ -104,13 +106,13 @@ public sealed class ClientConnections(HttpOptions options, ByteBudget memory, Fu
     /// A connection is in its handshake until its first login. If such connections hold a twentieth of a full port, a new one
     /// replaces the oldest. Otherwise a user could take the tenth that is kept for others, by not logging in.
     /// </summary>
-    private static ConnectionGate GateFor(Func<int> maxConnections)
+    private static ConnectionGate GateFor(Func<int> maxConnections, int maxWithoutLogin)
     {
         ConnectionGate gate = null!;
         return gate = new ConnectionGate
         {
             MaxConnections = maxConnections,
-            MaxHandshakes = () => gate.Count < maxConnections() ? int.MaxValue : Math.Max(8, maxConnections() / 20),
+            MaxHandshakes = () => gate.Count < maxConnections() ? maxWithoutLogin : Math.Max(8, maxConnections() / 20),
         };
     }
 

@@ -5,8 +5,6 @@ namespace RaftMQ.Mqtt.Connections;
 /// <summary>Executes a CONNECT (§3.1.4): it checks the packet, logs the client in, and claims its session.</summary>
 internal sealed class Handshake(MqttConnection connection, ConnectPacket connect)
 {
-    private const byte TlsHandshake = 22;
-
     /// <summary>MQTT 3 cannot ask for an expiry, so its lasting sessions get the longest one.</summary>
     private readonly long _expiryMs = connect.Version == MqttVersion.V5 ? connection.ExpiryMsOf(connect.SessionExpirySeconds)
         : connect.CleanStart ? 0 : connection.Options.MaxSessionExpiryMs;
@@ -18,26 +16,20 @@ internal sealed class Handshake(MqttConnection connection, ConnectPacket connect
     /// <exception cref="MqttException">The text says what the client seems to speak.</exception>
     public static void RequireConnect(ReadOnlySpan<byte> first)
     {
-        if (first.IsEmpty || ((PacketType)(first[0] >> 4) == PacketType.Connect && first[0] != TlsHandshake))
+        if (WrongPort.Explain(first, "mqtt") is { } advice)
+        {
+            throw MqttException.ProtocolError(advice);
+        }
+
+        if (first.IsEmpty || (PacketType)(first[0] >> 4) == PacketType.Connect)
         {
             return;
         }
 
-        throw first switch
-        {
-            [TlsHandshake, ..] =>
-                MqttException.ProtocolError("the client began with TLS, but this port has none; use mqtt:// instead of mqtts://"),
-            _ when first.StartsWith("PROXY"u8) || first.StartsWith("\r\n\r\n\0"u8) => MqttException.ProtocolError(
-                "the client began with a PROXY header; if it is your load balancer, add it to proxyProtocol.mqttFrom"),
-            _ when first.StartsWith("GET "u8) =>
-                MqttException.ProtocolError("the client speaks HTTP; MQTT over WebSocket has its own port (webMqttListen)"),
-
-            // Health checks and port scanners do this.
-            _ => new MqttException(ReasonCode.ProtocolError, "the first packet is no CONNECT; check the port")
-            {
-                IsRoutine = true,
-            },
-        };
+        // Health checks and port scanners send other bytes.
+        throw first.StartsWith("GET "u8)
+            ? MqttException.ProtocolError("the client speaks HTTP; MQTT over WebSocket has its own port (webMqttListen)")
+            : new MqttException(ReasonCode.ProtocolError, "the first packet is no CONNECT; check the port") { IsRoutine = true };
     }
 
     /// <summary>Checks the packet, logs the client in, and opens its virtual host.</summary>

@@ -285,6 +285,9 @@ internal sealed class MqttConnection : ClientConnection
         if (IsDisconnected && former?.IsDisconnected != true && await MqttSession.IsConnectedAsync())
         {
             // The client has given up waiting for this node, and has connected again. The old CONNECT must not take over.
+            Record(new MqttException(
+                ReasonCode.SessionTakenOver,
+                "the client left before CONNACK, and its id is in use; its packets were not executed"));
             return null;
         }
 

@@ -24,56 +24,35 @@ internal sealed class PacketReader(MqttConnection connection) : IDisposable
     /// <exception cref="MqttException">A packet is malformed or too large.</exception>
     public async Task ReadAsync(Handler handle, Func<ValueTask> onRead)
     {
+        MeteredReader.TryTake<Packet> tryTake = TryTake;
+        Func<Packet, ValueTask<bool>> handlePacket = packet => HandleAsync(packet, handle);
         for (bool goesOn = true; goesOn && !connection.HasEnded;)
         {
-            goesOn = await HandlePacketsAsync(await connection.Input.ReadAsync(), handle);
+            goesOn = await connection.Input.HandleAsync(await connection.Input.ReadAsync(), tryTake, handlePacket);
             await connection.WaitForNodeAsync(onRead());
         }
     }
 
     public void Dispose() => _body.Dispose();
 
-    /// <returns>Whether to read on.</returns>
-    private async ValueTask<bool> HandlePacketsAsync(ReadResult read, Handler handle)
+    private async ValueTask<bool> HandleAsync(Packet packet, Handler handle)
     {
-        ReadOnlySequence<byte> rest = read.Buffer;
-        bool needsMore = false;
-        try
+        if (!connection.Outbox.HasSpace)
         {
-            while (!connection.HasEnded && TryTake(ref rest, out FixedHeader header, out ReadOnlyMemory<byte> body))
-            {
-                await TimeSlices.YieldAsync();
-                if (!connection.Outbox.HasSpace)
-                {
-                    await connection.Outbox.WhenSpaceAsync();
-                }
-
-                bool goesOn = await handle(header, body);
-                _body.Clear();
-                if (!goesOn || connection.Input.MustReadAgain)
-                {
-                    return goesOn;
-                }
-            }
-
-            needsMore = true;
-            return !read.IsCompleted;
+            await connection.Outbox.WhenSpaceAsync();
         }
-        finally
-        {
-            connection.Input.AdvanceTo(rest, needsMore);
-        }
+
+        bool goesOn = await handle(packet.Header, packet.Body);
+        _body.Clear();
+        return goesOn;
     }
 
     /// <returns>False if the packet is incomplete. At most a part of a header is left in <paramref name="rest"/> then.</returns>
-    private bool TryTake(ref ReadOnlySequence<byte> rest, out FixedHeader header, out ReadOnlyMemory<byte> body)
+    private bool TryTake(ref ReadOnlySequence<byte> rest, out Packet packet)
     {
-        body = default;
-        if (_header is { } begun)
-        {
-            header = begun;
-        }
-        else if (!TryReadHeader(ref rest, out header))
+        packet = default;
+        FixedHeader header = _header ?? default;
+        if (connection.HasEnded || (_header is null && !TryReadHeader(ref rest, out header)))
         {
             return false;
         }
@@ -81,13 +60,10 @@ internal sealed class PacketReader(MqttConnection connection) : IDisposable
         ReadOnlySequence<byte> arrived = rest.Slice(0, Math.Min(rest.Length, header.RemainingLength - _body.Length));
         rest = rest.Slice(arrived.End);
         connection.Input.OnFrame((int)arrived.Length);
-        if (_header is null && arrived.First.Length == header.RemainingLength)
-        {
-            body = arrived.First;
-            return true;
-        }
-
-        return TryCollect(header, arrived, out body);
+        ReadOnlyMemory<byte> body = arrived.First;
+        bool isWhole = (_header is null && body.Length == header.RemainingLength) || TryCollect(header, arrived, out body);
+        packet = new Packet(header, body);
+        return isWhole;
     }
 
     private bool TryCollect(FixedHeader header, in ReadOnlySequence<byte> arrived, out ReadOnlyMemory<byte> body)
@@ -140,4 +116,6 @@ internal sealed class PacketReader(MqttConnection connection) : IDisposable
         rest = rest.Slice(header.Size);
         return true;
     }
+
+    private readonly record struct Packet(FixedHeader Header, ReadOnlyMemory<byte> Body);
 }

@@ -266,7 +266,8 @@ internal sealed class Publishes : IPublishListener, IDisposable
                     return;
                 }
 
-                if (seen != _progress || _pending.Count > 0 || _connection.WaitsForNode)
+                if (seen != _progress || _pending.Count > 0 || _connection.Input.HasUnhandledBytes
+                    || _connection.Outbox.HasUnsentReplies)
                 {
                     (seen, quietSince) = (_progress, _connection.Clock.GetTimestamp());
                 }

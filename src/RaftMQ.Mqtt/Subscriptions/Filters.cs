@@ -17,7 +17,7 @@ internal sealed class Filters(MqttConnection connection, Settlements settlements
     /// <summary>The memory of the consumer of a shared subscription, or of an unfinished copy of retained messages.</summary>
     private const int WorkerBytes = 1_024;
 
-    /// <summary>One session may have a fifth of <c>limits.maxBindings</c>, so that it cannot keep the others out.</summary>
+    /// <summary>One session may have a fifth of <c>limits.maxBindings</c>, so that one client id cannot take all.</summary>
     private const int SessionsInLimit = 5;
 
     /// <summary>A shared subscription may create a queue, and a copy of each message. It counts as this many bindings.</summary>

@@ -64,7 +64,9 @@ internal sealed partial class NodeHost : IAsyncDisposable
             MaxOpenFiles = OpenFileLimit.OfProcess(),
         };
         _sockets = new ClientSockets(plan.Http.MaxConnections, plan.MaxClientSockets);
-        _connections = new ClientConnections(plan.Http, Broker.Memory, _sockets.RoomForHttp)
+        _connections = new ClientConnections(
+            plan.Http, Broker.Memory, _sockets.RoomForHttp,
+            maxWithoutLogin: plan.ListenersOf(Protocol.Mqtt, Protocol.WebMqtt) is [] ? int.MaxValue : plan.MaxClientSockets / 2)
         {
             Errors = Broker.ClientErrors,
             Backpressure = Broker.Backpressure,
