@@ -76,7 +76,7 @@ public sealed class BackupCommandTests : IDisposable
             await Commands.RunWithAsync(["RAFTMQ_CONNECT_TIMEOUT=2"], "backup", "--url", Url, BackupPath);
 
         code.ShouldBe(6);
-        error.ShouldContain(Wording.Of($"{Url} has sent nothing for 4 s"));
+        error.ShouldContain(Wording.Of($"{Url} has sent nothing for 4 s", "BackupDownload.cs"));
         error.ShouldContain(BackupPath);
         Directory.GetFiles(_folder).ShouldBeEmpty();
     }
