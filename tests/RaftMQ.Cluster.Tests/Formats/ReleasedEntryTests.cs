@@ -6,6 +6,7 @@ using RaftMQ.Queues.Messages;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Policies;
 using RaftMQ.Queues.Properties;
+using RaftMQ.Queues.Routing;
 using RaftMQ.Queues.Settings;
 using RaftMQ.Queues.Users;
 using RaftMQ.Replica.Requests;
@@ -29,6 +30,9 @@ public sealed class ReleasedEntryTests
     private static readonly FieldTable Arguments = FieldTable.Of([new("x-max-length", 9L)]);
     private static readonly ResourceLimits Quota = ResourceLimits.None.With(Resource.Connections, 5);
     private static readonly Publish Plain = new(new MessageContent(Name.Bytes, Key.Bytes, "body"u8.ToArray()));
+    private static readonly Publish OfDevice =
+        new(new MessageContent(MqttTopics.Exchange.Bytes, Key.Bytes, "body"u8.ToArray())) { VirtualHost = Host };
+
     private static readonly Settle Accept = new(2, SettleOutcome.Accept, ReceiptList.Of(new Receipt(300, 4), new Receipt(5, 6)));
     private static readonly DeclareQueue Declare = new(Jobs, QueueDeclaration.WithPresets(QueueType.Stream));
 
@@ -104,6 +108,23 @@ public sealed class ReleasedEntryTests
         new SharePrefetch(Pool: 2, Messages: 3) { Consumer = 4 },
         new OpenRun(Node: 2, Former: 3, Nonce: 4) { LostAfterMs = 10_000, MarksRedelivered = true },
         new EndSession(Session: 2) { HasBroken = true },
+        Plain with { Key = new MessageKey(Target, User: 2) },
+        Plain with { Key = new MessageKey(Target, User: 2), Cancels = true },
+        OfDevice with { Retains = true, Session = 2, PacketId = 3 },
+        new ClaimQueue(Jobs, Session: 2, Consumer: 3, Prefetch: 4)
+        {
+            User = 5,
+            ExpiryMs = 6,
+            MaxMessages = 7,
+            StartsClean = true,
+        },
+        new ClaimQueue(Jobs, Session: 2, Consumer: 3, Prefetch: 4) { Will = OfDevice, WillDelayMs = 5, MaxMessages = 7 },
+        new ChangeFilter(Jobs, Session: 3, new SessionFilter(Key, Qos: 2) { NoLocal = true, Identifier = 4 }),
+        new ChangeFilter(Jobs, Session: 3, new SessionFilter(Key, Qos: 1) { RetainAsPublished = true }),
+        new ChangeFilter(Jobs, Session: 3, new SessionFilter(Key, Qos: 0)) { Removes = true },
+        new CopyRetained(Session: 2, Filter: Key, Below: 3) { From = Target },
+        new SettlePackets(Session: 2) { Released = [3, 4], Received = [new Receipt(5, 6)], Completed = [7] },
+        new SettlePackets(Session: 2) { WithdrawsWill = true, ExpiryMs = 3 },
     ];
 
     /// <summary>Enumerations whose numbers are stored, or sent to other nodes.</summary>
