@@ -41,9 +41,6 @@ internal sealed class Publishes : IPublishListener, IDisposable
 
     private bool _isResumed;
 
-    /// <summary>Changes with each PUBREL, and each result of a PUBLISH.</summary>
-    private int _progress;
-
     private bool _isOverLimit;
 
     /// <summary>
@@ -95,7 +92,6 @@ internal sealed class Publishes : IPublishListener, IDisposable
         bool isOpen, isStored;
         lock (_gate)
         {
-            _progress++;
             _inherited?.Remove(id);
             isOpen = _unreleased.Remove(id, out isStored);
         }
@@ -250,12 +246,12 @@ internal sealed class Publishes : IPublishListener, IDisposable
 
     /// <summary>
     /// Enforces the Receive Maximum (§3.3.4). MQTT.js ignores that limit, and its PUBRELs come after its whole burst. So a client
-    /// above the limit is only slowed down, as one of MQTT 3 is, until it has all acknowledgements and still releases nothing.
+    /// above the limit is only slowed down, as one of MQTT 3 is, until it has all acknowledgements and sends nothing more.
     /// </summary>
     private async Task CloseIfOverLimitAsync()
     {
         long quietSince = _connection.Clock.GetTimestamp();
-        for (int seen = _progress; _connection.Clock.GetElapsedTime(quietSince) < TimeOverLimit;)
+        for (long seen = _connection.Input.PayloadBytes; _connection.Clock.GetElapsedTime(quietSince) < TimeOverLimit;)
         {
             await Task.Delay(TimeOverLimit / 5, _connection.Clock);
             lock (_gate)
@@ -266,10 +262,10 @@ internal sealed class Publishes : IPublishListener, IDisposable
                     return;
                 }
 
-                if (seen != _progress || _pending.Count > 0 || _connection.Input.HasUnhandledBytes
+                if (seen != _connection.Input.PayloadBytes || _pending.Count > 0 || _connection.Input.HasUnhandledBytes
                     || _connection.Outbox.HasUnsentReplies)
                 {
-                    (seen, quietSince) = (_progress, _connection.Clock.GetTimestamp());
+                    (seen, quietSince) = (_connection.Input.PayloadBytes, _connection.Clock.GetTimestamp());
                 }
             }
         }
@@ -367,7 +363,6 @@ internal sealed class Publishes : IPublishListener, IDisposable
 
     private void Acknowledge(Pending pending)
     {
-        _progress++;
         if (pending.Qos == 2 && (_unreleased.GetValueOrDefault(pending.Id) || _inherited?.Contains(pending.Id) == true))
         {
             // The message is stored already [MQTT-4.3.3-10]. After a refusal the client would give the open id to a new message,

@@ -15,7 +15,8 @@ public sealed class DevCommandTests : IDisposable
     {
         RaftMqProcess dev = await _run.StartAsync();
 
-        Regex.Count(dev.Output, @"(?m)^  [123]     \w.* http://127\.0\.0\.1:\d+ +amqp://127\.0\.0\.1:\d+$").ShouldBe(3);
+        const string Address = @"://127\.0\.0\.1:\d+";
+        Regex.Count(dev.Output, $@"(?m)^  [123]     \w.* http{Address} +amqp{Address} +mqtt{Address}$").ShouldBe(3);
         Regex.Count(dev.Output, "  curl ").ShouldBe(3);
         dev.Output.ShouldContain($"http://127.0.0.1:{_run.Port + 2}");
         dev.Output.ShouldNotContain('\u001b');

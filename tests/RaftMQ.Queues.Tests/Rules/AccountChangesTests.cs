@@ -94,7 +94,7 @@ public sealed class AccountChangesTests
     {
         _engine.Do(new ChangeLimits(new LimitChanges().Set(EngineLimit.MaxWorkPerEntry, 10_000_000)));
         _engine.Wait(1_001);
-        Token[] tokens = [.. Enumerable.Range(0, 9_999).Select(i => new Token($"{i}", "ada", "", _engine.Now + 1, ""))];
+        Token[] tokens = [.. Enumerable.Range(0, 99_999).Select(i => new Token($"{i}", "ada", "", _engine.Now + 1, ""))];
         foreach (Token[] batch in tokens[..^1].Chunk(100))
         {
             _engine.DoTogether([.. batch.Select(token => Request.Encode(new AddToken(token)))]);
