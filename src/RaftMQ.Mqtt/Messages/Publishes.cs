@@ -6,16 +6,13 @@ namespace RaftMQ.Mqtt.Messages;
 /// </summary>
 internal sealed class Publishes : IPublishListener, IDisposable
 {
-    /// <summary>The Receive Maximum of MQTT 5. See <see cref="CloseIfOverLimitAsync"/>.</summary>
+    /// <summary>The Receive Maximum of MQTT 5. See <see cref="RequireQuota"/>.</summary>
     public const ushort MaxUnfinished = 256;
 
     public const ushort MaxAliases = 16;
 
     /// <summary>The memory of an item in one of the tables, which grow by doubling.</summary>
     private const int ItemBytes = 48;
-
-    /// <summary>How long a client may rest above the Receive Maximum.</summary>
-    private static readonly TimeSpan TimeOverLimit = TimeSpan.FromMilliseconds(500);
 
     private readonly MqttConnection _connection;
     private readonly Reservation _memory;
@@ -40,8 +37,6 @@ internal sealed class Publishes : IPublishListener, IDisposable
     private ArrayBufferWriter<byte>? _acks;
 
     private bool _isResumed;
-
-    private bool _isOverLimit;
 
     /// <summary>
     /// Whether a message got no acknowledgement. The later ones must not get one either, or they would overtake it.
@@ -73,6 +68,7 @@ internal sealed class Publishes : IPublishListener, IDisposable
     {
         var packet = PublishPacket.Read(header, body.Span, _connection.Version!.Value);
         var pending = new Pending(packet.PacketId, packet.Qos);
+        RequireQuota(pending);
         _connection.Traffic.OnPublished();
         _connection.Handler.Broker.Clients.Counters.OnPublished(body.Length - packet.PayloadOffset);
         try
@@ -245,34 +241,20 @@ internal sealed class Publishes : IPublishListener, IDisposable
     }
 
     /// <summary>
-    /// Enforces the Receive Maximum (§3.3.4). MQTT.js ignores that limit, and its PUBRELs come after its whole burst. So a client
-    /// above the limit is only slowed down, as one of MQTT 3 is, until it has all acknowledgements and sends nothing more.
+    /// Enforces the Receive Maximum (§3.3.4) for QoS 2. MQTT.js ignores that limit, so a burst with QoS 1 is only slowed down.
     /// </summary>
-    private async Task CloseIfOverLimitAsync()
+    private void RequireQuota(Pending next)
     {
-        long quietSince = _connection.Clock.GetTimestamp();
-        for (long seen = _connection.Input.PayloadBytes; _connection.Clock.GetElapsedTime(quietSince) < TimeOverLimit;)
+        lock (_gate)
         {
-            await Task.Delay(TimeOverLimit / 5, _connection.Clock);
-            lock (_gate)
+            if (next.Qos == 2 && _connection.Version == MqttVersion.V5 && _unreleased.Count >= MaxUnfinished
+                && !_unreleased.ContainsKey(next.Id))
             {
-                _isOverLimit = _unreleased.Count > MaxUnfinished && !IsClosing;
-                if (!_isOverLimit)
-                {
-                    return;
-                }
-
-                if (seen != _connection.Input.PayloadBytes || _pending.Count > 0 || _connection.Input.HasUnhandledBytes
-                    || _connection.Outbox.HasUnsentReplies)
-                {
-                    (seen, quietSince) = (_connection.Input.PayloadBytes, _connection.Clock.GetTimestamp());
-                }
+                throw new MqttException(
+                    ReasonCode.ReceiveMaximumExceeded,
+                    $"more than {MaxUnfinished} publishes are unfinished; obey the Receive Maximum of CONNACK");
             }
         }
-
-        _connection.Close(new MqttException(
-            ReasonCode.ReceiveMaximumExceeded,
-            $"more than {MaxUnfinished} publishes are unfinished; obey the Receive Maximum of CONNACK"));
     }
 
     /// <summary>Refuses a message before it reaches the publisher.</summary>
@@ -332,12 +314,6 @@ internal sealed class Publishes : IPublishListener, IDisposable
             if (pending.Qos == 2)
             {
                 _unreleased.TryAdd(pending.Id, false);
-            }
-
-            if (_unreleased.Count > MaxUnfinished && !_isOverLimit && _connection.Version == MqttVersion.V5)
-            {
-                _isOverLimit = true;
-                _ = CloseIfOverLimitAsync();
             }
 
             CountMemory();

@@ -80,23 +80,15 @@ public sealed class RefusalTests : MqttTest
         last.ShouldMatch("^E0..93");
     }
 
-    [Theory]
-    [InlineData(1)]
-    [InlineData(2)]
-    public async Task A_burst_over_the_Receive_Maximum_is_accepted_if_the_client_finishes_it(int qos)
+    [Fact]
+    public async Task A_burst_with_QoS_1_may_exceed_the_Receive_Maximum()
     {
         int[] ids = [.. Enumerable.Range(1, 600)];
-        IEnumerable<string> releases = qos == 2 ? ids.Select(id => $"62 [ {id:X4} ]") : [];
         Device device = await ConnectAsync("a");
 
-        await device.SendAsync(string.Join(' ', ids.Select(id => $"3{2 * qos} [ 't' {id:X4} 00 ]").Concat(releases)));
+        await device.SendAsync(string.Join(' ', ids.Select(id => $"32 [ 't' {id:X4} 00 ]")));
 
-        for (int i = 0; i < qos * ids.Length; i++)
-        {
-            (await device.ReadAsync()).ShouldNotBeNull().ShouldMatch("^[457]0");
-        }
-
-        await device.ExpectNothingAsync();
+        await device.ExpectAsync([.. ids.Select(id => $"40 [ {id:X4} ]")]);
     }
 
     [Fact]

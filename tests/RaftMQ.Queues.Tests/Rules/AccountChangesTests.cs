@@ -92,9 +92,11 @@ public sealed class AccountChangesTests
     [SlowFact]
     public void Expired_tokens_are_removed_only_when_their_space_is_needed()
     {
+        // Version 1 has the lower limit of 10,000 tokens.
+        _engine.SetVersion(1);
         _engine.Do(new ChangeLimits(new LimitChanges().Set(EngineLimit.MaxWorkPerEntry, 10_000_000)));
         _engine.Wait(1_001);
-        Token[] tokens = [.. Enumerable.Range(0, 99_999).Select(i => new Token($"{i}", "ada", "", _engine.Now + 1, ""))];
+        Token[] tokens = [.. Enumerable.Range(0, 9_999).Select(i => new Token($"{i}", "ada", "", _engine.Now + 1, ""))];
         foreach (Token[] batch in tokens[..^1].Chunk(100))
         {
             _engine.DoTogether([.. batch.Select(token => Request.Encode(new AddToken(token)))]);
