@@ -93,19 +93,22 @@ public sealed class AccountChangesTests
     public void Expired_tokens_are_removed_only_when_their_space_is_needed()
     {
         // Version 1 has the lower limit of 10,000 tokens.
-        _engine.SetVersion(1);
-        _engine.Do(new ChangeLimits(new LimitChanges().Set(EngineLimit.MaxWorkPerEntry, 10_000_000)));
-        _engine.Wait(1_001);
-        Token[] tokens = [.. Enumerable.Range(0, 9_999).Select(i => new Token($"{i}", "ada", "", _engine.Now + 1, ""))];
+        var engine = new TestEngine(version: 1);
+        engine.Do(new SetUser("ada") { PasswordHash = "hash" });
+        engine.Do(new AddToken(new Token("expired", "ada", "", engine.Now + 1_000, "")));
+        engine.Do(new AddToken(new Token("expired, too", "ada", "", engine.Now + 1_000, "")));
+        engine.Do(new ChangeLimits(new LimitChanges().Set(EngineLimit.MaxWorkPerEntry, 10_000_000)));
+        engine.Wait(1_001);
+        Token[] tokens = [.. Enumerable.Range(0, 9_999).Select(i => new Token($"{i}", "ada", "", engine.Now + 1, ""))];
         foreach (Token[] batch in tokens[..^1].Chunk(100))
         {
-            _engine.DoTogether([.. batch.Select(token => Request.Encode(new AddToken(token)))]);
+            engine.DoTogether([.. batch.Select(token => Request.Encode(new AddToken(token)))]);
         }
 
-        Accounts.FindToken("of bob").ShouldNotBeNull();
-        _engine.Do(new AddToken(tokens[^1])).Refusal.ShouldBe(Refusal.None);
+        engine.Engine.Accounts.FindToken("expired").ShouldNotBeNull();
+        engine.Do(new AddToken(tokens[^1])).Refusal.ShouldBe(Refusal.None);
 
-        (Accounts.FindToken("of bob"), Accounts.Tokens.Count()).ShouldBe((null, tokens.Length));
+        (engine.Engine.Accounts.FindToken("expired"), engine.Engine.Accounts.Tokens.Count()).ShouldBe((null, tokens.Length));
     }
 
     [Fact]
