@@ -101,20 +101,63 @@ public abstract class ClientConnection : IConnectedClient, IMeteredClient, IDisp
     /// <summary>Never cancelled: what the client has sent is executed even if the client disconnects.</summary>
     public CancellationToken Aborted => CancellationToken.None;
 
-    /// <summary>The loop of the outbox, after <see cref="StartSending"/>.</summary>
+    /// <summary>The loop of the outbox.</summary>
     protected Task Sending { get; private set; } = Task.CompletedTask;
 
     /// <summary>Whether an exception only means that the socket is closed, or that the node closes it.</summary>
     public static bool IsDisconnect(Exception error) =>
         error is IOException or ConnectionAbortedException or OperationCanceledException;
 
+    /// <summary>Serves the client until the connection has ended.</summary>
+    /// <param name="stopping">Cancelled when the node accepts no more clients.</param>
+    public async Task RunAsync(CancellationToken stopping)
+    {
+        Sending = SendAsync();
+        using CancellationTokenRegistration stop = stopping.Register(() => Dismiss(ProtocolHandler.Stopping));
+        try
+        {
+            await ServeAsync();
+        }
+        catch (Exception error)
+        {
+            OnError(error);
+        }
+        finally
+        {
+            await EndAsync();
+        }
+    }
+
+    /// <summary>Closes the connection after an exception of any of its parts. Thread-safe.</summary>
+    public void OnError(Exception error)
+    {
+        if (!TryCloseWithRefusal(error) && !IsDisconnect(error))
+        {
+            Fail(error);
+        }
+    }
+
     /// <summary>Until <see cref="EndWaitingForNode"/>, the client does not count as silent or stalled. Thread-safe.</summary>
     public void BeginWaitingForNode() => Interlocked.Increment(ref _waitsForNode);
 
     public void EndWaitingForNode() => Interlocked.Decrement(ref _waitsForNode);
 
-    /// <summary>Awaits work of this node during the handshake. That time does not count against the client.</summary>
-    public async Task<T> StopHandshakeClockAsync<T>(Func<Task<T>> work)
+    /// <summary>Awaits work of this node. That time counts neither for the handshake nor for the keep-alive.</summary>
+    public async ValueTask WaitForNodeAsync(ValueTask work)
+    {
+        BeginWaitingForNode();
+        try
+        {
+            await work;
+        }
+        finally
+        {
+            EndWaitingForNode();
+        }
+    }
+
+    /// <inheritdoc cref="WaitForNodeAsync(ValueTask)"/>
+    public async Task<T> WaitForNodeAsync<T>(Func<Task<T>> work)
     {
         BeginWaitingForNode();
         try
@@ -142,6 +185,7 @@ public abstract class ClientConnection : IConnectedClient, IMeteredClient, IDisp
         }
 
         Outbox.Time = Memory.Time;
+        Socket.Features.Get<FairReader>()?.Time = Memory.Time;
         _cutOff = session.CloseWhenCutOff();
         _handshakeTimer.Dispose();
         return true;
@@ -185,6 +229,9 @@ public abstract class ClientConnection : IConnectedClient, IMeteredClient, IDisp
     /// <inheritdoc/>
     public abstract void Close(SessionEnd reason);
 
+    /// <summary>Closes the connection because the node stops, or because an operator wants it.</summary>
+    public abstract void Dismiss(string reason);
+
     /// <inheritdoc/>
     public virtual void OnBlocked(string reason) => _isBlocked = true;
 
@@ -216,7 +263,14 @@ public abstract class ClientConnection : IConnectedClient, IMeteredClient, IDisp
 
     protected abstract void CloseAfterInternalError();
 
-    protected void StartSending() => Sending = SendAsync();
+    /// <summary>Runs the handshake, and then reads until the client leaves or the connection has ended.</summary>
+    protected abstract Task ServeAsync();
+
+    /// <returns>False if the exception is no error of the protocol. Then nothing has happened.</returns>
+    protected abstract bool TryCloseWithRefusal(Exception error);
+
+    /// <summary>Ends the session, and waits until the outbox has sent its last bytes.</summary>
+    protected abstract Task EndAsync();
 
     /// <summary>Sets <see cref="HasEnded"/>. Thread-safe.</summary>
     /// <param name="announce">Runs only in the first call. No later call returns before it has finished.</param>

@@ -1,7 +1,7 @@
 namespace RaftMQ.Contracts;
 
 /// <summary>The session of an MQTT client. Its backlog is the messages of its queue.</summary>
-/// <param name="ClientId">The client id.</param>
+/// <param name="ClientId">The id that the client has sent in CONNECT, or that the node has assigned.</param>
 /// <param name="Online">Whether the client is connected.</param>
 /// <param name="ExpiryMs">How long the session outlives a connection.</param>
 public sealed record MqttSessionResponse(string ClientId, bool Online, long ExpiryMs)
@@ -35,7 +35,7 @@ public sealed record SessionTotals(int Online, int Offline, int Warnings, long R
 public sealed record RetainedListResponse(IReadOnlyList<RetainedMessageResponse> Messages, string? Next = null);
 
 /// <summary>The retained message of one topic.</summary>
-/// <param name="Topic">The MQTT topic.</param>
+/// <param name="Topic">The topic as the publisher has written it, with slashes.</param>
 /// <param name="Handle">Names the message in the queue mqtt-retained, where it can be read whole, or deleted.</param>
 /// <param name="PublishedMs">When the message was published, in milliseconds since 1970.</param>
 /// <param name="BodyBytes">The size of the whole payload.</param>

@@ -65,39 +65,6 @@ internal sealed class AmqpConnection : ClientConnection
     /// <inheritdoc cref="IListedClient.PublishesWithoutConfirms"/>
     public bool PublishesWithoutConfirms => _unconfirmedPublishes != 0;
 
-    /// <param name="stopping">Cancelled when the node accepts no more clients.</param>
-    public async Task RunAsync(CancellationToken stopping)
-    {
-        StartSending();
-        using CancellationTokenRegistration stop = stopping.Register(
-            () => Close(new AmqpException(ReplyCode.ConnectionForced, ProtocolHandler.Stopping) { IsRoutine = true }));
-        try
-        {
-            // Without a leader, close the socket before connection.start. If the socket closes later in the handshake, clients
-            // report a wrong password.
-            if (await Handshake.IsAmqpAsync(this) && await StopHandshakeClockAsync(Handler.Broker.ReachesLeaderAsync))
-            {
-                await ServeAsync();
-            }
-        }
-        catch (AmqpException wrong)
-        {
-            Close(wrong);
-        }
-        catch (Exception gone) when (IsDisconnect(gone))
-        {
-            // The client has disconnected, or the node closes the socket without sending a reason.
-        }
-        catch (Exception error)
-        {
-            Fail(error);
-        }
-        finally
-        {
-            await EndAsync();
-        }
-    }
-
     /// <summary>Awaits a request of the session. If the request is refused, translates the refusal into an AMQP error.</summary>
     /// <param name="what">The subject of the request, for example "queue 'a'".</param>
     /// <exception cref="AmqpException">The request was refused.</exception>
@@ -197,6 +164,9 @@ internal sealed class AmqpConnection : ClientConnection
         _closing = SendCloseAsync(reason);
     });
 
+    public override void Dismiss(string reason) =>
+        Close(new AmqpException(ReplyCode.ConnectionForced, reason) { IsRoutine = true });
+
     public override void Close(SessionEnd reason) =>
         Close(new AmqpException(ReplyCode.ConnectionForced, CloseReasons.Of(reason, Session)));
 
@@ -226,17 +196,15 @@ internal sealed class AmqpConnection : ClientConnection
     protected override void CloseAfterInternalError() =>
         Close(new AmqpException(ReplyCode.InternalError, CloseReasons.InternalError));
 
-    protected override void Dispose(bool disposing)
+    protected override async Task ServeAsync()
     {
-        Channels.Dispose();
-        base.Dispose(disposing);
-    }
+        // Without a leader, close the socket before connection.start. If the socket closes later in the handshake, clients
+        // report a wrong password.
+        if (!await Handshake.IsAmqpAsync(this) || !await WaitForNodeAsync(Handler.Broker.ReachesLeaderAsync))
+        {
+            return;
+        }
 
-    private ClientErrorReport Describe(string kind, AmqpException reason) =>
-        Errors.Describe(kind, reason.ReplyText) with { Code = (int)reason.Code };
-
-    private async Task ServeAsync()
-    {
         var handshake = new Handshake(this, _frames, Socket);
         await handshake.RunAsync();
         if (await TryEnterQuotaAsync() is { } refusal)
@@ -258,19 +226,17 @@ internal sealed class AmqpConnection : ClientConnection
         await ServeListedAsync(_listed, _frames.RunAsync);
     }
 
-    /// <summary>
-    /// Sends <c>connection.close</c>. With the code 320 (connection-forced), waits briefly for the pending confirms first.
-    /// Otherwise the client would publish those messages again.
-    /// </summary>
-    private async Task SendCloseAsync(AmqpException reason)
+    protected override bool TryCloseWithRefusal(Exception error)
     {
-        await WaitBrieflyWhileAsync(
-            () => reason.Code == ReplyCode.ConnectionForced && Channels.Open.Any(channel => channel.HasPendingConfirms));
-        AbortAfter(Options.LeaveMs);
-        Outbox.Send(reason.ToCloseFrame(0, reason.Method));
+        if (error is AmqpException refusal)
+        {
+            Close(refusal);
+        }
+
+        return error is AmqpException;
     }
 
-    private async Task EndAsync()
+    protected override async Task EndAsync()
     {
         Task lingering = LingerAsync();
         LeaveQuota();
@@ -309,48 +275,46 @@ internal sealed class AmqpConnection : ClientConnection
         await Task.WhenAll(Sending, lingering).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
+    protected override void Dispose(bool disposing)
+    {
+        Channels.Dispose();
+        base.Dispose(disposing);
+    }
+
+    private ClientErrorReport Describe(string kind, AmqpException reason) =>
+        Errors.Describe(kind, reason.ReplyText) with { Code = (int)reason.Code };
+
+    /// <summary>
+    /// Sends <c>connection.close</c>. With the code 320 (connection-forced), waits briefly for the pending confirms first.
+    /// Otherwise the client would publish those messages again.
+    /// </summary>
+    private async Task SendCloseAsync(AmqpException reason)
+    {
+        await WaitBrieflyWhileAsync(
+            () => reason.Code == ReplyCode.ConnectionForced && Channels.Open.Any(channel => channel.HasPendingConfirms));
+        AbortAfter(Options.LeaveMs);
+        Outbox.Send(reason.ToCloseFrame(0, reason.Method));
+    }
+
     private void CompleteOutbox()
     {
         AbortAfter(_hasCloseOk ? EndSessionMs : Options.LeaveMs);
         Outbox.Complete();
     }
 
-    /// <summary>
-    /// If the client knows that the connection is closing, discards its input until it sends <c>connection.close-ok</c> or
-    /// disconnects. If the node closed the socket while the client still sends, the client would get a TCP reset instead of the
-    /// node's last method. The input is searched and not parsed, because it may begin with an invalid frame.
-    /// </summary>
+    /// <summary>If the client knows that the connection is closing, waits for its <c>connection.close-ok</c>.</summary>
     private async Task LingerAsync()
     {
-        PipeReader input = Socket.Transport.Input;
-        _hasCloseOk = _frames.LastMethod == AmqpMethod.ConnectionCloseOk;
         bool maySend = _closedWith is not null || _frames.LastMethod == AmqpMethod.ConnectionClose;
-        try
+        _hasCloseOk = _frames.LastMethod == AmqpMethod.ConnectionCloseOk
+            || (maySend && await Input.DiscardAsync(CloseOkFrame, Timeout.InfiniteTimeSpan));
+        if (_hasCloseOk)
         {
-            (Outbox.Time ?? Memory.Time)?.Enter();
-            while (maySend && !_hasCloseOk)
-            {
-                await TimeSlices.YieldAsync();
-                ReadResult read = await input.ReadAsync();
-                _hasCloseOk = new SequenceReader<byte>(read.Buffer).TryReadTo(out ReadOnlySequence<byte> _, CloseOkFrame.Span);
-                maySend = !read.IsCompleted;
-
-                // Keep the last bytes, because they may be the first part of the frame.
-                input.AdvanceTo(read.Buffer.GetPosition(Math.Max(0, read.Buffer.Length - CloseOkFrame.Length)), read.Buffer.End);
-            }
-
-            if (_hasCloseOk)
-            {
-                AbortAfter(EndSessionMs);
-            }
-        }
-        catch (Exception gone) when (IsDisconnect(gone))
-        {
-            // The client has disconnected.
+            AbortAfter(EndSessionMs);
         }
 
         // Free an incomplete frame now. The end of the session takes a commit.
-        await input.CompleteAsync();
+        await Socket.Transport.Input.CompleteAsync();
         Input.Dispose();
     }
 }

@@ -119,7 +119,7 @@ internal sealed class Handshake(AmqpConnection connection, FrameReader frames, C
         (Credentials credentials, bool wantsReason) = ReadLogin(arguments);
         try
         {
-            return await connection.StopHandshakeClockAsync(
+            return await connection.WaitForNodeAsync(
                 () => connection.Handler.Broker.LogInAsync(credentials, connection).AsTask());
         }
         catch (ProblemException refused) when (!refused.Problem.IsAccessDenied)
@@ -183,7 +183,7 @@ internal sealed class Handshake(AmqpConnection connection, FrameReader frames, C
         var name = new Utf8Text(new ArgumentReader(arguments).ShortBytes().ToArray());
         try
         {
-            return await connection.StopHandshakeClockAsync(() => login.OpenAsync(connection, name));
+            return await connection.WaitForNodeAsync(() => login.OpenAsync(connection, name));
         }
         catch (ProblemException refused) when (
             refused.Problem.IsAccessDenied || refused.Problem.Reason == Reason.NoSuchVirtualHost)

@@ -27,9 +27,6 @@ internal sealed class ListedClient(AmqpConnection connection, Handshake handshak
     public override IEnumerable<ConsumerDetails> ConsumersOf(int channel, uint fromId) =>
         _connection.Channels.Find(channel)?.DescribeConsumers(fromId) ?? [];
 
-    public override void Close(string reason) =>
-        _connection.Close(new AmqpException(ReplyCode.ConnectionForced, reason) { IsRoutine = true });
-
     public override bool CloseChannel(int number, string reason) =>
         _connection.Channels.RequestClose(number, reason, isRoutine: true);
 }

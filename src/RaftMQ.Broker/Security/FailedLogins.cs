@@ -45,7 +45,8 @@ internal sealed class FailedLogins(AccessOptions options, TimeProvider clock)
             _hasFailures = _failures.Count > 0;
             if (ReachedLimit(ConnectionGate.NetworkOf(address), user) is var (setting, limit))
             {
-                throw new ProblemException(new Problem(Reason.TooManyFailedLogins, $"{limit} in a minute (security.{setting})")
+                string what = $"{limit} failed logins in a minute (security.{setting})";
+                throw new ProblemException(new Problem(Reason.TooManyFailedLogins, what)
                 {
                     Limit = limit,
                     Setting = $"security.{setting}",

@@ -55,5 +55,5 @@ public abstract class ListedConnection(ClientConnection connection) : IListedCli
 
     public virtual bool CloseChannel(int number, string reason) => false;
 
-    public abstract void Close(string reason);
+    public void Close(string reason) => connection.Dismiss(reason);
 }

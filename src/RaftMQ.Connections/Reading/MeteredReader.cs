@@ -114,6 +114,40 @@ public sealed class MeteredReader(PipeReader input, ClientConnection connection)
         _hasUnhandledBytes = false;
     }
 
+    /// <summary>
+    /// Discards the input of a closing connection. If the node closed the socket while the client still sends, the client would
+    /// get a TCP reset instead of the node's last frame. The input is searched and not parsed, because it may be invalid.
+    /// </summary>
+    /// <param name="lastFrame">The frame that the client sends last; empty if the protocol has none.</param>
+    /// <param name="silence">A client that sends nothing for so long has finished. May be infinite.</param>
+    /// <returns>Whether <paramref name="lastFrame"/> has arrived.</returns>
+    public async Task<bool> DiscardAsync(ReadOnlyMemory<byte> lastFrame, TimeSpan silence)
+    {
+        (connection.Outbox.Time ?? connection.Memory.Time)?.Enter();
+        try
+        {
+            while (true)
+            {
+                await TimeSlices.YieldAsync();
+                using var silent = new CancellationTokenSource(silence, connection.Clock);
+                ReadResult read = await input.ReadAsync(silent.Token);
+                bool isFound = !lastFrame.IsEmpty
+                    && new SequenceReader<byte>(read.Buffer).TryReadTo(out ReadOnlySequence<byte> _, lastFrame.Span);
+
+                // Keep the last bytes, because they may be the first part of the frame.
+                input.AdvanceTo(read.Buffer.GetPosition(Math.Max(0, read.Buffer.Length - lastFrame.Length)), read.Buffer.End);
+                if (isFound || read.IsCompleted)
+                {
+                    return isFound;
+                }
+            }
+        }
+        catch (Exception gone) when (ClientConnection.IsDisconnect(gone))
+        {
+            return false;
+        }
+    }
+
     /// <summary>Lets the current or the next read return, even without new bytes. Thread-safe.</summary>
     public void Wake() => input.CancelPendingRead();
 

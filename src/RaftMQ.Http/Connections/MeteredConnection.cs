@@ -219,6 +219,7 @@ public sealed class MeteredConnection : IMeteredClient, IDisposable
     private void BeginRequest(HttpContext context)
     {
         _hasServed = true;
+        context.Features.Get<FairReader>()?.OnRequest();
         _contentLength = Math.Min(context.Request.ContentLength ?? 0, HttpLimits.LargestBodyBytes);
         _response.Begin(context);
         if (context.Request.ContentLength is not <= ByteBudget.SmallBytes

@@ -159,6 +159,11 @@ internal sealed class Handshake(MqttConnection connection, ConnectPacket connect
 
     private async Task<ConnectedSession> OpenAsync(BrokerSession login, string virtualHost)
     {
+        if (Encoding.UTF8.GetByteCount(virtualHost) > byte.MaxValue)
+        {
+            throw new MqttException(ReasonCode.NotAuthorized, $"the name of the vhost has more than {byte.MaxValue} bytes");
+        }
+
         try
         {
             return await login.OpenAsync(connection, Utf8Text.Of(virtualHost), ClientId);

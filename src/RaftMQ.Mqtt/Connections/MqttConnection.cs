@@ -90,38 +90,6 @@ internal sealed class MqttConnection : ClientConnection
 
     private bool OwesReplies => _publishes is not null && !(_publishes.Publisher.IsIdle && Qos2.IsIdle);
 
-    /// <param name="stopping">Cancelled when the node accepts no more clients.</param>
-    public async Task RunAsync(CancellationToken stopping)
-    {
-        StartSending();
-        using CancellationTokenRegistration stop = stopping.Register(() => Dismiss(ProtocolHandler.Stopping));
-        try
-        {
-            await ServeAsync();
-        }
-        catch (Exception error)
-        {
-            OnError(error);
-        }
-        finally
-        {
-            await EndAsync();
-        }
-    }
-
-    /// <summary>Closes the connection after an exception of any of its parts. Thread-safe.</summary>
-    public void OnError(Exception error)
-    {
-        if (Refusals.Of(error) is { } refusal)
-        {
-            Close(refusal);
-        }
-        else if (!IsDisconnect(error))
-        {
-            Fail(error);
-        }
-    }
-
     /// <summary>Sends the packets that were written to <see cref="Scratch"/>.</summary>
     public void Send(ArrayBufferWriter<byte> packets)
     {
@@ -158,20 +126,6 @@ internal sealed class MqttConnection : ClientConnection
     /// <summary>The expiry that a session gets if its client asks for so many seconds, in milliseconds.</summary>
     public long ExpiryMsOf(uint seconds) => Math.Min(seconds * 1_000L, Options.MaxSessionExpiryMs);
 
-    /// <summary>Awaits work of this node. That time does not count against the client's keep-alive.</summary>
-    public async ValueTask WaitForNodeAsync(ValueTask work)
-    {
-        BeginWaitingForNode();
-        try
-        {
-            await work;
-        }
-        finally
-        {
-            EndWaitingForNode();
-        }
-    }
-
     /// <summary>
     /// Tells the client the reason, if its version of MQTT can, and closes. Only the first call counts. Thread-safe.
     /// </summary>
@@ -187,8 +141,7 @@ internal sealed class MqttConnection : ClientConnection
         Input.Wake();
     });
 
-    /// <summary>Closes the connection because the node stops, or because an operator wants it.</summary>
-    public void Dismiss(string reason) => Close(
+    public override void Dismiss(string reason) => Close(
         new MqttException(
             reason == ProtocolHandler.Stopping ? ReasonCode.ServerShuttingDown : ReasonCode.AdministrativeAction, reason)
         {
@@ -217,19 +170,7 @@ internal sealed class MqttConnection : ClientConnection
     protected override void CloseAfterInternalError() =>
         Close(new MqttException(ReasonCode.UnspecifiedError, CloseReasons.InternalError));
 
-    protected override void Dispose(bool disposing)
-    {
-        _packets.Dispose();
-        _publishes?.Dispose();
-        Deliveries?.Dispose();
-        Filters?.Dispose();
-        base.Dispose(disposing);
-    }
-
-    private ClientErrorReport Describe(string kind, MqttException reason) =>
-        Errors.Describe(kind, reason.Message) with { Code = (int)reason.Code, Routine = reason.IsRoutine };
-
-    private async Task ServeAsync()
+    protected override async Task ServeAsync()
     {
         if (await AcceptAsync() is not { } listed)
         {
@@ -250,6 +191,45 @@ internal sealed class MqttConnection : ClientConnection
         await ServeListedAsync(listed, () => _packets.ReadAsync(HandleAsync, SendCollectedAsync));
     }
 
+    protected override bool TryCloseWithRefusal(Exception error)
+    {
+        if (Refusals.Of(error) is not { } refusal)
+        {
+            return false;
+        }
+
+        Close(refusal);
+        return true;
+    }
+
+    protected override async Task EndAsync()
+    {
+        End();
+        LeaveQuota();
+        Task closed = _closedWith is null ? Task.CompletedTask : CloseSocketAsync();
+        if (_publishes is not null)
+        {
+            await EndSessionAsync();
+        }
+
+        await _closing;
+        AbortAfter(Options.LeaveMs);
+        Outbox.Complete();
+        await Task.WhenAll(Sending, closed).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    protected override void Dispose(bool disposing)
+    {
+        _packets.Dispose();
+        _publishes?.Dispose();
+        Deliveries?.Dispose();
+        Filters?.Dispose();
+        base.Dispose(disposing);
+    }
+
+    private ClientErrorReport Describe(string kind, MqttException reason) =>
+        Errors.Describe(kind, reason.Message) with { Code = (int)reason.Code, Routine = reason.IsRoutine };
+
     /// <summary>Reads and executes the CONNECT. Returns null if the client has left, or was sent away meanwhile.</summary>
     private async Task<ListedClient?> AcceptAsync()
     {
@@ -264,7 +244,7 @@ internal sealed class MqttConnection : ClientConnection
                 return ValueTask.FromResult(false);
             },
             () => ValueTask.CompletedTask);
-        return connect is null ? null : await StopHandshakeClockAsync(() => AcceptAsync(connect));
+        return connect is null ? null : await WaitForNodeAsync(() => AcceptAsync(connect));
     }
 
     private async Task<ListedClient?> AcceptAsync(ConnectPacket connect)
@@ -458,22 +438,6 @@ internal sealed class MqttConnection : ClientConnection
         Outbox.Complete();
     }
 
-    private async Task EndAsync()
-    {
-        End();
-        LeaveQuota();
-        Task closed = _closedWith is null ? Task.CompletedTask : CloseSocketAsync();
-        if (_publishes is not null)
-        {
-            await EndSessionAsync();
-        }
-
-        await _closing;
-        AbortAfter(Options.LeaveMs);
-        Outbox.Complete();
-        await Task.WhenAll(Sending, closed).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-    }
-
     /// <summary>Everything that the client has sent takes effect before its session ends, and so before its will.</summary>
     private async Task EndSessionAsync()
     {
@@ -492,31 +456,15 @@ internal sealed class MqttConnection : ClientConnection
         }
     }
 
-    /// <summary>
-    /// Closes the socket without waiting for the end of the session, which needs a leader. If the node closed the socket while
-    /// the client still sends, the client would get a TCP reset instead of the node's last packet. So its input is discarded
-    /// first.
-    /// </summary>
+    /// <summary>Closes the socket without waiting for the end of the session, which needs a leader.</summary>
     private async Task CloseSocketAsync()
     {
         _packets.Dispose();
         await _closing;
         await Sending;
-        PipeReader input = Socket.Transport.Input;
-        for (bool maySend = Version == MqttVersion.V5 || !_isAccepted; maySend;)
+        if (Version == MqttVersion.V5 || !_isAccepted)
         {
-            await TimeSlices.YieldAsync();
-            using var silence = new CancellationTokenSource(LingerTime, Clock);
-            try
-            {
-                ReadResult read = await input.ReadAsync(silence.Token);
-                input.AdvanceTo(read.Buffer.End);
-                maySend = !read.IsCompleted;
-            }
-            catch (OperationCanceledException)
-            {
-                maySend = false;
-            }
+            await Input.DiscardAsync(lastFrame: default, LingerTime);
         }
 
         await Socket.Transport.Output.CompleteAsync();
@@ -539,7 +487,5 @@ internal sealed class MqttConnection : ClientConnection
         public override int HeartbeatSeconds => keepAliveSeconds;
 
         public override int MaxFrameBytes => _connection.MaxPacketBytes;
-
-        public override void Close(string reason) => _connection.Dismiss(reason);
     }
 }

@@ -30,6 +30,8 @@ public sealed class TimeSlices(Func<bool> isHeapAlmostGone)
     /// <summary>Needs no lock, because a lost update only makes one slice a little longer.</summary>
     private long _usedTicks;
 
+    internal static bool HasTenant => Current.Value is not null;
+
     /// <summary>
     /// Waits for the next slice if the current tenant has used up its time. Call this between two pieces of work: nothing
     /// interrupts a single piece. Does nothing for work that belongs to no tenant.

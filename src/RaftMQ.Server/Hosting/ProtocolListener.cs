@@ -116,4 +116,14 @@ internal sealed class TlsOutput(PipeWriter tls, PipeWriter socket) : PipeWriter
     public override void Complete(Exception? exception = null) => tls.Complete(exception);
 }
 
-internal sealed record Pipes(PipeReader Input, PipeWriter Output) : IDuplexPipe;
+internal sealed record Pipes(PipeReader Input, PipeWriter Output) : IDuplexPipe
+{
+    /// <summary>Middleware that gives a connection its <see cref="FairReader"/>, also as a feature.</summary>
+    public static ConnectionDelegate ReadFairly(ConnectionDelegate next) => connection =>
+    {
+        var input = new FairReader(connection.Transport.Input);
+        connection.Features.Set(input);
+        connection.Transport = new Pipes(input, connection.Transport.Output);
+        return next(connection);
+    };
+}

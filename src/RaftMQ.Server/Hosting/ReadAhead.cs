@@ -21,7 +21,7 @@ internal static class ReadAhead
         var pipe = new Pipe(Options);
         IDuplexPipe socket = connection.Transport;
         connection.Transport = new Pipes(pipe.Reader, socket.Output);
-        Task copying = CopyAsync(socket.Input, pipe.Writer);
+        Task copying = CopyAsync(socket.Input, pipe.Writer, connection.Features.Get<FairReader>());
         try
         {
             await next(connection);
@@ -35,12 +35,13 @@ internal static class ReadAhead
         }
     };
 
-    private static async Task CopyAsync(PipeReader socket, PipeWriter handler)
+    private static async Task CopyAsync(PipeReader socket, PipeWriter handler, FairReader? belowTls)
     {
         try
         {
             for (bool goesOn = true; goesOn;)
             {
+                belowTls?.Time?.Enter();
                 ReadResult read = await socket.ReadAsync();
                 foreach (ReadOnlyMemory<byte> piece in read.Buffer)
                 {

@@ -77,11 +77,14 @@ internal sealed class WebSocketConnection : ConnectionContext, IDuplexPipe
     private async Task ReceiveAsync()
     {
         PipeWriter writer = _received.Writer;
+        FairReader socket = Features.GetRequiredFeature<FairReader>();
         try
         {
             ValueWebSocketReceiveResult frame;
             do
             {
+                socket.Time?.Enter();
+
                 // Receiving no bytes waits for a frame without a buffer.
                 frame = await _webSocket.ReceiveAsync(Memory<byte>.Empty, default);
                 if (frame is { MessageType: WebSocketMessageType.Binary, EndOfMessage: false })

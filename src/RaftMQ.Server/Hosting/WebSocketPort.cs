@@ -24,7 +24,15 @@ internal static class WebSocketPort
     public static void Use(ListenOptions listen, ClientTls? tls)
     {
         listen.Protocols = HttpProtocols.Http1;
-        tls?.Use(listen, Protocol.WebMqtt);
+        if (tls is null)
+        {
+            listen.Use(Pipes.ReadFairly);
+        }
+        else
+        {
+            tls.Use(listen, Protocol.WebMqtt);
+        }
+
         listen.Use(next => connection =>
         {
             connection.Features.Set(connection);

@@ -34,6 +34,7 @@ internal sealed class ClientTls(NodeCertificates certificates, ClientErrors erro
             }
         });
         listen.Use(CloseUnreadableHello);
+        listen.Use(Pipes.ReadFairly);
         listen.UseHttps(new TlsHandshakeCallbackOptions
         {
             HandshakeTimeout = HandshakeTimeout,

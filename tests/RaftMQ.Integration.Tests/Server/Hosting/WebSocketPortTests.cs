@@ -8,6 +8,7 @@ using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.Extensions.Logging.Abstractions;
 using RaftMQ.Mqtt;
+using RaftMQ.Node.Limits;
 using RaftMQ.Server.Configuration;
 using RaftMQ.Server.Hosting;
 
@@ -144,6 +145,31 @@ public sealed class WebSocketPortTests : IAsyncLifetime
         connection.Abort();
         (await flush.WaitAsync(Patience)).IsCompleted.ShouldBeTrue();
         await Should.ThrowAsync<WebSocketException>(sending);
+    }
+
+    [Theory]
+    [InlineData(0x82)]
+    [InlineData(0x8A)]
+    public async Task A_flood_of_empty_frames_or_pongs_waits_for_time_slices_and_loses_no_byte(byte opcode)
+    {
+        using var flooder = new TcpClient();
+        await flooder.ConnectAsync(IPAddress.Loopback, new Uri(_app.Urls.First()).Port, Patience);
+        NetworkStream frames = flooder.GetStream();
+        ReadOnlySpan<byte> upgrade = "GET /ws HTTP/1.1\r\nHost: a\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n"u8
+            + "Sec-WebSocket-Version: 13\r\nSec-WebSocket-Protocol: mqtt\r\n"u8
+            + "Sec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\n\r\n"u8;
+        await frames.WriteAsync(upgrade.ToArray(), Patience);
+        ConnectionContext connection = await _accepted.Task.WaitAsync(Patience);
+        int slices = 0;
+        connection.Features.Get<FairReader>()!.Time = new TimeSlices(isHeapAlmostGone: () => ++slices < 0);
+        byte[] oneByte = [0x82, 0x81, 0, 0, 0, 0, 7];
+        byte[] empty = [opcode, 0x80, 0, 0, 0, 0];
+        byte[] flood = [.. oneByte, .. Enumerable.Repeat(empty, 200_000).SelectMany(frame => frame), .. oneByte];
+
+        await frames.WriteAsync(flood, Patience);
+
+        (await ReadAsync(connection, 2)).ShouldBe([7, 7]);
+        slices.ShouldBeGreaterThan(0);
     }
 
     [Fact]
