@@ -157,7 +157,9 @@ internal sealed class DeadLetters(
             return obstacle;
         }
 
+        // A will that had to wait must not replace the "online" of a device that is back.
         bool retains = queue.IsDelayQueue && !_isRetryCopy && origin.LastValue.Retention == Retention.Due
+            && !lastValues.HasNewerRetained(queue.Host.Id, origin.RoutingKey, message.PublishedMs)
             && lastValues.TryPlanRetained(queue.Host, message.BodyLength, _targets);
         if (retains)
         {

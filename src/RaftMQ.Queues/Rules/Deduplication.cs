@@ -16,9 +16,9 @@ internal sealed class Deduplication(EngineState state, RequestScope scope)
         {
             Queue queue = targets[i];
             long windowMs = queue.Settings.DeduplicationWindowMs;
-            if (windowMs > 0 && queue.Ids.TryGet(id, state.NowMs, out KeyRecord known))
+            if (Find(queue, id) is { } known)
             {
-                first ??= known.Result;
+                first ??= known;
                 continue;
             }
 
@@ -34,6 +34,10 @@ internal sealed class Deduplication(EngineState state, RequestScope scope)
         return remembering is null ? default
             : KeyedRequests.WithRetry(state.Check(remembering.Host, Resource.DeduplicationIds, newIds), remembering.Ids, state);
     }
+
+    /// <summary>The result of the publish with this id, if the queue remembers it; otherwise null.</summary>
+    public KeyResult? Find(Queue queue, KeyHash id) =>
+        queue.Settings.DeduplicationWindowMs > 0 && queue.Ids.TryGet(id, state.NowMs, out KeyRecord known) ? known.Result : null;
 
     /// <summary>Stores the id of a message that a queue has got, if the queue deduplicates.</summary>
     public void Remember(Queue queue, KeyHash id, in Message message)

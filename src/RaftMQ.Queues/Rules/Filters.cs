@@ -46,8 +46,9 @@ internal sealed class Filters(EngineState state, RequestScope scope, Arrivals ar
             bool isWanted = Position.SequenceOf(position) < copy.Below && !moves.IsExpired(retained, stored.Message)
                 && MqttTopics.Matches(copy.Filter.Bytes.Span, key.Name.Bytes.Span);
 
-            // The first copy needs no space in the session. Otherwise a very low limit would stop the copies for ever.
-            bool isFull = copies == CopyRetained.MaxCopies || (copies > 0 && !Space.HasSpaceFor(session, stored.Message));
+            // An empty session always gets a copy. Otherwise a very low limit would stop the copies for ever.
+            bool isFull = copies == CopyRetained.MaxCopies
+                || (session.Messages.Ready > 0 && !Space.HasSpaceFor(session, stored.Message));
             if (visits++ == CopyRetained.MaxVisits || (isWanted && isFull))
             {
                 return new RequestResult { NextTopic = $"{key.Name}" };

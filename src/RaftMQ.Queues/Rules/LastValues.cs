@@ -10,7 +10,7 @@ internal sealed class LastValues(EngineState state, RequestScope scope)
     /// How many messages with one key a queue looks at. Usually one waits at most. There are more only if consumers have returned
     /// messages whose successors were published while they held them.
     /// </summary>
-    public const int MaxCandidates = 8;
+    private const int MaxCandidates = 8;
 
     private static readonly SettingLayers RetainedLayers =
         new(new QueueDeclaration(QueueType.Classic, arguments: default, durable: true, autoDelete: false));
@@ -18,15 +18,16 @@ internal sealed class LastValues(EngineState state, RequestScope scope)
     /// <summary>Set after the construction, because <see cref="MessageMoves"/> needs this object to send wills.</summary>
     public MessageMoves Moves { private get; set; } = null!;
 
-    /// <summary>The messages that a key replaces in a queue. A stream keeps all its messages.</summary>
+    /// <summary>The positions of the newest messages with a key. A stream keeps all its messages, so it has none.</summary>
+    public static IEnumerable<ulong> CandidatesIn(Queue queue, MessageKey key) =>
+        queue is { IsStream: false, Messages.Keys: { } keys } ? keys.PositionsOf(key).Take(MaxCandidates) : [];
+
+    /// <summary>The messages that a key replaces in a queue.</summary>
     public IEnumerable<StoredMessage> Waiting(Queue queue, MessageKey key)
     {
-        if (queue.IsStream || queue.Messages.Keys is not { } keys)
-        {
-            yield break;
-        }
-
-        foreach (ulong position in keys.PositionsOf(key).Take(MaxCandidates))
+        // An MQTT client may have a message that has returned to its session. That message must be resent [MQTT-4.4.0-1].
+        ulong unsentFrom = queue.Claim?.UnsentFrom ?? 0;
+        foreach (ulong position in CandidatesIn(queue, key).Where(position => position >= unsentFrom))
         {
             scope.Work += Work.Copy;
             queue.Messages.TryGet(position, out StoredMessage stored);
@@ -74,13 +75,21 @@ internal sealed class LastValues(EngineState state, RequestScope scope)
         return queue.Role == QueueRole.Retained;
     }
 
+    /// <summary>Whether the retained message of a topic was published after a log time.</summary>
+    public bool HasNewerRetained(uint virtualHost, Utf8Text routingKey, long timeMs) => RetainedOf(virtualHost) is { } queue
+        && Waiting(queue, TopicOf(routingKey)).Any(retained => retained.Message.PublishedMs > timeMs);
+
     /// <summary>Removes the retained message of a topic. Call this before its successor arrives.</summary>
     public void RemoveRetained(uint virtualHost, Utf8Text routingKey)
     {
-        if (state.Queues.Find(MqttQueues.RetainedOf(virtualHost)) is { Role: QueueRole.Retained } queue
-            && Remove(queue, new MessageKey(MqttTopics.SwapSeparators(routingKey), User: 0), DropReason.Replaced) > 0)
+        if (RetainedOf(virtualHost) is { } queue && Remove(queue, TopicOf(routingKey), DropReason.Replaced) > 0)
         {
             state.Queues.Reindex(queue);
         }
     }
+
+    private static MessageKey TopicOf(Utf8Text routingKey) => new(MqttTopics.SwapSeparators(routingKey), User: 0);
+
+    private Queue? RetainedOf(uint virtualHost) =>
+        state.Queues.Find(MqttQueues.RetainedOf(virtualHost)) is { Role: QueueRole.Retained } queue ? queue : null;
 }

@@ -184,7 +184,7 @@ internal sealed class Publishing(
         }
 
         OpenPacketId(publish.PacketId);
-        int removed = replacements.Execute(publish, _targets, isDuplicate: _first is not null && _targets.Count == 0);
+        int removed = replacements.Execute(publish, _targets, IsDuplicate(publish));
         if (publish.Cancels)
         {
             return new RequestResult { Published = new(id, QueueCount: removed) };
@@ -211,6 +211,14 @@ internal sealed class Publishing(
     }
 
     private static bool IsOfflineSession(Queue queue) => queue is { Role: QueueRole.Session, Owner: 0 };
+
+    /// <summary>
+    /// Whether all targets know the id of the planned message, or a queue behind its delayed exchange does. That queue will drop
+    /// the message when it is due.
+    /// </summary>
+    private bool IsDuplicate(in Publish publish) => (_first is not null && _targets.Count == 0)
+        || (publish is { Id.IsEmpty: false, Key.IsEmpty: false, Cancels: false }
+            && replacements.OtherQueues.Any(queue => deduplication.Find(queue, _id) is not null));
 
     /// <returns>False if the publish comes from an MQTT connection that owns no session in the virtual host.</returns>
     private bool TryFindSession(in Publish publish)
@@ -248,7 +256,7 @@ internal sealed class Publishing(
         }
 
         Steps = route.Steps + replacements.Plan(publish, envelope with { MayWait = route.DelayMs == 0 }, _targets);
-        hasRoute |= publish.Cancels && replacements.HasOtherQueues;
+        hasRoute |= publish.Cancels && replacements.OtherQueues.Count > 0;
 
         // A session without a connection keeps no message with QoS 0.
         if (_targets.Exists(IsOfflineSession) && !MessageProperties.IsPersistent(publish.Content.Properties))

@@ -9,7 +9,8 @@ internal sealed class Replacements(EngineState state, RequestScope scope, Router
     /// <summary>The queues that do not get the current message, but in which its key removes the waiting messages.</summary>
     private readonly List<Queue> _otherQueues = [];
 
-    public bool HasOtherQueues => _otherQueues.Count > 0;
+    /// <inheritdoc cref="_otherQueues"/>
+    public IReadOnlyList<Queue> OtherQueues => _otherQueues;
 
     /// <summary>
     /// Finds the queues beside the targets in which a message with the same key may wait. If the message is delayed by an
@@ -35,7 +36,9 @@ internal sealed class Replacements(EngineState state, RequestScope scope, Router
         }
 
         scope.Work += steps + (queues * Work.Visit);
-        return steps + ((long)queues * (Work.Queue + (LastValues.MaxCandidates * (Work.Copy + Work.Message))));
+        MessageKey key = publish.Key;
+        long candidates = targets.Concat(_otherQueues).Sum(queue => LastValues.CandidatesIn(queue, key).Count());
+        return steps + ((long)queues * Work.Queue) + (candidates * (Work.Copy + Work.Message));
     }
 
     /// <inheritdoc cref="LastValues.TryPlanRetained"/>
@@ -48,7 +51,7 @@ internal sealed class Replacements(EngineState state, RequestScope scope, Router
             (Messages: 0L, Bytes: 0L), static (sum, each) => (sum.Messages + 1, sum.Bytes + each.Message.BodyLength));
 
     /// <summary>Removes what the planned message replaces or cancels. Returns how many messages its key has found.</summary>
-    /// <param name="isDuplicate">Whether all queues know the message. A duplicate must not remove its own original.</param>
+    /// <param name="isDuplicate">Whether the publish repeats an earlier one. It must not remove its own original.</param>
     public int Execute(in Publish publish, List<Queue> targets, bool isDuplicate)
     {
         if (publish.Retains)

@@ -88,7 +88,7 @@ internal sealed class TimeSteps(
             {
                 moves.SendNextDeadLetter(queue);
             }
-            else if (queue.Messages.TryGetHead(out StoredMessage ready) && moves.IsExpired(queue, ready.Message))
+            else if (queue.Messages.TryGetNextToExpire(out StoredMessage ready) && moves.IsExpired(queue, ready.Message))
             {
                 moves.Detach(queue, ready);
                 moves.GiveUp(queue, ready.Position, ready.Message, DeathReason.Expired);

@@ -43,7 +43,9 @@ internal sealed class Wills(EngineState state, RequestScope scope, Arrivals arri
         if (Find(will, out StoredMessage stored) is { } queue && stored.UntilMs > state.NowMs + delayMs)
         {
             moves.Detach(queue, stored);
-            queue.Messages.AddHeld(stored.Position, stored.Message, Holder.Delayed, state.NowMs + delayMs);
+            long dueMs = Math.Min(state.NowMs + delayMs, Message.MaxTimeMs);
+            Message due = stored.Message.Renewed(dueMs, hasOrigin: true).ExpiringWithin(stored.Message.TimeToLiveMs);
+            queue.Messages.AddHeld(stored.Position, due, Holder.Delayed, dueMs);
             Changed(queue);
         }
     }

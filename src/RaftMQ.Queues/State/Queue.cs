@@ -23,7 +23,20 @@ internal sealed class Queue(
     /// </summary>
     public ulong Owner { get; set; } = owner;
 
-    public QueueRole Role { get; init; }
+    public QueueRole Role
+    {
+        get;
+        init
+        {
+            field = value;
+
+            // Nobody consumes the retained messages, so their head may stay for ever.
+            if (value == QueueRole.Retained)
+            {
+                Messages.IndexExpiries();
+            }
+        }
+    }
 
     /// <summary>Null unless the role is <see cref="QueueRole.Session"/>.</summary>
     public Claim? Claim { get; set; }
@@ -332,8 +345,8 @@ internal sealed class Queue(
             }
 
             // A message has expired when log time is after its deadline.
-            return Messages.TryGetHead(out StoredMessage head)
-                && head.Message.DeadlineMs(StoredTimeToLiveMs) is < long.MaxValue and var expiry
+            return Messages.TryGetNextToExpire(out StoredMessage next)
+                && next.Message.DeadlineMs(StoredTimeToLiveMs) is < long.MaxValue and var expiry
                 ? Math.Min(due, expiry + 1)
                 : due;
         }

@@ -33,6 +33,9 @@ internal sealed class QueueMessages(EngineMemory memory, VirtualHostState host, 
     /// </summary>
     private long _counted;
 
+    /// <summary>The ready messages by the end of their time to live. Null without <see cref="IndexExpiries"/>.</summary>
+    private PairSet? _expiries;
+
     public long Count => _ready.Count + _held.Count;
 
     public long Bytes => _ready.Bytes + _held.Bytes;
@@ -85,10 +88,17 @@ internal sealed class QueueMessages(EngineMemory memory, VirtualHostState host, 
     /// </summary>
     public long BodyBytesOf(ulong holder) => _bodyBytes[holder];
 
+    /// <summary>Lets each ready message expire at its own time, and not only as the head. The queue must be empty.</summary>
+    public void IndexExpiries() => _expiries = new PairSet(memory.Indexes);
+
     public void AddReady(ulong position, in Message message)
     {
         _ready.Add(position, message);
         _bodyBytes[0] += message.BodyLength;
+        if (_expiries is not null && message.TimeToLiveMs is not null)
+        {
+            _expiries.Add((ulong)message.ExpiresMs, position);
+        }
     }
 
     /// <param name="untilMs">The end of the hold; <see cref="long.MaxValue"/> for never.</param>
@@ -119,6 +129,11 @@ internal sealed class QueueMessages(EngineMemory memory, VirtualHostState host, 
         {
             _ready.Remove(stored.Position);
             _bodyBytes[0] -= stored.Message.BodyLength;
+            if (_expiries is not null && stored.Message.TimeToLiveMs is not null)
+            {
+                _expiries.Remove((ulong)stored.Message.ExpiresMs, stored.Position);
+            }
+
             return;
         }
 
@@ -182,6 +197,7 @@ internal sealed class QueueMessages(EngineMemory memory, VirtualHostState host, 
         _ready.Clear();
         _held.Clear();
         _deadlines.Clear();
+        _expiries?.Clear();
         _byHolder.Clear();
         _origins.Clear();
         Groups?.Clear();
@@ -213,6 +229,13 @@ internal sealed class QueueMessages(EngineMemory memory, VirtualHostState host, 
 
     /// <summary>Finds the head: the ready message that leaves next.</summary>
     public bool TryGetHead(out StoredMessage head) => TryGetReadyFrom(0, out head);
+
+    /// <summary>Finds the only ready message that can expire next. That is the head, unless expiries are indexed.</summary>
+    public bool TryGetNextToExpire(out StoredMessage next)
+    {
+        next = default;
+        return _expiries is null ? TryGetHead(out next) : _expiries.TryGetFirst(out Pair first) && TryGet(first.Second, out next);
+    }
 
     public bool TryGetReadyOrBlocked(ulong position, out StoredMessage stored)
     {

@@ -60,6 +60,32 @@ public sealed class FiltersTests
         _test.Bodies(QueueOf("d")).ShouldBeEmpty();
     }
 
+    [Fact]
+    public void A_retained_message_expires_behind_one_that_does_not()
+    {
+        _test.Do(Retained("config", "for ever"));
+        _test.Do(Retained("reply/1", "late") with { TimeToLiveMs = 2_000 });
+        _test.Do(Retained("reply/2", "soon") with { TimeToLiveMs = 1_000 });
+
+        _test.Wait(1_001);
+
+        _test.Bodies(MqttQueues.RetainedOf(0)).ShouldBe(["for ever", "late"]);
+    }
+
+    [Fact]
+    public void The_copy_of_a_retained_message_evicts_no_message_of_a_full_session()
+    {
+        _test.Do(new SetPolicy(Written.Policy("max-length-bytes=5", "^mqtt-")));
+        _test.Do(Retained("a", "old"));
+        _test.Do(Connect("d", 1, prefetch: 0));
+        _test.Do(Filter("d", 1, "a"));
+        _test.Do(Message("a", "live"));
+
+        _test.Do(new CopyRetained(1, Utf8Text.Of("a"), Below: 2)).NextTopic.ShouldBe("a");
+
+        _test.Bodies(QueueOf("d")).ShouldBe(["live"]);
+    }
+
     /// <summary>LINQ would count the items of a collection, and a subscription to # would then visit all topics.</summary>
     [Fact]
     public void A_range_of_keys_is_no_collection() =>

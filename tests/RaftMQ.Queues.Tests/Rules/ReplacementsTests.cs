@@ -79,5 +79,36 @@ public sealed class ReplacementsTests
             new(new MessageContent(exchange.Bytes, default, Encoding.UTF8.GetBytes(body))) { Key = Key, DelayMs = delayMs };
     }
 
+    [Fact]
+    public void A_duplicate_that_an_exchange_delays_does_not_remove_its_original()
+    {
+        var exchange = Utf8Text.Of("later");
+        _test.Declare("q", QueueSettings.Default with { DeduplicationWindowMs = 60_000 });
+        _test.Do(new DeclareExchange(0, exchange, new ExchangeSettings(ExchangeType.Fanout) { IsDelayed = true }));
+        _test.Do(new Bind(0, exchange, Utf8Text.Of("q"), default));
+        var publish = new Publish(new(exchange.Bytes, default, "m"u8.ToArray())) { Key = Key, DelayMs = 10, Id = new byte[1] };
+        _test.Do(publish);
+        _test.Wait(10);
+
+        _test.Do(publish);
+        _test.Wait(10);
+
+        _test.Bodies(Queue).ShouldBe(["m"]);
+    }
+
+    [Fact]
+    public void A_key_does_not_find_a_message_that_a_session_must_resend()
+    {
+        _test.Do(Mqtt.Connect("d", 1));
+        _test.Do(Mqtt.Filter("d", 1, "t"));
+        _test.Do(Mqtt.Message("t", "sent") with { Key = Key });
+        _test.Do(new EndSession(1));
+        _test.Do(Mqtt.Message("t", "unsent") with { Key = Key });
+
+        _test.Do(Mqtt.Message("t", "new") with { Key = Key });
+
+        _test.Bodies(Mqtt.QueueOf("d")).ShouldBe(["sent", "new"]);
+    }
+
     private static Publish Keyed(string body) => TestEngine.Message("q", body) with { Key = Key };
 }

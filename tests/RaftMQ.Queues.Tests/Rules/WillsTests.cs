@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
 using RaftMQ.Queues.Settings;
@@ -77,6 +78,24 @@ public sealed class WillsTests
 
         _test.Wait(100_000);
         _test.Bodies(Watcher).ShouldBeEmpty();
+    }
+
+    [Fact]
+    public void A_will_that_had_to_wait_does_not_replace_a_newer_retained_message()
+    {
+        _test.Do(Connect("d", 1) with { Will = Retained("state", "offline") });
+        _test.Do(Connect("e", 2) with { Will = Retained("other", "offline") });
+        _test.Do(new ChangeLimits(new LimitChanges().Set(EngineLimit.MaxWorkPerEntry, 1)));
+        _test.EndRun(_test.Run);
+        _test.Run = _test.OpenRun(node: 1, former: _test.Run);
+        _test.Bodies(Watcher).ShouldBe(["offline"]);
+        _test.Now++;
+
+        _test.Do(Retained("other", "online"));
+        _test.Wait(1);
+
+        _test.Bodies(Watcher).ShouldBe(["offline", "online", "offline"]);
+        _test.Bodies(MqttQueues.RetainedOf(0)).ShouldBe(["offline", "online"]);
     }
 
     /// <summary>The end of a run takes fixed steps for each session. Only the wills have a budget.</summary>

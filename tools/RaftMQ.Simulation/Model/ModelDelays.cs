@@ -103,7 +103,8 @@ internal sealed class ModelDelays(ModelEngine engine)
             return DeadLetterOutcome.NeedsHeaders;
         }
 
-        if (origin.Retention == Retention.Due && engine.Retained.MayRetain(host))
+        if (origin.Retention == Retention.Due && engine.Retained.MayRetain(host)
+            && !(engine.Retained.Find(host, origin.RoutingKey)?.PublishedMs > message.PublishedMs))
         {
             engine.Record("retains a will");
             engine.Retained.Remove(host, origin.RoutingKey);

@@ -142,7 +142,8 @@ internal sealed class ModelPublishing(ModelEngine engine)
         ModelQueue[] full = [.. queues.Where(queue => publish.MayBePartial && Check(queue).Refusal != Refusal.None)];
         RequestResult firstFull = full.Length > 0 ? Check(full[0]) : default;
         queues = [.. queues.Where(queue => !full.Contains(queue) || DeadLettersRefused(queue))];
-        queues.Concat(OtherRoute(publish)).Where(queue => queue.Role != QueueRole.Retained).ToList()
+        bool isRepeat = OtherRoute(publish).Any(queue => FindId(queue, publish) is not null);
+        queues.Concat(OtherRoute(publish)).Where(queue => queue.Role != QueueRole.Retained && !isRepeat).ToList()
             .ForEach(queue => queue.RemoveFoundBy(publish.Key));
         foreach (ModelQueue queue in queues)
         {

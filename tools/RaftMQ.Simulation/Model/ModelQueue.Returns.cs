@@ -192,11 +192,13 @@ internal sealed partial class ModelQueue
     public long WakeMs => new[]
     {
         Messages.Where(message => message.Holder != 0).Select(message => message.UntilMs).DefaultIfEmpty(long.MaxValue).Min(),
-        Head is { } first && ExpiryMs(first) < long.MaxValue ? ExpiryMs(first) + 1 : long.MaxValue,
+        NextToExpire is { } first && ExpiryMs(first) < long.MaxValue ? ExpiryMs(first) + 1 : long.MaxValue,
         NextDeadLetterMs ?? long.MaxValue,
         Settings.ExpiresUnusedMs > 0 && !IsInUse ? UsedMs + Settings.ExpiresUnusedMs : long.MaxValue,
         KeptUntilMs > 0 && Settings.AutoDelete && Subscribers == 0 ? KeptUntilMs : long.MaxValue,
     }.Min();
+
+    private ModelMessage? NextToExpire => Role == QueueRole.Retained ? Messages.MinBy(ExpiryMs) : Head;
 
     /// <summary>Executes one unit of due work.</summary>
     public void DoDue(long servingSinceMs)
@@ -211,7 +213,7 @@ internal sealed partial class ModelQueue
         {
             SendNextDeadLetter();
         }
-        else if (Head is { } first && IsExpired(first))
+        else if (NextToExpire is { } first && IsExpired(first))
         {
             engine.DeadLetters.Die(this, first, DeathReason.Expired);
         }
@@ -311,6 +313,7 @@ internal sealed partial class ModelQueue
     [
         .. Messages.Where(message => !key.IsEmpty && !Settings.IsStream && message.Origin?.Key == key)
             .OrderByDescending(message => Position.SequenceOf(message.Position)).Take(8)
+            .Where(message => !(message.Position <= Claim?.LastReturned))
             .Where(message => Name.IsOfExchange ? message.Holder != Holder.Parked : Waiting.Contains(message)),
     ];
 

@@ -26,6 +26,8 @@ internal sealed class ModelRetained(ModelEngine engine)
             : [Find(host) ?? engine.QueueChanges.New(new DeclareQueue(NameIn(host), declaration), QueueRole.Retained)];
     }
 
+    public ModelMessage? Find(uint host, Utf8Text routingKey) => Find(host)?.FoundBy(KeyOf(routingKey)).SingleOrDefault();
+
     public void Remove(uint host, Utf8Text routingKey) => Find(host)?.RemoveFoundBy(KeyOf(routingKey));
 
     /// <summary>Returns a message as the queue of retained messages stores it.</summary>
@@ -58,9 +60,9 @@ internal sealed class ModelRetained(ModelEngine engine)
             bool isWanted = Position.SequenceOf(message.Position) < copy.Below && Matches(filter, topic)
                 && (message.ExpiresMs == 0 || engine.NowMs <= message.ExpiresMs);
             RequestResult limit = engine.Shared.Check(host, Resource.Messages, isWanted ? 1 : 0);
-            bool stops = copies == MaxCopies || !session.HasSpaceFor(message) || limit.Refusal != Refusal.None
-                || engine.MayLackMemoryFor(topic);
-            if (visits == MaxVisits || (isWanted && copies > 0 && stops))
+            bool isFull = session.Messages.Any(each => each.Holder == 0) && !session.HasSpaceFor(message);
+            bool stops = copies == MaxCopies || limit.Refusal != Refusal.None || engine.MayLackMemoryFor(topic);
+            if (visits == MaxVisits || (isWanted && (isFull || (copies > 0 && stops))))
             {
                 engine.Record("stops copying");
                 return new RequestResult { NextTopic = topic };

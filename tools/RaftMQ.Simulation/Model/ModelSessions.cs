@@ -123,6 +123,8 @@ internal sealed class ModelSessions(ModelEngine engine, ModelConsuming consuming
         if (WillOf(queue) is var (delayQueue, will) && will.UntilMs > dueMs)
         {
             engine.Record("gives a will its deadline");
+            will.ExpiresMs += will.ExpiresMs == 0 ? 0 : dueMs - will.PublishedMs;
+            will.PublishedMs = dueMs;
             will.UntilMs = dueMs;
             engine.MarkChanged(delayQueue);
         }
