@@ -191,6 +191,20 @@ public abstract class ClientConnection : IConnectedClient, IMeteredClient, IDisp
         return true;
     }
 
+    /// <summary>Counts a message of the client in the statistics.</summary>
+    public void OnPublished(int bodyBytes)
+    {
+        Traffic.OnPublished();
+        _handler.Broker.Clients.Counters.OnPublished(bodyBytes);
+    }
+
+    /// <summary>Counts a delivery to the client, and records its span.</summary>
+    public void OnDelivered(QueueName queue, in MessageContent content)
+    {
+        Traffic.OnDelivered();
+        MessageSpans.RecordDelivery(queue, content, Protocol);
+    }
+
     /// <summary>Closes the socket. The client does not learn the reason.</summary>
     public void Abort(string reason, bool isRoutine = false)
     {
@@ -334,9 +348,10 @@ public abstract class ClientConnection : IConnectedClient, IMeteredClient, IDisp
         }
     }
 
-    /// <summary>Keeps the client in the node's list of connections while it is served.</summary>
+    /// <summary>Serves the client on the time of its tenant, and keeps it in the node's list of connections meanwhile.</summary>
     protected async Task ServeListedAsync(IListedClient listed, Func<Task> serve)
     {
+        Memory.Time?.Enter();
         _handler.Broker.Clients.Add(listed);
         try
         {

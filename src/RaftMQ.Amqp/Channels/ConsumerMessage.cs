@@ -1,5 +1,3 @@
-using RaftMQ.Node.Telemetry;
-
 namespace RaftMQ.Amqp.Channels;
 
 /// <summary>Encodes a message on its way to a consumer or to a <c>basic.get</c>.</summary>
@@ -51,8 +49,7 @@ internal sealed class ConsumerMessage(IRecipient recipient, in Delivery delivery
         MessageContent content = Content;
         int tagAt = recipient.Frames.WriteHead(frames, new(Delivery, content));
         frames.SetLongLong(tagAt, recipient.NextDeliveryTag(Delivery));
-        recipient.Channel.Connection.Traffic.OnDelivered();
-        MessageSpans.RecordDelivery(recipient.Queue, content, "amqp");
+        recipient.Channel.Connection.OnDelivered(recipient.Queue, content);
         return true;
     }
 

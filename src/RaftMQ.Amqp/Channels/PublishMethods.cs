@@ -234,8 +234,7 @@ internal sealed class PublishMethods : IPublishListener, IDisposable
     private void CountPublish()
     {
         HasPublished = true;
-        _channel.Connection.Traffic.OnPublished();
-        _channel.Connection.Counters.OnPublished(_size);
+        _channel.Connection.OnPublished(_size);
         if (HasConfirms)
         {
             _channel.Connection.Counters.Add(ClientEvent.PublishWithConfirm);

@@ -13,7 +13,6 @@ internal sealed class FrameReader(AmqpConnection connection)
     /// <exception cref="AmqpException">An error closes the connection.</exception>
     public async Task RunAsync()
     {
-        connection.Memory.Time?.Enter();
         try
         {
             await ReadAsync(HandleAsync, connection.Channels.OnReadAsync);
@@ -125,10 +124,9 @@ internal sealed class FrameReader(AmqpConnection connection)
 
     private async Task UpdateSecretAsync(string secret)
     {
-        connection.BeginWaitingForNode();
         try
         {
-            if (!await connection.Session.RenewLoginAsync(secret))
+            if (!await connection.WaitForNodeAsync(() => connection.Session.RenewLoginAsync(secret)))
             {
                 throw new AmqpException(ReplyCode.NotAllowed,
                     "the new secret belongs to another user, or to another person who logs in as the same user");
@@ -137,10 +135,6 @@ internal sealed class FrameReader(AmqpConnection connection)
         catch (ProblemException refused)
         {
             throw new AmqpException(ReplyCode.NotAllowed, $"the new secret is refused: {refused.Message}");
-        }
-        finally
-        {
-            connection.EndWaitingForNode();
         }
 
         connection.Outbox.Send(FrameWriter.Method(0, AmqpMethod.ConnectionUpdateSecretOk));

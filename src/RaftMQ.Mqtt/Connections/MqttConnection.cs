@@ -187,7 +187,6 @@ internal sealed class MqttConnection : ClientConnection
                 + "the network has failed, or the client is too busy");
         }
 
-        Memory.Time?.Enter();
         await ServeListedAsync(listed, () => _packets.ReadAsync(HandleAsync, SendCollectedAsync));
     }
 

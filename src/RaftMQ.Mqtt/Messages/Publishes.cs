@@ -69,8 +69,7 @@ internal sealed class Publishes : IPublishListener, IDisposable
         var packet = PublishPacket.Read(header, body.Span, _connection.Version!.Value);
         var pending = new Pending(packet.PacketId, packet.Qos);
         RequireQuota(pending);
-        _connection.Traffic.OnPublished();
-        _connection.Handler.Broker.Clients.Counters.OnPublished(body.Length - packet.PayloadOffset);
+        _connection.OnPublished(body.Length - packet.PayloadOffset);
         try
         {
             return AddAsync(ToMessage(packet, body[packet.PayloadOffset..]), pending);

@@ -1,5 +1,4 @@
 using System.Runtime.InteropServices;
-using RaftMQ.Node.Telemetry;
 
 namespace RaftMQ.Mqtt.Subscriptions;
 
@@ -135,8 +134,7 @@ internal sealed class OutgoingPublish(MqttConnection connection, in Delivery del
         ArrayBufferWriter<byte> packet = MqttConnection.Scratch;
         head.WriteTo(packet, version);
         output.Write(packet.WrittenSpan);
-        connection.Traffic.OnDelivered();
-        MessageSpans.RecordDelivery(shared?.Queue ?? connection.MqttSession.Queue, content, connection.Protocol);
+        connection.OnDelivered(shared?.Queue ?? connection.MqttSession.Queue, content);
         return true;
     }
 

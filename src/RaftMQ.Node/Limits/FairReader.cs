@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.IO.Pipelines;
 using System.Runtime.CompilerServices;
 
@@ -10,31 +11,45 @@ namespace RaftMQ.Node.Limits;
 /// </summary>
 public sealed class FairReader(PipeReader socket) : PipeReader
 {
-    /// <summary>Enough for the handshakes of TLS and HTTP. So an honest new client does not wait behind a flood.</summary>
-    public const int FreeReads = 16;
+    /// <summary>Enough for a usual handshake. So an honest new client does not wait behind a flood.</summary>
+    public const int FreeBytes = 4 * 1024;
 
     /// <summary>One for the process, like the thread pool.</summary>
     private static readonly SemaphoreSlim Line = new(1);
 
-    private int _readsWithoutTenant;
+    private ReadOnlySequence<byte> _lastRead;
+    private long _consumedBytes;
 
     /// <summary>The tenant of the connection, after its login. A loop that reads in the background must enter it.</summary>
     public TimeSlices? Time { get; set; }
 
-    /// <summary>HTTP reads the head of each request without a tenant. So each request renews the free reads.</summary>
-    public void OnRequest() => _readsWithoutTenant = 0;
+    /// <summary>HTTP reads the head of each request without a tenant. So each request renews the free bytes.</summary>
+    public void OnRequest() => _consumedBytes = 0;
 
-    public override ValueTask<ReadResult> ReadAsync(CancellationToken cancellationToken = default)
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
+    public override async ValueTask<ReadResult> ReadAsync(CancellationToken cancellationToken = default)
     {
-        Task turn = WaitForTurnAsync();
-        return turn.IsCompleted ? socket.ReadAsync(cancellationToken) : ReadAfterAsync(turn, cancellationToken);
+        await (TimeSlices.HasTenant || _consumedBytes < FreeBytes ? TimeSlices.YieldAsync() : WaitInLineAsync());
+        ReadResult read = await socket.ReadAsync(cancellationToken);
+        _lastRead = read.Buffer;
+        return read;
     }
 
-    public override bool TryRead(out ReadResult result) => socket.TryRead(out result);
+    public override bool TryRead(out ReadResult result)
+    {
+        bool hasRead = socket.TryRead(out result);
+        _lastRead = result.Buffer;
+        return hasRead;
+    }
 
-    public override void AdvanceTo(SequencePosition consumed) => socket.AdvanceTo(consumed);
+    public override void AdvanceTo(SequencePosition consumed) => AdvanceTo(consumed, consumed);
 
-    public override void AdvanceTo(SequencePosition consumed, SequencePosition examined) => socket.AdvanceTo(consumed, examined);
+    public override void AdvanceTo(SequencePosition consumed, SequencePosition examined)
+    {
+        _consumedBytes += _lastRead.IsEmpty ? 0 : _lastRead.Slice(0, consumed).Length;
+        _lastRead = default;
+        socket.AdvanceTo(consumed, examined);
+    }
 
     public override void CancelPendingRead() => socket.CancelPendingRead();
 
@@ -45,28 +60,5 @@ public sealed class FairReader(PipeReader socket) : PipeReader
         await Line.WaitAsync();
         await Task.Yield();
         Line.Release();
-    }
-
-    private Task WaitForTurnAsync()
-    {
-        if (TimeSlices.HasTenant)
-        {
-            return TimeSlices.YieldAsync();
-        }
-
-        if (_readsWithoutTenant == FreeReads)
-        {
-            return WaitInLineAsync();
-        }
-
-        _readsWithoutTenant++;
-        return Task.CompletedTask;
-    }
-
-    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
-    private async ValueTask<ReadResult> ReadAfterAsync(Task turn, CancellationToken cancellationToken)
-    {
-        await turn;
-        return await socket.ReadAsync(cancellationToken);
     }
 }

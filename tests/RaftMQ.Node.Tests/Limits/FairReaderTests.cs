@@ -33,7 +33,7 @@ public sealed class FairReaderTests
 
         for (int request = 0; request < 100; request++)
         {
-            for (int i = 0; i < FairReader.FreeReads; i++)
+            for (int i = 0; i < FairReader.FreeBytes; i++)
             {
                 (await ReadAsync(reader)).ShouldBeFalse();
             }
@@ -42,14 +42,14 @@ public sealed class FairReaderTests
         }
     }
 
-    private static FairReader Endless() => new(PipeReader.Create(new ReadOnlySequence<byte>([1])));
+    private static FairReader Endless() => new(PipeReader.Create(new ReadOnlySequence<byte>(new byte[10_000_000])));
 
-    /// <returns>Whether the read had to wait.</returns>
+    /// <summary>Consumes one byte. Returns whether the read had to wait.</summary>
     private static async Task<bool> ReadAsync(FairReader reader)
     {
         ValueTask<ReadResult> reading = reader.ReadAsync();
         bool waits = !reading.IsCompleted;
-        reader.AdvanceTo((await reading).Buffer.Start);
+        reader.AdvanceTo((await reading).Buffer.GetPosition(1));
         return waits;
     }
 }
