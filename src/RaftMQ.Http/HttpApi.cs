@@ -66,6 +66,7 @@ public static class HttpApi
         BrowseEndpoints.Map(routes);
         SettleEndpoints.Map(routes);
         StreamEndpoints.Map(routes);
+        MigrationEndpoints.Map(routes);
         ExchangeEndpoints.Map(routes);
         BindingEndpoints.Map(routes);
         PolicyEndpoints.Map(routes);

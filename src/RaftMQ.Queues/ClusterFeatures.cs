@@ -102,6 +102,9 @@ public readonly record struct ClusterFeatures(int Version)
     /// <summary>Whether a publish may have a <see cref="Publish.Key"/>. Release 0.1.0 cannot read one.</summary>
     public bool HasMessageKeys => Version >= 2;
 
+    /// <summary>Whether messages can move to another cluster. Release 0.1.0 cannot read <see cref="ImportMessages"/>.</summary>
+    public bool ImportsMessages => Version >= 2;
+
     /// <summary>
     /// Whether a second declaration of a queue must repeat the arguments that only RaftMQ knows. RabbitMQ does not compare them,
     /// so only version 1 does.

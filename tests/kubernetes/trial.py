@@ -18,8 +18,11 @@ import urllib.request
 import pika
 
 from load import Load, connect
+from stored_load import Cell, StoredLoad
 
 CHART = os.path.abspath(f"{os.path.dirname(__file__)}/../../deploy/helm/raftmq")
+DATA = "/var/lib/rabbitmq"
+HOSTS = {"cell-a": "orders", "cell-b": "billing"}
 IMAGE = "raftmq.test/raftmq"
 NAME = "shop-rabbitmq"
 PASSWORD = "s3cret $(HOME) 'x'"
@@ -300,47 +303,95 @@ def password():
         shell("kubectl delete secret reset")
 
 
-def cells():
-    """Two cells with TLS, on machines without zones. One is updated and backed up, and the other must not notice."""
+@contextlib.contextmanager
+def two_cells():
+    """Two cells with TLS, on machines without zones. Each has one virtual host."""
     shell("helm uninstall shop --ignore-not-found --wait; kubectl delete jobs,pvc --all")
     zones = {node["metadata"]["name"]: node["metadata"]["labels"].get(ZONE) for node in get("nodes")["items"]}
-    hosts = {"cell-a": "orders", "cell-b": "billing"}
-    write("cell.yaml", COMMON | {"backup": {"schedule": "0 0 1 1 *"}})
+    write("cell.yaml", COMMON | {"backup": {"schedule": "0 0 1 1 *"}, "mqtt": {"enabled": True}})
     shell(f"kubectl label nodes --all {ZONE}-")
     try:
-        for cell, host in hosts.items():
-            names = ",".join([cell, *(f"{cell}-{node}.{cell}-headless" for node in [1, 2, 3]), *hosts.values()])
-            shell(f"""raftmq secure init {names} --secrets secrets/{cell} --password-file {cell}.password
+        for cell, host in HOSTS.items():
+            names = ",".join([cell, *(f"{cell}-{node}.{cell}-headless" for node in [1, 2, 3]), *HOSTS.values()])
+            shell(f"""rm -rf secrets/{cell} {cell}.password
+                raftmq secure init {names} --secrets secrets/{cell} --password-file {cell}.password
                 kubectl create secret generic {cell}-tls --from-file=secrets/{cell}/{cell}
                 helm install {cell} {CHART} -f cell.yaml --set 'fullnameOverride={cell},virtualHosts={{{host}}}'""")
-        for cell in hosts:
+        for cell in HOSTS:
             shell(f"kubectl rollout status statefulset {cell} --timeout 300s")
     finally:
         shell("; ".join(f"kubectl label node {node} {ZONE}={zone}" for node, zone in zones.items() if zone))
 
-    def address_of(cell):
-        inside(f"vhost create {hosts[cell]} --url https://{hosts[cell]}:8080 --certificate /tls", f"{cell}-1")
-        tls = pika.SSLOptions(ssl.create_default_context(cafile=f"secrets/{cell}/authority/ca.crt"), hosts[cell])
-        return address(cell, "amqps", shell(f"cat {cell}.password").strip(), "admin", virtual_host=hosts[cell], ssl_options=tls)
-
-    with under_load(address_of("cell-b")) as other, under_load(address_of("cell-a")):
-        shell("kubectl rollout restart statefulset cell-a; kubectl rollout status statefulset cell-a --timeout 300s")
-        assert "bytes" in back_up_now("cell-a")
-    assert other.reconnects == 0
+    for cell, host in HOSTS.items():
+        inside(f"vhost create {host} --url https://{host}:8080 --certificate /tls", f"{cell}-1")
+    yield
     assert not any(each["restartCount"] for pod in get("pods")["items"] for each in pod["status"].get("containerStatuses", []))
     shell("helm uninstall cell-a cell-b --wait; kubectl delete pvc --all; kubectl delete secret cell-a-tls cell-b-tls")
+
+
+def address_in(cell, host, port="amqps"):
+    tls = pika.SSLOptions(ssl.create_default_context(cafile=f"secrets/{cell}/authority/ca.crt"), host)
+    return address(cell, port, shell(f"cat {cell}.password").strip(), "admin", virtual_host=host, ssl_options=tls)
+
+
+def cells():
+    """Two cells. One is updated and backed up, and the other must not notice."""
+    with two_cells():
+        with under_load(address_in("cell-b", "billing")) as other, under_load(address_in("cell-a", "orders")):
+            shell("kubectl rollout restart statefulset cell-a; kubectl rollout status statefulset cell-a --timeout 300s")
+            assert "bytes" in back_up_now("cell-a")
+        assert other.reconnects == 0
+
+
+def start_migrate():
+    """Runs raftmq migrate --follow in a pod of cell-b. The file migrate.pid there has its process id."""
+    pod = "kubectl exec --stdin cell-b-1 --container raftmq -- sh -c"
+    options = "--vhost orders --follow --json"
+    for side, cell in [("from", "cell-a"), ("to", "cell-b")]:
+        shell(f"""{pod} 'cat > {DATA}/{cell}.password' < {cell}.password
+            {pod} 'cat > {DATA}/{cell}.crt' < secrets/{cell}/authority/ca.crt""")
+        options += f" --{side} https://admin@{cell}:8080 --{side}-password-file {cell}.password --{side}-ca {cell}.crt"
+    script = f"cd {DATA}; echo $$ > migrate.pid; exec raftmq migrate {options}"
+    command = ["kubectl", "--namespace", "trial", "exec", "cell-b-1", "--container", "raftmq", "--", "sh", "-c", script]
+    return subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True)
+
+
+def move():
+    """The virtual host orders moves to the other cell under load, while a pod of each cell is deleted."""
+    with two_cells():
+        source, target = (Cell(address_in(cell, "orders", "https"), address_in(cell, "orders", "mqtts")) for cell in HOSTS)
+        before, stored = Load(address_in("cell-a", "orders")), StoredLoad(source)
+        time.sleep(10)
+        migrate = start_migrate()
+        wait_for("the first moved messages", lambda: stored.has_arrived_in(target))
+        shell("kubectl delete pod cell-a-2 cell-b-2")
+        time.sleep(10)
+        shell(f"""helm upgrade cell-a {CHART} --reuse-values --set-json 'virtualHosts=[]'
+            helm upgrade cell-b {CHART} --reuse-values --set 'virtualHosts={{billing,orders}}'""")
+        before.stop()
+        stored.stop()
+        after = Load(address_in("cell-b", "orders"))
+        wait_for("an empty source", lambda: stored.has_left(source))
+        shell(f"kubectl exec cell-b-1 --container raftmq -- sh -c 'kill -INT $(cat {DATA}/migrate.pid)'")
+        report = json.loads(migrate.communicate(timeout=120)[0])
+        assert migrate.returncode == 0 and report["sourceIsEmpty"], report
+        after.stop()
+        after.confirmed += before.confirmed
+        after.received |= before.received
+        print(f"  moved {report['moved']}, of which {report['maybeTwice']} may arrive twice\n  {after.check()}")
+        print(f"  {stored.check(target, report['maybeTwice'])}")
 
 
 def prepare(stage):
     """Creates the namespace and the parent's release, unless an earlier stage has left them."""
     shell("""kubectl get namespace trial || kubectl create namespace trial
         kubectl label namespace trial --overwrite pod-security.kubernetes.io/{enforce,warn}=restricted""")
-    if stage != cells:
+    if stage not in [cells, move]:
         upgrade(replicaCount=3, oneNodePerMachine="false")
         wait_for_voters(3)
 
 
-STAGES = {each.__name__: each for each in [install, metrics, update, pod, volume, grow, mistake, backup, password, cells]}
+STAGES = {each.__name__: each for each in [install, metrics, update, pod, volume, grow, mistake, backup, password, cells, move]}
 if not os.environ.get("IN_KUBERNETES_TRIAL"):
     sys.exit("use scripts/kubernetes; the trial would change the labels of your machines")
 if unknown := set(sys.argv[1:]) - set(STAGES):

@@ -254,12 +254,12 @@ public sealed class BrowsingSession(BrokerSession session)
         await RequireReadAsync(queue);
         QueueInfo? seen = null;
         StoredMessage[] found = [];
-        bool[] haveGroups = [];
+        GroupMember?[] members = [];
         BlockingMessage[]? blocking = null;
         IReadOnlyList<ReceivedMessage> messages = await session.ScanAsync(
             Find, isLarge: true, timed => session.Node.ReadMessagesAsync(timed, ReadConsistency.Local, session.Aborted));
         return (RequireBrowsable(queue, seen), [.. messages.Select((message, place) => new PeekedMessage(
-            message, found[place], haveGroups[place] ? MessageGroup.NameOf(message.Content) : null,
+            message, found[place], members[place],
             queue.IsOfExchange ? WhyOverdue(found[place]) : blocking?[place].Why ?? WhyParked(found[place]),
             queue.IsOfExchange))]);
 
@@ -271,7 +271,7 @@ public sealed class BrowsingSession(BrokerSession session)
             }
 
             found = find(engine);
-            haveGroups = Array.ConvertAll(found, stored => engine.GroupOf(queue, stored.Position) is not null);
+            members = Array.ConvertAll(found, stored => engine.GroupOf(queue, stored.Position));
             blocking = blocks ? Array.ConvertAll(found, stored => BlockingMessage.Of(engine, stored, info.Subscribed)) : null;
             return Array.ConvertAll(found, stored => engine.DeliveryOf(queue, stored));
         }
@@ -283,13 +283,16 @@ public sealed class BrowsingSession(BrokerSession session)
 /// <param name="Hidden">How many messages were skipped because of a topic permission.</param>
 public sealed record PeekedPage(IReadOnlyList<PeekedMessage> Messages, MessageCursor? Next, int? Searched = null, int Hidden = 0);
 
-/// <param name="Group">The name of the message's group; null if the queue keeps no group for the message.</param>
+/// <param name="Member">The place of the message in its group; null if the queue keeps no group for the message.</param>
 /// <param name="Why">Why the message is parked; for <see cref="MessageState.Blocking"/>, why it blocks its group. In an
 /// exchange: why the message waits although it is due.</param>
 /// <param name="IsInExchange">Whether the message waits in a delayed exchange.</param>
 public readonly record struct PeekedMessage(
-    ReceivedMessage Message, StoredMessage Stored, Utf8Text? Group, string? Why, bool IsInExchange)
+    ReceivedMessage Message, StoredMessage Stored, GroupMember? Member, string? Why, bool IsInExchange)
 {
+    /// <summary>The name of the message's group; null without a <see cref="Member"/>.</summary>
+    public Utf8Text? Group => Member is null ? null : MessageGroup.NameOf(Message.Content);
+
     public MessageProperties Properties => IsInExchange
         ? DeliveredProperties.Decode(DeliveredProperties.OutsideQueue(Message.Content.Properties))
         : Message.Properties;

@@ -171,6 +171,9 @@ public static class Outcomes
         Refusal.InvalidTarget => Problem.Of(
             Reason.BadValue, "the target is missing, exclusive or a stream, or has the time to live 0",
             "name another queue of this virtual host"),
+        Refusal.InvalidImport => Problem.Of(
+            Reason.BadValue, $"\"{queue}\" is another kind of queue than the one that the messages come from",
+            "give both queues the same type, and send the bookmark of a stream"),
         Refusal.TargetFull => new Problem(Reason.QueueFull, "the target has no space, so the message stays where it is"),
         Refusal.NoSuchOffset => new Problem(Reason.NoSuchOffset) { Queue = queue },
         Refusal.OffsetAfterEnd => Problem.Of(

@@ -57,6 +57,8 @@ public class BrokerSession
 
     public BrowsingSession Browsing => field ??= new(this);
 
+    public MigrationSession Migration => field ??= new(this);
+
     public StreamSession Streams => field ??= new(this);
 
     public PolicySession Policies => field ??= new(this);

@@ -25,12 +25,15 @@ internal sealed class ListedQueue(JsonObject json)
     /// </summary>
     public bool IsOfMqtt => MqttQueues.RoleByName(Name) != QueueRole.Ordinary;
 
+    public bool HasRetainedMessages => Name == MqttQueues.Retained;
+
     public bool IsAutoDelete { get; } = IsTrue(Overridden(json, "autoDelete", json["auto_delete"]));
 
     public bool HasSingleConsumer { get; } =
         IsTrue(Overridden(json, "singleActiveConsumer", Field(json, "arguments", "x-single-active-consumer")));
 
-    public bool CanMove => !IsStream && !IsExclusive;
+    /// <summary>Whether an AMQP client can receive the ready messages.</summary>
+    public bool CanMove => !IsStream && !IsExclusive && !IsOfMqtt;
 
     public bool RefusesGet => IsQuorum && HasSingleConsumer;
 

@@ -32,6 +32,10 @@ internal sealed class Migration(RemoteBroker source, RemoteBroker target, Migrat
 
     private const int MaxNamesShown = 5;
 
+    private const string Stopped = "the command was stopped; repeat it";
+    private const string Arrived = "they have arrived meanwhile; repeat the command, or use --follow";
+    private const string NotDue = "repeat the command when they are due, or use --follow";
+
     private static readonly TimeSpan RoundInterval = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan ListInterval = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan DefinitionsInterval = TimeSpan.FromSeconds(30);
@@ -43,8 +47,16 @@ internal sealed class Migration(RemoteBroker source, RemoteBroker target, Migrat
 
     private readonly DefinitionCopy _definitions = new(source, target, options);
     private readonly Dictionary<(string, string), QueueMove> _moves = [];
+    private readonly Dictionary<StateKey, StateMove> _stateMoves = [];
     private readonly List<string> _warnings = [];
     private QueueMove[] _current = [];
+
+    /// <summary>All moves. A delayed message comes first, because it may block the ready messages of its group.</summary>
+    private IMove[] _all = [];
+
+    /// <summary>Whether both brokers are RaftMQ with cluster version 2, so that a <see cref="StateMove"/> is possible.</summary>
+    private bool _movesStates;
+
     private MoveContext _context = null!;
     private long _copiedAt = TimeProvider.System.GetTimestamp();
 
@@ -69,11 +81,12 @@ internal sealed class Migration(RemoteBroker source, RemoteBroker target, Migrat
             return new MigrationReport(DryRun: false, definitions, 0, 0, [], [], [], SourceIsEmpty: false);
         }
 
-        Track(queues);
+        await TrackAsync(queues, stop);
+        await WarnOfTokensAsync(stop);
         WarnOf([.. queues.Where(queue => queue.CanMove && queue.Messages != 0)]);
         if (options.IsDryRun)
         {
-            await ForEachAsync(move => move.InspectAsync(), CancellationToken.None);
+            await ForEachAsync(_all, move => move.InspectAsync(), CancellationToken.None);
         }
         else
         {
@@ -98,33 +111,85 @@ internal sealed class Migration(RemoteBroker source, RemoteBroker target, Migrat
         using CommandClient api = target.CreateApiClient();
         long maxMessageBytes = (await api.ClusterLimitsAsync(new(), stop)).Required().GetProperty("maxMessageBytes").GetInt64();
         _context = new MoveContext(source, target, maxMessageBytes, stop);
+        _movesStates = source.IsRaftMq && await HasVersion2Async(source) && await HasVersion2Async(target);
+        if (source.IsRaftMq && !_movesStates)
+        {
+            Warn("delayed, parked and retained messages and streams are NOT moved; upgrade both clusters to 0.2.0 first");
+        }
+
+        async Task<bool> HasVersion2Async(RemoteBroker broker) =>
+            new ClusterFeatures((int?)(await broker.GetAsync("v1/node", stop))?["clusterVersion"] ?? 1).ImportsMessages;
     }
 
     /// <param name="hasDetails">Whether policies and sizes are needed. They are expensive for RabbitMQ.</param>
     private async Task<ListedQueue[]> ListAsync(bool hasDetails, CancellationToken cancellation)
     {
         string query = hasDetails || source.IsRaftMq ? "" : "?disable_stats=true&enable_queue_totals=true";
-        ILookup<bool, ListedQueue> isOfMqtt = (await source.ListAsync($"api/queues{HostPath}{query}", cancellation))
-            .Select(json => new ListedQueue(json)).Where(queue => options.Includes(queue.Name)).ToLookup(queue => queue.IsOfMqtt);
-        if (hasDetails)
-        {
-            WarnOf(isOfMqtt[true], "MQTT sessions and retained messages are NOT moved; the clients must subscribe again");
-        }
-
-        return [.. isOfMqtt[false]];
+        return [.. (await source.ListAsync($"api/queues{HostPath}{query}", cancellation))
+            .Select(json => new ListedQueue(json)).Where(queue => options.Includes(queue.Name))];
     }
 
-    private void Track(ListedQueue[] queues)
+    /// <summary>Creates the moves for the listed queues, and for the delayed exchanges.</summary>
+    private async Task TrackAsync(ListedQueue[] queues, CancellationToken cancellation)
     {
         foreach (ListedQueue queue in queues.Where(queue => queue.CanMove && !_moves.ContainsKey(queue.Key)))
         {
             _moves[queue.Key] = new(_context, queue, options.TargetHost ?? queue.VirtualHost);
         }
 
+        foreach ((StateKey key, long count) in _movesStates ? await ListStatesAsync(queues, cancellation) : [])
+        {
+            _stateMoves.TryAdd(key, new(_context, key, options.TargetHost ?? key.VirtualHost, count));
+        }
+
         _current = [.. _moves.Values];
+        _all = [.. _stateMoves.Values, .. _current];
         WarnOf(
-            queues.Where(queue => queue.IsStream),
+            queues.Where(queue => queue.IsOfMqtt && !(queue.HasRetainedMessages && _movesStates)),
+            "MQTT sessions are NOT moved; their clients must subscribe again at the target");
+        WarnOf(
+            queues.Where(queue => queue.IsStream && !_movesStates),
             "the messages and stored offsets of a stream are NOT moved; a new stream at the target begins empty, at offset 0");
+    }
+
+    /// <summary>Finds the messages that no consumer can receive, and their number. An empty stream may have readers.</summary>
+    private async Task<List<(StateKey, long)>> ListStatesAsync(ListedQueue[] queues, CancellationToken cancellation)
+    {
+        List<(StateKey Key, long Count)> found = [];
+        foreach (ListedQueue queue in queues)
+        {
+            (StateKind, long)[] counts = queue switch
+            {
+                { IsStream: true } => [(StateKind.Stream, queue.Messages ?? 0)],
+                { HasRetainedMessages: true } => [(StateKind.Retained, queue.Messages ?? 0)],
+                { CanMove: true } => [(StateKind.Delayed, queue.Delayed), (StateKind.Parked, queue.Parked)],
+                _ => [],
+            };
+            found.AddRange(counts.Select(each => (new StateKey(queue.VirtualHost, queue.Name, each.Item1), each.Item2)));
+        }
+
+        // With --queue, the other queues behind an exchange stay at the source, and need its messages there.
+        foreach (JsonObject exchange in options.Queues.Count == 0 ? await ListDelayedExchangesAsync(cancellation) : [])
+        {
+            var key = new StateKey($"{exchange["vhost"]}", $"{exchange["name"]}", StateKind.DelayedInExchange);
+            found.Add((key, ListedQueue.Count(exchange["messages_delayed"]) ?? 0));
+        }
+
+        return found.FindAll(each => each.Count > 0 || each.Key.Kind == StateKind.Stream);
+    }
+
+    /// <summary>Leaves out <c>amq.topic</c>, whose delayed messages are the wills of MQTT clients.</summary>
+    private async Task<JsonObject[]> ListDelayedExchangesAsync(CancellationToken cancellation) => Array.FindAll(
+        await source.ListAsync($"api/exchanges{HostPath}", cancellation),
+        exchange => $"{exchange["name"]}" != "amq.topic"
+            && ($"{exchange["type"]}" == "x-delayed-message" || exchange.ContainsKey("messages_delayed")));
+
+    private async Task WarnOfTokensAsync(CancellationToken stop)
+    {
+        if (source.IsRaftMq && (await source.GetAsync("v1/tokens", stop))?["tokens"] is JsonArray { Count: > 0 })
+        {
+            Warn("the source has tokens, which are NOT copied; create new ones at the target with raftmq token create");
+        }
     }
 
     private void WarnOf(ListedQueue[] queues)
@@ -158,8 +223,8 @@ internal sealed class Migration(RemoteBroker source, RemoteBroker target, Migrat
         }
     }
 
-    private Task ForEachAsync(Func<QueueMove, Task> act, CancellationToken stop) => Parallel.ForEachAsync(
-        _current, new ParallelOptions { MaxDegreeOfParallelism = Parallelism },
+    private static Task ForEachAsync<T>(T[] moves, Func<T, Task> act, CancellationToken stop) => Parallel.ForEachAsync(
+        moves, new ParallelOptions { MaxDegreeOfParallelism = Parallelism },
         (move, _) => stop.IsCancellationRequested ? ValueTask.CompletedTask : new ValueTask(act(move)));
 
     private async Task MoveWithProgressAsync(CancellationToken stop)
@@ -168,9 +233,9 @@ internal sealed class Migration(RemoteBroker source, RemoteBroker target, Migrat
         Task renewing = RenewAsync(() => moving.IsCompleted);
         while (await Task.WhenAny(moving, Task.Delay(RoundInterval, TimeProvider.System, CancellationToken.None)) != moving)
         {
-            QueueMove[] moves = _current;
+            IMove[] moves = _all;
             string? stuck = Array.Find(moves, move => move.Problem is not null) is { } first
-                ? $"{first.Queue}: {first.Problem}" : null;
+                ? $"{first}: {first.Problem}" : null;
             output.Progress(
                 moves.Sum(move => move.Moved), moves.Sum(move => move.Ready),
                 target.Blocked is { } why ? $"the target pauses publishers: {why}" : stuck);
@@ -178,7 +243,7 @@ internal sealed class Migration(RemoteBroker source, RemoteBroker target, Migrat
 
         output.EndProgress();
         await Task.WhenAll(moving, renewing);
-        await ForEachAsync(move => move.CloseAsync(), CancellationToken.None);
+        await ForEachAsync(_current, move => move.CloseAsync(), CancellationToken.None);
         if (options.Follows)
         {
             await FollowDefinitionsAsync(isDue: true, CancellationToken.None);
@@ -204,13 +269,13 @@ internal sealed class Migration(RemoteBroker source, RemoteBroker target, Migrat
         long progressed = listed;
         for (int rounds = 0; !stop.IsCancellationRequested;)
         {
-            long before = _current.Sum(move => move.Moved);
+            long before = _all.Sum(move => move.Moved);
             long began = TimeProvider.System.GetTimestamp();
-            await ForEachAsync(move => move.PassAsync(options.Follows ? TimeSlicePerQueue : TimeSpan.MaxValue), stop);
-            bool hasMoved = _current.Sum(move => move.Moved) > before;
+            await ForEachAsync(_all, move => move.PassAsync(options.Follows ? TimeSlicePerQueue : TimeSpan.MaxValue), stop);
+            bool hasMoved = _all.Sum(move => move.Moved) > before;
             progressed = hasMoved ? TimeProvider.System.GetTimestamp() : progressed;
-            bool mustRetry =
-                _current.Any(move => move.IsInterrupted) && TimeProvider.System.GetElapsedTime(progressed) < MaxInterruption;
+            bool mustRetry = _stateMoves.Values.Any(move => move.AwaitsDueMessages(began))
+                || (_all.Any(move => move.IsInterrupted) && TimeProvider.System.GetElapsedTime(progressed) < MaxInterruption);
             if (!options.Follows && !mustRetry && (!hasMoved || ++rounds >= MaxRounds))
             {
                 return;
@@ -235,14 +300,18 @@ internal sealed class Migration(RemoteBroker source, RemoteBroker target, Migrat
         try
         {
             ListedQueue[] queues = await ListAsync(hasDetails: false, stop);
-            if (isDue || queues.Any(queue => queue.CanMove && !_moves.ContainsKey(queue.Key)))
+            bool hasNewQueue = queues.Any(queue => queue.CanMove ? !_moves.ContainsKey(queue.Key)
+                : queue.IsStream && _movesStates
+                    && !_stateMoves.ContainsKey(new(queue.VirtualHost, queue.Name, StateKind.Stream)));
+            bool isAccepted = true;
+            if (isDue || hasNewQueue)
             {
                 _copiedAt = TimeProvider.System.GetTimestamp();
                 ImportReport report = await _definitions.CopyAsync(stop);
                 report.Problems.ToList().ForEach(note => Warn($"new definitions are refused: {note.Line}"));
                 report.Skipped.ToList().ForEach(note => Warn($"left out: {note.Line}"));
                 report.Warnings.ToList().ForEach(note => Warn(note.Line));
-                Track(report.Accepted ? queues : []);
+                isAccepted = report.Accepted;
             }
 
             // Forget the queues that have come and gone without a message, such as those for replies.
@@ -252,7 +321,7 @@ internal sealed class Migration(RemoteBroker source, RemoteBroker target, Migrat
                 _moves.Remove(key);
             }
 
-            Track([]);
+            await TrackAsync(isAccepted ? queues : [], stop);
         }
         catch (Exception failure) when (RemoteBroker.IsRemote(failure))
         {
@@ -273,6 +342,12 @@ internal sealed class Migration(RemoteBroker source, RemoteBroker target, Migrat
         WarnOf(
             _current.Where(move => move is { Deduplicates: true, Moved: > 0 }).Select(move => move.Queue),
             "the target drops a moved message whose deduplication id it has already seen within the deduplication window");
+        foreach (StateMove stream in _stateMoves.Values.Where(move => move.HasOtherOffsets))
+        {
+            Warn($"{stream}: the stream at the target also has messages of its own, so later messages have other offsets there; "
+                + "named readers miss nothing, but may get messages again");
+        }
+
         List<LeftMessages> left =
         [
             .. _current.Where(move => move.HasVanished).Select(move => new LeftMessages(
@@ -297,23 +372,62 @@ internal sealed class Migration(RemoteBroker source, RemoteBroker target, Migrat
 
         MovedMessages[] moved =
         [
-            .. _current.Select(move => new MovedMessages(
-                move.Queue.VirtualHost, move.Queue.Name, !options.IsDryRun ? move.Moved : move.Problem is null ? move.Ready : 0))
+            .. _all.GroupBy(PlaceOf, (place, moves) => place with { Messages = moves.Sum(CountOf) })
                 .Where(each => each.Messages > 0),
         ];
         return new MigrationReport(
-            options.IsDryRun, definitions, moved.Sum(each => each.Messages), _current.Sum(move => move.MaybeTwice), moved, left,
+            options.IsDryRun, definitions, moved.Sum(each => each.Messages), _all.Sum(move => move.MaybeTwice), moved, left,
             _warnings, SourceIsEmpty: left.Count == 0 && (!options.IsDryRun || moved.Length == 0));
+
+        long CountOf(IMove move) => !options.IsDryRun ? move.Moved : move.Problem is null ? move.Ready : 0;
+
+        static MovedMessages PlaceOf(IMove move) => move switch
+        {
+            StateMove { Key: { Kind: StateKind.DelayedInExchange } key } => new(key.VirtualHost, Queue: null, 0, key.Name),
+            StateMove { Key: var key } => new(key.VirtualHost, key.Name, 0),
+            _ => new(((QueueMove)move).Queue.VirtualHost, ((QueueMove)move).Queue.Name, 0),
+        };
+    }
+
+    /// <summary>The messages of one kind that are still at the source, or that a real run would leave.</summary>
+    /// <param name="otherwise">What to do if such messages cannot move between these brokers.</param>
+    private LeftMessages LeftOf(StateKey key, string kind, long? count, string otherwise)
+    {
+        StateMove? move = _stateMoves.GetValueOrDefault(key);
+        bool isExchange = key.Kind == StateKind.DelayedInExchange;
+        string why = move?.Problem ?? (!_movesStates || (isExchange && options.Queues.Count > 0) ? otherwise
+            : _context.Stop.IsCancellationRequested ? Stopped
+            : kind == "delayed" ? "they have arrived meanwhile, are almost due, or wait for a full queue; repeat the command"
+            : Arrived);
+        return new(
+            key.VirtualHost, isExchange ? null : key.Name, kind, options.IsDryRun && move is { Problem: null } ? 0 : count,
+            isExchange ? $"they wait in the exchange '{key.Name}'; {why}" : why);
     }
 
     private async Task<LeftMessages[]> LeftInAsync(ListedQueue queue)
     {
         LeftMessages Left(string kind, long? count, string why) => new(queue.VirtualHost, queue.Name, kind, count, why);
+        StateKey KeyOf(StateKind kind) => new(queue.VirtualHost, queue.Name, kind);
+        if (queue.IsStream)
+        {
+            // A stream stays at the source. Only the messages that the target lacks count.
+            StateMove? copy = _stateMoves.GetValueOrDefault(KeyOf(StateKind.Stream));
+            await (copy?.InspectAsync() ?? Task.CompletedTask);
+            return [LeftOf(
+                KeyOf(StateKind.Stream), "stream", copy is { IsInterrupted: false } ? copy.Ready : queue.Messages,
+                "messages and stored offsets are not moved; let readers finish at the source")];
+        }
+
         if (!queue.CanMove)
         {
-            return [queue.IsStream
-                ? Left("stream", queue.Messages, "messages and stored offsets are not moved; let readers finish at the source")
-                : Left("exclusive", queue.Messages + queue.Delayed, "only the queue's own connection can read it")];
+            return [queue switch
+            {
+                { HasRetainedMessages: true } =>
+                    LeftOf(KeyOf(StateKind.Retained), "retained", queue.Messages, "publish them again"),
+                { IsOfMqtt: true } => Left(
+                    "session", queue.Messages + queue.Delayed, "let its MQTT clients receive them, or purge the queue"),
+                _ => Left("exclusive", queue.Messages + queue.Delayed, "only the queue's own connection can read it"),
+            }];
         }
 
         long ready;
@@ -334,25 +448,23 @@ internal sealed class Migration(RemoteBroker source, RemoteBroker target, Migrat
         // A message that was ready in the statistics, and is not ready now, may be with a consumer.
         long? held = queue.Messages - queue.Parked - ready is { } rest ? Math.Max(rest, queue.Unacknowledged) : null;
         string? problem = _moves.GetValueOrDefault(queue.Key)?.Problem;
-        string late = _context.Stop.IsCancellationRequested ? "the command was stopped; repeat it"
+        string late = _context.Stop.IsCancellationRequested ? Stopped
             : ready <= queue.Blocked ? "an unacknowledged or delayed message blocks their group; repeat the command later"
-            : "they have arrived meanwhile; repeat the command, or use --follow";
+            : Arrived;
         return
         [
             Left("ready", options.IsDryRun && problem is null ? 0 : ready, problem ?? late),
             Left("unacknowledged", held, held is null ? "the source has no statistics of this queue"
                 : "consumers hold them; stop these consumers, and repeat the command"),
-            Left("delayed", queue.Delayed, "repeat the command when they are due, or use --follow"),
-            Left("parked", queue.Parked, "run raftmq queue redrive at the source, and repeat the command"),
+            LeftOf(KeyOf(StateKind.Delayed), "delayed", queue.Delayed, NotDue),
+            LeftOf(KeyOf(StateKind.Parked), "parked", queue.Parked, "run raftmq queue redrive there, and repeat the command"),
         ];
     }
 
     /// <summary>A delayed exchange holds its messages, and no AMQP client can receive them there.</summary>
     private async Task<IEnumerable<LeftMessages>> DelayedInExchangesAsync()
     {
-        JsonObject[] exchanges = Array.FindAll(
-            await source.ListAsync($"api/exchanges{HostPath}", CancellationToken.None),
-            exchange => $"{exchange["type"]}" == "x-delayed-message" || exchange.ContainsKey("messages_delayed"));
+        JsonObject[] exchanges = await ListDelayedExchangesAsync(CancellationToken.None);
         if (exchanges.Length > 0 && !source.IsRaftMq && (await source.ListAsync("api/nodes", CancellationToken.None)).Length > 1)
         {
             Warn("each node of RabbitMQ counts only its own delayed messages; use --dry-run with each node before you stop them");
@@ -366,10 +478,9 @@ internal sealed class Migration(RemoteBroker source, RemoteBroker target, Migrat
             Warn($"at the source, {problem!["text"]}");
         }
 
-        // The delayed messages of amq.topic are the wills of MQTT clients.
-        return exchanges.Where(exchange => $"{exchange["name"]}" != "amq.topic").Select(exchange => new LeftMessages(
-                $"{exchange["vhost"]}", null, "delayed", ListedQueue.Count(exchange["messages_delayed"]),
-                $"they wait in the exchange '{exchange["name"]}'; repeat the command when they are due, or use --follow"))
+        return exchanges.Select(exchange => LeftOf(
+                new($"{exchange["vhost"]}", $"{exchange["name"]}", StateKind.DelayedInExchange), "delayed",
+                ListedQueue.Count(exchange["messages_delayed"]), NotDue))
             .Where(left => left.Messages != 0);
     }
 }

@@ -7,7 +7,8 @@ internal sealed record MigrationReport(
     bool DryRun, ImportReport Definitions, long Moved, long MaybeTwice, IReadOnlyList<MovedMessages> Queues,
     IReadOnlyList<LeftMessages> Left, IReadOnlyList<string> Warnings, bool SourceIsEmpty);
 
-internal sealed record MovedMessages(string Vhost, string Queue, long Messages);
+/// <param name="Queue">Null for the messages of a delayed <paramref name="Exchange"/>.</param>
+internal sealed record MovedMessages(string Vhost, string? Queue, long Messages, string? Exchange = null);
 
 /// <summary>Messages that stay at the source.</summary>
 /// <param name="Queue">Null for messages that are in no queue.</param>
@@ -83,7 +84,8 @@ internal sealed class MigrationOutput(TextWriter output, TextWriter progress, bo
         string verb = report.DryRun ? "would move" : "moved";
         foreach (MovedMessages queue in report.Queues.Count <= MaxQueuesShown ? report.Queues : [])
         {
-            Print($"queue '{queue.Queue}' in vhost '{queue.Vhost}': {verb} {queue.Messages}");
+            string name = queue.Queue is null ? $"exchange '{queue.Exchange}'" : $"queue '{queue.Queue}'";
+            Print($"{name} in vhost '{queue.Vhost}': {verb} {queue.Messages}");
         }
 
         foreach (LeftMessages left in report.Left)

@@ -7,8 +7,33 @@ namespace RaftMQ.Cli.Migrate;
 /// <param name="Stop">Cancelled by Ctrl-C. The messages that have left the source are still moved.</param>
 internal sealed record MoveContext(RemoteBroker Source, RemoteBroker Target, long MaxMessageBytes, CancellationToken Stop);
 
-/// <summary>Moves the messages of one queue. It acknowledges a message only after the target has confirmed it.</summary>
-internal sealed class QueueMove(MoveContext context, ListedQueue queue, string targetHost)
+/// <summary>Moves some of the messages of one queue or exchange. Its text names that queue or exchange.</summary>
+internal interface IMove
+{
+    long Moved { get; }
+
+    /// <summary>The messages that were in flight when a connection failed. The target may have them twice.</summary>
+    long MaybeTwice { get; }
+
+    /// <summary>The messages that still have to move, as far as known.</summary>
+    long Ready { get; }
+
+    /// <summary>Why the messages cannot move; null if there is no problem.</summary>
+    string? Problem { get; }
+
+    /// <summary>Whether the last pass has ended with a failure that may go away by itself, such as a lost connection.</summary>
+    bool IsInterrupted { get; }
+
+    /// <summary>Moves the messages that wait now. A failure of a broker becomes <see cref="Problem"/>.</summary>
+    /// <param name="maxTime">The time after which other queues get their turn.</param>
+    Task PassAsync(TimeSpan maxTime);
+
+    /// <summary>A dry run: finds the problems that a pass would have, without receiving a message.</summary>
+    Task InspectAsync();
+}
+
+/// <summary>Moves the ready messages of a queue. It acknowledges a message only after the target has confirmed it.</summary>
+internal sealed class QueueMove(MoveContext context, ListedQueue queue, string targetHost) : IMove
 {
     /// <summary>For a shorter queue, a consumer is no faster than <c>basic.get</c>.</summary>
     private const int MinMessagesToSubscribe = 20;
@@ -40,10 +65,8 @@ internal sealed class QueueMove(MoveContext context, ListedQueue queue, string t
 
     public long Moved { get; private set; }
 
-    /// <summary>The messages that were in flight when a connection failed. The target may have them twice.</summary>
     public long MaybeTwice { get; private set; }
 
-    /// <summary>The ready messages at the source, as far as known.</summary>
     public long Ready { get; private set; } = queue.Ready ?? 0;
 
     /// <summary>
@@ -57,17 +80,15 @@ internal sealed class QueueMove(MoveContext context, ListedQueue queue, string t
     /// <summary>Whether the queue has expired at the target, or was deleted there, after messages had moved into it.</summary>
     public bool HasVanished { get; private set; }
 
-    /// <summary>Why the messages cannot move; null if there is no problem.</summary>
     public string? Problem => _failure ?? _whyKept;
 
-    /// <summary>Whether the last pass has ended with a failure that may go away by itself, such as a lost connection.</summary>
     public bool IsInterrupted { get; private set; }
 
     /// <summary>Whether the move has ended for good, because another pass could only do harm.</summary>
     private bool HasGivenUp { get; set; }
 
-    /// <summary>Moves the messages that wait now. A failure of a broker becomes <see cref="Problem"/>.</summary>
-    /// <param name="maxTime">The time after which other queues get their turn.</param>
+    public override string ToString() => $"{queue}";
+
     public async Task PassAsync(TimeSpan maxTime)
     {
         if (HasGivenUp)
@@ -122,7 +143,6 @@ internal sealed class QueueMove(MoveContext context, ListedQueue queue, string t
         _source = null;
     }
 
-    /// <summary>A dry run: finds the problems that a pass would have, without receiving a message.</summary>
     public async Task InspectAsync()
     {
         try

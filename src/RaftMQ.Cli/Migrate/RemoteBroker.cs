@@ -105,29 +105,31 @@ internal sealed class RemoteBroker(BrokerAddress address) : IAsyncDisposable
     /// <summary>Sends a GET request to one address after the other, until one responds.</summary>
     /// <returns>The response; null for 404.</returns>
     /// <exception cref="CommandFailedException">The request has failed.</exception>
-    public async Task<JsonNode?> GetAsync(string path, CancellationToken cancellation)
-    {
-        Uri[] urls = _httpUrls;
-        for (int i = 0; ; i++)
-        {
-            try
-            {
-                JsonObject? overview = i == 0 ? null : await GetAsync(urls[i], "api/overview", cancellation) as JsonObject;
-                if (i > 0 && $"{overview?["cluster_name"]}" != Cluster)
-                {
-                    throw Failed($"{urls[i]} belongs to another cluster");
-                }
+    public Task<JsonNode?> GetAsync(string path, CancellationToken cancellation) =>
+        AskAnyNodeAsync(url => GetAsync(url, path, cancellation), cancellation);
 
-                JsonNode? response = await GetAsync(urls[i], path, cancellation);
-                _httpUrls = [.. urls[i..], .. urls[..i]];
-                return response;
-            }
-            catch (CommandFailedException failure) when (failure.ExitCode == ExitCode.ClusterRefused && i + 1 < urls.Length)
+    /// <summary>Sends a request of <c>/v1</c> to one address after the other, until one executes or refuses it.</summary>
+    /// <param name="key">The idempotency key of a change.</param>
+    /// <exception cref="RefusedException">The cluster has refused the request, and nothing has changed.</exception>
+    /// <exception cref="CommandFailedException">The outcome is unknown.</exception>
+    public async Task<JsonNode> SendAsync(HttpMethod method, string path, JsonNode? body = null, Guid? key = null) =>
+        (await AskAnyNodeAsync(
+            async url =>
             {
-                // Try the next node.
-            }
-        }
-    }
+                using var request = new HttpRequestMessage(method, new Uri(url, path));
+                request.Content = body is null ? null : new StringContent(body.ToJsonString(), Encoding.UTF8, "application/json");
+                request.Headers.Add(HeaderNames.IdempotencyKey, key is null ? [] : [$"{key}"]);
+                return await SendAsync(url, request, Read, RequestTimeout, CancellationToken.None);
+
+                JsonNode? Read(HttpStatusCode status, byte[] response) => (int)status switch
+                {
+                    < 300 => JsonNode.Parse(response),
+                    < 500 or 507 => throw new RefusedException(
+                        $"{address.Option}: {JsonNode.Parse(response)?["detail"] ?? $"{url}{path} responded {(int)status}"}"),
+                    _ => throw Failed($"{url}{path} responded {(int)status}"),
+                };
+            },
+            CancellationToken.None))!;
 
     /// <summary>A client for <c>/v1</c> of a RaftMQ cluster.</summary>
     public CommandClient CreateApiClient() =>
@@ -279,19 +281,53 @@ internal sealed class RemoteBroker(BrokerAddress address) : IAsyncDisposable
             ?? Failed(string.Join("; ", failures.Select(failure => failure.Message)));
     }
 
+    private async Task<JsonNode?> AskAnyNodeAsync(Func<Uri, Task<JsonNode?>> ask, CancellationToken cancellation)
+    {
+        Uri[] urls = _httpUrls;
+        for (int i = 0; ; i++)
+        {
+            try
+            {
+                JsonObject? overview = i == 0 ? null : await GetAsync(urls[i], "api/overview", cancellation) as JsonObject;
+                if (i > 0 && $"{overview?["cluster_name"]}" != Cluster)
+                {
+                    throw Failed($"{urls[i]} belongs to another cluster");
+                }
+
+                JsonNode? response = await ask(urls[i]);
+                _httpUrls = [.. urls[i..], .. urls[..i]];
+                return response;
+            }
+            catch (CommandFailedException failure) when (failure.ExitCode == ExitCode.ClusterRefused && i + 1 < urls.Length)
+            {
+                // Try the next node.
+            }
+        }
+    }
+
     private async Task<JsonNode?> GetAsync(Uri url, string path, CancellationToken cancellation, TimeSpan? timeout = null)
     {
-        using var limit = new TimeLimit(timeout ?? RequestTimeout, TimeProvider.System, cancellation);
+        using var request = new HttpRequestMessage(HttpMethod.Get, new Uri(url, path));
+        return await SendAsync(url, request, Read, timeout ?? RequestTimeout, cancellation);
+
+        JsonNode? Read(HttpStatusCode status, byte[] response) => (int)status switch
+        {
+            < 300 => JsonNode.Parse(response),
+            404 => null,
+            _ => throw Failed($"{url}{path} responded {(int)status}"),
+        };
+    }
+
+    private async Task<JsonNode?> SendAsync(
+        Uri url, HttpRequestMessage request, Func<HttpStatusCode, byte[], JsonNode?> read, TimeSpan timeout,
+        CancellationToken cancellation)
+    {
+        using var limit = new TimeLimit(timeout, TimeProvider.System, cancellation);
         try
         {
             HttpClient http = _httpByScheme.GetOrAdd(url.Scheme, _ => address.ToCredentials().CreateClient(url));
-            using HttpResponseMessage response = await http.GetAsync(new Uri(url, path), limit.Token);
-            return response switch
-            {
-                { StatusCode: HttpStatusCode.NotFound } => null,
-                { IsSuccessStatusCode: true } => JsonNode.Parse(await response.Content.ReadAsByteArrayAsync(limit.Token)),
-                _ => throw Failed($"{url}{path} responded {(int)response.StatusCode}"),
-            };
+            using HttpResponseMessage response = await http.SendAsync(request, limit.Token);
+            return read(response.StatusCode, await response.Content.ReadAsByteArrayAsync(limit.Token));
         }
         catch (HttpRequestException failure)
         {
@@ -431,3 +467,6 @@ internal sealed class RemoteBroker(BrokerAddress address) : IAsyncDisposable
         }
     }
 }
+
+/// <summary>A cluster has refused a request. The message says why.</summary>
+internal sealed class RefusedException(string message) : Exception(message);

@@ -111,15 +111,18 @@ internal static class BrowseEndpoints
         BrokerSession session, string exchange, string handle, IdempotencyKey key) =>
         ChangeAsync(session, DelayQueueOf(session, exchange), handle, MessageAction.Redrive, key);
 
-    private static QueueName DelayQueueOf(BrokerSession session, string exchange) =>
+    internal static MessageCursor? ParseCursor(string? after) => after is null ? null : MessageCursor.Parse(after)
+        ?? throw FieldRule.Refused(
+            "after", Reason.BadValue, "the cursor is not valid", "use \"next\" of the previous page, such as ready-0-3.0.17");
+
+    internal static QueueName DelayQueueOf(BrokerSession session, string exchange) =>
         QueueName.OfExchange(session.VirtualHost.Id, RoutePaths.ExistingName(exchange));
 
     private static async Task PeekAsync(
         HttpContext context, BrokerSession session, QueueName name, MessageState wanted, int limit, int maxBodyBytes,
         string? search, string? after)
     {
-        MessageCursor? cursor = after is null ? null : MessageCursor.Parse(after) ?? throw FieldRule.Refused(
-            "after", Reason.BadValue, "the cursor is not valid", "use \"next\" of the previous page, such as ready-0-3.0.17");
+        MessageCursor? cursor = ParseCursor(after);
         PeekedPage page = await (search is null
             ? session.Browsing.PeekAsync(name, wanted, cursor, limit)
             : session.Browsing.SearchAsync(name, wanted, cursor, search, limit));
@@ -142,7 +145,7 @@ internal static class BrowseEndpoints
 
     private static MessageJson Show(PeekedMessage peeked, int maxBodyBytes, LogCalendar calendar)
     {
-        (ReceivedMessage message, StoredMessage stored, Utf8Text? group, string? why, _) = peeked;
+        (ReceivedMessage message, StoredMessage stored, _, string? why, _) = peeked;
         ReadOnlyMemory<byte> payload = message.Content.Body;
         ReadOnlyMemory<byte> shown = payload.Length <= maxBodyBytes ? payload : payload[..CutAt(payload.Span, maxBodyBytes)];
         return new MessageJson(message, shown, calendar, WriteState, () => peeked.Properties);
@@ -152,7 +155,7 @@ internal static class BrowseEndpoints
             writer.WriteString("state", stored.State.ToString().ToLowerInvariant());
             writer.WriteString("handle", $"{peeked.Handle}");
             writer.WriteNumber("deliveries", stored.Message.DeliveryCount);
-            if (group is not null)
+            if (peeked.Group is { } group)
             {
                 writer.WriteString("group", $"{group}");
             }

@@ -149,7 +149,7 @@ internal readonly struct Facts
         {
             (StreamView stream, (long Messages, Utf8Text? Reader) most) = (Stream, (Moment.SkippedIn(Queue.Id), null));
             long stored = stream.StoredOffsets.Count == 0 ? 0 : stream.LagOf(stream.FirstOffset);
-            foreach ((Utf8Text reader, long offset) in stream.StoredOffsets)
+            foreach ((Utf8Text reader, long offset) in stream.Readers)
             {
                 most = stream.LagOf(offset) - stored is var missed && missed > most.Messages ? (missed, reader) : most;
             }

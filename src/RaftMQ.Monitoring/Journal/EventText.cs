@@ -20,6 +20,7 @@ internal static class EventText
         EventKind.Delayed => $"waits {Duration(what.DurationMs)} before the next delivery",
         EventKind.DeadLettered => $"{Death(what.Cause)}dead-lettered{To(queues)}",
         EventKind.Moved when what.Cause == EventCause.Will => $"the client is gone; the will was published{To(queues)}",
+        EventKind.Moved when what.Cause == EventCause.Migrated => $"moved to another cluster{By(what)}",
         EventKind.Moved => what.Subject.IsOfExchange ? $"the delay ended; routed{To(queues)}" : $"moved{To(queues)}{By(what)}",
         EventKind.Parked => $"{Death(what.Cause)}parked",
         EventKind.Redriven => $"{(what.Subject.IsOfExchange ? "the delay was ended" : "redriven")}{By(what)}",

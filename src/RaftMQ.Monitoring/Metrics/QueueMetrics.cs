@@ -118,7 +118,7 @@ internal static class QueueMetrics
     {
         OffsetGaps gaps = stream.Gaps;
         long end = stream.NextOffset;
-        return stream.StoredOffsets.Select(reader => (reader.Key, gaps.CountBetween(reader.Value, end)));
+        return stream.Readers.Select(reader => (reader.Key, gaps.CountBetween(reader.Value, end)));
     }
 
     /// <summary>A metric as Prometheus sees it.</summary>

@@ -171,7 +171,7 @@ internal sealed record QueueSurvey(Dictionary<uint, HostSurvey> Hosts, LimitUse[
             host.Judge(new(moment, queue), withTexts);
             if (queue.Settings.IsStream && moment.Engine.FindStream(queue.Id) is { StoredOffsets.Count: > 0 } stream)
             {
-                StreamLag = Math.Max(StreamLag, stream.LagOf(stream.StoredOffsets.Values.Min()));
+                StreamLag = Math.Max(StreamLag, stream.LagOf(stream.Readers.Min(each => (long?)each.Value) ?? stream.NextOffset));
             }
         }
     }

@@ -206,4 +206,7 @@ public enum EventCause : byte
 
     /// <summary>A consumer leaves, because a new connection has the same MQTT client id. The sender is the new one.</summary>
     TakenOver,
+
+    /// <summary>The message has moved to another cluster.</summary>
+    Migrated,
 }

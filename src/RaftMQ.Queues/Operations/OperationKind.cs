@@ -48,6 +48,8 @@ public enum OperationKind : byte
     ChangeFilter = 43,
     CopyRetained = 44,
     SettlePackets = 45,
+    ImportMessages = 46,
+    RemoveExported = 47,
 }
 
 /// <summary>
@@ -123,6 +125,8 @@ internal abstract class OperationType(OperationTraits traits)
         OperationKind.ChangeFilter => new Of<ChangeFilter>(),
         OperationKind.CopyRetained => new Of<CopyRetained>(),
         OperationKind.SettlePackets => new Of<SettlePackets>(),
+        OperationKind.ImportMessages => new Of<ImportMessages>(),
+        OperationKind.RemoveExported => new Of<RemoveExported>(),
     };
 #pragma warning restore CS8524
 

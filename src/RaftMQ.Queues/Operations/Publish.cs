@@ -176,6 +176,10 @@ public readonly record struct Publish(MessageContent Content) : IOperation<Publi
         new Message(entry, (uint)Content.Offset, (uint)Content.EncodedBytes, (uint)Content.Body.Length, Priority, publishedMs)
             .ExpiringWithin(TimeToLiveMs);
 
+    /// <summary>Whether a message can be retained.</summary>
+    internal static bool HasTopic(in MessageContent content) => new Utf8Text(content.Exchange) == MqttTopics.Exchange
+        && !content.RoutingKey.IsEmpty && System.Text.Unicode.Utf8.IsValid(content.RoutingKey.Span);
+
     /// <summary>The byte of flags is full. So an empty id, which cluster version 1 never writes, announces more fields.</summary>
     private void WriteExtension(PayloadWriter writer)
     {
@@ -186,9 +190,6 @@ public readonly record struct Publish(MessageContent Content) : IOperation<Publi
         writer.Number(Session);
         writer.Number(PacketId);
     }
-
-    private static bool HasTopic(in MessageContent content) => new Utf8Text(content.Exchange) == MqttTopics.Exchange
-        && !content.RoutingKey.IsEmpty && System.Text.Unicode.Utf8.IsValid(content.RoutingKey.Span);
 
     private static Publish ReadExtension(ref PayloadReader reader)
     {

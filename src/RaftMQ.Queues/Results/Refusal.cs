@@ -150,4 +150,7 @@ public enum Refusal : byte
 
     /// <summary>The queue that would get a moved or redriven message is full.</summary>
     TargetFull,
+
+    /// <summary>The queue cannot have an imported message of this kind. A stream has no delayed messages, for example.</summary>
+    InvalidImport,
 }

@@ -15,7 +15,10 @@ internal sealed class Arrivals(EngineState state, RequestScope scope, Grouping g
     /// <param name="holder">0 for a ready message. <see cref="Holder.DeadLetter"/> if a full queue dead-letters it at
     /// once.</param>
     /// <param name="untilMs">The log time until which the message is delayed, or at which it is retried.</param>
-    public void Add(Queue queue, Message message, Origin? origin, ulong? group, ulong holder = 0, long untilMs = 0)
+    /// <param name="keepsTime">Whether a stream takes the time of the message. Otherwise the message is published now.</param>
+    /// <returns>The position of the message; 0 if it has expired at once.</returns>
+    public ulong Add(
+        Queue queue, Message message, Origin? origin, ulong? group, ulong holder = 0, long untilMs = 0, bool keepsTime = false)
     {
         if (queue.Role == QueueRole.Retained)
         {
@@ -34,7 +37,7 @@ internal sealed class Arrivals(EngineState state, RequestScope scope, Grouping g
             // could push the queue over its length limit, and evict an older message that has a longer time to live.
             queue.Count(Departure.Expired);
             state.Events.OnDropped(queue, position: 0, message, origin, DropReason.Expired);
-            return;
+            return 0;
         }
 
         if (queue.IsStream)
@@ -43,14 +46,14 @@ internal sealed class Arrivals(EngineState state, RequestScope scope, Grouping g
             // The content has the exchange and the routing key, so a plain origin would only cost memory.
             origin = origin is { Deaths.Count: > 0 } or { HasMoreKeys: true } or { WasDelayed: true } ? origin : null;
             queue.HasIgnoredOptions |= holder == Holder.Delayed || message is { Priority: > 0 } or { TimeToLiveMs: not null };
-            (message, holder) = (message.Renewed(state.NowMs, hasOrigin: origin is not null), 0);
+            (message, holder) = (message.Renewed(keepsTime ? message.PublishedMs : state.NowMs, origin is not null), 0);
         }
         else
         {
             message = message.ExpiringWithin(TimeToLiveIn(queue, message, origin));
         }
 
-        Store(queue, message, origin, queue.StoresGroups ? group : null, holder, untilMs);
+        return Store(queue, message, origin, queue.StoresGroups ? group : null, holder, untilMs);
     }
 
     /// <summary>Adds a message to a delay queue. The message keeps its time to live, which begins in the final queues.</summary>
@@ -97,7 +100,7 @@ internal sealed class Arrivals(EngineState state, RequestScope scope, Grouping g
             ? Math.Min(ms + Math.Max(0, state.NowMs - message.PublishedMs), EngineLimits.MaxDelayMs)
             : queue.Settings.TimeToLiveMs;
 
-    private void Store(Queue queue, in Message message, Origin? origin, ulong? group, ulong holder, long untilMs)
+    private ulong Store(Queue queue, in Message message, Origin? origin, ulong? group, ulong holder, long untilMs)
     {
         int priority = queue.Settings.Type == QueueType.Quorum
             ? Math.Min((int?)message.Priority ?? NormalQuorumPriority, HighestQuorumPriority)
@@ -132,5 +135,7 @@ internal sealed class Arrivals(EngineState state, RequestScope scope, Grouping g
         {
             queue.Messages.AddOrigin(position, origin);
         }
+
+        return position;
     }
 }

@@ -25,17 +25,29 @@ internal sealed class Grouping(EngineState state, RequestScope scope)
             return;
         }
 
-        scope.Work += Work.Group;
         groups.SetActive(position, false);
-        if (HasSpace(queue, member.Group) && groups.FirstBlocked(member.Group) is null)
+        if (TryActivate(queue, position))
         {
-            groups.SetActive(position, true);
             Offer(queue, position, message);
             return;
         }
 
         queue.Messages.AddHeld(position, message, Holder.Blocked, long.MaxValue);
         Activate(queue, member.Group);
+    }
+
+    /// <summary>Gives an inactive message a slot of its group, if a slot is free and no blocked message waits for it.</summary>
+    public bool TryActivate(Queue queue, ulong position)
+    {
+        scope.Work += Work.Group;
+        if (queue.Messages.Groups is not { } groups || groups.Find(position) is not { } member
+            || !HasSpace(queue, member.Group) || groups.FirstBlocked(member.Group) is not null)
+        {
+            return false;
+        }
+
+        groups.SetActive(position, true);
+        return true;
     }
 
     /// <summary>

@@ -64,15 +64,21 @@ internal sealed class LastValues(EngineState state, RequestScope scope)
     /// <returns>False if an ordinary queue from before cluster version 2 has the name.</returns>
     public bool TryPlanRetained(VirtualHostState host, long bodyLength, List<Queue> targets)
     {
-        QueueName name = MqttQueues.RetainedOf(host.Id);
-        Queue queue = state.Queues.Find(name)
-            ?? new Queue(state.Memory, host, state.Queues.FreeId, name, owner: 0, RetainedLayers) { Role = QueueRole.Retained };
+        Queue queue = RetainedOrNew(host);
         if (queue.Role == QueueRole.Retained && bodyLength > 0)
         {
             targets.Add(queue);
         }
 
         return queue.Role == QueueRole.Retained;
+    }
+
+    /// <summary>The queue with the name of the retained messages. A new queue is not yet a part of the state.</summary>
+    public Queue RetainedOrNew(VirtualHostState host)
+    {
+        QueueName name = MqttQueues.RetainedOf(host.Id);
+        return state.Queues.Find(name)
+            ?? new Queue(state.Memory, host, state.Queues.FreeId, name, owner: 0, RetainedLayers) { Role = QueueRole.Retained };
     }
 
     /// <summary>Whether the retained message of a topic was published after a log time.</summary>

@@ -44,6 +44,7 @@ internal sealed class RequestRules
         Purging = new Purging(state, scope, Moves, _deadLetters, Queues);
         Claims = new Claims(state, scope, Subscribing, Settling, removal, wills);
         Filters = new Filters(state, scope, arrivals, Moves);
+        Imports = new Imports(state, scope, space, arrivals, grouping, lastValues, Moves);
         state.Topology.OnLastMemberLeft = Filters.OnLastMemberLeft;
         Runs = new Runs(state, scope, Subscribing, removal, Claims);
         Time = new TimeSteps(state, scope, Moves, _dispatcher, removal, cleanup);
@@ -74,6 +75,8 @@ internal sealed class RequestRules
     public Claims Claims { get; }
 
     public Filters Filters { get; }
+
+    public Imports Imports { get; }
 
     public Runs Runs { get; }
 

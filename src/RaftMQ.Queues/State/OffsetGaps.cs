@@ -1,8 +1,8 @@
 namespace RaftMQ.Queues.State;
 
 /// <summary>
-/// The ranges of offsets that a stream has skipped because of a restore (<see cref="Operations.SkipIds"/>). They are needed only
-/// to count messages, so only the gaps of the last four restores are kept. Immutable.
+/// The ranges of offsets that a stream has skipped because of a restore (<see cref="Operations.SkipIds"/>) or an import. They
+/// are needed only to count messages, so only the last four gaps are kept. Immutable.
 /// </summary>
 public sealed class OffsetGaps
 {

@@ -242,8 +242,7 @@ internal sealed class Queue(
     public bool IsAtLimit => ExceededLimit(1, Math.Max(1, Load.Bytes / Math.Max(1, Load.Messages))) != QueueSetting.None;
 
     /// <summary>Whether the queue has too many parked messages and must drop one.</summary>
-    public bool HasTooManyParked => Messages.Parked > 0 && (Messages.Parked > Settings.MaxParked || (Settings.LimitsApplyToParked
-        && (Messages.Parked > Settings.MaxMessages || Messages.BodyBytesOf(Holder.Parked) > Settings.MaxBytes)));
+    public bool HasTooManyParked => Messages.Parked > 0 && ExceedsParkedLimit(0, 0);
 
     /// <summary>Whether a new dead letter must wait behind other dead letters.</summary>
     public bool HasDeadLetterBacklog => Messages.DeadLetters > 0 || Messages.Retried >= MaxRetried;
@@ -282,6 +281,11 @@ internal sealed class Queue(
         Settings.MaxMessages is { } maxMessages && Load.Messages + messages > maxMessages ? QueueSetting.MaxMessages
         : Settings.MaxBytes is { } maxBytes && Load.Bytes + bytes > maxBytes ? QueueSetting.MaxBytes
         : QueueSetting.None;
+
+    /// <summary>Whether the queue would have too many parked messages with the additional messages and body bytes.</summary>
+    public bool ExceedsParkedLimit(long messages, long bytes) => Messages.Parked + messages > Settings.MaxParked
+        || (Settings.LimitsApplyToParked && (Messages.Parked + messages > Settings.MaxMessages
+            || Messages.BodyBytesOf(Holder.Parked) + bytes > Settings.MaxBytes));
 
     /// <summary>The limit because of which the queue refuses a message, or none.</summary>
     /// <param name="planned">What a transaction will add before this message.</param>

@@ -2,8 +2,8 @@ namespace RaftMQ.Queues.Views;
 
 /// <summary>
 /// Reads a stream, and changes nothing (docs/decisions/0052). The offset of a message is its sequence number minus one. Messages
-/// leave only at the head, so only a restore causes a gap in the offsets. A view is valid until the engine applies the next
-/// entry.
+/// leave only at the head, so only a restore or an import causes a gap in the offsets. A view is valid until the engine
+/// applies the next entry.
 /// </summary>
 public readonly struct StreamView
 {
@@ -11,6 +11,9 @@ public readonly struct StreamView
     private readonly long _nowMs;
 
     internal StreamView(Queue queue, long nowMs) => (_queue, _nowMs) = (queue, nowMs);
+
+    /// <summary>The beginning of each <see cref="Operations.ImportMessages.Bookmark"/> that a node chooses.</summary>
+    public static Utf8Text BookmarkPrefix { get; } = Utf8Text.Of("raftmq.moved.");
 
     /// <summary>The id of the queue. A stream that is deleted and declared again gets a new id.</summary>
     public uint Id => _queue.Id;
@@ -26,6 +29,10 @@ public readonly struct StreamView
 
     /// <summary>The stored offsets by the names of their readers. Any thread may keep and read this table.</summary>
     public ImmutableSortedDictionary<Utf8Text, long> StoredOffsets => _queue.Offsets.ByName;
+
+    /// <summary>The stored offsets without the bookmarks of imports. Any thread may enumerate the result later.</summary>
+    public IEnumerable<KeyValuePair<Utf8Text, long>> Readers =>
+        StoredOffsets.Where(static each => !each.Key.Bytes.Span.StartsWith(BookmarkPrefix.Bytes.Span));
 
     /// <summary>How many messages a reader at this offset has not read, including those that the stream has removed.</summary>
     public long LagOf(long offset) => Gaps.CountBetween(offset, NextOffset);

@@ -307,7 +307,8 @@ internal sealed partial class ClientRequests(
         }
 
         long bytes = batches.WaitingBytes + operation.Request.Encoded.Length;
-        bool addsMessages = operation.Request.Kind is OperationKind.Publish or OperationKind.Transaction;
+        bool addsMessages = operation.Request.Kind
+            is OperationKind.Publish or OperationKind.Transaction or OperationKind.ImportMessages;
         (RequestOutcome, LimitReached)? refusal = !operation.Request.AddsToQueues ? null : capacity.RefusalOfPublish(bytes)
             ?? (addsMessages ? capacity.RefusalOfShare(operation.Request.Client.VirtualHost, bytes) : null);
 

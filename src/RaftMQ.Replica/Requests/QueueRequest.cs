@@ -121,6 +121,8 @@ public readonly record struct QueueRequest
                 Receive { MaxMessages: var messages } => messages,
                 Settle { Receipts.Count: var messages } => messages,
                 CopyRetained => CopyRetained.MaxCopies,
+                ImportMessages { Messages.Count: var messages } => messages,
+                RemoveExported { Handles.Count: var messages } => messages,
                 _ => 1,
             },
             Key = key,

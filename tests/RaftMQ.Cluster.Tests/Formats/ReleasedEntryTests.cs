@@ -125,6 +125,14 @@ public sealed class ReleasedEntryTests
         new CopyRetained(Session: 2, Filter: Key, Below: 3) { From = Target },
         new SettlePackets(Session: 2) { Released = [3, 4], Received = [new Receipt(5, 6)], Completed = [7] },
         new SettlePackets(Session: 2) { WithdrawsWill = true, ExpiryMs = 3 },
+        new ImportMessages(Jobs, [new(Plain.Content, MessageState.Ready) { Offset = 2, PublishedDateMs = 3 }]) { Bookmark = Key },
+        new ImportMessages(
+            Jobs,
+            [
+                new(Plain.Content, MessageState.Delayed) { DelayMs = 2, TimeToLiveMs = 3, Priority = 4, Group = new(5) },
+                new(Plain.Content, MessageState.Parked) { Reason = DeathReason.Failures, Failures = 2, IsRedelivered = true },
+            ]),
+        new RemoveExported(Jobs with { IsOfExchange = true }, [new MessageHandle(2, 3), new MessageHandle(4, 5)]),
     ];
 
     /// <summary>Enumerations whose numbers are stored, or sent to other nodes.</summary>

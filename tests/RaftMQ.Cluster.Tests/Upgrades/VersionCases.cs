@@ -13,6 +13,9 @@ internal sealed class VersionCases(ServeCluster cluster, StateHashes hashes)
     private const int HeadersExchanges = 10;
     private const int Voters = 3;
 
+    /// <summary>An exported message that is due in a minute.</summary>
+    private const string DelayedMessage = "AAGM1AMAAAAAAAAABQABcQBt";
+
     private static readonly string[] Targets = ["a", "b", "c", "d"];
     private static readonly ParallelOptions Concurrent = new() { MaxDegreeOfParallelism = 16 };
 
@@ -69,6 +72,7 @@ internal sealed class VersionCases(ServeCluster cluster, StateHashes hashes)
         await RetryPublishAtEachVoterAsync($"retry-{++_retries}");
         await DeclareWithInvalidOwnArgumentAsync($"idle-{_retries}");
         await ReplaceByKeyAsync(new HostClient(cluster, node, "cleanup"));
+        await ImportAsync(node);
         await LogInAtEachVoterAsync(new HostClient(cluster, node, "cleanup"), $"reader-{_retries}");
     }
 
@@ -125,6 +129,28 @@ internal sealed class VersionCases(ServeCluster cluster, StateHashes hashes)
         try
         {
             await client.SendAsync("POST queues/inbox/messages", new { messages = new[] { message, message } });
+        }
+        catch (HttpRequestException refused) when (refused.Message.Contains("cluster version 2", StringComparison.Ordinal))
+        {
+            return;
+        }
+
+        await hashes.UntilComparedAsync();
+        await client.SendAsync("POST queues/inbox/purge");
+    }
+
+    /// <summary>An old node has no such route, and could not read the operation.</summary>
+    private async Task ImportAsync(int node)
+    {
+        if (cluster.MachineOf(node).Program != ProgramUnderTest.Assembly)
+        {
+            return;
+        }
+
+        var client = new HostClient(cluster, node, "cleanup");
+        try
+        {
+            await client.SendAsync("POST migration/inbox/import", new { messages = new[] { new { data = DelayedMessage } } });
         }
         catch (HttpRequestException refused) when (refused.Message.Contains("cluster version 2", StringComparison.Ordinal))
         {

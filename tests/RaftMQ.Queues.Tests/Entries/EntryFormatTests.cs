@@ -63,6 +63,8 @@ public sealed class EntryFormatTests
         new ChangeFilter(Name, 24, new(Utf8Text.Of("$share/g/#"), 1) { NoLocal = true, Identifier = 25 }) { Removes = true },
         new CopyRetained(26, Utf8Text.Of("a/+"), 27) { From = Utf8Text.Of("a/b") },
         new SettlePackets(28) { Released = [1, 2], Received = [new(3, 4)], Completed = [5], WithdrawsWill = true, ExpiryMs = 0 },
+        new ImportMessages(Name, [ImportsTests.Parked, ImportsTests.Delayed("m", 29)]) { Bookmark = Utf8Text.Of("b") },
+        new RemoveExported(Name with { IsOfExchange = true }, [new(30, 31), new(32, 33)]),
     ];
 
     [Fact]

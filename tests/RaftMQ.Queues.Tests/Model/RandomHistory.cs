@@ -33,6 +33,7 @@ internal sealed class RandomHistory
             HasLongQueues = seed % 50 == 7,
             HasPools = seed % 9 is 2 or 6,
             HasKeys = seed >= FirstSeedWithMqtt && seed % 19 < 9,
+            HasImports = seed >= FirstSeedWithMqtt && seed % 7 < 2,
             HasMqtt = seed >= FirstSeedWithMqtt && seed % 19 >= 4,
         };
     }

@@ -4,6 +4,7 @@ using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Messages;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Properties;
+using RaftMQ.Queues.Views;
 
 namespace RaftMQ.Queues.Tests.Model;
 
@@ -31,6 +32,9 @@ internal sealed class RandomRequests(RandomChoices random, RandomTopology topolo
 
     /// <summary>Whether half of the requests come from MQTT connections, as soon as the cluster version allows that.</summary>
     public bool HasMqtt { get; init; }
+
+    /// <summary>Whether messages come from another cluster, and leave for it.</summary>
+    public bool HasImports { get; init; }
 
     /// <summary>Keeps the receipts of the last entry, to settle them late.</summary>
     public void RememberReceipts()
@@ -98,6 +102,11 @@ internal sealed class RandomRequests(RandomChoices random, RandomTopology topolo
         if (HasMqtt && model.Features.HasMqtt && random.OneIn(2))
         {
             return _mqtt.Next(_run, NewConsumer(), NextPublish(queue));
+        }
+
+        if (HasImports && model.Features.ImportsMessages && random.OneIn(5))
+        {
+            return NextImportOrRemoval(model.Queues.Count == 0 || random.OneIn(6) ? queue : random.Pick(model.Queues).Name);
         }
 
         uint session = (uint)random.Next(3);
@@ -177,6 +186,47 @@ internal sealed class RandomRequests(RandomChoices random, RandomTopology topolo
             47 when topology.HasVirtualHosts => NextHostLimits(),
             46 when topology.HasVirtualHosts => topology.NextHostChange(),
             _ => NextPublish(queue),
+        };
+    }
+
+    private IOperation NextImportOrRemoval(QueueName queue)
+    {
+        queue = random.OneIn(8) ? MqttQueues.RetainedOf(queue.VirtualHost) : queue;
+        ModelQueue? found = model.Find(queue);
+        if (random.OneIn(3))
+        {
+            IEnumerable<ModelMessage> some = found?.Messages.Where(_ => random.OneIn(2)).Take(5) ?? [];
+            return new RemoveExported(queue, [.. some.Select(each => new MessageHandle(IdOf(queue), each.Position))]);
+        }
+
+        // A stream remembers only four gaps, so only its first imports skip offsets.
+        var bookmark = Utf8Text.Of(random.Pick("b", "b", "b", "c"));
+        long next = found?.Offsets.GetValueOrDefault(bookmark) ?? 0;
+        long first = Math.Max(0, next + random.Next(-1, next < 2 ? 3 : 1));
+        bool isReady = found?.Settings.IsStream == true || queue == MqttQueues.RetainedOf(queue.VirtualHost);
+        ExportedMessage[] messages =
+            [.. Enumerable.Range(0, random.Next(1, 4)).Select(i => NextExported(queue, isReady) with { Offset = first + i })];
+        return new ImportMessages(queue, messages) { Bookmark = random.OneIn(20) ? default : bookmark };
+    }
+
+    private ExportedMessage NextExported(QueueName queue, bool isReady)
+    {
+        MessageState state = isReady != random.OneIn(20) ? MessageState.Ready
+            : random.Pick(MessageState.Delayed, MessageState.Delayed, MessageState.Parked);
+        Publish publish = NextPublishWithoutKey(queue);
+        MessageContent content = isReady ? Rules.Mqtt.Message(random.Pick("a", "a/b"), "m").Content : publish.Content;
+        var origin = Origin.Of(new(content.Exchange), new(content.RoutingKey), lastValue: new(_mqtt.NextKey()));
+        return new ExportedMessage(content, state)
+        {
+            DelayMs = state == MessageState.Delayed ? random.Next(30) : 0,
+            PublishedDateMs = random.OneIn(3) ? null : model.Calendar.DateOf(model.NowMs + random.Next(-30, 5)),
+            TimeToLiveMs = publish.TimeToLiveMs + 1,
+            Priority = publish.Priority,
+            Failures = random.Next(3),
+            IsRedelivered = random.OneIn(2),
+            Reason = state == MessageState.Parked ? random.Pick(Enum.GetValues<DeathReason>()) : null,
+            Group = random.OneIn(2) ? GroupMember.Of(MessageGroup.IdOf("g"u8.ToArray()), random.OneIn(2)) : null,
+            Origin = queue.IsOfExchange && !random.OneIn(20) ? origin.Delayed() : random.OneIn(2) ? origin : null,
         };
     }
 

@@ -86,6 +86,8 @@ internal sealed class Reached
         .. ((string[])["ClaimQueue", "EndSession", "OpenRun"]).Select(kind => $"{kind} routes a due message: Sent"),
         "ChangeFilter ends a shared subscription", "AdvanceTime ends a shared subscription",
         "copies a retained message", "stops copying",
+        "imports to Ordinary", "imports to Retained", "imports to a stream", "imports to an exchange", "skips an import",
+        "refuses an import", "removes an exported message",
         "alone", "redelivered", "to a receive", "to a consumer", "several pages", "skipped", "returned to a full queue",
     ];
 

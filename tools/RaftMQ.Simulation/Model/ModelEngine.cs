@@ -153,6 +153,10 @@ internal sealed class ModelEngine
     /// <summary>Whether the engine may have lacked the memory to copy the retained message of this topic.</summary>
     public bool MayLackMemoryFor(string topic) => HasMemoryLimit && _results.Requests[Place].NextTopic == topic;
 
+    /// <summary>Whether the engine has stopped an import after so many messages, perhaps for lack of memory.</summary>
+    public bool MayLackMemoryAfter(int imported) =>
+        HasMemoryLimit && imported > 0 && _results.Requests[Place].Purged.Messages == imported;
+
     /// <summary>The engine's outcome of the next attempt to send a dead letter.</summary>
     public DeadLetterOutcome NextDeadLetter() => _results.DeadLetters.ElementAtOrDefault(Results.DeadLetters++);
 
@@ -194,6 +198,8 @@ internal sealed class ModelEngine
         SettlePackets settle => Sessions.Do(settle),
         ChangeFilter change => Filters.Do(change),
         CopyRetained copy => Retained.Do(copy),
+        ImportMessages import => new ModelImports(this).Do(import),
+        RemoveExported removal => new ModelImports(this).Do(removal),
         EndSession end => _runs.Do(end),
         OpenRun open => _runs.Do(open),
         EndRun end => _runs.Do(end),

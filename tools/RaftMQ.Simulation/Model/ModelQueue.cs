@@ -146,7 +146,8 @@ internal sealed partial class ModelQueue(ModelEngine engine, uint id, DeclareQue
                 ? message.Origin : null;
             message = message with { Origin = origin, PublishedMs = engine.NowMs, ExpiresMs = 0, Holder = 0, UntilMs = 0 };
         }
-        else if (Math.Max(message.PublishedMs, engine.NowMs) + Settings.TimeToLiveMs is { } expiresMs)
+        else if ((message.Origin?.Retention == Retention.Copy ? engine.NowMs : message.PublishedMs) + Settings.TimeToLiveMs
+            is { } expiresMs)
         {
             message.ExpiresMs = message.ExpiresMs == 0 ? expiresMs : Math.Min(message.ExpiresMs, expiresMs);
         }

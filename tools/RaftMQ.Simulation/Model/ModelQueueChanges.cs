@@ -224,8 +224,8 @@ internal sealed class ModelQueueChanges(ModelEngine engine)
         RequestResult refused =
             queue is null || (store.QueueId != 0 && store.QueueId != queue.Id) ? new() { Refusal = Refusal.NoSuchQueue }
             : !queue.Settings.IsStream ? new() { Refusal = Refusal.NotStream }
-            : store.Offset > queue.Counters.Published
-                ? new() { Refusal = Refusal.OffsetAfterEnd, Limit = queue.Counters.Published }
+            : store.Offset > (long)queue.NextSequence - 1
+                ? new() { Refusal = Refusal.OffsetAfterEnd, Limit = (long)queue.NextSequence - 1 }
             : queue.Offsets.ContainsKey(store.Reader) ? default
             : store.Offset is null ? new() { Refusal = Refusal.NoSuchOffset }
             : engine.Shared.Check(store.Queue.VirtualHost, Resource.Offsets, 1);

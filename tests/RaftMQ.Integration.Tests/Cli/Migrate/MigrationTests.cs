@@ -276,12 +276,13 @@ public sealed class MigrationTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Messages_that_wait_in_an_exchange_are_named()
+    public async Task Messages_that_stay_in_an_exchange_are_named()
     {
+        await _source.FillAsync("jobs", []);
         await _source.SendAsync("PUT", "v1/exchanges/later", """{"type":"fanout","delayed":true}""");
         await _source.SendAsync("POST", "v1/exchanges/later/messages", """{"body":"x","delayMs":600000}""");
 
-        LeftMessages left = (await RunAsync()).Left.ShouldHaveSingleItem();
+        LeftMessages left = (await RunAsync(new() { Queues = ["jobs"] })).Left.ShouldHaveSingleItem();
 
         (left.Messages, left.Kind).ShouldBe((1, "delayed"));
         left.Why.ShouldContain("they wait in the exchange 'later'");
@@ -310,7 +311,7 @@ public sealed class MigrationTests : IAsyncLifetime
         MigrationReport report = await RunAsync();
 
         report.Left.Select(left => $"{left.Queue} {left.Messages} {left.Kind}")
-            .ShouldBe(["jobs 1 ready", "jobs 1 unacknowledged", "later 1 delayed", "own 1 exclusive"], ignoreOrder: true);
+            .ShouldBe(["jobs 1 ready", "jobs 1 unacknowledged", "own 1 exclusive"], ignoreOrder: true);
         (await _target.TakeAllAsync("jobs")).ShouldBe(["small"]);
         ((int?)(await _target.GetAsync("v1/queues/later"))?["overrides"]?["maxFailures"]).ShouldBe(3);
     }
@@ -318,16 +319,22 @@ public sealed class MigrationTests : IAsyncLifetime
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task A_stream_is_created_and_the_report_says_that_its_messages_and_offsets_stay(bool isDryRun)
+    public async Task With_cluster_version_1_the_report_says_that_streams_and_delayed_messages_stay(bool isDryRun)
     {
         await _source.FillAsync("log", Numbers(3), new() { ["x-queue-type"] = "stream" });
-        await _source.SendAsync("PUT", "v1/queues/empty", """{"stream":true}""");
+        await _source.SendAsync("PUT", "v1/queues/later");
+        await _source.SendAsync("POST", "v1/queues/later/messages", """{"body":"x","delayMs":600000}""");
+        _source.Cluster.HostOf(1).Monitor.Ports = [];
+        using FakeApi old = new FakeApi().On("GET /v1/node", """{"clusterVersion":1}""");
+        old.Fallback = async path => (await _source.GetAsync(path))?.ToJsonString();
+        await using var source = new RemoteBroker(BrokerAddress.Parse("--from", [_source.AmqpUrl, old.Url], user => user));
+        await using var target = new RemoteBroker(BrokerAddress.Parse("--to", [_target.AmqpUrl, _target.HttpUrl], user => user));
+        var output = new MigrationOutput(TextWriter.Null, TextWriter.Null, isJson: false, isTerminal: false);
 
-        MigrationReport report = await RunAsync(new() { IsDryRun = isDryRun });
+        MigrationReport report = await new Migration(source, target, new() { IsDryRun = isDryRun }, output).RunAsync(Cancelled);
 
-        report.Warnings.ShouldHaveSingleItem()
-            .ShouldStartWith("queues 'empty', 'log': the messages and stored offsets of a stream are NOT moved");
-        report.Left.Select(left => $"{left.Queue} {left.Messages} {left.Kind}").ShouldBe(["log 3 stream"]);
+        report.Warnings[0].ShouldContain("upgrade both clusters");
+        report.Left.Select(left => $"{left.Queue} {left.Messages} {left.Kind}").ShouldBe(["later 1 delayed", "log 3 stream"]);
         (report.SourceIsEmpty, await _source.CountAsync("log", "stored")).ShouldBe((false, 3));
         (await _target.CountAsync("log", "nextOffset")).ShouldBe(isDryRun ? null : 0);
     }
@@ -466,14 +473,7 @@ public sealed class MigrationTests : IAsyncLifetime
 
     private static string[] Numbers(int count) => [.. Enumerable.Range(0, count).Select(number => $"{number}")];
 
-    private async Task<MigrationReport> RunAsync(
-        MigrationOptions? options = null, string[]? to = null, CancellationTokenSource? stop = null)
-    {
-        await using var source =
-            new RemoteBroker(BrokerAddress.Parse("--from", [_source.AmqpUrl, _source.HttpUrl], user => user));
-        await using var target =
-            new RemoteBroker(BrokerAddress.Parse("--to", to ?? [_target.AmqpUrl, _target.HttpUrl], user => user));
-        var output = new MigrationOutput(TextWriter.Null, TextWriter.Null, isJson: false, isTerminal: false);
-        return await new Migration(source, target, options ?? new(), output).RunAsync(stop?.Token ?? Cancelled);
-    }
+    private Task<MigrationReport> RunAsync(
+        MigrationOptions? options = null, string[]? to = null, CancellationTokenSource? stop = null) =>
+        _source.MigrateAsync(_target, options, to, stop);
 }

@@ -2,6 +2,7 @@ using System.Net.Http.Json;
 using System.Text;
 using System.Text.Json.Nodes;
 using RabbitMQ.Client;
+using RaftMQ.Cli.Migrate;
 using RaftMQ.Client.Login;
 
 namespace RaftMQ.Integration.Tests.Cli.Migrate;
@@ -58,11 +59,25 @@ internal sealed class TestBroker(TestCluster cluster) : IAsyncDisposable
         return bodies;
     }
 
-    public async Task SendAsync(string method, string path, string json = "{}")
+    public async Task<JsonNode?> SendAsync(string method, string path, string json = "{}")
     {
         using var request = new HttpRequestMessage(new(method), path) { Content = JsonContent.Create(JsonNode.Parse(json)) };
         using HttpResponseMessage response = await _http.SendAsync(request);
-        response.IsSuccessStatusCode.ShouldBeTrue(await response.Content.ReadAsStringAsync());
+        string text = await response.Content.ReadAsStringAsync();
+        response.IsSuccessStatusCode.ShouldBeTrue(text);
+        return text.Length == 0 ? null : JsonNode.Parse(text);
+    }
+
+    /// <summary>Runs the command with this broker as its source.</summary>
+    /// <param name="urls">Other addresses of the target.</param>
+    public async Task<MigrationReport> MigrateAsync(
+        TestBroker to, MigrationOptions? options = null, string[]? urls = null, CancellationTokenSource? stop = null)
+    {
+        await using var source = new RemoteBroker(BrokerAddress.Parse("--from", [AmqpUrl, HttpUrl], user => user));
+        await using var target = new RemoteBroker(BrokerAddress.Parse("--to", urls ?? [to.AmqpUrl, to.HttpUrl], user => user));
+        var output = new MigrationOutput(TextWriter.Null, TextWriter.Null, isJson: false, isTerminal: false);
+        return await new Migration(source, target, options ?? new(), output)
+            .RunAsync(stop?.Token ?? TestContext.Current.CancellationToken);
     }
 
     /// <summary>Returns null for a refusal.</summary>

@@ -1,0 +1,81 @@
+namespace RaftMQ.Broker.Messages;
+
+/// <summary>
+/// Both ends of a move between two clusters, for the messages that no consumer can receive (docs/decisions/0084). The client
+/// exports a page at the source, imports it at the target, and then removes it at the source. Only for administrators.
+/// </summary>
+public sealed class MigrationSession(BrokerSession session)
+{
+    /// <summary>
+    /// A message that is due sooner is not exported. It could reach a consumer of the source before its removal, and so arrive
+    /// twice.
+    /// </summary>
+    public const int MinDelayMs = 5_000;
+
+    /// <param name="after">The cursor of the previous page; null for the first page.</param>
+    /// <param name="fromOffset">For a stream: the offset of the first message, unless there is a cursor.</param>
+    public async Task<ExportedPage> ExportAsync(QueueName queue, MessageState state, MessageCursor? after, long fromOffset)
+    {
+        RequireFeature();
+        (long nowMs, (uint Id, long Remaining)? stream) = await session.ReadAsync(engine => (
+            session.NowMsOf(engine),
+            engine.FindStream(queue) is { } view ? (view.Id, view.LagOf(Math.Max(fromOffset, view.FirstOffset)))
+                : ((uint, long)?)null));
+
+        // The sequence number of a message is its offset plus one, and a cursor names the message before the page.
+        after ??= stream is { } start ? new(state, Section: 0, new(start.Id, Position.Of(0, (ulong)fromOffset))) : null;
+        PeekedPage page = await session.Browsing.PeekAsync(queue, state, after, ImportMessages.MaxMessages);
+        ILookup<bool, (MessageHandle Handle, ExportedMessage Message)> isDueSoon = page.Messages
+            .Where(each => ExportedMessage.CanExport(each.Stored, each.Message.Delivery, each.IsInExchange))
+            .Select(each => (each.Handle, Message: Export(each, nowMs)))
+            .ToLookup(each => each.Message is { State: MessageState.Delayed, DelayMs: < MinDelayMs });
+        return new ExportedPage([.. isDueSoon[false]], isDueSoon[true].Count(), page.Next)
+        {
+            Bookmark = stream is null ? null : $"{StreamView.BookmarkPrefix}{session.Node.Status.Cluster}.{stream.Value.Id}",
+            Remaining = stream?.Remaining,
+        };
+    }
+
+    /// <inheritdoc cref="ImportMessages"/>
+    /// <returns>How many messages at the beginning of the list are imported.</returns>
+    public async Task<int> ImportAsync(QueueName queue, IReadOnlyList<ExportedMessage> messages, Utf8Text bookmark, string? key)
+    {
+        RequireFeature();
+        var import = new ImportMessages(queue, messages) { Bookmark = bookmark };
+        return (await session.ExecuteAsync(import, $"{queue}", key)).Reply.Purged.Messages;
+    }
+
+    /// <inheritdoc cref="RemoveExported"/>
+    public async Task<int> RemoveAsync(QueueName queue, IReadOnlyList<MessageHandle> handles, string? key)
+    {
+        RequireFeature();
+        return (await session.ExecuteAsync(new RemoveExported(queue, handles), $"{queue}", key)).Reply.Purged.Messages;
+    }
+
+    private ExportedMessage Export(PeekedMessage peeked, long nowMs) =>
+        ExportedMessage.Of(peeked.Stored, peeked.Message.Delivery, peeked.Message.Content, nowMs, session.Calendar) with
+        {
+            Group = peeked.Member,
+        };
+
+    private void RequireFeature()
+    {
+        if (!session.Features.ImportsMessages)
+        {
+            throw new ProblemException(Problem.Of(
+                Reason.BadValue, "the export and import of messages need cluster version 2", "upgrade all nodes first"));
+        }
+    }
+}
+
+/// <param name="DueSoon">How many messages were left out; see <see cref="MigrationSession.MinDelayMs"/>.</param>
+/// <param name="Next">Where the next page begins; null on the last page.</param>
+public sealed record ExportedPage(
+    IReadOnlyList<(MessageHandle Handle, ExportedMessage Message)> Messages, int DueSoon, MessageCursor? Next)
+{
+    /// <summary>See <see cref="ImportMessages.Bookmark"/>; null unless the queue is a stream.</summary>
+    public string? Bookmark { get; init; }
+
+    /// <summary>How many messages a stream has from the requested offset on; null for other queues.</summary>
+    public long? Remaining { get; init; }
+}

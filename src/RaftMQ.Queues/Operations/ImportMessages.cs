@@ -1,0 +1,113 @@
+namespace RaftMQ.Queues.Operations;
+
+/// <summary>
+/// Adds messages of another cluster to one queue, in the state that they had there, and without routing them. The import stops
+/// at the first message that is refused. <see cref="Purged.Messages"/> counts the messages before it; only the refusal of the
+/// first message refuses the request. Needs <see cref="ClusterFeatures.ImportsMessages"/>.
+/// </summary>
+/// <param name="Queue">An ordinary queue, a stream, a delay queue, or the queue of retained messages.</param>
+/// <param name="Messages">1 to <see cref="MaxMessages"/> messages.</param>
+public readonly record struct ImportMessages(QueueName Queue, IReadOnlyList<ExportedMessage> Messages)
+    : IOperation<ImportMessages>
+{
+    public const int MaxMessages = 1_000;
+
+    /// <summary>
+    /// For a stream: the name under which it stores the next offset of the source. So each message is imported once. Otherwise
+    /// empty.
+    /// </summary>
+    public Utf8Text Bookmark { get; init; }
+
+    public OperationKind Kind => OperationKind.ImportMessages;
+
+    static OperationTraits IOperation<ImportMessages>.Traits =>
+        new(Placement.InRun, KeyedResult: ResultKind.Purged, IsAudited: true);
+
+    bool IOperation.NeedsSpace => true;
+
+    uint IOperation.ChargedVirtualHost => Queue.VirtualHost;
+
+    string? IOperation.QueueText => Queue.ToString();
+
+    // An imported message may name any user and any MQTT client as its publisher.
+    string? IOperation.MissingPermission(IRights rights) => rights.MissingRole(UserRole.Admin);
+
+    AuditedChange IOperation.ChangeOf(in RequestResult result) => new($"{result.Purged.Messages} to {Queue}", Queue.VirtualHost);
+
+    RequestResult IOperation.Execute(RequestRules rules) => rules.Imports.Execute(this);
+
+    void IOperation.Write(PayloadWriter writer)
+    {
+        writer.Name(Queue);
+        writer.Flag(Queue.IsOfExchange);
+        writer.Text(Bookmark);
+        writer.Number(Messages.Count);
+        foreach (ExportedMessage message in Messages)
+        {
+            message.Write(writer);
+        }
+    }
+
+    static ImportMessages IOperation<ImportMessages>.Read(ref PayloadReader reader)
+    {
+        QueueName queue = reader.Name() with { IsOfExchange = reader.Flag() };
+        Utf8Text bookmark = reader.Text();
+        var messages = new ExportedMessage[reader.Number(MaxMessages)];
+        reader.Require(messages.Length > 0);
+        for (int i = 0; i < messages.Length && reader.IsValid; i++)
+        {
+            messages[i] = ExportedMessage.Read(ref reader);
+        }
+
+        return new ImportMessages(queue, messages) { Bookmark = bookmark };
+    }
+}
+
+/// <summary>
+/// Removes messages that another cluster has imported. It skips a message that has left, or that a client holds.
+/// <see cref="Purged.Messages"/> counts the others. Needs <see cref="ClusterFeatures.ImportsMessages"/>.
+/// </summary>
+/// <param name="Handles">At most <see cref="ImportMessages.MaxMessages"/> messages.</param>
+public readonly record struct RemoveExported(QueueName Queue, IReadOnlyList<MessageHandle> Handles) : IOperation<RemoveExported>
+{
+    public OperationKind Kind => OperationKind.RemoveExported;
+
+    static OperationTraits IOperation<RemoveExported>.Traits =>
+        new(Placement.InRun, KeyedResult: ResultKind.Purged, IsAudited: true);
+
+    bool IOperation.NeedsSpace => false;
+
+    uint IOperation.ChargedVirtualHost => Queue.VirtualHost;
+
+    string? IOperation.QueueText => Queue.ToString();
+
+    string? IOperation.MissingPermission(IRights rights) => rights.MissingRole(UserRole.Admin);
+
+    AuditedChange IOperation.ChangeOf(in RequestResult result) => new($"{result.Purged.Messages} of {Queue}", Queue.VirtualHost);
+
+    RequestResult IOperation.Execute(RequestRules rules) => rules.Imports.Execute(this);
+
+    void IOperation.Write(PayloadWriter writer)
+    {
+        writer.Name(Queue);
+        writer.Flag(Queue.IsOfExchange);
+        writer.Number(Handles.Count);
+        foreach (MessageHandle handle in Handles)
+        {
+            writer.Number(handle.QueueId);
+            writer.UInt64(handle.Position);
+        }
+    }
+
+    static RemoveExported IOperation<RemoveExported>.Read(ref PayloadReader reader)
+    {
+        QueueName queue = reader.Name() with { IsOfExchange = reader.Flag() };
+        var handles = new MessageHandle[reader.Number(ImportMessages.MaxMessages)];
+        for (int i = 0; i < handles.Length && reader.IsValid; i++)
+        {
+            handles[i] = new MessageHandle(reader.SmallNumber(), reader.UInt64());
+        }
+
+        return new RemoveExported(queue, handles);
+    }
+}

@@ -1,0 +1,224 @@
+namespace RaftMQ.Queues.Rules;
+
+/// <summary>
+/// Moves between clusters the messages that no consumer can receive: delayed, parked and retained messages, and those of
+/// streams (docs/decisions/0084).
+/// </summary>
+internal sealed class Imports(
+    EngineState state, RequestScope scope, Space space, Arrivals arrivals, Grouping grouping, LastValues lastValues,
+    MessageMoves moves)
+{
+    public RequestResult Execute(in ImportMessages import)
+    {
+        if (!state.VirtualHosts.Exists(import.Queue.VirtualHost))
+        {
+            return new RequestResult { Refusal = Refusal.NoSuchVirtualHost };
+        }
+
+        int count = 0;
+        for (; count < import.Messages.Count; count++)
+        {
+            if (Import(import, import.Messages[count]) is not { Refusal: not Refusal.None } refused)
+            {
+                continue;
+            }
+
+            if (count == 0)
+            {
+                return refused;
+            }
+
+            break;
+        }
+
+        return new RequestResult { Purged = new(state.Queues.Find(import.Queue)!.Id, count) };
+    }
+
+    public RequestResult Execute(in RemoveExported removal)
+    {
+        Queue? queue = state.Queues.Find(removal.Queue);
+        if (CheckQueue(queue) is not Refusal.None and var refusal)
+        {
+            return new RequestResult { Refusal = refusal };
+        }
+
+        if (queue!.IsStream)
+        {
+            return new RequestResult { Refusal = Refusal.IsStream };
+        }
+
+        int count = 0;
+        foreach (MessageHandle handle in removal.Handles)
+        {
+            scope.Work += Work.Copy;
+            if (handle.QueueId == queue.Id && queue.Messages.TryGet(handle.Position, out StoredMessage stored)
+                && stored.State != MessageState.Held)
+            {
+                state.Events.On(EventKind.Moved, queue, stored, EventCause.Migrated);
+                moves.Detach(queue, stored);
+                moves.Remove(queue, stored.Position, stored.Message, Departure.Moved);
+                count++;
+            }
+        }
+
+        scope.Messages += count;
+        scope.Change(queue);
+        return new RequestResult { Purged = new(queue.Id, count) };
+    }
+
+    /// <summary>Exclusive queues, MQTT sessions and wills belong to the connections of one cluster.</summary>
+    private static Refusal CheckQueue(Queue? queue) => queue switch
+    {
+        null => Refusal.NoSuchQueue,
+        { Owner: not 0 } or { Role: QueueRole.Session or QueueRole.SharedSubscription } => Refusal.Locked,
+        { IsDelayQueue: true } when new Utf8Text(queue.Name.Utf8) == MqttTopics.Exchange => Refusal.Locked,
+        _ => Refusal.None,
+    };
+
+    /// <summary>Whether a queue of this kind can have such a message.</summary>
+    private static bool Fits(Queue queue, in ImportMessages import, in ExportedMessage message) => queue switch
+    {
+        { IsStream: true } => message.State == MessageState.Ready && !import.Bookmark.IsEmpty,
+        { IsDelayQueue: true } => message is { State: MessageState.Delayed, Origin.WasDelayed: true },
+        { Role: QueueRole.Retained } =>
+            message.State == MessageState.Ready && !message.Content.Body.IsEmpty && Publish.HasTopic(message.Content),
+        _ => message.State != MessageState.Ready,
+    };
+
+    private RequestResult Import(in ImportMessages import, in ExportedMessage exported)
+    {
+        scope.Work += Work.Queue + (exported.Origin?.Encoded.Length / Work.BytesPerStep ?? 0);
+        Queue? queue = import.Queue == MqttQueues.RetainedOf(import.Queue.VirtualHost)
+            ? lastValues.RetainedOrNew(state.VirtualHosts.Find(import.Queue.VirtualHost)!)
+            : state.Queues.Find(import.Queue);
+        if (CheckQueue(queue) is not Refusal.None and var refusal)
+        {
+            return new RequestResult { Refusal = refusal };
+        }
+
+        if (!Fits(queue!, import, exported))
+        {
+            return new RequestResult { Refusal = Refusal.InvalidImport };
+        }
+
+        return queue!.IsStream ? Append(queue, import.Bookmark, exported)
+            : queue.Role == QueueRole.Retained ? Retain(queue, exported)
+            : Hold(queue, exported);
+    }
+
+    /// <summary>A message keeps its offset, plus the number of messages that the stream has got from others.</summary>
+    private RequestResult Append(Queue stream, Utf8Text bookmark, in ExportedMessage exported)
+    {
+        long? expected = stream.Offsets.Find(bookmark);
+        long next = (long)stream.NextSequence - 1;
+        long skipped = exported.Offset - (expected ?? 0);
+        if (skipped < 0)
+        {
+            return default;
+        }
+
+        RequestResult refused = next + skipped >= ExportedMessage.MaxOffset ? new() { Refusal = Refusal.InvalidImport }
+            : expected is null ? state.CheckDefinition(stream.Host, Resource.Offsets, 1, StoredOffsets.BytesOf(bookmark))
+            : default;
+        refused = refused.Refusal == Refusal.None ? CheckSpace(stream, exported, exported.Origin) : refused;
+        if (refused.Refusal != Refusal.None)
+        {
+            return refused;
+        }
+
+        // The times of a stream never fall.
+        bool isEmpty = stream.Messages.Count == 0;
+        long earliestMs = isEmpty ? 0
+            : stream.Messages.TryGet(Position.Of(0, (ulong)stream.Gaps.Before(next) + 1), out StoredMessage last)
+                ? last.Message.PublishedMs : state.NowMs;
+        stream.Gaps = isEmpty || skipped == 0 ? stream.Gaps : stream.Gaps.With(next, next + skipped);
+        stream.NextSequence += (ulong)skipped;
+        stream.Offsets = stream.Offsets.With(stream.Id, bookmark, exported.Offset + 1);
+        Message message = Announce(stream, exported, Math.Max(earliestMs, PublishedMsOf(exported)), exported.Origin);
+        arrivals.Add(stream, message, exported.Origin, group: null, keepsTime: true);
+        return default;
+    }
+
+    /// <summary>A device may have published to the new cluster already. Then its message stays.</summary>
+    private RequestResult Retain(Queue queue, in ExportedMessage exported)
+    {
+        var origin = Origin.Of(MqttTopics.Exchange, new(exported.Content.RoutingKey));
+        long publishedMs = PublishedMsOf(exported);
+        if (lastValues.HasNewerRetained(queue.Host.Id, origin.RoutingKey, publishedMs))
+        {
+            return default;
+        }
+
+        if (CheckSpace(queue, exported, origin) is { Refusal: not Refusal.None } refused)
+        {
+            return refused;
+        }
+
+        lastValues.RemoveRetained(queue.Host.Id, origin.RoutingKey);
+        arrivals.Add(queue, Announce(queue, exported, publishedMs, origin), origin, group: null);
+        return default;
+    }
+
+    private RequestResult Hold(Queue queue, in ExportedMessage exported)
+    {
+        if (CheckSpace(queue, exported, exported.Origin) is { Refusal: not Refusal.None } refused)
+        {
+            return refused;
+        }
+
+        Message message = Announce(queue, exported, PublishedMsOf(exported), exported.Origin).WithFailures(exported.Failures)
+            .Returned(exported.IsRedelivered ? Message.Flag.Redelivered : Message.Flag.None);
+        if (exported.Reason is { } reason)
+        {
+            message = message.DeadOf(reason);
+            ulong parked = arrivals.Add(queue, message, exported.Origin, exported.Group?.Group, Holder.Parked, long.MaxValue);
+            state.Events.On(EventKind.Parked, queue, parked, message);
+            return default;
+        }
+
+        ulong position = arrivals.Add(queue, message, exported.Origin, exported.Group?.Group, Holder.Delayed, DueMsOf(exported));
+        if (exported.Group is { IsActive: true } && !queue.IsDelayQueue)
+        {
+            // A message that waits for its retry keeps the later messages of its group behind it.
+            grouping.TryActivate(queue, position);
+        }
+
+        return default;
+    }
+
+    private RequestResult CheckSpace(Queue queue, in ExportedMessage exported, Origin? origin)
+    {
+        int bodyLength = exported.Content.Body.Length;
+        if (bodyLength > state.Limits.MaxMessageBytes)
+        {
+            return new RequestResult { Refusal = Refusal.MessageTooLarge, Limit = state.Limits.MaxMessageBytes };
+        }
+
+        RequestResult full = exported.State != MessageState.Parked ? space.CheckQueue(queue, bodyLength)
+            : new() { Refusal = queue.ExceedsParkedLimit(1, bodyLength) ? Refusal.TargetFull : Refusal.None };
+        List<Queue> target = [queue];
+        return full.Refusal != Refusal.None ? full
+            : space.Check(target, exported.Content.EncodedBytes, Space.MemoryBytesOf(target, origin));
+    }
+
+    /// <summary>Records the publish for traces, and returns the message.</summary>
+    private Message Announce(Queue queue, in ExportedMessage exported, long publishedMs, Origin? origin)
+    {
+        var publish = new Publish(exported.Content)
+        {
+            VirtualHost = queue.Host.Id,
+            Priority = exported.Priority,
+            TimeToLiveMs = exported.TimeToLiveMs,
+        };
+        state.Events.OnPublished(publish, queue.Settings.GroupByRoutingKey);
+        Message message = publish.ToMessage(state.LastIndex, publishedMs);
+        return origin is null ? message : message.Returned(Message.Flag.HasOrigin);
+    }
+
+    private long DueMsOf(in ExportedMessage exported) => Math.Min(state.NowMs + exported.DelayMs, Message.MaxTimeMs);
+
+    /// <summary>The clocks of the other cluster may be ahead. A log time of 0 stands for "never" in several places.</summary>
+    private long PublishedMsOf(in ExportedMessage exported) => exported.PublishedDateMs is { } dateMs
+        ? Math.Min(Math.Max(state.Calendar.LogTimeOf(dateMs), 1), state.NowMs)
+        : DueMsOf(exported);
+}

@@ -1,0 +1,117 @@
+using System.Text;
+using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Messages;
+using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Results;
+using RaftMQ.Queues.Settings;
+using RaftMQ.Queues.State;
+using RaftMQ.Queues.Views;
+
+namespace RaftMQ.Queues.Tests.Rules;
+
+/// <summary>Messages that come from another cluster, or have gone there.</summary>
+public sealed class ImportsTests
+{
+    private static readonly QueueName Queue = QueueName.Of("q");
+    private static readonly Utf8Text Bookmark = Utf8Text.Of("source");
+
+    private readonly TestEngine _test = new();
+
+    internal static ExportedMessage Parked => Ready("parked") with
+    {
+        State = MessageState.Parked,
+        Reason = DeathReason.Failures,
+        Failures = 3,
+        IsRedelivered = true,
+        Priority = 4,
+        TimeToLiveMs = 5,
+        PublishedDateMs = 6,
+        Group = GroupMember.Of(7, isActive: false),
+        Origin = Origin.Of(Utf8Text.Of("e"), Utf8Text.Of("k")),
+    };
+
+    internal static ExportedMessage Delayed(string body, long delayMs) =>
+        Ready(body) with { State = MessageState.Delayed, DelayMs = delayMs };
+
+    [Fact]
+    public void An_imported_retry_waits_for_the_rest_of_its_delay_and_keeps_its_group_behind_it()
+    {
+        _test.Declare("q", QueueSettings.Default with { MaxPerGroup = 1, GroupByRoutingKey = true });
+        var member = GroupMember.Of(MessageGroup.IdOf(Queue.Utf8), isActive: true);
+        _test.Do(new ImportMessages(Queue, [Delayed("retry", 1_000) with { Group = member }]));
+        _test.Publish("q", "later");
+
+        _test.Wait(999);
+        _test.Receive("q").ShouldBeEmpty();
+        _test.Wait(1);
+        _test.Receive("q", max: 2);
+
+        _test.Delivered().ShouldBe(["retry"]);
+    }
+
+    [Fact]
+    public void An_import_stops_before_the_queue_would_drop_a_parked_message()
+    {
+        _test.Declare("q", QueueSettings.Default with { MaxParked = 1 });
+
+        _test.Do(new ImportMessages(Queue, [Parked, Parked, Delayed("m", 1)])).Purged.Messages.ShouldBe(1);
+
+        _test.Do(new ImportMessages(Queue, [Parked])).Refusal.ShouldBe(Refusal.TargetFull);
+        _test.Bodies(Queue).ShouldBe(["parked"]);
+    }
+
+    [Fact]
+    public void A_stream_imports_each_message_once_and_shifts_offsets_only_by_its_own_messages()
+    {
+        _test.Declare("q", QueueSettings.Default with { Type = QueueType.Stream });
+        _test.Do(InStream(100, 101));
+        _test.Publish("q", "own");
+
+        _test.Do(InStream(101, 102, 110));
+
+        _test.Bodies(Queue).ShouldBe(["100", "101", "own", "102", "110"]);
+        _test.Engine.Messages(Queue).Select(stored => StreamView.OffsetOf(stored.Position)).ShouldBe([100, 101, 102, 103, 111]);
+        _test.Engine.Messages(Queue).Select(stored => stored.Message.PublishedMs - _test.Now).ShouldBe([-900, -899, 0, 0, 0]);
+
+        ImportMessages InStream(params long[] offsets) => new(
+            Queue, [.. offsets.Select(at => Ready($"{at}") with { Offset = at, PublishedDateMs = _test.Now - 1_000 + at })])
+        {
+            Bookmark = Bookmark,
+        };
+    }
+
+    [Fact]
+    public void An_imported_retained_message_reaches_no_subscriber_and_replaces_only_an_older_one()
+    {
+        _test.Do(Mqtt.Retained("newer", "of the target"));
+        _test.Do(Mqtt.Retained("older", "of the target"));
+        _test.Do(Mqtt.Connect("d", 1));
+        _test.Do(Mqtt.Filter("d", 1, "#"));
+        _test.Wait(10);
+
+        _test.Do(new ImportMessages(MqttQueues.RetainedOf(0), [Retained("newer", ageMs: 11), Retained("older", ageMs: 9)]));
+
+        _test.Bodies(MqttQueues.RetainedOf(0)).ShouldBe(["of the target", "older"]);
+        _test.Bodies(Mqtt.QueueOf("d")).ShouldBeEmpty();
+
+        ExportedMessage Retained(string topic, long ageMs) =>
+            new(Mqtt.Message(topic, topic).Content, MessageState.Ready) { PublishedDateMs = _test.Now - ageMs };
+    }
+
+    [Fact]
+    public void A_removal_skips_a_message_that_a_client_holds()
+    {
+        uint id = _test.Declare("q");
+        _test.Publish("q", "held");
+        _test.Publish("q", "ready");
+        _test.Receive("q");
+        MessageHandle[] handles = [.. _test.Engine.Messages(Queue).Select(stored => new MessageHandle(id, stored.Position))];
+
+        _test.Do(new RemoveExported(Queue, handles)).Purged.Messages.ShouldBe(1);
+
+        _test.Bodies(Queue).ShouldBe(["held"]);
+    }
+
+    private static ExportedMessage Ready(string body) =>
+        new(MessageContent.For(Queue, Encoding.UTF8.GetBytes(body)), MessageState.Ready);
+}

@@ -1,0 +1,175 @@
+using RaftMQ.Queues;
+using RaftMQ.Queues.Limits;
+using RaftMQ.Queues.Messages;
+using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Results;
+using RaftMQ.Queues.Settings;
+using RaftMQ.Queues.Views;
+
+namespace RaftMQ.Simulation.Model;
+
+/// <summary>The messages that come from another cluster, or have gone there.</summary>
+internal sealed class ModelImports(ModelEngine engine)
+{
+    public RequestResult Do(ImportMessages import)
+    {
+        if (!engine.Exchanges.HasVirtualHost(import.Queue.VirtualHost))
+        {
+            return new RequestResult { Refusal = Refusal.NoSuchVirtualHost };
+        }
+
+        int count = 0;
+        foreach (ExportedMessage message in import.Messages.TakeWhile(_ => !engine.MayLackMemoryAfter(count)))
+        {
+            if (Import(import, message) is { Refusal: not Refusal.None } refused)
+            {
+                engine.Record("refuses an import");
+                return count == 0 ? refused : Done(import.Queue, count);
+            }
+
+            count++;
+        }
+
+        return Done(import.Queue, count);
+    }
+
+    public RequestResult Do(RemoveExported removal)
+    {
+        ModelQueue? queue = engine.Find(removal.Queue);
+        if (RefusalOf(queue) != Refusal.None || queue!.Settings.IsStream)
+        {
+            return new RequestResult { Refusal = RefusalOf(queue) == Refusal.None ? Refusal.IsStream : RefusalOf(queue) };
+        }
+
+        int count = 0;
+        foreach (MessageHandle handle in removal.Handles.Where(handle => handle.QueueId == queue.Id))
+        {
+            if (queue.Find(handle.Position) is { } message && Holder.IsQueue(message.Holder))
+            {
+                engine.Record("removes an exported message");
+                engine.WaitingLists.Remove(message);
+                queue.Purge([message], Departure.Moved);
+                count++;
+            }
+        }
+
+        engine.Work += count * engine.Limits.WorkPerMessage;
+        engine.MarkChanged(queue);
+        return Done(removal.Queue, count);
+    }
+
+    private static Refusal RefusalOf(ModelQueue? queue) => queue switch
+    {
+        null => Refusal.NoSuchQueue,
+        { Owner: 0, Role: QueueRole.Ordinary or QueueRole.Retained } when
+            queue.Name != QueueName.OfExchange(queue.Name.VirtualHost, ModelFilters.Exchange) => Refusal.None,
+        _ => Refusal.Locked,
+    };
+
+    private static bool Fits(ModelQueue queue, ImportMessages import, ExportedMessage message) => message.State switch
+    {
+        MessageState.Ready when queue.Role == QueueRole.Retained =>
+            message.Content is { Body.Length: > 0, RoutingKey.Length: > 0 }
+            && new Utf8Text(message.Content.Exchange) == ModelFilters.Exchange,
+        MessageState.Ready => queue.Settings.IsStream && !import.Bookmark.IsEmpty,
+        _ when queue.Name.IsOfExchange => message is { State: MessageState.Delayed, Origin.WasDelayed: true },
+        _ => queue is { Role: QueueRole.Ordinary, Settings.IsStream: false },
+    };
+
+    private RequestResult Done(QueueName queue, int count) => new() { Purged = new(engine.Find(queue)!.Id, count) };
+
+    private RequestResult Import(ImportMessages import, ExportedMessage exported)
+    {
+        uint host = import.Queue.VirtualHost;
+        ModelQueue? queue = engine.Find(import.Queue)
+            ?? (import.Queue == MqttQueues.RetainedOf(host) ? engine.Retained.RouteOf(host, bodyLength: 1)[0] : null);
+        if (RefusalOf(queue) != Refusal.None || !Fits(queue!, import, exported))
+        {
+            return new RequestResult { Refusal = RefusalOf(queue) == Refusal.None ? Refusal.InvalidImport : RefusalOf(queue) };
+        }
+
+        ModelMessage message = MessageOf(exported);
+        var routingKey = new Utf8Text(exported.Content.RoutingKey);
+        long skipped = exported.Offset - queue!.Offsets.GetValueOrDefault(import.Bookmark);
+        if (queue.Settings.IsStream ? skipped < 0
+            : queue.Role == QueueRole.Retained && engine.Retained.Find(host, routingKey)?.PublishedMs > message.PublishedMs)
+        {
+            engine.Record("skips an import");
+            return default;
+        }
+
+        if (CheckSpace(queue, import.Bookmark, message) is { Refusal: not Refusal.None } refused)
+        {
+            return refused;
+        }
+
+        string kind = queue.Settings.IsStream ? "a stream" : queue.Name.IsOfExchange ? "an exchange" : $"{queue.Role}";
+        engine.Record($"imports to {kind}");
+        if (queue.Settings.IsStream)
+        {
+            queue.NextSequence += (ulong)skipped;
+            queue.Offsets[import.Bookmark] = exported.Offset + 1;
+            long timeMs = queue.Messages.Select(each => each.PublishedMs).Append(message.PublishedMs).Max();
+            queue.Add(message with { Failures = 0, IsRedelivered = false });
+            queue.Messages[^1].PublishedMs = timeMs;
+        }
+        else if (queue.Role == QueueRole.Retained)
+        {
+            engine.Retained.Remove(host, routingKey);
+            queue.Add(message with { Origin = new(ModelFilters.Exchange, routingKey), Failures = 0, IsRedelivered = false });
+        }
+        else
+        {
+            ModelMessage[] group = [.. queue.Messages.Where(each => each.Group == message.Group)];
+            bool hasPlace = group.Count(each => each.IsActive) < queue.Settings.MaxPerGroup
+                && !group.Any(each => each.Holder == Holder.Blocked);
+            bool isActive = hasPlace && exported is { State: MessageState.Delayed, Group.IsActive: true };
+            queue.Add(message with { IsActive = isActive }, exported.Reason ?? default);
+        }
+
+        return default;
+    }
+
+    private RequestResult CheckSpace(ModelQueue queue, Utf8Text bookmark, ModelMessage message)
+    {
+        (uint host, QueueSettings settings) = (queue.Name.VirtualHost, queue.Settings);
+        ModelMessage[] parked = [.. queue.HeldBy(Holder.Parked), message];
+        bool hasTooManyParked = parked.Length > settings.MaxParked || (settings.LimitsApplyToParked
+            && (parked.Length > settings.MaxMessages || parked.Sum(each => each.BodyLength) > settings.MaxBytes));
+        RequestResult[] checks =
+        [
+            engine.Shared.Check(host, Resource.Offsets, settings.IsStream && !queue.Offsets.ContainsKey(bookmark) ? 1 : 0),
+            message.BodyLength <= engine.Limits.MaxMessageBytes ? default
+                : new() { Refusal = Refusal.MessageTooLarge, Limit = engine.Limits.MaxMessageBytes },
+            message.Holder != Holder.Parked ? ModelPublishing.CheckSpace(queue, message, [])
+                : new() { Refusal = hasTooManyParked ? Refusal.TargetFull : Refusal.None },
+            engine.Shared.Check(host, Resource.Messages, 1),
+            engine.Shared.Check(host, Resource.Bytes, message.Length),
+        ];
+        return Array.Find(checks, check => check.Refusal != Refusal.None);
+    }
+
+    private ModelMessage MessageOf(ExportedMessage exported)
+    {
+        long dueMs = engine.NowMs + exported.DelayMs;
+        long publishedMs = exported.PublishedDateMs is { } dateMs
+            ? Math.Clamp(engine.Calendar.LogTimeOf(dateMs), 1, engine.NowMs) : dueMs;
+        (ulong holder, long untilMs) = exported.State switch
+        {
+            MessageState.Delayed => (Holder.Delayed, dueMs),
+            MessageState.Parked => (Holder.Parked, long.MaxValue),
+            _ => (0UL, 0L),
+        };
+        return engine.Publishing.MessageOf(new Publish(exported.Content) { Priority = exported.Priority }) with
+        {
+            PublishedMs = publishedMs,
+            ExpiresMs = publishedMs + exported.TimeToLiveMs ?? 0,
+            Holder = holder,
+            UntilMs = untilMs,
+            Failures = exported.Failures,
+            IsRedelivered = exported.IsRedelivered,
+            Origin = ModelOrigin.Of(exported.Origin),
+            Group = exported.Group?.Group,
+        };
+    }
+}
