@@ -2,7 +2,7 @@
 name: raftmq
 
 x-node: &node
-  image: raftmq:0.1.0
+  image: raftmq:0.2.0
   # The image is in no registry. An image with this name from a registry would be somebody else's.
   pull_policy: never
   command: ["serve", "--config", "/etc/raftmq/node.json"]

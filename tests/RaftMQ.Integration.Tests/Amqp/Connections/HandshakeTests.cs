@@ -34,7 +34,7 @@ public sealed class HandshakeTests : ChannelTest
     [Theory]
     [InlineData("product", "RaftMQ")]
     [InlineData("version", RabbitMqNames.Version)]
-    [InlineData("raftmq_version", "0.1.0")]
+    [InlineData("raftmq_version", "0.2.0")]
     public void The_server_names_itself_and_the_version_of_RabbitMQ_that_it_imitates(string property, string value) =>
         Encoding.UTF8.GetString((byte[])Connection.ServerProperties![property]!).ShouldBe(value);
 
