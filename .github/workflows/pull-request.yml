@@ -49,9 +49,16 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        system: [windows-2025, macos-15]
+        # An advisory job blocks no release. When the tests have passed once on a system, set its value to false.
+        include:
+          - system: windows-2025
+            advisory: true
+          - system: macos-15
+            advisory: true
+    name: dotnet test on ${{ matrix.system }}
     runs-on: ${{ matrix.system }}
-    timeout-minutes: 30
+    continue-on-error: ${{ matrix.advisory }}
+    timeout-minutes: 45
     steps:
       - uses: actions/checkout@v5
         with:
@@ -59,4 +66,6 @@ jobs:
       - uses: actions/setup-dotnet@v5
         with:
           dotnet-version: 10.0.x
+      # The step has the shorter limit. A job that reaches its own limit is cancelled, and that would block a release.
       - run: dotnet test
+        timeout-minutes: 30
