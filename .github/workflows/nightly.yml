@@ -12,11 +12,12 @@ jobs:
   script:
     name: ${{ matrix.script }}
     runs-on: ubuntu-24.04
-    timeout-minutes: 180
+    timeout-minutes: ${{ matrix.script == 'simulate t1' && 350 || 180 }}
     strategy:
       fail-fast: false
       matrix:
         script:
+          - simulate t1
           - simulate fresh 30
           - long-tests
           - mutants --jobs 2
