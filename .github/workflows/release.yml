@@ -1,11 +1,17 @@
+# docs/internals/ci.md has the checklist for the owner.
 name: Release
 
 on:
   push:
     tags: ["v*"]
+  # On a branch this is a rehearsal: it tests and builds, and publishes nothing.
+  workflow_dispatch:
 
 permissions:
   contents: read
+
+concurrency:
+  group: release-${{ github.ref }}
 
 jobs:
   gate:
@@ -13,13 +19,23 @@ jobs:
 
   packages:
     runs-on: ubuntu-24.04
-    timeout-minutes: 45
+    timeout-minutes: 60
     steps:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
       - uses: ./.github/actions/setup
-      - run: scripts/check-version "$GITHUB_REF_NAME"
+      - if: github.ref_type == 'tag'
+        run: |
+          scripts/check-version "$GITHUB_REF_NAME"
+          scripts/publish notes "$GITHUB_REF_NAME" "$GITHUB_SERVER_URL/$GITHUB_REPOSITORY" >"$RUNNER_TEMP/notes.md"
+      - if: github.ref_type == 'tag'
+        uses: actions/upload-artifact@v6
+        with:
+          name: notes
+          path: ${{ runner.temp }}/notes.md
+          overwrite: true
+          retention-days: 7
       # Without helm, scripts/release would leave out the chart.
       - run: helm version
       - run: scripts/release
@@ -28,23 +44,95 @@ jobs:
           name: release
           path: artifacts/release
           if-no-files-found: error
+          overwrite: true
           retention-days: 7
 
-  # Only this job may write, and it runs no code of the repository.
-  draft:
+  # Only this job may write to the repository, and it runs no code of the repository.
+  release:
+    if: github.ref_type == 'tag'
     needs: [gate, packages]
     runs-on: ubuntu-24.04
-    timeout-minutes: 15
+    timeout-minutes: 30
     permissions:
       contents: write
     steps:
       - uses: actions/download-artifact@v7
         with:
+          name: notes
+      - uses: actions/download-artifact@v7
+        with:
           name: release
+          path: files
       - run: sha256sum --check SHA256SUMS
-      - env:
+        working-directory: files
+      # The release is a draft until it has all files. A second run completes a draft, and never changes a published release.
+      - name: Publish the release
+        env:
           GH_TOKEN: ${{ github.token }}
           GH_REPO: ${{ github.repository }}
-        run: >-
-          gh release create "$GITHUB_REF_NAME" ./* --draft --verify-tag --title "RaftMQ ${GITHUB_REF_NAME#v}"
-          --notes "See the [changes]($GITHUB_SERVER_URL/$GH_REPO/blob/$GITHUB_REF_NAME/CHANGELOG.md)."
+          TAG: ${{ github.ref_name }}
+          IS_PRERELEASE: ${{ contains(github.ref_name, '-') }}
+        run: |
+          if ! is_draft=$(gh release view "$TAG" --json isDraft --jq .isDraft); then
+            gh release create "$TAG" --draft --verify-tag --notes-file notes.md
+            is_draft=true
+          fi
+          if [ "$is_draft" = true ]; then
+            gh release upload "$TAG" files/* --clobber
+            gh release edit "$TAG" --title "RaftMQ ${TAG#v}" --notes-file notes.md --prerelease="$IS_PRERELEASE" --draft=false
+          fi
+
+  # The pushes follow the release, so a failed push cannot lose the release. They download its files, so a second run pushes
+  # the same files.
+  image:
+    needs: release
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    permissions:
+      contents: read
+      packages: write
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - run: gh release download "$GITHUB_REF_NAME" --dir "$RUNNER_TEMP/release"
+        env:
+          GH_TOKEN: ${{ github.token }}
+      - run: command -v skopeo || { sudo apt-get update && sudo apt-get install -y skopeo; }
+      - run: scripts/publish image "$GITHUB_REF_NAME" "$RUNNER_TEMP/release"
+        env:
+          CONTAINER_REGISTRY: ${{ vars.CONTAINER_REGISTRY }}
+          CONTAINER_USER: ${{ github.actor }}
+          CONTAINER_TOKEN: ${{ github.token }}
+
+  # Each kind of package is pushed only if its address is set. A failed push does not stop the next one.
+  registries:
+    if: vars.NUGET_URL != '' || vars.NPM_URL != '' || vars.PYTHON_URL != ''
+    needs: release
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: ./.github/actions/setup
+      - run: gh release download "$GITHUB_REF_NAME" --dir "$RUNNER_TEMP/release"
+        env:
+          GH_TOKEN: ${{ github.token }}
+      - if: vars.NUGET_URL != ''
+        run: scripts/publish nuget "$GITHUB_REF_NAME" "$RUNNER_TEMP/release"
+        env:
+          NUGET_URL: ${{ vars.NUGET_URL }}
+          NUGET_TOKEN: ${{ secrets.NUGET_TOKEN }}
+      - if: ${{ !cancelled() && vars.NPM_URL != '' }}
+        run: scripts/publish npm "$GITHUB_REF_NAME" "$RUNNER_TEMP/release"
+        env:
+          NPM_URL: ${{ vars.NPM_URL }}
+          NPM_TOKEN: ${{ secrets.NPM_TOKEN }}
+      - if: ${{ !cancelled() && vars.PYTHON_URL != '' }}
+        run: pipx install 'twine==6.*'
+      - if: ${{ !cancelled() && vars.PYTHON_URL != '' }}
+        run: scripts/publish python "$GITHUB_REF_NAME" "$RUNNER_TEMP/release"
+        env:
+          PYTHON_URL: ${{ vars.PYTHON_URL }}
+          PYTHON_TOKEN: ${{ secrets.PYTHON_TOKEN }}

@@ -3,7 +3,7 @@ name: raftmq
 
 x-node: &node
   image: raftmq:0.2.0
-  # The image is in no registry. An image with this name from a registry would be somebody else's.
+  # Load or tag the image first. An image with this short name from a registry would be somebody else's.
   pull_policy: never
   command: ["serve", "--config", "/etc/raftmq/node.json"]
   restart: unless-stopped

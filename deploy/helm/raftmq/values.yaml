@@ -11,7 +11,7 @@ nameOverride: ""
 fullnameOverride: ""
 
 image:
-  # Required, because no image is published yet. For example registry.example.com/raftmq
+  # Required. Only the chart in the registry of a release has a default. For example registry.example.com/raftmq
   repository: ""
   # The default is the version of the chart.
   tag: ""
