@@ -29,6 +29,20 @@ public sealed partial class PromiseTests
         .Select(link => link.Value)
         .ShouldBeEmpty();
 
+    [Fact]
+    public void Every_test_that_the_course_page_names_is_in_its_file()
+    {
+        (string Name, string File)[] tests =
+        [
+            .. Link().Matches(Repository.Read("docs/course.md"))
+                .Select(link => (Name: link.Groups["name"].Value, File: link.Groups["file"].Value))
+                .Where(link => link.File.EndsWith("Tests.cs", StringComparison.Ordinal)),
+        ];
+
+        tests.ShouldNotBeEmpty();
+        tests.Where(test => !Declares(Repository.Read(Path.Combine("docs", test.File)), test.Name)).ShouldBeEmpty();
+    }
+
     private static bool Declares(string source, string name) => name.Split('.') is [var type, var method]
         && Regex.IsMatch(source, $@"\bclass {type}\b")
         && Regex.IsMatch(source, $@"\[\w*(Fact|Theory)\b(.+\n)+? *public (async )?(void|Task) {method}\(");
