@@ -70,7 +70,7 @@ public sealed partial class RaftMQClient : IRaftMQClient, IDisposable
         if (messages.Count > FieldBounds.MaxListLength)
         {
             throw new ArgumentException(
-                $"A batch or a transaction has {messages.Count} messages, but {FieldBounds.MaxListLength} are allowed. Nothing "
+                $"A batch or a transaction has {messages.Count} messages; the limit is {FieldBounds.MaxListLength}. Nothing "
                 + "was sent. Split the messages, for example with Chunk.",
                 nameof(messages));
         }

@@ -32,7 +32,7 @@ public static class CloseReasons
     public static string Of(SessionEnd end, ConnectedSession session) => end switch
     {
         SessionEnd.Lost => NoLeader,
-        SessionEnd.CutOff => "this node is cut off from the cluster, or stalls; connect to another one",
+        SessionEnd.CutOff => "this node is cut off from the cluster, or is stalled; connect to another one",
         SessionEnd.LoginEnded => $"the login of user '{session.Caller.Login.User}' has ended; log in again",
         SessionEnd.VirtualHostDeleted => $"vhost '{session.VirtualHost.Name}' is deleted",
         SessionEnd.TakenOver => TakenOver,

@@ -114,7 +114,7 @@ public sealed record QueueDiagnosis(
     /// <summary>The publishes that the queue's limits have refused, since this node last loaded a snapshot.</summary>
     public long Refused { get; init; }
 
-    /// <summary>The part of the accepted messages that no client has acked, since this node last loaded a snapshot.</summary>
+    /// <summary>How many of the accepted messages were delivered without ack, since this node last loaded a snapshot.</summary>
     public long DeliveredWithoutAck { get; init; }
 
     /// <summary>The age of the oldest message at the head of the ready, held or blocked messages.</summary>

@@ -18,7 +18,7 @@ internal static class Readiness
         { Phase: NodePhase.Removed or NodePhase.OlderCopy or NodePhase.Standby } or { Leader: null } =>
             Outcomes.NoLeader(status),
         { Stall: Stall.Writes or Stall.Reads } => Problem.Of(
-            Reason.NotReady, $"this node stalls, because {StallText.Of(status.Stall)}", "use another node, and check that disk"),
+            Reason.NotReady, $"this node stalls, because {StallText.Of(status.Stall)}", "check its disk, and use another node"),
         { Stall: Stall.Apply } =>
             Problem.Of(Reason.NotReady, $"this node is not ready, because {StallText.Of(status.Stall)}", "use another node"),
         { Phase: NodePhase.Member, Permit.HasEnded: true } =>

@@ -108,7 +108,7 @@ public sealed class QueueSession(BrokerSession session)
         {
             throw new ProblemException(Problem.Of(
                 Reason.NotPermitted, $"\"{queue}\" belongs to the MQTT clients of other users",
-                "only administrators, and the user of a session, may remove it or its messages"));
+                "only administrators, and the user who owns a session, may remove the queue or its messages"));
         }
     }
 

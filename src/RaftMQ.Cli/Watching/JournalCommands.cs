@@ -38,7 +38,7 @@ internal static class JournalCommands
             else if (reply is not null)
             {
                 PrintCoverage(reply.Value.Coverage);
-                CommandConsole.Error.WriteLine("no message published in this time has the id; searching the waiting messages");
+                CommandConsole.Error.WriteLine("no message from that period has this id; searching the waiting messages");
             }
 
             await SearchAsync(call, call.Get(id), call.Get(limit) ?? MaxMatches);

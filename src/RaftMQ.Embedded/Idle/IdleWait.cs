@@ -18,7 +18,7 @@ internal sealed class IdleWait(EmbeddedBroker broker)
     /// <summary>The bound of <see cref="Expected"/>. Clients can poll any number of names, even of missing queues.</summary>
     public const int MaxExpectedQueues = 10_000;
 
-    private const string Advice = "if the test wants that, advance the time with waitForConsumers set to false";
+    private const string Advice = "if this is intended, advance the time with waitForConsumers set to false";
 
     /// <summary>How long an HTTP consumer may take from one message to its next long poll. After that, it has left.</summary>
     private static readonly TimeSpan BetweenPolls = TimeSpan.FromSeconds(2);
@@ -168,7 +168,7 @@ internal sealed class IdleWait(EmbeddedBroker broker)
                 client => (client.WaitsForNode && !ignored.Contains(client.Remote)) || client.Remote.Equals(sending));
             if (busy is not null || sending is not null)
             {
-                return $"{(busy is null ? $"the client {sending}" : NameOf(busy))} keeps sending, or its request cannot end";
+                return $"{(busy is null ? $"the client {sending}" : NameOf(busy))} keeps sending, or its request is blocked";
             }
 
             if (node.Host?.Node.ActiveRequests > 0)

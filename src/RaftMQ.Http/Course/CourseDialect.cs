@@ -10,7 +10,7 @@ internal sealed class CourseDialect : ApiDialect
 
     private static readonly byte[] Failure = """{"success":false}"""u8.ToArray();
 
-    public override Problem NotFound(string target) => new(Reason.NotFound, $"{target} is none of {Routes}")
+    public override Problem NotFound(string target) => new(Reason.NotFound, $"{target} is not one of {Routes}")
     {
         Advice = "the web console is at /console, and GET /v1/openapi.json describes all paths",
     };

@@ -65,6 +65,6 @@ internal static class HeaderTable
         JsonValueKind.Object => TableOf(value),
         JsonValueKind.Array => value.EnumerateArray().Select(item => ValueOf(name, item)).ToList(),
         _ => throw FieldRule.Refused(
-            Field, Reason.BadValue, $"\"{name}\" in \"{Field}\" is too large a number", "send the number as a string"),
+            Field, Reason.BadValue, $"\"{name}\" in \"{Field}\" is a number that is too large", "send the number as a string"),
     };
 }

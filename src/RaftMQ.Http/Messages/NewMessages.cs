@@ -88,7 +88,7 @@ internal readonly struct NewMessages(HttpRequest http, BrokerSession session, Ut
         {
             if (http.Headers.ContainsKey(field.Header))
             {
-                throw Refused(field.Name, $"only a response has the header {field.Header}", $"use the parameter {field.Name}");
+                throw Refused(field.Name, $"the header {field.Header} is for responses only", $"use the parameter {field.Name}");
             }
         }
 

@@ -82,7 +82,7 @@ internal static class Sentences
         double rate = removal.What.Count * 1_000.0 / Math.Max(1_000, removal.What.DurationMs);
         return $"the queue got {(rate < 0.1 ? $"{rate * 3_600:N0} messages an hour" : PerSecond(rate))} until "
             + $"{EventText.Unbound(q.Shown(removal))}, {Ago(q, removal)}; "
-            + $"since then it has got {Messages(q.EnqueuedSince(removal))}";
+            + $"since then the queue has got {Messages(q.EnqueuedSince(removal))}";
     }
 
     public static string Unconfirmed(Facts q)

@@ -45,7 +45,7 @@ internal static class EventText
     {
         GapCause.Skipped => "events came faster than the journal records them; busy queues are affected first",
         GapCause.Missed => "this node was down or far behind; another node may have the events",
-        GapCause.Evicted => "events were removed for lack of space; frequent ones go first",
+        GapCause.Evicted => "events were removed for lack of space; frequent events are removed first",
         GapCause.Damaged => "the disk has lost or refused events; another node may have them",
     };
 
@@ -56,7 +56,7 @@ internal static class EventText
         DropReason.Rejected => "dropped, because the queue has no dead-letter exchange",
         DropReason.TooManyParked => "dropped, because the queue had too many parked messages",
         DropReason.DeadLetterLost => $"{Death(what.Cause)}dropped, because the dead letter "
-            + (what.HadRoute ? "found its target full, or would have formed a cycle" : "had no route"),
+            + (what.HadRoute ? "was sent to a full queue, or would have formed a cycle" : "had no route"),
         DropReason.Unroutable when !what.IsLoss => $"nobody subscribes to the topic {TopicOf(what)}",
         DropReason.Unroutable when what.Subject.Utf8.IsEmpty => $"dropped, because no queue has the name {what.RoutingKey}",
         DropReason.Unroutable => $"dropped, because no binding matched the key {KeyOf(what.RoutingKey)}",

@@ -152,7 +152,7 @@ public sealed class JournalSession
     {
         QueueEvent what = happened.What;
         bool isLoss = what is { IsLoss: true } or { Kind: EventKind.Purged } or { Kind: EventKind.Deleted, Count: > 0 };
-        string doubt = happened.IsUncertain ? ", unless it had left during a gap of the journal" : "";
+        string doubt = happened.IsUncertain ? ", unless the message had left the queue during a gap in the journal" : "";
         return new EventResponse(happened.TimeMs, NameOf(what.Kind), EventText.Of(what, queues) + doubt, isLoss)
         {
             Queue = QueueOf(what),

@@ -29,7 +29,7 @@ internal sealed class Handshake(MqttConnection connection, ConnectPacket connect
         // Health checks and port scanners send other bytes.
         throw first.StartsWith("GET "u8)
             ? MqttException.ProtocolError("the client speaks HTTP; MQTT over WebSocket has its own port (webMqttListen)")
-            : new MqttException(ReasonCode.ProtocolError, "the first packet is no CONNECT; check the port") { IsRoutine = true };
+            : new MqttException(ReasonCode.ProtocolError, "the first packet is not CONNECT; check the port") { IsRoutine = true };
     }
 
     /// <summary>Checks the packet, logs the client in, and opens its virtual host.</summary>
@@ -83,7 +83,7 @@ internal sealed class Handshake(MqttConnection connection, ConnectPacket connect
         {
             throw new MqttException(
                 ReasonCode.NotAuthorized,
-                "another user has a session with this client id, or a queue has its name; choose another client id");
+                "another user has a session with this client id, or a queue has the session's name; choose another client id");
         }
     }
 
@@ -135,7 +135,7 @@ internal sealed class Handshake(MqttConnection connection, ConnectPacket connect
         {
             throw new MqttException(
                 ReasonCode.NotAuthorized,
-                "a page of another site must send the password or the token of a user other than guest");
+                "a web page from another site must send the password or the token of a user other than guest");
         }
 
         try

@@ -183,7 +183,7 @@ internal sealed class MqttConnection : ClientConnection
             timers.KeepAlive(
                 TimeSpan.FromSeconds(seconds) / TicksInKeepAlive, maxSilentTicks: (TicksInKeepAlive * 3 / 2) - 1,
                 heartbeat: default,
-                $"the client has sent nothing for 1.5 keep-alives of {seconds} s; "
+                $"the client has sent nothing for 1.5 times its keep-alive of {seconds} s; "
                 + "the network has failed, or the client is too busy");
         }
 
@@ -266,7 +266,7 @@ internal sealed class MqttConnection : ClientConnection
             // The client has given up waiting for this node, and has connected again. The old CONNECT must not take over.
             Record(new MqttException(
                 ReasonCode.SessionTakenOver,
-                "the client left before CONNACK, and its id is in use; its packets were not executed"));
+                "the client left before CONNACK, and another connection has its client id; its packets were not executed"));
             return null;
         }
 

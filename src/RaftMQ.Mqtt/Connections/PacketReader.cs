@@ -110,7 +110,7 @@ internal sealed class PacketReader(MqttConnection connection) : IDisposable
             throw new MqttException(
                 ReasonCode.PacketTooLarge,
                 $"{FixedHeader.NameOf(header.Type)} is larger than the maximum of {maxBytes} bytes"
-                    + (header.Type == PacketType.Publish ? " (limits.maxMessageBytes, and the properties)" : ""));
+                    + (header.Type == PacketType.Publish ? " (limits.maxMessageBytes, plus space for the properties)" : ""));
         }
 
         rest = rest.Slice(header.Size);

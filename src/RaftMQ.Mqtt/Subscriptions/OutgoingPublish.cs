@@ -117,7 +117,7 @@ internal sealed class OutgoingPublish(MqttConnection connection, in Delivery del
         MqttVersion version = connection.Version!.Value;
         if (head.Topic.IsEmpty || TopicFilter.HasWildcard(head.Topic) || !MqttText.IsAllowed(head.Topic))
         {
-            return Discard(ReasonCode.TopicNameInvalid, "a message was dropped, because its routing key is no valid MQTT topic");
+            return Discard(ReasonCode.TopicNameInvalid, "a message was dropped: its routing key is not a valid MQTT topic");
         }
 
         if (head.PacketSize(version) > connection.MaxBytesToClient)

@@ -103,7 +103,7 @@ public sealed record ReplicaFolder(
             // A repair would set the data aside. All nodes write the same state, so all nodes might do that together.
             log.Dispose();
             throw new StorageRefusedException(
-                $"{reason}. The node needs this snapshot, and has set nothing aside. Keep the folder, and report the bug "
+                $"{reason}. The node needs this snapshot, and has not moved any file aside. Keep the folder, and report the bug "
                 + $"({SnapshotCheckFailed.Guide})");
         }
         catch

@@ -27,7 +27,8 @@ internal static partial class ReplicaLogLines
     public static partial void ClocksChanged(ILogger logger, double seconds);
 
     [LoggerMessage(
-        LogLevel.Warning, "this node transfers its leadership, because {Cause} and another node does better; check its disk")]
+        LogLevel.Warning,
+        "this node transfers its leadership, because {Cause} while another node makes progress; check the disk of this node")]
     public static partial void LeaderStalled(ILogger logger, string cause);
 
     [LoggerMessage(
@@ -180,7 +181,7 @@ internal static partial class ReplicaLogLines
     [LoggerMessage(LogLevel.Warning, "node {Node} responds again, after {Seconds} s")]
     public static partial void PeerReachable(ILogger logger, NodeId node, string seconds);
 
-    [LoggerMessage(LogLevel.Warning, "a leader confirms this node again, so it accepts AMQP connections")]
+    [LoggerMessage(LogLevel.Warning, "a leader acknowledges this node again, so the node accepts AMQP connections")]
     public static partial void NodeHeardAgain(ILogger logger);
 
     [LoggerMessage(
@@ -191,7 +192,7 @@ internal static partial class ReplicaLogLines
 
     [LoggerMessage(
         LogLevel.Warning,
-        "this node closes its AMQP connections and refuses requests, because {Cause} and a majority does better; "
+        "this node closes its AMQP connections and refuses requests, because {Cause} while a majority makes progress; "
         + "check its disk and its links")]
     public static partial void NodeCutOffByStall(ILogger logger, string cause);
 

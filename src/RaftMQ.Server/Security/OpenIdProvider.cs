@@ -220,7 +220,7 @@ internal sealed partial class OpenIdProvider : IOpenIdProvider
             if (!keySet.TryGetProperty("keys", out JsonElement keys) && keySet.GetPropertyCount() > 0)
             {
                 // This is probably an error message, which withdraws no key.
-                throw new IOException($"{keysUrl} is no key set");
+                throw new IOException($"{keysUrl} does not contain a key set");
             }
 
             if (keys.ValueKind == JsonValueKind.Array)

@@ -54,7 +54,7 @@ export function LiveMap({ exchange } = {}) {
         <${Card} title="Map" kind="map" buttons=${buttons}>
             <${Loaded} resource=${resource}>
                 ${({ omittedNodes, omittedEdges, unreachable }) => html`
-                    ${unreachable.map(node => html`<p class="note warning">The consumers of node ${node} are missing.</p>`)}
+                    ${unreachable.map(node => html`<p class="note warning">The map lacks the consumers of node ${node}.</p>`)}
                     ${boxes.length === 0 ? html`<${Empty}>${empty}<//>` : html`<${Picture} boxes=${boxes} arrows=${arrows} />`}
                     ${whole.places.length === 0 && html`<${OtherVirtualHosts} lead="The queues are in other virtual hosts:" />`}
                     ${

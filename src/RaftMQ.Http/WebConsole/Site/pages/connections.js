@@ -227,7 +227,7 @@ const Mqtt = ({ mqtt: { clientId, version, queue, keepAliveSeconds, cleanStart, 
             ['Version', version],
             ['Keep-alive', keepAliveSeconds ? `${number(keepAliveSeconds)} s` : 'none'],
             ['Clean start', cleanStart ? 'yes' : 'no'],
-            ['Session ends', sessionExpiryMs ? `${duration(sessionExpiryMs)} after the connection` : 'with the connection'],
+            ['Session ends', sessionExpiryMs ? `${duration(sessionExpiryMs)} after disconnect` : 'with the connection'],
             ['Will', will ? willOf(will) : 'none'],
         ]} />
     <//>`;

@@ -27,7 +27,7 @@ const FILTER_COLUMNS = [
 /** @param {{queue: Api.QueueResponse}} props */
 export function Session({ queue: { session, ready, held, bytes: size } }) {
     const { clientId, online, offlineSinceMs, expiryMs, filters } = session;
-    const expiry = online ? `${duration(expiryMs)} after the connection` : time(offlineSinceMs + expiryMs);
+    const expiry = online ? `${duration(expiryMs)} after disconnect` : time(offlineSinceMs + expiryMs);
     return html`
         <div class="pair">
             <${Card} title="MQTT session">
