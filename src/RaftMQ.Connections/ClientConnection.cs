@@ -79,11 +79,14 @@ public abstract class ClientConnection : IConnectedClient, IMeteredClient, IDisp
     public bool WaitsForNode => Volatile.Read(ref _waitsForNode) > 0;
 
     /// <summary>
-    /// Whether the next step is the client's. Behind a full outbox, the node reads nothing, so the client must read first.
+    /// Whether the node waits for the client to act. While the outbox is full, the node reads nothing, so the client must read
+    /// first.
     /// </summary>
     public bool IsClientsTurn => Outbox.HasSpace ? !WaitsForNode : Outbox.IsBlocked;
 
-    /// <summary>A consumer that works on its messages, or a publisher that waits for a confirm, owes the node no bytes.</summary>
+    /// <summary>
+    /// The node does not wait for a consumer that works on its messages, or for a publisher that awaits a confirm.
+    /// </summary>
     bool IMeteredClient.WaitsForClient => IsClientsTurn && (Outbox.IsBlocked || Memory.BytesOf(MemoryUse.Incoming) > 0);
 
     /// <inheritdoc/>
@@ -348,7 +351,9 @@ public abstract class ClientConnection : IConnectedClient, IMeteredClient, IDisp
         }
     }
 
-    /// <summary>Serves the client on the time of its tenant, and keeps it in the node's list of connections meanwhile.</summary>
+    /// <summary>
+    /// Serves the client in the time slices of its tenant. Meanwhile the client is in the node's list of connections.
+    /// </summary>
     protected async Task ServeListedAsync(IListedClient listed, Func<Task> serve)
     {
         Memory.Time?.Enter();

@@ -288,7 +288,8 @@ public sealed class EmbeddedBroker : IAsyncDisposable
         long shortestStepMs = 0;
         for (int step = 1; remainingMs > 0; step++)
         {
-            // A message expires one millisecond after its deadline, so each step gets a millisecond for free.
+            // A message expires one millisecond after its deadline. So each step advances one more millisecond, which is not
+            // counted.
             long stepMs = Math.Min(remainingMs, Math.Max(now.DueMs - now.TimeMs - 1, shortestStepMs));
             Clock.Advance(TimeSpan.FromMilliseconds(stepMs));
             await SkipToAsync(now.TimeMs + stepMs + 1, cancellation).ConfigureAwait(false);

@@ -79,8 +79,8 @@ public readonly record struct ClusterFeatures(int Version)
     public bool HasPrefetchPools => Version >= 2;
 
     /// <summary>
-    /// Whether a full queue fetches the due messages and dead letters that it has refused, as soon as it has space. In version 1,
-    /// only their timer retries them.
+    /// Whether the due messages and dead letters that a full queue has refused are retried as soon as the queue has space. In
+    /// version 1, only their timer retries them.
     /// </summary>
     public bool HasWaitingLists => Version >= 2;
 

@@ -75,7 +75,10 @@ internal sealed class AmqpChannel : IDisposable
     /// <summary>Acknowledgements linger only while half of the prefetch is free. Otherwise they could delay a delivery.</summary>
     public int MaxLingering => ((_consumers.LowestPrefetch ?? AmqpConsumer.Window) / 2) - Unsettled.Count;
 
-    /// <summary>The table of unsettled messages is paid for. So deliveries stop only before it would grow again.</summary>
+    /// <summary>
+    /// Whether deliveries must stop because memory is scarce. The table of unsettled messages is reserved at its full capacity,
+    /// so deliveries stop only when the table is about to grow.
+    /// </summary>
     private bool HoldsTooMuch => Connection.Memory.Level >= MemoryLevel.Scarce && Unsettled.Count >= AmqpConsumer.Window
         && Unsettled.FreePlaces < 2 * AmqpConsumer.Window;
 
@@ -295,7 +298,10 @@ internal sealed class AmqpChannel : IDisposable
         await Settlements.StopLingeringAsync();
     }
 
-    /// <summary>Only the client can end this wait. So what the channel has collected must not wait with it.</summary>
+    /// <summary>
+    /// Waits until the reply to the last <c>basic.get</c> is written. The wait lasts until the client reads, so the collected
+    /// publishes and settlements are submitted first.
+    /// </summary>
     private async ValueTask WhenGetWrittenAsync()
     {
         if (LastGet is { Written.IsCompleted: false } reply)

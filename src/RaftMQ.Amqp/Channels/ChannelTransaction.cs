@@ -17,7 +17,10 @@ internal sealed class ChannelTransaction(AmqpChannel channel) : IDisposable
 
     private Reservation? _memory;
 
-    /// <summary>Settled delivery tags count like unsettled ones. With a loan, they could grow without a bound.</summary>
+    /// <summary>
+    /// The memory of the settled delivery tags. It has the same use as that of unsettled tags. With a use that may borrow, the
+    /// tags could grow without a bound.
+    /// </summary>
     private Reservation? _tagMemory;
     private long _bytes;
 

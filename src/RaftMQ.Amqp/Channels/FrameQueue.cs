@@ -84,5 +84,5 @@ internal sealed class FrameQueue(Reservation memory)
     }
 }
 
-/// <summary>The wish of an operator or a timeout to close a busy channel.</summary>
+/// <summary>A request to close a busy channel, from an operator or after a timeout.</summary>
 internal sealed record CloseRequest(AmqpChannel Channel, AmqpException Reason);

@@ -61,7 +61,7 @@ internal sealed class RemoteClients
             Reason.NoSuchConnection, $"no connection '{close.Id}'{channel}{unreached}", Reason.NoSuchConnection.Advice));
     }
 
-    /// <summary>A node that responds too late may have the address, so it counts as if it had.</summary>
+    /// <summary>Whether any node has the reply address. A node that does not respond in time is assumed to have it.</summary>
     public async Task<bool> HasReplyAddressAsync(string routingKey) => ReplyAddresses.ContainsKey(routingKey)
         || (await _findReplyAddress.CallAllAsync(new(routingKey), CountTimeout))
             .Any(reply => reply.Value?.Exists ?? reply.WasSent);

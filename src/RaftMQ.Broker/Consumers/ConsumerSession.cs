@@ -22,7 +22,7 @@ public sealed class ConsumerSession(ConnectedSession session)
     {
         Delivery[] Find(QueueEngine state) => Array.FindAll(deliveries, delivery => state.IsHeldBy(delivery));
 
-        // The deliveries were allowed to leave already, and a payload never changes.
+        // This read need not wait for a commit: the deliveries have passed the output gate, and a payload never changes.
         IReadOnlyList<ReceivedMessage>? read =
             await session.ReadMessagesWithRetryAsync(Find, givesUp: () => session.Client.HasEnded, session.Aborted);
         IReadOnlyList<ReceivedMessage> found = read ?? [];

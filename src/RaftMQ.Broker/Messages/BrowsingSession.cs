@@ -21,7 +21,7 @@ public sealed class BrowsingSession(BrokerSession session)
     {
         if (await HasTopicPermissionAsync(queue))
         {
-            // Every message has the empty text. The search fills the page with the messages that the user may read.
+            // A search for the empty text matches every message. So the search fills the page with those that the user may read.
             return await SearchAsync(queue, state, after, "", maxMessages) with { Searched = null };
         }
 

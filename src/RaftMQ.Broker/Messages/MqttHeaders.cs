@@ -47,7 +47,7 @@ public static class MqttHeaders
             throw new FormatException("the properties of a message are not valid");
         }
 
-        // Bytes that this node cannot parse go, too. A reader might find a header in them.
+        // Headers that this node cannot parse are removed, too. Another parser might find an MQTT header in them.
         List<Field> kept = [.. properties.Headers ?? default];
         return kept.RemoveAll(header => Contains(header)) == 0 && properties.Headers is null or { InvalidTail.IsEmpty: true }
             ? encoded : PropertyBytes.WithHeaders(encoded, FieldTable.Join(kept));

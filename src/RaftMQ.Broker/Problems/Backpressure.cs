@@ -8,7 +8,10 @@ namespace RaftMQ.Broker.Problems;
 /// </summary>
 public sealed partial class Backpressure(ILogger logger, TimeProvider clock)
 {
-    /// <summary>Shorter backpressure is normal under load. Refusals count as lasting while their gaps are shorter, too.</summary>
+    /// <summary>
+    /// Backpressure is reported after this time, because shorter backpressure is normal under load. Refusals count as one period
+    /// of backpressure while the gaps between them are shorter than this time.
+    /// </summary>
     private const int LastingMs = 10_000;
     private const int BetweenLinesMs = 60_000;
 

@@ -78,7 +78,7 @@ public sealed record Problem(Reason Reason, string? What = null)
         _ => $"{Reason.Title}: {What}",
     };
 
-    /// <summary>A name after a title of two clauses would seem to belong to the second clause.</summary>
+    /// <summary>If a title has two clauses, a name at its end would seem to belong to the second clause.</summary>
     private bool IsOnlyAName => What == $"\"{Queue ?? Exchange ?? User ?? Policy ?? VirtualHost}\"";
 
     private bool HasGeneralAdvice => Advice == Reason.Advice;

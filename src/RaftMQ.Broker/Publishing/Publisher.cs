@@ -238,7 +238,10 @@ public sealed partial class Publisher
         return list;
     }
 
-    /// <summary>Submits a list, and then the collected list if it is oversized. So no large message stays unpaid.</summary>
+    /// <summary>
+    /// Submits a list, and then the collected list if that list is oversized. Otherwise a large message would wait without being
+    /// counted in the budget.
+    /// </summary>
     private async ValueTask SubmitAsync(PublishList? list)
     {
         for (; list is not null && !_hasFailed; list = _collected is { IsOversized: true } ? TakeCollected() : null)

@@ -141,7 +141,6 @@ internal sealed class Passwords(IQueueService node, HashCost? costOfTests)
         work, CancellationToken.None, TaskCreationOptions.LongRunning | TaskCreationOptions.RunContinuationsAsynchronously,
         TaskScheduler.Default);
 
-    /// <returns>The hash.</returns>
     private string Remember(string hash, string password)
     {
         if (_verified.Count >= MaxCached)

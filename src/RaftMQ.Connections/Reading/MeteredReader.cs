@@ -54,7 +54,8 @@ public sealed class MeteredReader(PipeReader input, ClientConnection connection)
         _hasUnhandledBytes = true;
         _memory.AnnouncedBytes = Volatile.Read(ref _announcedBytes);
 
-        // The handshake has only small frames. The size of the deposit does not matter: what is kept counts at the next read.
+        // The handshake has only small frames, so it never waits. Later reads wait for a small fixed amount. The bytes that are
+        // really kept are counted at the next read.
         if (connection.Session is not null
             && _memory.AddAsync(ByteBudget.SmallBytes, _disconnected.Token) is { IsCompleted: false } reserved)
         {

@@ -1,6 +1,6 @@
 namespace RaftMQ.Connections.Reading;
 
-/// <summary>Recognises the first bytes of a client that wraps its protocol in something that the port does not expect.</summary>
+/// <summary>Recognises a client that begins with TLS or with a PROXY header on a port that does not expect it.</summary>
 public static class WrongPort
 {
     private const byte TlsHandshake = 22;

@@ -260,7 +260,8 @@ public sealed class Outbox(ByteBudget.Holder memory, int pieceBytes, TimeProvide
         List<OutgoingMessage> missing = [.. _taken.Skip(_next).OfType<OutgoingMessage>().Where(message => message.MustLoad)];
         if (!_loadedPayloads.TryAdd(missing.Sum(message => message.BytesToLoad), isOptional: true))
         {
-            // Memory is scarce. Without other payloads, small messages fit into the fixed cost, and wait for no other connection.
+            // Memory is scarce. Drop the other payloads, and load only a few bytes. These fit into the fixed cost of the
+            // connection, so the load does not wait for other connections.
             DropPayloads();
             long bytes = 0;
             missing = [.. missing.TakeWhile((message, at) => (bytes += message.BytesToLoad) <= ByteBudget.SmallBytes || at == 0)];

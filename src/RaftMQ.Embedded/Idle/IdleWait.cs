@@ -144,7 +144,10 @@ internal sealed class IdleWait(EmbeddedBroker broker)
         }
     }
 
-    /// <summary>Looks at the places of a request in their order, so that a request cannot slip behind the search.</summary>
+    /// <summary>
+    /// Checks each stage that a request passes, in the order of the stages. So the check cannot miss a request that moves on
+    /// meanwhile.
+    /// </summary>
     /// <param name="ignoresBlocked">Whether to ignore blocked publishers. Only consumers or time can make space for them.</param>
     private string? FindBusyClient(bool ignoresBlocked)
     {

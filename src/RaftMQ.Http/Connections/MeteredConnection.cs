@@ -31,7 +31,7 @@ public sealed class MeteredConnection : IMeteredClient, IDisposable
     private readonly ResponseWriter _response;
     private readonly Lock _gate = new();
 
-    /// <summary>What a list gets in advance.</summary>
+    /// <summary>The bytes that are reserved in advance for a response with a list.</summary>
     private readonly long _listBytes;
     private bool _hasServed;
     private volatile bool _waitsForClient;
@@ -384,7 +384,8 @@ public sealed class MeteredConnection : IMeteredClient, IDisposable
 
         private async ValueTask<FlushResult> WaitForClientAsync(Task<FlushResult> flush, long heldBytes)
         {
-            // A receive that the budget has admitted is not evicted for its buffers. They keep later receives out instead.
+            // If the budget has admitted a receive, its buffers count as Consuming, which causes no eviction. Later receives wait
+            // for that memory instead.
             bool isAdmitted = connection.Memory.BytesOf(MemoryUse.Consuming) > FixedBytes;
             using Reservation memory = connection.Memory.Reserve(isAdmitted ? MemoryUse.Consuming : MemoryUse.Buffered);
             memory.Add(heldBytes + BytesOf(_context.Response.Headers));

@@ -43,7 +43,7 @@ internal sealed class NodeClients(IQueueService queues, ClientDirectory clients,
         ClientPosition start = request.From ?? new("", 0, 0);
         HashSet<uint>? hosts = query.VirtualHosts?.ToHashSet();
 
-        // MQTT has no channels, so a fleet would only make a list of channels or consumers expensive.
+        // MQTT has no channels. So a list of channels or consumers skips the MQTT clients, which may be very many.
         bool listsMqtt = query.Depth < ClientDepth.Channels || query.Connection is not null;
         IListedClient[] matching =
         [

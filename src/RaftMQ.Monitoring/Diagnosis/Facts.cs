@@ -8,7 +8,7 @@ namespace RaftMQ.Monitoring.Diagnosis;
 /// </summary>
 internal readonly struct Facts
 {
-    /// <summary>From this many messages on, the past of a queue shows what is usual for it.</summary>
+    /// <summary>After this many messages, the history of a queue is long enough to show its usual behaviour.</summary>
     public const int SteadyCount = 10;
 
     /// <summary>"Now" means within this time, which is also the shortest window of a rate.</summary>
@@ -183,7 +183,10 @@ internal readonly struct Facts
     public JournalEvent? RemovedBinding =>
         Array.Find(Recent, each => each.What is { Kind: EventKind.Unbound, Count: >= FewArrivals });
 
-    /// <summary>The first message, if it is a dead letter that nobody reads. A message from a delay queue is a job.</summary>
+    /// <summary>
+    /// The death of the first message, if that message is a dead letter that nobody reads. A message that has expired in a delay
+    /// queue is a scheduled job, and does not count.
+    /// </summary>
     /// <remarks>Many libraries let their delay queues expire, so a missing queue counts as a delay queue, too.</remarks>
     public Death? WaitingDeadLetter => Counts is { Ready: > 0, Consumers: 0 } && !IsForWaiting && !IsDelivering
         && !KeepsNewest && Queue.DeathOfFirst() is { } death

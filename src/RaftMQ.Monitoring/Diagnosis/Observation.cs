@@ -14,13 +14,16 @@ internal sealed class Observation(QueueEngine engine, long? logTimeMs, HistoryVi
 
     private const int MaxComparedHosts = 32;
 
-    /// <summary>After this many names in a virtual host, its further drops wait for the next observation.</summary>
+    /// <summary>
+    /// The most names that one observation compares in a virtual host to find typos. Further drops are checked in the next
+    /// observation.
+    /// </summary>
     private const int MaxComparisons = 1_000;
 
     private readonly Dictionary<QueueName, Utf8Text[]> _choices = [];
     private Dictionary<uint, long>? _skipped;
 
-    /// <summary>The names that each virtual host has had compared to find typos.</summary>
+    /// <summary>For each virtual host: how many names were compared to find typos.</summary>
     private readonly Dictionary<uint, int> _comparisons = [];
 
     public QueueEngine Engine => engine;

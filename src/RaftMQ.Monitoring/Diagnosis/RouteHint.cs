@@ -114,8 +114,8 @@ internal sealed class RouteHint(string exchange, ExchangeType? type, string rout
     }
 
     /// <summary>
-    /// Whether two keys differ only in case, in one character, or in the order of two characters. "account.unlocked" beside
-    /// "account.locked" is another event, and so is "tenant-18" beside "tenant-17".
+    /// Whether two keys differ only in case, in one character, or in the order of two characters. "account.unlocked" is not a
+    /// typo of "account.locked", and "tenant-18" is not a typo of "tenant-17".
     /// </summary>
     private static bool IsTypo(string sent, string meant)
     {

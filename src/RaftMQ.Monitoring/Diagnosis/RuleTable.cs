@@ -23,7 +23,7 @@ internal static class RuleTable
     /// <summary>From this many messages on, a crash of a consumer or the automatic deletion of a queue is a warning.</summary>
     private const int ManyLost = 10;
 
-    /// <summary>A queue that has lost a binding is a warning after this time without a message, at the earliest.</summary>
+    /// <summary>A queue that has lost a binding must get no message for at least this long before that is a warning.</summary>
     private const int SilentMs = 5_000;
 
     /// <summary>HTTP workers do not subscribe, so only the time since their last request shows that they have stopped.</summary>
@@ -379,7 +379,9 @@ internal static class RuleTable
         Warning);
 
     /// <summary>A consumer with room for more blocks nothing. Celery keeps tasks with a countdown like that, for hours.</summary>
-    /// <remarks>A long job is a warning only if other messages wait, and all earlier jobs took less than a tenth of it.</remarks>
+    /// <remarks>
+    /// A long job is a warning only if other messages wait, and all earlier jobs took less than a tenth of its time.
+    /// </remarks>
     private static Severity? Stalled(in Facts q) => If(
         q.Stalled.Held > 0,
         q is { Stalled.HaveRoom: false, Counts: { Ready: > 0, Counters.Accepted: > 0 }, Queue.Activity.SettledAtMs: > 0 }
@@ -388,7 +390,10 @@ internal static class RuleTable
     private static Severity? Unconfirmed(in Facts q) =>
         q.Latest(DropReason.Unconfirmed) is { } loss ? If(loss.What.Count >= ManyLost, Warning) ?? Notice : null;
 
-    /// <summary>A user knows what it deletes. A few messages may always be in flight when the last consumer leaves.</summary>
+    /// <summary>
+    /// A deletion by a user is intended, so it is only a notice. An automatic deletion is a warning only if it loses many
+    /// messages, because a few may always be in flight when the last consumer leaves.
+    /// </summary>
     private static Severity? Deleted(in Facts q) =>
         q.Deletion!.What is { Cause: not EventCause.None, Count: >= ManyLost } ? Warning : Notice;
 
@@ -406,7 +411,10 @@ internal static class RuleTable
         return isSilent ? Warning : If(q.AgeMs(latest) < Streak.MaxPauseMs, Notice);
     }
 
-    /// <summary>An event that never had a subscriber is a notice. A message for a queue had a receiver in mind.</summary>
+    /// <summary>
+    /// An event that never had a subscriber is only a notice. A message that was addressed to a queue is more serious, because
+    /// its publisher expected a receiver.
+    /// </summary>
     private static Severity? Unroutable(in Facts x) => x switch
     {
         _ when x.Unroutable + x.Unheard == 0 => null,

@@ -229,7 +229,10 @@ public sealed partial class EventJournal
         return _stop != Stop.AtOnce;
     }
 
-    /// <summary>Half of the space that the node does not need. So the journal gives way first.</summary>
+    /// <summary>
+    /// The journal may use half of the disk space that the node does not need. So the journal shrinks before the node runs out of
+    /// space.
+    /// </summary>
     private long SpareBytes(IFileSystem files)
     {
         try

@@ -30,7 +30,10 @@ internal sealed class JournalEvent
     /// <summary>Whether a drop without a route looks like a typo. Null until a diagnosis has checked that. Not stored.</summary>
     public bool? IsNearMiss { get; set; }
 
-    /// <summary>Whether a trace has concluded this loss across a gap, in which the message may have left. Not stored.</summary>
+    /// <summary>
+    /// Whether a trace has only inferred this loss. The message may have left its queue earlier, during a gap in the journal. Not
+    /// stored.
+    /// </summary>
     public bool IsUncertain { get; init; }
 
     /// <summary>The messages of a drop with its repeats.</summary>
@@ -44,8 +47,9 @@ internal sealed class JournalEvent
         : new(What.Subject, What.Kind, What.Reason, What.RoutingKey, What.Target);
 
     /// <summary>
-    /// Sorts events so that any prefix of the result is a fair choice. The subjects take turns, and within a subject its series
-    /// do, each from its newest event on. So frequent events come after all rare ones. Among equals, a large loss comes first.
+    /// Sorts events so that any prefix of the result is a fair selection. The order is round robin over the subjects, and within
+    /// a subject round robin over its series, each with its newest event first. So the repeats of frequent events come after all
+    /// rare events. If two events tie, the larger loss comes first.
     /// </summary>
     public static IEnumerable<JournalEvent> ByImportance(IEnumerable<JournalEvent> events) => TakeTurns(
         TakeTurns(events.OrderByDescending(each => each.Order), each => each.Series), each => each.Series.Subject);

@@ -151,7 +151,7 @@ internal sealed class JournalFolder(IFileSystem files, long budgetBytes, Action<
                 (gap.VirtualHost ?? virtualHost) == virtualHost && sections.Contains(gap.Section ?? sections[0])),
         ];
 
-        // Traffic leaves in the order of its age, so its eviction only moves the beginning.
+        // Traffic events are evicted oldest first. So their eviction is not a gap: the covered time only begins later.
         ILookup<bool, Gap> isBeginning =
             gaps.ToLookup(gap => gap is { Section: JournalSection.Traffic, Cause: GapCause.Evicted });
         long sinceMs = isBeginning[true].Select(gap => gap.ToMs).Append(_manifest.SinceMs).Max();
@@ -222,7 +222,10 @@ internal sealed class JournalFolder(IFileSystem files, long budgetBytes, Action<
         }
     }
 
-    /// <summary>The virtual host that has most of a section gives way, so no virtual host pushes another below itself.</summary>
+    /// <summary>
+    /// Evicts from the virtual host that uses the most space in a section. So a busy virtual host cannot push out the events of a
+    /// smaller one.
+    /// </summary>
     private void Evict(JournalSection section, long limitBytes)
     {
         while (_manifest.Files.FindAll(file => file.Section == section) is var all && all.Sum(file => file.Bytes) > limitBytes)

@@ -20,7 +20,7 @@ internal sealed class JournalIntake(long maxPendingBytes, Action onFilling, Acti
     /// <summary>Each MQTT client has a consumer.</summary>
     private const int MaxNamedConsumers = 32_768;
 
-    /// <summary>From this many summaries on, a new one stands for all routing keys of its subject.</summary>
+    /// <summary>With this many summaries of losses, a new summary covers all routing keys of its queue or exchange.</summary>
     private const int MaxSummariesByKey = 256;
 
     /// <summary>Many queues may drop one message. So for a drop, only small headers are searched for ids.</summary>
@@ -292,7 +292,10 @@ internal sealed class JournalIntake(long maxPendingBytes, Action onFilling, Acti
         }
     }
 
-    /// <summary>A virtual host may use as much memory as is still free. Traffic also leaves a quarter to the others.</summary>
+    /// <summary>
+    /// Whether a virtual host may buffer more events: it must use less memory than is still free. For traffic events, a quarter
+    /// of the buffer does not count as free, so that losses and changes still fit.
+    /// </summary>
     private bool HasSpace(PendingHost host, JournalSection section) =>
         host.Bytes + (section == JournalSection.Traffic ? maxPendingBytes / 4 : 0) < maxPendingBytes - _pending.Bytes;
 

@@ -115,7 +115,10 @@ public sealed class JournalSession
             Exchange = ExchangeOf(latest.What),
         };
 
-    /// <summary>A publish, a dead letter and a move each take in the arrivals that follow them.</summary>
+    /// <summary>
+    /// Builds a trace. The Enqueued events after a publish, a dead letter or a move are merged into that step, as its list of
+    /// queues.
+    /// </summary>
     private static MessageTrace TraceOf(FoundMessage message, MessageCopy[] copies)
     {
         List<(JournalEvent Step, List<string> Queues)> steps = [];

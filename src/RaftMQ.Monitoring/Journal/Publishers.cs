@@ -10,7 +10,7 @@ internal sealed class Publishers
 
     private const int MaxCount = 1_024;
 
-    /// <summary>Each device has its own name, so a fleet would leave no place for other services.</summary>
+    /// <summary>Each MQTT device has its own name. So all devices count as one service, or they would fill the table.</summary>
     private static readonly Utf8Text MqttClients = Utf8Text.Of(MapGraph.MqttClients);
 
     private readonly Dictionary<(Utf8Text Service, QueueName Target), Flow> _flows = [];

@@ -12,7 +12,7 @@ internal sealed class RecentEvents
     private const int MinOfHost = 16;
     private const int MaxOfHost = 256;
 
-    /// <summary>After this time, a removed binding counts as something that has always been so.</summary>
+    /// <summary>After this time, the diagnosis no longer treats the removal of a binding as a recent change.</summary>
     private const long MaxAgeOfChangeMs = 24 * 3_600_000;
 
     private readonly Lock _gate = new();
@@ -107,7 +107,10 @@ internal sealed class RecentEvents
     private static bool IsRecent(JournalEvent happened, long nowMs) => nowMs - Math.Max(happened.TimeMs, happened.Repeats.LastMs)
         < (happened.What.Kind is EventKind.Unbound or EventKind.ConsumerLeft ? MaxAgeOfChangeMs : Streak.MaxPauseMs);
 
-    /// <summary>Any new binding feeds a queue again. An exchange needs one for the same routing key.</summary>
+    /// <summary>
+    /// Whether a later event undoes an earlier one. For a queue, any new binding undoes the removal of a binding. For an
+    /// exchange, the new binding must have the same routing key.
+    /// </summary>
     private static bool Supersedes(JournalEvent later, JournalEvent earlier) => (later.What.Kind, earlier.What.Kind) switch
     {
         (EventKind.Bound, EventKind.Unbound) =>

@@ -9,7 +9,9 @@ internal sealed class MessageTotals(IQueueService queues, ClusterPoll poll, Func
     /// <summary>How long a read is cached, so that all instruments of one collection share one read.</summary>
     private const int FreshMs = 1_000;
 
-    /// <summary>The metrics port needs no login. So many scrapes must not cause many requests to all nodes.</summary>
+    /// <summary>
+    /// The metrics port needs no login, so anybody can scrape it often. That must not cause many requests to all nodes.
+    /// </summary>
     private static readonly TimeSpan MaxAgeOfPoll = TimeSpan.FromSeconds(1);
 
     private readonly LocalReads _reads = new(queues, TimeSpan.FromSeconds(1));

@@ -247,7 +247,7 @@ public static class ClusterProblems
                 member.SnapshotBytes is null ? NodeProblems.FreeSpace : SnapshotNotStored.NoSpaceAdvice($"node {member.Node}"));
         }
 
-        // Behind a slow link, the reply of a member is as late as its entries.
+        // On a slow link, the reply of a member is delayed as much as its log entries.
         return hasLeader && (facts is null ? LagOf(member, all.Report) > 0 : !facts.IsCurrent)
             ? ("member-behind", "is not caught up",
                 "do not stop another node until this node has caught up; if that takes long, check its disk and its link")

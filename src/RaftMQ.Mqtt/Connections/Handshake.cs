@@ -5,14 +5,14 @@ namespace RaftMQ.Mqtt.Connections;
 /// <summary>Executes a CONNECT (§3.1.4): it checks the packet, logs the client in, and claims its session.</summary>
 internal sealed class Handshake(MqttConnection connection, ConnectPacket connect)
 {
-    /// <summary>MQTT 3 cannot ask for an expiry, so its lasting sessions get the longest one.</summary>
+    /// <summary>MQTT 3 cannot ask for an expiry, so its persistent sessions get the longest expiry.</summary>
     private readonly long _expiryMs = connect.Version == MqttVersion.V5 ? connection.ExpiryMsOf(connect.SessionExpirySeconds)
         : connect.CleanStart ? 0 : connection.Options.MaxSessionExpiryMs;
 
     public string ClientId { get; } =
         connect.ClientId.Length > 0 ? connect.ClientId : $"raftmq-{RandomNumberGenerator.GetHexString(24, lowercase: true)}";
 
-    /// <summary>Refuses a client whose first bytes are no CONNECT [MQTT-3.1.0-1].</summary>
+    /// <summary>Refuses a client whose first packet is not CONNECT [MQTT-3.1.0-1].</summary>
     /// <exception cref="MqttException">The text says what the client seems to speak.</exception>
     public static void RequireConnect(ReadOnlySpan<byte> first)
     {
@@ -130,7 +130,8 @@ internal sealed class Handshake(MqttConnection connection, ConnectPacket connect
             NamesForeignHost = origin?.NamesForeignHost ?? false,
         };
 
-        // A page of another site knows the guest's password, and the browser shows its certificate to any page.
+        // Any web page knows the guest's password, and a browser sends its client certificate for any page. So neither counts if
+        // the page is from another site.
         if (origin is { IsOtherSite: true } && (secret is null || user == Login.Guest.User))
         {
             throw new MqttException(

@@ -15,7 +15,8 @@ internal sealed class MqttConnection : ClientConnection
     private static readonly TimeSpan LingerTime = TimeSpan.FromMilliseconds(100);
 
     /// <summary>
-    /// How long a connection waits for its predecessor on this node to end the session. Then it takes the session.
+    /// How long a new connection waits for the former connection on this node to end the session. After that time, the new
+    /// connection takes the session over.
     /// </summary>
     private static readonly TimeSpan SuccessionTime = TimeSpan.FromSeconds(1);
 
@@ -99,7 +100,7 @@ internal sealed class MqttConnection : ClientConnection
         }
     }
 
-    /// <summary>Sends one packet whose size the client does not control alone [MQTT-3.1.2-24].</summary>
+    /// <summary>Sends one packet that may exceed the client's Maximum Packet Size [MQTT-3.1.2-24].</summary>
     /// <exception cref="MqttException">The packet is too large for the client.</exception>
     public void SendOne(ArrayBufferWriter<byte> packet) => Send(packet.WrittenCount <= MaxBytesToClient ? packet
         : throw new MqttException(
@@ -362,7 +363,7 @@ internal sealed class MqttConnection : ClientConnection
         }
     }
 
-    /// <summary>Pays for the objects of a packet while it is executed.</summary>
+    /// <summary>Reserves memory for the objects of a packet while the packet is executed.</summary>
     private async ValueTask KeepParsedAsync(ReadOnlyMemory<byte> body, Func<Task> execute)
     {
         using Reservation parsed = Memory.Reserve(MemoryUse.Buffered);
@@ -370,7 +371,10 @@ internal sealed class MqttConnection : ClientConnection
         await execute();
     }
 
-    /// <summary>The reply follows the earlier replies, unless they take so long that the client could give the node up.</summary>
+    /// <summary>
+    /// Sends PINGRESP after the earlier replies. If those replies are slow, PINGRESP goes first, so that the client does not time
+    /// out.
+    /// </summary>
     private async ValueTask PingAsync()
     {
         await SendCollectedAsync();
@@ -380,7 +384,9 @@ internal sealed class MqttConnection : ClientConnection
         Send(reply);
     }
 
-    /// <summary>Submits what the packets of one read have left: publishes, acknowledgements and steps of QoS 2.</summary>
+    /// <summary>
+    /// Submits what was collected from the packets of one read: publishes, acknowledgements and steps of QoS 2.
+    /// </summary>
     private async ValueTask SendCollectedAsync()
     {
         await Publishes.Publisher.SendAsync(Deliveries.MaxLingering);

@@ -1,6 +1,9 @@
 namespace RaftMQ.Mqtt.Connections;
 
-/// <summary>Cuts the bytes of a client into packets. A packet that arrives in pieces is collected in paid memory.</summary>
+/// <summary>
+/// Splits the bytes of a client into packets. A packet that arrives in pieces is collected in memory that counts against the
+/// budget.
+/// </summary>
 internal sealed class PacketReader(MqttConnection connection) : IDisposable
 {
     /// <summary>The size limit of all packets except PUBLISH, in bytes.</summary>

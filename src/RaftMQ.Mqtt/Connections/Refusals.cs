@@ -25,7 +25,7 @@ internal static class Refusals
         _ when problem.Reason == Reason.Internal => new(ReasonCode.UnspecifiedError, CloseReasons.InternalError),
         _ when problem.Reason == Reason.NoSuchVirtualHost => new(ReasonCode.AdministrativeAction, problem.Text),
 
-        // Only a connection that has lost its session meets a lock.
+        // The queue is locked only if another connection has taken the session over.
         _ when problem.Reason == Reason.QueueLocked => new(ReasonCode.SessionTakenOver, CloseReasons.TakenOver),
         _ => new(Codes.GetValueOrDefault(problem.Reason, ReasonCode.ImplementationSpecificError), problem.Text),
     };
@@ -35,7 +35,8 @@ internal static class Refusals
         error is ProblemException refused ? Of(refused.Problem) : error as MqttException;
 
     /// <summary>
-    /// Whether a refusal has a code that no acknowledgement may have, or leaves the outcome of its request open.
+    /// Whether a refusal closes the connection: its code is not allowed in an acknowledgement, or the outcome of its request is
+    /// unknown.
     /// </summary>
     public static bool EndsConnection(MqttException refusal) => refusal.Code is not (ReasonCode.NotAuthorized
         or ReasonCode.QuotaExceeded or ReasonCode.ImplementationSpecificError or ReasonCode.TopicNameInvalid

@@ -154,7 +154,7 @@ internal static class MessageMapping
     private static string SwapSeparators(string text) => $"{MqttTopics.SwapSeparators(Utf8Text.Of(text))}";
 }
 
-/// <summary>What the PUBLISH of a stored message has said. A message of another protocol has only a QoS.</summary>
+/// <summary>The flags with which a stored message was published. A message from another protocol has only a QoS.</summary>
 internal readonly record struct MessageFlags(int Qos)
 {
     public bool Retain { get; init; }

@@ -138,7 +138,7 @@ internal sealed class Publishes : IPublishListener, IDisposable
                 _acks = _acks.Capacity > 1_024 ? null : _acks;
             }
 
-            // The queue of a burst would otherwise stay for as long as the connection.
+            // Free the capacity that a burst has left. Otherwise it would stay allocated until the connection ends.
             if (_pending is { Count: 0, Capacity: > MaxUnfinished })
             {
                 _pending.TrimExcess();
@@ -232,7 +232,7 @@ internal sealed class Publishes : IPublishListener, IDisposable
                 ReasonCode.TopicAliasInvalid, $"the topic alias is {packet.TopicAlias}; use 1 to {MaxAliases}");
         }
 
-        // One byte more than the limit is enough to refuse a long topic again.
+        // Store at most one byte more than the limit. That is enough to refuse a topic that is too long at each use of its alias.
         ref byte[]? known = ref (_aliases ??= new byte[MaxAliases][])[packet.TopicAlias - 1];
         known = packet.Topic.IsEmpty ? known : packet.Topic[..Math.Min(packet.Topic.Length, byte.MaxValue + 1)].ToArray();
         return known

@@ -53,7 +53,10 @@ internal sealed class Deliveries : IConsumer, IDisposable
     /// <summary>Messages with a lower sequence number have reached the session before this connection.</summary>
     public ulong FirstOwnSequence { get; private set; }
 
-    /// <summary>The prefetch of a shared subscription. A member takes no messages that it would only keep waiting.</summary>
+    /// <summary>
+    /// The prefetch of a shared subscription. It is at most the Receive Maximum, so that no message waits here while another
+    /// member could take it.
+    /// </summary>
     public int SharedPrefetch => Math.Min(Prefetch, _maxInFlight);
 
     /// <summary>Acknowledgements linger only while half of the prefetch is free. Otherwise they could delay a delivery.</summary>
@@ -70,7 +73,8 @@ internal sealed class Deliveries : IConsumer, IDisposable
             _isResumed = claimed.IsResumed;
             ArrayBufferWriter<byte> releases = MqttConnection.Scratch;
 
-            // The oldest id follows that of the next message, because the ids wrap.
+            // Sort the ids from the oldest to the newest. The ids wrap around, so those above the id of the next message are
+            // older.
             ulong next = (claimed.NextSequence - 1) % MqttSession.MaxDeliveryId;
             foreach (ushort id in uncompletedIds.OrderBy(id => id <= next))
             {
@@ -103,7 +107,7 @@ internal sealed class Deliveries : IConsumer, IDisposable
     /// <summary>After a takeover or a loss of the session, the connection is closed already.</summary>
     public void OnEnded() => _connection.Dismiss("the session was deleted");
 
-    /// <param name="payload">A message that must wait loses it, and the outbox loads it from the log later.</param>
+    /// <param name="payload">Dropped if the message must wait. The outbox then loads the payload from the log later.</param>
     public void Add(OutgoingPublish message, ReadOnlyMemory<byte> payload)
     {
         lock (_gate)
@@ -176,7 +180,8 @@ internal sealed class Deliveries : IConsumer, IDisposable
                     _connection.Qos2.AddCompletion(ack.PacketId);
                     break;
 
-                // In a resumed session, an unknown id may belong to a message that is not resent yet. A PUBREL would double it.
+                // In a resumed session, an unknown id may belong to a message that is not resent yet. After a PUBREL, the client
+                // would take the resent message for a new one.
                 case (PacketType.PubRec, Stage.AwaitsPubComp or null) when !isRefusal && (isKnown || !_isResumed):
                     SendRelease(ack.PacketId, isKnown ? ReasonCode.Success : ReasonCode.PacketIdentifierNotFound);
                     break;
@@ -269,8 +274,8 @@ internal sealed class Deliveries : IConsumer, IDisposable
     }
 
     /// <summary>
-    /// The ids above those of the session's own queue. As there, a resent message gets the same id. Each shared queue begins at
-    /// another id, so that their messages seldom wait for each other.
+    /// The packet id for a message of a shared subscription. These ids lie above those of the session's own queue. A resent
+    /// message gets the same id again. Each shared queue begins at another id, so that two messages seldom need the same id.
     /// </summary>
     private static ushort SharedIdOf(in Delivery delivery) =>
         (ushort)(0x8000 | (Position.SequenceOf(delivery.Position) + (delivery.Queue * (ulong)Prefetch)));

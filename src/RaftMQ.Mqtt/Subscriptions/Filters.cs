@@ -17,7 +17,9 @@ internal sealed class Filters(MqttConnection connection, Settlements settlements
     /// <summary>The memory of the consumer of a shared subscription, or of an unfinished copy of retained messages.</summary>
     private const int WorkerBytes = 1_024;
 
-    /// <summary>One session may have a fifth of <c>limits.maxBindings</c>, so that one client id cannot take all.</summary>
+    /// <summary>
+    /// One session may use a fifth of <c>limits.maxBindings</c>, so that one client cannot use up all bindings.
+    /// </summary>
     private const int SessionsInLimit = 5;
 
     /// <summary>A shared subscription may create a queue, and a copy of each message. It counts as this many bindings.</summary>
@@ -120,7 +122,8 @@ internal sealed class Filters(MqttConnection connection, Settlements settlements
     public void Dispose() => _memory.Dispose();
 
     /// <summary>
-    /// Whether a current subscription brings a topic into the session, even though it does not want the message.
+    /// Whether the binding of a current subscription routes a topic to the session. A binding can match more topics than its
+    /// filter does.
     /// </summary>
     private bool IsRouted(Utf8Text topic) => _exact.Keys.Concat(_withWildcards.Keys).Any(filter =>
         MqttTopics.IsRoutedBy(filter, topic));

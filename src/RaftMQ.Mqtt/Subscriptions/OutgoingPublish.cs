@@ -36,7 +36,8 @@ internal sealed class OutgoingPublish(MqttConnection connection, in Delivery del
 
     protected override bool WriteHead(SendBuffer output)
     {
-        // The engine drops and counts an expired message when it returns. It ignores the receipt of a message that has left.
+        // Return the message to the engine. If the message has expired, the engine drops and counts it. If the message has left
+        // its queue, the engine ignores the receipt.
         if (!HasPayload
             || (HasWaited && Delivery.Message.ExpiresMs is > 0 and var expiresMs && connection.Session.LogTimeMs > expiresMs))
         {

@@ -43,7 +43,7 @@ public sealed partial class ByteBudget
 
         internal ByteBudget Budget { get; }
 
-        /// <summary>The cost of the connection itself. It includes as many bytes of reservations.</summary>
+        /// <summary>The fixed cost of the connection itself. Reservations up to this size are covered by that cost.</summary>
         internal int FixedBytes { get; }
 
         /// <summary>Null after the disposal. Tables keep a holder as an id, and must not keep its whole connection.</summary>
@@ -122,7 +122,9 @@ public sealed partial class ByteBudget
             _own.Dispose();
         }
 
-        /// <summary>Takes the connection out of its tenant's books, and closes it. Its memory is about to be freed.</summary>
+        /// <summary>
+        /// Removes the connection from the sums of its tenant, and closes the connection. Its memory is about to be freed.
+        /// </summary>
         internal void Evict(bool isShed)
         {
             _isShed = isShed;

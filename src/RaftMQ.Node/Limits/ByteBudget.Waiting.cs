@@ -70,7 +70,9 @@ public sealed partial class ByteBudget
         await waiter.Value.Served.Task.ConfigureAwait(false);
     }
 
-    /// <summary>Serving reads all waiters. So small amounts are collected, until the next tick at the latest.</summary>
+    /// <summary>
+    /// To serve the waiters means to check all of them. So small releases are added up first, until the next tick at the latest.
+    /// </summary>
     private void ServeWaitersIfFreed()
     {
         if (_hasLoanEnded || _freedBytes > Limit / 1_024)
@@ -183,7 +185,8 @@ public sealed partial class ByteBudget
         var passed = TimeSpan.FromTicks(Math.Min(clock.GetElapsedTime(before, _tickedAt).Ticks, LongestTick.Ticks));
         HashSet<Holder> waiting = [.. _waiters.Select(waiter => waiter.Reservation.Holder)];
 
-        // A connection that waits although it has the loan needs more than it can get, unless the node is about to free a part.
+        // A connection that waits although it already has the loan is deadlocked, unless the node is about to free some of its
+        // memory.
         HashSet<Holder> deadlocked =
             [.. _waiters.Select(waiter => LoanOf(waiter.Reservation.Holder, waiter.Reservation.Use)?.Holder).OfType<Holder>()];
         List<Holder> stalled = [];
@@ -220,7 +223,8 @@ public sealed partial class ByteBudget
                 return hasTheLoan || (stalledBytes >= Limit / 4 && (other?.ChargedBytes ?? 0) <= holder.Account!.ChargedBytes);
             }
 
-            // A refused list or receive must not cost an idle transaction its connection.
+            // A refused request evicts only connections with memory of the same use. For example, a refused list or receive must
+            // not close a connection that has an idle transaction.
             Demand[] refused = [.. _refusedAt.Keys.Where(demand => holder.Usage[demand.Use] > 0 && IsInTheWayOf(demand))];
             if (refused.Length > 0 || _waiters.Any(waiter => IsInTheWayOf(new(waiter.Account.Tenant, waiter.Reservation.Use))))
             {

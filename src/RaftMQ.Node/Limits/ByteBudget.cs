@@ -230,7 +230,8 @@ public sealed partial class ByteBudget(long guaranteedBytes, TimeProvider clock)
         long moreBytes = bytes + borrowedBytes;
         double size = Math.Max(holder.ChargedBytes + moreBytes, reservation.AnnouncedBytes);
 
-        // The acknowledgements of a worker, which could end the pressure, may come behind the result that it publishes.
+        // A worker may publish its result before it acknowledges its input. Its acknowledgements could end the pressure, so its
+        // publish must pass.
         bool mayHelp = holder.IsEssential && reservation.Use == MemoryUse.Incoming && !IsHeapAlmostGone();
         return (account.Level != MemoryLevel.Stopped || mayHelp)
             && account.FreeBytesOf(reservation.Use) >= moreBytes - (LoanOf(account, reservation.Use)?.Bytes ?? 0)
@@ -346,7 +347,9 @@ public sealed partial class ByteBudget(long guaranteedBytes, TimeProvider clock)
         /// <summary>The number of loans and of waiting reservations.</summary>
         public int ShortageCount { get; set; }
 
-        /// <summary>90 % of what the other tenants leave. A tenant keeps a little, even if the others are overdrawn.</summary>
+        /// <summary>
+        /// 90 % of what the other tenants leave free. At least 1/64 of the limit, even if the others exceed their shares.
+        /// </summary>
         public long ShareBytes =>
             Math.Max(SharedLimit.ShareOf(budget.Limit, budget._chargedBytes - ChargedBytes), budget.Limit / 64);
 
@@ -371,7 +374,9 @@ public sealed partial class ByteBudget(long guaranteedBytes, TimeProvider clock)
             use is MemoryUse.Paused or MemoryUse.Listing ? (ShareBytes / 4) - Usage[use] : long.MaxValue;
     }
 
-    /// <summary>All growth of one use of a connection is borrowed, until that use is back at its earlier size.</summary>
+    /// <summary>
+    /// A loan covers all growth of one use of a connection. The loan ends when that use has shrunk to its earlier size.
+    /// </summary>
     private sealed class Loan(Holder holder, MemoryUse use)
     {
         private readonly long _ownBytes = holder.Usage[use];

@@ -58,7 +58,7 @@ internal sealed class Claims(
 
         foreach (Receipt receipt in settle.Received)
         {
-            // An id needs less memory than its message has freed. So no limit is checked here.
+            // An open packet id needs less memory than the accepted message frees. So no limit is checked here.
             scope.Work += Work.Message;
             if (settling.TryAccept(queue, receipt))
             {
@@ -101,7 +101,10 @@ internal sealed class Claims(
         wills.SendIfDue(claim.Will);
     }
 
-    /// <summary>The override stays even with 0, so that a later change of the expiry needs no memory.</summary>
+    /// <summary>
+    /// Sets the expiry as an override. The override is stored even for 0, so that a later change of the expiry needs no further
+    /// memory.
+    /// </summary>
     private static SettingLayers WithExpiry(SettingLayers layers, long expiryMs) =>
         layers.Overrides.TryGet(QueueSetting.ExpiresUnusedMs, out long? present) && present == expiryMs ? layers
         : layers.With(new SettingChanges().Set(QueueSetting.ExpiresUnusedMs, expiryMs));
@@ -119,7 +122,8 @@ internal sealed class Claims(
             _ when claim.Queue == MqttQueues.RetainedOf(claim.Queue.VirtualHost) => Refusal.Locked,
             { Role: QueueRole.Session } => former.OwningUser == claim.User ? Refusal.None : Refusal.Locked,
 
-            // The definitions of RabbitMQ contain its sessions as ordinary queues. An unused one must not keep its device out.
+            // Definitions that were exported from RabbitMQ list its MQTT sessions as ordinary queues. If such a queue is unused,
+            // the session replaces it. Otherwise the device could not connect.
             null or { Role: QueueRole.Ordinary, Owner: 0, Messages.Count: 0, Consumers.Count: 0 } => Refusal.None,
             _ => Refusal.Locked,
         };

@@ -157,7 +157,8 @@ internal sealed class DeadLetters(
             return obstacle;
         }
 
-        // A will that had to wait must not replace the "online" of a device that is back.
+        // A will that had to wait must not replace a newer retained message, such as the "online" of a device that has
+        // reconnected.
         bool retains = queue.IsDelayQueue && !_isRetryCopy && origin.LastValue.Retention == Retention.Due
             && !lastValues.HasNewerRetained(queue.Host.Id, origin.RoutingKey, message.PublishedMs)
             && lastValues.TryPlanRetained(queue.Host, message.BodyLength, _targets);

@@ -83,7 +83,8 @@ internal sealed class Publishing(
 
         if (host is not null && scope.Fence != 0 && refused.IsInvalidMessage)
         {
-            // A new epoch refuses all requests in flight, so it can stand for all earlier fences.
+            // If the set of broken fences is full, raise the epoch and empty the set. A new epoch refuses all requests in flight,
+            // and so also those with a broken fence.
             scope.Work += state.VirtualHosts.All.Count;
             state.VirtualHosts.Set(host.Info.BrokenFences.Count < FenceSet.MaxCount
                 ? host.Info with { BrokenFences = host.Info.BrokenFences.With(scope.Fence) }

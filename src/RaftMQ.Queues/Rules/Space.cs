@@ -7,7 +7,7 @@ namespace RaftMQ.Queues.Rules;
 internal sealed class Space(EngineState state)
 {
     /// <summary>
-    /// Due messages may use a twentieth more than publishes. That is half of the tenth that <see cref="SharedLimit"/> keeps for
+    /// Due messages may exceed the limits for publishes by 5 %. That is half of the 10 % that <see cref="SharedLimit"/> keeps for
     /// other virtual hosts.
     /// </summary>
     private const int DueHeadroomDivisor = 20;

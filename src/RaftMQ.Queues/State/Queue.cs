@@ -30,7 +30,8 @@ internal sealed class Queue(
         {
             field = value;
 
-            // Nobody consumes the retained messages, so their head may stay for ever.
+            // Nobody consumes the retained messages, so the first message may stay for ever. The messages behind it must still
+            // expire.
             if (value == QueueRole.Retained)
             {
                 Messages.IndexExpiries();

@@ -115,7 +115,7 @@ internal sealed class VirtualHostTable
         return RecordHash.Take(HashSeeds.VirtualHost, _writer);
     }
 
-    /// <summary>One more id stands for the count.</summary>
+    /// <summary>The size of the ids, plus 4 bytes for their count.</summary>
     private static int FenceBytesOf(VirtualHostInfo host) =>
         host.BrokenFences.Count == 0 ? 0 : (host.BrokenFences.Count + 1) * sizeof(uint);
 

@@ -27,7 +27,9 @@ internal sealed class OutputGate(ReplicaContext context, IReplicaPorts ports) : 
     private readonly Dictionary<uint, LogIndex> _waitingSessions = new(KeyedHash.ComparerOf<uint>());
     private Definitions? _appliedDefinitions;
 
-    /// <summary>The commit index of the last turn, and when it last rose or had reached the state.</summary>
+    /// <summary>
+    /// The commit index of the last turn, and the last time at which that index rose or had caught up with the applied index.
+    /// </summary>
     private (LogIndex Committed, long AtMs) _progress = (LogIndex.Zero, context.NowMs);
 
     /// <summary>Whether an output would leave at once.</summary>

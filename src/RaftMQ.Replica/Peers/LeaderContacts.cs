@@ -46,9 +46,10 @@ internal sealed class LeaderContacts(ReplicaContext context)
         && context.Core.Peers.TryGetValue(witness.Node, out PeerProgress? peer) && context.Core.IsActive(peer);
 
     /// <summary>
-    /// Returns the <see cref="StatusReport.Stamp"/> to confirm to a node: its last stamp, moved to the time at which the node was
-    /// last heard. The node had read that stamp before it arrived, so its clock has reached the result by then. This matters
-    /// while new stamps wait behind a large message. The leader must not confirm a time later than <see cref="LedMs"/>.
+    /// Returns the <see cref="StatusReport.Stamp"/> to confirm to a node: the node's last stamp, plus the time from the arrival
+    /// of that stamp until the node was last heard. The node made the stamp before the stamp arrived, so the result is never
+    /// ahead of the node's clock. This matters while new stamps wait behind a large message. The leader must not confirm a time
+    /// later than <see cref="LedMs"/>.
     /// </summary>
     public ulong Confirm(NodeId node)
     {

@@ -20,7 +20,7 @@ public sealed class PendingBackup(PendingBackup? previous = null) : PendingReque
 
     public override bool HasEnded => _result is not null;
 
-    /// <summary>A backup reads a snapshot, and that has waited already.</summary>
+    /// <summary>A backup reads a snapshot, and a snapshot is written only after its entries are committed.</summary>
     internal override bool MayLeaveEarly => true;
 
     internal bool IsFirst { get; } = previous is null;

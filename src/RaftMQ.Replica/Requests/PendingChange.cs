@@ -43,7 +43,7 @@ public sealed class PendingChange(ClusterChange change) : PendingRequest<ChangeR
 
     public override bool HasEnded => _result is not null;
 
-    /// <summary>A change is judged by the commit index.</summary>
+    /// <summary>The result of a change depends only on the commit index, so it reveals no uncommitted entry.</summary>
     internal override bool MayLeaveEarly => true;
 
     /// <summary>Why the last attempt to make the change failed; null if there is no reason.</summary>

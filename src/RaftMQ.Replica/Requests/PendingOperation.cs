@@ -40,7 +40,9 @@ public sealed class PendingOperation(QueueRequest request) : PendingRequest<Oper
     /// <summary>Whether the result was read from entries that are committed.</summary>
     internal bool IsOfCommittedState { get; set; }
 
-    /// <summary>A refusal of the node reveals nothing, unless it has the results of the applied part of a list.</summary>
+    /// <summary>
+    /// A refusal by the node reveals no uncommitted entry, unless a part of its list was applied and has results.
+    /// </summary>
     internal override bool MayLeaveEarly =>
         IsOfCommittedState || _result is { Outcome: not RequestOutcome.Replied, Published.Count: 0 };
 

@@ -53,7 +53,9 @@ internal sealed class SnapshotScheduler(ReplicaContext context, DiskCapacity cap
 
     private const int ShortestFreeingPauseMs = 1_000;
 
-    /// <summary>The pause after a snapshot has failed its check. The state may have lost its flaw by then.</summary>
+    /// <summary>
+    /// The pause after a snapshot has failed its check. The part of the state that caused the failure may be gone by then.
+    /// </summary>
     private const int FailedCheckPauseMs = 30_000;
 
     /// <summary>

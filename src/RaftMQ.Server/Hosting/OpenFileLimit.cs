@@ -20,7 +20,8 @@ internal static partial class OpenFileLimit
     public const double ShareWithAmqp = 0.5;
 
     /// <summary>
-    /// Devices are many. So HTTP, or AMQP and MQTT together, may take all but an eighth, if the others leave it.
+    /// MQTT devices can be very many. So HTTP, or AMQP and MQTT together, may use up to 7/8 of the sockets, if the other side
+    /// does not need them.
     /// </summary>
     public const double ShareWithMqtt = 0.875;
 
