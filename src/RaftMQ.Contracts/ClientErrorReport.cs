@@ -29,6 +29,9 @@ public sealed record ClientErrorReport(
 
     /// <summary>An HTTP client has logged in, but lacks a permission.</summary>
     public const string RequestRefused = "request-refused";
+
+    /// <summary>The code as its protocol writes it, such as 406 in AMQP and 0x87 in MQTT. Null if there is no code.</summary>
+    public string? FormatCode() => Code is not { } code ? null : Protocol == "mqtt" ? $"0x{code:X2}" : $"{code}";
 }
 
 /// <summary>The client errors of the last hour, on all nodes.</summary>

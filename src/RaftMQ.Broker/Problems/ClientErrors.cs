@@ -170,7 +170,7 @@ public sealed partial class ClientErrors
             // A missing permission is always a warning, because a client can make its request look like one of the console.
             ClientErrorReport error = group.Report;
             bool isHarmless = error.Routine && error.Kind != ClientErrorReport.RequestRefused;
-            (string code, long suppressed) = ($"{error.Code ?? (object)"-"}", group.Unlogged - 1 + tenant.Unlogged);
+            (string code, long suppressed) = (error.FormatCode() ?? "-", group.Unlogged - 1 + tenant.Unlogged);
             (group.Unlogged, tenant.Unlogged) = (0, 0);
             LogError(
                 error.Kind is ClientErrorReport.LoginRefused or ClientErrorReport.RequestRefused ? _audit : _logger,

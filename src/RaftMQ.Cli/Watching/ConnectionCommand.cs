@@ -22,7 +22,7 @@ internal static class ConnectionCommand
             $"last at {DateTimeOffset.FromUnixTimeMilliseconds(error.LastMs):HH':'mm':'ss} UTC",
             $"client {error.ClientName} {error.Address}".Replace("  ", " ", StringComparison.Ordinal),
         ];
-        string reason = $"{error.Code} {error.Text}".TrimStart();
+        string reason = $"{error.FormatCode()} {error.Text}".TrimStart();
         return $"{Table.Printable(reason)}\n  {Table.Printable(string.Join(", ", facts.OfType<string>()))}";
     }
 

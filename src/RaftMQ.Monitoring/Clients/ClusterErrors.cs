@@ -47,7 +47,7 @@ internal sealed class ClusterErrors(MessageBroker broker)
 internal sealed record ErrorRequest(string? User, string? Search)
 {
     public bool Matches(ClientErrorReport error) => (User is null || User == error.User) && (Search is null
-        || $"{error.Code} {error.Text}\n{error.User}\n{error.Vhost}\n{error.Address}\n{error.ClientName}"
+        || $"{error.FormatCode()} {error.Text}\n{error.User}\n{error.Vhost}\n{error.Address}\n{error.ClientName}"
             .Contains(Search, StringComparison.Ordinal));
 }
 

@@ -39,7 +39,7 @@ public sealed class RefusalTests : MqttTest
         }
 
         await other.ExpectNothingAsync();
-        Cluster.ClientErrors.Lines.ShouldContain(line => line.Contains($"{Convert.ToInt32(code, 16)}", StringComparison.Ordinal));
+        Cluster.ClientErrors.Lines.ShouldContain(line => line.Contains($": 0x{code} ", StringComparison.Ordinal));
     }
 
     [Theory]

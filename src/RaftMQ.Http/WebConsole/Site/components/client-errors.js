@@ -85,11 +85,16 @@ const ErrorList = ({ errors }) => html`
         ${errors.map(
             error => html`
             <li>
-                <${Badge} tone=${error.routine ? '' : 'warning'}>${error.code ?? 'closed'}<//>
+                <${Badge} tone=${error.routine ? '' : 'warning'}>${codeOf(error)}<//>
                 <div><p class="cause">${error.text}</p><p>${detailsOf(error)}</p></div>
             </li>`,
         )}
     </ul>`;
+
+/** @param {Api.ClientErrorReport} error */
+function codeOf({ code, protocol }) {
+    return code && protocol === 'mqtt' ? `0x${code.toString(16).toUpperCase()}` : (code ?? 'closed');
+}
 
 /** @param {Api.ClientErrorReport} error */
 function detailsOf({ kind, protocol, routine, count: times, firstMs, lastMs, user, vhost, address, clientName, node }) {
