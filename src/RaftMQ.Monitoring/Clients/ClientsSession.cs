@@ -78,8 +78,12 @@ public sealed class ClientsSession
     public async Task<ListPage<ListedConsumer>> ListNamedConsumersAsync(QueueName queue, int limit)
     {
         ListPage<ListedConsumer> page = await _session.Queues.ListConsumersAsync(queue, limit);
-        ClientList clients =
-            await _session.Queues.FindAsync(queue) is { } found ? await ListConsumerDetailsAsync(found) : new([], []);
+        if (await _session.Queues.FindAsync(queue) is not { } found || !Caller.MaySeeClientsOf(queue, found.OwningUser))
+        {
+            return page;
+        }
+
+        ClientList clients = await ListConsumerDetailsAsync(found);
         ILookup<(uint, uint), string> names = (
             from client in clients.Connections
             from consumer in client.Channels.SelectMany(channel => channel.Consumers)

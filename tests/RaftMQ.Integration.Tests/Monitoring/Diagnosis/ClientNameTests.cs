@@ -47,7 +47,7 @@ public sealed class ClientNameTests
         foreach ((string path, string fact) in new[]
         {
             ("overview", "purged"), ("queues/purged?diagnose=true", "purged"), ("queues/busy?diagnose=true", "at-prefetch"),
-            ("map", "\"consume\""), ("map", "\"publish\""),
+            ("map", "\"consume\""), ("map", "\"publish\""), ("queues/busy/consumers?clients=true", "\"prefetch\""),
         })
         {
             string body = "";
