@@ -47,6 +47,9 @@ internal sealed class RouteHint(string exchange, ExchangeType? type, string rout
         _ when exchange.Length == 0 && _search.Value.Matches => $"the queue \"{routingKey}\" did not exist at that time",
         _ when exchange.Length == 0 => $"no queue has the name \"{routingKey}\"{Question}",
         _ when choices.Length == 0 => $"the exchange \"{exchange}\" has no binding",
+        _ when _search.Value.Matches && Utf8Text.Of(exchange) == MqttTopics.Exchange =>
+            $"\"{routingKey}\" matched only offline MQTT sessions, or its binding was missing at that time; "
+            + "an offline session gets only messages with the delivery mode 2",
         _ when _search.Value.Matches => $"the binding for \"{routingKey}\" was missing at that time, or leads to no queue; "
             + "an auto-delete or exclusive queue loses its bindings when its client leaves",
         ExchangeType.Headers when HasLargeHeaders => $"the headers match no binding of \"{exchange}\"; the closest binding is "

@@ -38,6 +38,13 @@ public sealed class DropTests
     public void Only_a_typo_is_a_near_miss(string key, string binding, bool isTypo) =>
         new RouteHint("x", RaftMQ.Queues.Settings.ExchangeType.Topic, key, [Utf8Text.Of(binding)]).IsNearMiss.ShouldBe(isTypo);
 
+    [Theory]
+    [InlineData("amq.topic", true)]
+    [InlineData("shop", false)]
+    public void A_drop_with_a_matching_binding_names_offline_sessions_only_for_the_exchange_of_MQTT(string name, bool isNamed) =>
+        new RouteHint(name, RaftMQ.Queues.Settings.ExchangeType.Topic, "door.1", [Utf8Text.Of("door.*")]).Text
+            .Contains("offline MQTT sessions", StringComparison.Ordinal).ShouldBe(isNamed);
+
     [Fact]
     public async Task Neither_a_subscriber_that_leaves_nor_a_key_that_goes_to_a_discarding_queue_is_a_warning()
     {
