@@ -2,9 +2,9 @@ namespace RaftMQ.Contracts;
 
 /// <summary>Client errors with the same virtual host, user, code and text. Refused logins also have one IP address.</summary>
 /// <param name="Kind">What the node did: channel-closed, connection-closed, login-refused or request-refused.</param>
-/// <param name="Protocol">The protocol of the client: amqp or http.</param>
+/// <param name="Protocol">The protocol of the client: amqp, mqtt or http.</param>
 /// <param name="Text">The reason. At most 400 characters.</param>
-/// <param name="Code">The AMQP reply code or the HTTP status. Missing if the node has only closed the socket.</param>
+/// <param name="Code">The code of AMQP or MQTT, or the HTTP status. Missing if the node has only closed the socket.</param>
 /// <param name="User">Missing before the login, and if no user has the name that the client has sent.</param>
 /// <param name="Vhost">Missing if the client is in no virtual host that it may use.</param>
 /// <param name="Routine">Whether correct programs cause this error, for example with a passive declaration.</param>

@@ -109,7 +109,7 @@ public sealed record Reason(string Token, int Status, string Title, string Advic
 
     /// <summary>The queue is exclusive, and belongs to another client.</summary>
     public static readonly Reason QueueLocked = Add(
-        "queue-locked", 409, "the queue belongs to one connection of another client, or to MQTT",
+        "queue-locked", 409, "the queue belongs to one connection of another client, or is a queue of MQTT",
         "use a queue that is not exclusive");
 
     /// <summary>No exchange has this name.</summary>

@@ -8,7 +8,7 @@ internal static class CancelCommand
             "cancel", "KEY", "The --replace-key of the messages.", "Cancel messages that were published to this exchange.");
         Option<JsonObject> headers = HeaderOption.Build("A header that the exchange routes by. Can be given several times.");
         var command = new CommandWithExample(
-            "cancel", "Remove your waiting messages with a key.",
+            "cancel", "Remove the waiting messages that you have published with a key.",
             "raftmq cancel reminders visit-7\nraftmq cancel --exchange later --routing-key call visit-7");
         target.AddTo(command);
         command.Add(headers);

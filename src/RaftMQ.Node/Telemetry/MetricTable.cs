@@ -32,8 +32,8 @@ public static class MetricTable
         "raftmq.nodes.full", null, "1 if publishes are refused because disks or memory are full");
 
     public static readonly Metric Problems = Gauge(
-        "raftmq.problems", "{problem}", "The problems in the overview of this node, except the diagnoses", "code", "severity",
-        "member");
+        "raftmq.problems", "{problem}", "The problems in the overview of this node, without those of queues and exchanges",
+        "code", "severity", "member");
 
     public static readonly Metric CertificateDaysLeft = Gauge(
         "raftmq.tls.certificate.days_left", "d", "Days until the first certificate in force expires");

@@ -103,7 +103,7 @@ internal static partial class ReplicaLogLines
 
     [LoggerMessage(
         LogLevel.Information,
-        "this node is a standby: it receives the log, does not vote, and serves no clients; its AMQP ports are closed")]
+        "this node is a standby: it receives the log, does not vote, and serves no clients; AMQP and MQTT are closed")]
     public static partial void StandbyBegun(ILogger logger);
 
     [LoggerMessage(
@@ -181,18 +181,18 @@ internal static partial class ReplicaLogLines
     [LoggerMessage(LogLevel.Warning, "node {Node} responds again, after {Seconds} s")]
     public static partial void PeerReachable(ILogger logger, NodeId node, string seconds);
 
-    [LoggerMessage(LogLevel.Warning, "a leader acknowledges this node again, so the node accepts AMQP connections")]
+    [LoggerMessage(LogLevel.Warning, "a leader acknowledges this node again, so the node accepts AMQP and MQTT clients")]
     public static partial void NodeHeardAgain(ILogger logger);
 
     [LoggerMessage(
         LogLevel.Warning,
-        "this node is cut off: no leader acknowledges its messages; the node closes its AMQP connections and refuses new "
-        + "ones; check the network and the other nodes")]
+        "this node is cut off: no leader acknowledges its messages; the node closes its AMQP and MQTT connections and refuses "
+        + "new ones; check the network and the other nodes")]
     public static partial void NodeCutOff(ILogger logger);
 
     [LoggerMessage(
         LogLevel.Warning,
-        "this node closes its AMQP connections and refuses requests, because {Cause} while a majority makes progress; "
+        "this node closes AMQP and MQTT connections and refuses requests, because {Cause} while a majority makes progress; "
         + "check its disk and its links")]
     public static partial void NodeCutOffByStall(ILogger logger, string cause);
 
