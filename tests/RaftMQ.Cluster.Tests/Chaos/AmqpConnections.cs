@@ -15,8 +15,8 @@ internal sealed class AmqpConnections(TestBed testBed) : IDisposable
 
     private static readonly TimeSpan AfterFailure = TimeSpan.FromMilliseconds(100);
 
-    private readonly AmqpForwarder[] _forwarders =
-        [.. testBed.Cluster.Nodes.Select(node => new AmqpForwarder(testBed.Network.Machine(node.Id)))];
+    private readonly PortForwarder[] _forwarders =
+        [.. testBed.Cluster.Nodes.Select(node => new PortForwarder(testBed.Network.Machine(node.Id)))];
     private readonly ConcurrentDictionary<string, int> _failures = [];
     private int _opened;
 

@@ -141,7 +141,7 @@ internal static class GreyFaults
         byte[] body = new byte[bytes];
         random.NextBytes(body);
         long began = Stopwatch.GetTimestamp();
-        using var forwarder = new AmqpForwarder(testBed.Cluster.MachineOf(node), conditions: clientLink);
+        using var forwarder = new PortForwarder(testBed.Cluster.MachineOf(node), conditions: clientLink);
         try
         {
             using var patience = new CancellationTokenSource(Eventually.Patience);

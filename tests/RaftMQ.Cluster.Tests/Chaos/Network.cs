@@ -13,6 +13,7 @@ internal sealed class Network : IDisposable
     public const int ClientPort = 8080;
     public const int PeerPort = 7000;
     public const int AmqpsPort = 5671;
+    public const int MqttsPort = 8883;
     public const int MetricsPort = 15692;
 
     public static readonly TimeSpan UsualPatience = TimeSpan.FromSeconds(2);

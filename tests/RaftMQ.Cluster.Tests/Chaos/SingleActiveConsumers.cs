@@ -16,7 +16,7 @@ internal sealed class SingleActiveConsumers : IAsyncDisposable
 
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(200);
 
-    private readonly AmqpForwarder[] _forwarders;
+    private readonly PortForwarder[] _forwarders;
     private readonly CancellationTokenSource _stop = new();
     private readonly Lock _gate = new();
     private readonly ConcurrentQueue<string> _overlaps = new();
@@ -29,7 +29,7 @@ internal sealed class SingleActiveConsumers : IAsyncDisposable
     public SingleActiveConsumers(Network network, int nodes, string user = "guest", string password = "guest")
     {
         (_user, _password) = (user, password);
-        _forwarders = [.. Enumerable.Range(1, nodes).Select(id => new AmqpForwarder(network.Machine(id), Port))];
+        _forwarders = [.. Enumerable.Range(1, nodes).Select(id => new PortForwarder(network.Machine(id), Port))];
         _running = Task.WhenAll(Enumerable.Range(1, nodes).Select(id => Task.Run(() => RunAsync(id))));
     }
 

@@ -260,6 +260,7 @@ internal sealed class TestBed : IDisposable
             ["RAFTMQ_TLS_FOLDER"] = Certificates.TlsFolderOf(id),
             ["RAFTMQ_CERTIFICATE"] = Certificates.TlsFolderOf(id),
             ["RAFTMQ_METRICS_LISTEN"] = $"{Network.OwnAddress(id)}:{Network.MetricsPort}",
+            ["RAFTMQ_MQTT_LISTEN"] = $"{Network.OwnAddress(id)}:{Network.MqttsPort}",
             ["RAFTMQ_ALLOW_INSECURE"] = "false",
             ["RAFTMQ_SECURITY_GUEST"] = "off",
         };

@@ -35,7 +35,7 @@ internal sealed class AmqpClients(AmqpConnections connections) : IDisposable
     private Task _publishing = Task.CompletedTask;
     private Task _consuming = Task.CompletedTask;
 
-    public AmqpLedger Ledger { get; } = new();
+    public MessageLedger Ledger { get; } = new();
 
     public int TemporaryQueues { get; private set; }
 
@@ -96,7 +96,7 @@ internal sealed class AmqpClients(AmqpConnections connections) : IDisposable
 
     private static bool IsNothingLeft(IEnumerable<QueueResponse> queues) =>
         queues.ToDictionary(queue => queue.Queue) is var named
-        && named.Keys.All(
+        && named.Keys.Where(name => !name.StartsWith("mqtt-", StringComparison.Ordinal)).All(
             name => name is Queue or TestBed.Topic or Bulk.Topic || name.StartsWith(Services.Prefix, StringComparison.Ordinal))
         && named[Queue] is { Ready: 0, Held: 0, Delayed: 0, Parked: 0 };
 
@@ -120,7 +120,7 @@ internal sealed class AmqpClients(AmqpConnections connections) : IDisposable
                 int number = Ledger.Begin(delayMs);
                 var properties = new BasicProperties { Headers = new Dictionary<string, object?> { ["x-delay"] = delayMs } };
                 await channel.BasicPublishAsync(
-                    delayMs > 0 ? DelayedExchange : "", Queue, mandatory: true, properties, AmqpLedger.BodyOf(number),
+                    delayMs > 0 ? DelayedExchange : "", Queue, mandatory: true, properties, MessageLedger.BodyOf(number),
                     patience.Token);
                 Ledger.Confirm(number);
             }));
@@ -157,7 +157,7 @@ internal sealed class AmqpClients(AmqpConnections connections) : IDisposable
             using var patience = new CancellationTokenSource(AmqpConnections.Patience);
             await using IChannel channel = await connection.CreateChannelAsync(WithConfirms, stop);
             string queue = await channel.QueueDeclareAsync(cancellationToken: stop);
-            byte[] body = AmqpLedger.BodyOf(TemporaryQueues);
+            byte[] body = MessageLedger.BodyOf(TemporaryQueues);
             await channel.QueueBindAsync(queue, "amq.direct", queue, cancellationToken: stop);
             await channel.BasicPublishAsync("amq.direct", queue, mandatory: true, body, patience.Token);
             BasicGetResult? message = await channel.BasicGetAsync(queue, autoAck: false, stop);

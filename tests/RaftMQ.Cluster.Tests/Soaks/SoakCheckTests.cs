@@ -16,17 +16,17 @@ public sealed class SoakCheckTests
     [Fact]
     public void The_ledger_finds_lost_invented_and_repeated_messages()
     {
-        var ledger = new AmqpLedger();
+        var ledger = new MessageLedger();
         int[] numbers = [ledger.Begin(), ledger.Begin(), ledger.Begin()];
         Array.ForEach(numbers, ledger.Confirm);
         ledger.Begin();
 
         // A slow consumer may see the first delivery after another consumer has seen the second.
-        ledger.Deliver(AmqpLedger.BodyOf(0), isRedelivered: true);
-        ledger.Deliver(AmqpLedger.BodyOf(0), isRedelivered: false);
-        ledger.Deliver(AmqpLedger.BodyOf(1), isRedelivered: false);
-        ledger.Deliver(AmqpLedger.BodyOf(1), isRedelivered: false);
-        ledger.Deliver(AmqpLedger.BodyOf(9), isRedelivered: false);
+        ledger.Deliver(MessageLedger.BodyOf(0), isRedelivered: true);
+        ledger.Deliver(MessageLedger.BodyOf(0), isRedelivered: false);
+        ledger.Deliver(MessageLedger.BodyOf(1), isRedelivered: false);
+        ledger.Deliver(MessageLedger.BodyOf(1), isRedelivered: false);
+        ledger.Deliver(MessageLedger.BodyOf(9), isRedelivered: false);
 
         ledger.Lost().ShouldBe([2]);
         ledger.Violations.ShouldBe(["message 1 was delivered twice without the flag redelivered", "never published: 9"]);
@@ -35,10 +35,10 @@ public sealed class SoakCheckTests
     [Fact]
     public void The_ledger_finds_a_delayed_message_that_comes_early()
     {
-        var ledger = new AmqpLedger();
+        var ledger = new MessageLedger();
 
-        ledger.Deliver(AmqpLedger.BodyOf(ledger.Begin(delayMs: 1)), isRedelivered: false);
-        ledger.Deliver(AmqpLedger.BodyOf(ledger.Begin(delayMs: 3_600_000)), isRedelivered: false);
+        ledger.Deliver(MessageLedger.BodyOf(ledger.Begin(delayMs: 1)), isRedelivered: false);
+        ledger.Deliver(MessageLedger.BodyOf(ledger.Begin(delayMs: 3_600_000)), isRedelivered: false);
 
         ledger.Violations.ShouldHaveSingleItem().ShouldMatch(@"message 1 was delivered \d+ ms before it was due");
     }

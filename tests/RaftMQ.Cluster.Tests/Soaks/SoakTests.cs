@@ -5,8 +5,8 @@ using RaftMQ.Cluster.Tests.Support;
 namespace RaftMQ.Cluster.Tests.Soaks;
 
 /// <summary>
-/// For an hour: an upgrade, certificate renewals and all faults of the chaos test, with TLS and with clients of HTTP and AMQP. A
-/// standby follows the cluster, and must end with the same state. No time limit is checked, except the usual timeouts.
+/// For an hour: an upgrade, certificate renewals and all faults of the chaos test, with TLS and with clients of HTTP, AMQP and
+/// MQTT. A standby follows the cluster, and must end with the same state. No time limit is checked, except the usual timeouts.
 /// </summary>
 [Collection(QuietMachine.Name)]
 public sealed class SoakTests
@@ -31,10 +31,12 @@ public sealed class SoakTests
         using TestBed testBed = await TestBed.CreateAsync(Members, SoakSettings.Seed, hasStandby: true);
         testBed.ChecksTiming = false;
         using var amqp = new AmqpClients(testBed.Connections);
+        using var mqtt = new MqttClients(testBed);
         var resources = new ResourceUse(testBed.Cluster, Members);
         try
         {
-            await RunAsync(testBed, new SoakSteps(testBed, SoakSettings.Seed), amqp, resources);
+            await RunAsync(testBed, new SoakSteps(testBed, SoakSettings.Seed), amqp, mqtt, resources);
+            await mqtt.VerifyAsync();
             await amqp.VerifyAsync(testBed.Cluster[SoakSteps.SteadyNode]);
             await testBed.Cluster.UntilPhaseAsync(testBed.Standby!.Value, "standby");
             await testBed.VerifyAsync();
@@ -44,6 +46,7 @@ public sealed class SoakTests
         finally
         {
             PrintSummary(testBed.Accounting, amqp, testBed.Connections, resources);
+            TestLength.Print($"MQTT: {mqtt}");
             TestLength.Print($"{testBed.Rules}");
             if (SoakSettings.LogFile is { } file)
             {
@@ -57,8 +60,9 @@ public sealed class SoakTests
         }
     }
 
-    private async Task RunAsync(TestBed testBed, SoakSteps steps, AmqpClients amqp, ResourceUse resources)
+    private async Task RunAsync(TestBed testBed, SoakSteps steps, AmqpClients amqp, MqttClients mqtt, ResourceUse resources)
     {
+        bool hasMqtt = false;
         steps.Install(SoakSettings.FirstProgram);
         await testBed.StartAsync();
         await amqp.StartAsync(await testBed.Cluster.LeaderAsync());
@@ -66,6 +70,10 @@ public sealed class SoakTests
         TestLength.Print($"step, time, memory/descriptors/folder of node {SoakSteps.SteadyNode}, leader, messages, event");
         await RecoverAsync("start");
         await RecoverAsync(await steps.UpgradeAsync());
+
+        // MQTT needs the cluster version that the upgrade has brought.
+        await mqtt.StartAsync();
+        hasMqtt = true;
         await RecoverAsync(await steps.AddStandbyAsync());
         RaftMqProcess steady = testBed.Cluster.Process(SoakSteps.SteadyNode);
 
@@ -89,11 +97,12 @@ public sealed class SoakTests
             long ended = Stopwatch.GetTimestamp();
             await TestBed.WaitAsync(QuietTime);
             await amqp.UntilProgressAsync(testBed.Cluster);
+            await (hasMqtt ? mqtt.UntilProgressAsync() : Task.CompletedTask);
             Recovery stable = await Recovery.AwaitAsync(testBed, ended);
             TestLength.Print(
                 $@"{++_steps,3}  {_clock.Elapsed:h\:mm\:ss}  {resources.Sample(SoakSteps.SteadyNode),-11}  {stable.Leader}  "
                 + $"HTTP {testBed.Accounting.Acknowledged} ({testBed.Accounting.Backlog} waiting) "
-                + $"AMQP {amqp.Ledger.Confirmed}  {step}");
+                + $"AMQP {amqp.Ledger.Confirmed} MQTT {mqtt.Ledger.Confirmed}  {step}");
             testBed.Rules.Require(step);
             return stable.Leader;
         }

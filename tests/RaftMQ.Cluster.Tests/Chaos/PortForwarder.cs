@@ -4,10 +4,10 @@ using System.Net.Sockets;
 namespace RaftMQ.Cluster.Tests.Chaos;
 
 /// <summary>
-/// Forwards a loopback port to the AMQP port of a node. RabbitMQ's client creates its own sockets, so it cannot enter the network
-/// of the node. TLS passes through unchanged.
+/// Forwards a loopback port to a port of a node. A client library creates its own sockets, so it cannot enter the network of
+/// the node. TLS passes through unchanged.
 /// </summary>
-internal sealed class AmqpForwarder : IDisposable
+internal sealed class PortForwarder : IDisposable
 {
     private readonly Socket _listener = NewSocket();
     private readonly Link _link = new(0);
@@ -15,9 +15,9 @@ internal sealed class AmqpForwarder : IDisposable
     private readonly IPEndPoint _target;
 
     /// <param name="machine">The machine of the node.</param>
-    /// <param name="target">The port as that machine sees it; null for the port with TLS.</param>
+    /// <param name="target">The port as that machine sees it; null for AMQP with TLS.</param>
     /// <param name="conditions">The conditions between the client and the node; null for a perfect link.</param>
-    public AmqpForwarder(Machine machine, IPEndPoint? target = null, LinkConditions? conditions = null)
+    public PortForwarder(Machine machine, IPEndPoint? target = null, LinkConditions? conditions = null)
     {
         if (conditions is not null)
         {

@@ -5,10 +5,10 @@ using System.Text;
 namespace RaftMQ.Cluster.Tests.Soaks;
 
 /// <summary>
-/// Records what happened to each AMQP message, in one byte. A message is published only once, so every repeated delivery comes
+/// Records what happened to each AMQP or MQTT message, in one byte. A message is published only once, so every repeated delivery comes
 /// from the cluster.
 /// </summary>
-internal sealed class AmqpLedger
+internal sealed class MessageLedger
 {
     private const int BodyBytes = 200;
 
