@@ -4,14 +4,15 @@ namespace RaftMQ.Contracts;
 /// <param name="Messages">At most 1,000 messages and 1 MiB, unless one message is larger.</param>
 /// <param name="DueSoon">How many delayed messages were left out because they are due within five seconds.</param>
 /// <param name="Next">The value of the parameter "after" for the next page; missing on the last page.</param>
-public sealed record ExportResponse(IReadOnlyList<ExportedMessageResponse> Messages, int DueSoon, string? Next = null)
-{
-    /// <summary>For a stream: the name under which the other cluster remembers how much it has imported.</summary>
-    public string? Bookmark { get; init; }
+/// <param name="Stream">Missing unless the queue is a stream.</param>
+public sealed record ExportResponse(
+    IReadOnlyList<ExportedMessageResponse> Messages, int DueSoon, string? Next = null, ExportedStream? Stream = null);
 
-    /// <summary>For a stream: how many messages it has from the offset of the request on.</summary>
-    public long? Remaining { get; init; }
-}
+/// <summary>The stream of an export.</summary>
+/// <param name="Bookmark">The name under which the other cluster remembers how much it has imported.</param>
+/// <param name="Remaining">How many messages the stream has from the parameter "fromOffset" on.</param>
+/// <param name="NextOffset">The offset that the next published message gets.</param>
+public sealed record ExportedStream(string Bookmark, long Remaining, long NextOffset);
 
 /// <summary>A message on its way to another cluster.</summary>
 /// <param name="Handle">Names the message in the request that removes it.</param>
@@ -22,13 +23,17 @@ public sealed record ExportedMessageResponse(string Handle, Utf8String Data);
 [Example("""{"messages": [{"data": "AAGM1AMAAAAAAAAABQABcQBt"}]}""")]
 public sealed record ImportRequest
 {
-    /// <summary>The messages, in the order of the export.</summary>
-    [Length(1, FieldBounds.MaxListLength)]
+    /// <summary>The messages, in the order of the export. Empty only with "nextOffset".</summary>
+    [Length(0, FieldBounds.MaxListLength)]
     public required IReadOnlyList<ImportedMessage> Messages { get; init; }
 
     /// <summary>For a stream: the bookmark of the export.</summary>
     [MaxLength(FieldBounds.MaxTextBytes)]
     public string? Bookmark { get; init; }
+
+    /// <summary>Instead of messages: the offset at which a stream continues, because the source has removed the rest.</summary>
+    [Range(0d, StreamPosition.MaxOffset)]
+    public long NextOffset { get; init; }
 }
 
 /// <summary>One message of an import.</summary>

@@ -2,11 +2,12 @@
 """Usage: tests/formats/record.py PROGRAM
 
 Records the data folder and the backups of a release in the folder of its version. PROGRAM is its raftmq.
-It never replaces a file. It needs pika, faketime, and the ports 18080 to 18082 of the loopback interface.
+It never replaces a file. It needs pika, faketime, and the ports 18080 to 18083 of the loopback interface.
 """
 import json
 import os
 import shutil
+import socket
 import subprocess
 import sys
 import tempfile
@@ -111,6 +112,28 @@ def add_consumer(host):
     return connection
 
 
+def add_device(host):
+    """Returns the socket of an MQTT client with a will. Its session has a subscription, a message and an open packet id."""
+    def text(value):
+        return bytes([0, len(value)]) + value.encode()
+
+    def ask(kind, body, reply_bytes):
+        device.sendall(bytes([kind, len(body)]) + body)
+        assert len(replies.read(reply_bytes)) == reply_bytes
+
+    send(f"PUT /v1/vhosts/{host}")
+    send(f"PUT /v1/queues/reminders?vhost={host}", {})
+    send(f"POST /v1/queues/reminders/messages?vhost={host}", {"body": "keyed", "delayMs": DAY_MS, "replaceKey": "k"})
+    device = socket.create_connection(("127.0.0.1", 18083), timeout=60)
+    replies = device.makefile("rb")
+    will, login = text("state") + text("offline"), text(f"{host}:guest") + text("guest")
+    ask(0x10, text("MQTT") + b"\x04\xec\x00\x00" + text("lamp") + will + login, 4)
+    ask(0x82, b"\x00\x01" + text("commands/#") + b"\x01", 5)
+    ask(0x35, text("config") + b"\x00\x07" + b"bright", 4)
+    send(f"POST /v1/exchanges/amq.topic/messages?vhost={host}", {"body": "on", "routingKey": "commands.1", "deliveryMode": 2})
+    return device
+
+
 def compact(data):
     """Fills the first segment, so that the node replaces it with a snapshot and a file of bodies."""
     send("PUT /v1/queues/filler", {})
@@ -130,7 +153,8 @@ def future_clock():
 def record(program, work):
     data = work / "data"
     (work / "node.json").write_text(json.dumps({
-        "nodeId": 1, "dataFolder": str(data), "amqpListen": "127.0.0.1:18082", "wal": {"snapshotAfterBytes": 1 << 20},
+        "nodeId": 1, "dataFolder": str(data), "amqpListen": "127.0.0.1:18082", "mqttListen": "127.0.0.1:18083",
+        "wal": {"snapshotAfterBytes": 1 << 20},
         "members": [{"node": 1, "client": CLIENT, "peer": "127.0.0.1:18081"}]}))
     node = subprocess.Popen([program, "serve", "--config", work / "node.json"], env=future_clock())
     try:
@@ -140,7 +164,7 @@ def record(program, work):
             send(f"PUT /v1/vhosts/{host}")
             send(f"PATCH /v1/vhosts/{host}/limits", {"maxQueues": 50})
             client[host] = {"token": add_user(host), "receipt": add_queues(host)}
-            connections.append(add_consumer(host))
+            connections += [add_consumer(host), add_device(f"{host}-mqtt")]
             if host == "snapshot":
                 compact(data)
         (work / "client.json").write_text(json.dumps(client, indent=2) + "\n")
@@ -154,8 +178,8 @@ def record(program, work):
         node.kill()
         node.wait()
     with zipfile.ZipFile(work / "folder.zip", "x", zipfile.ZIP_DEFLATED, compresslevel=9) as archive:
-        for file in sorted((work / "copy").iterdir()):
-            archive.write(file, file.name)
+        for file in sorted((work / "copy").rglob("*")):
+            archive.write(file, file.relative_to(work / "copy"))
 
 
 def main(program):

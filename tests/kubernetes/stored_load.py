@@ -115,7 +115,7 @@ class StoredLoad:
         return all(cell.list(path) for path in self.PLACES.values())
 
     def has_left(self, cell):
-        return not any(cell.list(path) for path in [*self.PLACES.values(), "retained?filter=%23"])
+        return not any(cell.list(path) for path in self.PLACES.values())
 
     def check(self, cell, maybe_twice):
         """Requires that the other cell has every message in its place. Returns a summary."""

@@ -372,6 +372,7 @@ def move():
         stored.stop()
         after = Load(address_in("cell-b", "orders"))
         wait_for("an empty source", lambda: stored.has_left(source))
+        time.sleep(10)
         shell(f"kubectl exec cell-b-1 --container raftmq -- sh -c 'kill -INT $(cat {DATA}/migrate.pid)'")
         report = json.loads(migrate.communicate(timeout=120)[0])
         assert migrate.returncode == 0 and report["sourceIsEmpty"], report

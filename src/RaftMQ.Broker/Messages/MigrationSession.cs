@@ -17,10 +17,8 @@ public sealed class MigrationSession(BrokerSession session)
     public async Task<ExportedPage> ExportAsync(QueueName queue, MessageState state, MessageCursor? after, long fromOffset)
     {
         RequireFeature();
-        (long nowMs, (uint Id, long Remaining)? stream) = await session.ReadAsync(engine => (
-            session.NowMsOf(engine),
-            engine.FindStream(queue) is { } view ? (view.Id, view.LagOf(Math.Max(fromOffset, view.FirstOffset)))
-                : ((uint, long)?)null));
+        (long nowMs, (uint Id, ExportedStream Facts)? stream) = await session.ReadAsync(
+            engine => (session.NowMsOf(engine), engine.FindStream(queue) is { } view ? Describe(view, fromOffset) : null));
 
         // The sequence number of a message is its offset plus one, and a cursor names the message before the page.
         after ??= stream is { } start ? new(state, Section: 0, new(start.Id, Position.Of(0, (ulong)fromOffset))) : null;
@@ -29,19 +27,16 @@ public sealed class MigrationSession(BrokerSession session)
             .Where(each => ExportedMessage.CanExport(each.Stored, each.Message.Delivery, each.IsInExchange))
             .Select(each => (each.Handle, Message: Export(each, nowMs)))
             .ToLookup(each => each.Message is { State: MessageState.Delayed, DelayMs: < MinDelayMs });
-        return new ExportedPage([.. isDueSoon[false]], isDueSoon[true].Count(), page.Next)
-        {
-            Bookmark = stream is null ? null : $"{StreamView.BookmarkPrefix}{session.Node.Status.Cluster}.{stream.Value.Id}",
-            Remaining = stream?.Remaining,
-        };
+        return new ExportedPage([.. isDueSoon[false]], isDueSoon[true].Count(), page.Next, stream?.Facts);
     }
 
     /// <inheritdoc cref="ImportMessages"/>
     /// <returns>How many messages at the beginning of the list are imported.</returns>
-    public async Task<int> ImportAsync(QueueName queue, IReadOnlyList<ExportedMessage> messages, Utf8Text bookmark, string? key)
+    public async Task<int> ImportAsync(
+        QueueName queue, IReadOnlyList<ExportedMessage> messages, Utf8Text bookmark, long nextOffset, string? key)
     {
         RequireFeature();
-        var import = new ImportMessages(queue, messages) { Bookmark = bookmark };
+        var import = new ImportMessages(queue, messages) { Bookmark = bookmark, NextOffset = nextOffset };
         return (await session.ExecuteAsync(import, $"{queue}", key)).Reply.Purged.Messages;
     }
 
@@ -51,6 +46,10 @@ public sealed class MigrationSession(BrokerSession session)
         RequireFeature();
         return (await session.ExecuteAsync(new RemoveExported(queue, handles), $"{queue}", key)).Reply.Purged.Messages;
     }
+
+    private (uint, ExportedStream)? Describe(StreamView stream, long fromOffset) => (stream.Id, new ExportedStream(
+        $"{StreamView.BookmarkPrefix}{session.Node.Status.Cluster}.{stream.Id}",
+        stream.LagOf(Math.Max(fromOffset, stream.FirstOffset)), stream.NextOffset));
 
     private ExportedMessage Export(PeekedMessage peeked, long nowMs) =>
         ExportedMessage.Of(peeked.Stored, peeked.Message.Delivery, peeked.Message.Content, nowMs, session.Calendar) with
@@ -70,12 +69,7 @@ public sealed class MigrationSession(BrokerSession session)
 
 /// <param name="DueSoon">How many messages were left out; see <see cref="MigrationSession.MinDelayMs"/>.</param>
 /// <param name="Next">Where the next page begins; null on the last page.</param>
+/// <param name="Stream">Null unless the queue is a stream.</param>
 public sealed record ExportedPage(
-    IReadOnlyList<(MessageHandle Handle, ExportedMessage Message)> Messages, int DueSoon, MessageCursor? Next)
-{
-    /// <summary>See <see cref="ImportMessages.Bookmark"/>; null unless the queue is a stream.</summary>
-    public string? Bookmark { get; init; }
-
-    /// <summary>How many messages a stream has from the requested offset on; null for other queues.</summary>
-    public long? Remaining { get; init; }
-}
+    IReadOnlyList<(MessageHandle Handle, ExportedMessage Message)> Messages, int DueSoon, MessageCursor? Next,
+    ExportedStream? Stream);

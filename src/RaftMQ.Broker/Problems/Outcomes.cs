@@ -174,6 +174,9 @@ public static class Outcomes
         Refusal.InvalidImport => Problem.Of(
             Reason.BadValue, $"\"{queue}\" is another kind of queue than the one that the messages come from",
             "give both queues the same type, and send the bookmark of a stream"),
+        Refusal.TooManyGaps => Problem.Of(
+            Reason.BadValue, $"the messages of \"{queue}\" would have a fifth gap, because the source removes them too fast",
+            "raise the retention at the source, delete this stream, and import it again"),
         Refusal.TargetFull => new Problem(Reason.QueueFull, "the target has no space, so the message stays where it is"),
         Refusal.NoSuchOffset => new Problem(Reason.NoSuchOffset) { Queue = queue },
         Refusal.OffsetAfterEnd => Problem.Of(

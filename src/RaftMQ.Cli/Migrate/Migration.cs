@@ -18,6 +18,8 @@ internal sealed record MigrationOptions
 
     public bool Follows { get; init; }
 
+    public bool IncludesHost(string name) => (VirtualHost ?? name) == name;
+
     public bool Includes(string queue) => Queues.Count == 0 || Queues.Contains(queue);
 }
 
@@ -139,7 +141,13 @@ internal sealed class Migration(RemoteBroker source, RemoteBroker target, Migrat
 
         foreach ((StateKey key, long count) in _movesStates ? await ListStatesAsync(queues, cancellation) : [])
         {
-            _stateMoves.TryAdd(key, new(_context, key, options.TargetHost ?? key.VirtualHost, count));
+            string host = options.TargetHost ?? key.VirtualHost;
+            _stateMoves.TryAdd(key, key.Kind switch
+            {
+                StateKind.Stream => new StreamCopy(_context, key, host, count),
+                StateKind.Retained when options.Follows => new RetainedCopy(_context, key, host, count),
+                _ => new StateMove(_context, key, host, count),
+            });
         }
 
         _current = [.. _moves.Values];
@@ -248,6 +256,8 @@ internal sealed class Migration(RemoteBroker source, RemoteBroker target, Migrat
         {
             await FollowDefinitionsAsync(isDue: true, CancellationToken.None);
         }
+
+        await ForEachAsync([.. _stateMoves.Values], move => move.FinishAsync(), CancellationToken.None);
     }
 
     /// <summary>Keeps the queues with <c>x-expires</c> alive at the target, also while a round takes long.</summary>
@@ -342,7 +352,7 @@ internal sealed class Migration(RemoteBroker source, RemoteBroker target, Migrat
         WarnOf(
             _current.Where(move => move is { Deduplicates: true, Moved: > 0 }).Select(move => move.Queue),
             "the target drops a moved message whose deduplication id it has already seen within the deduplication window");
-        foreach (StateMove stream in _stateMoves.Values.Where(move => move.HasOtherOffsets))
+        foreach (StreamCopy stream in _stateMoves.Values.OfType<StreamCopy>().Where(move => move.HasOtherOffsets))
         {
             Warn($"{stream}: the stream at the target also has messages of its own, so later messages have other offsets there; "
                 + "named readers miss nothing, but may get messages again");
@@ -391,14 +401,23 @@ internal sealed class Migration(RemoteBroker source, RemoteBroker target, Migrat
 
     /// <summary>The messages of one kind that are still at the source, or that a real run would leave.</summary>
     /// <param name="otherwise">What to do if such messages cannot move between these brokers.</param>
-    private LeftMessages LeftOf(StateKey key, string kind, long? count, string otherwise)
+    private LeftMessages LeftOf(StateKey key, long? count, string otherwise)
     {
         StateMove? move = _stateMoves.GetValueOrDefault(key);
         bool isExchange = key.Kind == StateKind.DelayedInExchange;
-        string why = move?.Problem ?? (!_movesStates || (isExchange && options.Queues.Count > 0) ? otherwise
-            : _context.Stop.IsCancellationRequested ? Stopped
-            : kind == "delayed" ? "they have arrived meanwhile, are almost due, or wait for a full queue; repeat the command"
-            : Arrived);
+        string kind = $"{(isExchange ? StateKind.Delayed : key.Kind)}".ToLowerInvariant();
+        string why = key.Kind switch
+        {
+            _ when move?.Problem is { } problem => problem,
+            _ when !_movesStates || (isExchange && options.Queues.Count > 0) => otherwise,
+            _ when _context.Stop.IsCancellationRequested => Stopped,
+            StateKind.Delayed or StateKind.DelayedInExchange =>
+                "they have arrived meanwhile, are almost due, or wait for a full queue; repeat the command",
+            _ => Arrived,
+        };
+
+        // A stream whose messages have all arrived may still lack the position of a reader.
+        count = count == 0 && move is StreamCopy { Problem: not null } ? null : count;
         return new(
             key.VirtualHost, isExchange ? null : key.Name, kind, options.IsDryRun && move is { Problem: null } ? 0 : count,
             isExchange ? $"they wait in the exchange '{key.Name}'; {why}" : why);
@@ -414,7 +433,7 @@ internal sealed class Migration(RemoteBroker source, RemoteBroker target, Migrat
             StateMove? copy = _stateMoves.GetValueOrDefault(KeyOf(StateKind.Stream));
             await (copy?.InspectAsync() ?? Task.CompletedTask);
             return [LeftOf(
-                KeyOf(StateKind.Stream), "stream", copy is { IsInterrupted: false } ? copy.Ready : queue.Messages,
+                KeyOf(StateKind.Stream), copy is { IsInterrupted: false } ? copy.Ready : queue.Messages,
                 "messages and stored offsets are not moved; let readers finish at the source")];
         }
 
@@ -423,14 +442,14 @@ internal sealed class Migration(RemoteBroker source, RemoteBroker target, Migrat
             return [queue switch
             {
                 { HasRetainedMessages: true } =>
-                    LeftOf(KeyOf(StateKind.Retained), "retained", queue.Messages, "publish them again"),
+                    LeftOf(KeyOf(StateKind.Retained), queue.Messages, "publish them again"),
                 { IsOfMqtt: true } => Left(
                     "session", queue.Messages + queue.Delayed, "let its MQTT clients receive them, or purge the queue"),
                 _ => Left("exclusive", queue.Messages + queue.Delayed, "only the queue's own connection can read it"),
             }];
         }
 
-        long ready;
+        (long ready, bool isPaused) = (0, false);
         try
         {
             if (await source.CountAsync(queue.VirtualHost, queue.Name) is not { } counts)
@@ -439,6 +458,7 @@ internal sealed class Migration(RemoteBroker source, RemoteBroker target, Migrat
             }
 
             ready = counts.MessageCount;
+            isPaused = ready > 0 && await source.IsPausedAsync(queue.VirtualHost, queue.Name);
         }
         catch (Exception failure) when (RemoteBroker.IsRemote(failure))
         {
@@ -447,7 +467,7 @@ internal sealed class Migration(RemoteBroker source, RemoteBroker target, Migrat
 
         // A message that was ready in the statistics, and is not ready now, may be with a consumer.
         long? held = queue.Messages - queue.Parked - ready is { } rest ? Math.Max(rest, queue.Unacknowledged) : null;
-        string? problem = _moves.GetValueOrDefault(queue.Key)?.Problem;
+        string? problem = isPaused ? RemoteBroker.Paused : _moves.GetValueOrDefault(queue.Key)?.Problem;
         string late = _context.Stop.IsCancellationRequested ? Stopped
             : ready <= queue.Blocked ? "an unacknowledged or delayed message blocks their group; repeat the command later"
             : Arrived;
@@ -456,8 +476,8 @@ internal sealed class Migration(RemoteBroker source, RemoteBroker target, Migrat
             Left("ready", options.IsDryRun && problem is null ? 0 : ready, problem ?? late),
             Left("unacknowledged", held, held is null ? "the source has no statistics of this queue"
                 : "consumers hold them; stop these consumers, and repeat the command"),
-            LeftOf(KeyOf(StateKind.Delayed), "delayed", queue.Delayed, NotDue),
-            LeftOf(KeyOf(StateKind.Parked), "parked", queue.Parked, "run raftmq queue redrive there, and repeat the command"),
+            LeftOf(KeyOf(StateKind.Delayed), queue.Delayed, NotDue),
+            LeftOf(KeyOf(StateKind.Parked), queue.Parked, "run raftmq queue redrive there, and repeat the command"),
         ];
     }
 
@@ -473,14 +493,13 @@ internal sealed class Migration(RemoteBroker source, RemoteBroker target, Migrat
         // RaftMQ lists no deleted exchange, but its overview names those that have left messages.
         JsonNode? overview = source.IsRaftMq ? await source.GetAsync("v1/overview", CancellationToken.None) : null;
         JsonArray problems = overview?["problems"] as JsonArray ?? [];
-        foreach (JsonNode? problem in problems.Where(each => $"{each!["code"]}" == "exchange-deleted"))
-        {
-            Warn($"at the source, {problem!["text"]}");
-        }
-
+        IEnumerable<LeftMessages> ofDeleted = problems
+            .Where(each => $"{each!["code"]}" == "exchange-deleted" && options.IncludesHost($"{each["vhost"]}"))
+            .Select(each => new LeftMessages(
+                $"{each!["vhost"]}", null, "delayed", null, $"{each["text"]}; declare it again, and repeat the command"));
         return exchanges.Select(exchange => LeftOf(
-                new($"{exchange["vhost"]}", $"{exchange["name"]}", StateKind.DelayedInExchange), "delayed",
+                new($"{exchange["vhost"]}", $"{exchange["name"]}", StateKind.DelayedInExchange),
                 ListedQueue.Count(exchange["messages_delayed"]), NotDue))
-            .Where(left => left.Messages != 0);
+            .Where(left => left.Messages != 0).Concat(ofDeleted);
     }
 }

@@ -96,7 +96,9 @@ internal sealed class MigrationOutput(TextWriter output, TextWriter progress, bo
             Print($"{(report.DryRun ? "would stay" : "left")}: {place}{count} ({left.Kind}): {left.Why}");
         }
 
-        Print($"{verb} {Plural.Of(report.Moved, "message")} of {Plural.Of(report.Queues.Count, "queue")}"
+        int exchanges = report.Queues.Count(each => each.Queue is null);
+        Print($"{verb} {Plural.Of(report.Moved, "message")} of {Plural.Of(report.Queues.Count - exchanges, "queue")}"
+            + (exchanges > 0 ? $" and {Plural.Of(exchanges, "exchange")}" : "")
             + (report.MaybeTwice > 0 ? $"; up to {report.MaybeTwice} may arrive twice, because a connection has failed" : "")
             + (report.DryRun ? "; nothing was changed" : report.SourceIsEmpty ? "; nothing is left at the source" : ""));
     }

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Net.Security;
+using System.Text.Encodings.Web;
 using System.Threading.Channels;
 using RabbitMQ.Client;
 using RabbitMQ.Client.Exceptions;
@@ -12,11 +13,16 @@ namespace RaftMQ.Cli.Migrate;
 /// </summary>
 internal sealed class RemoteBroker(BrokerAddress address) : IAsyncDisposable
 {
+    public const string Paused = "the queue is paused; run raftmq queue resume at the source, and repeat the command";
+
     /// <summary>The largest message that RabbitMQ can be configured to accept.</summary>
     private const uint MaxBodyBytes = 512 * 1024 * 1024;
 
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromMinutes(2);
     private static readonly TimeSpan ReconnectInterval = TimeSpan.FromSeconds(1);
+
+    /// <summary>By default, each plus sign of Base64 would take six bytes.</summary>
+    private static readonly JsonSerializerOptions Unescaped = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
     private readonly ConcurrentDictionary<string, HttpClient> _httpByScheme = [];
     private readonly ConcurrentDictionary<string, Link> _links = [];
@@ -117,7 +123,8 @@ internal sealed class RemoteBroker(BrokerAddress address) : IAsyncDisposable
             async url =>
             {
                 using var request = new HttpRequestMessage(method, new Uri(url, path));
-                request.Content = body is null ? null : new StringContent(body.ToJsonString(), Encoding.UTF8, "application/json");
+                request.Content = body is null ? null
+                    : new StringContent(body.ToJsonString(Unescaped), Encoding.UTF8, "application/json");
                 request.Headers.Add(HeaderNames.IdempotencyKey, key is null ? [] : [$"{key}"]);
                 return await SendAsync(url, request, Read, RequestTimeout, CancellationToken.None);
 
@@ -125,11 +132,18 @@ internal sealed class RemoteBroker(BrokerAddress address) : IAsyncDisposable
                 {
                     < 300 => JsonNode.Parse(response),
                     < 500 or 507 => throw new RefusedException(
-                        $"{address.Option}: {JsonNode.Parse(response)?["detail"] ?? $"{url}{path} responded {(int)status}"}"),
+                        $"{address.Option}: {JsonNode.Parse(response)?["detail"] ?? $"{url}{path} responded {(int)status}"}",
+                        status),
                     _ => throw Failed($"{url}{path} responded {(int)status}"),
                 };
             },
             CancellationToken.None))!;
+
+    public async Task<bool> IsPausedAsync(string virtualHost, string queue)
+    {
+        string path = $"v1/queues/{Uri.EscapeDataString(queue)}?vhost={Uri.EscapeDataString(virtualHost)}";
+        return IsRaftMq && (bool?)(await GetAsync(path, CancellationToken.None))?["paused"] == true;
+    }
 
     /// <summary>A client for <c>/v1</c> of a RaftMQ cluster.</summary>
     public CommandClient CreateApiClient() =>
@@ -468,5 +482,9 @@ internal sealed class RemoteBroker(BrokerAddress address) : IAsyncDisposable
     }
 }
 
-/// <summary>A cluster has refused a request. The message says why.</summary>
-internal sealed class RefusedException(string message) : Exception(message);
+/// <summary>A request cannot succeed until somebody changes something. The message says why.</summary>
+internal sealed class RefusedException(string message, HttpStatusCode? status = null) : Exception(message)
+{
+    /// <summary>Null if this command itself has refused.</summary>
+    public HttpStatusCode? Status => status;
+}

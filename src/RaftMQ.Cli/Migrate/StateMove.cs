@@ -1,6 +1,3 @@
-using System.Diagnostics;
-using RaftMQ.Queues.Views;
-
 namespace RaftMQ.Cli.Migrate;
 
 /// <summary>What a <see cref="StateMove"/> moves.</summary>
@@ -18,40 +15,39 @@ internal readonly record struct StateKey(string VirtualHost, string Name, StateK
 
 /// <summary>
 /// Moves the messages that no consumer can receive from one RaftMQ cluster to another, page by page (docs/decisions/0084). It
-/// removes a page at the source only after the target has committed it. A stream is copied, and stays at the source.
+/// removes a page at the source only after the target has committed it.
 /// </summary>
 /// <param name="listed">How many messages the source has listed.</param>
-internal sealed class StateMove(MoveContext context, StateKey key, string targetHost, long listed) : IMove
+internal class StateMove(MoveContext context, StateKey key, string targetHost, long listed) : IMove
 {
     /// <summary>A little more than the time for which an export leaves out a message that is almost due.</summary>
     private static readonly TimeSpan DueSoonTime = TimeSpan.FromSeconds(5.5);
 
-    /// <summary>The offsets of the readers as they were last copied.</summary>
-    private readonly Dictionary<string, long> _copiedReaders = [];
-
-    /// <summary>The batch whose last request has an unknown outcome. The next pass repeats that request.</summary>
+    /// <summary>The batch whose import has an unknown outcome, or whose removal is missing. The next pass finishes it.</summary>
     private Batch? _unfinished;
 
-    /// <summary>The imported messages that this command has not removed at the source.</summary>
+    /// <summary>The imported messages that had left the source before their removal.</summary>
     private long _notRemoved;
 
     private long? _dueSoonAt;
-    private string? _bookmark;
 
     public StateKey Key => key;
 
-    public long Moved { get; private set; }
+    public long Moved { get; protected set; }
 
-    public long MaybeTwice => key.Kind == StateKind.Stream ? 0 : _notRemoved + (_unfinished?.Messages.Length ?? 0);
+    /// <summary>A second copy of a retained message or of a message of a stream has no effect.</summary>
+    public long MaybeTwice =>
+        key.Kind is StateKind.Retained or StateKind.Stream ? 0 : _notRemoved + (_unfinished?.Import.Messages.Count ?? 0);
 
-    public long Ready { get; private set; } = listed;
+    public long Ready { get; protected set; } = listed;
 
-    public string? Problem { get; private set; }
+    public string? Problem { get; protected set; }
 
     public bool IsInterrupted { get; private set; }
 
-    /// <summary>Whether the stream at the target has messages of its own, so that the offsets differ from the source.</summary>
-    public bool HasOtherOffsets { get; private set; }
+    protected MoveContext Context => context;
+
+    protected string TargetHost => targetHost;
 
     /// <summary>Whether messages that were almost due in the first pass may not have become ready before a timestamp.</summary>
     public bool AwaitsDueMessages(long timestamp) =>
@@ -60,51 +56,28 @@ internal sealed class StateMove(MoveContext context, StateKey key, string target
     public override string ToString() =>
         $"{(key.Kind == StateKind.DelayedInExchange ? "exchange" : "queue")} '{key.Name}' in vhost '{key.VirtualHost}'";
 
-    public async Task PassAsync(TimeSpan maxTime)
+    public Task PassAsync(TimeSpan maxTime)
     {
-        (Problem, IsInterrupted) = (null, false);
         long began = TimeProvider.System.GetTimestamp();
-        bool HasTime() => !context.Stop.IsCancellationRequested && TimeProvider.System.GetElapsedTime(began) < maxTime;
-        await TryAsync(async () =>
-        {
-            await FinishBatchAsync();
-            await (key.Kind == StateKind.Stream ? CopyStreamAsync(HasTime) : MovePagesAsync(HasTime));
-        });
+        return RestartAsync(() => MoveAsync(
+            hasTime: () => !context.Stop.IsCancellationRequested && TimeProvider.System.GetElapsedTime(began) < maxTime));
     }
 
-    /// <summary>Counts the messages of a stream that the target lacks. Changes nothing.</summary>
-    public Task InspectAsync() => key.Kind != StateKind.Stream ? Task.CompletedTask
-        : TryAsync(async () => Ready = (await ExportAsync($"&fromOffset={await NextOffsetAsync()}")).Remaining ?? 0);
+    public virtual Task InspectAsync() => TryAsync(RequireUnpausedAsync);
 
-    private static string Escape(string name) => Uri.EscapeDataString(name);
+    /// <summary>Runs once after the last pass, also after Ctrl-C.</summary>
+    public virtual Task FinishAsync() => Task.CompletedTask;
 
-    private async Task TryAsync(Func<Task> work)
+    protected virtual async Task MoveAsync(Func<bool> hasTime)
     {
-        try
-        {
-            await work();
-        }
-        catch (RefusedException refused)
-        {
-            // A batch that has reached the target still has its originals.
-            _notRemoved += _unfinished?.Imported ?? 0;
-            (_unfinished, Problem) = (null, refused.Message);
-        }
-        catch (Exception failure) when (RemoteBroker.IsRemote(failure))
-        {
-            (Problem, IsInterrupted) = (RemoteBroker.TextOf(failure), true);
-        }
-    }
-
-    private async Task MovePagesAsync(Func<bool> hasTime)
-    {
-        string? next = null;
+        await RequireUnpausedAsync();
+        string? after = null;
         while (hasTime())
         {
-            ExportResponse page = await ExportAsync(next is null ? "" : $"&after={next}");
+            ExportResponse page = await ExportAsync(after);
             _dueSoonAt ??= page.DueSoon > 0 ? TimeProvider.System.GetTimestamp() : null;
-            await SendAsync(page.Messages);
-            if ((next = page.Next) is null)
+            await SendAsync(page.Messages, removes: true);
+            if ((after = page.Next) is null)
             {
                 Ready = 0;
                 return;
@@ -112,122 +85,103 @@ internal sealed class StateMove(MoveContext context, StateKey key, string target
         }
     }
 
-    /// <summary>The bookmark at the target says where to continue. So a repeated command copies no message twice.</summary>
-    private async Task CopyStreamAsync(Func<bool> hasTime)
+    /// <summary>Forgets the last problem, finishes the last batch, and then does the work.</summary>
+    protected Task RestartAsync(Func<Task> work)
     {
-        string? next = null;
-        long from = await NextOffsetAsync();
-        while (hasTime())
+        (Problem, IsInterrupted) = (null, false);
+        return TryAsync(async () =>
         {
-            ExportResponse page = await ExportAsync(next is null ? $"&fromOffset={from}" : $"&after={next}");
-            if (page.Bookmark != _bookmark)
-            {
-                // The stream was deleted and created again at the source.
-                _bookmark = null;
-                return;
-            }
+            await FinishBatchAsync();
+            await work();
+        });
+    }
 
-            Ready = next is null ? page.Remaining ?? 0 : Ready;
-            await SendAsync(page.Messages);
-            if ((next = page.Next) is null)
-            {
-                break;
-            }
+    /// <summary>Turns the failure of a broker into the <see cref="Problem"/>.</summary>
+    protected async Task TryAsync(Func<Task> work)
+    {
+        try
+        {
+            await work();
         }
-
-        await CopyReadersAsync();
-    }
-
-    private async Task<long> NextOffsetAsync()
-    {
-        _bookmark ??= (await ExportAsync($"&fromOffset={StreamPosition.MaxOffset}")).Bookmark
-            ?? throw new RefusedException("the queue is no longer a stream at the source");
-        return (await OffsetAtTargetAsync(_bookmark))?.Offset ?? 0;
-    }
-
-    /// <summary>
-    /// While both streams have the same offsets, a reader gets its position of the source, but never one beyond the copied
-    /// messages. Once the target has messages of its own, a higher position would skip them. So a reader keeps the position that
-    /// it has there, and a new reader begins with the oldest message.
-    /// </summary>
-    private async Task CopyReadersAsync()
-    {
-        OffsetResponse? bookmark = await OffsetAtTargetAsync(_bookmark!);
-        long copied = bookmark?.Offset ?? 0;
-        HasOtherOffsets = bookmark?.Lag > 0 || (bookmark is null && await HasMessagesAtTargetAsync());
-        foreach (OffsetResponse reader in await ReadersOfSourceAsync())
+        catch (RefusedException refused)
         {
-            long offset = HasOtherOffsets ? 0 : Math.Min(reader.Offset, copied);
-            if (_copiedReaders.GetValueOrDefault(reader.Reader, -1) != offset
-                && !((await OffsetAtTargetAsync(reader.Reader))?.Offset >= offset))
-            {
-                await context.Target.SendAsync(
-                    HttpMethod.Put, OffsetPath(reader.Reader), new JsonObject { ["offset"] = offset }, Guid.NewGuid());
-            }
-
-            _copiedReaders[reader.Reader] = offset;
+            Problem = refused.Message;
+        }
+        catch (Exception failure) when (RemoteBroker.IsRemote(failure))
+        {
+            (Problem, IsInterrupted) = (RemoteBroker.TextOf(failure), true);
         }
     }
 
-    private async Task<bool> HasMessagesAtTargetAsync() => (long?)(await context.Target.GetAsync(
-        $"v1/queues/{Escape(key.Name)}?vhost={Escape(targetHost)}", CancellationToken.None))?["ready"] > 0;
-
-    private async Task<List<OffsetResponse>> ReadersOfSourceAsync()
-    {
-        List<OffsetResponse> readers = [];
-        string path = $"v1/queues/{Escape(key.Name)}/offsets?vhost={Escape(key.VirtualHost)}";
-        for (string? after = ""; after is not null;)
-        {
-            OffsetListResponse page = (await context.Source.SendAsync(
-                HttpMethod.Get, after.Length == 0 ? path : $"{path}&after={Escape(after)}"))
-                .Deserialize(ContractJson.Default.OffsetListResponse)!;
-            readers.AddRange(page.Offsets.Where(
-                each => !each.Reader.StartsWith($"{StreamView.BookmarkPrefix}", StringComparison.Ordinal)));
-            after = page.Next;
-        }
-
-        return readers;
-    }
-
-    private async Task<OffsetResponse?> OffsetAtTargetAsync(string reader) =>
-        (await context.Target.GetAsync(OffsetPath(reader), CancellationToken.None))
-        ?.Deserialize(ContractJson.Default.OffsetResponse);
-
-    private string OffsetPath(string reader) =>
-        $"v1/queues/{Escape(key.Name)}/offsets/{Escape(reader)}?vhost={Escape(targetHost)}";
-
-    private string PathOf(string action, string virtualHost) =>
-        $"v1/migration/{Escape(key.Name)}/{action}?vhost={Escape(virtualHost)}"
-        + (key.Kind == StateKind.DelayedInExchange ? "&exchange=true" : "");
-
-    private async Task<ExportResponse> ExportAsync(string query)
+    /// <param name="after">The cursor of the previous page; null for the first page.</param>
+    /// <param name="fromOffset">For a stream: where the first page begins.</param>
+    /// <param name="isOfTarget">Whether to read the queue of the target instead.</param>
+    protected async Task<ExportResponse> ExportAsync(string? after, long fromOffset = 0, bool isOfTarget = false)
     {
         string state = key.Kind switch
         {
             StateKind.Delayed or StateKind.DelayedInExchange => "delayed",
             StateKind.Parked => "parked",
-            StateKind.Retained or StateKind.Stream => "ready",
-            _ => throw new UnreachableException(),
+            _ => "ready",
         };
-        JsonNode page = await context.Source.SendAsync(
-            HttpMethod.Get, $"{PathOf("export", key.VirtualHost)}&state={state}{query}");
+        string path = $"{PathOf("export", isOfTarget ? targetHost : key.VirtualHost)}&state={state}"
+            + (after is null ? $"&fromOffset={fromOffset}" : $"&after={after}");
+        JsonNode page = await (isOfTarget ? context.Target : context.Source).SendAsync(HttpMethod.Get, path);
         return page.Deserialize(ContractJson.Default.ExportResponse)!;
     }
 
     /// <summary>The limit of a request follows the target's limit of a message, so a page may need several batches.</summary>
-    private async Task SendAsync(IReadOnlyList<ExportedMessageResponse> messages)
+    /// <param name="removes">Whether the messages leave the source.</param>
+    /// <param name="bookmark">For a stream: the bookmark of the export.</param>
+    protected async Task SendAsync(IReadOnlyList<ExportedMessageResponse> messages, bool removes, string? bookmark = null)
     {
         for (int sent = 0; sent < messages.Count;)
         {
             long bytes = 0;
-            var batch = new Batch([.. messages.Skip(sent)
-                .TakeWhile((each, place) => (bytes += each.Data.Bytes.Length) <= context.MaxMessageBytes || place == 0)]);
-            _unfinished = batch;
-            await FinishBatchAsync();
-            sent += batch.Imported!.Value;
+            ExportedMessageResponse[] next = [.. messages.Skip(sent)
+                .TakeWhile((each, place) => (bytes += each.Data.Bytes.Length) <= context.MaxMessageBytes || place == 0)];
+            var import = new ImportRequest
+            {
+                Messages = [.. next.Select(each => new ImportedMessage { Data = each.Data })],
+                Bookmark = bookmark,
+            };
+            try
+            {
+                sent += await SendAsync(import, removes ? [.. next.Select(each => each.Handle)] : null);
+            }
+            catch (RefusedException refused) when (
+                refused.Status == HttpStatusCode.RequestEntityTooLarge && bookmark is null && _unfinished is null)
+            {
+                // The messages behind a message that is too large can move.
+                Problem = refused.Message;
+                sent++;
+            }
         }
     }
 
+    /// <param name="handles">The originals to remove; null if they stay.</param>
+    /// <returns>How many messages the target has imported.</returns>
+    protected async Task<int> SendAsync(ImportRequest import, string[]? handles)
+    {
+        Batch batch = _unfinished = new Batch(import, handles);
+        await FinishBatchAsync();
+        return batch.Imported!.Value;
+    }
+
+    private string PathOf(string action, string virtualHost) =>
+        $"v1/migration/{Uri.EscapeDataString(key.Name)}/{action}?vhost={Uri.EscapeDataString(virtualHost)}"
+        + (key.Kind == StateKind.DelayedInExchange ? "&exchange=true" : "");
+
+    /// <summary>The queue at the target is not paused, and would deliver the messages when they are due.</summary>
+    private async Task RequireUnpausedAsync()
+    {
+        if (key.Kind == StateKind.Delayed && await context.Source.IsPausedAsync(key.VirtualHost, key.Name))
+        {
+            throw new RefusedException(RemoteBroker.Paused);
+        }
+    }
+
+    /// <summary>A repeated request has the same idempotency key, so it has no second effect.</summary>
     private async Task FinishBatchAsync()
     {
         if (_unfinished is not { } batch)
@@ -235,37 +189,39 @@ internal sealed class StateMove(MoveContext context, StateKey key, string target
             return;
         }
 
-        if (batch.Imported is null)
+        batch.Imported ??= await ImportAsync(batch);
+        if (batch.Handles is { } handles)
         {
-            var import = new ImportRequest
-            {
-                Messages = [.. batch.Messages.Select(each => new ImportedMessage { Data = each.Data })],
-                Bookmark = _bookmark,
-            };
-            JsonNode body = JsonSerializer.SerializeToNode(import, ContractJson.Default.ImportRequest)!;
-            JsonNode imported = await context.Target.SendAsync(HttpMethod.Post, PathOf("import", targetHost), body, batch.Key);
-            batch.Imported = (int)imported["messages"]!;
-            (Moved, Ready) = (Moved + batch.Imported.Value, Math.Max(0, Ready - batch.Imported.Value));
-        }
-
-        if (key.Kind != StateKind.Stream)
-        {
-            var removal = new RemoveExportedRequest
-            {
-                Handles = [.. batch.Messages.Take(batch.Imported.Value).Select(each => each.Handle)],
-            };
+            var removal = new RemoveExportedRequest { Handles = handles[..batch.Imported.Value] };
             JsonNode body = JsonSerializer.SerializeToNode(removal, ContractJson.Default.RemoveExportedRequest)!;
             string path = PathOf("remove", key.VirtualHost);
             JsonNode removed = await context.Source.SendAsync(HttpMethod.Post, path, body, batch.Key);
-
-            // A retained message that has gone was replaced, and its successor moves next.
-            _notRemoved += key.Kind == StateKind.Retained ? 0 : batch.Imported.Value - (int)removed["messages"]!;
+            _notRemoved += batch.Imported.Value - (int)removed["messages"]!;
         }
 
         _unfinished = null;
     }
 
-    private sealed record Batch(ExportedMessageResponse[] Messages)
+    private async Task<int> ImportAsync(Batch batch)
+    {
+        try
+        {
+            JsonNode body = JsonSerializer.SerializeToNode(batch.Import, ContractJson.Default.ImportRequest)!;
+            JsonNode response = await context.Target.SendAsync(HttpMethod.Post, PathOf("import", targetHost), body, batch.Key);
+            int imported = (int)response["messages"]!;
+            Moved += imported;
+            Ready = Math.Max(0, Ready - imported);
+            return imported;
+        }
+        catch (RefusedException)
+        {
+            // The next pass exports the messages again, with the delays that they have then.
+            _unfinished = null;
+            throw;
+        }
+    }
+
+    private sealed record Batch(ImportRequest Import, string[]? Handles)
     {
         /// <summary>The idempotency key of the import, and of the removal.</summary>
         public Guid Key { get; } = Guid.NewGuid();

@@ -25,11 +25,7 @@ internal static class MigrationEndpoints
             BrowseEndpoints.ParseCursor(after), fromOffset);
         ExportedMessageResponse[] messages =
             [.. page.Messages.Select(each => new ExportedMessageResponse($"{each.Handle}", ToBase64(each.Message)))];
-        return TypedResults.Ok(new ExportResponse(messages, page.DueSoon, page.Next?.ToString())
-        {
-            Bookmark = page.Bookmark,
-            Remaining = page.Remaining,
-        });
+        return TypedResults.Ok(new ExportResponse(messages, page.DueSoon, page.Next?.ToString(), page.Stream));
     }
 
     /// <summary>Add the exported messages of another cluster, in the state that they had there.</summary>
@@ -37,9 +33,17 @@ internal static class MigrationEndpoints
     internal static async Task<Ok<MigratedResponse>> ImportMessagesAsync(
         BrokerSession session, string queue, JsonBody<ImportRequest> body, IdempotencyKey key, bool exchange = false)
     {
-        ExportedMessage[] messages = [.. body.Value.Messages.Select(each => FromBase64(each.Data))];
-        return TypedResults.Ok(new MigratedResponse(await session.Migration.ImportAsync(
-            NameOf(session, queue, exchange), messages, Utf8Text.Of(body.Value.Bookmark ?? ""), key.Text)));
+        ImportRequest request = body.Value;
+        if (request is { Messages.Count: 0, NextOffset: 0 } or { Messages.Count: > 0, NextOffset: > 0 })
+        {
+            throw FieldRule.Refused(
+                "messages", Reason.BadValue, "an import needs either messages or nextOffset", "send one of them");
+        }
+
+        ExportedMessage[] messages = [.. request.Messages.Select(each => FromBase64(each.Data))];
+        int imported = await session.Migration.ImportAsync(
+            NameOf(session, queue, exchange), messages, Utf8Text.Of(request.Bookmark ?? ""), request.NextOffset, key.Text);
+        return TypedResults.Ok(new MigratedResponse(imported));
     }
 
     /// <summary>Remove exported messages, after another cluster has imported them.</summary>

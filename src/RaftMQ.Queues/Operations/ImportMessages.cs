@@ -6,7 +6,7 @@ namespace RaftMQ.Queues.Operations;
 /// first message refuses the request. Needs <see cref="ClusterFeatures.ImportsMessages"/>.
 /// </summary>
 /// <param name="Queue">An ordinary queue, a stream, a delay queue, or the queue of retained messages.</param>
-/// <param name="Messages">1 to <see cref="MaxMessages"/> messages.</param>
+/// <param name="Messages">At most <see cref="MaxMessages"/> messages. Empty only with a <see cref="NextOffset"/>.</param>
 public readonly record struct ImportMessages(QueueName Queue, IReadOnlyList<ExportedMessage> Messages)
     : IOperation<ImportMessages>
 {
@@ -17,6 +17,9 @@ public readonly record struct ImportMessages(QueueName Queue, IReadOnlyList<Expo
     /// empty.
     /// </summary>
     public Utf8Text Bookmark { get; init; }
+
+    /// <summary>Without messages: the next offset of the source, which has removed the messages before it. Otherwise 0.</summary>
+    public long NextOffset { get; init; }
 
     public OperationKind Kind => OperationKind.ImportMessages;
 
@@ -41,6 +44,7 @@ public readonly record struct ImportMessages(QueueName Queue, IReadOnlyList<Expo
         writer.Name(Queue);
         writer.Flag(Queue.IsOfExchange);
         writer.Text(Bookmark);
+        writer.Number(NextOffset);
         writer.Number(Messages.Count);
         foreach (ExportedMessage message in Messages)
         {
@@ -52,14 +56,15 @@ public readonly record struct ImportMessages(QueueName Queue, IReadOnlyList<Expo
     {
         QueueName queue = reader.Name() with { IsOfExchange = reader.Flag() };
         Utf8Text bookmark = reader.Text();
+        long nextOffset = reader.Number(ExportedMessage.MaxOffset);
         var messages = new ExportedMessage[reader.Number(MaxMessages)];
-        reader.Require(messages.Length > 0);
+        reader.Require(messages.Length > 0 ? nextOffset == 0 : nextOffset > 0);
         for (int i = 0; i < messages.Length && reader.IsValid; i++)
         {
             messages[i] = ExportedMessage.Read(ref reader);
         }
 
-        return new ImportMessages(queue, messages) { Bookmark = bookmark };
+        return new ImportMessages(queue, messages) { Bookmark = bookmark, NextOffset = nextOffset };
     }
 }
 

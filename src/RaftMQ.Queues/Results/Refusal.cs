@@ -153,4 +153,7 @@ public enum Refusal : byte
 
     /// <summary>The queue cannot have an imported message of this kind. A stream has no delayed messages, for example.</summary>
     InvalidImport,
+
+    /// <summary>An import would leave a fifth gap between the messages of a stream.</summary>
+    TooManyGaps,
 }

@@ -42,7 +42,7 @@ internal sealed class Arrivals(EngineState state, RequestScope scope, Grouping g
 
         if (queue.IsStream)
         {
-            // A stream has no delays, and no message expires before an older one. So its times never fall, and it has no gaps.
+            // A stream has no delays, and no message expires before an older one. So its times never fall.
             // The content has the exchange and the routing key, so a plain origin would only cost memory.
             origin = origin is { Deaths.Count: > 0 } or { HasMoreKeys: true } or { WasDelayed: true } ? origin : null;
             queue.HasIgnoredOptions |= holder == Holder.Delayed || message is { Priority: > 0 } or { TimeToLiveMs: not null };

@@ -8,6 +8,9 @@ internal sealed class Imports(
     EngineState state, RequestScope scope, Space space, Arrivals arrivals, Grouping grouping, LastValues lastValues,
     MessageMoves moves)
 {
+    /// <summary>An import leaves a thousand billion offsets below the highest one for the stream's own messages.</summary>
+    private const long HighestImportedOffset = ExportedMessage.MaxOffset - (1L << 40);
+
     public RequestResult Execute(in ImportMessages import)
     {
         if (!state.VirtualHosts.Exists(import.Queue.VirtualHost))
@@ -15,23 +18,24 @@ internal sealed class Imports(
             return new RequestResult { Refusal = Refusal.NoSuchVirtualHost };
         }
 
-        int count = 0;
-        for (; count < import.Messages.Count; count++)
+        Queue? queue = import.Queue == MqttQueues.RetainedOf(import.Queue.VirtualHost)
+            ? lastValues.RetainedOrNew(state.VirtualHosts.Find(import.Queue.VirtualHost)!)
+            : state.Queues.Find(import.Queue);
+        if (CheckQueue(queue) is not Refusal.None and var refusal)
         {
-            if (Import(import, import.Messages[count]) is not { Refusal: not Refusal.None } refused)
-            {
-                continue;
-            }
-
-            if (count == 0)
-            {
-                return refused;
-            }
-
-            break;
+            return new RequestResult { Refusal = refusal };
         }
 
-        return new RequestResult { Purged = new(state.Queues.Find(import.Queue)!.Id, count) };
+        RequestResult refused = import.Messages.Count == 0 ? SkipTo(queue!, import.Bookmark, import.NextOffset) : default;
+        int count = 0;
+        while (count < import.Messages.Count && refused.Refusal == Refusal.None)
+        {
+            refused = Import(queue!, import.Bookmark, import.Messages[count]);
+            count += refused.Refusal == Refusal.None ? 1 : 0;
+        }
+
+        return count == 0 && refused.Refusal != Refusal.None ? refused
+            : new RequestResult { Purged = new(state.Queues.Find(import.Queue)?.Id ?? 0, count) };
     }
 
     public RequestResult Execute(in RemoveExported removal)
@@ -76,76 +80,110 @@ internal sealed class Imports(
     };
 
     /// <summary>Whether a queue of this kind can have such a message.</summary>
-    private static bool Fits(Queue queue, in ImportMessages import, in ExportedMessage message) => queue switch
+    private static bool Fits(Queue queue, Utf8Text bookmark, in ExportedMessage message) => queue switch
     {
-        { IsStream: true } => message.State == MessageState.Ready && !import.Bookmark.IsEmpty,
-        { IsDelayQueue: true } => message is { State: MessageState.Delayed, Origin.WasDelayed: true },
-        { Role: QueueRole.Retained } =>
-            message.State == MessageState.Ready && !message.Content.Body.IsEmpty && Publish.HasTopic(message.Content),
+        { IsStream: true } => message.State == MessageState.Ready && !bookmark.IsEmpty,
+        { IsDelayQueue: true } =>
+            message is { State: MessageState.Delayed, Origin.WasDelayed: true, Failures: 0, IsRedelivered: false },
+        { Role: QueueRole.Retained } => message.State == MessageState.Ready && Publish.HasTopic(message.Content),
         _ => message.State != MessageState.Ready,
     };
 
-    private RequestResult Import(in ImportMessages import, in ExportedMessage exported)
+    /// <summary>How many offsets of the source lie between the bookmark and an offset. Negative if it is imported.</summary>
+    private static long MissingBefore(Queue stream, Utf8Text bookmark, long offset) =>
+        offset - (stream.Offsets.Find(bookmark) ?? 0);
+
+    private RequestResult Import(Queue queue, Utf8Text bookmark, in ExportedMessage exported)
     {
         scope.Work += Work.Queue + (exported.Origin?.Encoded.Length / Work.BytesPerStep ?? 0);
-        Queue? queue = import.Queue == MqttQueues.RetainedOf(import.Queue.VirtualHost)
-            ? lastValues.RetainedOrNew(state.VirtualHosts.Find(import.Queue.VirtualHost)!)
-            : state.Queues.Find(import.Queue);
-        if (CheckQueue(queue) is not Refusal.None and var refusal)
+        return queue switch
         {
-            return new RequestResult { Refusal = refusal };
-        }
-
-        if (!Fits(queue!, import, exported))
-        {
-            return new RequestResult { Refusal = Refusal.InvalidImport };
-        }
-
-        return queue!.IsStream ? Append(queue, import.Bookmark, exported)
-            : queue.Role == QueueRole.Retained ? Retain(queue, exported)
-            : Hold(queue, exported);
+            _ when !Fits(queue, bookmark, exported) => new RequestResult { Refusal = Refusal.InvalidImport },
+            { IsStream: true } => Append(queue, bookmark, exported),
+            { Role: QueueRole.Retained } => Retain(queue, exported),
+            _ => Hold(queue, exported),
+        };
     }
 
     /// <summary>A message keeps its offset, plus the number of messages that the stream has got from others.</summary>
     private RequestResult Append(Queue stream, Utf8Text bookmark, in ExportedMessage exported)
     {
-        long? expected = stream.Offsets.Find(bookmark);
-        long next = (long)stream.NextSequence - 1;
-        long skipped = exported.Offset - (expected ?? 0);
-        if (skipped < 0)
+        if (MissingBefore(stream, bookmark, exported.Offset) < 0)
         {
             return default;
         }
 
-        RequestResult refused = next + skipped >= ExportedMessage.MaxOffset ? new() { Refusal = Refusal.InvalidImport }
-            : expected is null ? state.CheckDefinition(stream.Host, Resource.Offsets, 1, StoredOffsets.BytesOf(bookmark))
-            : default;
-        refused = refused.Refusal == Refusal.None ? CheckSpace(stream, exported, exported.Origin) : refused;
-        if (refused.Refusal != Refusal.None)
+        // The times of a stream never fall.
+        long publishedMs = Math.Max(LastTimeMsOf(stream), PublishedMsOf(exported));
+        RequestResult refused = CheckSpace(stream, exported, exported.Origin);
+        refused = refused.Refusal == Refusal.None ? SkipTo(stream, bookmark, exported.Offset) : refused;
+        if (refused.Refusal == Refusal.None)
         {
-            return refused;
+            stream.Offsets = stream.Offsets.With(stream.Id, bookmark, exported.Offset + 1);
+            Message message = Announce(stream, exported, publishedMs, exported.Origin);
+            arrivals.Add(stream, message, exported.Origin, group: null, keepsTime: true);
         }
 
-        // The times of a stream never fall.
-        bool isEmpty = stream.Messages.Count == 0;
-        long earliestMs = isEmpty ? 0
-            : stream.Messages.TryGet(Position.Of(0, (ulong)stream.Gaps.Before(next) + 1), out StoredMessage last)
-                ? last.Message.PublishedMs : state.NowMs;
-        stream.Gaps = isEmpty || skipped == 0 ? stream.Gaps : stream.Gaps.With(next, next + skipped);
-        stream.NextSequence += (ulong)skipped;
-        stream.Offsets = stream.Offsets.With(stream.Id, bookmark, exported.Offset + 1);
-        Message message = Announce(stream, exported, Math.Max(earliestMs, PublishedMsOf(exported)), exported.Origin);
-        arrivals.Add(stream, message, exported.Origin, group: null, keepsTime: true);
-        return default;
+        return refused;
     }
 
-    /// <summary>A device may have published to the new cluster already. Then its message stays.</summary>
+    /// <summary>Moves the bookmark forward to an offset. The stream skips as many offsets as the source has lost.</summary>
+    private RequestResult SkipTo(Queue stream, Utf8Text bookmark, long offset)
+    {
+        scope.Work += Work.Copy;
+        long next = (long)stream.NextSequence - 1;
+        long skipped = MissingBefore(stream, bookmark, offset);
+        bool makesGap = skipped > 0 && stream.Messages.Count > 0;
+        if (!stream.IsStream || bookmark.IsEmpty || next + skipped > HighestImportedOffset)
+        {
+            return new RequestResult { Refusal = Refusal.InvalidImport };
+        }
+
+        if (makesGap && stream.Gaps.IsFullFrom(new StreamView(stream, nowMs: 0).FirstOffset))
+        {
+            return new RequestResult { Refusal = Refusal.TooManyGaps };
+        }
+
+        RequestResult refused = stream.Offsets.Find(bookmark) is not null ? default
+            : state.CheckDefinition(stream.Host, Resource.Offsets, 1, StoredOffsets.BytesOf(bookmark));
+        if (refused.Refusal == Refusal.None && skipped >= 0)
+        {
+            stream.Gaps = makesGap ? stream.Gaps.With(next, next + skipped) : stream.Gaps;
+            stream.NextSequence += (ulong)skipped;
+            stream.Offsets = stream.Offsets.With(stream.Id, bookmark, offset);
+            scope.Change(stream);
+        }
+
+        return refused;
+    }
+
+    /// <summary>The time of the newest message of a stream; 0 if the stream is empty.</summary>
+    private long LastTimeMsOf(Queue stream)
+    {
+        if (stream.Messages.Count == 0)
+        {
+            return 0;
+        }
+
+        // After more restores than the stream remembers gaps, the offset may be unknown.
+        long offset = stream.Gaps.Before((long)stream.NextSequence - 1);
+        return stream.Messages.TryGet(Position.Of(0, (ulong)offset + 1), out StoredMessage last)
+            ? last.Message.PublishedMs : state.NowMs;
+    }
+
+    /// <summary>An empty message clears its topic. A newer message of the topic stays in either case.</summary>
     private RequestResult Retain(Queue queue, in ExportedMessage exported)
     {
         var origin = Origin.Of(MqttTopics.Exchange, new(exported.Content.RoutingKey));
         long publishedMs = PublishedMsOf(exported);
         if (lastValues.HasNewerRetained(queue.Host.Id, origin.RoutingKey, publishedMs))
         {
+            return default;
+        }
+
+        if (exported.Content.Body.IsEmpty)
+        {
+            lastValues.RemoveRetained(queue.Host.Id, origin.RoutingKey);
             return default;
         }
 

@@ -33,6 +33,9 @@ public sealed class OffsetGaps
     public long Before(long offset) =>
         _gaps.Reverse().Aggregate(offset, (next, gap) => next > gap.Start && next <= gap.End ? gap.Start : next) - 1;
 
+    /// <summary>Whether another gap would replace one that lies after an offset.</summary>
+    internal bool IsFullFrom(long offset) => _gaps.Length == MaxGaps && _gaps[0].Start > offset;
+
     internal OffsetGaps With(long start, long end) => new([.. _gaps.TakeLast(MaxGaps - 1), (start, end)]);
 
     internal void Write(PayloadWriter writer)

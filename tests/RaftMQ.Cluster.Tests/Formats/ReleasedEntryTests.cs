@@ -132,6 +132,7 @@ public sealed class ReleasedEntryTests
                 new(Plain.Content, MessageState.Delayed) { DelayMs = 2, TimeToLiveMs = 3, Priority = 4, Group = new(5) },
                 new(Plain.Content, MessageState.Parked) { Reason = DeathReason.Failures, Failures = 2, IsRedelivered = true },
             ]),
+        new ImportMessages(Jobs, []) { Bookmark = Key, NextOffset = 2 },
         new RemoveExported(Jobs with { IsOfExchange = true }, [new MessageHandle(2, 3), new MessageHandle(4, 5)]),
     ];
 

@@ -45,6 +45,8 @@ internal sealed class Comparison
     /// </summary>
     public bool HasKeyCollision { get; private set; }
 
+    public List<CommittedEntry> Entries { get; } = [];
+
     /// <summary>Sets the cluster version for the following entries.</summary>
     public void SetVersion(int version)
     {
@@ -68,6 +70,7 @@ internal sealed class Comparison
         }
 
         var entry = new CommittedEntry(++_index, NowMs, HistoryStep.Pack(_writer, step.Requests, step.Run, (ulong)number));
+        Entries.Add(entry);
         RequestResult? repetition = step.Requests is [var first, ..] ? _engine.ResultOfRepetition(first) : null;
         _invariants.BeforeEntry(_engine);
         _results.Events = _ledger;
@@ -324,7 +327,8 @@ internal sealed class Comparison
                 OperatorPolicy = Model.Policies.Of(queue, isOperator: true),
             },
             Subscribed = queue.Consumers.Count(consumer => consumer.IsActive),
-            Offsets = queue.Settings.IsStream
-                ? ((long)queue.NextSequence - 1 - queue.Messages.Count, (long)queue.NextSequence - 1) : null,
+            Offsets = !queue.Settings.IsStream ? null : (
+                (long)(queue.Messages is [var first, ..] ? Position.SequenceOf(first.Position) : queue.NextSequence) - 1,
+                (long)queue.NextSequence - 1),
         };
 }

@@ -15,6 +15,12 @@ internal sealed class HistoryCheck(int seed)
     /// <summary>The first difference, or null if there was none.</summary>
     public string? Difference { get; private set; }
 
+    /// <summary>The log of the last <see cref="Run"/>.</summary>
+    public IReadOnlyList<CommittedEntry> Log { get; private set; } = [];
+
+    /// <summary>A third of the histories begins with cluster version 1, and is upgraded at some step.</summary>
+    public bool IsUpgraded => seed % 3 == 1;
+
     public int Requests => Steps.Sum(step => step.Requests.Length);
 
     /// <summary>Generates and applies the history, and then advances time until nothing is due.</summary>
@@ -22,6 +28,7 @@ internal sealed class HistoryCheck(int seed)
     {
         var comparison = new Comparison();
         var history = new RandomHistory(seed, comparison.Model);
+        Log = comparison.Entries;
         Difference = DifferenceIn(() =>
         {
             for (int i = 0; !comparison.HasKeyCollision && (i < StepsPerHistory || IsTimeDue(comparison)); i++)
@@ -117,8 +124,7 @@ internal sealed class HistoryCheck(int seed)
     /// <summary>Applies a step. In some places it also captures the state, or restores what was captured.</summary>
     private ModelResults? Apply(Comparison comparison, HistoryStep step, int place)
     {
-        // A third of the histories begins with cluster version 1, and is upgraded at some step.
-        if (seed % 3 == 1 && (place == 0 || place == seed % StepsPerHistory))
+        if (IsUpgraded && (place == 0 || place == seed % StepsPerHistory))
         {
             comparison.SetVersion(place == 0 ? 1 : ClusterFeatures.Newest.Version);
         }

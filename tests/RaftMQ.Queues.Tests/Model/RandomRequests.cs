@@ -203,6 +203,11 @@ internal sealed class RandomRequests(RandomChoices random, RandomTopology topolo
         var bookmark = Utf8Text.Of(random.Pick("b", "b", "b", "c"));
         long next = found?.Offsets.GetValueOrDefault(bookmark) ?? 0;
         long first = Math.Max(0, next + random.Next(-1, next < 2 ? 3 : 1));
+        if (random.OneIn(10) && first > 0)
+        {
+            return new ImportMessages(queue, []) { Bookmark = bookmark, NextOffset = first };
+        }
+
         bool isReady = found?.Settings.IsStream == true || queue == MqttQueues.RetainedOf(queue.VirtualHost);
         ExportedMessage[] messages =
             [.. Enumerable.Range(0, random.Next(1, 4)).Select(i => NextExported(queue, isReady) with { Offset = first + i })];
@@ -214,7 +219,8 @@ internal sealed class RandomRequests(RandomChoices random, RandomTopology topolo
         MessageState state = isReady != random.OneIn(20) ? MessageState.Ready
             : random.Pick(MessageState.Delayed, MessageState.Delayed, MessageState.Parked);
         Publish publish = NextPublishWithoutKey(queue);
-        MessageContent content = isReady ? Rules.Mqtt.Message(random.Pick("a", "a/b"), "m").Content : publish.Content;
+        MessageContent content = !isReady ? publish.Content
+            : Rules.Mqtt.Message(random.Pick("a", "a/b"), random.Pick("m", "m", "")).Content;
         var origin = Origin.Of(new(content.Exchange), new(content.RoutingKey), lastValue: new(_mqtt.NextKey()));
         return new ExportedMessage(content, state)
         {
@@ -222,8 +228,8 @@ internal sealed class RandomRequests(RandomChoices random, RandomTopology topolo
             PublishedDateMs = random.OneIn(3) ? null : model.Calendar.DateOf(model.NowMs + random.Next(-30, 5)),
             TimeToLiveMs = publish.TimeToLiveMs + 1,
             Priority = publish.Priority,
-            Failures = random.Next(3),
-            IsRedelivered = random.OneIn(2),
+            Failures = queue.IsOfExchange && !random.OneIn(10) ? 0 : random.Next(3),
+            IsRedelivered = random.OneIn(queue.IsOfExchange ? 10 : 2),
             Reason = state == MessageState.Parked ? random.Pick(Enum.GetValues<DeathReason>()) : null,
             Group = random.OneIn(2) ? GroupMember.Of(MessageGroup.IdOf("g"u8.ToArray()), random.OneIn(2)) : null,
             Origin = queue.IsOfExchange && !random.OneIn(20) ? origin.Delayed() : random.OneIn(2) ? origin : null,

@@ -81,6 +81,18 @@ public sealed class ImportsTests
     }
 
     [Fact]
+    public void A_stream_refuses_a_gap_that_it_could_not_remember()
+    {
+        _test.Declare("q", QueueSettings.Default with { Type = QueueType.Stream });
+        ExportedMessage[] apart = [.. Enumerable.Range(1, 6).Select(number => Ready("m") with { Offset = 10 * number })];
+
+        _test.Do(new ImportMessages(Queue, apart) { Bookmark = Bookmark }).Purged.Messages.ShouldBe(5);
+
+        _test.Do(new ImportMessages(Queue, apart[5..]) { Bookmark = Bookmark }).Refusal.ShouldBe(Refusal.TooManyGaps);
+        _test.Engine.FindStream(Queue)!.Value.LagOf(10).ShouldBe(5);
+    }
+
+    [Fact]
     public void An_imported_retained_message_reaches_no_subscriber_and_replaces_only_an_older_one()
     {
         _test.Do(Mqtt.Retained("newer", "of the target"));

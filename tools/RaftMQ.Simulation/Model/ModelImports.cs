@@ -18,6 +18,11 @@ internal sealed class ModelImports(ModelEngine engine)
             return new RequestResult { Refusal = Refusal.NoSuchVirtualHost };
         }
 
+        if (import.Messages.Count == 0)
+        {
+            return Skip(import);
+        }
+
         int count = 0;
         foreach (ExportedMessage message in import.Messages.TakeWhile(_ => !engine.MayLackMemoryAfter(count)))
         {
@@ -69,20 +74,45 @@ internal sealed class ModelImports(ModelEngine engine)
     private static bool Fits(ModelQueue queue, ImportMessages import, ExportedMessage message) => message.State switch
     {
         MessageState.Ready when queue.Role == QueueRole.Retained =>
-            message.Content is { Body.Length: > 0, RoutingKey.Length: > 0 }
+            message.Content is { RoutingKey.Length: > 0 }
             && new Utf8Text(message.Content.Exchange) == ModelFilters.Exchange,
         MessageState.Ready => queue.Settings.IsStream && !import.Bookmark.IsEmpty,
-        _ when queue.Name.IsOfExchange => message is { State: MessageState.Delayed, Origin.WasDelayed: true },
+        _ when queue.Name.IsOfExchange =>
+            message is { State: MessageState.Delayed, Origin.WasDelayed: true, Failures: 0, IsRedelivered: false },
         _ => queue is { Role: QueueRole.Ordinary, Settings.IsStream: false },
     };
 
-    private RequestResult Done(QueueName queue, int count) => new() { Purged = new(engine.Find(queue)!.Id, count) };
+    private RequestResult Done(QueueName queue, int count) => new() { Purged = new(engine.Find(queue)?.Id ?? 0, count) };
+
+    /// <summary>The model has no limit of gaps, so a history must stay below it.</summary>
+    private RequestResult Skip(ImportMessages import)
+    {
+        ModelQueue? queue = QueueOf(import);
+        if (RefusalOf(queue) != Refusal.None || !queue!.Settings.IsStream || import.Bookmark.IsEmpty)
+        {
+            return new RequestResult { Refusal = RefusalOf(queue) == Refusal.None ? Refusal.InvalidImport : RefusalOf(queue) };
+        }
+
+        bool isKnown = queue.Offsets.TryGetValue(import.Bookmark, out long expected);
+        RequestResult refused = engine.Shared.Check(import.Queue.VirtualHost, Resource.Offsets, isKnown ? 0 : 1);
+        if (refused.Refusal == Refusal.None && import.NextOffset >= expected)
+        {
+            queue.NextSequence += (ulong)(import.NextOffset - expected);
+            queue.Offsets[import.Bookmark] = import.NextOffset;
+            engine.MarkChanged(queue);
+        }
+
+        return refused.Refusal == Refusal.None ? Done(import.Queue, 0) : refused;
+    }
+
+    private ModelQueue? QueueOf(ImportMessages import) => engine.Find(import.Queue)
+        ?? (import.Queue == MqttQueues.RetainedOf(import.Queue.VirtualHost)
+            ? engine.Retained.RouteOf(import.Queue.VirtualHost, bodyLength: 1)[0] : null);
 
     private RequestResult Import(ImportMessages import, ExportedMessage exported)
     {
         uint host = import.Queue.VirtualHost;
-        ModelQueue? queue = engine.Find(import.Queue)
-            ?? (import.Queue == MqttQueues.RetainedOf(host) ? engine.Retained.RouteOf(host, bodyLength: 1)[0] : null);
+        ModelQueue? queue = QueueOf(import);
         if (RefusalOf(queue) != Refusal.None || !Fits(queue!, import, exported))
         {
             return new RequestResult { Refusal = RefusalOf(queue) == Refusal.None ? Refusal.InvalidImport : RefusalOf(queue) };
@@ -95,6 +125,12 @@ internal sealed class ModelImports(ModelEngine engine)
             : queue.Role == QueueRole.Retained && engine.Retained.Find(host, routingKey)?.PublishedMs > message.PublishedMs)
         {
             engine.Record("skips an import");
+            return default;
+        }
+
+        if (queue.Role == QueueRole.Retained && message.BodyLength == 0)
+        {
+            engine.Retained.Remove(host, routingKey);
             return default;
         }
 
@@ -138,13 +174,13 @@ internal sealed class ModelImports(ModelEngine engine)
             && (parked.Length > settings.MaxMessages || parked.Sum(each => each.BodyLength) > settings.MaxBytes));
         RequestResult[] checks =
         [
-            engine.Shared.Check(host, Resource.Offsets, settings.IsStream && !queue.Offsets.ContainsKey(bookmark) ? 1 : 0),
             message.BodyLength <= engine.Limits.MaxMessageBytes ? default
                 : new() { Refusal = Refusal.MessageTooLarge, Limit = engine.Limits.MaxMessageBytes },
             message.Holder != Holder.Parked ? ModelPublishing.CheckSpace(queue, message, [])
                 : new() { Refusal = hasTooManyParked ? Refusal.TargetFull : Refusal.None },
             engine.Shared.Check(host, Resource.Messages, 1),
             engine.Shared.Check(host, Resource.Bytes, message.Length),
+            engine.Shared.Check(host, Resource.Offsets, settings.IsStream && !queue.Offsets.ContainsKey(bookmark) ? 1 : 0),
         ];
         return Array.Find(checks, check => check.Refusal != Refusal.None);
     }

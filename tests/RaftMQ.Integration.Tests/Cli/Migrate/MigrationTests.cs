@@ -290,8 +290,8 @@ public sealed class MigrationTests : IAsyncLifetime
         await _source.SendAsync("DELETE", "api/exchanges/%2F/later");
         _source.Cluster.Clock.Advance(TimeSpan.FromSeconds(2));
         await Eventually.TrueAsync(
-            async () => (await RunAsync()).Warnings.Any(text => text.Contains("exchange is deleted", StringComparison.Ordinal)),
-            () => "no warning");
+            async () => (await RunAsync()).Left.Any(each => each.Why.Contains("exchange is deleted", StringComparison.Ordinal)),
+            () => "the report does not name the deleted exchange");
         ((bool?)(await _target.GetAsync("v1/exchanges/later"))?["delayed"]).ShouldBe(true);
     }
 

@@ -142,6 +142,68 @@ public sealed class StateMoveTests : IAsyncLifetime
         await subscriber.ExpectAsync("31 [ 'state/v1.0' [ 26 'k' 'v' ] 01 ]");
     }
 
+    [Fact]
+    public async Task A_message_that_is_too_large_and_those_of_a_paused_queue_stay_and_the_others_move()
+    {
+        await _target.SendAsync("PATCH", "v1/cluster/limits", """{"maxMessageBytes":2048}""");
+        foreach (string queue in (string[])["jobs", "paused"])
+        {
+            await _source.SendAsync("PUT", $"v1/queues/{queue}");
+            await _source.SendAsync(
+                "POST", $"v1/queues/{queue}/messages", $$"""{"body":"{{new string('x', 3_000)}}","delayMs":600000}""");
+            await PublishAsync(_source, queue, 0, 2, ""","delayMs":600000""");
+        }
+
+        await _source.SendAsync("POST", "v1/queues/paused/pause");
+
+        MigrationReport report = await _source.MigrateAsync(_target);
+
+        report.Left.Select(left => $"{left.Queue} {left.Messages}").ShouldBe(["jobs 1", "paused 3"]);
+        (await _target.CountAsync("jobs", "delayed")).ShouldBe(2);
+    }
+
+    [Fact]
+    public async Task An_empty_stream_continues_at_its_offset_and_is_not_copied_back()
+    {
+        await _source.SendAsync("PUT", "v1/queues/log", """{"stream":true}""");
+        await PublishAsync(_source, "log", 0, 5);
+        await _source.SendAsync("PUT", "v1/queues/log/offsets/billing", """{"offset":5}""");
+        await _source.SendAsync("POST", "v1/queues/log/purge");
+
+        (await _source.MigrateAsync(_target)).SourceIsEmpty.ShouldBeTrue();
+
+        await PublishAsync(_target, "log", 5, 1);
+        (await ReadAsync(_target, """{"reader":"billing"}""")).Select(each => $"{each!["offset"]}").ShouldBe(["5"]);
+        (await _target.MigrateAsync(_source)).Left.ShouldHaveSingleItem().Why.ShouldContain("was copied from the target");
+    }
+
+    [Fact]
+    public async Task While_the_command_follows_both_clusters_have_the_retained_messages_and_its_end_brings_the_last_state()
+    {
+        using Device device = await Device.ConnectAsync(_source.Cluster, "d");
+        await device.PublishAsync("config", "01", retain: true);
+        await device.PublishAsync("alarm", "02", retain: true);
+        await _source.SendAsync("PUT", "v1/queues/log", """{"stream":true}""");
+        await PublishAsync(_source, "log", 0, 3);
+        using var stop = new CancellationTokenSource();
+        Task<MigrationReport> following = _source.MigrateAsync(_target, new() { Follows = true }, stop: stop);
+        await Eventually.TrueAsync(
+            async () => await TopicsAsync(_target) == "alarm config" && await _target.CountAsync("log", "stored") == 3,
+            () => "the copies are missing");
+        (await TopicsAsync(_source)).ShouldBe("alarm config");
+
+        await device.PublishAsync("alarm", "", retain: true);
+        await _source.SendAsync("PUT", "v1/queues/log/offsets/billing", """{"offset":2}""");
+        await stop.CancelAsync();
+
+        (await following).SourceIsEmpty.ShouldBeTrue();
+        (await TopicsAsync(_source), await TopicsAsync(_target)).ShouldBe(("", "config"));
+        ((int?)(await _target.GetAsync("v1/queues/log/offsets/billing"))?["offset"]).ShouldBe(2);
+
+        static async Task<string> TopicsAsync(TestBroker broker) =>
+            string.Join(' ', (await broker.GetAsync("v1/retained"))!["messages"]!.AsArray().Select(each => $"{each!["topic"]}"));
+    }
+
     /// <summary>The bodies are the numbers from <paramref name="first"/> on.</summary>
     private static Task PublishAsync(TestBroker broker, string queue, int first, int count, string fields = "")
     {

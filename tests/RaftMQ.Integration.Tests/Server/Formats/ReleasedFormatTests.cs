@@ -2,6 +2,7 @@ using System.IO.Compression;
 using System.Net.Http.Json;
 using System.Text.Json.Nodes;
 using RaftMQ.Integration.Tests.Cli;
+using RaftMQ.Integration.Tests.Mqtt;
 using RaftMQ.Testing.Processes;
 
 namespace RaftMQ.Integration.Tests.Server.Formats;
@@ -89,6 +90,7 @@ public sealed class ReleasedFormatTests : IAsyncDisposable
             await RequireStreamAsync();
             await RequireRoutesAsync();
             await RequirePoliciesAsync();
+            await (version == "0.1.0" ? Task.CompletedTask : RequireDeviceAsync($"{host}-mqtt"));
         }
 
         (await LogInAsync("Basic", Convert.ToBase64String("snapshot:password of the fixture"u8))).ShouldBe("snapshot");
@@ -183,6 +185,24 @@ public sealed class ReleasedFormatTests : IAsyncDisposable
         // These come from the type of the queue, an argument, a policy and an operator policy.
         Values((await GetAsync("queues/quorum"))["settings"], "countedFailures maxMessages maxFailures maxBytes")
             .ShouldBe("all-returns 9 5 999");
+    }
+
+    /// <summary>The recorded process had the connection of a device, so its will is due now.</summary>
+    private async Task RequireDeviceAsync(string host)
+    {
+        async Task<string> RetainedAsync() =>
+            Values((await SendAsync(HttpMethod.Get, $"retained?vhost={host}"))["messages"], "topic body");
+        await Eventually.TrueAsync(async () => await RetainedAsync() == "config bright, state offline", () => "no will");
+        JsonNode cancelled = await SendAsync(HttpMethod.Post, $"queues/reminders/messages?vhost={host}", new { cancelKey = "k" });
+        Values(cancelled["messages"], "cancelled").ShouldBe("1");
+
+        // The device gets its message again. Its publish with the open packet id 7 is a duplicate, and is not retained.
+        using Device device = await Device.ConnectAsync(
+            _cluster!, "lamp", Device.Lasting, flags: "C0", $"'{host}:guest' 'guest'", resumes: true);
+        (await device.ReadAsync()).ShouldNotBeNull().ShouldEndWith(Convert.ToHexString("on"u8), Case.Insensitive);
+        await device.SendAsync("3D [ 'config' 0007 00 01 ]");
+        await device.ExpectAsync("50 [ 0007 ]");
+        (await RetainedAsync()).ShouldStartWith("config bright");
     }
 
     private async Task<string> ReceiveAsync(string queue, string fields = "body") => Values(
