@@ -53,6 +53,20 @@ public sealed class MessageSession(BrokerSession session)
         await SubmitInOrderAsync(await CheckAndPackAsync(messages, key, sender), CancellationToken.None);
     }
 
+    /// <summary>Whether the cluster remembers the idempotency keys of all messages at these places of a list.</summary>
+    /// <param name="places">The place 0 also stands for a whole transaction.</param>
+    public async Task<bool> AreRepeatedAsync(string? key, int[] places)
+    {
+        if (key is null)
+        {
+            return false;
+        }
+
+        byte[] storedKey = session.StoredKeyOf(key);
+        byte[]?[] keys = Array.ConvertAll(places, place => KeyOfMessage(storedKey, place));
+        return await session.ReadAsync(state => Array.TrueForAll(keys, each => state.HasRequestKey(each)));
+    }
+
     /// <summary>
     /// Receives messages, calls <paramref name="send"/> with them or with an empty list, and settles them if the options say so.
     /// If sending fails or the client disconnects, unsettled messages are requeued as if they had never been delivered. With an

@@ -38,20 +38,29 @@ internal readonly struct NewMessages(HttpRequest http, BrokerSession session, Ut
 
     /// <summary>
     /// Refuses a message with CC or BCC for a queue that does not exist. The other keys could route it, and its publisher would
-    /// then believe that the named queue has it.
+    /// then believe that the named queue has it. A retry of stored messages passes, because the engine responds to it from the
+    /// idempotency key.
     /// </summary>
-    public static async ValueTask RequireNamedQueuesAsync(BrokerSession session, NewMessage[] messages)
+    /// <param name="isTransaction">A transaction has one key. In a list, each message has its own key.</param>
+    public static async ValueTask RequireNamedQueuesAsync(
+        BrokerSession session, NewMessage[] messages, string? key, bool isTransaction)
     {
         HashSet<QueueName>? found = null;
         foreach (NewMessage message in messages)
         {
-            var queue = new QueueName(message.Content.RoutingKey, message.VirtualHost);
-            if (message is { HasMoreKeys: true, Content.Exchange.IsEmpty: true } && (found ??= []).Add(queue)
-                && await session.Queues.FindAsync(queue) is null)
+            if (NamedQueueOf(message) is { } queue && (found ??= []).Add(queue) && await session.Queues.FindAsync(queue) is null
+                && !await session.Messages.AreRepeatedAsync(key, isTransaction ? [0] : PlacesOf(messages, queue)))
             {
                 throw new ProblemException(Outcomes.NoSuchQueue($"{queue}"));
             }
         }
+
+        static QueueName? NamedQueueOf(NewMessage message) => message is { HasMoreKeys: true, Content.Exchange.IsEmpty: true }
+            ? new QueueName(message.Content.RoutingKey, message.VirtualHost)
+            : null;
+
+        static int[] PlacesOf(NewMessage[] all, QueueName queue) =>
+            [.. Enumerable.Range(0, all.Length).Where(place => NamedQueueOf(all[place]) == queue)];
     }
 
     /// <exception cref="ProblemException">A field is wrong.</exception>

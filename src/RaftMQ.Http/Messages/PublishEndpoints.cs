@@ -105,7 +105,7 @@ internal static class PublishEndpoints
                 context.RequestAborted);
         }
 
-        await NewMessages.RequireNamedQueuesAsync(session, messages);
+        await NewMessages.RequireNamedQueuesAsync(session, messages, key.Text, isTransaction: false);
         if (confirm == "none")
         {
             await session.Messages.PublishUnconfirmedAsync(messages, key.Text);

@@ -51,7 +51,7 @@ internal static class SettleEndpoints
         Settlement[] settlements =
             [.. (body.Value.Settle ?? []).Select(settle => SettlementOf(QueueName.Of(settle.Queue, host), settle, signer))];
         NewMessage[] messages = [.. (body.Value.Publish ?? []).Select(each => MessageOf(context.Request, session, each, key))];
-        await NewMessages.RequireNamedQueuesAsync(session, messages);
+        await NewMessages.RequireNamedQueuesAsync(session, messages, key.Text, isTransaction: true);
         PublishResult[] results = await session.Messages.CommitAsync(settlements, messages, key.Text);
         var response = new PublishResponse(Array.ConvertAll(results, ResponseOf));
         JsonResponse.WriteRecord(context.Response, StatusCodes.Status200OK, response);

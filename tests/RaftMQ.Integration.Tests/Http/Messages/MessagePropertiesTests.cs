@@ -96,6 +96,22 @@ public sealed class MessagePropertiesTests
         Task<Reply> PublishToAsync(string queue) => service.Post(path.Replace("NAME", queue), json.Replace("NAME", queue));
     }
 
+    [Theory]
+    [InlineData("/v1/queues/audit/messages", """{"body":"m","headers":{"CC":["jobs"]}}""")]
+    [InlineData("/v1/transactions", """{"publish":[{"queue":"audit","body":"m","headers":{"BCC":["jobs"]}}]}""")]
+    public async Task A_retry_with_further_routing_keys_succeeds_after_the_named_queue_was_deleted(string path, string json)
+    {
+        await using Service service = await StartAsync();
+        await service.Put("/v1/queues/audit");
+        (await service.Post(path, json, key: "first")).Status.ShouldBe(200);
+        await service.Delete("/v1/queues/audit");
+
+        (await service.Post(path, json, key: "first")).Status.ShouldBe(200);
+
+        (await service.Post(path, json, key: "second")).ShouldBeProblem(Reason.NoSuchQueue, "audit");
+        (await service.BodiesOf(Jobs)).ShouldBe(["m"]);
+    }
+
     [Fact]
     public async Task A_publish_without_confirmation_gets_a_response_before_it_is_done()
     {
