@@ -1,4 +1,5 @@
 using System.Text.RegularExpressions;
+using RaftMQ.Queues.Routing;
 
 namespace RaftMQ.Broker.Security;
 
@@ -94,6 +95,21 @@ internal readonly record struct Rights(string User, UserRole Role, Accounts Acco
         return MatchesTopic(pattern, routingKey.ToString()) || IsVoid?.Invoke(topic) == true ? null
             : $"{verb} access to topic '{routingKey}' in exchange '{exchange}' in vhost '{topic.VirtualHostName}' "
                 + $"refused for user '{User}'";
+    }
+
+    public string? MissingToForward(uint virtualHost, Utf8Text exchange, Utf8Text? routingKey)
+    {
+        // RabbitMQ checks no route. RaftMQ checks those to the exchange of MQTT, where topic permissions keep devices apart.
+        if (!HasTopicPermissions || exchange != MqttTopics.Exchange
+            || Accounts.FindTopicPermission(User, virtualHost, exchange.ToString())
+                is null or { Write: AllNames or "^.*" or ".*$" or "^.*$" })
+        {
+            return null;
+        }
+
+        return routingKey is { } key ? MissingTopic(Access.Write, virtualHost, exchange, key)
+            : $"\"{User}\" may write only some topics of \"{exchange}\", and this route could forward messages to any topic; "
+                + "only dead letters with a fixed, permitted routing key may go there";
     }
 
     public string? MissingToSetPolicies(uint virtualHost) =>

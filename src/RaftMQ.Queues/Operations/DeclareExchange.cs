@@ -18,7 +18,8 @@ public readonly record struct DeclareExchange(uint VirtualHost, Utf8Text Exchang
     string? IOperation.MissingPermission(IRights rights) =>
         rights.MissingOnExchange(Access.Configure, VirtualHost, Exchange) ?? (Settings.Alternate.IsEmpty ? null
             : rights.MissingOnExchange(Access.Read, VirtualHost, Exchange)
-                ?? rights.MissingOnExchange(Access.Write, VirtualHost, Settings.Alternate));
+                ?? rights.MissingOnExchange(Access.Write, VirtualHost, Settings.Alternate)
+                ?? rights.MissingToForward(VirtualHost, Settings.Alternate, routingKey: null));
 
     AuditedChange IOperation.ChangeOf(in RequestResult result) => new(Exchange.ToString(), VirtualHost, result.Declared.IsNew);
 

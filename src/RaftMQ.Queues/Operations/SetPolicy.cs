@@ -21,7 +21,11 @@ public readonly record struct SetPolicy(Policy Policy) : IOperation<SetPolicy>
     string? IOperation.QueueText => null;
 
     string? IOperation.MissingPermission(IRights rights) =>
-        Policy.IsOperator ? rights.MissingRole(UserRole.Admin) : rights.MissingToSetPolicies(Policy.VirtualHost);
+        (Policy.IsOperator ? rights.MissingRole(UserRole.Admin) : rights.MissingToSetPolicies(Policy.VirtualHost))
+        ?? (Policy.Alternate is { } alternate ? rights.MissingToForward(Policy.VirtualHost, alternate, routingKey: null) : null)
+        ?? (Policy.Settings.DeadLetters is { } target
+            ? rights.MissingToForward(Policy.VirtualHost, target.Exchange, target.RoutingKey)
+            : null);
 
     AuditedChange IOperation.ChangeOf(in RequestResult result) =>
         new($"{Policy.Name} for {Policy.Pattern}: {Policy.Settings}", Policy.VirtualHost);

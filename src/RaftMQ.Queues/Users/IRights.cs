@@ -30,6 +30,13 @@ public interface IRights
     /// <param name="access">Write for a message, read for a binding.</param>
     string? MissingTopic(Access access, uint virtualHost, Utf8Text exchange, Utf8Text routingKey);
 
+    /// <summary>
+    /// Checks a route that forwards messages to an exchange: a dead-letter target, an alternate exchange or a binding. If the
+    /// exchange is <c>amq.topic</c>, the route must not bypass the user's <see cref="TopicPermission"/> to write.
+    /// </summary>
+    /// <param name="routingKey">The key that the route gives to all messages; null if the messages keep their keys.</param>
+    string? MissingToForward(uint virtualHost, Utf8Text exchange, Utf8Text? routingKey);
+
     /// <summary>Requires the role operator, or RabbitMQ's tag <c>policymaker</c> and a permission in the virtual host.</summary>
     string? MissingToSetPolicies(uint virtualHost);
 }
@@ -75,5 +82,6 @@ internal static class RightsExtensions
     public static string? MissingToConfigure(this IRights rights, QueueName queue, DeadLetterTarget? target) =>
         rights.MissingOnQueue(Access.Configure, queue) ?? (target is null ? null
             : rights.MissingOnQueue(Access.Read, queue)
-                ?? rights.MissingToPublish(queue.VirtualHost, target.Exchange, target.RoutingKey ?? default));
+                ?? rights.MissingToPublish(queue.VirtualHost, target.Exchange, target.RoutingKey ?? default)
+                ?? rights.MissingToForward(queue.VirtualHost, target.Exchange, target.RoutingKey));
 }

@@ -1,3 +1,4 @@
+using System.Text;
 using RabbitMQ.Client;
 using RabbitMQ.Client.Exceptions;
 using RaftMQ.Queues.Operations;
@@ -75,6 +76,61 @@ public sealed class TopicPermissionTests
         await channel.ExchangeDeclareAsync("x", "topic", cancellationToken: TestContext.Current.CancellationToken);
 
         (await RefusalOfAsync(() => PublishAsync(channel, "x", "theirs"))).ShouldStartWith("403");
+    }
+
+    [Theory]
+    [InlineData("PUT queues/%2F/q", """{"durable":true,"arguments":{"x-dead-letter-exchange":"TARGET"}}""")]
+    [InlineData("PUT exchanges/%2F/x", """{"type":"direct","arguments":{"alternate-exchange":"TARGET"}}""")]
+    [InlineData("POST bindings/%2F/e/amq.fanout/e/TARGET", "{}")]
+    [InlineData("PUT policies/%2F/p", """{"pattern":"q","definition":{"dead-letter-exchange":"TARGET"}}""")]
+    [InlineData("PUT policies/%2F/p", """{"pattern":"x","definition":{"alternate-exchange":"TARGET"}}""")]
+    public async Task A_user_with_some_topics_cannot_forward_messages_to_all_topics_of_MQTT(string request, string json)
+    {
+        await using TestCluster cluster = await StartAsync();
+        await cluster.DoAsync(new SetUser(User) { Role = UserRole.Operator });
+        await cluster.DoAsync(new DeclareExchange(0, Queues.Utf8Text.Of("other"), new(Queues.Settings.ExchangeType.Topic)));
+        await cluster.DoAsync(new SetTopicPermission(new TopicPermission(User, 0, "other", "^mine$", "")));
+        await cluster.DoAsync(new SetTopicPermission(new TopicPermission(User, 0, Topic, "^mine$", "")));
+        using var http = new HttpClient { BaseAddress = new Uri(cluster.Urls[0], "api/") };
+        http.DefaultRequestHeaders.Authorization =
+            new("Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes($"{User}:{SecuredCluster.Password}")));
+
+        (await RefusalAsync(Topic)).ShouldNotBeNull().ShouldContain("could forward messages to any topic");
+        (await RefusalAsync("other")).ShouldBeNull();
+
+        async Task<string?> RefusalAsync(string target)
+        {
+            string[] parts = request.Replace("TARGET", target).Split(' ');
+            using var message = new HttpRequestMessage(new HttpMethod(parts[0]), parts[1]);
+            message.Content = new StringContent(json.Replace("TARGET", target), Encoding.UTF8, "application/json");
+            using HttpResponseMessage response = await http.SendAsync(message);
+            return response.IsSuccessStatusCode ? null : await response.Content.ReadAsStringAsync();
+        }
+    }
+
+    [Fact]
+    public async Task Dead_letters_for_the_topics_of_MQTT_need_a_permitted_routing_key()
+    {
+        await using TestCluster cluster = await StartAsync();
+        await cluster.DoAsync(new SetTopicPermission(new TopicPermission(User, 0, Topic, ".*", "")));
+        await DeclareAsync("unrestricted", null);
+        await cluster.DoAsync(new SetTopicPermission(new TopicPermission(User, 0, Topic, "^mine$", "")));
+
+        await DeclareAsync("permitted", "mine");
+        (await RefusalOfAsync(() => DeclareAsync("refused", "theirs"))).ShouldContain("write access to topic 'theirs'");
+
+        async Task DeclareAsync(string queue, string? key)
+        {
+            var arguments = new Dictionary<string, object?> { ["x-dead-letter-exchange"] = Topic };
+            if (key is not null)
+            {
+                arguments["x-dead-letter-routing-key"] = key;
+            }
+
+            await using IConnection connection = await cluster.LogInAsync(User);
+            await using IChannel channel = await connection.CreateChannelAsync();
+            await channel.QueueDeclareAsync(queue, durable: true, exclusive: false, autoDelete: false, arguments);
+        }
     }
 
     private static async Task<TestCluster> StartAsync()
