@@ -27,7 +27,7 @@ public sealed record PeekResponse(IReadOnlyList<PeekedMessageResponse> Messages)
     /// <summary>With the parameter "search": how many messages were examined.</summary>
     public int? Searched { get; init; }
 
-    /// <summary>How many delayed messages this page skips because of the user's topic permission. Missing if none.</summary>
+    /// <summary>How many messages this page skips because of the user's topic permission. Missing if none.</summary>
     public int? Hidden { get; init; }
 
     /// <summary>The value of the parameter "after" for the next page. Missing on the last page, and for "blocking".</summary>

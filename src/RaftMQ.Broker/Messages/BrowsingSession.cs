@@ -5,7 +5,8 @@ namespace RaftMQ.Broker.Messages;
 /// <summary>
 /// Looks at messages without receiving them, and changes single messages. Each method needs the read permission. The engine
 /// refuses changes in an exclusive queue, and only its user and administrators may look at its messages. A name with
-/// <see cref="QueueName.IsOfExchange"/> stands for the messages that wait in a delayed exchange. Topic permissions apply to them.
+/// <see cref="QueueName.IsOfExchange"/> stands for the messages that wait in a delayed exchange. Topic permissions apply to them,
+/// and to the messages of an MQTT session.
 /// </summary>
 public sealed class BrowsingSession(BrokerSession session)
 {
@@ -114,7 +115,7 @@ public sealed class BrowsingSession(BrokerSession session)
                 await TimeSlices.YieldAsync();
 
                 // This check comes first. Otherwise the counts would reveal whether a hidden message has the text.
-                if (checksTopics && !session.Caller.MayUseTopic(Access.Read, queue, message.RoutingKey))
+                if (checksTopics && !MayUseTopic(Access.Read, queue, message))
                 {
                     hidden++;
                     continue;
@@ -149,7 +150,7 @@ public sealed class BrowsingSession(BrokerSession session)
             && !await session.ReadAsync(state => state.FindMessage(queue, handle) is null && state.HasRequestKey(storedKey)))
         {
             PeekedMessage readable = await PeekAsync(queue, handle);
-            if (action == MessageAction.Redrive)
+            if (action == MessageAction.Redrive && queue.IsOfExchange)
             {
                 RequireTopic(Access.Write, queue, readable);
             }
@@ -169,6 +170,10 @@ public sealed class BrowsingSession(BrokerSession session)
         {
             Advice = "only an exchange that was created as delayed, or with the type x-delayed-message, holds messages",
         };
+
+    /// <summary>The exchange whose topic permission applies to a delay queue or to the queue of an MQTT session.</summary>
+    private static QueueName ExchangeOf(QueueName queue) =>
+        queue.IsOfExchange ? queue : QueueName.OfExchange(queue.VirtualHost, MqttTopics.Exchange);
 
     private static string? WhyOverdue(StoredMessage stored) => stored.Holder switch
     {
@@ -218,11 +223,19 @@ public sealed class BrowsingSession(BrokerSession session)
         [.. messages.TakeWhile((stored, place) => (bytes -= stored.Message.Length) >= 0 || place == 0)];
 
     /// <summary>
-    /// Whether a topic permission limits the user in a delayed exchange. The type of the exchange does not matter, because the
-    /// messages may come from an earlier topic exchange with this name.
+    /// Whether a topic permission limits the user in a delayed exchange or an MQTT session. The type of the exchange does not
+    /// matter, because the messages may come from an earlier topic exchange with this name. Administrators see whole sessions.
     /// </summary>
-    private async ValueTask<bool> HasTopicPermissionAsync(QueueName queue) => queue.IsOfExchange && await session.ReadAsync(
-        state => state.Accounts.FindTopicPermission(session.Caller.Login.User, queue.VirtualHost, $"{queue}") is not null);
+    private async ValueTask<bool> HasTopicPermissionAsync(QueueName queue) =>
+        (queue.IsOfExchange || (session.Caller.Role != UserRole.Admin && MqttQueues.RoleByName($"{queue}") == QueueRole.Session))
+        && await session.ReadAsync(state => (queue.IsOfExchange || state.FindQueue(queue) is { Role: QueueRole.Session })
+            && state.Accounts.FindTopicPermission(session.Caller.Login.User, queue.VirtualHost, $"{ExchangeOf(queue)}")
+                is not null);
+
+    /// <summary>In an MQTT session, the variable <c>{client_id}</c> stands for the client id of that session.</summary>
+    private bool MayUseTopic(Access access, QueueName queue, PeekedMessage message) =>
+        (queue.IsOfExchange ? session.Caller : session.Caller.ForConnection(MqttQueues.ClientIdOf(queue)))
+            .MayUseTopic(access, ExchangeOf(queue), message.RoutingKey);
 
     private ValueTask RequireReadAsync(QueueName queue)
     {
@@ -231,11 +244,11 @@ public sealed class BrowsingSession(BrokerSession session)
     }
 
     /// <summary>The refusal does not quote the routing key, because the key is a part of the message.</summary>
-    private PeekedMessage RequireTopic(Access access, QueueName exchange, PeekedMessage message) =>
-        session.Caller.MayUseTopic(access, exchange, message.RoutingKey) ? message : throw new ProblemException(Problem.Of(
+    private PeekedMessage RequireTopic(Access access, QueueName queue, PeekedMessage message) =>
+        MayUseTopic(access, queue, message) ? message : throw new ProblemException(Problem.Of(
             Reason.NotPermitted,
             $"\"{session.Caller.Login.User}\" may not {(access == Access.Read ? "read" : "write")} the topic of this message",
-            $"ask an administrator to change the topic permission for the exchange \"{exchange}\""));
+            $"ask an administrator to change the topic permission for the exchange \"{ExchangeOf(queue)}\""));
 
     /// <param name="info">The queue in the same read as its messages, because its name may soon belong to another queue.</param>
     private QueueInfo RequireBrowsable(QueueName queue, QueueInfo? info) => info switch

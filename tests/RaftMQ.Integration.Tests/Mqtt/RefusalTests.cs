@@ -1,5 +1,8 @@
 using System.Net;
+using System.Net.WebSockets;
 using System.Text;
+using System.Text.Json.Nodes;
+using RaftMQ.Broker.Security;
 using RaftMQ.Integration.Tests.Amqp;
 using RaftMQ.Integration.Tests.Mqtt.Wire;
 using RaftMQ.Queues.Limits;
@@ -12,6 +15,7 @@ namespace RaftMQ.Integration.Tests.Mqtt;
 public sealed class RefusalTests : MqttTest
 {
     private static readonly string Password = $"000D {Convert.ToHexString("correct horse"u8)}";
+    private static readonly string Hash = PasswordHash.Of(SecuredCluster.Password, HashCost.Fast);
 
     [Theory]
     [InlineData("10 [ 'MQTT' 05 00 0000 00 'a' ]", "82")]
@@ -153,6 +157,71 @@ public sealed class RefusalTests : MqttTest
     }
 
     [Fact]
+    public async Task A_user_sees_in_its_session_only_the_topics_that_it_may_still_read()
+    {
+        await CollectAsync();
+        await AddDeviceUserAsync();
+        await Cluster.DoAsync(new SetUser("boss") { Role = UserRole.Admin, PasswordHash = Hash });
+        await Cluster.DoAsync(new SetTopicPermission(new TopicPermission("boss", 0, "amq.topic", "", "")));
+
+        const string Session = "v1/queues/mqtt-subscription-d1qos1";
+        foreach (string path in (string[])[$"{Session}/messages", $"{Session}/messages?search=text", "v1/search?text=text"])
+        {
+            string seen = (await RequestAsync("device", HttpMethod.Get, path)).Body;
+            seen.ShouldContain("text-d1");
+            seen.ShouldNotContain("text-d2");
+            (await RequestAsync("boss", HttpMethod.Get, path)).Body.ShouldContain("text-d2");
+        }
+
+        string all = (await RequestAsync("boss", HttpMethod.Get, $"{Session}/messages?search=text-d2")).Body;
+        string handle = $"{JsonNode.Parse(all)!["messages"]![0]!["handle"]}";
+        (await SendAsync("device", HttpMethod.Get, $"{Session}/messages/{handle}")).ShouldBe(HttpStatusCode.Forbidden);
+        (await RequestAsync("device", HttpMethod.Post, $"{Session}/receive")).Body.ShouldNotContain("text-d2");
+        await (await LogInAsync("d1", Lasting, resumes: true)).ExpectAsync("32 [ 'of/d1/x' 0002 00 746578742D6431 ]");
+    }
+
+    [Fact]
+    public async Task Another_user_can_neither_peek_at_nor_search_nor_trace_a_session_or_the_retained_messages()
+    {
+        await CollectAsync();
+        await Cluster.AddUserAsync("eve", ".*", ".*", ".*");
+        string found = (await RequestAsync("device", HttpMethod.Get, "v1/search?text=text-d1")).Body;
+        string trace = $"v1/trace?id={JsonNode.Parse(found)!["matches"]![0]!["id"]}";
+        (await RequestAsync("device", HttpMethod.Get, trace)).Body.ShouldContain("of.d1.x");
+
+        foreach (string queue in (string[])["mqtt-subscription-d1qos1", "mqtt-retained"])
+        {
+            (await SendAsync("eve", HttpMethod.Get, $"v1/queues/{queue}/messages")).ShouldBe(HttpStatusCode.Forbidden);
+            (await SendAsync("eve", HttpMethod.Get, $"v1/queues/{queue}/messages?search=t")).ShouldBe(HttpStatusCode.Forbidden);
+        }
+
+        (await RequestAsync("eve", HttpMethod.Get, "v1/search?text=text")).Body.ShouldContain("\"matches\":[]");
+        (await RequestAsync("eve", HttpMethod.Get, trace)).Body.ShouldContain("\"messages\":[]");
+    }
+
+    [Theory]
+    [InlineData("02", "", 0x87)]
+    [InlineData("C2", "'guest' 'guest'", 0x87)]
+    [InlineData("C2", "'device' 000D 636F727265637420686F727365", 0x00)]
+    public async Task A_page_of_another_site_needs_the_password_of_a_user_other_than_guest(string flags, string login, int code)
+    {
+        await AddDeviceUserAsync();
+        using var patience = new CancellationTokenSource(TestCluster.Patience);
+        using var page = new ClientWebSocket();
+        page.Options.AddSubProtocol("mqtt");
+        page.Options.SetRequestHeader("Origin", "https://other.example");
+        await page.ConnectAsync(Cluster.Embedded.WebMqttUri, patience.Token);
+        await using var stream = WebSocketStream.Create(page, WebSocketMessageType.Binary);
+
+        await stream.WriteAsync(Packets.Bytes(Connect("a", flags: flags, rest: login)), patience.Token);
+
+        // The reason code follows the type, a length of one or two bytes, and the flags.
+        byte[] connAck = new byte[5];
+        await stream.ReadExactlyAsync(connAck, patience.Token);
+        (connAck[0], connAck[connAck[1] < 0x80 ? 3 : 4]).ShouldBe(((byte)0x20, (byte)code));
+    }
+
+    [Fact]
     public async Task Another_user_cannot_take_a_session_over()
     {
         await AddDeviceUserAsync();
@@ -257,12 +326,29 @@ public sealed class RefusalTests : MqttTest
         await device.ExpectCloseAsync("95");
     }
 
-    private async Task<HttpStatusCode> SendAsync(string user, HttpMethod method, string path)
+    /// <summary>The offline session d1 of the user "device" gets two messages, which are also retained.</summary>
+    private async Task CollectAsync()
+    {
+        await Cluster.AddUserAsync("device", ".*", ".*", ".*");
+        Device device = await LogInAsync("d1", Lasting);
+        await device.SubscribeAsync("of/d1/x", 1);
+        await device.SubscribeAsync("of/d2/x", 1);
+        await device.DisconnectAsync();
+        Device publisher = await ConnectAsync("p");
+        await publisher.PublishAsync("of/d2/x", Convert.ToHexString("text-d2"u8), retain: true);
+        await publisher.PublishAsync("of/d1/x", Convert.ToHexString("text-d1"u8), retain: true);
+    }
+
+    private async Task<HttpStatusCode> SendAsync(string user, HttpMethod method, string path) =>
+        (await RequestAsync(user, method, path)).Status;
+
+    private async Task<(HttpStatusCode Status, string Body)> RequestAsync(string user, HttpMethod method, string path)
     {
         using var http = new HttpClient();
         using var request = new HttpRequestMessage(method, new Uri(Cluster.Urls[0], path));
         request.Headers.Authorization = new("Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes($"{user}:correct horse")));
-        return (await http.SendAsync(request)).StatusCode;
+        using HttpResponseMessage response = await http.SendAsync(request);
+        return (response.StatusCode, await response.Content.ReadAsStringAsync());
     }
 
     private async Task AddDeviceUserAsync()
