@@ -1,13 +1,15 @@
 using System.Net.Security;
 using System.Security.Cryptography.X509Certificates;
 using System.Text.Json.Nodes;
+using MQTTnet;
+using MQTTnet.Exceptions;
 using RabbitMQ.Client;
 using RabbitMQ.Client.Exceptions;
 using RaftMQ.Contracts;
 
 namespace RaftMQ.Cluster.Tests.Security;
 
-/// <summary>RabbitMQ's client over TLS, against real nodes with users.</summary>
+/// <summary>Clients of AMQP and MQTT over TLS, against real nodes with users.</summary>
 public sealed class SecureClientTests
 {
     private const string Password = "correct horse";
@@ -73,6 +75,46 @@ public sealed class SecureClientTests
                 return System.Text.Encoding.UTF8.GetString((await channel.BasicGetAsync(queue, autoAck: true))!.Body.Span);
             }
             catch (BrokerUnreachableException)
+            {
+                return null;
+            }
+        }
+    }
+
+    [SlowFact]
+    public async Task A_device_needs_TLS_and_a_password_or_a_certificate_and_cannot_keep_guessing()
+    {
+        int port = FreePorts.TakeAddress().Port;
+        using ServeCluster cluster = await ServeCluster.StartWithTlsAsync(1, null, ("RAFTMQ_MQTT_LISTEN", $"127.0.0.1:{port}"));
+        TestAuthority authority = cluster.Certificates.LoadAuthority();
+        string password = cluster.Certificates.AdminPassword;
+
+        (await ConnectAsync("admin", password)).ShouldBe(MqttClientConnectResultCode.Success);
+        (await ConnectAsync(certificate: authority.Client("admin"))).ShouldBe(MqttClientConnectResultCode.Success);
+        (await ConnectAsync()).ShouldBe(MqttClientConnectResultCode.NotAuthorized);
+        (await ConnectAsync("guest", "guest")).ShouldBe(MqttClientConnectResultCode.BadUserNameOrPassword);
+        (await ConnectAsync(certificate: new TestAuthority().Client("admin"))).ShouldNotBe(MqttClientConnectResultCode.Success);
+        (await ConnectAsync("admin", password, usesTls: false)).ShouldNotBe(MqttClientConnectResultCode.Success);
+        await Eventually.TrueAsync(
+            async () => await ConnectAsync("admin", $"{Guid.NewGuid()}") == MqttClientConnectResultCode.NotAuthorized
+                && await ConnectAsync("admin", password) == MqttClientConnectResultCode.NotAuthorized,
+            () => "wrong passwords do not lock the user out");
+
+        // Returns null if the node sends no CONNACK.
+        async Task<MqttClientConnectResultCode?> ConnectAsync(
+            string? user = null, string? secret = null, X509Certificate2? certificate = null, bool usesTls = true)
+        {
+            using IMqttClient client = new MqttClientFactory().CreateMqttClient();
+            MqttClientOptionsBuilder options = new MqttClientOptionsBuilder().WithTcpServer("127.0.0.1", port)
+                .WithTlsOptions(tls => tls.UseTls(usesTls)
+                    .WithClientCertificates(certificate is null ? [] : new[] { certificate })
+                    .WithCertificateValidationHandler(shown => shown.Certificate.Issuer == authority.Certificate.Subject));
+            try
+            {
+                return (await client.ConnectAsync((user is null ? options : options.WithCredentials(user, secret)).Build()))
+                    .ResultCode;
+            }
+            catch (MqttCommunicationException)
             {
                 return null;
             }

@@ -51,6 +51,29 @@ public sealed class FailoverTests : MqttTest
     }
 
     [Fact]
+    public async Task A_retained_message_survives_the_death_of_the_leader_that_accepted_it()
+    {
+        uint leader = Cluster.Leader!.Value;
+        await (await ConnectAsync("p", node: (int)leader)).PublishAsync("t", "01", retain: true);
+
+        await Cluster.KillAsync(leader);
+
+        Device device = await SubscriberAsync("s", "t", 0, node: leader == 1 ? 2 : 1);
+        await device.ExpectAsync("31 [ 't' 00 01 ]");
+    }
+
+    [SlowFact]
+    public async Task A_node_that_is_cut_off_closes_its_connections()
+    {
+        uint node = Cluster.Nodes.Last(each => each != Cluster.Leader);
+        Device device = await ConnectAsync("a", node: (int)node);
+
+        Cluster.Lose(node, _ => true);
+
+        await device.ExpectCloseAsync("89");
+    }
+
+    [Fact]
     public async Task A_takeover_closes_the_connection_on_another_node()
     {
         Device first = await ConnectAsync("a", node: 2);

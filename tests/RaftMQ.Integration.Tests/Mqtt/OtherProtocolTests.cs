@@ -1,3 +1,4 @@
+using System.Net.Http.Json;
 using System.Threading.Channels;
 using MQTTnet;
 using MQTTnet.Formatter;
@@ -56,6 +57,28 @@ public sealed class OtherProtocolTests : MqttTest
 
         await device.ExpectAsync("30 [ 't' 00 01 ]");
         await (await SubscriberAsync("d2", "t", 0)).ExpectNothingAsync();
+    }
+
+    [Fact]
+    public async Task A_forged_header_reaches_no_consumer_of_AMQP_or_HTTP()
+    {
+        await using IConnection connection = await Cluster.ConnectAsync();
+        IChannel channel = await connection.CreateChannelAsync(new CreateChannelOptions(true, true));
+        await channel.QueueDeclareAsync("q", durable: true, exclusive: false, autoDelete: false);
+        var headers = new Dictionary<string, object?> { ["x-mqtt-client-id"] = "d1", ["kept"] = "v" };
+        using var http = new HttpClient { BaseAddress = new Uri(Cluster.Urls[0], "v1/queues/q/") };
+
+        await channel.BasicPublishAsync("", "q", false, new BasicProperties { Headers = headers }, new byte[] { 1 });
+        (await http.PostAsJsonAsync("messages", new { body = "m", headers })).EnsureSuccessStatusCode();
+
+        string peeked = await http.GetStringAsync("messages");
+        peeked.ShouldContain("kept");
+        peeked.ShouldNotContain("x-mqtt-");
+        for (int i = 0; i < 2; i++)
+        {
+            BasicGetResult message = (await channel.BasicGetAsync("q", autoAck: true)).ShouldNotBeNull();
+            message.BasicProperties.Headers!.Keys.Intersect(headers.Keys).ShouldBe(["kept"]);
+        }
     }
 
     [Theory]
