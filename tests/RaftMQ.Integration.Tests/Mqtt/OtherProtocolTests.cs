@@ -77,7 +77,7 @@ public sealed class OtherProtocolTests : MqttTest
         for (int i = 0; i < 2; i++)
         {
             BasicGetResult message = (await channel.BasicGetAsync("q", autoAck: true)).ShouldNotBeNull();
-            message.BasicProperties.Headers!.Keys.Intersect(headers.Keys).ShouldBe(["kept"]);
+            message.BasicProperties.Headers!.Keys.Intersect(["kept", "x-mqtt-client-id"]).ShouldBe(["kept"]);
         }
     }
 
