@@ -1,5 +1,4 @@
 global using System.Buffers;
-global using System.IO.Pipelines;
 global using System.Net;
 global using System.Text;
 global using Microsoft.AspNetCore.Connections;

@@ -1,4 +1,3 @@
-using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Messages;
 
 namespace RaftMQ.Cli.Migrate;

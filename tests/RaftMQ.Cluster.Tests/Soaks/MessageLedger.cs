@@ -5,8 +5,8 @@ using System.Text;
 namespace RaftMQ.Cluster.Tests.Soaks;
 
 /// <summary>
-/// Records what happened to each AMQP or MQTT message, in one byte. A message is published only once, so every repeated delivery comes
-/// from the cluster.
+/// Records what happened to each AMQP or MQTT message, in one byte. A message is published only once, so every repeated
+/// delivery comes from the cluster.
 /// </summary>
 internal sealed class MessageLedger
 {

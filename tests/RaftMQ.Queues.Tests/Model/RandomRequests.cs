@@ -191,6 +191,7 @@ internal sealed class RandomRequests(RandomChoices random, RandomTopology topolo
 
     private IOperation NextImportOrRemoval(QueueName queue)
     {
+        queue = random.OneIn(2) ? model.Queues.Find(each => each.Settings.IsStream)?.Name ?? queue : queue;
         queue = random.OneIn(8) ? MqttQueues.RetainedOf(queue.VirtualHost) : queue;
         ModelQueue? found = model.Find(queue);
         if (random.OneIn(3))
@@ -199,18 +200,18 @@ internal sealed class RandomRequests(RandomChoices random, RandomTopology topolo
             return new RemoveExported(queue, [.. some.Select(each => new MessageHandle(IdOf(queue), each.Position))]);
         }
 
-        // A stream remembers only four gaps, so only its first imports skip offsets.
         var bookmark = Utf8Text.Of(random.Pick("b", "b", "b", "c"));
         long next = found?.Offsets.GetValueOrDefault(bookmark) ?? 0;
-        long first = Math.Max(0, next + random.Next(-1, next < 2 ? 3 : 1));
+        long first = Math.Max(0, next + random.Next(-1, 3));
         if (random.OneIn(10) && first > 0)
         {
             return new ImportMessages(queue, []) { Bookmark = bookmark, NextOffset = first };
         }
 
         bool isReady = found?.Settings.IsStream == true || queue == MqttQueues.RetainedOf(queue.VirtualHost);
-        ExportedMessage[] messages =
-            [.. Enumerable.Range(0, random.Next(1, 4)).Select(i => NextExported(queue, isReady) with { Offset = first + i })];
+        int step = random.Next(1, 3);
+        ExportedMessage[] messages = [.. Enumerable.Range(0, random.Next(1, isReady ? 9 : 4))
+            .Select(i => NextExported(queue, isReady) with { Offset = first + (i * step) })];
         return new ImportMessages(queue, messages) { Bookmark = random.OneIn(20) ? default : bookmark };
     }
 

@@ -4,7 +4,6 @@ using RaftMQ.Queues.Messages;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
 using RaftMQ.Queues.Settings;
-using RaftMQ.Queues.State;
 using RaftMQ.Queues.Views;
 
 namespace RaftMQ.Queues.Tests.Rules;

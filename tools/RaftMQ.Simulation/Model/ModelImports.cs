@@ -84,7 +84,6 @@ internal sealed class ModelImports(ModelEngine engine)
 
     private RequestResult Done(QueueName queue, int count) => new() { Purged = new(engine.Find(queue)?.Id ?? 0, count) };
 
-    /// <summary>The model has no limit of gaps, so a history must stay below it.</summary>
     private RequestResult Skip(ImportMessages import)
     {
         ModelQueue? queue = QueueOf(import);
@@ -93,16 +92,29 @@ internal sealed class ModelImports(ModelEngine engine)
             return new RequestResult { Refusal = RefusalOf(queue) == Refusal.None ? Refusal.InvalidImport : RefusalOf(queue) };
         }
 
-        bool isKnown = queue.Offsets.TryGetValue(import.Bookmark, out long expected);
-        RequestResult refused = engine.Shared.Check(import.Queue.VirtualHost, Resource.Offsets, isKnown ? 0 : 1);
-        if (refused.Refusal == Refusal.None && import.NextOffset >= expected)
+        return SkipTo(queue, import.Bookmark, import.NextOffset) is { Refusal: not Refusal.None } refused ? refused
+            : Done(import.Queue, 0);
+    }
+
+    private RequestResult SkipTo(ModelQueue stream, Utf8Text bookmark, long offset)
+    {
+        bool isKnown = stream.Offsets.TryGetValue(bookmark, out long expected);
+        bool makesGap = offset > expected && stream.Messages.Count > 0;
+        if (makesGap && stream.Gaps.Count(start => start > Position.SequenceOf(stream.Messages[0].Position)) >= 4)
         {
-            queue.NextSequence += (ulong)(import.NextOffset - expected);
-            queue.Offsets[import.Bookmark] = import.NextOffset;
-            engine.MarkChanged(queue);
+            return new RequestResult { Refusal = Refusal.TooManyGaps };
         }
 
-        return refused.Refusal == Refusal.None ? Done(import.Queue, 0) : refused;
+        RequestResult refused = engine.Shared.Check(stream.Name.VirtualHost, Resource.Offsets, isKnown ? 0 : 1);
+        if (refused.Refusal == Refusal.None && offset >= expected)
+        {
+            stream.Gaps.AddRange(makesGap ? [stream.NextSequence] : []);
+            stream.NextSequence += (ulong)(offset - expected);
+            stream.Offsets[bookmark] = offset;
+            engine.MarkChanged(stream);
+        }
+
+        return refused;
     }
 
     private ModelQueue? QueueOf(ImportMessages import) => engine.Find(import.Queue)
@@ -134,7 +146,10 @@ internal sealed class ModelImports(ModelEngine engine)
             return default;
         }
 
-        if (CheckSpace(queue, import.Bookmark, message) is { Refusal: not Refusal.None } refused)
+        RequestResult refused = CheckSpace(queue, message);
+        refused = refused.Refusal == Refusal.None && queue.Settings.IsStream
+            ? SkipTo(queue, import.Bookmark, exported.Offset) : refused;
+        if (refused.Refusal != Refusal.None)
         {
             return refused;
         }
@@ -143,7 +158,6 @@ internal sealed class ModelImports(ModelEngine engine)
         engine.Record($"imports to {kind}");
         if (queue.Settings.IsStream)
         {
-            queue.NextSequence += (ulong)skipped;
             queue.Offsets[import.Bookmark] = exported.Offset + 1;
             long timeMs = queue.Messages.Select(each => each.PublishedMs).Append(message.PublishedMs).Max();
             queue.Add(message with { Failures = 0, IsRedelivered = false });
@@ -166,7 +180,7 @@ internal sealed class ModelImports(ModelEngine engine)
         return default;
     }
 
-    private RequestResult CheckSpace(ModelQueue queue, Utf8Text bookmark, ModelMessage message)
+    private RequestResult CheckSpace(ModelQueue queue, ModelMessage message)
     {
         (uint host, QueueSettings settings) = (queue.Name.VirtualHost, queue.Settings);
         ModelMessage[] parked = [.. queue.HeldBy(Holder.Parked), message];
@@ -180,7 +194,6 @@ internal sealed class ModelImports(ModelEngine engine)
                 : new() { Refusal = hasTooManyParked ? Refusal.TargetFull : Refusal.None },
             engine.Shared.Check(host, Resource.Messages, 1),
             engine.Shared.Check(host, Resource.Bytes, message.Length),
-            engine.Shared.Check(host, Resource.Offsets, settings.IsStream && !queue.Offsets.ContainsKey(bookmark) ? 1 : 0),
         ];
         return Array.Find(checks, check => check.Refusal != Refusal.None);
     }

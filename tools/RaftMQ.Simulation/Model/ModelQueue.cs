@@ -62,6 +62,9 @@ internal sealed partial class ModelQueue(ModelEngine engine, uint id, DeclareQue
     /// <summary>The stored offsets of a stream, by the names of their readers.</summary>
     public Dictionary<Utf8Text, long> Offsets { get; } = [];
 
+    /// <summary>The sequence number at which each gap of a stream begins.</summary>
+    public List<ulong> Gaps { get; } = [];
+
     public long UsedMs { get; set; }
 
     /// <summary>Whether the queue has ever had a subscribed consumer.</summary>

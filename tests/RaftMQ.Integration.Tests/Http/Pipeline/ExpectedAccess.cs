@@ -221,6 +221,9 @@ internal static class ExpectedAccess
             DELETE /v1/cluster/members/{node}
             GET /v1/backup
             GET /v1/retained
+            GET /v1/migration/{queue}/export
+            POST /v1/migration/{queue}/import | {"messages": [{"data": "AAGM1AMAAAAAAAAABQABcQBt"}]}
+            POST /v1/migration/{queue}/remove | {"handles": ["3.0.17"]}
             PUT /api/cluster-name | {"name": "other"}
             PUT /api/feature-flags/{flag}/enable
             PUT /v1/vhosts/{vhost}
