@@ -17,7 +17,8 @@ internal static class UserText
 
             foreach (TopicPermissionResponse topic in user.TopicPermissions)
             {
-                string[] cells = [user.User, "", "", $"{topic.Vhost} (topics of {topic.Exchange})", "", topic.Write, topic.Read];
+                string place = $"{topic.Vhost} (topics of {topic.Exchange})";
+                string[] cells = [user.User, user.Role, user.HasPassword ? "yes" : "no", place, "", topic.Write, topic.Read];
                 table.Add(cells.Select(cell => cell.Length > 0 ? cell : Field.None));
             }
         }

@@ -98,7 +98,7 @@ public sealed class UserCommandTests
         (await api.RunAsync("user", "list")).ShouldBe(
             (0, "user\trole\tpassword\tvhost\tconfigure\twrite\tread\n"
                 + "shop\tnone\tyes\tnone\tnone\tnone\tnone\nshop\tnone\tyes\ttest\tx\tx\tnone\nshop\tnone\tyes\t/\tc\tw\tr\n"
-                + "shop\tnone\tnone\t/ (topics of amq.topic)\tnone\t^a\tnone\n",
+                + "shop\tnone\tyes\t/ (topics of amq.topic)\tnone\t^a\tnone\n",
                 ""));
     }
 
