@@ -154,7 +154,7 @@ public readonly record struct NewMessage
 
         return caller.Features.HasMessageKeys
             ? this with { Key = new MessageKey(new(header.Value), User.TagOf(caller.Login.User)), Cancels = cancels }
-            : throw Refused($"the header {name} needs cluster version 2", "upgrade all nodes first");
+            : throw Refused("a key to replace or cancel messages needs cluster version 2", "upgrade all nodes first");
     }
 
     private NewMessage WithHeader(Field header, Caller caller)

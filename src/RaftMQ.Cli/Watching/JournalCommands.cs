@@ -28,7 +28,7 @@ internal static class JournalCommands
                 call.Get(search) ? null : await call.Api.TraceAsync(call.Get(id), call.Get(limit), call.Cancellation);
             if (reply is not null && !call.IsJson && reply.Is(Reason.NotFound))
             {
-                CommandConsole.Error.WriteLine("the journal of this node is off; searching the waiting messages");
+                CommandConsole.Error.WriteLine("this node keeps no journal; searching the waiting messages");
             }
             else if (reply is not null && (call.IsJson || reply.Value.Messages.Count > 0))
             {
