@@ -73,7 +73,8 @@ function detailsOf({ kind, members }, isWithoutAcks) {
         remark,
         !isGroup && !remark && (first.type ?? (kind !== 'queue' && !isWithoutAcks && kind)),
         isWithoutAcks && 'without acks',
-        perSecond > 0 && `${rate(perSecond)}/s${remark ? ' in all' : ''}`,
+        // After a remark such as "unroutable", a rate would read as the rate of that fault.
+        !remark && perSecond > 0 && `${rate(perSecond)}/s`,
         kind === 'queue'
             && !isGroup
             && !remark
