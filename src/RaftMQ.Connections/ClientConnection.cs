@@ -1,3 +1,6 @@
+using System.Net.Sockets;
+using Microsoft.AspNetCore.Connections.Features;
+
 namespace RaftMQ.Connections;
 
 /// <summary>
@@ -110,6 +113,23 @@ public abstract class ClientConnection : IConnectedClient, IMeteredClient, IDisp
     /// <summary>Whether an exception only means that the socket is closed, or that the node closes it.</summary>
     public static bool IsDisconnect(Exception error) =>
         error is IOException or ConnectionAbortedException or OperationCanceledException;
+
+    /// <summary>
+    /// Whether the client has sent bytes that are not handled, or has closed its socket. Asks the operating system, because on a
+    /// busy machine the thread that reads this socket may not have run yet. Thread-safe.
+    /// </summary>
+    public bool HasPendingInput()
+    {
+        try
+        {
+            return Socket.Features.Get<IConnectionSocketFeature>()?.Socket.Poll(0, SelectMode.SelectRead) == true
+                || Input.HasUnhandledBytes || IsDisconnected;
+        }
+        catch (Exception closed) when (closed is ObjectDisposedException or SocketException)
+        {
+            return true;
+        }
+    }
 
     /// <summary>Serves the client until the connection has ended.</summary>
     /// <param name="stopping">Cancelled when the node accepts no more clients.</param>

@@ -318,8 +318,7 @@ internal sealed class MqttConnection : ClientConnection
     {
         if (former.Session.Caller.Login.User == Session.Caller.Login.User)
         {
-            bool IsBusy() => !former.HasEnded && (former.Input.HasUnhandledBytes || former.WaitsForNode || former.IsDisconnected);
-            await WaitBrieflyWhileAsync(IsBusy);
+            await WaitBrieflyWhileAsync(() => !former.HasEnded && (former.HasPendingInput() || former.WaitsForNode));
             former.Close(SessionEnd.TakenOver);
             await former._sessionEnded.Task.WaitAsync(SuccessionTime, Clock)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
