@@ -8,8 +8,9 @@ public sealed class SessionTests : MqttTest
     private const string Will = "[ ] 'will' 'gone'";
     private const string SentWill = "30 [ 'will' 00 676F6E65 ]";
 
-    protected override Task<TestCluster> StartAsync() =>
-        TestCluster.StartWithAsync(1, plan => plan with { Mqtt = plan.Mqtt with { MaxQueuedMessages = 2 } });
+    // A test that advances the clock must not pass the deadline of a close before the node has sent its DISCONNECT.
+    protected override Task<TestCluster> StartAsync() => TestCluster.StartWithAsync(
+        1, plan => plan with { Mqtt = plan.Mqtt with { MaxQueuedMessages = 2, LeaveMs = int.MaxValue } });
 
     [Fact]
     public async Task An_offline_session_keeps_its_subscriptions_and_its_messages_with_QoS_1()
@@ -206,14 +207,15 @@ public sealed class SessionTests : MqttTest
         await silent.ExpectAsync("D0 [ ]");
 
         int seconds = 0;
-        for (Task closed = silent.ExpectCloseAsync("8D"); !closed.IsCompletedSuccessfully; seconds += 10)
+        Task closed = silent.ExpectCloseAsync("8D");
+        for (; !closed.IsCompleted; seconds += 10)
         {
-            closed.IsFaulted.ShouldBeFalse();
             await pinging.SendAsync("C0 [ ]");
             await pinging.ExpectAsync("D0 [ ]");
             Cluster.Clock.Advance(TimeSpan.FromSeconds(10));
         }
 
+        await closed;
         seconds.ShouldBeGreaterThanOrEqualTo(120);
         await pinging.ExpectNothingAsync();
     }
