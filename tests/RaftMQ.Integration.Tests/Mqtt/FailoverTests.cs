@@ -70,7 +70,10 @@ public sealed class FailoverTests : MqttTest
 
         Cluster.Lose(node, _ => true);
 
-        await device.ExpectCloseAsync("89");
+        // A lost session has the same code, but comes later.
+        string cutOff = Convert.ToHexString("cut off"u8);
+        (await device.ReadAsync()).ShouldNotBeNull().ShouldMatch($"^E0..89.*{cutOff}");
+        (await device.ReadAsync()).ShouldBeNull();
     }
 
     [Fact]
