@@ -34,10 +34,6 @@ internal sealed class Migration(RemoteBroker source, RemoteBroker target, Migrat
 
     private const int MaxNamesShown = 5;
 
-    private const string Stopped = "the command was stopped; repeat it";
-    private const string Arrived = "they have arrived meanwhile; repeat the command, or use --follow";
-    private const string NotDue = "repeat the command when they are due, or use --follow";
-
     private static readonly TimeSpan RoundInterval = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan ListInterval = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan DefinitionsInterval = TimeSpan.FromSeconds(30);
@@ -200,6 +196,15 @@ internal sealed class Migration(RemoteBroker source, RemoteBroker target, Migrat
         }
     }
 
+    private async Task WarnOfOtherNodesAsync(JsonObject[] delayedExchanges)
+    {
+        if (delayedExchanges.Length > 0 && !source.IsRaftMq
+            && (await source.ListAsync("api/nodes", CancellationToken.None)).Length > 1)
+        {
+            Warn("each node of RabbitMQ counts only its own delayed messages; use --dry-run with each node before you stop them");
+        }
+    }
+
     private void WarnOf(ListedQueue[] queues)
     {
         WarnOf(queues.Where(queue => queue.HasTimeToLive), "the time to live of moved messages starts again");
@@ -358,6 +363,7 @@ internal sealed class Migration(RemoteBroker source, RemoteBroker target, Migrat
                 + "named readers miss nothing, but may get messages again");
         }
 
+        var leftovers = new Leftovers(source, options, _moves, _movesStates ? _stateMoves : null, _context.Stop);
         List<LeftMessages> left =
         [
             .. _current.Where(move => move.HasVanished).Select(move => new LeftMessages(
@@ -367,11 +373,13 @@ internal sealed class Migration(RemoteBroker source, RemoteBroker target, Migrat
         try
         {
             // The exchanges come first, because a message goes from an exchange to a queue.
-            left.AddRange(await DelayedInExchangesAsync());
+            JsonObject[] exchanges = await ListDelayedExchangesAsync(CancellationToken.None);
+            await WarnOfOtherNodesAsync(exchanges);
+            left.AddRange(await leftovers.InExchangesAsync(exchanges));
             await Task.Delay(source.IsRaftMq ? TimeSpan.Zero : StatisticsLag, TimeProvider.System);
             foreach (ListedQueue queue in await ListAsync(hasDetails: false, CancellationToken.None))
             {
-                left.AddRange((await LeftInAsync(queue)).Where(each => each.Messages != 0));
+                left.AddRange((await leftovers.InQueueAsync(queue)).Where(each => each.Messages != 0));
             }
         }
         catch (CommandFailedException failure)
@@ -397,109 +405,5 @@ internal sealed class Migration(RemoteBroker source, RemoteBroker target, Migrat
             StateMove { Key: var key } => new(key.VirtualHost, key.Name, 0),
             _ => new(((QueueMove)move).Queue.VirtualHost, ((QueueMove)move).Queue.Name, 0),
         };
-    }
-
-    /// <summary>The messages of one kind that are still at the source, or that a real run would leave.</summary>
-    /// <param name="otherwise">What to do if such messages cannot move between these brokers.</param>
-    private LeftMessages LeftOf(StateKey key, long? count, string otherwise)
-    {
-        StateMove? move = _stateMoves.GetValueOrDefault(key);
-        bool isExchange = key.Kind == StateKind.DelayedInExchange;
-        string kind = $"{(isExchange ? StateKind.Delayed : key.Kind)}".ToLowerInvariant();
-        string why = key.Kind switch
-        {
-            _ when move?.Problem is { } problem => problem,
-            _ when !_movesStates || (isExchange && options.Queues.Count > 0) => otherwise,
-            _ when _context.Stop.IsCancellationRequested => Stopped,
-            StateKind.Delayed or StateKind.DelayedInExchange =>
-                "they have arrived meanwhile, are almost due, or wait for a full queue; repeat the command",
-            _ => Arrived,
-        };
-
-        // A stream whose messages have all arrived may still lack the position of a reader.
-        count = count == 0 && move is StreamCopy { Problem: not null } ? null : count;
-        return new(
-            key.VirtualHost, isExchange ? null : key.Name, kind, options.IsDryRun && move is { Problem: null } ? 0 : count,
-            isExchange ? $"they wait in the exchange '{key.Name}'; {why}" : why);
-    }
-
-    private async Task<LeftMessages[]> LeftInAsync(ListedQueue queue)
-    {
-        LeftMessages Left(string kind, long? count, string why) => new(queue.VirtualHost, queue.Name, kind, count, why);
-        StateKey KeyOf(StateKind kind) => new(queue.VirtualHost, queue.Name, kind);
-        if (queue.IsStream)
-        {
-            // A stream stays at the source. Only the messages that the target lacks count.
-            StateMove? copy = _stateMoves.GetValueOrDefault(KeyOf(StateKind.Stream));
-            await (copy?.InspectAsync() ?? Task.CompletedTask);
-            return [LeftOf(
-                KeyOf(StateKind.Stream), copy is { IsInterrupted: false } ? copy.Ready : queue.Messages,
-                "messages and stored offsets are not moved; let readers finish at the source")];
-        }
-
-        if (!queue.CanMove)
-        {
-            return [queue switch
-            {
-                { HasRetainedMessages: true } =>
-                    LeftOf(KeyOf(StateKind.Retained), queue.Messages, "publish them again"),
-                { IsOfMqtt: true } => Left(
-                    "session", queue.Messages + queue.Delayed, "let its MQTT clients receive them, or purge the queue"),
-                _ => Left("exclusive", queue.Messages + queue.Delayed, "only the queue's own connection can read it"),
-            }];
-        }
-
-        (long ready, bool isPaused) = (0, false);
-        try
-        {
-            if (await source.CountAsync(queue.VirtualHost, queue.Name) is not { } counts)
-            {
-                return [];
-            }
-
-            ready = counts.MessageCount;
-            isPaused = ready > 0 && await source.IsPausedAsync(queue.VirtualHost, queue.Name);
-        }
-        catch (Exception failure) when (RemoteBroker.IsRemote(failure))
-        {
-            return [Left("unknown", queue.Messages, RemoteBroker.TextOf(failure))];
-        }
-
-        // A message that was ready in the statistics, and is not ready now, may be with a consumer.
-        long? held = queue.Messages - queue.Parked - ready is { } rest ? Math.Max(rest, queue.Unacknowledged) : null;
-        string? problem = isPaused ? RemoteBroker.Paused : _moves.GetValueOrDefault(queue.Key)?.Problem;
-        string late = _context.Stop.IsCancellationRequested ? Stopped
-            : ready <= queue.Blocked ? "an unacknowledged or delayed message blocks their group; repeat the command later"
-            : Arrived;
-        return
-        [
-            Left("ready", options.IsDryRun && problem is null ? 0 : ready, problem ?? late),
-            Left("unacknowledged", held, held is null ? "the source has no statistics of this queue"
-                : "consumers hold them; stop these consumers, and repeat the command"),
-            LeftOf(KeyOf(StateKind.Delayed), queue.Delayed, NotDue),
-            LeftOf(KeyOf(StateKind.Parked), queue.Parked, "run raftmq queue redrive there, and repeat the command"),
-        ];
-    }
-
-    /// <summary>A delayed exchange holds its messages, and no AMQP client can receive them there.</summary>
-    private async Task<IEnumerable<LeftMessages>> DelayedInExchangesAsync()
-    {
-        JsonObject[] exchanges = await ListDelayedExchangesAsync(CancellationToken.None);
-        if (exchanges.Length > 0 && !source.IsRaftMq && (await source.ListAsync("api/nodes", CancellationToken.None)).Length > 1)
-        {
-            Warn("each node of RabbitMQ counts only its own delayed messages; use --dry-run with each node before you stop them");
-        }
-
-        // RaftMQ lists no deleted exchange, but its overview names those that have left messages.
-        JsonNode? overview = source.IsRaftMq ? await source.GetAsync("v1/overview", CancellationToken.None) : null;
-        JsonArray problems = overview?["problems"] as JsonArray ?? [];
-        IEnumerable<LeftMessages> ofDeleted = problems
-            .Where(each => $"{each!["code"]}" == "exchange-deleted" && options.IncludesHost($"{each["vhost"]}"))
-            .Select(each => new LeftMessages(
-                $"{each!["vhost"]}", null, "delayed", null, $"{each["text"]}; declare it again, and repeat the command"));
-        return exchanges.Select(exchange => LeftOf(
-                new($"{exchange["vhost"]}", $"{exchange["name"]}", StateKind.DelayedInExchange),
-                ListedQueue.Count(exchange["messages_delayed"]), NotDue))
-            .Where(left => left.Messages != 0).Concat(ofDeleted);
     }
 }
