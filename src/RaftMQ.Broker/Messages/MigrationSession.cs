@@ -13,10 +13,15 @@ public sealed class MigrationSession(BrokerSession session)
     public const int MinDelayMs = 5_000;
 
     /// <param name="after">The cursor of the previous page; null for the first page.</param>
-    /// <param name="fromOffset">For a stream: the offset of the first message, unless there is a cursor.</param>
+    /// <param name="fromOffset">For a stream: the offset of the first message, unless there is a cursor. Otherwise 0.</param>
     public async Task<ExportedPage> ExportAsync(QueueName queue, MessageState state, MessageCursor? after, long fromOffset)
     {
         RequireFeature();
+        if (fromOffset != 0)
+        {
+            await RequireStreamAsync(queue, nameof(fromOffset));
+        }
+
         (long nowMs, (uint Id, ExportedStream Facts)? stream) = await session.ReadAsync(
             engine => (session.NowMsOf(engine), engine.FindStream(queue) is { } view ? Describe(view, fromOffset) : null));
 
@@ -36,6 +41,11 @@ public sealed class MigrationSession(BrokerSession session)
         QueueName queue, IReadOnlyList<ExportedMessage> messages, Utf8Text bookmark, long nextOffset, string? key)
     {
         RequireFeature();
+        if (!bookmark.IsEmpty)
+        {
+            await RequireStreamAsync(queue, nameof(bookmark));
+        }
+
         var import = new ImportMessages(queue, messages) { Bookmark = bookmark, NextOffset = nextOffset };
         return (await session.ExecuteAsync(import, $"{queue}", key)).Reply.Purged.Messages;
     }
@@ -56,6 +66,17 @@ public sealed class MigrationSession(BrokerSession session)
         {
             Group = peeked.Member,
         };
+
+    /// <summary>A queue that does not exist passes here, so that the request reports it as every other request does.</summary>
+    private async Task RequireStreamAsync(QueueName queue, string parameter)
+    {
+        if (await session.ReadAsync(engine => engine.FindStream(queue) is null && engine.ViewOf(queue) is not null))
+        {
+            throw new ProblemException(Problem.Of(
+                Reason.BadValue, $"\"{queue}\" is no stream, and only a stream takes {parameter}",
+                $"give the queues of both clusters the same type, or leave out {parameter}"));
+        }
+    }
 
     private void RequireFeature()
     {

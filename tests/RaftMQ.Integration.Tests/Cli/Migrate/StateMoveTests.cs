@@ -204,6 +204,25 @@ public sealed class StateMoveTests : IAsyncLifetime
             string.Join(' ', (await broker.GetAsync("v1/retained"))!["messages"]!.AsArray().Select(each => $"{each!["topic"]}"));
     }
 
+    [Fact]
+    public async Task A_queue_refuses_the_parameters_that_only_a_stream_can_obey()
+    {
+        await _source.SendAsync("PUT", "v1/queues/jobs");
+        await _target.SendAsync("PUT", "v1/queues/jobs");
+        await PublishAsync(_source, "jobs", 0, 1, ""","delayMs":600000""");
+        JsonNode data = (await _source.GetAsync("v1/migration/jobs/export"))!["messages"]![0]!["data"]!;
+        string messages = $$""" "messages":[{"data":"{{data}}"}] """;
+
+        (await _source.RefusalOfAsync("GET", "v1/migration/jobs/export?fromOffset=1"))
+            .ShouldContain("only a stream takes fromOffset");
+        (await _target.RefusalOfAsync("POST", "v1/migration/jobs/import", $$"""{{{messages}},"bookmark":"b"}"""))
+            .ShouldContain("only a stream takes bookmark");
+
+        (await _target.CountAsync("jobs", "delayed")).ShouldBe(0);
+        await _target.SendAsync("POST", "v1/migration/jobs/import", $$"""{{{messages}}}""");
+        (await _target.CountAsync("jobs", "delayed")).ShouldBe(1);
+    }
+
     /// <summary>The bodies are the numbers from <paramref name="first"/> on.</summary>
     private static Task PublishAsync(TestBroker broker, string queue, int first, int count, string fields = "")
     {

@@ -1,3 +1,4 @@
+using System.Net;
 using System.Net.Http.Json;
 using System.Text;
 using System.Text.Json.Nodes;
@@ -66,6 +67,16 @@ internal sealed class TestBroker(TestCluster cluster) : IAsyncDisposable
         string text = await response.Content.ReadAsStringAsync();
         response.IsSuccessStatusCode.ShouldBeTrue(text);
         return text.Length == 0 ? null : JsonNode.Parse(text);
+    }
+
+    /// <summary>Sends a bad request, and returns the text of the response.</summary>
+    public async Task<string> RefusalOfAsync(string method, string path, string json = "{}")
+    {
+        using var request = new HttpRequestMessage(new(method), path) { Content = JsonContent.Create(JsonNode.Parse(json)) };
+        using HttpResponseMessage response = await _http.SendAsync(request);
+        string text = await response.Content.ReadAsStringAsync();
+        response.StatusCode.ShouldBe(HttpStatusCode.BadRequest, text);
+        return text;
     }
 
     /// <summary>Runs the command with this broker as its source.</summary>
