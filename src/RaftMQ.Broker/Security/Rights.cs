@@ -17,6 +17,12 @@ internal readonly record struct Rights(string User, UserRole Role, Accounts Acco
     /// <summary>The timeout of a pattern match. A match that times out denies access.</summary>
     private static readonly TimeSpan MatchTime = TimeSpan.FromMilliseconds(250);
 
+    /// <summary>
+    /// The patterns that plainly match every topic: <c>.*</c> or <c>.+</c>, with or without anchors and a group, and one
+    /// <c>^</c>, <c>$</c> or dot. Trying some topics would prove nothing, because a pattern can exclude any single one.
+    /// </summary>
+    private static readonly Regex AllTopics = new(@"\A(\^?(\.[*+]\??|\((\?:)?\.[*+]\))\$?|[\^$.])\z");
+
     /// <summary>Caches compiled patterns. An entry is evicted when its pattern is garbage-collected.</summary>
     private static readonly ConditionalWeakTable<string, Regex> Compiled = [];
 
@@ -101,15 +107,15 @@ internal readonly record struct Rights(string User, UserRole Role, Accounts Acco
     {
         // RabbitMQ checks no route. RaftMQ checks those to the exchange of MQTT, where topic permissions keep devices apart.
         if (!HasTopicPermissions || exchange != MqttTopics.Exchange
-            || Accounts.FindTopicPermission(User, virtualHost, exchange.ToString())
-                is null or { Write: AllNames or "^.*" or ".*$" or "^.*$" })
+            || Accounts.FindTopicPermission(User, virtualHost, exchange.ToString()) is not { } topic
+            || AllTopics.IsMatch(topic.Write))
         {
             return null;
         }
 
         return routingKey is { } key ? MissingTopic(Access.Write, virtualHost, exchange, key)
             : $"\"{User}\" may write only some topics of \"{exchange}\", and this route could forward messages to any topic; "
-                + "only dead letters with a fixed, permitted routing key may go there";
+                + "use dead letters with a fixed, permitted routing key, or ask an administrator for the write pattern .*";
     }
 
     public string? MissingToSetPolicies(uint virtualHost) =>

@@ -109,6 +109,27 @@ public sealed class TopicPermissionTests
     }
 
     [Fact]
+    public async Task Only_a_pattern_that_matches_all_topics_allows_any_route_to_the_topics_of_MQTT()
+    {
+        string[] all = [".*", "^.*$", ".+", "^.+$", "^(.*)$", "(?:.+)", ".*?", "^", "$", "."];
+        string[] some = ["", "^$", "^.$", "^.?$", "a.*", "^(a.*)$", "^(?!secret).*", @"\.*$a", ".*\n"];
+        await using TestCluster cluster = await StartAsync();
+        await using IConnection connection = await cluster.LogInAsync(User);
+        var allowed = new List<string>();
+
+        foreach (string pattern in all.Concat(some))
+        {
+            await cluster.DoAsync(new SetTopicPermission(new TopicPermission(User, 0, Topic, pattern, ".*")));
+            await using IChannel channel = await connection.CreateChannelAsync();
+            Exception? refusal = await Record.ExceptionAsync(() => channel.ExchangeBindAsync(Topic, "amq.fanout", ""));
+            refusal?.Message.ShouldContain("could forward messages to any topic");
+            allowed.AddRange(refusal is null ? [pattern] : []);
+        }
+
+        allowed.ShouldBe(all);
+    }
+
+    [Fact]
     public async Task Dead_letters_for_the_topics_of_MQTT_need_a_permitted_routing_key()
     {
         await using TestCluster cluster = await StartAsync();
