@@ -39,6 +39,14 @@ public sealed class ServeDefaultsTests : IDisposable
     public void The_metrics_port_is_open_by_default_only_in_a_container_without_TLS(string? address, params string[] variables) =>
         (_root.Load(variables).Configuration.Listeners.GetValueOrDefault(ListenerKind.Metrics)?.ToString()).ShouldBe(address);
 
+    [Theory]
+    [InlineData]
+    [InlineData(Container)]
+    [InlineData(Container, "RAFTMQ_TLS_FOLDER=tls")]
+    public void The_ports_of_MQTT_are_closed_by_default(params string[] variables) =>
+        _root.Load(variables).Configuration.Listeners.Keys
+            .ShouldBeSubsetOf([ListenerKind.Client, ListenerKind.Amqp, ListenerKind.Management, ListenerKind.Metrics]);
+
     [Fact]
     public void A_metrics_port_without_metrics_is_refused() =>
         Should.Throw<ConfigurationException>(() => _root.Load("RAFTMQ_METRICS_LISTEN=a:1", "RAFTMQ_METRICS_ENABLED=false"))
