@@ -11,9 +11,14 @@ public sealed class TestHeap : IHeap
 
     public int GarbagePercent { get; set; }
 
+    /// <summary>Memory that the heap has not returned to the system.</summary>
+    public int SparePercent { get; set; }
+
     public long LimitBytes => 100 * OnePercent;
 
     public long UsedBytes => (LivePercent + GarbagePercent) * OnePercent;
+
+    public long SpareBytes => SparePercent * OnePercent;
 
     public (long Id, long LiveBytes) LastFullCollection { get; private set; }
 

@@ -2,7 +2,8 @@ namespace RaftMQ.Node.Limits;
 
 /// <summary>
 /// Sheds load before the real heap runs out, because an estimate is always wrong somewhere (docs/decisions/0062). Only the bytes
-/// that survive a full collection count. The watch checks the heap from its creation until it is disposed.
+/// that survive a full collection count. After a burst, the watch also makes the heap return its memory to the system. It checks
+/// the heap from its creation until it is disposed.
 /// </summary>
 public sealed class HeapWatch : IDisposable
 {
@@ -35,6 +36,10 @@ public sealed class HeapWatch : IDisposable
 
     /// <summary>Collections are requested at this rate. A collection is several times as fast.</summary>
     private const long CollectedBytesPerMs = 1024 * 1024;
+
+    /// <summary>Less spare memory than this is not worth a collection, and neither is less than the live bytes.</summary>
+    private const long MinSpareBytes = 64 * 1024 * 1024;
+    private const int MinPauseForSpareMs = 5_000;
 
     private readonly IHeap _heap;
     private readonly ByteBudget _budget;
@@ -106,14 +111,32 @@ public sealed class HeapWatch : IDisposable
             OnMeasured(liveBytes);
         }
 
-        // Only a collection tells garbage from live bytes. A node that only waits for its recovery is in no hurry.
-        bool mayEscalate = usedBytes >= (_budget.IsUnderPressure ? _closeFromBytes : Percent(StopGrowthFrom));
-        long pauseMs = usedBytes / CollectedBytesPerMs * (mayEscalate ? 1 : 10);
-        if ((mayEscalate || _budget.IsUnderPressure) && nowMs - _collectedAtMs >= pauseMs)
+        if (PauseMsOf(usedBytes, liveBytes) is { } pauseMs && nowMs - _collectedAtMs >= pauseMs)
         {
             _collectedAtMs = nowMs;
             _heap.BeginCollection();
         }
+    }
+
+    /// <summary>The time between two collections that the watch requests; null if it needs none.</summary>
+    private long? PauseMsOf(long usedBytes, long liveBytes)
+    {
+        // Only a collection tells garbage from live bytes.
+        if (usedBytes >= (_budget.IsUnderPressure ? _closeFromBytes : Percent(StopGrowthFrom)))
+        {
+            return usedBytes / CollectedBytesPerMs;
+        }
+
+        // A node that only waits for its recovery is in no hurry.
+        if (_budget.IsUnderPressure)
+        {
+            return usedBytes / CollectedBytesPerMs * 10;
+        }
+
+        // The runtime returns the space of large objects only after five full collections. A quiet node has hardly any.
+        return _heap.SpareBytes >= Math.Max(MinSpareBytes, liveBytes)
+            ? Math.Max(MinPauseForSpareMs, liveBytes / CollectedBytesPerMs * 100)
+            : null;
     }
 
     private void OnMeasured(long liveBytes)
@@ -182,6 +205,12 @@ public interface IHeap
     /// <summary>The bytes in use now, including garbage.</summary>
     long UsedBytes { get; }
 
+    /// <summary>
+    /// The memory that the heap has from the system, beyond its size after the last full collection. This is free space, garbage
+    /// and new objects.
+    /// </summary>
+    long SpareBytes { get; }
+
     /// <summary>The id changes with each full collection, and is 0 before the first.</summary>
     (long Id, long LiveBytes) LastFullCollection { get; }
 
@@ -196,16 +225,23 @@ public sealed class ProcessHeap : IHeap
 
     public long UsedBytes => GC.GetTotalMemory(forceFullCollection: false);
 
+    public long SpareBytes => GC.GetGCMemoryInfo().TotalCommittedBytes - LastFull().HeapSizeBytes;
+
     public (long Id, long LiveBytes) LastFullCollection
     {
         get
         {
-            GCMemoryInfo blocking = GC.GetGCMemoryInfo(GCKind.FullBlocking), background = GC.GetGCMemoryInfo(GCKind.Background);
-            GCMemoryInfo last = blocking.Index > background.Index ? blocking : background;
+            GCMemoryInfo last = LastFull();
             return (last.Index, last.PromotedBytes);
         }
     }
 
     /// <summary>A blocking collection of a large heap could pause the node for longer than an election timeout.</summary>
     public void BeginCollection() => GC.Collect(GC.MaxGeneration, GCCollectionMode.Forced, blocking: false);
+
+    private static GCMemoryInfo LastFull()
+    {
+        GCMemoryInfo blocking = GC.GetGCMemoryInfo(GCKind.FullBlocking), background = GC.GetGCMemoryInfo(GCKind.Background);
+        return blocking.Index > background.Index ? blocking : background;
+    }
 }

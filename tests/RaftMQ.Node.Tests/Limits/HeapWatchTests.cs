@@ -32,6 +32,32 @@ public sealed class HeapWatchTests : IDisposable
     }
 
     [Fact]
+    public void After_a_burst_a_quiet_node_collects_now_and_then_until_the_heap_has_returned_its_spare_memory()
+    {
+        (_heap.LivePercent, _heap.SparePercent) = (10, 50);
+
+        Pass(30_000);
+        long collections = _heap.LastFullCollection.Id;
+        _heap.SparePercent = 10;
+        Pass(60_000);
+
+        collections.ShouldBeInRange(5, 7);
+        _heap.LastFullCollection.Id.ShouldBe(collections);
+        _told.ShouldBeEmpty();
+    }
+
+    [Fact]
+    public void Spare_memory_that_is_less_than_the_live_bytes_is_not_worth_a_collection()
+    {
+        (_heap.LivePercent, _heap.SparePercent) = (50, 45);
+        _heap.BeginCollection();
+
+        Pass(60_000);
+
+        _heap.LastFullCollection.Id.ShouldBe(1);
+    }
+
+    [Fact]
     public void Garbage_causes_a_few_collections_and_no_pressure()
     {
         (_heap.LivePercent, _heap.GarbagePercent) = (69, 30);
