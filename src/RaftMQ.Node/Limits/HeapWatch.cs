@@ -39,6 +39,9 @@ public sealed class HeapWatch : IDisposable
 
     /// <summary>Less spare memory than this is not worth a collection, and neither is less than the live bytes.</summary>
     private const long MinSpareBytes = 64 * 1024 * 1024;
+
+    /// <summary>Collections for spare memory are this many times their duration apart, and at least 5 s.</summary>
+    private const int PauseFactorForSpare = 100;
     private const int MinPauseForSpareMs = 5_000;
 
     private readonly IHeap _heap;
@@ -135,7 +138,7 @@ public sealed class HeapWatch : IDisposable
 
         // The runtime returns the space of large objects only after five full collections. A quiet node has hardly any.
         return _heap.SpareBytes >= Math.Max(MinSpareBytes, liveBytes)
-            ? Math.Max(MinPauseForSpareMs, liveBytes / CollectedBytesPerMs * 100)
+            ? Math.Max(MinPauseForSpareMs, liveBytes / CollectedBytesPerMs * PauseFactorForSpare)
             : null;
     }
 
