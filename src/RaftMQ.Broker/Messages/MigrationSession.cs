@@ -73,7 +73,7 @@ public sealed class MigrationSession(BrokerSession session)
         if (await session.ReadAsync(engine => engine.FindStream(queue) is null && engine.ViewOf(queue) is not null))
         {
             throw new ProblemException(Problem.Of(
-                Reason.BadValue, $"\"{queue}\" is no stream, and only a stream takes {parameter}",
+                Reason.BadValue, $"\"{queue}\" is not a stream, and only a stream takes {parameter}",
                 $"give the queues of both clusters the same type, or leave out {parameter}"));
         }
     }

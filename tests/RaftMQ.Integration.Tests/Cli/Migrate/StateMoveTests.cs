@@ -205,6 +205,19 @@ public sealed class StateMoveTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_stream_stays_if_the_target_has_an_ordinary_queue_of_its_name()
+    {
+        await _source.SendAsync("PUT", "v1/queues/log", """{"stream":true}""");
+        await _target.SendAsync("PUT", "v1/queues/log");
+        await PublishAsync(_source, "log", 0, 2);
+
+        MigrationReport report = await _source.MigrateAsync(_target);
+
+        (report.Moved, await _target.CountAsync("log", "ready")).ShouldBe((0, 0));
+        report.Left.ShouldHaveSingleItem().Why.ShouldStartWith("--to: \"log\" is not a stream");
+    }
+
+    [Fact]
     public async Task A_queue_refuses_the_parameters_that_only_a_stream_can_obey()
     {
         await _source.SendAsync("PUT", "v1/queues/jobs");
