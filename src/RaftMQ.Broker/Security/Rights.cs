@@ -18,10 +18,10 @@ internal readonly record struct Rights(string User, UserRole Role, Accounts Acco
     private static readonly TimeSpan MatchTime = TimeSpan.FromMilliseconds(250);
 
     /// <summary>
-    /// The patterns that plainly match every topic: <c>.*</c> or <c>.+</c>, with or without anchors and a group, and one
-    /// <c>^</c>, <c>$</c> or dot. Trying some topics would prove nothing, because a pattern can exclude any single one.
+    /// The patterns that plainly match every topic of MQTT, which is never empty and has no line break: <c>.*</c> or <c>.+</c>,
+    /// with or without anchors and a group. Trying some topics would prove nothing, because a pattern can exclude any single one.
     /// </summary>
-    private static readonly Regex AllTopics = new(@"\A(\^?(\.[*+]\??|\((\?:)?\.[*+]\))\$?|[\^$.])\z");
+    private static readonly Regex AllTopics = new(@"\A\^?(\.[*+]|\(\.[*+]\))\$?\z");
 
     /// <summary>Caches compiled patterns. An entry is evicted when its pattern is garbage-collected.</summary>
     private static readonly ConditionalWeakTable<string, Regex> Compiled = [];

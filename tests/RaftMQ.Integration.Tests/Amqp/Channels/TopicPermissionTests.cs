@@ -111,7 +111,7 @@ public sealed class TopicPermissionTests
     [Fact]
     public async Task Only_a_pattern_that_matches_all_topics_allows_any_route_to_the_topics_of_MQTT()
     {
-        string[] all = [".*", "^.*$", ".+", "^.+$", "^(.*)$", "(?:.+)", ".*?", "^", "$", "."];
+        string[] all = [".*", "^.*$", ".+", "^.+$", "^(.*)$", "(.+)", "^.*", ".*$"];
         string[] some = ["", "^$", "^.$", "^.?$", "a.*", "^(a.*)$", "^(?!secret).*", @"\.*$a", ".*\n"];
         await using TestCluster cluster = await StartAsync();
         await using IConnection connection = await cluster.LogInAsync(User);
