@@ -2,7 +2,6 @@ using System.Runtime.CompilerServices;
 using Microsoft.Extensions.Logging.Abstractions;
 using RaftMQ.Consensus;
 using RaftMQ.Replica.Peers;
-using RaftMQ.Simulation.Disk;
 using RaftMQ.Storage.Identity;
 
 namespace RaftMQ.Node.Tests;
@@ -14,7 +13,7 @@ public sealed class BatchBurstTests
     public async Task A_batch_is_dropped_while_too_many_bytes_wait()
     {
         // The replica does not look at its inbox before the disk has responded.
-        var disk = new HeldDisk(new SimulatedDisk(1));
+        var disk = new HeldDisk();
         Member[] members = [new(new NodeId(1), 0, "peer1:1", "client1:1")];
         var options = new NodeOptions { Node = new NodeId(1), Members = members, MaxRequestBytes = 1_000 };
         await using var node = new RaftNode(options, new NoNetwork(), NullLogger.Instance, _ => { });

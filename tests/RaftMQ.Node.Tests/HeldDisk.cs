@@ -1,20 +1,16 @@
-using RaftMQ.Simulation.Disk;
 using RaftMQ.Storage.Files;
 
 namespace RaftMQ.Node.Tests;
 
 /// <summary>A disk that can be held. A caller that lists the files then blocks until the disk is released.</summary>
-internal sealed class HeldDisk(SimulatedDisk disk) : IFileSystem
+internal sealed class HeldDisk : IFileSystem
 {
     private readonly ManualResetEventSlim _released = new(initialState: true);
-    private volatile bool _hasWaiter;
+    private readonly LockedDisk _disk = new(seed: 1);
 
     public string Description => "a held disk";
 
-    public long FreeBytes => disk.FreeBytes;
-
-    /// <summary>Whether a caller has waited.</summary>
-    public bool HasWaiter => _hasWaiter;
+    public long FreeBytes => _disk.FreeBytes;
 
     public void Hold() => _released.Reset();
 
@@ -22,20 +18,19 @@ internal sealed class HeldDisk(SimulatedDisk disk) : IFileSystem
 
     public IReadOnlyList<string> List()
     {
-        _hasWaiter |= !_released.IsSet;
         _released.Wait(NodeCluster.Patience);
-        return disk.List();
+        return _disk.List();
     }
 
-    public IFile Open(string name) => disk.Open(name);
+    public IFile Open(string name) => _disk.Open(name);
 
-    public IFile Create(string name) => disk.Create(name);
+    public IFile Create(string name) => _disk.Create(name);
 
-    public void Rename(string from, string to) => disk.Rename(from, to);
+    public void Rename(string from, string to) => _disk.Rename(from, to);
 
-    public void Delete(string name) => disk.Delete(name);
+    public void Delete(string name) => _disk.Delete(name);
 
-    public void SyncFolder() => disk.SyncFolder();
+    public void SyncFolder() => _disk.SyncFolder();
 
-    public IDisposable? TryLock() => ((IFileSystem)disk).TryLock();
+    public IDisposable? TryLock() => _disk.TryLock();
 }

@@ -3,33 +3,59 @@ using RaftMQ.Storage.Files;
 
 namespace RaftMQ.Node.Tests;
 
-/// <summary>Makes a <see cref="SimulatedDisk"/> thread-safe, as a real file system is.</summary>
-public sealed class LockedDisk(SimulatedDisk disk) : IFileSystem
+/// <summary>
+/// Makes a <see cref="SimulatedDisk"/> thread-safe, as a real file system is. The threads of the node and the test share it.
+/// </summary>
+public sealed class LockedDisk(ulong seed) : IFileSystem
 {
+    private readonly SimulatedDisk _disk = new(seed);
+
     public string Description => "a simulated disk";
 
+    /// <summary>The disk hangs while a test holds this lock.</summary>
+    public Lock Gate { get; } = new();
+
     /// <summary>Runs before each sync of a file, on the thread that syncs.</summary>
-    public Action? BeforeSync { get; init; }
+    public Action? BeforeSync { get; set; }
 
-    public long FreeBytes => Locked(() => disk.FreeBytes);
+    /// <summary>Runs with the name of each file that is about to be opened or created, on the calling thread.</summary>
+    public Action<string>? BeforeOpen { get; set; }
 
-    public IReadOnlyList<string> List() => Locked(disk.List);
+    public long FreeBytes => Locked(() => _disk.FreeBytes);
 
-    public IFile Open(string name) => Locked(() => new LockedFile(disk, disk.Open(name), BeforeSync));
+    public long UsedBytes => Locked(() => _disk.UsedBytes);
 
-    public IFile Create(string name) => Locked(() => new LockedFile(disk, disk.Create(name), BeforeSync));
+    /// <inheritdoc cref="SimulatedDisk.FailNextSync"/>
+    public void FailNextSync() => Locked(_disk.FailNextSync);
 
-    public void Rename(string from, string to) => Locked(() => disk.Rename(from, to));
+    /// <summary>Damages one byte of a file, on the disk and in the cache.</summary>
+    public void FlipBit(string name, int offset) => Locked(() => _disk.FlipBit(name, offset, bit: 1));
 
-    public void Delete(string name) => Locked(() => disk.Delete(name));
+    public IReadOnlyList<string> List() => Locked(_disk.List);
 
-    public void SyncFolder() => Locked(disk.SyncFolder);
+    public IFile Open(string name)
+    {
+        BeforeOpen?.Invoke(name);
+        return Locked(() => new LockedFile(this, _disk.Open(name)));
+    }
 
-    public IDisposable? TryLock() => Locked(disk.TryLock);
+    public IFile Create(string name)
+    {
+        BeforeOpen?.Invoke(name);
+        return Locked(() => new LockedFile(this, _disk.Create(name)));
+    }
+
+    public void Rename(string from, string to) => Locked(() => _disk.Rename(from, to));
+
+    public void Delete(string name) => Locked(() => _disk.Delete(name));
+
+    public void SyncFolder() => Locked(_disk.SyncFolder);
+
+    public IDisposable? TryLock() => Locked(_disk.TryLock);
 
     private T Locked<T>(Func<T> get)
     {
-        lock (disk)
+        lock (Gate)
         {
             return get();
         }
@@ -37,19 +63,19 @@ public sealed class LockedDisk(SimulatedDisk disk) : IFileSystem
 
     private void Locked(Action act)
     {
-        lock (disk)
+        lock (Gate)
         {
             act();
         }
     }
 
-    private sealed class LockedFile(SimulatedDisk disk, IFile file, Action? beforeSync) : IFile
+    private sealed class LockedFile(LockedDisk disk, IFile file) : IFile
     {
         public long Length
         {
             get
             {
-                lock (disk)
+                lock (disk.Gate)
                 {
                     return file.Length;
                 }
@@ -58,7 +84,7 @@ public sealed class LockedDisk(SimulatedDisk disk) : IFileSystem
 
         public int Read(long offset, Span<byte> buffer)
         {
-            lock (disk)
+            lock (disk.Gate)
             {
                 return file.Read(offset, buffer);
             }
@@ -66,7 +92,7 @@ public sealed class LockedDisk(SimulatedDisk disk) : IFileSystem
 
         public void Write(long offset, ReadOnlySpan<byte> bytes)
         {
-            lock (disk)
+            lock (disk.Gate)
             {
                 file.Write(offset, bytes);
             }
@@ -74,7 +100,7 @@ public sealed class LockedDisk(SimulatedDisk disk) : IFileSystem
 
         public void Allocate(long length)
         {
-            lock (disk)
+            lock (disk.Gate)
             {
                 file.Allocate(length);
             }
@@ -82,8 +108,8 @@ public sealed class LockedDisk(SimulatedDisk disk) : IFileSystem
 
         public void SyncData()
         {
-            beforeSync?.Invoke();
-            lock (disk)
+            disk.BeforeSync?.Invoke();
+            lock (disk.Gate)
             {
                 file.SyncData();
             }
@@ -91,7 +117,7 @@ public sealed class LockedDisk(SimulatedDisk disk) : IFileSystem
 
         public void Evict()
         {
-            lock (disk)
+            lock (disk.Gate)
             {
                 file.Evict();
             }
@@ -99,7 +125,7 @@ public sealed class LockedDisk(SimulatedDisk disk) : IFileSystem
 
         public void Dispose()
         {
-            lock (disk)
+            lock (disk.Gate)
             {
                 file.Dispose();
             }

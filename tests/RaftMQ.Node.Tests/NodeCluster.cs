@@ -2,8 +2,6 @@ using System.Collections.Concurrent;
 using Microsoft.Extensions.Logging.Abstractions;
 using RaftMQ.Consensus;
 using RaftMQ.Replica;
-using RaftMQ.Simulation.Disk;
-using RaftMQ.Storage.Files;
 using RaftMQ.Storage.Wal;
 
 namespace RaftMQ.Node.Tests;
@@ -13,7 +11,7 @@ public sealed class NodeCluster : IAsyncDisposable
 {
     private readonly ConcurrentDictionary<NodeId, LoopNetwork> _links = [];
     private readonly Dictionary<uint, (RaftNode Node, LoopNetwork Network)> _running = [];
-    private readonly Dictionary<uint, SimulatedDisk> _disks = [];
+    private readonly Dictionary<uint, LockedDisk> _disks = [];
     private readonly Member[] _members;
 
     private readonly Func<NodeOptions, NodeOptions>? _configure;
@@ -35,18 +33,17 @@ public sealed class NodeCluster : IAsyncDisposable
 
     public IEnumerable<uint> Ids => _members.Select(member => member.Node.Value);
 
-    public SimulatedDisk Disk(uint id)
+    public LockedDisk Disk(uint id)
     {
-        if (!_disks.TryGetValue(id, out SimulatedDisk? disk))
+        if (!_disks.TryGetValue(id, out LockedDisk? disk))
         {
-            _disks.Add(id, disk = new SimulatedDisk(id));
+            _disks.Add(id, disk = new LockedDisk(id));
         }
 
         return disk;
     }
 
-    public RaftNode Start(uint id, uint? nodeId = null, bool automaticRepair = true, ClusterVersions? believed = null,
-        IFileSystem? files = null)
+    public RaftNode Start(uint id, uint? nodeId = null, bool automaticRepair = true, ClusterVersions? believed = null)
     {
         var network = new LoopNetwork(_links) { Believed = believed };
         var options = new NodeOptions
@@ -57,9 +54,8 @@ public sealed class NodeCluster : IAsyncDisposable
             AutomaticRepair = automaticRepair,
             Replica = ReplicaOptions.Default with { LeaderWaitMilliseconds = 20_000, RequestTimeoutMilliseconds = 20_000 },
         };
-        IFileSystem folder = files ?? new LockedDisk(Disk(id));
         var node = new RaftNode(_configure?.Invoke(options) ?? options, network, NullLogger.Instance, _ => { });
-        node.Start(folder);
+        node.Start(Disk(id));
         _running[id] = (node, network);
         return node;
     }

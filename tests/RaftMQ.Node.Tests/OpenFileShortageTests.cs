@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using Microsoft.Extensions.Logging.Abstractions;
 using RaftMQ.Consensus;
-using RaftMQ.Simulation.Disk;
 using RaftMQ.Storage;
 using RaftMQ.Storage.Files;
 
@@ -15,12 +14,13 @@ public sealed class OpenFileShortageTests
     [InlineData(true)]
     public async Task A_node_that_may_open_no_more_files_names_the_limit_and_changes_no_data(bool atTheStart)
     {
-        var disk = new CrowdedDisk { IsCrowded = atTheStart };
+        Action<string> refuse = _ => throw new TooManyOpenFilesException("a crowded disk");
+        var disk = new LockedDisk(seed: 1) { BeforeOpen = atTheStart ? refuse : null };
         await using RaftNode node = Start(disk);
         if (!atTheStart)
         {
             await node.SubmitAsync(Ask.Declare("orders"), TestContext.Current.CancellationToken);
-            disk.IsCrowded = true;
+            disk.BeforeOpen = refuse;
         }
 
         while (!node.Completion.IsCompleted)
@@ -46,36 +46,5 @@ public sealed class OpenFileShortageTests
         var node = new RaftNode(options, network, NullLogger.Instance, _ => { });
         node.Start(disk);
         return node;
-    }
-
-    /// <summary>A disk on which no more files can be opened from some moment on.</summary>
-    private sealed class CrowdedDisk : IFileSystem
-    {
-        private readonly SimulatedDisk _disk = new(1);
-        private volatile bool _isCrowded;
-
-        public bool IsCrowded
-        {
-            get => _isCrowded;
-            set => _isCrowded = value;
-        }
-
-        public string Description => "a crowded disk";
-
-        public long FreeBytes => _disk.FreeBytes;
-
-        public IReadOnlyList<string> List() => _disk.List();
-
-        public IFile Open(string name) => IsCrowded ? throw new TooManyOpenFilesException(Description) : _disk.Open(name);
-
-        public IFile Create(string name) => IsCrowded ? throw new TooManyOpenFilesException(Description) : _disk.Create(name);
-
-        public void Rename(string from, string to) => _disk.Rename(from, to);
-
-        public void Delete(string name) => _disk.Delete(name);
-
-        public void SyncFolder() => _disk.SyncFolder();
-
-        public IDisposable? TryLock() => ((IFileSystem)_disk).TryLock();
     }
 }

@@ -1,6 +1,5 @@
 using RaftMQ.Consensus;
 using RaftMQ.Replica.Requests;
-using RaftMQ.Simulation.Disk;
 using RaftMQ.Storage.Identity;
 
 namespace RaftMQ.Node.Tests;
@@ -66,7 +65,7 @@ public sealed class RepairTests
         await NodeCluster.EventuallyAsync(() => cluster[id].Status.Phase == NodePhase.Standby);
         ServerId before = cluster[id].Status.Identity.Server;
 
-        cluster.Disk(id).FlipBit(Segment, FirstRecord + 8, 1);
+        cluster.Disk(id).FlipBit(Segment, FirstRecord + 8);
 
         await NodeCluster.EventuallyAsync(() => cluster[id].Status is { Phase: NodePhase.Standby, MessageCount: 40 } repaired
             && repaired.Identity.Server != before);
@@ -90,9 +89,7 @@ public sealed class RepairTests
         await using var cluster = new NodeCluster(3, options => options with { ScrubPauseMs = 0 });
         uint leader = await cluster.StartAllAsync();
         uint id = cluster.Ids.First(each => each != leader);
-        await cluster.StopAsync(id, handOver: false);
-        var disk = new HeldDisk(cluster.Disk(id));
-        RaftNode node = cluster.Start(id, files: disk);
+        RaftNode node = cluster[id];
         await node.SubmitAsync(Ask.Declare("orders"), Never);
         for (int i = 0; i < 40; i++)
         {
@@ -104,11 +101,17 @@ public sealed class RepairTests
         (await backup.MoveNextAsync()).ShouldBeTrue("the head of the file");
         (await backup.MoveNextAsync()).ShouldBeTrue("the first piece");
 
-        disk.Hold();
-        cluster.Disk(id).FlipBit(Segment, FirstRecord + 8, 1);
-        await NodeCluster.EventuallyAsync(() => disk.HasWaiter);
-        Task<bool> next = backup.MoveNextAsync().AsTask();
-        disk.Release();
+        // The next piece is requested between two replicas: the old one has ended, and the node begins to set the folder aside.
+        var requested = new TaskCompletionSource<Task<bool>>(TaskCreationOptions.RunContinuationsAsynchronously);
+        cluster.Disk(id).BeforeOpen = name =>
+        {
+            if (name == "damaged.tmp")
+            {
+                requested.SetResult(backup.MoveNextAsync().AsTask());
+            }
+        };
+        cluster.Disk(id).FlipBit(Segment, FirstRecord + 8);
+        Task<bool> next = await requested.Task.WaitAsync(NodeCluster.Patience, Never);
 
         (await Should.ThrowAsync<BackupEndedException>(next.WaitAsync(NodeCluster.Patience, Never))).Outcome.ShouldBe(
             RequestOutcome.OutcomeUnknown);
@@ -129,10 +132,9 @@ public sealed class RepairTests
         await NodeCluster.EventuallyAsync(() => cluster[id].Status.MessageCount == 10);
         ServerIdentity identity = cluster[id].Status.Identity;
         await cluster.StopAsync(id, handOver: false);
-        SimulatedDisk disk = cluster.Disk(id);
 
         // Damages the first record. Damage in the last record could look like a torn write.
-        disk.FlipBit(Segment, FirstRecord + 8, 1);
+        cluster.Disk(id).FlipBit(Segment, FirstRecord + 8);
         return (id, identity);
     }
 }

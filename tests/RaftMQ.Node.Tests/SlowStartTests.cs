@@ -3,7 +3,6 @@ using Microsoft.Extensions.Logging.Abstractions;
 using RaftMQ.Consensus;
 using RaftMQ.Replica;
 using RaftMQ.Replica.Requests;
-using RaftMQ.Simulation.Disk;
 
 namespace RaftMQ.Node.Tests;
 
@@ -15,7 +14,7 @@ public sealed class SlowStartTests
     [Fact]
     public async Task A_request_during_a_long_start_is_refused_after_its_timeout_and_not_done()
     {
-        var disk = new HeldDisk(new SimulatedDisk(1));
+        var disk = new HeldDisk();
         disk.Hold();
         await using RaftNode node = Start(disk, leaderWaitMilliseconds: 50);
 
@@ -30,7 +29,7 @@ public sealed class SlowStartTests
     [Fact]
     public async Task A_request_during_the_start_is_done_after_it()
     {
-        var disk = new HeldDisk(new SimulatedDisk(1));
+        var disk = new HeldDisk();
         disk.Hold();
         await using RaftNode node = Start(disk, leaderWaitMilliseconds: 30_000);
 
@@ -47,7 +46,7 @@ public sealed class SlowStartTests
         await using RaftNode node = Create(leaderWaitMilliseconds: 30_000);
 
         ValueTask<OperationResult> waiting = node.SubmitAsync(CreateOrders, TestContext.Current.CancellationToken);
-        node.Start(new HeldDisk(new SimulatedDisk(1)));
+        node.Start(new HeldDisk());
 
         (await waiting).Outcome.ShouldBe(RequestOutcome.Replied);
     }

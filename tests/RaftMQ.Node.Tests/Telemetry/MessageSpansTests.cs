@@ -9,7 +9,6 @@ using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Properties;
 using RaftMQ.Replica.Requests;
-using RaftMQ.Simulation.Disk;
 
 namespace RaftMQ.Node.Tests.Telemetry;
 
@@ -42,12 +41,12 @@ public sealed class MessageSpansTests : IDisposable
             Replica = options.Replica with { Raft = options.Replica.Raft with { ElectionTimeoutTicks = 100 } },
         });
         uint leader = await cluster.StartAllAsync();
-        (RaftNode follower, SimulatedDisk slow) = (cluster[3 - leader], cluster.Disk(3 - leader));
+        (RaftNode follower, LockedDisk slow) = (cluster[3 - leader], cluster.Disk(3 - leader));
         await cluster[leader].SubmitAsync(Ask.Declare("jobs"), CancellationToken.None);
         await NodeCluster.EventuallyAsync(() => follower.Status.LastLog == cluster[leader].Status.LastLog);
 
         Task<OperationResult> published;
-        lock (slow)
+        lock (slow.Gate)
         {
             LogPosition before = follower.Status.LastLog;
             published = cluster[leader].SubmitAsync(QueueRequest.Of(Message(Sampled)), CancellationToken.None).AsTask();

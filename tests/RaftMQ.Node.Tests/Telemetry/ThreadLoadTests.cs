@@ -69,7 +69,8 @@ public sealed class ThreadLoadTests
         TimeSpan threshold = ThresholdOfAlert();
         int syncMs = 1;
         await using var cluster = new NodeCluster(1, options => options with { Clock = _clock });
-        RaftNode node = cluster.Start(1, files: new LockedDisk(cluster.Disk(1)) { BeforeSync = () => Pass(syncMs) });
+        cluster.Disk(1).BeforeSync = () => Pass(syncMs);
+        RaftNode node = cluster.Start(1);
         IEnumerable<string> Alerts() => node.Threads.Where(each => each.LongestWait > threshold).Select(each => each.Name);
 
         await WriteAsync(node);
