@@ -17,13 +17,13 @@ public sealed class MigrationSession(BrokerSession session)
     public async Task<ExportedPage> ExportAsync(QueueName queue, MessageState state, MessageCursor? after, long fromOffset)
     {
         RequireFeature();
-        if (fromOffset != 0)
+        (long nowMs, bool isOrdinary, (uint Id, ExportedStream Facts)? stream) = await session.ReadAsync(engine => (
+            session.NowMsOf(engine), IsOrdinaryQueue(engine, queue),
+            engine.FindStream(queue) is { } view ? Describe(view, fromOffset) : null));
+        if (fromOffset != 0 && isOrdinary)
         {
-            await RequireStreamAsync(queue, nameof(fromOffset));
+            throw OnlyForStreams(queue, nameof(fromOffset));
         }
-
-        (long nowMs, (uint Id, ExportedStream Facts)? stream) = await session.ReadAsync(
-            engine => (session.NowMsOf(engine), engine.FindStream(queue) is { } view ? Describe(view, fromOffset) : null));
 
         // The sequence number of a message is its offset plus one, and a cursor names the message before the page.
         after ??= stream is { } start ? new(state, Section: 0, new(start.Id, Position.Of(0, (ulong)fromOffset))) : null;
@@ -41,9 +41,9 @@ public sealed class MigrationSession(BrokerSession session)
         QueueName queue, IReadOnlyList<ExportedMessage> messages, Utf8Text bookmark, long nextOffset, string? key)
     {
         RequireFeature();
-        if (!bookmark.IsEmpty)
+        if (!bookmark.IsEmpty && await session.ReadAsync(engine => IsOrdinaryQueue(engine, queue)))
         {
-            await RequireStreamAsync(queue, nameof(bookmark));
+            throw OnlyForStreams(queue, nameof(bookmark));
         }
 
         var import = new ImportMessages(queue, messages) { Bookmark = bookmark, NextOffset = nextOffset };
@@ -67,16 +67,13 @@ public sealed class MigrationSession(BrokerSession session)
             Group = peeked.Member,
         };
 
-    /// <summary>A queue that does not exist passes here, so that the request reports it as every other request does.</summary>
-    private async Task RequireStreamAsync(QueueName queue, string parameter)
-    {
-        if (await session.ReadAsync(engine => engine.FindStream(queue) is null && engine.ViewOf(queue) is not null))
-        {
-            throw new ProblemException(Problem.Of(
-                Reason.BadValue, $"\"{queue}\" is not a stream, and only a stream takes {parameter}",
-                $"give the queues of both clusters the same type, or leave out {parameter}"));
-        }
-    }
+    /// <summary>False for a queue that does not exist, so that the request reports it as every other request does.</summary>
+    private static bool IsOrdinaryQueue(QueueEngine engine, QueueName queue) =>
+        engine.FindStream(queue) is null && engine.ViewOf(queue) is not null;
+
+    private static ProblemException OnlyForStreams(QueueName queue, string parameter) => new(Problem.Of(
+        Reason.BadValue, $"\"{queue}\" is not a stream, and only a stream takes {parameter}",
+        $"give the queues of both clusters the same type, or leave out {parameter}"));
 
     private void RequireFeature()
     {

@@ -62,20 +62,16 @@ internal sealed class TestBroker(TestCluster cluster) : IAsyncDisposable
 
     public async Task<JsonNode?> SendAsync(string method, string path, string json = "{}")
     {
-        using var request = new HttpRequestMessage(new(method), path) { Content = JsonContent.Create(JsonNode.Parse(json)) };
-        using HttpResponseMessage response = await _http.SendAsync(request);
-        string text = await response.Content.ReadAsStringAsync();
-        response.IsSuccessStatusCode.ShouldBeTrue(text);
+        (HttpStatusCode status, string text) = await RequestAsync(method, path, json);
+        ((int)status).ShouldBeInRange(200, 299, text);
         return text.Length == 0 ? null : JsonNode.Parse(text);
     }
 
     /// <summary>Sends a bad request, and returns the text of the response.</summary>
     public async Task<string> RefusalOfAsync(string method, string path, string json = "{}")
     {
-        using var request = new HttpRequestMessage(new(method), path) { Content = JsonContent.Create(JsonNode.Parse(json)) };
-        using HttpResponseMessage response = await _http.SendAsync(request);
-        string text = await response.Content.ReadAsStringAsync();
-        response.StatusCode.ShouldBe(HttpStatusCode.BadRequest, text);
+        (HttpStatusCode status, string text) = await RequestAsync(method, path, json);
+        status.ShouldBe(HttpStatusCode.BadRequest, text);
         return text;
     }
 
@@ -106,5 +102,12 @@ internal sealed class TestBroker(TestCluster cluster) : IAsyncDisposable
         await Task.WhenAll(_connections.Select(connection => connection.AbortAsync()));
         _http.Dispose();
         await cluster.DisposeAsync();
+    }
+
+    private async Task<(HttpStatusCode Status, string Text)> RequestAsync(string method, string path, string json)
+    {
+        using var request = new HttpRequestMessage(new(method), path) { Content = JsonContent.Create(JsonNode.Parse(json)) };
+        using HttpResponseMessage response = await _http.SendAsync(request);
+        return (response.StatusCode, await response.Content.ReadAsStringAsync());
     }
 }
