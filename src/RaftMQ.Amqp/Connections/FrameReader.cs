@@ -46,15 +46,16 @@ internal sealed class FrameReader(AmqpConnection connection)
                         : throw new AmqpException(ReplyCode.CommandInvalid, $"too many heartbeats before {method}");
                 }
 
-                if (ArgumentReader.MethodOf(frame) == AmqpMethod.ConnectionCloseOk && connection.HasEnded)
+                AmqpMethod received = ArgumentReader.MethodOf(frame);
+                if (received == AmqpMethod.ConnectionCloseOk && connection.HasEnded)
                 {
                     LastMethod = AmqpMethod.ConnectionCloseOk;
                     return ValueTask.FromResult(false);
                 }
 
-                arguments = ArgumentReader.MethodOf(frame) == method
+                arguments = received == method
                     ? frame.Payload[sizeof(uint)..].ToArray()
-                    : throw new AmqpException(ReplyCode.CommandInvalid, $"the next method must be {method}");
+                    : throw new AmqpException(ReplyCode.CommandInvalid, $"the next method must be {method}, not {received}");
                 return ValueTask.FromResult(false);
             },
             () => ValueTask.CompletedTask);
