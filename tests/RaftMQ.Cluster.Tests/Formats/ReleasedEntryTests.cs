@@ -1,6 +1,7 @@
 using System.Globalization;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Events;
 using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Messages;
 using RaftMQ.Queues.Operations;
@@ -9,6 +10,7 @@ using RaftMQ.Queues.Properties;
 using RaftMQ.Queues.Routing;
 using RaftMQ.Queues.Settings;
 using RaftMQ.Queues.Users;
+using RaftMQ.Queues.Views;
 using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Cluster.Tests.Formats;
@@ -142,7 +144,8 @@ public sealed class ReleasedEntryTests
         typeof(QueueSetting), typeof(QueueType), typeof(QueueOverflow), typeof(FailureCounting), typeof(DeadLetterStrategy),
         typeof(DeathReason), typeof(EngineLimit), typeof(Resource), typeof(ExchangeType), typeof(DelayedReturns),
         typeof(PolicyScope), typeof(SettleOutcome), typeof(PrefetchMode), typeof(MessageAction), typeof(UserCondition),
-        typeof(UserRole), typeof(NodeLimit), typeof(ChangeOutcome),
+        typeof(UserRole), typeof(NodeLimit), typeof(ChangeOutcome), typeof(MessageState), typeof(QueueRole),
+        typeof(EventKind), typeof(EventCause), typeof(DropReason),
     ];
 
     private static IEnumerable<(string Name, byte[] Bytes)> Samples => Operations

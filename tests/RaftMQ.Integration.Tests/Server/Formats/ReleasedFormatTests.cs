@@ -21,6 +21,8 @@ public sealed class ReleasedFormatTests : IAsyncDisposable
 
     public static TheoryData<string> Versions => [.. Releases.With("folder.zip")];
 
+    public static TheoryData<string> VersionsWithJournal => [.. Releases.With("folder.zip").Except(["0.1.0"])];
+
     private static CancellationToken Cancelled => TestContext.Current.CancellationToken;
 
     private string DataFolder => Path.Combine(_folder, "node-1");
@@ -44,6 +46,22 @@ public sealed class ReleasedFormatTests : IAsyncDisposable
         await PostAsync("queues/orders/messages", new { body = "new" });
         await _cluster!.Embedded.Nodes[0].RestartAsync();
         (await ReceiveAsync("orders")).ShouldBe("new");
+    }
+
+    /// <summary>The log no longer has the entries of this virtual host, so only the journal has their events.</summary>
+    [Theory]
+    [MemberData(nameof(VersionsWithJournal))]
+    public async Task A_node_reads_the_journal_of_a_release(string version)
+    {
+        await ZipFile.ExtractToDirectoryAsync(Releases.PathOf(version, "folder.zip"), DataFolder, Cancelled);
+        _cluster = await TestCluster.StartWithAsync(1, plan => plan, _folder);
+        _host = "snapshot";
+
+        Values((await GetAsync("queues/paused/history"))["events"], "kind user").ShouldBe("paused guest, declared guest");
+        Values((await GetAsync("drops"))["drops"], "reason queue bytes").ShouldBe("over-limit clicks 2");
+        JsonNode trace = await SendAsync(HttpMethod.Get, $"trace?vhost={_host}&id=c-1");
+        Values(trace["messages"]![0]!["events"], "kind queue address")
+            .ShouldStartWith("published - 127.0.0.1, delivered quorum 127.0.0.1");
     }
 
     [SlowTheory]
