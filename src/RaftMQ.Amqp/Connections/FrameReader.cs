@@ -53,9 +53,13 @@ internal sealed class FrameReader(AmqpConnection connection)
                     return ValueTask.FromResult(false);
                 }
 
-                arguments = received == method
-                    ? frame.Payload[sizeof(uint)..].ToArray()
-                    : throw new AmqpException(ReplyCode.CommandInvalid, $"the next method must be {method}, not {received}");
+                if (received != method)
+                {
+                    string sent = frame.Type == FrameType.Method ? $"{received}" : "a content frame";
+                    throw new AmqpException(ReplyCode.CommandInvalid, $"the next method must be {method}, not {sent}");
+                }
+
+                arguments = frame.Payload[sizeof(uint)..].ToArray();
                 return ValueTask.FromResult(false);
             },
             () => ValueTask.CompletedTask);

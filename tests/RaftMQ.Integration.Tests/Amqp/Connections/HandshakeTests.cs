@@ -78,6 +78,19 @@ public sealed class HandshakeTests : ChannelTest
     [Fact]
     public async Task ANONYMOUS_logs_in_as_the_guest() => (await LogInAsync("ANONYMOUS", [])).ShouldBe("ConnectionTune");
 
+    [Theory]
+    [InlineData("01 0000 00000004 000A0032 CE", "ConnectionClose")]
+    [InlineData("03 0000 00000001 00 CE", "a content frame")]
+    public async Task A_frame_out_of_turn_is_refused_and_named(string frame, string name)
+    {
+        byte[] bytes = [.. "AMQP"u8, 0, 0, 9, 1, .. Convert.FromHexString(frame.Replace(" ", ""))];
+
+        string reply = await RawClient.SendAsync(Cluster, bytes);
+
+        reply.ShouldStartWith("ConnectionClose 503");
+        reply.ShouldContain($"must be ConnectionStartOk, not {name}");
+    }
+
     private Task<string> LogInAsync(string mechanism, byte[] response) =>
         RawClient.SendAsync(Cluster, LoginOf(mechanism, response));
 
