@@ -1,7 +1,7 @@
 version: 2
 updates:
   - package-ecosystem: nuget
-    directory: /
+    directories: [/, /.ci]
     schedule:
       interval: weekly
     groups:

@@ -87,6 +87,16 @@ public sealed partial class ProjectTests
     [Fact]
     public void Every_project_of_the_table_exists() => MayUse.Keys.ShouldBe(All.Select(row => row.Data), ignoreOrder: true);
 
+    /// <summary>The page of the playground and samples/testing need special packages, so their scripts build them.</summary>
+    [Fact]
+    public void The_solution_of_the_gate_has_every_project() =>
+        XDocument.Parse(Repository.Read(".ci/all.slnx")).Descendants("Project").Select(each => each.Attribute("Path")!.Value[3..])
+            .ShouldBe(
+                Repository.Files.Where(path => path.EndsWith(".csproj", StringComparison.Ordinal)
+                    && !path.StartsWith("samples/testing/", StringComparison.Ordinal)
+                    && !path.EndsWith("Playground.Browser.csproj", StringComparison.Ordinal)),
+                ignoreOrder: true);
+
     [Theory]
     [MemberData(nameof(All))]
     public void Deterministic_projects_ban_clocks_threads_files_and_randomness_at_compile_time(string project)

@@ -1,6 +1,5 @@
+using System.IO.Enumeration;
 using System.Runtime.CompilerServices;
-using CliWrap;
-using CliWrap.Buffered;
 
 namespace RaftMQ.Repository.Tests;
 
@@ -9,7 +8,7 @@ internal static class Repository
 {
     public static string Root { get; } = FindRoot();
 
-    /// <summary>Tracked and new files, as paths from the root. Ignored files are left out.</summary>
+    /// <summary>All files that .gitignore does not name, as paths from the root. The tree need not be a Git repository.</summary>
     public static IReadOnlyList<string> Files { get; } = ListFiles();
 
     public static IEnumerable<string> Sources(string folder) =>
@@ -33,12 +32,13 @@ internal static class Repository
 
     private static string[] ListFiles()
     {
-        string output = new Command("git").WithArguments("ls-files --cached --others --exclude-standard")
-            .WithWorkingDirectory(Root).ExecuteBufferedAsync().GetAwaiter().GetResult();
-        string[] files =
-        [
-            .. output.Split('\n', StringSplitOptions.RemoveEmptyEntries).Where(path => File.Exists(Path.Combine(Root, path))),
-        ];
-        return files.Length > 0 ? files : throw new InvalidOperationException("git lists no files");
+        string[] ignored = [".git", .. Lines(".gitignore").Select(pattern => pattern.TrimEnd('/'))];
+        return [.. FilesIn(new DirectoryInfo(Root), "").Order(StringComparer.Ordinal)];
+
+        // A pattern that begins with a slash is a path from the root. Any other pattern matches a name in each folder.
+        IEnumerable<string> FilesIn(DirectoryInfo folder, string prefix) => folder.EnumerateFileSystemInfos()
+            .Where(entry => !ignored.Any(pattern => FileSystemName.MatchesSimpleExpression(
+                pattern, pattern.StartsWith('/') ? $"/{prefix}{entry.Name}" : entry.Name, ignoreCase: false)))
+            .SelectMany(entry => entry is DirectoryInfo inner ? FilesIn(inner, $"{prefix}{entry.Name}/") : [prefix + entry.Name]);
     }
 }
