@@ -7,24 +7,37 @@ using Xunit.v3;
 
 // Every test project compiles this file.
 
-/// <summary>
-/// How thorough the tests are. <c>dotnet test</c> is quick. With FULL_TESTS=true it also runs the tests with
-/// <see cref="SlowFactAttribute"/>, and tries all cases. A class that uses this one needs <see cref="SampledAttribute"/>.
-/// </summary>
+/// <summary>How thorough a run of the tests is (docs/internals/testing.md). The variable TEST_TIER chooses the tier.</summary>
+internal enum Tier
+{
+    /// <summary><c>dotnet test</c>: no slow tests, and few cases of each random test.</summary>
+    Quick,
+
+    /// <summary><c>.ci/run</c>: every kind of test and of fault, with a sample of the cases.</summary>
+    Gate,
+
+    /// <summary><c>.ci/run --full</c>: all cases.</summary>
+    Full,
+}
+
+/// <summary>Chooses cases by the tier. A quick test that uses this class needs <see cref="SampledAttribute"/>.</summary>
 internal static class Effort
 {
-    /// <summary>
-    /// The trait by which <c>scripts/long-tests --ci</c> finds the tests that a quick run leaves out or cuts short.
-    /// </summary>
-    public static readonly KeyValuePair<string, string>[] Traits = [new("Category", "CI")];
+    /// <summary>The trait by which <c>scripts/long-tests</c> finds the tests that a quick run leaves out or cuts short.</summary>
+    public static readonly KeyValuePair<string, string>[] Traits = [new("Category", "Long")];
 
-    public static bool IsFull { get; } = Environment.GetEnvironmentVariable("FULL_TESTS") == "true";
+    public static Tier Tier { get; } = Environment.GetEnvironmentVariable("TEST_TIER") switch
+    {
+        null or "" or "quick" => Tier.Quick,
+        "gate" => Tier.Gate,
+        "full" => Tier.Full,
+        var other => throw new InvalidOperationException($"TEST_TIER is quick, gate or full, not \"{other}\""),
+    };
 
-    /// <summary>The full number, or else a tenth of it, rounded up.</summary>
-    public static int Of(int full) => IsFull ? full : (full + 9) / 10;
+    public static T Of<T>(T quick, T gate, T full) => Tier == Tier.Quick ? quick : Of(gate, full);
 
-    /// <summary>The step from one case to the next: the full one, or else eleven times as large.</summary>
-    public static int Step(int full) => IsFull ? full : 11 * full;
+    /// <summary>For a slow test, which a quick run leaves out.</summary>
+    public static T Of<T>(T gate, T full) => Tier == Tier.Full ? full : gate;
 }
 
 /// <summary>Skips a test on a system that lacks what the test needs.</summary>
@@ -38,20 +51,32 @@ internal static class Needs
     public static void Unix(string what) => Assert.SkipWhen(OperatingSystem.IsWindows(), $"needs Unix, for {what}");
 }
 
-/// <summary>
-/// Marks a class whose tests try only a sample of their cases in a quick run. The gate runs them again, in full.
-/// </summary>
-[AttributeUsage(AttributeTargets.Class)]
+/// <summary>Marks quick tests that try more cases in a higher tier. So the gate and the full run repeat them.</summary>
+[AttributeUsage(AttributeTargets.Class | AttributeTargets.Method)]
 internal sealed class SampledAttribute : Attribute, ITraitAttribute
 {
     public IReadOnlyCollection<KeyValuePair<string, string>> GetTraits() => Effort.Traits;
 }
 
-/// <summary>A long test that the gate runs, with <c>scripts/long-tests --ci</c>. <c>dotnet test</c> does not run it.</summary>
+/// <summary>
+/// Marks ordinary tests that <c>dotnet test</c> leaves out, to keep a newcomer's wait short. Unlike slow tests, they run in the
+/// first stage of the gate, so they may assert wording.
+/// </summary>
+[AttributeUsage(AttributeTargets.Class | AttributeTargets.Method)]
+internal sealed class ExtendedAttribute : Attribute, ITraitAttribute
+{
+    public static bool Marks(ITestCaseMetadata test) => test.Traits.GetValueOrDefault("Category", []).Contains("Extended");
+
+    public IReadOnlyCollection<KeyValuePair<string, string>> GetTraits() => [new("Category", "Extended")];
+}
+
+/// <summary>A test that <c>dotnet test</c> leaves out, and a later stage of the gate runs.</summary>
 internal sealed class SlowFactAttribute : FactAttribute, ITraitAttribute
 {
-    public SlowFactAttribute([CallerFilePath] string? sourceFilePath = null, [CallerLineNumber] int sourceLineNumber = -1)
-        : base(sourceFilePath, sourceLineNumber) => (Explicit, Skip) = (!Effort.IsFull, Needs.OfLongTests);
+    /// <param name="from">The lowest tier that runs the test.</param>
+    public SlowFactAttribute(
+        Tier from = Tier.Gate, [CallerFilePath] string? sourceFilePath = null, [CallerLineNumber] int sourceLineNumber = -1)
+        : base(sourceFilePath, sourceLineNumber) => (Explicit, Skip) = (Effort.Tier < from, Needs.OfLongTests);
 
     public IReadOnlyCollection<KeyValuePair<string, string>> GetTraits() => Effort.Traits;
 }
@@ -59,15 +84,28 @@ internal sealed class SlowFactAttribute : FactAttribute, ITraitAttribute
 /// <inheritdoc cref="SlowFactAttribute"/>
 internal sealed class SlowTheoryAttribute : TheoryAttribute, ITraitAttribute
 {
-    public SlowTheoryAttribute([CallerFilePath] string? sourceFilePath = null, [CallerLineNumber] int sourceLineNumber = -1)
-        : base(sourceFilePath, sourceLineNumber) => (Explicit, Skip) = (!Effort.IsFull, Needs.OfLongTests);
+    /// <param name="from">The lowest tier that runs the test.</param>
+    public SlowTheoryAttribute(
+        Tier from = Tier.Gate, [CallerFilePath] string? sourceFilePath = null, [CallerLineNumber] int sourceLineNumber = -1)
+        : base(sourceFilePath, sourceLineNumber) => (Explicit, Skip) = (Effort.Tier < from, Needs.OfLongTests);
 
     public IReadOnlyCollection<KeyValuePair<string, string>> GetTraits() => Effort.Traits;
 }
 
+/// <summary>Like <see cref="InlineDataAttribute"/>, for a case that only the full run tries.</summary>
+[AttributeUsage(AttributeTargets.Method, AllowMultiple = true)]
+internal sealed class FullDataAttribute(params object?[] data) : DataAttribute
+{
+    public override ValueTask<IReadOnlyCollection<ITheoryDataRow>> GetData(
+        MethodInfo testMethod, DisposalTracker disposalTracker) =>
+        new(Effort.Tier == Tier.Full ? [new TheoryDataRow(data)] : []);
+
+    public override bool SupportsDiscoveryEnumeration() => true;
+}
+
 /// <summary>
-/// Leaves out the tests that the option <c>--explicit</c> does not select. xunit would report them as skipped, which hides the
-/// tests that were meant to run and could not.
+/// Leaves out the tests that the tier and the option <c>--explicit</c> do not select. xunit would report them as skipped, which
+/// hides the tests that were meant to run and could not.
 /// </summary>
 internal sealed class SelectedTestsOnly : XunitTestFramework
 {
@@ -82,7 +120,10 @@ internal sealed class SelectedTestsOnly : XunitTestFramework
         {
             ExplicitOption option = executionOptions.ExplicitOptionOrDefault();
             IXunitTestCase[] selected =
-                [.. testCases.Where(test => option == ExplicitOption.On || test.Explicit == (option == ExplicitOption.Only))];
+            [
+                .. testCases.Where(test => option == ExplicitOption.On || test.Explicit == (option == ExplicitOption.Only))
+                    .Where(test => Effort.Tier > Tier.Quick || option != ExplicitOption.Off || !ExtendedAttribute.Marks(test)),
+            ];
             return base.RunTestCases(selected, executionMessageSink, executionOptions, cancellationToken);
         }
     }

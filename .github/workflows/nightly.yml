@@ -9,6 +9,11 @@ permissions:
   contents: read
 
 jobs:
+  full:
+    uses: ./.github/workflows/pull-request.yml
+    with:
+      full: true
+
   script:
     name: ${{ matrix.script }}
     runs-on: ubuntu-24.04

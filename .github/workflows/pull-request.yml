@@ -5,12 +5,16 @@ on:
   push:
     branches: [main]
   workflow_call:
+    inputs:
+      full:
+        description: Run all cases, not only the sample of the gate
+        type: boolean
 
 permissions:
   contents: read
 
 concurrency:
-  group: gate-${{ github.ref }}
+  group: gate-${{ github.workflow }}-${{ github.ref }}
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
 jobs:
@@ -30,7 +34,9 @@ jobs:
           real-nodes: true
       # Naming the shell turns on pipefail.
       - shell: bash
-        run: RAFTMQ_CHROMIUM=$(command -v google-chrome) as-root .ci/run ${{ matrix.stage }} | tee "$RUNNER_TEMP/gate.log"
+        run: >-
+          RAFTMQ_CHROMIUM=$(command -v google-chrome) as-root .ci/run ${{ inputs.full && '--full' || '' }} ${{ matrix.stage }}
+          | tee "$RUNNER_TEMP/gate.log"
       - name: No test was skipped
         run: tail -n 1 "$RUNNER_TEMP/gate.log" | grep ' 0 skipped$'
 
@@ -67,5 +73,8 @@ jobs:
         with:
           dotnet-version: 10.0.x
       # The step has the shorter limit. A job that reaches its own limit is cancelled, and that would block a release.
-      - run: dotnet test
+      # With the tier of the gate, the extended tests run, too. Slow tests need Linux, and skip themselves.
+      - run: dotnet test --solution .ci/all.slnx
+        env:
+          TEST_TIER: gate
         timeout-minutes: 30

@@ -16,6 +16,8 @@ concurrency:
 jobs:
   gate:
     uses: ./.github/workflows/pull-request.yml
+    with:
+      full: true
 
   packages:
     runs-on: ubuntu-24.04

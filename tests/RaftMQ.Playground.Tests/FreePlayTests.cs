@@ -115,7 +115,7 @@ public sealed class FreePlayTests
             "link.N.1.oneway", "publish", "publish.N", "receive.A", "accept.A", "kill.A", "receive.B", "kill.B", "add",
             "remove.N", "traffic.on", "traffic.off",
         ];
-        for (int seed = 1; seed <= Effort.Of(20); seed++)
+        for (int seed = 1; seed <= Effort.Of(quick: 1, gate: 3, full: 20); seed++)
         {
             var random = new Random(seed);
             var visitor = new Visitor($"seed={seed}&nodes={1 + (seed % 5)}");

@@ -73,8 +73,8 @@ public sealed class NavigationTests
         Should.Throw<FormatException>(() => new Session(address)).Message.ShouldContain(message);
 
     [SlowTheory]
-    [InlineData(3, Profile.Any)]
-    [InlineData(7, Profile.Any)]
+    [FullData(3, Profile.Any)]
+    [FullData(7, Profile.Any)]
     [InlineData(11, Profile.Disks)]
     public void A_run_that_is_watched_has_the_trace_hash_of_the_simulator(ulong seed, Profile profile)
     {

@@ -50,7 +50,7 @@ public sealed partial class SourceRuleTests
     [Fact]
     public void Tests_that_try_only_a_sample_are_marked() => Repository.Sources("tests")
         .Where(path => path.EndsWith("Tests.cs", StringComparison.Ordinal) && Repository.Read(path) is var text
-            && text.Contains("Effort.", StringComparison.Ordinal) && !text.Contains("[Sampled]", StringComparison.Ordinal))
+            && text.Contains("quick: ", StringComparison.Ordinal) && !text.Contains("[Sampled]", StringComparison.Ordinal))
         .ShouldBeEmpty();
 
     /// <summary>A test that CI does not run may choose a new seed: it follows <c>[Fact(Explicit = true)]</c>.</summary>

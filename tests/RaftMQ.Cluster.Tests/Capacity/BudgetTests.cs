@@ -23,7 +23,7 @@ public sealed class BudgetTests
 
     [SlowTheory]
     [InlineData(1)]
-    [InlineData(3)]
+    [FullData(3)]
     public async Task An_exhausted_disk_budget_refuses_publishes_until_messages_are_consumed(int nodes)
     {
         using var cluster = new ServeCluster(nodes, wal: FrequentSnapshots, budgets: new { diskBytes = DiskBudget });

@@ -22,7 +22,7 @@ public sealed class SmallContainerTests
         ["RAFTMQ_TIMEOUTS_REQUEST_MS"] = "5000",
     };
 
-    [SlowFact]
+    [SlowFact(Tier.Full)]
     public async Task A_burst_of_large_messages_does_not_end_a_node()
     {
         Machine[] machines = [.. Machine.OnLoopback(Nodes).Select(machine => machine with { Environment = SmallMemory })];
@@ -74,7 +74,7 @@ public sealed class SmallContainerTests
         await Eventually.TrueAsync(async () => (await node.PopAsync("orders")).IsDone, cluster.Outputs);
     }
 
-    [SlowFact]
+    [SlowFact(Tier.Full)]
     public async Task Clients_that_pipeline_large_requests_do_not_end_a_node()
     {
         Machine[] machines = [.. Machine.OnLoopback(Nodes).Select(machine => machine with { Environment = SmallMemory })];
@@ -128,7 +128,7 @@ public sealed class SmallContainerTests
     }
 
     /// <summary>The default number of connections assumes that they are idle. Here all of them fill their buffers.</summary>
-    [SlowFact]
+    [SlowFact(Tier.Full)]
     public async Task As_many_busy_TLS_clients_as_the_default_allows_do_not_end_a_node()
     {
         const long HeapBytes = 192 << 20;

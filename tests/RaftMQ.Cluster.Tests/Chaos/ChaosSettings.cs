@@ -14,7 +14,7 @@ internal static class ChaosSettings
         ? Plan.Long(
             Seed, TimeSpan.FromMinutes(double.Parse(minutes, CultureInfo.InvariantCulture)),
             int.Parse(Variable("NODES") ?? "3", CultureInfo.InvariantCulture), Variable("ONLY"))
-        : Plan.Short();
+        : Effort.Of(gate: Plan.Sample(), full: Plan.Short());
 
     public static bool IsLong { get; } = Variable("MINUTES") is not null;
 

@@ -28,13 +28,14 @@ public sealed class CutOffNodeTests
         await cluster.StartAllAsync();
         await using var consumers = new SingleActiveConsumers(network, Nodes);
 
-        foreach (string fault in new[] { "isolate", "block-outgoing", "block-incoming", "stall-outgoing", "pause" })
+        string[] faults = ["isolate", "block-outgoing", "block-incoming", "stall-outgoing", "pause"];
+        (string Fault, bool AtLeader)[] cases = Effort.Of<(string, bool)[]>(
+            gate: [("cut-from-leader", false), ("pause", true)],
+            full: [.. faults.SelectMany(fault => new[] { (fault, false), (fault, true) }), ("cut-from-leader", false)]);
+        foreach ((string fault, bool atLeader) in cases)
         {
-            await RunAsync(cluster, network, consumers, fault, atLeader: false);
-            await RunAsync(cluster, network, consumers, fault, atLeader: true);
+            await RunAsync(cluster, network, consumers, fault, atLeader);
         }
-
-        await RunAsync(cluster, network, consumers, "cut-from-leader", atLeader: false);
     }
 
     private static async Task RunAsync(

@@ -76,7 +76,44 @@ internal sealed record Plan(string Name, int Nodes, IReadOnlyList<Episode> Episo
     public int Minority => (Nodes - 1) / 2;
 
     /// <summary>
-    /// The plan that runs with every <c>dotnet test</c>. It contains every type of fault except the outages, as short as
+    /// The plan of the gate. It contains every type of fault except the outages, but only once. The faults that stop no node
+    /// happen during other faults.
+    /// </summary>
+    public static Plan Sample()
+    {
+        PlannedFault[][] episodes =
+        [
+            [Once("pause", Target.Leader, LongForAnyLink), Once("clock-forward", Target.Follower, 2)],
+            [Once("disk-stall", Target.Leader, 3), Once("clock-back", Target.Follower, 2)],
+            [Once("isolate", Target.Leader, LongForAnyLink)],
+            [Once("block-outgoing", Target.Leader, LongForAnyLink)],
+            [Once("block-incoming", Target.Leader, LongForAnyLink)],
+            [Once("stall-outgoing", Target.Leader, LongForAnyLink)],
+            [Once("bridge", Target.Follower, 2)],
+            [Once("disconnect-all", Target.Everybody, LongForAnyLink)],
+            [Once("disk-full", Target.Leader, 0)],
+            [Once("bit-flip", Target.Follower, 0)],
+            [Once("erase", Target.OtherFollower, 0)],
+            [Once("rolling-restart", Target.Everybody, 0)],
+            [Once("add-and-remove", Target.Everybody, 0)],
+            [Once("replace", Target.Follower, 0), Once("kill", Target.Leader, 2, after: 1)],
+            [Once("slow-links", Target.Everybody, 0)],
+            [Once("slow-lookups", Target.Follower, 0)],
+            [Once("failing-lookups", Target.Leader, 1)],
+            [Once("dead-address", Target.OtherFollower, 0)],
+            [
+                Once("hung-reads", Target.Follower, 15), Once("slow-syncs", Target.Everybody, 5),
+                Once("slow-client", Target.Leader, 4), Once("delay", Target.Everybody, 3, after: 5),
+                Once("loss", Target.Everybody, 3, after: 9), Once("reset", Target.OtherFollower, 1, after: 13),
+            ],
+            [Once("quarter-core", Target.Leader, 3), Once("reconnect-all", Target.Everybody, 0)],
+            [Once("hung-writes", Target.Leader, 3)],
+        ];
+        return new Plan("sample", 3, [.. episodes.Select(plannedFaults => new Episode(TimeSpan.Zero, plannedFaults))]);
+    }
+
+    /// <summary>
+    /// The plan of the full run. It contains every type of fault except the outages, most of them alone, and as short as
     /// possible. One fault overlaps with a membership change, and one pair leaves no majority for a moment.
     /// </summary>
     public static Plan Short()

@@ -16,11 +16,12 @@ public sealed class PlanTests
     }
 
     [Fact]
-    public void The_short_plan_and_a_plan_of_twenty_minutes_contain_every_kind_of_fault()
+    public void The_short_plans_and_a_plan_of_twenty_minutes_contain_every_kind_of_fault()
     {
         string[] all = [.. Faults.All.Select(fault => fault.Name).Order(StringComparer.Ordinal)];
 
         KindsOf(Plan.Short()).ShouldBe(all.Where(name => Faults.Named(name).Impact != Impact.Outage));
+        KindsOf(Plan.Sample()).ShouldBe(KindsOf(Plan.Short()));
         KindsOf(Plan.Long(1, Length, 3)).ShouldBe(all);
     }
 

@@ -25,10 +25,10 @@ public sealed class ClassroomTests : IDisposable
         A_leader_is_elected_within_two_seconds_after_the_last_node_listens(count, ownPeerPorts);
 
     [SlowTheory]
-    [InlineData(1, true)]
-    [InlineData(3, true)]
     [InlineData(3, false)]
-    [InlineData(5, true)]
+    [FullData(1, true)]
+    [FullData(3, true)]
+    [FullData(5, true)]
     public async Task A_leader_is_elected_within_two_seconds_after_the_last_node_listens(int count, bool ownPeerPorts)
     {
         Configure(count, ownPeerPorts);

@@ -55,7 +55,7 @@ public sealed class CompetingWorkerTests
         (await waiting).Single().Body.ShouldBe("late", cluster.Outputs());
     }
 
-    [SlowFact]
+    [SlowFact(Tier.Full)]
     public async Task Nothing_is_lost_while_nodes_and_consumers_die()
     {
         using var cluster = new ServeCluster(3);

@@ -63,7 +63,7 @@ public sealed class DevCommandTests : IDisposable
         Task LogsAsync(LogEvent wanted) => Eventually.TrueAsync(() => dev.Output.Has(wanted), () => dev.Output);
     }
 
-    [SlowFact]
+    [SlowFact(Tier.Full)]
     public async Task Nodes_are_restarted_and_stopped_when_nobody_reads_the_output()
     {
         using Process dev = RaftMqProcess.StartUnread(
@@ -94,7 +94,7 @@ public sealed class DevCommandTests : IDisposable
                 "orphans: " + string.Join(", ", nodes.Where(pid => !DevProcess.HasEnded(pid))));
     }
 
-    [SlowFact]
+    [SlowFact(Tier.Full)]
     public async Task A_signal_to_the_supervisor_stops_all_nodes_and_keeps_their_data()
     {
         RaftMqProcess dev = await _run.StartAsync();
@@ -113,7 +113,7 @@ public sealed class DevCommandTests : IDisposable
         (await _run[3].TopicsAsync()).Body.ShouldContain("orders");
     }
 
-    [SlowFact]
+    [SlowFact(Tier.Full)]
     public async Task A_second_interrupt_does_not_wait_for_a_suspended_node()
     {
         RaftMqProcess dev = await _run.StartAsync();
@@ -145,7 +145,7 @@ public sealed class DevCommandTests : IDisposable
         first.HasExited.ShouldBeTrue();
     }
 
-    [SlowFact]
+    [SlowFact(Tier.Full)]
     public async Task A_node_that_cannot_recover_alone_is_not_restarted()
     {
         RaftMqProcess dev = await _run.StartAsync();
@@ -184,7 +184,7 @@ public sealed class DevCommandTests : IDisposable
         (await _run[1].CreateAsync("orders")).IsDone.ShouldBeTrue();
     }
 
-    [SlowFact]
+    [SlowFact(Tier.Full)]
     public async Task Different_options_for_an_existing_folder_are_refused()
     {
         RaftMqProcess dev = await _run.StartAsync();

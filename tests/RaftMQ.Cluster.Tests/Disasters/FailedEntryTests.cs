@@ -12,7 +12,7 @@ public sealed partial class FailedEntryTests
     /// <summary>A pattern for the operation, its queue and its user.</summary>
     private const string Purge = "purge-queue.*orders.*alice";
 
-    [SlowFact]
+    [SlowFact(Tier.Full)]
     public async Task An_entry_that_ends_the_nodes_is_named_and_the_cluster_continues_without_it()
     {
         using var program = new BuggyProgram();

@@ -14,7 +14,7 @@ public sealed class SecureClientTests
 {
     private const string Password = "correct horse";
 
-    [SlowFact]
+    [SlowFact(Tier.Full)]
     public async Task Users_log_in_with_a_password_a_token_or_a_certificate_also_after_all_nodes_were_killed()
     {
         using ServeCluster cluster = await ServeCluster.StartWithTlsAsync();

@@ -39,7 +39,7 @@ public sealed class TlsClusterTests
         cluster.Outputs().ShouldNotContain(cluster.Certificates.AdminPassword);
     }
 
-    [SlowFact]
+    [SlowFact(Tier.Full)]
     public async Task Certificates_are_renewed_and_the_authority_is_replaced_without_a_failed_request()
     {
         using ServeCluster cluster = await ServeCluster.StartWithTlsAsync();

@@ -12,7 +12,7 @@ public sealed class RandomWalkTests
 {
     private const int Steps = 3_000;
 
-    public static TheoryData<int> Seeds => [.. Enumerable.Range(1, Effort.Of(120))];
+    public static TheoryData<int> Seeds => [.. Enumerable.Range(1, Effort.Of(quick: 12, gate: 30, full: 120))];
 
     [Theory]
     [MemberData(nameof(Seeds))]

@@ -4,6 +4,7 @@ using RaftMQ.Client;
 
 namespace RaftMQ.Integration.Tests.Client;
 
+[Extended]
 public sealed class RaftMQClientExtensionsTests : ClientTest
 {
     [Fact]

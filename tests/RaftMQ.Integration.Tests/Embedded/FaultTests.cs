@@ -5,6 +5,7 @@ using RaftMQ.Embedded;
 
 namespace RaftMQ.Integration.Tests.Embedded;
 
+[Extended]
 public sealed class FaultTests
 {
     [Theory]

@@ -5,11 +5,12 @@ using RaftMQ.Embedded;
 
 namespace RaftMQ.Integration.Tests.Embedded;
 
+[Extended]
 public sealed class HashExchangeTests
 {
     private static readonly string[] Queues = ["c", "a", "b"];
 
-    [Theory]
+    [SlowTheory]
     [InlineData("x-consistent-hash", false)]
     [InlineData("x-consistent-hash", true)]
     [InlineData("x-modulus-hash", false)]

@@ -14,6 +14,7 @@ using RaftMQ.Queues;
 namespace RaftMQ.Integration.Tests.Embedded;
 
 /// <summary>An advance of time never overtakes work in progress, and never gives up silently.</summary>
+[Extended]
 public sealed class IdleTests
 {
     private static readonly TimeSpan TenMinutes = TimeSpan.FromMinutes(10);
@@ -249,7 +250,7 @@ public sealed class IdleTests
         (await broker.Client.GetQueueAsync("later")).Delayed.ShouldBe(1);
     }
 
-    [Fact]
+    [SlowFact(Tier.Full)]
     public async Task The_wait_outlasts_the_unacked_messages_of_a_node_that_is_cut_off()
     {
         await using EmbeddedBroker broker =
@@ -267,7 +268,7 @@ public sealed class IdleTests
         (await broker.ReadAsync(state => state.Totals(), default)).Ready.ShouldBe(1);
     }
 
-    [Fact]
+    [SlowFact(Tier.Full)]
     public async Task An_advance_waits_longer_for_a_long_poll_while_a_node_is_cut_off()
     {
         await using EmbeddedBroker broker = await StartAsync(3);
@@ -282,7 +283,7 @@ public sealed class IdleTests
         TimeProvider.System.GetElapsedTime(began).TotalSeconds.ShouldBeGreaterThanOrEqualTo(8, "the consumer may come back");
     }
 
-    [Fact]
+    [SlowFact]
     public async Task An_advance_waits_for_a_consumer_that_has_lost_its_node()
     {
         await using EmbeddedBroker broker =

@@ -16,6 +16,8 @@ public sealed class MessagePropertyRuleTests : IAsyncLifetime
 {
     private const long DelayMs = 5_000;
 
+    private static readonly int Cases = Effort.Of(quick: 20, gate: 100, full: 500);
+
     private static readonly Gen<JsonNode> Texts = Gen.OneOf("a", "größe 100%", "a/b+c&d=e", "\"", new string('x', 255))
         .Select(JsonNode (text) => text);
 
@@ -85,7 +87,7 @@ public sealed class MessagePropertyRuleTests : IAsyncLifetime
 
     [Fact]
     public Task A_reader_of_each_API_sees_what_was_published() =>
-        Gen.Select(Publishes, Gen.Enum<Detour>()).CheckAsync(Effort.Of(500), async input =>
+        Gen.Select(Publishes, Gen.Enum<Detour>()).CheckAsync(Cases, async input =>
         {
             ((PublishingApi publisher, JsonObject message), Detour detour) = input;
             string exchange = $"x{++_inputs}";
@@ -106,7 +108,7 @@ public sealed class MessagePropertyRuleTests : IAsyncLifetime
         });
 
     [Fact]
-    public Task Each_property_has_the_same_effect_through_each_API() => Publishes.CheckAsync(Effort.Of(500), async input =>
+    public Task Each_property_has_the_same_effect_through_each_API() => Publishes.CheckAsync(Cases, async input =>
     {
         (PublishingApi publisher, JsonObject message) = input;
         string exchange = $"x{++_inputs}";

@@ -68,7 +68,7 @@ public sealed class PermissionRuleTests
             Gen.Bool, AnyGrant.Array[2], AnyAttempt.Array[1, 12],
             (hasTags, grants, attempts) => new Input(hasTags, grants, attempts));
 
-        await inputs.CheckAsync(Effort.IsFull ? 100 : 20, async input =>
+        await inputs.CheckAsync(Effort.Of(quick: 7, gate: 20, full: 100), async input =>
         {
             service.Login = FreshHost.Guest;
             await using FreshHost host = await FreshHost.CreateAsync(service, Definitions);

@@ -9,7 +9,7 @@ public sealed class RandomHistoryTests
     private const int MaxFailures = 20;
 
     [Fact]
-    public void The_engine_does_what_the_model_does() => Compare(Effort.Of(1_000));
+    public void The_engine_does_what_the_model_does() => Compare(Effort.Of(quick: 20, gate: 120, full: 1_000));
 
     [Fact(Explicit = true)]
     public void The_engine_does_what_the_model_does_in_a_hundred_thousand_histories() => Compare(100_000);
@@ -68,7 +68,7 @@ public sealed class RandomHistoryTests
             Assert.Fail($"These seeds differ: {seeds}. The shortest history is that of {seed}:\n{steps}\n{run.Difference}");
         }
 
-        // A tenth of the histories does not reach the rarest rules.
+        // Only the full run reaches the rarest rules.
         reached.Missing().Where(_ => count >= 1_000).ShouldBeEmpty(
             "the histories reach each rule; generate a new operation in RandomRequests.cs, and add it to ModelEngine.Do");
         reached.Counts.GetValueOrDefault(Reached.KeyCollision).ShouldBeLessThan(3 + (count / 2_000));

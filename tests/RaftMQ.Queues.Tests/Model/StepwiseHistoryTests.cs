@@ -33,7 +33,7 @@ public sealed class StepwiseHistoryTests
     }
 
     [Fact]
-    public void A_snapshot_can_be_restored_in_the_middle_of_every_job() => Run(Effort.Of(400));
+    public void A_snapshot_can_be_restored_in_the_middle_of_every_job() => Run(Effort.Of(quick: 8, gate: 40, full: 400));
 
     [Fact(Explicit = true)]
     public void A_snapshot_can_be_restored_in_twenty_thousand_histories() => Run(20_000);

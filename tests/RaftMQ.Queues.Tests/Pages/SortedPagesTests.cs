@@ -11,7 +11,7 @@ public sealed class SortedPagesTests
 {
     private const int Changes = 4_000;
 
-    public static TheoryData<int> Seeds => [.. Enumerable.Range(0, Effort.Of(60))];
+    public static TheoryData<int> Seeds => [.. Enumerable.Range(0, Effort.Of(quick: 3, gate: 12, full: 60))];
 
     public static TheoryData<KeyOrder> Orders => [.. Enum.GetValues<KeyOrder>()];
 

@@ -70,7 +70,7 @@ public sealed class PolicyTests
     public void A_pattern_for_one_name_is_found_by_that_name(string pattern, string? name) =>
         (Written.Policy("max-length=3", pattern).ExactName?.ToString()).ShouldBe(name);
 
-    [Fact]
+    [SlowFact(Tier.Full)]
     public void A_policy_for_each_queue_costs_the_same_work_with_few_and_with_many()
     {
         _engine.Do(new SetPolicy(Written.Policy("max-length=9999", "^q", priority: -1)));
@@ -154,7 +154,7 @@ public sealed class PolicyTests
         _engine.Do(new SetPolicy(Written.Policy("max-length=3", "^a+"))).Refusal.ShouldBe(Refusal.None);
     }
 
-    [SlowFact]
+    [SlowFact(Tier.Full)]
     public void Ordinary_policies_can_be_set_and_deleted_with_the_most_queues()
     {
         (var engine, var results, ulong index) = (new QueueEngine(), new EngineResults(), 1);

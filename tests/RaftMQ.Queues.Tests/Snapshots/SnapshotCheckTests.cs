@@ -21,7 +21,7 @@ public sealed class SnapshotCheckTests
     public void The_check_refuses_a_changed_snapshot_for_the_same_reason_as_a_restore()
     {
         HashSet<string?> errors = [];
-        for (int seed = 1; seed <= Effort.Of(50); seed++)
+        for (int seed = 1; seed <= Effort.Of(quick: 2, gate: 8, full: 50); seed++)
         {
             var comparison = new Comparison();
             var history = new RandomHistory(seed, comparison.Model);
@@ -42,7 +42,7 @@ public sealed class SnapshotCheckTests
         errors.Count.ShouldBeGreaterThan(8);
     }
 
-    [Theory]
+    [SlowTheory]
     [InlineData("messages", 100_000)]
     [InlineData("delayed messages with ids and groups", 30_000)]
     [InlineData("shared messages with sparse positions", 50_000)]

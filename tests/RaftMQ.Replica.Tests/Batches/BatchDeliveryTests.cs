@@ -11,7 +11,7 @@ public sealed class BatchDeliveryTests
     [Fact]
     public void Every_request_takes_effect_once_and_in_order()
     {
-        for (int seed = 0; seed < Effort.Of(150); seed++)
+        for (int seed = 0; seed < Effort.Of(quick: 15, gate: 40, full: 150); seed++)
         {
             var cluster = new BatchCluster(seed, nodes: 3);
             for (int step = 0; step < 3_000; step++)

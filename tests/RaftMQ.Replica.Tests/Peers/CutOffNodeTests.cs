@@ -179,7 +179,7 @@ public sealed class CutOffNodeTests
     [InlineData(true, 2_000)]
     public void An_election_cuts_off_none_of_the_other_nodes(bool isIdle, int cutOffMs)
     {
-        for (int ticks = 0; ticks < 100; ticks += Effort.Step(7))
+        for (int ticks = 0; ticks < 100; ticks += Effort.Of(quick: 77, gate: 29, full: 7))
         {
             TestCluster cluster = Started(isIdle: isIdle, cutOffMs: cutOffMs);
             cluster.Pass(ticks);

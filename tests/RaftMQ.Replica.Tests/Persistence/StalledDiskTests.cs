@@ -54,7 +54,7 @@ public sealed class StalledDiskTests
         waiting.Result.IsDone().ShouldBeTrue();
     }
 
-    [Fact]
+    [SlowFact]
     public void The_number_of_messages_that_wait_for_a_stalled_disk_is_limited()
     {
         TestCluster cluster = WithQueue(seed: 59, out TestNode former);

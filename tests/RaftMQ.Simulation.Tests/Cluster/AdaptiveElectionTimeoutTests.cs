@@ -37,7 +37,7 @@ public sealed class AdaptiveElectionTimeoutTests
         foreach (SimulatedCluster cluster in LedClustersOn(Wan, comesUpWithin: 15 * Second))
         {
             cluster.Run(() => false, 30 * Second);
-            RequirePeace(cluster, 600 * Second);
+            RequirePeace(cluster, Effort.Of(gate: 60, full: 600) * Second);
             RaftCore leader = SimulatedCluster.LeaderOf(cluster.Nodes)!.Replica!.Core;
             leader.ElectionTimeoutTicks.ShouldBeInRange(40, 80, "twice the round trip of 20 ticks, or a little more");
         }
@@ -51,7 +51,7 @@ public sealed class AdaptiveElectionTimeoutTests
             .Concat(LedClustersOn(FarAndLossy, comesUpWithin: 60 * Second)))
         {
             cluster.Run(() => false, 30 * Second);
-            RequirePeace(cluster, 600 * Second);
+            RequirePeace(cluster, Effort.Of(gate: 60, full: 600) * Second);
         }
     }
 

@@ -6,7 +6,7 @@ namespace RaftMQ.Simulation.Tests.Cluster;
 [Sampled]
 public sealed class DeterminismTests
 {
-    public static TheoryData<ulong> Seeds => [.. Enumerable.Range(1, Effort.Of(4)).Select(seed => (ulong)seed)];
+    public static TheoryData<ulong> Seeds => Effort.Of<TheoryData<ulong>>(quick: [1], gate: [1], full: [1, 2, 3, 4]);
 
     [Theory]
     [MemberData(nameof(Seeds))]

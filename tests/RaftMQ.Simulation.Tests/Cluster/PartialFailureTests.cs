@@ -42,7 +42,7 @@ public sealed class PartialFailureTests
     {
         foreach ((ulong seed, SimulatedCluster cluster)
             in ClustersWithLeader.Of(
-                seeds: (ulong)Effort.Of(12), plan =>
+                seeds: (ulong)Effort.Of(quick: 1, gate: 3, full: 12), plan =>
                     plan.InitialNodes is 3 or 5 or 7, conditions: null, comesUpWithin: 15 * Second))
         {
             cluster.Run(() => false, 2 * Second);

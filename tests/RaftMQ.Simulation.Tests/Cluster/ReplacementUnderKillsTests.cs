@@ -26,6 +26,7 @@ public sealed class ReplacementUnderKillsTests
         from role in Enum.GetValues<Role>()
         from leaderLeaves in new[] { false, true }
         where !(leaderLeaves && role == Role.Leaves)
+        where Effort.Tier == Tier.Full || (role, leaderLeaves) is (Role.Leader, true) or (Role.Comes, false)
         select (role, leaderLeaves));
 
     [SlowTheory]

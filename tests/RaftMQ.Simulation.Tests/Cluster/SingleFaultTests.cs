@@ -12,7 +12,7 @@ public sealed class SingleFaultTests
     public void A_run_with_one_kind_of_fault_succeeds(FaultKind kind)
     {
         HashSet<FaultKind> without = [.. Enum.GetValues<FaultKind>().Where(other => other != kind)];
-        for (ulong seed = 1; seed <= 6; seed++)
+        for (ulong seed = 1; seed <= Effort.Of(gate: 1UL, full: 6UL); seed++)
         {
             SimulationResult result =
                 SimulationRunner.Make(new SimulationOptions { Seed = seed, Events = 4_000, Without = without });
@@ -29,7 +29,7 @@ public sealed class SingleFaultTests
     [InlineData(Profile.Network)]
     public void Some_runs_of_each_profile_succeed(Profile profile)
     {
-        for (ulong seed = 101; seed <= 112; seed++)
+        for (ulong seed = 101; seed <= Effort.Of(gate: 102UL, full: 112UL); seed++)
         {
             SimulationResult result =
                 SimulationRunner.Make(new SimulationOptions { Seed = seed, Events = 5_000, Profile = profile });

@@ -11,10 +11,12 @@ public sealed class SearchTests : IDisposable
     [SlowFact]
     public async Task A_short_search_finds_no_ratio_of_bytes_above_two()
     {
-        (int exitCode, string output) = await RunAsync("--seed 1 --sequences 200 --ratios heap disk reserve log".Split(' '));
+        int count = Effort.Of(gate: 50, full: 200);
+
+        (int exitCode, string output) = await RunAsync($"--seed 1 --sequences {count} --ratios heap disk reserve log".Split(' '));
 
         exitCode.ShouldBe(0, output);
-        output.ShouldContain("200 sequences");
+        output.ShouldContain($"{count} sequences");
     }
 
     [SlowFact]

@@ -143,7 +143,7 @@ public sealed class LogCompactionTests
     {
         int operations = RunRandomOperations(
             new CompactedLog(new SimulatedDisk((ulong)seed), smallSteps) { ReusesFiles = reusesFiles }, (ulong)seed);
-        for (int crashAt = 10; crashAt < operations; crashAt += Effort.Step(3))
+        for (int crashAt = 10; crashAt < operations; crashAt += Effort.Of(quick: 33, gate: 7, full: 3))
         {
             var disk = new SimulatedDisk((ulong)((seed * 100_000) + crashAt));
             var folder = new CompactedLog(disk, smallSteps) { ReusesFiles = reusesFiles };

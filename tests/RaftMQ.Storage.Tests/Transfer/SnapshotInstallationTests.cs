@@ -128,7 +128,7 @@ public sealed class SnapshotInstallationTests
     {
         using CompactedLog from = Leader(out _);
         byte[] whole = [.. Pieces(from, 1_000).SelectMany(piece => piece)];
-        for (int at = 0; at < whole.Length; at += Effort.Step(97))
+        for (int at = 0; at < whole.Length; at += Effort.Of(quick: 1_067, gate: 389, full: 97))
         {
             byte[] damaged = [.. whole];
             damaged[at] ^= 0x10;

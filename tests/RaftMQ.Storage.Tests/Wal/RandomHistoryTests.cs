@@ -27,7 +27,7 @@ public sealed class RandomHistoryTests
     [InlineData(true)]
     public void The_log_always_contains_the_same_entries_as_the_list(bool inSmallSteps)
     {
-        for (ulong seed = 1; seed <= (ulong)Effort.Of(300); seed++)
+        for (ulong seed = 1; seed <= (ulong)Effort.Of(quick: 30, gate: 100, full: 300); seed++)
         {
             var random = new RandomSource(seed);
             var log = new TestLog(new SimulatedDisk(seed), inSmallSteps ? TestLog.SmallSteps : null);
@@ -101,7 +101,7 @@ public sealed class RandomHistoryTests
     {
         int space = TestLog.SegmentBytes - (4 * Page.Bytes) - bytesBeforeEnd;
         int left = Enumerable.Range(0, space).Last(payloadBytes => RecordHeader.RecordBytesOf(payloadBytes) <= space);
-        for (int size = left - 160; size <= left + 160; size += Effort.Step(1))
+        for (int size = left - 160; size <= left + 160; size += Effort.Of(quick: 11, gate: 3, full: 1))
         {
             var log = new TestLog(
                 new SimulatedDisk(1),

@@ -61,6 +61,11 @@ internal sealed class SharedOptions
 
     public Option<string?> Json { get; } = new("--json") { HelpName = "FILE", Description = "Write all results to a file." };
 
+    public Option<bool> Choose { get; } = new("--choose")
+    {
+        Description = "Also print few of the runs that reach the same situations, as lines for --regressions.",
+    };
+
     public Option<bool> Trace { get; } = new("--trace") { Description = "With --seed: print every event." };
 
     public Option<bool> Shrink { get; } = new("--shrink")
@@ -81,7 +86,7 @@ internal sealed class SharedOptions
 
     public IEnumerable<Option> All =>
         [Seeds, Fresh, Seed, Regressions, Events, Horizon, Profile, Without, Workers, Minutes, StopAtFailure, SituationMinimums,
-        Double, Json, Trace, Shrink, Open, Digests];
+        Double, Json, Choose, Trace, Shrink, Open, Digests];
 
     /// <summary>Returns the options that all simulations of a command line share. The caller must set the seed.</summary>
     public SimulationOptions Shared(ParseResult parsed) => new()

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using RaftMQ.Simulation.Runs;
+using RaftMQ.Simulator.Coverage;
 using RaftMQ.Simulator.Plans;
 using RaftMQ.Simulator.Reports;
 using RaftMQ.Simulator.Runs;
@@ -17,7 +18,8 @@ internal sealed class SimulateAction(
     {
         Plan plan = PlanOf(parsed);
         JsonFile? json = parsed.GetValue(options.Json) is { } path ? new JsonFile(path) : null;
-        var runner = new Runner(make, plan.Runs)
+        SeedSample? sample = parsed.GetValue(options.Choose) ? new SeedSample() : null;
+        var runner = new Runner(sample is null ? make : run => sample.Add(run, make(run)), plan.Runs)
         {
             Workers = parsed.GetValue(options.Workers) ?? Environment.ProcessorCount,
             Limit = parsed.GetValue(options.Minutes) is { } minutes ? TimeSpan.FromMinutes(minutes) : null,
@@ -35,6 +37,7 @@ internal sealed class SimulateAction(
         Summary summary = SummaryOf(parsed, plan, runner);
         Table.Write(output, summary);
         json?.Write(summary);
+        sample?.Lines().ToList().ForEach(output.WriteLine);
         return summary.HasFailed ? ExitCode.Failed : summary.Interrupted ? ExitCode.Interrupted : ExitCode.Success;
     }
 

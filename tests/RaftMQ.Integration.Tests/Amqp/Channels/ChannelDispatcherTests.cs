@@ -231,7 +231,7 @@ public sealed class ChannelDispatcherTests : ChannelTest
         await TestCluster.EventuallyAsync(() => Cluster.QueuesOf(1).Status.MessageCount == 0);
     }
 
-    [Fact]
+    [SlowFact]
     public async Task A_transaction_of_acknowledgements_may_be_larger_than_a_log_entry()
     {
         const int Messages = 25_000;

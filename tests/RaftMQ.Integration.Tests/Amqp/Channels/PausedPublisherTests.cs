@@ -11,6 +11,7 @@ using RaftMQ.Queues.Settings;
 namespace RaftMQ.Integration.Tests.Amqp.Channels;
 
 /// <summary>A full broker pauses a publisher, and neither loses nor reorders its messages.</summary>
+[Extended]
 public sealed class PausedPublisherTests : ChannelTest
 {
     private const int FrameBytes = 131_072;

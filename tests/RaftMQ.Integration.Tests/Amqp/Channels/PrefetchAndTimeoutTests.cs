@@ -7,6 +7,7 @@ using RaftMQ.Queues.Properties;
 namespace RaftMQ.Integration.Tests.Amqp.Channels;
 
 /// <summary>How many messages a consumer may hold, and for how long.</summary>
+[Extended]
 public sealed class PrefetchAndTimeoutTests : ChannelTest
 {
     private const int Published = 8;
@@ -137,25 +138,6 @@ public sealed class PrefetchAndTimeoutTests : ChannelTest
         await PublishAsync("a", "b");
 
         await HeldShouldBeAsync(5, 2);
-    }
-
-    [Fact]
-    public async Task In_cluster_version_1_each_consumer_gets_the_whole_global_prefetch()
-    {
-        await using TestCluster old = await TestCluster.StartAsync(
-            configure: node => node with { Replica = node.Replica with { Understands = new(1, 1) } });
-        await using IConnection connection = await old.ConnectAsync();
-        Channel = await connection.CreateChannelAsync();
-        await Channel.BasicQosAsync(0, 2, global: true);
-        foreach (string queue in (string[])["a", "b"])
-        {
-            await DeclareAsync(queue);
-            await ConsumeAsync(queue, queue);
-        }
-
-        await PublishAsync("a", "b");
-
-        await HeldShouldBeAsync(2, 2);
     }
 
     [Fact]

@@ -8,6 +8,7 @@ using RaftMQ.Queues.Operations;
 namespace RaftMQ.Integration.Tests.Amqp.Channels;
 
 /// <summary>Consumers of a stream. The body of a message is its offset.</summary>
+[Extended]
 public sealed class StreamConsumerTests : ChannelTest
 {
     private static readonly TimeSpan Step = TimeSpan.FromMilliseconds(100);

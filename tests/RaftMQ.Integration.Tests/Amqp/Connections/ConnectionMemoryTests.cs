@@ -11,6 +11,7 @@ using RaftMQ.Queues.Properties;
 namespace RaftMQ.Integration.Tests.Amqp.Connections;
 
 /// <summary>Clients that do not read, acknowledge or finish what they send stay within the memory for connections.</summary>
+[Extended]
 public sealed class ConnectionMemoryTests
 {
     private const int FrameBytes = 131_072;
@@ -195,7 +196,7 @@ public sealed class ConnectionMemoryTests
     }
 
     /// <param name="count">The frames in half a second. With the larger number, the node never waits for the client.</param>
-    [Theory]
+    [SlowTheory]
     [InlineData((byte)FrameType.Heartbeat, 0, 0, 0)]
     [InlineData((byte)FrameType.Heartbeat, 0, 0, 10_000)]
     [InlineData((byte)FrameType.Heartbeat, 0, 0, 100_000)]

@@ -18,7 +18,7 @@ public sealed class InvalidInputTests
         (await RawClient.SendAsync(cluster, session)).ShouldBe("ConnectionCloseOk", "the session is valid before it is changed");
 
         var random = new Random(1);
-        for (int i = 0; i < Effort.Of(Mutations); i++)
+        for (int i = 0; i < Effort.Of(quick: Mutations / 10, gate: Mutations / 4, full: Mutations); i++)
         {
             (await RawClient.SendAsync(cluster, Changed(session, random))).ShouldNotContain("INTERNAL_ERROR");
         }

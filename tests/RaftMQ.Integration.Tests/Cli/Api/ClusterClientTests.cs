@@ -14,6 +14,7 @@ using RaftMQ.Testing.Http;
 namespace RaftMQ.Integration.Tests.Cli.Api;
 
 /// <summary>Which nodes <c>raftmq cluster</c> calls. The nodes are stubs that listen on real ports.</summary>
+[Extended]
 public sealed class ClusterClientTests : IAsyncLifetime
 {
     private const string Nowhere = "127.0.0.1:1";
@@ -201,7 +202,7 @@ public sealed class ClusterClientTests : IAsyncLifetime
     /// A machine with a suspended process accepts connections and does not respond. With a full backlog or without power, it does
     /// not even accept them.
     /// </summary>
-    [SlowTheory]
+    [SlowTheory(Tier.Full)]
     [InlineData(false, 4)]
     [InlineData(true, 2)]
     public async Task A_silent_node_ends_the_command_only_after_the_long_timeout(bool isFull, int seconds)

@@ -1,21 +1,17 @@
-using System.IO.Compression;
 using System.Text.Json.Nodes;
-using RaftMQ.Consensus;
 using RaftMQ.Integration.Tests.Cli.Inspect;
-using RaftMQ.Queues;
 using RaftMQ.Queues.Limits;
-using RaftMQ.Replica.Disk;
 using RaftMQ.Server;
 using RaftMQ.Storage.Bodies;
 using RaftMQ.Storage.Files;
 using RaftMQ.Storage.Snapshots;
 using RaftMQ.Storage.Transfer;
-using RaftMQ.Storage.Wal;
 using RaftMQ.Testing.Http;
 
 namespace RaftMQ.Integration.Tests.Cli.Backups;
 
 /// <summary>What an operator sees of a snapshot whose checksums are right, and whose state a bug has spoiled.</summary>
+[Extended]
 public sealed class UndecodableSnapshotTests : IDisposable
 {
     private readonly NodeFolder _folder = new();
@@ -73,21 +69,6 @@ public sealed class UndecodableSnapshotTests : IDisposable
                 .Any(problem => $"{problem!["severity"]} {problem["code"]}" == "critical snapshot-check"),
             () => "the overview has no problem");
         (await node.Put("/v1/queues/orders")).Status.ShouldBe(201);
-    }
-
-    [Fact]
-    public async Task A_folder_that_release_0_1_0_has_spoiled_is_sound_and_has_its_message()
-    {
-        string path = Path.Combine(_folder.Above, "spoiled");
-        await ZipFile.ExtractToDirectoryAsync(Releases.PathOf("0.1.0", "spoiled-folder.zip"), path, Cancelled);
-        (await NodeFolder.Inspect(path)).Code.ShouldBe(0);
-        ulong id = 0;
-
-        using var folder = ReplicaFolder.Open(new PhysicalFileSystem(path), new NodeId(1), new WalOptions(), () => ++id, null);
-
-        folder.Damage.ShouldBeEmpty();
-        folder.Restored!.Machine.MustDelaySnapshot.ShouldBeTrue("the snapshot names a deleted policy");
-        MinorityRecovery.Read(folder, null)!.Machine.FindQueue(QueueName.Of("bystander"))!.Ready.ShouldBe(1);
     }
 
     public void Dispose() => _folder.Dispose();

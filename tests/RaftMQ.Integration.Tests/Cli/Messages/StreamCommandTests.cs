@@ -7,6 +7,7 @@ using RaftMQ.Testing.Processes;
 namespace RaftMQ.Integration.Tests.Cli.Messages;
 
 /// <summary><c>raftmq read</c> and <c>queue offsets</c>, and what the other commands show of a stream.</summary>
+[Extended]
 public sealed class StreamCommandTests : ServiceCommandTestBase
 {
     private const string Read = "POST /v1/queues/log/read";

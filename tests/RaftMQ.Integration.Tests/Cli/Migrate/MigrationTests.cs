@@ -8,6 +8,7 @@ using RaftMQ.Testing.Processes;
 namespace RaftMQ.Integration.Tests.Cli.Migrate;
 
 /// <summary><c>raftmq migrate</c> from one cluster in this process to another.</summary>
+[Extended]
 public sealed class MigrationTests : IAsyncLifetime
 {
     private TestBroker _source = null!;
@@ -339,7 +340,7 @@ public sealed class MigrationTests : IAsyncLifetime
         (await _target.CountAsync("log", "nextOffset")).ShouldBe(isDryRun ? null : 0);
     }
 
-    [Theory]
+    [SlowTheory]
     [InlineData("""{"maxPerGroup":1}""")]
     [InlineData("""{"maxPerGroup":1,"maxMessages":1000}""")]
     [InlineData("""{"maxPerGroup":1,"singleActiveConsumer":true}""")]

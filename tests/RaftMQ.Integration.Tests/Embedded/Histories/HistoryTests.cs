@@ -7,7 +7,7 @@ namespace RaftMQ.Integration.Tests.Embedded.Histories;
 public sealed class HistoryTests
 {
     /// <summary>Four seeds in a row have each combination of crashes and limits.</summary>
-    public static TheoryData<int> Seeds => [.. Effort.IsFull ? Enumerable.Range(0, 12) : [0, 7]];
+    public static TheoryData<int> Seeds => [.. Effort.Of(quick: [7], gate: [0, 1, 2, 7], Enumerable.Range(0, 12))];
 
     [Theory]
     [MemberData(nameof(Seeds))]

@@ -12,6 +12,7 @@ using RaftMQ.Testing.Http;
 namespace RaftMQ.Integration.Tests.Http.Connections;
 
 /// <summary>One user cannot use up the memory of the HTTP port or the time of the replica.</summary>
+[Extended]
 public sealed class GreedyClientTests : IAsyncDisposable
 {
     private const int Bindings = 100;
@@ -65,7 +66,7 @@ public sealed class GreedyClientTests : IAsyncDisposable
     }
 
     /// <summary>Kestrel measures rates with the real clock. The high rate takes away the credit for the first bytes.</summary>
-    [SlowFact]
+    [SlowFact(Tier.Full)]
     public async Task A_response_survives_the_pauses_of_a_slow_reader()
     {
         await StartAsync(new HttpOptions { MinDataBytesPerSecond = 1_000_000 });

@@ -49,7 +49,7 @@ public sealed class LargeStateTests(LargeState state) : IClassFixture<LargeState
     /// The routes come from the route table, so a new route is checked without a new test. The backup is left out: only an
     /// administrator gets it, and its snapshot would disturb the measurements.
     /// </summary>
-    [SlowFact]
+    [SlowFact(Tier.Full)]
     public async Task No_response_holds_more_memory_than_it_pays_for()
     {
         Service node = await state.GetAsync();

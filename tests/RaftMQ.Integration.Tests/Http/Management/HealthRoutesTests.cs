@@ -7,6 +7,7 @@ using RaftMQ.Testing.Http;
 
 namespace RaftMQ.Integration.Tests.Http.Management;
 
+[Extended]
 public sealed class HealthRoutesTests
 {
     private const string Checks = "/api/health/checks/";

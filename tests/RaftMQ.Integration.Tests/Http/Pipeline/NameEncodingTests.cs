@@ -4,6 +4,7 @@ using RaftMQ.Testing.Http;
 namespace RaftMQ.Integration.Tests.Http.Pipeline;
 
 /// <summary>Unicode works everywhere, and a path is decoded exactly once.</summary>
+[Extended]
 public sealed class NameEncodingTests
 {
     public static TheoryData<string> Texts =>

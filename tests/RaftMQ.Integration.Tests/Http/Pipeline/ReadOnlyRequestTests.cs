@@ -8,8 +8,8 @@ public sealed class ReadOnlyRequestTests
     public static TheoryData<string> Paths =>
         [.. Routes.All.Where(route => route.Method == "GET" && route.Path != "/message/{topic}").Select(route => route.Path)];
 
-    [SlowTheory]
-    [Trait("Category", "Sweep")]
+    [Theory]
+    [Extended]
     [MemberData(nameof(Paths))]
     public async Task A_get_leaves_the_state_as_it_is(string path)
     {

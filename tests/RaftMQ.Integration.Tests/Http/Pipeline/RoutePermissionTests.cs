@@ -84,8 +84,8 @@ public sealed partial class RoutePermissionTests
             .Message.ShouldContain("GET /v1/new");
     }
 
-    [SlowTheory]
-    [Trait("Category", "Sweep")]
+    [Theory]
+    [Extended]
     [MemberData(nameof(Groups))]
     public async Task Each_gets_the_expected_response_and_a_refusal_changes_nothing(string group)
     {

@@ -39,13 +39,14 @@ public sealed partial class TenantSweepTests : IAsyncLifetime
     }
 
     [Fact]
+    [Extended]
     public async Task No_response_to_a_tenant_has_a_name_of_another_tenant() =>
         ShouldNotLeak(await SweepAsync($"{Own}-user", Own, Own), successes: 80);
 
     /// <param name="host">Whose virtual host the requests name.</param>
     /// <param name="things">Whose queues, users, connections and so on the requests name.</param>
-    [SlowTheory]
-    [Trait("Category", "Sweep")]
+    [Theory]
+    [Extended]
     [InlineData(Own, Other)]
     [InlineData(Other, Own)]
     [InlineData(Other, Other)]
@@ -53,8 +54,8 @@ public sealed partial class TenantSweepTests : IAsyncLifetime
         ShouldNotLeak(await SweepAsync($"{Own}-user", host, things), successes: 20);
 
     /// <summary>Shows that the sweep would see a leak.</summary>
-    [SlowFact]
-    [Trait("Category", "Sweep")]
+    [Fact]
+    [Extended]
     public async Task An_administrator_sees_the_names_of_the_other_tenant_in_many_responses() =>
         (await SweepAsync("admin", Own, Own)).Count(each => each.Text.Contains(Other, StringComparison.Ordinal))
             .ShouldBeGreaterThan(15);

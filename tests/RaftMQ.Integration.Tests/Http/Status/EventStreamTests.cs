@@ -6,6 +6,7 @@ using RaftMQ.Testing.Http;
 namespace RaftMQ.Integration.Tests.Http.Status;
 
 /// <summary><c>GET /v1/events</c>.</summary>
+[Extended]
 public sealed class EventStreamTests
 {
     [Fact]

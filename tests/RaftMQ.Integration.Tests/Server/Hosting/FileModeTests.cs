@@ -38,7 +38,7 @@ public sealed class FileModeTests : NodeProcessTestBase
         Directory.GetDirectories(root, "raftmq-classroom-*").ShouldHaveSingleItem();
     }
 
-    [SlowTheory]
+    [SlowTheory(Tier.Full)]
     [InlineData(OfFolders, false)]
     [InlineData(OfFolders | UnixFileMode.GroupRead, true)]
     [InlineData(OfFolders | UnixFileMode.OtherExecute, true)]

@@ -109,7 +109,7 @@ public sealed class NodeLifecycleTests : NodeProcessTestBase
         (await EndOf(node)).ShouldBe(1);
     }
 
-    [SlowFact]
+    [SlowFact(Tier.Full)]
     public async Task Only_the_owner_can_read_the_files_of_a_node()
     {
         ConfigurationFile file = ServeFile();
@@ -128,7 +128,7 @@ public sealed class NodeLifecycleTests : NodeProcessTestBase
         written.ShouldAllBe(path => OperatingSystem.IsWindows() || File.GetUnixFileMode(path) == OwnerOnly);
     }
 
-    [SlowFact]
+    [SlowFact(Tier.Full)]
     public async Task A_classroom_node_keeps_its_state_after_a_kill_and_deletes_it_at_a_regular_stop()
     {
         ConfigurationFile file = FileOf($$"""{"addresses":[{"ip":"http://127.0.0.1/","port":{{ClientPort}}}]}""");

@@ -109,6 +109,7 @@ public sealed class OpenIdLoginTests : IAsyncLifetime
     }
 
     [Fact]
+    [Extended]
     public async Task The_first_listed_group_of_a_token_chooses_the_user_and_the_name_does_not()
     {
         await StartAsync(Groups);
@@ -130,6 +131,7 @@ public sealed class OpenIdLoginTests : IAsyncLifetime
     }
 
     [Fact]
+    [Extended]
     public async Task The_audit_log_and_the_list_of_connections_name_the_person()
     {
         await StartAsync(Groups);
@@ -144,6 +146,7 @@ public sealed class OpenIdLoginTests : IAsyncLifetime
     }
 
     [Fact]
+    [Extended]
     public async Task Persons_of_one_user_share_neither_idempotency_keys_nor_connections()
     {
         await StartAsync(Groups);
@@ -162,6 +165,7 @@ public sealed class OpenIdLoginTests : IAsyncLifetime
     }
 
     [Fact]
+    [Extended]
     public async Task Keys_rotate_while_a_client_publishes()
     {
         await StartAsync();
@@ -182,6 +186,7 @@ public sealed class OpenIdLoginTests : IAsyncLifetime
     }
 
     [Fact]
+    [Extended]
     public async Task Unknown_keys_cause_at_most_one_request_to_the_provider_in_a_second()
     {
         await StartAsync();
@@ -200,6 +205,7 @@ public sealed class OpenIdLoginTests : IAsyncLifetime
     }
 
     [Theory]
+    [Extended]
     [InlineData("is down")]
     [InlineData("sends an error as its keys")]
     [InlineData("names another issuer")]
@@ -217,6 +223,7 @@ public sealed class OpenIdLoginTests : IAsyncLifetime
     }
 
     [Theory]
+    [Extended]
     [InlineData("""{"keys":[]}""")]
     [InlineData("""{"keys":null}""")]
     [InlineData("""{"keys":[null,{"kty":"RSA","n":1}]}""")]
@@ -239,6 +246,7 @@ public sealed class OpenIdLoginTests : IAsyncLifetime
     }
 
     [Fact]
+    [Extended]
     public async Task Only_access_tokens_without_critical_extensions_log_in()
     {
         await StartAsync();
@@ -267,6 +275,7 @@ public sealed class OpenIdLoginTests : IAsyncLifetime
     }
 
     [Fact]
+    [Extended]
     public async Task Other_claims_can_name_the_person_and_the_groups()
     {
         await StartAsync(Groups, change: settings => settings with { UserClaim = "groups", GroupClaim = "sub" });
@@ -275,6 +284,7 @@ public sealed class OpenIdLoginTests : IAsyncLifetime
     }
 
     [Fact]
+    [Extended]
     public async Task A_node_without_keys_is_unavailable_for_tokens_and_counts_no_failed_login()
     {
         _isDown = true;
@@ -289,6 +299,7 @@ public sealed class OpenIdLoginTests : IAsyncLifetime
     }
 
     [Theory]
+    [Extended]
     [InlineData("console")]
     [InlineData(null)]
     public async Task Only_a_console_with_a_client_id_learns_of_the_provider_and_may_connect_to_it(string? clientId)
