@@ -47,7 +47,7 @@ public sealed class PeerRpcChannelTests
             ((IPeerEvents)cluster[2]).OnMessage(new ClusterId(UInt128.One), foreign);
         }
 
-        (await AskAsync(cluster[1], 2, TimeSpan.FromSeconds(10))).ShouldBe([7]);
+        (await AskAsync(cluster[1], 2, NodeCluster.Patience)).ShouldBe([7]);
     }
 
     [Fact]

@@ -14,11 +14,8 @@ internal static class SecuredCluster
     public const string Password = "correct horse";
 
     /// <summary>Starts nodes with a fast password hash.</summary>
-    public static Task<TestCluster> StartAsync(int nodes = 1, AccessOptions? access = null, int? maxHandshakes = null) =>
-        TestCluster.StartAsync(
-            nodes,
-            limits: options => options with { MaxHandshakes = maxHandshakes ?? options.MaxHandshakes },
-            access: (access ?? new AccessOptions()) with { PasswordCost = HashCost.Fast });
+    public static Task<TestCluster> StartAsync(int nodes = 1, AccessOptions? access = null) =>
+        TestCluster.StartAsync(nodes, access: (access ?? new AccessOptions()) with { PasswordCost = HashCost.Fast });
 
     public static async Task DoAsync<T>(this TestCluster cluster, T operation)
         where T : IOperation

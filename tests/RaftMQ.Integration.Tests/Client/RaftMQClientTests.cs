@@ -91,7 +91,8 @@ public sealed class RaftMQClientTests
         await using TestCluster cluster = await TestCluster.StartAsync(nodes: 3);
         Uri[] nodes = cluster.Urls;
         using var setup = new RaftMQClient(new() { Nodes = nodes });
-        using var client = new RaftMQClient(new() { Nodes = [Nowhere, .. nodes], RequestTimeout = TimeSpan.FromSeconds(2) });
+        TimeSpan timeout = firstNode == "is silent" ? TimeSpan.FromSeconds(2) : Eventually.Patience;
+        using var client = new RaftMQClient(new() { Nodes = [Nowhere, .. nodes], RequestTimeout = timeout });
         await setup.CreateQueueAsync("jobs", cancellationToken: Cancelled);
         await setup.PublishAsync("jobs", "first", null, Cancelled);
         cluster.Intercept = async (context, next) =>

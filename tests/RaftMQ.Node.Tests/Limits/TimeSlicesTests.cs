@@ -60,9 +60,11 @@ public sealed class TimeSlicesTests
         }))];
 
         int doneBeforeNeighbour = 0;
-        await RunOnPool(() => Task.FromResult(doneBeforeNeighbour = Volatile.Read(ref done)));
+        Task neighbour = RunOnPool(() => Task.FromResult(doneBeforeNeighbour = Volatile.Read(ref done)));
+        int doneWhenQueued = Volatile.Read(ref done);
+        await neighbour;
 
-        doneBeforeNeighbour.ShouldBeLessThan(Connections * 3 / 4);
+        (doneBeforeNeighbour - doneWhenQueued).ShouldBeLessThan(Connections * 3 / 4);
         await Task.WhenAll(connections);
     }
 

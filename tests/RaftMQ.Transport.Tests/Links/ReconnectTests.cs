@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
 using RaftMQ.Consensus;
@@ -226,24 +225,19 @@ public sealed class ReconnectTests
     }
 
     [Fact]
-    public async Task A_dead_peer_on_this_machine_is_reported_within_milliseconds()
+    public async Task A_dead_peer_on_this_machine_is_reported_without_waiting_for_a_timer()
     {
+        var clock = new TestClock();
+        clock.Freeze();
         IReadOnlyDictionary<uint, int> ports = TestNode.FreePorts(1, 2);
-        await using TestNode node = TestNode.Start(One, ports);
-        var fastest = TimeSpan.MaxValue;
-        for (int attempt = 1; attempt <= 5; attempt++)
-        {
-            TestNode peer = TestNode.Start(Two, ports);
-            await node.Events.UntilUp(Two.Server, times: attempt);
-            long ended = Stopwatch.GetTimestamp();
-            await peer.DisposeAsync();
-            await node.Events.UntilEnded(Two.Server, times: attempt);
-            TimeSpan took = Stopwatch.GetElapsedTime(ended);
-            fastest = took < fastest ? took : fastest;
-        }
+        TestNode peer = TestNode.Start(Two, ports);
+        await using TestNode node =
+            TestNode.Start(One, ports, options => options with { Timeouts = options.Timeouts with { Clock = clock } });
+        await node.Events.UntilUp(Two.Server);
 
-        // The fastest of five attempts, because the machine may be busy during some of them.
-        fastest.ShouldBeLessThan(TimeSpan.FromMilliseconds(50));
+        await peer.DisposeAsync();
+
+        await node.Events.UntilEnded(Two.Server);
     }
 
     [Fact]

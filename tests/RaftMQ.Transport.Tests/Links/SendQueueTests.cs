@@ -195,14 +195,16 @@ public sealed class SendQueueTests
         using var listener = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
         listener.Bind(new IPEndPoint(IPAddress.Loopback, ports[2]));
         listener.Listen();
+        var clock = new TestClock();
         await using TestNode node = TestNode.Start(One, ports, options => options with
         {
             MaxQueuedBytes = 4 * 1024 * 1024,
-            Timeouts = new PeerTimeouts { Stall = TimeSpan.FromMilliseconds(500) },
+            Timeouts = new PeerTimeouts { Stall = TimeSpan.FromMilliseconds(500), Clock = clock },
         });
         await using TestNode third = TestNode.Start(
             new ServerIdentity(One.Cluster, TestNode.Id(3)), ports.Where(pair => pair.Key != 2).ToDictionary());
         await node.Events.UntilUp(third.Server);
+        clock.Freeze();
         using RawPeer slow = await RawPeer.AcceptAsync(listener);
         await slow.ReadResponseAsync();
         await slow.SendAsync(HandshakeMessage.Welcome(Two, Frames.Version1).Encode(withPreamble: true));
@@ -226,7 +228,8 @@ public sealed class SendQueueTests
             }
             else
             {
-                await Task.Yield();
+                clock.Advance(TimeSpan.FromMilliseconds(10));
+                await Eventually.PauseAsync();
             }
         }
 
@@ -234,7 +237,7 @@ public sealed class SendQueueTests
         thirdIsReached.ShouldBeTrue();
 
         // The node connects again.
-        using RawPeer again = await RawPeer.AcceptAsync(listener);
+        using RawPeer again = await clock.AdvanceUntilAsync(RawPeer.AcceptAsync(listener), TimeSpan.FromMilliseconds(10));
         var rest = new MemoryStream();
         try
         {

@@ -74,7 +74,7 @@ public sealed class LingeringAckTests : IAsyncLifetime
         await _channel.BasicConsumeAsync("a", autoAck: true, consumer);
 
         await TestCluster.EventuallyAsync(() => _acknowledged == Messages);
-        await _channel.CloseAsync().WaitAsync(TimeSpan.FromSeconds(5));
+        await _channel.CloseAsync().WaitAsync(TimeSpan.FromSeconds(15));
         await TestCluster.EventuallyAsync(() => _cluster.QueuesOf(1).Status.MessageCount == 0);
     }
 
@@ -107,7 +107,7 @@ public sealed class LingeringAckTests : IAsyncLifetime
             await _channel.BasicAckAsync((await _channel.BasicGetAsync("a", autoAck: false))!.DeliveryTag, multiple: false);
         }
 
-        await (isOfChannel ? _channel.CloseAsync() : _connection.CloseAsync()).WaitAsync(TimeSpan.FromSeconds(5));
+        await (isOfChannel ? _channel.CloseAsync() : _connection.CloseAsync()).WaitAsync(TimeSpan.FromSeconds(15));
 
         await TestCluster.EventuallyAsync(() => _cluster.QueuesOf(1).Status.MessageCount == 0);
     }

@@ -171,7 +171,10 @@ public sealed class LoginTests
     [Fact]
     public async Task Silent_strangers_do_not_keep_a_user_out()
     {
-        await using TestCluster cluster = await SecuredCluster.StartAsync(maxHandshakes: 2);
+        // The handshake timeout is out of reach, so only the arrival of the user can end a stranger.
+        await using TestCluster cluster = await TestCluster.StartAsync(
+            limits: options => options with { MaxHandshakes = 2, HandshakeMs = 3_600_000 },
+            access: new AccessOptions { PasswordCost = HashCost.Fast });
         await using IConnection before = await cluster.LogInAsync("guest", "guest");
         using var stranger = new TcpClient();
         using var laterStranger = new TcpClient();
@@ -184,9 +187,8 @@ public sealed class LoginTests
 
         await using IConnection after = await cluster.LogInAsync("guest", "guest");
 
-        // Much sooner than the handshake timeout.
         Task ended = Record.ExceptionAsync(() => stranger.GetStream().CopyToAsync(Stream.Null)).AsTask();
-        await ended.WaitAsync(TimeSpan.FromSeconds(5));
+        await ended.WaitAsync(Eventually.Patience);
         await before.CreateChannelAsync();
         cluster.ClientErrors.Lines.ShouldContain(line => line.Contains("too many clients have not logged in"));
     }

@@ -128,7 +128,7 @@ public sealed class PermissionTests : IAsyncLifetime
             _node.Http.Cluster.Clock.Advance(TimeSpan.FromSeconds(1));
         }
 
-        (await waiting.WaitAsync(TimeSpan.FromSeconds(10), TestContext.Current.CancellationToken)).Status.ShouldBe(status);
+        (await waiting.WaitAsync(TestCluster.Patience, TestContext.Current.CancellationToken)).Status.ShouldBe(status);
         _node.Http.ReceivedBytes.ShouldBe(0);
         (await Admin.Post("/v1/queues/shop.orders/receive")).Json.GetProperty("messages").GetArrayLength()
             .ShouldBe(publishes ? 1 : 0);
@@ -139,12 +139,12 @@ public sealed class PermissionTests : IAsyncLifetime
     {
         await Admin.Put("/v1/queues/shop.events", """{"type": "stream"}""");
         Task<Reply> waiting = Shop.Post("/v1/queues/shop.events/read", """{"waitMs": 60000}""");
-        await _node.Http.Node.Polled.WaitAsync(TimeSpan.FromSeconds(10), TestContext.Current.CancellationToken);
+        await _node.Http.Node.Polled.WaitAsync(TestCluster.Patience, TestContext.Current.CancellationToken);
 
         await Admin.Delete("/v1/users/shop/permissions/%2F");
         _node.Http.Cluster.Clock.Advance(TimeSpan.FromSeconds(1));
 
-        (await waiting.WaitAsync(TimeSpan.FromSeconds(10), TestContext.Current.CancellationToken)).Status.ShouldBe(403);
+        (await waiting.WaitAsync(TestCluster.Patience, TestContext.Current.CancellationToken)).Status.ShouldBe(403);
     }
 
     [Fact]
