@@ -28,7 +28,7 @@ public sealed partial class MessageBroker
             logs.CreateLogger(ClientErrors.Category), logs.CreateLogger(ClientErrors.AuditCategory), Clock,
             configuration.Node.Value);
         Backpressure = new Backpressure(logs.CreateLogger(ClientErrors.Category), Clock);
-        Passwords = new Passwords(node, options.PasswordCost);
+        Passwords = new Passwords(options.PasswordCost);
         _firstAccounts = new FirstAccounts(this, options);
         Accounts = new KnownAccounts(node, _firstAccounts);
         LoginTokens = new LoginTokens(this);

@@ -9,7 +9,7 @@ namespace RaftMQ.Consensus;
 /// <param name="Newest">The newest supported version, at most 65,535; 0 if the versions are unknown.</param>
 public readonly record struct ClusterVersions(int Oldest, int Newest)
 {
-    public static ClusterVersions OfThisProgram { get; } = new(Oldest: 1, Newest: 2);
+    public static ClusterVersions OfThisProgram { get; } = new(Oldest: 2, Newest: 3);
 
     public bool Include(int version) => version >= Oldest && version <= Newest && version != 0;
 

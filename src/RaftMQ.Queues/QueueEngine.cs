@@ -98,13 +98,6 @@ public sealed partial class QueueEngine
         || _state.Queues.PendingCleanup.Count > 0 ? 0
         : Math.Min(_state.Queues.NextDueMs, _state.RequestKeys.NextDropMs);
 
-    /// <summary>
-    /// Whether a snapshot must wait, because a deleted exchange still has a policy that was deleted or replaced. Release 0.1.0
-    /// cannot read such a snapshot. The wait ends with the cleanup of the exchange.
-    /// </summary>
-    public bool MustDelaySnapshot => !Features.DeletedExchangesHaveNoPolicy && _state.Topology.Deleted.Any(exchange =>
-        exchange.Policy is { } policy && !ReferenceEquals(policy, FindPolicy(policy.VirtualHost, policy.Name)));
-
     internal EngineState State => _state;
 
     /// <summary>Applies the next entry of the log.</summary>
@@ -238,9 +231,8 @@ public sealed partial class QueueEngine
     /// <summary>
     /// The payload of the entry with which the leader sends some of the <see cref="DeadLettersWithoutHeaders"/>. Changes nothing.
     /// </summary>
-    public byte[] EntryToSend(IReadOnlyList<DeadLetterHeaders> letters) => Features.LeaderRoutesDeadLetters
-        ? BatchWriter.Alone(new ForwardDeadLetters(_rules.Moves.FindRoutes(letters)))
-        : BatchWriter.Alone(new RouteDeadLetters(letters));
+    public byte[] EntryToSend(IReadOnlyList<DeadLetterHeaders> letters) =>
+        BatchWriter.Alone(new ForwardDeadLetters(_rules.Moves.FindRoutes(letters)));
 
     /// <summary>The runs that have not ended, one for each node at most.</summary>
     public IEnumerable<NodeRunInfo> LiveRuns => _state.Runs.InOrder.Where(run => !run.HasEnded);

@@ -47,7 +47,10 @@ public sealed partial class QueueReplica
         ReplicaOptions options, ServerIdentity identity, RecoveredLog recovered, RestoredState? restored, ClockInput start,
         IReplicaPorts ports)
     {
-        var core = new RaftCore(options.Raft with { Self = identity.Server, Seed = options.Seed }, recovered);
+        var core = new RaftCore(options.Raft with { Self = identity.Server, Seed = options.Seed }, recovered)
+        {
+            LetsFollowersCommit = !options.CommitsAsInPaper,
+        };
         _context = new ReplicaContext(options, identity, core, restored?.Machine ?? new QueueEngine(), ports);
         _context.Clock.Observe(recovered.LastTime);
         _context.UpdateTime(start);
@@ -271,7 +274,6 @@ public sealed partial class QueueReplica
         // propose first, because batches may use up the limit of uncommitted entries. The sender runs before the intake, because
         // the leader's own batches pass through the intake. AnnounceCommit runs last, because it has nothing to send if new
         // entries carry the commit index.
-        Core.LetsFollowersCommit = Machine.Features.FollowersCommit && !_context.Options.CommitsAsInPaper;
         _clocks.Update();
         _memory.Update();
         _timer.Update(isWanted: _snapshots.WantsEntry);

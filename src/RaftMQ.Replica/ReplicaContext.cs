@@ -95,7 +95,7 @@ internal sealed class ReplicaContext(
     public bool MayPropose => LeadsWithFullState && Clock.IsSet;
 
     /// <summary>Whether this node may apply entries before their commit (docs/decisions/0078).</summary>
-    public bool MayApplyEarly => Core.LeadsAlone && Machine.Features.DeliversEarly && !Options.CommitsAsInPaper;
+    public bool MayApplyEarly => Core.LeadsAlone && !Options.CommitsAsInPaper;
 
     /// <summary>Why this node refuses all requests of clients at the moment; null if it does not.</summary>
     public RequestOutcome? Refusal => Core.Role switch

@@ -1,5 +1,6 @@
 using RaftMQ.Consensus;
 using RaftMQ.Replica.Requests;
+using RaftMQ.Storage;
 using RaftMQ.Storage.Identity;
 
 namespace RaftMQ.Node.Tests;
@@ -105,7 +106,7 @@ public sealed class RepairTests
         var requested = new TaskCompletionSource<Task<bool>>(TaskCreationOptions.RunContinuationsAsynchronously);
         cluster.Disk(id).BeforeOpen = name =>
         {
-            if (name == "damaged.tmp")
+            if (name == DataFolder.UnfinishedMark)
             {
                 requested.SetResult(backup.MoveNextAsync().AsTask());
             }

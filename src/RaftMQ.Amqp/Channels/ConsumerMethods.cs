@@ -145,8 +145,8 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues) 
     }
 
     /// <summary>
-    /// Applies the shared prefetch to a consumer. A consumer of a stream, and any consumer in cluster version 1, cannot join the
-    /// pool. Such a consumer gets the shared count as a limit of its own.
+    /// Applies the shared prefetch to a consumer. A consumer of a stream cannot join the pool. Such a consumer gets the shared
+    /// count as a limit of its own.
     /// </summary>
     private async ValueTask ShareAsync(AmqpConsumer consumer, int shared)
     {
@@ -160,8 +160,7 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues) 
         consumer.SharesPrefetch |= _isGlobal
             ? consumer.QueueType == QueueType.Classic || !consumer.IsSubscribed
             : !consumer.NeedsNoAck;
-        if (consumer is { SharesPrefetch: true, Subscription.Pool: null, QueueType: QueueType.Classic or QueueType.Quorum }
-            && channel.Session.Features.HasPrefetchPools)
+        if (consumer is { SharesPrefetch: true, Subscription.Pool: null, QueueType: QueueType.Classic or QueueType.Quorum })
         {
             await consumer.Subscription.JoinAsync(_pool!);
         }

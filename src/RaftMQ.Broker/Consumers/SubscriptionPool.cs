@@ -1,9 +1,6 @@
 namespace RaftMQ.Broker.Consumers;
 
-/// <summary>
-/// A prefetch that several subscriptions share (docs/decisions/0072). Subscriptions may join only if the cluster has
-/// <see cref="ClusterFeatures.HasPrefetchPools"/>. Not thread-safe.
-/// </summary>
+/// <summary>A prefetch that several subscriptions share (docs/decisions/0072). Not thread-safe.</summary>
 public sealed class SubscriptionPool
 {
     private readonly ConnectedSession _session;

@@ -16,7 +16,6 @@ public sealed class MigrationSession(BrokerSession session)
     /// <param name="fromOffset">For a stream: the offset of the first message, unless there is a cursor. Otherwise 0.</param>
     public async Task<ExportedPage> ExportAsync(QueueName queue, MessageState state, MessageCursor? after, long fromOffset)
     {
-        RequireFeature();
         (long nowMs, bool isOrdinary, (uint Id, ExportedStream Facts)? stream) = await session.ReadAsync(engine => (
             session.NowMsOf(engine), IsOrdinaryQueue(engine, queue),
             engine.FindStream(queue) is { } view ? Describe(view, fromOffset) : null));
@@ -40,7 +39,6 @@ public sealed class MigrationSession(BrokerSession session)
     public async Task<int> ImportAsync(
         QueueName queue, IReadOnlyList<ExportedMessage> messages, Utf8Text bookmark, long nextOffset, string? key)
     {
-        RequireFeature();
         if (!bookmark.IsEmpty && await session.ReadAsync(engine => IsOrdinaryQueue(engine, queue)))
         {
             throw OnlyForStreams(queue, nameof(bookmark));
@@ -53,7 +51,6 @@ public sealed class MigrationSession(BrokerSession session)
     /// <inheritdoc cref="RemoveExported"/>
     public async Task<int> RemoveAsync(QueueName queue, IReadOnlyList<MessageHandle> handles, string? key)
     {
-        RequireFeature();
         return (await session.ExecuteAsync(new RemoveExported(queue, handles), $"{queue}", key)).Reply.Purged.Messages;
     }
 
@@ -74,15 +71,6 @@ public sealed class MigrationSession(BrokerSession session)
     private static ProblemException OnlyForStreams(QueueName queue, string parameter) => new(Problem.Of(
         Reason.BadValue, $"\"{queue}\" is not a stream, and only a stream takes {parameter}",
         $"give the queues of both clusters the same type, or leave out {parameter}"));
-
-    private void RequireFeature()
-    {
-        if (!session.Features.ImportsMessages)
-        {
-            throw new ProblemException(Problem.Of(
-                Reason.BadValue, "the export and import of messages need cluster version 2", "upgrade all nodes first"));
-        }
-    }
 }
 
 /// <param name="DueSoon">How many messages were left out; see <see cref="MigrationSession.MinDelayMs"/>.</param>

@@ -91,12 +91,6 @@ public readonly record struct NewMessage
     public NewMessage Copy() =>
         this with { Content = Content.Copy(), Id = Id.ToArray(), Key = Key with { Name = Key.Name.Copy() } };
 
-    /// <summary>See <see cref="ClusterFeatures.KeyedPublishesHaveAllProperties"/>.</summary>
-    /// <param name="properties">The same properties, without those that the fields of an HTTP request have added.</param>
-    /// <param name="hasId">False if the deduplication id is only a header, which that release has ignored.</param>
-    public NewMessage AsInVersion1(ReadOnlyMemory<byte> properties, bool hasId) =>
-        this with { Content = Content with { Properties = properties }, Id = hasId ? Id : default };
-
     internal Publish ToOperation() => new(Content)
     {
         VirtualHost = VirtualHost,
@@ -152,9 +146,7 @@ public readonly record struct NewMessage
                 "the message has two keys", $"use either {MessageKey.ReplaceHeader} or {MessageKey.CancelHeader}, once");
         }
 
-        return caller.Features.HasMessageKeys
-            ? this with { Key = new MessageKey(new(header.Value), User.TagOf(caller.Login.User)), Cancels = cancels }
-            : throw Refused("a key to replace or cancel messages needs cluster version 2", "upgrade all nodes first");
+        return this with { Key = new MessageKey(new(header.Value), User.TagOf(caller.Login.User)), Cancels = cancels };
     }
 
     private NewMessage WithHeader(Field header, Caller caller)

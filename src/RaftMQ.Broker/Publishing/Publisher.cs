@@ -207,8 +207,7 @@ public sealed partial class Publisher
     /// <summary>The loop sets <see cref="_hasEnded"/> before it becomes idle. So an ended publisher gets no new fence.</summary>
     private void RenewFenceIfIdle()
     {
-        bool isOutdated = _fence.IsBroken || _fence.HasLostPublish || _fence.Epoch != _pause.Epoch
-            || (_fence.Id == 0 && _session.Features.HasFences);
+        bool isOutdated = _fence.IsBroken || _fence.HasLostPublish || _fence.Epoch != _pause.Epoch;
         if (isOutdated && IsIdle && !_hasEnded)
         {
             _fence = NewFence();
@@ -219,8 +218,7 @@ public sealed partial class Publisher
     /// The id is random, because all nodes draw from the same range. If it happens to equal a broken one, the messages are
     /// refused as stale, and are retried with another id.
     /// </summary>
-    private PublishFence NewFence() =>
-        new(_pause.Epoch, _session.Features.HasFences ? (uint)RandomNumberGenerator.GetInt32(1, 1 << 28) : 0);
+    private PublishFence NewFence() => new(_pause.Epoch, (uint)RandomNumberGenerator.GetInt32(1, 1 << 28));
 
     private async ValueTask WaitAfterAsync(ValueTask check)
     {

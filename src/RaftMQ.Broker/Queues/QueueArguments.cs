@@ -45,9 +45,8 @@ public static class QueueArguments
     }
 
     /// <summary>Describes in RabbitMQ's words how a declaration differs from a queue; null if they are equivalent.</summary>
-    public static string? Inequivalence(
-        QueueInfo queue, QueueDeclaration received, string virtualHost, ClusterFeatures features) =>
-        queue.Declaration.Difference(received, features.ComparesOwnArguments) is var (name, wanted, current)
+    public static string? Inequivalence(QueueInfo queue, QueueDeclaration received, string virtualHost) =>
+        queue.Declaration.Difference(received, comparesOwn: false) is var (name, wanted, current)
             ? $"inequivalent arg '{name}' for queue '{queue.Name}' in vhost '{virtualHost}': received {wanted} but current is "
                 + current + (name is "durable" or TypeArgument ? ""
                     : "; declare the current value, and change it with a policy or raftmq queue set")

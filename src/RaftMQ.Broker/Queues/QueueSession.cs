@@ -259,7 +259,7 @@ public sealed class QueueSession(BrokerSession session)
         {
             QueueInfo? found = await session.ReadAsync(state => state.FindQueue(queue));
             string? difference = found is null ? null
-                : QueueArguments.Inequivalence(found, declare.Declaration, $"{host.Name}", session.Features);
+                : QueueArguments.Inequivalence(found, declare.Declaration, $"{host.Name}");
             throw difference is null ? refused : new ProblemException(Problem.Of(Reason.BadValue, difference));
         }
 

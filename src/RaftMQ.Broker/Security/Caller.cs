@@ -32,8 +32,6 @@ public sealed class Caller
     /// <summary>Whether the right to publish may depend on the routing key for a topic exchange.</summary>
     internal bool HasTopicPermissions => Current is { HasTopicPermissions: true };
 
-    internal ClusterFeatures Features => new(_access.Node.Status.ClusterVersion);
-
     private Rights? Current => _access.Accounts.Latest switch
     {
         _ when Login.Method == LoginMethod.MetricsPort => Rights.OfMetricsPort,

@@ -8,7 +8,7 @@ public readonly record struct HashCost(int Iterations, int MemoryKibibytes = 0)
     /// <summary>For chosen passwords. Of OWASP's five equally strong choices, this one needs the least time and memory.</summary>
     public static HashCost Argon2 => new(5, 7 * 1024);
 
-    /// <summary>For chosen passwords in cluster version 1. It takes over twenty times as long as <see cref="Argon2"/>.</summary>
+    /// <summary>Passwords from release 0.1.0 have this cost, over twenty times that of <see cref="Argon2"/>.</summary>
     public static HashCost Pbkdf2 => new(600_000);
 
     /// <summary>For a <see cref="GeneratedPassword"/>.</summary>

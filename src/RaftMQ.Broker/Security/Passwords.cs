@@ -5,7 +5,7 @@ namespace RaftMQ.Broker.Security;
 /// than one core. Their results are cached, so later logins are fast (docs/decisions/0023).
 /// </summary>
 /// <param name="costOfTests">See <see cref="AccessOptions.PasswordCost"/>.</param>
-internal sealed class Passwords(IQueueService node, HashCost? costOfTests)
+internal sealed class Passwords(HashCost? costOfTests)
 {
     /// <summary>The cache is emptied at this size, because it also keeps the hashes of former passwords.</summary>
     private const int MaxCached = 100_000;
@@ -30,10 +30,7 @@ internal sealed class Passwords(IQueueService node, HashCost? costOfTests)
     /// <summary>Whether a stored hash is that of the password "guest". An entry ends with its stored hash.</summary>
     private readonly ConditionalWeakTable<string, Task<bool>> _isOfGuest = [];
 
-    /// <summary>Whether all nodes of the cluster can verify hashes of Argon2id.</summary>
-    public bool MayUseArgon2 => new ClusterFeatures(node.Status.ClusterVersion).HashesWithArgon2;
-
-    private HashCost SlowCost => costOfTests ?? (MayUseArgon2 ? HashCost.Argon2 : HashCost.Pbkdf2);
+    private HashCost SlowCost => costOfTests ?? HashCost.Argon2;
 
     /// <summary>Whether a password is right; null if only a slow hash can tell. Never waits.</summary>
     public bool? IsVerified(User? user, string password)

@@ -46,9 +46,6 @@ public class BrokerSession
     /// <summary>The current log time in milliseconds, as this node estimates it; null if it is not known.</summary>
     public long? LogTimeMs => Node.Status.LogTimeMs;
 
-    /// <summary>What depends on the cluster version that this node knows.</summary>
-    public ClusterFeatures Features => new(Node.Status.ClusterVersion);
-
     public QueueSession Queues => field ??= new(this);
 
     public ExchangeSession Exchanges => field ??= new(this);
@@ -137,7 +134,7 @@ public class BrokerSession
     internal ValueTask<OperationResult> SubmitAsync(
         in QueueRequest request, CancellationToken cancellation, IDeliveryTarget? consumer = null)
     {
-        QueueRequest sent = request with { User = Caller.Login.User, Label = Features.NamesClients ? Connection.Label : null };
+        QueueRequest sent = request with { User = Caller.Login.User, Label = Connection.Label };
         return WasCheckedBefore(sent) ? Node.SubmitAsync(sent, consumer, cancellation)
             : CheckAndSubmitAsync(this, sent, consumer, cancellation);
 

@@ -154,7 +154,7 @@ public sealed class ConnectedSession : BrokerSession, IHoldingSession
     /// </summary>
     /// <param name="hasBroken">Whether the connection has ended without a closing handshake.</param>
     public Task EndAsync(bool hasBroken = false) => !_mayHoldAnything ? Task.CompletedTask
-        : SubmitWithRetryAsync(Encode(new EndSession(Id) { HasBroken = hasBroken && Features.NamesClients }));
+        : SubmitWithRetryAsync(Encode(new EndSession(Id) { HasBroken = hasBroken }));
 
     /// <summary>
     /// Stops the periodic check of the login, and frees the ids of the session and its consumers. Call this only once, as the

@@ -217,13 +217,6 @@ public sealed class UserSession(BrokerSession session)
         }
 
         string? hash = changes.Password ?? changes.PasswordHash;
-        if (PasswordHash.CostOf(hash ?? "") is { MemoryKibibytes: > 0 } && !session.Broker.Passwords.MayUseArgon2)
-        {
-            throw new ProblemException(Problem.Of(
-                Reason.BadValue, "a hash of Argon2id needs cluster version 2",
-                "upgrade all nodes, or send the password instead"));
-        }
-
         bool isSame = hash is null || hash == former?.PasswordHash
             || (RabbitMqHash.Parse(hash) is { } weak && await Passwords.ReplacesAsync(stored, weak, session.Aborted));
         return isSame ? null : hash;

@@ -100,7 +100,7 @@ internal sealed class BackupDownload(Uri node, CommandCredentials credentials) :
         if (check is null)
         {
             CommandConsole.Error.WriteLine(
-                "raftmq: only the checksums of this backup are verified, because the cluster is newer than this program");
+                "raftmq: only the checksums of this backup are verified, because this program does not support its version");
         }
 
         return check;

@@ -52,7 +52,7 @@ internal sealed class Migration(RemoteBroker source, RemoteBroker target, Migrat
     /// <summary>All moves. A delayed message comes first, because it may block the ready messages of its group.</summary>
     private IMove[] _all = [];
 
-    /// <summary>Whether both brokers are RaftMQ with cluster version 2, so that a <see cref="StateMove"/> is possible.</summary>
+    /// <summary>Whether both brokers are RaftMQ 0.2.0 or later, so that a <see cref="StateMove"/> is possible.</summary>
     private bool _movesStates;
 
     private MoveContext _context = null!;
@@ -116,7 +116,7 @@ internal sealed class Migration(RemoteBroker source, RemoteBroker target, Migrat
         }
 
         async Task<bool> HasVersion2Async(RemoteBroker broker) =>
-            new ClusterFeatures((int?)(await broker.GetAsync("v1/node", stop))?["clusterVersion"] ?? 1).ImportsMessages;
+            (int?)(await broker.GetAsync("v1/node", stop))?["clusterVersion"] >= 2;
     }
 
     /// <param name="hasDetails">Whether policies and sizes are needed. They are expensive for RabbitMQ.</param>

@@ -150,12 +150,6 @@ internal readonly struct NewMessages(HttpRequest http, BrokerSession session, Ut
             throw Refused(idle, $"a cancellation stores no message, so \"{idle}\" would have no effect", "leave it out");
         }
 
-        if (!session.Features.KeyedPublishesHaveAllProperties && http.Headers.ContainsKey(HeaderNames.IdempotencyKey))
-        {
-            MessageRequest older = request with { Priority = null, TimeToLiveMs = null, DeduplicationId = null };
-            message = message.AsInVersion1(EncodeProperties(older, headers), hasId: request.DeduplicationId is not null);
-        }
-
         return message with { IsStrict = true, DelayMs = request.DelayMs ?? 0, MustRoute = routed?.MustRoute ?? true };
     }
 

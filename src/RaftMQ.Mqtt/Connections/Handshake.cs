@@ -58,15 +58,10 @@ internal sealed class Handshake(MqttConnection connection, ConnectPacket connect
         return await OpenAsync(login, colon < 0 ? connection.Options.VirtualHost : name[..colon]);
     }
 
-    /// <exception cref="MqttException">The will is not valid, or the cluster does not know MQTT yet.</exception>
+    /// <exception cref="MqttException">The will is not valid.</exception>
     /// <exception cref="ProblemException">The will is not permitted.</exception>
     public async Task<ClaimOptions> ToClaimAsync()
     {
-        if (!connection.Session.Features.HasMqtt)
-        {
-            throw new MqttException(ReasonCode.ServerUnavailable, "MQTT needs cluster version 2; upgrade all nodes first");
-        }
-
         long willDelayMs = Math.Min((connect.Will?.DelaySeconds ?? 0) * 1_000L, EngineLimits.MaxDelayMs);
         return new(connect.CleanStart, _expiryMs, connection.Options.MaxQueuedMessages, await WillAsync(), willDelayMs);
     }

@@ -86,7 +86,7 @@ public sealed class BatchWriter
 
     /// <summary>Encodes one operation as the payload of an entry that belongs to no run.</summary>
     /// <param name="operation">An <see cref="OpenRun"/>, <see cref="EndRun"/>, <see cref="AdvanceTime"/>,
-    /// <see cref="ForwardDeadLetters"/>, <see cref="RouteDeadLetters"/> or <see cref="ChangeLimits"/>.</param>
+    /// <see cref="ForwardDeadLetters"/> or <see cref="ChangeLimits"/>.</param>
     public static byte[] Alone<T>(in T operation)
         where T : IOperation
     {

@@ -40,7 +40,7 @@ public readonly struct Request
     /// <summary>
     /// Names the pipelined requests of one channel (docs/decisions/0074); 0 for none. After a publish with this id was refused as
     /// invalid, each later request with this id is refused with <see cref="Results.Refusal.StaleEpoch"/>. Needs an
-    /// <see cref="Epoch"/>, and <see cref="ClusterFeatures.HasFences"/>.
+    /// <see cref="Epoch"/>.
     /// </summary>
     public uint Fence { get; private init; }
 
@@ -106,16 +106,17 @@ public readonly struct Request
 
     /// <summary>
     /// Returns the encoded operation, by which a repeated request is recognised. The trace context of a publish is left out,
-    /// because each attempt of a client has its own span. See also <see cref="ClusterFeatures.KeyedPublishesHaveAllProperties"/>.
+    /// because each attempt of a client has its own span. So are the properties that repeat its priority, time to live and
+    /// deduplication id, because the remembered keys of release 0.1.0 were computed without them.
     /// </summary>
-    internal ReadOnlySpan<byte> ComparedBytes(ClusterFeatures features)
+    internal ReadOnlySpan<byte> ComparedBytes()
     {
         PayloadReader reader = Reader;
         IOperation compared;
         if (Kind == OperationKind.Publish)
         {
             Publish sent = OperationType.Read<Publish>(ref reader);
-            Publish publish = features.KeyedPublishesHaveAllProperties ? WithoutOptions(sent) : sent;
+            Publish publish = WithoutOptions(sent);
             byte[]? untraced = MessageProperties.WithoutTrace(publish.Content.Properties);
             if (untraced is null && publish.Content.Properties.Length == sent.Content.Properties.Length)
             {
@@ -124,7 +125,7 @@ public readonly struct Request
 
             compared = untraced is null ? publish : publish with { Content = publish.Content with { Properties = untraced } };
         }
-        else if (Kind == OperationKind.Transaction && features.KeyedPublishesHaveAllProperties)
+        else if (Kind == OperationKind.Transaction)
         {
             Transaction transaction = OperationType.Read<Transaction>(ref reader);
             compared = transaction with { Publishes = [.. transaction.Publishes.Select(WithoutOptions)] };

@@ -10,7 +10,7 @@ public readonly record struct Sender(Utf8Text User, Utf8Text Client, Utf8Text Ad
     public Sender Copy() => new(User.Copy(), Client.Copy(), Address.Copy());
 }
 
-/// <summary>Names a client in the log, so that every node knows it. Needs <see cref="ClusterFeatures.NamesClients"/>.</summary>
+/// <summary>Names a client in the log, so that every node knows it.</summary>
 public sealed record ClientLabel
 {
     /// <summary>The size of each of the two texts, in bytes of UTF-8. A longer text is cut, and ends with "…".</summary>

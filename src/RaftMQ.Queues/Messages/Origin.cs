@@ -20,7 +20,7 @@ public sealed class Origin : IEquatable<Origin>
 
     /// <summary>
     /// Where <see cref="LastValue"/> begins in <see cref="Encoded"/>; 0 if it is the default. A field for the value would make
-    /// each origin 32 bytes larger. <see cref="ObjectBytes"/> cannot grow, because nodes of release 0.1.0 must count the same.
+    /// each origin 32 bytes larger. <see cref="ObjectBytes"/> cannot grow, because nodes of release 0.2.0 must count the same.
     /// </summary>
     private readonly int _lastValueOffset;
 
@@ -275,7 +275,6 @@ public sealed class Origin : IEquatable<Origin>
             writer.Flag(death.IsFirst);
         }
 
-        // Release 0.1.0 cannot read this part. Only requests of cluster version 2 cause it.
         if (marks.LastValue != default)
         {
             marks.LastValue.Key.Write(writer);

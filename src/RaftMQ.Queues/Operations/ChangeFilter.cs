@@ -2,7 +2,7 @@ namespace RaftMQ.Queues.Operations;
 
 /// <summary>
 /// Adds a subscription to an MQTT session, replaces the subscription with the same filter, or removes it. The first member of a
-/// shared subscription creates its queue. Needs <see cref="ClusterFeatures.HasMqtt"/>.
+/// shared subscription creates its queue.
 /// </summary>
 /// <param name="Queue">The queue of the session.</param>
 /// <param name="Session">The owner of that queue, within the sender's run.</param>

@@ -2,7 +2,7 @@ namespace RaftMQ.Queues.Operations;
 
 /// <summary>
 /// Copies the next retained messages that match a subscription into its session, in the order of their topics. The copies share
-/// their bodies with the originals. Needs <see cref="ClusterFeatures.HasMqtt"/>.
+/// their bodies with the originals.
 /// </summary>
 /// <param name="Session">The owner of the session's queue, within the sender's run.</param>
 /// <param name="Filter">The <see cref="SessionFilter.Text"/> of the subscription.</param>

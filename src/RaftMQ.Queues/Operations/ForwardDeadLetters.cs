@@ -3,14 +3,15 @@ namespace RaftMQ.Queues.Operations;
 /// <summary>
 /// Sends dead letters and due messages whose route depends on their headers. The engine does not keep headers in memory. So the
 /// leader reads the headers from its log, finds the routes, and proposes them with this operation (docs/decisions/0034). The size
-/// of the entry does not depend on the headers. The operation belongs to no run, and needs
-/// <see cref="ClusterFeatures.LeaderRoutesDeadLetters"/>.
+/// of the entry does not depend on the headers. The operation belongs to no run.
 /// </summary>
 /// <param name="Routes">At most 256 routes. A dead letter that is not next in its queue is skipped, so the operation is
 /// idempotent.</param>
 public readonly record struct ForwardDeadLetters(IReadOnlyList<DeadLetterRoute> Routes)
     : IOperation<ForwardDeadLetters>, IAdminOperation
 {
+    public const int MaxRoutes = 256;
+
     public OperationKind Kind => OperationKind.ForwardDeadLetters;
 
     static OperationTraits IOperation<ForwardDeadLetters>.Traits => new(Placement.Alone, KeyedResult: null, IsAudited: false);
@@ -31,7 +32,7 @@ public readonly record struct ForwardDeadLetters(IReadOnlyList<DeadLetterRoute> 
     static ForwardDeadLetters IOperation<ForwardDeadLetters>.Read(ref PayloadReader reader)
     {
         List<DeadLetterRoute> routes = [];
-        for (long count = reader.Number(RouteDeadLetters.MaxLetters); count > 0 && reader.IsValid; count--)
+        for (long count = reader.Number(MaxRoutes); count > 0 && reader.IsValid; count--)
         {
             routes.Add(DeadLetterRoute.Read(ref reader));
         }
@@ -94,3 +95,7 @@ public sealed record DeadLetterRoute(uint Queue, ulong Position, IReadOnlyList<u
         };
     }
 }
+
+/// <summary>A dead letter that waits in its queue, with its headers.</summary>
+/// <param name="Properties">The <see cref="MessageContent.Properties"/> of the dead letter.</param>
+public readonly record struct DeadLetterHeaders(uint Queue, ulong Position, ReadOnlyMemory<byte> Properties);

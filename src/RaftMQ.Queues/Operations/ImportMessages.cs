@@ -3,7 +3,7 @@ namespace RaftMQ.Queues.Operations;
 /// <summary>
 /// Adds messages of another cluster to one queue, in the state that they had there, and without routing them. The import stops
 /// at the first message that is refused. <see cref="Purged.Messages"/> counts the messages before it; only the refusal of the
-/// first message refuses the request. Needs <see cref="ClusterFeatures.ImportsMessages"/>.
+/// first message refuses the request.
 /// </summary>
 /// <param name="Queue">An ordinary queue, a stream, a delay queue, or the queue of retained messages.</param>
 /// <param name="Messages">At most <see cref="MaxMessages"/> messages. Empty only with a <see cref="NextOffset"/>.</param>
@@ -70,7 +70,7 @@ public readonly record struct ImportMessages(QueueName Queue, IReadOnlyList<Expo
 
 /// <summary>
 /// Removes messages that another cluster has imported. It skips a message that has left, or that a client holds.
-/// <see cref="Purged.Messages"/> counts the others. Needs <see cref="ClusterFeatures.ImportsMessages"/>.
+/// <see cref="Purged.Messages"/> counts the others.
 /// </summary>
 /// <param name="Handles">At most <see cref="ImportMessages.MaxMessages"/> messages.</param>
 public readonly record struct RemoveExported(QueueName Queue, IReadOnlyList<MessageHandle> Handles) : IOperation<RemoveExported>

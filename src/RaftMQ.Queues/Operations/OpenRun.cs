@@ -12,7 +12,7 @@ public readonly record struct OpenRun(uint Node, uint Former, ulong Nonce) : IOp
 
     /// <summary>
     /// Whether the former run may have made deliveries whose entries are lost. If that run has not ended, the request then sets
-    /// the <see cref="RedeliveryWatermark"/>. Needs <see cref="ClusterFeatures.DeliversEarly"/>.
+    /// the <see cref="RedeliveryWatermark"/>.
     /// </summary>
     public bool MarksRedelivered { get; init; }
 

@@ -57,10 +57,7 @@ public readonly record struct Publish(MessageContent Content) : IOperation<Publi
     /// <summary>Whether the headers CC and BCC are routing keys, too; see <see cref="Properties.RoutingHeaders"/>.</summary>
     public bool HasMoreKeys { get; init; }
 
-    /// <summary>
-    /// The message replaces the waiting messages with this key, and keeps the key. Needs
-    /// <see cref="ClusterFeatures.HasMessageKeys"/>.
-    /// </summary>
+    /// <summary>The message replaces the waiting messages with this key, and keeps the key.</summary>
     public MessageKey Key { get; init; }
 
     /// <summary>
@@ -77,7 +74,7 @@ public readonly record struct Publish(MessageContent Content) : IOperation<Publi
 
     /// <summary>
     /// For an MQTT client: the id of its session within the sender's run. The publish is refused if that session no longer owns
-    /// its queue. Otherwise 0. Needs <see cref="ClusterFeatures.HasMqtt"/>.
+    /// its queue. Otherwise 0.
     /// </summary>
     public uint Session { get; init; }
 

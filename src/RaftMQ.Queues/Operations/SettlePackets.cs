@@ -2,8 +2,7 @@ namespace RaftMQ.Queues.Operations;
 
 /// <summary>
 /// Records the packets of an MQTT client that change only its session: the steps of QoS 2 (MQTT 5.0, section 4.3.3), and
-/// DISCONNECT. The operation is idempotent. Each list has at most <see cref="MaxPackets"/> items. Needs
-/// <see cref="ClusterFeatures.HasMqtt"/>.
+/// DISCONNECT. The operation is idempotent. Each list has at most <see cref="MaxPackets"/> items.
 /// </summary>
 /// <param name="Session">The owner of the session's queue, within the sender's run.</param>
 public readonly record struct SettlePackets(uint Session) : IOperation<SettlePackets>

@@ -2,7 +2,7 @@ namespace RaftMQ.Queues.Operations;
 
 /// <summary>
 /// Sets how many messages the consumers of a prefetch pool may hold together (docs/decisions/0072). A pool exists only while it
-/// has consumers. The operation needs <see cref="ClusterFeatures.HasPrefetchPools"/>.
+/// has consumers.
 /// </summary>
 /// <param name="Pool">The id of the pool within the sender's run, from 1.</param>
 /// <param name="Messages">The new limit, up to 65,535; 0 for no limit.</param>

@@ -122,8 +122,7 @@ internal sealed class HostAndPolicyChanges(EngineState state, RequestScope scope
             queue => (
                 queue.Host.Id, isOperator ? queue.Layers.OperatorPolicy : queue.Layers.Policy,
                 RabbitKey.TargetOf(queue.Settings.Type), new Utf8Text(queue.Name.Utf8)));
-        IEnumerable<Exchange> allExchanges =
-            state.Topology.Exchanges.Where(exchange => !(exchange.IsDeleted && state.Features.DeletedExchangesHaveNoPolicy));
+        IEnumerable<Exchange> allExchanges = state.Topology.Exchanges.Where(exchange => !exchange.IsDeleted);
         var exchanges = Rematch(
             !hasExchanges ? [] : names?.Select(name => state.Topology.Find(host, name)) ?? allExchanges,
             exchange => (exchange.VirtualHost, exchange.Policy, Targets.Exchanges, exchange.Name));

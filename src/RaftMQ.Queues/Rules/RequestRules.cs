@@ -21,7 +21,7 @@ internal sealed class RequestRules
         (_router, var space, var arrivals) = (new Router(state), new Space(state), new Arrivals(state, scope, grouping, waiting));
         var deduplication = new Deduplication(state, scope);
         var lastValues = new LastValues(state, scope);
-        _deadLetters = new DeadLetters(state, scope, _router, space, arrivals, deduplication, waiting, lastValues);
+        _deadLetters = new DeadLetters(state, scope, _router, space, arrivals, deduplication, lastValues);
         var sharing = new PrefetchSharing(state, scope);
         Moves = new MessageMoves(state, scope, _deadLetters, grouping, sharing, waiting);
         lastValues.Moves = Moves;

@@ -158,9 +158,9 @@ internal sealed class Space(EngineState state)
     private RequestResult CheckCopies(VirtualHostState host, List<Queue> queues, bool isDue)
     {
         int copies = queues.Count - 1;
-        if (!isDue || !state.Features.LimitsDueMessages)
+        if (!isDue)
         {
-            return state.Check(host, Resource.Messages, copies, factor: isDue ? 2 : 1);
+            return state.Check(host, Resource.Messages, copies);
         }
 
         long used = host.Used(Resource.Messages);

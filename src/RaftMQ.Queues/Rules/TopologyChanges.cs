@@ -101,11 +101,7 @@ internal sealed class TopologyChanges(EngineState state, RequestScope scope, Que
     /// </summary>
     public void OnDeleted(Exchange exchange)
     {
-        if (state.Features.DeletedExchangesHaveNoPolicy)
-        {
-            exchange.Policy = null;
-        }
-
+        exchange.Policy = null;
         if (state.Queues.Find(exchange.DelayQueue) is { } delayQueue)
         {
             scope.Change(delayQueue);

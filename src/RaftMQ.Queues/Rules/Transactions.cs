@@ -17,7 +17,7 @@ internal sealed class Transactions(EngineState state, RequestScope scope, Settli
         space.EndReservation();
         if (refused.Refusal != Refusal.None)
         {
-            scope.Work += plannedCopies * state.Features.WorkOfRefusal;
+            scope.Work += plannedCopies * Work.Refusal;
             return refused;
         }
 

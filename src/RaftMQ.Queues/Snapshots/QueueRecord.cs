@@ -71,8 +71,6 @@ internal sealed record QueueRecord(uint Id, QueueName Name, QueueDeclaration Dec
     {
         writer.Number(Id);
         writer.Name(Name);
-
-        // Release 0.1.0 reads this byte as one flag. Only requests of cluster version 2 create queues with a role.
         writer.Flags(Name.IsOfExchange, Role != QueueRole.Ordinary);
         if (Role != QueueRole.Ordinary)
         {

@@ -3,6 +3,9 @@ namespace RaftMQ.Queues.Users;
 /// <summary>All users, permissions and tokens at one moment. The object is immutable, so any thread may read it.</summary>
 public sealed record Accounts
 {
+    /// <summary>The maximum number of users, and separately of permissions, of topic permissions and of tokens.</summary>
+    public const int MaxOfEach = 100_000;
+
     /// <summary>
     /// The fixed memory of one user, permission or token, in bytes: its objects, and its node in the sorted set.
     /// </summary>

@@ -78,8 +78,7 @@ internal sealed class BatchSender
     /// the next process must agree on this, so it depends only on what is on the disk. A restored folder has no vote.
     /// </summary>
     private bool MayHaveDeliveredEarly => !_context.Options.CommitsAsInPaper && _context.Core.VotedFor == _context.Identity.Server
-        && _context.Core.Membership is { Voters.Count: 1 } members && members.Counts(_context.Identity.Server)
-        && new ClusterFeatures(members.Version).DeliversEarly;
+        && _context.Core.Membership is { Voters.Count: 1 } members && members.Counts(_context.Identity.Server);
 
     /// <summary>Adds a request to the next batch.</summary>
     public void Add(PendingOperation operation)

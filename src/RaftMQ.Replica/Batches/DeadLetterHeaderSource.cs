@@ -75,7 +75,7 @@ internal sealed class DeadLetterHeaderSource(ReplicaContext context, ContentLoad
         }
 
         Received = [.. context.Machine.DeadLettersWithoutHeaders(host, _lastQueues.GetValueOrDefault(host))
-            .Take(RouteDeadLetters.MaxLetters).TakeWhile(Fits)];
+            .Take(ForwardDeadLetters.MaxRoutes).TakeWhile(Fits)];
         (AppliedIndex, _lastHost, _lastQueues[host]) = (context.Applied.Index, host, Received[0].Queue);
         _loaded = contents.TryLoad(this);
         _isLoading = _loaded is null;

@@ -3,6 +3,7 @@ namespace RaftMQ.Replica.Members;
 /// <summary>
 /// Manages the version of the cluster (docs/decisions/0014). The leader raises the version when every member supports a newer
 /// version. The version never decreases. A program drops every message that has an entry of an unsupported version.
+/// That is safe, because Raft tolerates lost messages. The node keeps running, because the sender may be wrong.
 /// </summary>
 internal sealed class VersionController(ReplicaContext context, PeerDirectory peers, SnapshotScheduler snapshots)
 {
@@ -89,37 +90,32 @@ internal sealed class VersionController(ReplicaContext context, PeerDirectory pe
             : null;
     }
 
+    /// <summary>Whether a first entry has a version with which this node cannot join the cluster.</summary>
+    public bool RefusesFirstEntry(NodeId from, in LogEntry entry) =>
+        !VersionCheck.MayWaitForSnapshot(entry, context.Identity.Server, context.Options.Understands)
+        && Refuses(from, ClusterVersions.StatedIn(entry));
+
     /// <summary>
-    /// Whether an entry from another node has a version that this program does not support. If so, the caller drops the message,
-    /// which is safe because Raft tolerates lost messages. The node keeps running, because the sender may be wrong, and the entry
-    /// may never be committed.
+    /// Whether a message from the leader has entries of a version that this program does not support. Messages from other senders
+    /// are not checked here, because these senders are faulty or no longer lead.
     /// </summary>
-    public bool Refuses(NodeId from, in LogEntry entry)
+    public bool Refuses(AppendEntries append)
     {
-        if (ClusterVersions.StatedIn(entry) is not { } version || context.Options.Understands.Validate(version) is not { } reason)
+        if (!context.Core.IsFromLeader(append))
         {
             return false;
         }
 
-        context.VersionRefusedMs = context.NowMs;
-        if (_refusalReports.TryPass(context.NowMs))
+        // A node that waits for a snapshot must neither continue its first entry, nor learn that the entry is committed.
+        NodeId from = append.From.Node;
+        if (append.Previous == BootstrapEntry.Position && Refuses(from, InForce))
         {
-            context.Ports.Report(new VersionRefused(from, reason));
+            return true;
         }
 
-        return true;
-    }
-
-    /// <summary>
-    /// Whether a message from the leader has an entry with a version that this program does not support. Messages from other
-    /// senders are not checked here, because these senders are faulty or no longer lead.
-    /// </summary>
-    public bool Refuses(AppendEntries append)
-    {
-        NodeId from = append.From.Node;
         foreach (ref readonly LogEntry entry in append.Entries.Span)
         {
-            if (ClusterVersions.StatedIn(entry) is not null && context.Core.IsFromLeader(append) && Refuses(from, entry))
+            if (entry.Index > context.Applied.Index && Refuses(from, ClusterVersions.StatedIn(entry)))
             {
                 return true;
             }
@@ -142,6 +138,22 @@ internal sealed class VersionController(ReplicaContext context, PeerDirectory pe
                 context.Ports.Report(new VersionChanged(version));
             }
         }
+    }
+
+    private bool Refuses(NodeId from, int? version)
+    {
+        if (version is null || VersionCheck.Validate(version.Value, context.Options.Understands) is not { } reason)
+        {
+            return false;
+        }
+
+        context.VersionRefusedMs = context.NowMs;
+        if (_refusalReports.TryPass(context.NowMs))
+        {
+            context.Ports.Report(new VersionRefused(from, reason));
+        }
+
+        return true;
     }
 
     /// <summary>The newest version that every member supports, or 0 if a member has no link with this node.</summary>

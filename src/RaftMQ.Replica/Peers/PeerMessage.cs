@@ -73,6 +73,6 @@ public sealed record StatusReport(ServerId From, ServerId To, long WallMs) : Pee
     /// </summary>
     public uint EndedNode { get; init; }
 
-    /// <summary>From a follower: whether it has a <see cref="Stall"/>. Always false in cluster version 1.</summary>
+    /// <summary>From a follower: whether it has a <see cref="Stall"/>.</summary>
     public bool IsStalled { get; init; }
 }

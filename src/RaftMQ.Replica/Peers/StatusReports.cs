@@ -60,7 +60,7 @@ internal sealed class StatusReports(
             !leads && context.NowMs - _awaitedMs < WaitPauseMs, idle.ReportsIdle,
             leads ? lostRuns.EndedNode : _suspect != 0 && peers.HasEnded(new NodeId(_suspect)) ? _suspect : 0,
             context.Clock.IsSet,
-            !leads && context.Stalls.Current != Stall.None && context.Machine.Features.ReportsStalls);
+            !leads && context.Stalls.Current != Stall.None);
         if (context.NowMs >= _nextMs || status != _sent || lostRuns.Contacts.HasUrgentConfirmation)
         {
             (_nextMs, _sent) = (context.NowMs + context.Options.ReportMilliseconds, status);

@@ -70,6 +70,6 @@ internal sealed class StalledLeaderCheck(ReplicaContext context, DiskCapacity ca
     /// <param name="isBehind">Whether the proof is that another disk is ahead. Otherwise the successor must report it.</param>
     private NodeId? FindSuccessor(bool isBehind) => context.Core.Peers
         .Where(peer => context.Core.CanLeadNow(peer) && contacts.IsStalled(peer.Server.Node) is var isStalled
-            && (isBehind ? isStalled != true : isStalled == false && context.Machine.Features.ReportsStalls))
+            && (isBehind ? isStalled != true : isStalled == false))
         .MaxBy(peer => peer.MatchIndex)?.Server.Node;
 }

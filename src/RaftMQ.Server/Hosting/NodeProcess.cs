@@ -22,7 +22,7 @@ internal static partial class NodeProcess
         await host.OpenAsync(killed: default);
         IFileSystem files = OpenFolder(plan, logger);
         await FolderWait.UntilFreeAsync(files, logger, stop);
-        await host.OpenJournalAsync();
+        await host.OpenJournalAsync(files);
 
         Task starting = host.StartAsync(files, stop);
         await Task.WhenAny(host.Node.Completion, stop.Requested);

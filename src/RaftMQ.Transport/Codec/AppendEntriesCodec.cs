@@ -91,6 +91,5 @@ internal static class AppendEntriesCodec
     public static AppendEntriesResponse ReadResponse(ref WireReader reader, ServerId from, ServerId to) =>
         new(from, to, reader.Term(), reader.Bool(), reader.Index(), reader.Position(), reader.UInt64(), reader.Bool());
 
-    /// <summary>The last field is optional, so a message of cluster version 1 stays readable for release 0.1.0.</summary>
     private static bool HasDurableIndex(AppendEntries message) => message.LeaderDurable > LogIndex.Zero;
 }

@@ -6,7 +6,7 @@ internal static class StatusReportCodec
 {
     private const int FixedBytes = (2 * sizeof(ulong)) + 1 + 1 + (2 * sizeof(ulong)) + 1 + 1 + sizeof(ulong) + sizeof(uint);
 
-    /// <summary>Only a stalled node writes the last field, so all other reports stay readable for release 0.1.0.</summary>
+    /// <summary>Only a stalled node writes the last field.</summary>
     public static int BytesOf(StatusReport message) => FixedBytes + (message.IsStalled ? 1 : 0);
 
     public static void Write(ref WireWriter writer, StatusReport message)

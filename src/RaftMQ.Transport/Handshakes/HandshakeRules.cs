@@ -79,6 +79,10 @@ internal static class HandshakeRules
     public static string Advice(RefusalReason reason, bool byPeer, SpokenVersions mine, SpokenVersions theirs) =>
         (reason, byPeer) switch
         {
+            (RefusalReason.ClusterVersion, _) when theirs.Cluster != 0 && theirs.Cluster < mine.Understands.Oldest =>
+                $"the peer is still at cluster version {theirs.Cluster}, and this program supports {mine.Understands}; if its "
+                + $"cluster has reached version {mine.Understands.Oldest}, start the peer with this program and an empty folder; "
+                + "otherwise run the previous release of raftmq on this node",
             (RefusalReason.ClusterVersion, _) when !Understands(mine, theirs.Cluster) =>
                 $"its cluster is at version {theirs.Cluster}, and this program supports {mine.Understands}; "
                 + $"run a release of raftmq that supports version {theirs.Cluster} on this node",

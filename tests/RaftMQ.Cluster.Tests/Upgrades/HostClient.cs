@@ -10,6 +10,8 @@ internal sealed class HostClient(ServeCluster cluster, int node, string host)
 {
     private static readonly HttpClient Http = new() { DefaultRequestHeaders = { { "Authorization", "Basic Z3Vlc3Q6Z3Vlc3Q=" } } };
 
+    public Machine Machine => cluster.MachineOf(node);
+
     /// <param name="request">
     /// The method and the path. A relative path, as in "PUT queues/jobs", belongs to /v1 and to the virtual host.
     /// </param>
@@ -43,7 +45,7 @@ internal sealed class HostClient(ServeCluster cluster, int node, string host)
 
     public Task<IConnection> ConnectAsync(string user = "guest", string password = "guest")
     {
-        IPEndPoint address = cluster.MachineOf(node).Amqp!;
+        IPEndPoint address = Machine.Amqp!;
         var factory = new ConnectionFactory
         {
             HostName = address.Address.ToString(),

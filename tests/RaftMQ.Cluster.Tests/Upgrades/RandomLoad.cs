@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Net;
 using System.Text.Json.Nodes;
+using MQTTnet.Exceptions;
 using RabbitMQ.Client;
 using RabbitMQ.Client.Events;
 using RabbitMQ.Client.Exceptions;
@@ -9,12 +10,15 @@ using RaftMQ.Cluster.Tests.Support;
 namespace RaftMQ.Cluster.Tests.Upgrades;
 
 /// <summary>
-/// Uses every feature of release 0.1.0 in a random order, with random values, at random nodes. A step may fail while its node
+/// Uses every feature of release 0.2.0 in a random order, with random values, at random nodes. A step may fail while its node
 /// restarts, but <see cref="UntilAllFeaturesUsedAsync"/> requires that each step also succeeds.
 /// </summary>
 internal sealed class RandomLoad(ServeCluster cluster, int nodes, int seed)
 {
     private const string Host = "random";
+
+    /// <summary>An exported message that is due in a minute.</summary>
+    private const string ExportedMessage = "AAGM1AMAAAAAAAAABQABcQBt";
 
     private static readonly string[] Exchanges = ["direct", "fanout", "topic", "headers", "consistent-hash", "modulus-hash"];
     private static readonly (string Name, object Settings)[] WorkQueues =
@@ -37,7 +41,8 @@ internal sealed class RandomLoad(ServeCluster cluster, int nodes, int seed)
     private Func<HostClient, Task>[] Steps =>
     [
         RouteAsync, SettleAsync, TransactAsync, ReadStreamAsync, MaintainQueueAsync, ChangeMessagesAsync, ChangePoliciesAsync,
-        ChangeAccountsAsync, ConsumeOverAmqpAsync, TransactOverAmqpAsync, ChangeDelayedMessagesAsync,
+        ChangeAccountsAsync, ConsumeOverAmqpAsync, TransactOverAmqpAsync, ChangeDelayedMessagesAsync, UseKeysAsync,
+        ImportAsync, UseMqttAsync,
     ];
 
     public async Task DeclareAsync()
@@ -87,7 +92,8 @@ internal sealed class RandomLoad(ServeCluster cluster, int nodes, int seed)
             _missing.TryRemove(KeyValuePair.Create(name, before));
         }
         catch (Exception failed) when (failed is HttpRequestException { StatusCode: not HttpStatusCode.InternalServerError }
-            or IOException or RabbitMQClientException or OperationCanceledException or TimeoutException)
+            or IOException or RabbitMQClientException or MqttCommunicationException or OperationCanceledException
+            or TimeoutException)
         {
             _missing.TryUpdate(name, failed.Message, before);
         }
@@ -174,6 +180,23 @@ internal sealed class RandomLoad(ServeCluster cluster, int nodes, int seed)
         await client.SendAsync($"POST {Messages}/{found[0]!["handle"]}/send");
         await client.SendAsync($"DELETE {Messages}/{found[1]!["handle"]}");
     }
+
+    private async Task UseKeysAsync(HostClient client)
+    {
+        string messages = $"POST queues/{Pick("priorities", "groups", "retries")}/messages";
+        object replacing = new { body = "newer", replaceKey = Pick("a", "b", "c"), delayMs = Pick(0, 500, 20_000) };
+        await client.SendAsync(messages, new { messages = new[] { replacing, replacing } });
+        await client.SendAsync(messages, new { cancelKey = Pick("a", "b", "c") });
+
+        string key = $"{_random.Next()}";
+        await client.SendAsync(messages, replacing, key: key);
+        await client.SendAsync(messages, replacing, key: key);
+    }
+
+    private Task ImportAsync(HostClient client) =>
+        client.SendAsync("POST migration/dead/import", new { messages = new[] { new { data = ExportedMessage } } });
+
+    private Task UseMqttAsync(HostClient client) => MqttDevices.UseSessionAsync(client.Machine, _random);
 
     private async Task ChangePoliciesAsync(HostClient client)
     {

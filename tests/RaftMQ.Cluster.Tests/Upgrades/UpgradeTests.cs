@@ -1,13 +1,14 @@
 using System.Diagnostics;
 using System.Globalization;
+using System.Security.Cryptography;
 using RaftMQ.Cluster.Tests.Support;
 using RaftMQ.Consensus;
 
 namespace RaftMQ.Cluster.Tests.Upgrades;
 
 /// <summary>
-/// The real program of release 0.1.0 and this program in one cluster (docs/decisions/0014). <c>scripts/upgrade-test</c> builds
-/// the old program and runs these tests.
+/// The real program of release 0.2.0 and this program in one cluster (docs/decisions/0014). <c>scripts/upgrade-test</c> builds
+/// the old programs and runs these tests.
 /// </summary>
 [Collection(QuietMachine.Name)]
 public sealed class UpgradeTests : IDisposable
@@ -15,7 +16,10 @@ public sealed class UpgradeTests : IDisposable
     private const int Voters = 3;
     private const int Standby = 4;
     private const int Newcomer = 5;
+    private const int OldVersion = 2;
 
+    /// <summary>Release 0.1.0, whose rules this program has deleted.</summary>
+    private static readonly string First = Environment.GetEnvironmentVariable("UPGRADE_FIRST") ?? "";
     private static readonly string Old = Environment.GetEnvironmentVariable("UPGRADE_FROM") ?? "";
     private static readonly string New = ProgramUnderTest.Assembly;
     private static readonly int NewVersion = ClusterVersions.OfThisProgram.Newest;
@@ -35,7 +39,8 @@ public sealed class UpgradeTests : IDisposable
             limits: new { idempotencyKeyWindowMs = 3_600_000 },
             machines:
             [
-                .. Machine.OnLoopback(Newcomer).Select(each => MqttCase.WithPort(each with { Amqp = FreePorts.TakeAddress() })),
+                .. Machine.OnLoopback(Newcomer)
+                    .Select(each => MqttDevices.WithPort(each with { Amqp = FreePorts.TakeAddress() })),
             ]);
         _accounting = new Accounting(_cluster, "load", nodes: [.. _cluster.Nodes.Take(Voters)], requestRate: new RequestRate(20));
         int seed = int.Parse(Environment.GetEnvironmentVariable("UPGRADE_SEED") ?? "0", CultureInfo.InvariantCulture);
@@ -88,15 +93,84 @@ public sealed class UpgradeTests : IDisposable
 
         (await _cluster[3].CreateAsync("orders")).IsDone.ShouldBeTrue();
 
-        await RequireEqualStatesAsync(version: 1);
+        await RequireEqualStatesAsync(OldVersion);
+    }
+
+    [Fact(Explicit = true)]
+    public async Task A_quiet_cluster_that_began_with_0_1_0_is_refused_until_the_operator_follows_the_remedy()
+    {
+        int[] members = [1, 2, 3, Standby];
+        await FormAsync(First);
+        string state = await MixedState.CreateAsync(_cluster[1]);
+        await VerifyRefusedUnchangedAsync(3);
+        foreach (int id in members)
+        {
+            await RestartAsync(id, Old);
+        }
+
+        await UntilVersionAsync(OldVersion);
+        await VerifyOldEntriesAreRefusedAsync(3);
+        foreach (int id in members)
+        {
+            await VerifyRefusedUnchangedAsync(id);
+            await RunAsync(Old, ["backup", Path.Combine(_cluster.Folder, $"{id}.backup"), .. UrlOf(id)]);
+            await RestartAsync(id, New);
+        }
+
+        await UntilVersionAsync(NewVersion);
+        await WipeAsync(2);
+        await VerifyOpensAsync(["restore", Path.Combine(_cluster.Folder, "1.backup")], id: 1, state);
+        await RunAsync(New, ["backup", Path.Combine(_cluster.Folder, "new.backup"), .. UrlOf(2)]);
+        await VerifyOpensAsync(["restore", Path.Combine(_cluster.Folder, "new.backup")], id: 1, state);
+    }
+
+    /// <summary>Tries the new program on a node, and then goes back to the program that the node had.</summary>
+    private async Task VerifyRefusedUnchangedAsync(int id)
+    {
+        string program = _cluster.MachineOf(id).Program;
+        await _cluster.StopAsync(id);
+        string[] before = Contents();
+        _cluster.Install(id, New);
+
+        (await _cluster.Start(id).ExitAsync()).ShouldBe(3);
+
+        Log(_cluster.Process(id).Output.Trim());
+        Contents().ShouldBe(before);
+        await StartAsync(id, program);
+
+        string[] Contents() =>
+        [
+            .. Directory.EnumerateFiles(_cluster.DataOf(id), "*", SearchOption.AllDirectories).Order(StringComparer.Ordinal)
+                .Select(file => $"{file} {Convert.ToHexString(SHA256.HashData(File.ReadAllBytes(file)))}"),
+        ];
+    }
+
+    /// <summary>The leader still has its whole log, so it sends the entries of version 1 to a node without data.</summary>
+    private async Task VerifyOldEntriesAreRefusedAsync(int id)
+    {
+        await _cluster.StopAsync(id);
+        _cluster.Wipe(id);
+        _cluster.Install(id, New);
+        _cluster.Start(id);
+        await UntilLoggedAsync(id, Wording.Of("needs the rules of cluster version", "VersionCheck.cs"));
+
+        await _cluster.StopAsync(id);
+        await StartAsync(id, Old);
+        await _cluster.UntilPhaseAsync(id, "member");
+    }
+
+    private async Task FormAsync(string program)
+    {
+        await Task.WhenAll(Enumerable.Range(1, Voters).Select(id => StartAsync(id, program)));
+        Task standby = StartAsync(Standby, program);
+        await RunAsync(program, ["cluster", "add", $"{Standby}", "--standby", .. _cluster.AddressesOf(Standby), .. UrlOf(1)]);
+        await standby;
     }
 
     private async Task FormOldClusterAsync()
     {
-        await Task.WhenAll(Enumerable.Range(1, Voters).Select(id => StartAsync(id, Old)));
-        Task standby = StartAsync(Standby, Old);
-        await RunAsync(Old, ["cluster", "add", $"{Standby}", "--standby", .. _cluster.AddressesOf(Standby), .. UrlOf(1)]);
-        await standby;
+        await FormAsync(Old);
+        await MqttDevices.LeaveSessionAsync(_cluster.MachineOf(1));
         (await _cluster[1].CreateAsync("load")).IsDone.ShouldBeTrue();
         await _load.DeclareAsync();
         await _cases.DeclareAsync();
@@ -117,20 +191,19 @@ public sealed class UpgradeTests : IDisposable
     {
         await _load.UntilAllFeaturesUsedAsync();
         await RestartAsync(1, New);
-        await ExerciseAsync(leader: 2, version: 1);
+        await ExerciseAsync(leader: 2, OldVersion);
         await WipeAsync(1);
-        await ExerciseAsync(leader: 1, version: 1);
+        await ExerciseAsync(leader: 1, OldVersion);
         await WipeAsync(3);
 
         // The old program continues with a snapshot and a log that the new program has written.
         await RestartAsync(1, Old);
         await RestartAsync(2, New);
         await RestartAsync(3, New);
-        await ExerciseAsync(leader: 1, version: 1);
-        await ExerciseAsync(leader: 2, version: 1);
+        await ExerciseAsync(leader: 1, OldVersion);
+        await ExerciseAsync(leader: 2, OldVersion);
         await RestartAsync(1, New);
-        await ExerciseAsync(leader: 3, version: 1);
-        await MqttCase.RequireRefusalAsync(_cluster.MachineOf(1));
+        await ExerciseAsync(leader: 3, OldVersion);
     }
 
     private async Task UpgradeStandbyAsync(string state)
@@ -143,25 +216,29 @@ public sealed class UpgradeTests : IDisposable
         await _cluster.StopAsync(Standby);
         string digits = (await _cluster[1].ReportAsync())!.Cluster[..8];
         await VerifyOpensAsync(["recover", _cluster.DataOf(Standby), "--confirm", digits], Standby, state);
-        await RequireEqualStatesAsync(version: 1);
+        await RequireEqualStatesAsync(OldVersion);
 
         await _cases.RaiseWithDueMessagesAsync(node: 1, UpgradeLastMemberAsync);
 
         // Unless it has just taken a snapshot, this node replays a log that has both versions.
         await RestartAsync(1, New);
-        await MqttCase.LeaveSessionAsync(_cluster.MachineOf(1));
         await ExerciseAsync(leader: 1, NewVersion);
         await WipeAsync(2);
-        await MqttCase.ResumeSessionAsync(_cluster.MachineOf(2));
+        await MqttDevices.ResumeSessionAsync(_cluster.MachineOf(2));
     }
 
     private async Task UpgradeLastMemberAsync()
     {
         await StartAsync(Standby, New);
+        await UntilVersionAsync(NewVersion);
+    }
+
+    private async Task UntilVersionAsync(int version)
+    {
         foreach (NodeClient node in _cluster.Running)
         {
             await Eventually.TrueAsync(
-                async () => (await node.ReportAsync())?.ClusterVersion == NewVersion, () => "the version is not raised");
+                async () => (await node.ReportAsync())?.ClusterVersion == version, () => "the version is not raised");
         }
     }
 
@@ -244,7 +321,7 @@ public sealed class UpgradeTests : IDisposable
         await _cluster.StopAsync(3);
         _cluster.Install(3, Old);
         (await _cluster.Start(3).ExitAsync()).ShouldBe(3);
-        await UntilLoggedAsync(3, $"is at version {NewVersion}, and this program understands version 1: run a newer raftmq");
+        await UntilLoggedAsync(3, $"is at version {NewVersion}, and this program understands versions 1 to 2: run a newer");
 
         string aside = _cluster.DataOf(3) + ".kept";
         Directory.Move(_cluster.DataOf(3), aside);
@@ -268,7 +345,7 @@ public sealed class UpgradeTests : IDisposable
             await _cluster.OperateAsync(leader, ["add", $"{Newcomer}", .. _cluster.AddressesOf(Newcomer)]);
 
         exitCode.ShouldBe(6);
-        output.ShouldContain(Wording.Of($"node {Newcomer} supports ", "ChangeRefusalText.cs") + "version 1");
+        output.ShouldContain(Wording.Of($"node {Newcomer} supports ", "ChangeRefusalText.cs") + "versions 1 to 2");
     }
 
     private Task UntilLoggedAsync(int id, params string[] parts) => Eventually.TrueAsync(
@@ -284,7 +361,12 @@ public sealed class UpgradeTests : IDisposable
 
     private string[] UrlOf(int id) => ["--url", _cluster[id].Url.ToString()];
 
-    private string NameOf(int id) => _cluster.MachineOf(id).Program == Old ? "the old program" : "the new program";
+    private string NameOf(int id) => _cluster.MachineOf(id).Program switch
+    {
+        var program when program == First => "release 0.1.0",
+        var program when program == Old => "release 0.2.0",
+        _ => "the new program",
+    };
 
     private void Log(string text) => TestContext.Current.TestOutputHelper!.WriteLine($"{_time.Elapsed:mm\\:ss} {text}");
 }

@@ -186,15 +186,6 @@ public sealed class MessageKeyTests : IAsyncLifetime
         }
     }
 
-    [Fact]
-    public async Task Cluster_version_1_refuses_keys()
-    {
-        _service.Node.Status = _service.Node.Status with { ClusterVersion = 1 };
-
-        (await _service.Post(Jobs, """{"body":"m","replaceKey":"k"}""")).Body.ShouldContain("cluster version 2");
-        (await _service.Post(Jobs, """{"cancelKey":"k"}""")).Body.ShouldContain("cluster version 2");
-    }
-
     /// <summary>A passive declaration waits for the earlier publishes of the channel.</summary>
     private Task<ServerMethod> SyncAsync() =>
         _channel.CallAsync(AmqpMethod.QueueDeclare, Ticket, "jobs", Bits(true), default(FieldTable));

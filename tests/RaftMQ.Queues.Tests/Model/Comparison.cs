@@ -1,6 +1,7 @@
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Messages;
+using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Policies;
 using RaftMQ.Queues.Results;
 using RaftMQ.Queues.Snapshots;
@@ -61,6 +62,9 @@ internal sealed class Comparison
     /// <summary>Applies an entry. A batch whose number would be below 1 does not exist, and is left out.</summary>
     public ModelResults? Apply(HistoryStep step)
     {
+        Model.DeadLetters.HeadersOfLeader =
+            (step.Letters ?? []).ToDictionary(letter => (letter.Queue, letter.Position), letter => letter.Properties);
+        step = step.Letters is null ? step : HistoryStep.Alone(OperationIn(_engine.EntryToSend(step.Letters)));
         NowMs += step.WaitMs;
         ulong last = Model.Runs.Find(run => run.Id == step.Run).LastBatch;
         long number = step.Run == 0 ? 0 : (long)last + 1 + step.Offset;
@@ -127,6 +131,13 @@ internal sealed class Comparison
         }
 
         Same("hash of the restored state", _restored.ComputeStateHash(), _engine.ComputeStateHash());
+    }
+
+    private static IOperation OperationIn(byte[] entry)
+    {
+        Batch.Enumerator requests = Batch.RequestsOf(entry);
+        requests.MoveNext().ShouldBeTrue();
+        return requests.Current.ReadOperation();
     }
 
     private static bool HasKey(in CommittedEntry entry)

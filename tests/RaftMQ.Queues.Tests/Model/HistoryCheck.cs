@@ -18,10 +18,10 @@ internal sealed class HistoryCheck(int seed)
     /// <summary>The log of the last <see cref="Run"/>.</summary>
     public IReadOnlyList<CommittedEntry> Log { get; private set; } = [];
 
-    /// <summary>A third of the histories begins with cluster version 1, and is upgraded at some step.</summary>
+    /// <summary>A third of the histories begins with the previous cluster version, and is upgraded at some step.</summary>
     public bool IsUpgraded => seed % 3 == 1;
 
-    public int Requests => Steps.Sum(step => step.Requests.Length);
+    public int Requests => Steps.Sum(step => Math.Max(1, step.Requests.Length));
 
     /// <summary>Generates and applies the history, and then advances time until nothing is due.</summary>
     public void Run(Reached reached)
@@ -35,7 +35,6 @@ internal sealed class HistoryCheck(int seed)
             {
                 i.ShouldBeLessThan(MaxStepsToTheEnd, "what is due comes to an end");
                 Steps.Add(i < StepsPerHistory ? history.Next(IsTimeDue(comparison)) : HistoryStep.Alone(default(AdvanceTime)));
-                Steps[i] = i % 2 == 0 ? Steps[i] : AsLeaderWouldPropose(Steps[i], comparison.Engine);
                 reached.Count(Apply(comparison, Steps[i], i), comparison);
             }
 
@@ -71,19 +70,6 @@ internal sealed class HistoryCheck(int seed)
         while (Requests < before);
     }
 
-    /// <summary>Replaces the headers of dead letters by their routes, if the cluster version allows that.</summary>
-    private static HistoryStep AsLeaderWouldPropose(HistoryStep step, QueueEngine engine) =>
-        step.Run == 0 && OperationIn(HistoryStep.Pack(new BatchWriter(), step.Requests, 0, 0)) is RouteDeadLetters route
-            ? HistoryStep.Alone(OperationIn(engine.EntryToSend(route.Letters)))
-            : step;
-
-    private static IOperation OperationIn(byte[] entry)
-    {
-        Batch.Enumerator requests = Batch.RequestsOf(entry);
-        requests.MoveNext().ShouldBeTrue();
-        return requests.Current.ReadOperation();
-    }
-
     private static bool IsTimeDue(Comparison comparison) => comparison.Engine.NextAdvanceMs <= comparison.NowMs;
 
     private static string? DifferenceIn(Action action)
@@ -104,7 +90,7 @@ internal sealed class HistoryCheck(int seed)
     /// <summary>Keeps a shorter history if that history also shows a difference.</summary>
     private bool Try(List<HistoryStep> steps)
     {
-        if (steps.Exists(step => step.Requests.Length == 0))
+        if (steps.Exists(step => step is { Requests: [], Letters: null }))
         {
             return false;
         }
@@ -126,7 +112,7 @@ internal sealed class HistoryCheck(int seed)
     {
         if (IsUpgraded && (place == 0 || place == seed % StepsPerHistory))
         {
-            comparison.SetVersion(place == 0 ? 1 : ClusterFeatures.Newest.Version);
+            comparison.SetVersion(ClusterFeatures.Newest.Version - (place == 0 ? 1 : 0));
         }
 
         ModelResults? results = comparison.Apply(step);

@@ -15,6 +15,13 @@ namespace RaftMQ.Queues.Tests.Model;
 /// <param name="Requests">The encoded requests.</param>
 internal sealed record HistoryStep(long WaitMs, uint Run, long Offset, byte[][] Requests)
 {
+    /// <summary>
+    /// If not null, the step has no requests yet. Its entry is the one with which a leader sends these dead letters.
+    /// </summary>
+    public IReadOnlyList<DeadLetterHeaders>? Letters { get; private init; }
+
+    public static HistoryStep Forward(IReadOnlyList<DeadLetterHeaders> letters) => new(0, 0, 0, []) { Letters = letters };
+
     /// <summary>An entry of run 0.</summary>
     public static HistoryStep Alone<T>(in T operation, long waitMs = 0)
         where T : IOperation => new(waitMs, 0, 0, [Request.Encode(operation)]);
@@ -32,6 +39,12 @@ internal sealed record HistoryStep(long WaitMs, uint Run, long Offset, byte[][] 
 
     public override string ToString()
     {
+        if (Letters is not null)
+        {
+            return "forward " + string.Join(
+                "; ", Letters.Select(each => $"{each.Queue}/{each.Position} {Convert.ToHexString(each.Properties.Span)}"));
+        }
+
         Batch.TryRead(Pack(new BatchWriter(), Requests, Run, Math.Min(Run, 1)), out Batch batch).ShouldBeTrue();
         var text = new StringBuilder($"+{WaitMs} ms, run {Run}{(Offset == 0 ? "" : $" ({Offset:+0;-0})")}:");
         foreach (Request request in batch)

@@ -88,7 +88,7 @@ internal sealed class RandomHistory
         }
         else if (_requests.NextHeaders() is { } headers && _random.OneIn(2))
         {
-            _planned.Enqueue(HistoryStep.Alone(headers));
+            _planned.Enqueue(HistoryStep.Forward(headers));
         }
         else if (isTimeDue && _random.OneIn(2))
         {
@@ -144,17 +144,12 @@ internal sealed class RandomHistory
         _planned.Enqueue(HistoryStep.Alone(default(AdvanceTime), 10));
     }
 
-    /// <summary>
-    /// Three entries for each dead letter. <see cref="HistoryCheck"/> replaces the headers by a route in every second entry, so
-    /// two dead letters reach both forms.
-    /// </summary>
     private void PlanHeadersWithDelay(ModelQueue queue)
     {
         byte[] properties = new MessageProperties { Headers = FieldTable.Of([new("x-delay", 20L)]) }.Encode();
         foreach (ModelMessage letter in queue.HeldBy(Holder.DeadLetter))
         {
-            _planned.Enqueue(HistoryStep.Alone(new RouteDeadLetters([new(queue.Id, letter.Position, properties)])));
-            _planned.Enqueue(HistoryStep.Alone(default(AdvanceTime), 1));
+            _planned.Enqueue(HistoryStep.Forward([new(queue.Id, letter.Position, properties)]));
             _planned.Enqueue(HistoryStep.Alone(default(AdvanceTime), 1));
         }
     }

@@ -89,22 +89,22 @@ internal sealed class RandomRequests(RandomChoices random, RandomTopology topolo
     };
 
     /// <summary>Headers for the dead letters that wait for headers, and for some others; null if no dead letter waits.</summary>
-    public RouteDeadLetters? NextHeaders() => !model.Queues.Exists(queue => queue.NextDeadLetterMs == long.MaxValue) ? null : new(
+    public DeadLetterHeaders[]? NextHeaders() => !model.Queues.Exists(queue => queue.NextDeadLetterMs == long.MaxValue) ? null :
     [
         .. model.Queues.SelectMany(
             queue => queue.HeldBy(Holder.DeadLetter).Take(20).Where(_ => !random.OneIn(10)),
             (queue, letter) => new DeadLetterHeaders(queue.Id, letter.Position, topology.NextProperties())),
-    ]);
+    ];
 
     private IOperation NextOperation()
     {
         QueueName queue = HasMqtt && random.OneIn(8) ? _mqtt.NextQueue() : topology.NextQueue();
-        if (HasMqtt && model.Features.HasMqtt && random.OneIn(2))
+        if (HasMqtt && random.OneIn(2))
         {
             return _mqtt.Next(_run, NewConsumer(), NextPublish(queue));
         }
 
-        if (HasImports && model.Features.ImportsMessages && random.OneIn(5))
+        if (HasImports && random.OneIn(5))
         {
             return NextImportOrRemoval(model.Queues.Count == 0 || random.OneIn(6) ? queue : random.Pick(model.Queues).Name);
         }
@@ -247,7 +247,7 @@ internal sealed class RandomRequests(RandomChoices random, RandomTopology topolo
         },
     };
 
-    private Publish NextPublish(QueueName queue) => HasKeys && model.Features.HasMessageKeys && !random.OneIn(3)
+    private Publish NextPublish(QueueName queue) => HasKeys && !random.OneIn(3)
         ? NextPublishWithoutKey(queue) with { Key = _mqtt.NextKey(), Cancels = random.OneIn(6) }
         : NextPublishWithoutKey(queue);
 

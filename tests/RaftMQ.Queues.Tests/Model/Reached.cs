@@ -60,7 +60,7 @@ internal sealed class Reached
         "Transaction sends a dead letter", "AdvanceTime sends a dead letter",
         "parks a dead letter: no queue", "parks a dead letter: a cycle", "parks a dead letter: a full queue",
         "parks a dead letter: too much work", "postpones a dead letter: no space", "postpones a dead letter: no work left",
-        "postpones a dead letter: no headers", "RouteDeadLetters sends a dead letter", "drops a parked message",
+        "postpones a dead letter: no headers", "drops a parked message",
         "ForwardDeadLetters sends a dead letter", "ForwardDeadLetters routes a due message: Sent",
         "drops a dead letter: no queue", "drops a dead letter: a cycle", "drops a dead letter: a full queue",
         "keeps a dead letter: no queue", "keeps a dead letter: a full queue", "keeps a copy for a full queue",
@@ -74,8 +74,7 @@ internal sealed class Reached
         "ChangeMessage does Delete", "ChangeMessage does Redrive", "ChangeMessage does Move", "ChangeMessage activates",
         .. ((string[])["Sent", "Refused", "TargetGone", "Unroutable", "Duplicate", "NeedsHeaders", "NoSpace", "NoWorkLeft"])
             .Select(outcome => $"routes a due message: {outcome}"),
-        "Publish delays in an exchange", "Transaction delays in an exchange", "RouteDeadLetters delays in an exchange",
-        "ForwardDeadLetters delays in an exchange",
+        "Publish delays in an exchange", "Transaction delays in an exchange", "ForwardDeadLetters delays in an exchange",
         "keeps a due message for a full queue", "makes a message due", "deletes waiting messages", "leaves waiting messages",
         "waits in a pool", "passes a turn in a pool", "Settle calls a waiting consumer", "SharePrefetch calls a waiting consumer",
         "fetches a due message", "fetches a dead letter", "Receive fetches a due message", "Receive fetches a dead letter",

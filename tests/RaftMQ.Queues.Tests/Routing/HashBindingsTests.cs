@@ -124,7 +124,7 @@ public sealed class HashBindingsTests
             _engine.Publish("jobs", "dead");
             Delivery rejected = _engine.Receive("jobs")[0];
             _engine.Settle(rejected, SettleOutcome.Reject);
-            _engine.Apply(BatchWriter.Alone(new RouteDeadLetters([new(jobs, rejected.Position, PropertiesOf(key))])));
+            _engine.Apply(_engine.Engine.EntryToSend([new(jobs, rejected.Position, PropertiesOf(key))]));
             _engine.Queue(expected[key]).Ready.ShouldBe(before + 2);
         }
 

@@ -1,5 +1,4 @@
 using RaftMQ.Queues.Entries;
-using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
 using RaftMQ.Queues.Snapshots;
@@ -92,23 +91,18 @@ public sealed class AccountChangesTests
     [SlowFact]
     public void Expired_tokens_are_removed_only_when_their_space_is_needed()
     {
-        // Version 1 has the lower limit of 10,000 tokens.
-        var engine = new TestEngine(version: 1);
+        var engine = new LargeEngine();
         engine.Do(new SetUser("ada") { PasswordHash = "hash" });
-        engine.Do(new AddToken(new Token("expired", "ada", "", engine.Now + 1_000, "")));
-        engine.Do(new AddToken(new Token("expired, too", "ada", "", engine.Now + 1_000, "")));
-        engine.Do(new ChangeLimits(new LimitChanges().Set(EngineLimit.MaxWorkPerEntry, 10_000_000)));
-        engine.Wait(1_001);
-        Token[] tokens = [.. Enumerable.Range(0, 9_999).Select(i => new Token($"{i}", "ada", "", engine.Now + 1, ""))];
-        foreach (Token[] batch in tokens[..^1].Chunk(100))
-        {
-            engine.DoTogether([.. batch.Select(token => Request.Encode(new AddToken(token)))]);
-        }
+        engine.Do(new AddToken(new Token("expired", "ada", "", 1_000, "")), new AddToken(new Token("too", "ada", "", 1_000, "")));
+        engine.NowMs = 1_001;
+        AddToken[] tokens =
+            [.. Enumerable.Range(1, Accounts.MaxOfEach - 1).Select(i => new AddToken(new Token($"{i}", "ada", "", 1_002, "")))];
+        engine.Do(tokens[..^1]).ShouldBe(Refusal.None);
 
-        engine.Engine.Accounts.FindToken("expired").ShouldNotBeNull();
-        engine.Do(new AddToken(tokens[^1])).Refusal.ShouldBe(Refusal.None);
+        engine.Accounts.FindToken("expired").ShouldNotBeNull();
+        engine.Do(tokens[^1]).ShouldBe(Refusal.None);
 
-        (engine.Engine.Accounts.FindToken("expired"), engine.Engine.Accounts.Tokens.Count()).ShouldBe((null, tokens.Length));
+        (engine.Accounts.FindToken("expired"), engine.Accounts.Tokens.Count()).ShouldBe((null, tokens.Length));
     }
 
     [Fact]
@@ -132,33 +126,14 @@ public sealed class AccountChangesTests
         Accounts.ShouldBeSameAs(before);
     }
 
-    [Theory]
-    [InlineData(1, 10_000)]
-    [InlineData(2, 100_000)]
-    public void There_is_a_limit_and_existing_users_can_still_change(int version, int limit)
+    [SlowFact]
+    public void There_is_a_limit_and_existing_users_can_still_change()
     {
-        // A TestEngine writes and restores a snapshot after each entry, which takes minutes for so many users.
-        var engine = new QueueEngine { Features = new ClusterFeatures(version) };
-        var results = new EngineResults();
-        ulong batches = 0;
-        engine.Apply(new CommittedEntry(1, 0, BatchWriter.Alone(new OpenRun(1, 0, Nonce: 7))), results);
-        uint run = results.Requests[0].RunOpened.Id;
-        foreach (int[] numbers in Enumerable.Range(1, limit).Chunk(BatchWriter.MaxRequests))
-        {
-            Do([.. numbers.Select(number => new SetUser($"user {number}"))]).ShouldBe(Refusal.None);
-        }
+        var engine = new LargeEngine();
+        engine.Do([.. Enumerable.Range(1, 100_000).Select(number => new SetUser($"user {number}"))]).ShouldBe(Refusal.None);
 
-        Do(new SetUser("one more")).ShouldBe(Refusal.TooManyAccounts);
-        Do(new SetUser("user 1") { Role = UserRole.Monitor }).ShouldBe(Refusal.None);
-
-        Refusal Do(params SetUser[] changes)
-        {
-            var writer = new BatchWriter();
-            Array.ForEach(changes, change => writer.TryAdd(Request.Encode(change)).ShouldBeTrue());
-            batches++;
-            engine.Apply(new CommittedEntry(batches + 1, 0, writer.Complete(run, batches)), results);
-            return results.Requests[^1].Refusal;
-        }
+        engine.Do(new SetUser("one more")).ShouldBe(Refusal.TooManyAccounts);
+        engine.Do(new SetUser("user 1") { Role = UserRole.Monitor }).ShouldBe(Refusal.None);
     }
 
     [Fact]
@@ -176,5 +151,39 @@ public sealed class AccountChangesTests
         Accounts.TokensOf("bob").ShouldBeEmpty();
         Accounts.TokensOf("bobby").Count().ShouldBe(100);
         Accounts.HasTopicPermissions("bob").ShouldBeFalse();
+    }
+
+    /// <summary>A <see cref="TestEngine"/> restores a snapshot after each entry, which would take minutes here.</summary>
+    private sealed class LargeEngine
+    {
+        private readonly QueueEngine _engine = new();
+        private readonly EngineResults _results = new();
+        private readonly uint _run;
+        private ulong _batches;
+
+        public LargeEngine()
+        {
+            _engine.Apply(new CommittedEntry(1, 0, BatchWriter.Alone(new OpenRun(1, 0, Nonce: 7))), _results);
+            _run = _results.Requests[0].RunOpened.Id;
+        }
+
+        public long NowMs { get; set; }
+
+        public Accounts Accounts => _engine.Accounts;
+
+        /// <summary>Returns the result of the last change.</summary>
+        public Refusal Do<T>(params T[] changes)
+            where T : IOperation
+        {
+            foreach (T[] batch in changes.Chunk(BatchWriter.MaxRequests))
+            {
+                var writer = new BatchWriter();
+                Array.ForEach(batch, change => writer.TryAdd(Request.Encode(change)).ShouldBeTrue());
+                _batches++;
+                _engine.Apply(new CommittedEntry(_batches + 1, NowMs, writer.Complete(_run, _batches)), _results);
+            }
+
+            return _results.Requests[^1].Refusal;
+        }
     }
 }

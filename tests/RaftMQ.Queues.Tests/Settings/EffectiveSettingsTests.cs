@@ -237,15 +237,13 @@ public sealed class EffectiveSettingsTests
         }
     }
 
-    [Theory]
-    [InlineData(1, Refusal.SettingsDiffer)]
-    [InlineData(2, Refusal.None)]
-    public void Only_version_1_compares_own_arguments_and_the_first_value_stays(int version, Refusal refusal)
+    [Fact]
+    public void Own_arguments_are_not_compared_and_the_first_value_stays()
     {
-        var engine = new TestEngine(version);
+        var engine = new TestEngine();
         engine.Do(new DeclareQueue(QueueName.Of("a"), Written.Queue(Classic, "retry-delay=5")));
 
-        engine.Do(new DeclareQueue(QueueName.Of("a"), Written.Queue(Classic, "retry-delay=7"))).Refusal.ShouldBe(refusal);
+        engine.Do(new DeclareQueue(QueueName.Of("a"), Written.Queue(Classic, "retry-delay=7"))).Refusal.ShouldBe(Refusal.None);
 
         engine.Queue("a").Settings.RetryDelayMs.ShouldBe(5);
     }

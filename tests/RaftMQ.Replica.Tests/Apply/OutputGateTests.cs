@@ -263,13 +263,11 @@ public sealed class OutputGateTests
 
     [Theory]
     [InlineData("two voters")]
-    [InlineData("version 1")]
     [InlineData("as in the paper")]
     public void Other_nodes_apply_only_what_is_committed(string kind)
     {
         int nodes = kind == "two voters" ? 2 : 1;
         _cluster = new TestCluster(seed: 1, nodes, options => options with { CommitsAsInPaper = kind == "as in the paper" });
-        Node.Understands = kind == "version 1" ? new ClusterVersions(1, 1) : Node.Understands;
         TestNode leader = _cluster.StartAndElect();
         _cluster.Do(leader.Id, Ask.Create("orders"));
 

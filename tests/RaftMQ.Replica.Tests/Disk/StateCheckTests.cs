@@ -1,12 +1,5 @@
-using RaftMQ.Consensus;
-using RaftMQ.Queues;
 using RaftMQ.Queues.Limits;
-using RaftMQ.Queues.Operations;
-using RaftMQ.Queues.Policies;
-using RaftMQ.Queues.Properties;
-using RaftMQ.Queues.Settings;
 using RaftMQ.Replica.Events;
-using RaftMQ.Replica.Requests;
 using RaftMQ.Storage;
 using RaftMQ.Storage.Snapshots;
 
@@ -67,34 +60,6 @@ public sealed class StateCheckTests
         }
 
         Should.Throw<StorageRefusedException>(node.Start).Message.ShouldContain("its checksums are right");
-    }
-
-    /// <summary>A node may go back to release 0.1.0, or send its snapshot to a node of that release.</summary>
-    [Fact]
-    public void In_version_1_no_snapshot_is_taken_while_a_deleted_exchange_has_a_deleted_policy()
-    {
-        var cluster = new TestCluster(seed: 2, nodes: 1, options => options with { SnapshotLogBytes = 1 });
-        cluster[1].Understands = new ClusterVersions(1, 1);
-        TestNode node = cluster.StartAndElect();
-        node.Replica.Machine.State.Topology.RemovalBudgetBytes = Footprint.Binding;
-        var name = Utf8Text.Of("x");
-        var policy = new Policy(0, name, Utf8Text.Of("^x$"), 0, PolicyScope.Exchanges);
-        cluster.Do(1, Ask.Create("x"));
-        cluster.Do(1, QueueRequest.Of(new SetPolicy(policy.Define(FieldTable.Of([new("alternate-exchange", "y")]), out _)!)));
-        cluster.Do(1, QueueRequest.Of(new DeclareExchange(0, name, new ExchangeSettings(ExchangeType.Direct))));
-        for (int key = 0; key < 30; key++)
-        {
-            cluster.Do(1, QueueRequest.Of(new Bind(0, name, name, Utf8Text.Of($"{key}"))));
-        }
-
-        cluster.Do(1, QueueRequest.Of(new DeleteExchange(0, name)));
-        cluster.Do(1, QueueRequest.Of(new DeletePolicy(0, name)));
-        int asked = node.SnapshotsAsked;
-        cluster.Do(1, Ask.Publish("x", new byte[10_000]));
-
-        node.SnapshotsAsked.ShouldBe(asked);
-        cluster.Until(() => node.SnapshotsAsked > asked);
-        node.Replica.Machine.Used(Resource.Bindings).ShouldBe(0);
     }
 
     private static string[] SnapshotsOf(TestNode node) =>

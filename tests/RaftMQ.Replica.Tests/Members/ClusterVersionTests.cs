@@ -101,7 +101,7 @@ public sealed class ClusterVersionTests
 
         cluster.Until(() => cluster.Running.All(node => node.Replica.ClusterVersion > 0));
 
-        AllAreAt(cluster, 2);
+        AllAreAt(cluster, ClusterVersions.OfThisProgram.Newest);
     }
 
     [Fact]
@@ -136,15 +136,18 @@ public sealed class ClusterVersionTests
 
         cluster.Until(() => node.Replica.ClusterVersion == version);
         node.Kill();
-        using ReplicaFolder left = ReplicaFolder.Open(node.Disk, new NodeId(1), TestNode.WalOptions, cluster.DrawId, null);
+        using ReplicaFolder left = Open(node.Disk);
         MinorityRecovery found = MinorityRecovery.Read(left, null)!;
         var files = new SimulatedDisk(1);
 
-        BackupRestore.Fill(files, found.Pieces, TestCluster.MemberOf(1), TestNode.WalOptions, cluster.DrawId, dateMs: 0);
+        BackupRestore.Fill(files, found.Pieces, TestCluster.MemberOf(1), TestNode.WalOptions, cluster.DrawId, dateMs: 0, Newer);
 
         found.Machine.Features.Version.ShouldBe(version);
-        using ReplicaFolder restored = ReplicaFolder.Open(files, new NodeId(1), TestNode.WalOptions, cluster.DrawId, null);
+        using ReplicaFolder restored = Open(files);
         MinorityRecovery.Read(restored, null)!.Machine.Features.Version.ShouldBe(2);
+
+        ReplicaFolder Open(SimulatedDisk disk) =>
+            ReplicaFolder.Open(disk, new NodeId(1), TestNode.WalOptions, cluster.DrawId, null, understands: Newer);
     }
 
     [Fact]

@@ -46,18 +46,6 @@ public sealed class FollowerCommitTests
         created.Result.IsComplete.ShouldBeTrue();
     }
 
-    [Fact]
-    public void A_cluster_of_version_1_announces_no_durable_index()
-    {
-        _cluster[3].Understands = new ClusterVersions(1, 1);
-        _cluster.StartAndElect();
-
-        List<PeerMessage> sent = _cluster.SentDuring(() => _cluster.Do(_cluster.Follower.Id, Ask.Create("orders")));
-
-        sent.OfType<RaftPeerMessage>().Select(each => each.Message).OfType<AppendEntries>()
-            .Select(each => each.LeaderDurable).Distinct().ShouldBe([LogIndex.Zero]);
-    }
-
     /// <summary>The followers still confirm the leader's read rounds, but acknowledge no later entry.</summary>
     private void HideEntriesAfter(LogIndex last) => _cluster.Changes = message =>
         message is RaftPeerMessage { Message: AppendEntriesResponse response }

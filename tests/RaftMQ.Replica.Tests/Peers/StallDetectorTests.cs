@@ -1,4 +1,3 @@
-using RaftMQ.Consensus;
 using RaftMQ.Replica.Events;
 using RaftMQ.Replica.Peers;
 using RaftMQ.Replica.Requests;
@@ -54,12 +53,10 @@ public sealed class StallDetectorTests
         cluster.Nodes.ShouldAllBe(node => !HasLostRun(cluster, node));
     }
 
-    [Theory]
-    [InlineData(1)]
-    [InlineData(2)]
-    public void Leadership_does_not_go_round_if_the_reads_of_all_nodes_hang(int version)
+    [Fact]
+    public void Leadership_does_not_go_round_if_the_reads_of_all_nodes_hang()
     {
-        TestCluster cluster = Started(new ClusterVersions(1, version));
+        TestCluster cluster = Started();
         cluster.Nodes.OrderBy(node => node != cluster.Leader).ToList().ForEach(node => Hang(cluster, node, Stall.Reads));
         ulong term = cluster.Leader!.Replica.Core.CurrentTerm.Value;
 
@@ -180,25 +177,11 @@ public sealed class StallDetectorTests
         node.Reports.OfType<DiskStalled>().ShouldBeEmpty();
     }
 
-    [Fact]
-    public void In_cluster_version_1_no_report_has_the_field_that_release_0_1_0_cannot_read()
-    {
-        TestCluster cluster = Started(new ClusterVersions(1, 1));
-        TestNode node = cluster.Follower;
-        Hang(cluster, node, Stall.Writes);
-
-        List<PeerMessage> sent = cluster.SentDuring(() => cluster.Pass(1_000));
-
-        node.Replica.Stall.ShouldBe(Stall.Writes);
-        sent.OfType<StatusReport>().ShouldAllBe(report => !report.IsStalled);
-    }
-
     /// <summary>Every node has a run, and the first messages are only on the disks.</summary>
-    private static TestCluster Started(ClusterVersions? understood = null)
+    private static TestCluster Started()
     {
         var cluster = new TestCluster(
             seed: 71, nodes: 3, options => options with { Raft = options.Raft with { TailBytes = 256 } });
-        cluster.Nodes.ToList().ForEach(node => node.Understands = understood ?? node.Understands);
         cluster.StartAndElect();
         cluster.Do(cluster.Leader!.Id, Ask.Create("orders"));
         for (uint i = 0; i < 30; i++)

@@ -329,7 +329,7 @@ public sealed class SnapshotTransferTests
         {
             Index = bootstrap.Index.Next,
             Kind = EntryKind.Membership,
-            Payload = BootstrapEntry.Decode(bootstrap.Payload).Members.WithVersion(3).Encode(),
+            Payload = BootstrapEntry.Decode(bootstrap.Payload).Members.WithVersion(99).Encode(),
         };
         var raised = new SimulatedDisk(6);
         using SnapshotStore store = SnapshotStore.Open(raised);
@@ -345,7 +345,7 @@ public sealed class SnapshotTransferTests
         disk.Do([new SnapshotPieceWrite(first)], inputs);
 
         inputs[^1].ShouldBeOfType<SnapshotPieceFailedInput>().Reason.ShouldEndWith(
-            "that the leader sent: the cluster is at version 3, and this program understands versions 1 to 2: "
+            $"that the leader sent: the cluster is at version 99, and this program understands {ClusterVersions.OfThisProgram}: "
             + "run a newer raftmq on this node");
         files.List().ShouldNotContain(name => IsOfInstall(name));
     }

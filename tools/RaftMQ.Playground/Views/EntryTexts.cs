@@ -80,7 +80,7 @@ internal sealed class EntryTexts(SimulatedCluster cluster)
         OpenRun => ("run", "a node begins to send requests"),
         EndRun => ("end", "the process of a node has ended"),
         AdvanceTime => ("time", "time passes"),
-        RouteDeadLetters or ForwardDeadLetters => ("route", "dead letters are routed by their headers"),
+        ForwardDeadLetters => ("route", "dead letters are routed by their headers"),
         _ => ("op", operation.Kind.ToString()),
     };
 }

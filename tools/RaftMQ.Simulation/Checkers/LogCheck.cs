@@ -149,7 +149,7 @@ internal static class LogCheck
     /// </summary>
     private static bool IsOfClient(AppliedRequest applied) =>
         applied.Operation.Kind is not (OperationKind.OpenRun or OperationKind.EndRun or OperationKind.AdvanceTime
-            or OperationKind.RouteDeadLetters or OperationKind.ForwardDeadLetters
+            or OperationKind.ForwardDeadLetters
             or OperationKind.ChangeLimits)
         && applied is not { Operation: ChangeQueue { Changes.IsEmpty: true, Session: 0 }, HasKey: false }
         && applied is not { Operation: Receive, Reply.Refusal: Refusal.None, Deliveries.Count: 0 };

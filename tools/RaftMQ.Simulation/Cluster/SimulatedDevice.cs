@@ -47,14 +47,9 @@ internal sealed class SimulatedDevice(SimulatedCluster cluster, int id, RandomSo
     /// <summary>The node of the connection; 0 if the device is not connected.</summary>
     public int Node => _connection is { Process: var process } && process.Node.Process == process ? process.Node.Id : 0;
 
-    /// <summary>Returns the next request for a node; null if its cluster version has no MQTT.</summary>
-    public ClientRequest? Next(SimulatedProcess process)
+    /// <summary>Returns the next request for a node.</summary>
+    public ClientRequest Next(SimulatedProcess process)
     {
-        if (!new ClusterFeatures(process.Replica.ClusterVersion).HasMqtt)
-        {
-            return null;
-        }
-
         _asked = _connection is { Consumer.End: null } open && open.Process == process && !random.Percent(3)
             ? NextOf(open)
             : Connect(process);

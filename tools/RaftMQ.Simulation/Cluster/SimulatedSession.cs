@@ -57,7 +57,7 @@ internal sealed class SimulatedSession
     private SimulatedConsumer Newest => _consumers[^1];
 
     /// <summary>The id of the session's prefetch pool; 0 for none.</summary>
-    private uint Pool => _wantsPool && new ClusterFeatures(_process.Replica.ClusterVersion).HasPrefetchPools ? _id : 0;
+    private uint Pool => _wantsPool ? _id : 0;
 
     /// <summary>Returns the next request of the session.</summary>
     public ClientRequest Next()

@@ -11,7 +11,10 @@ namespace RaftMQ.Simulation.Faults;
 internal static class Upgrades
 {
     /// <summary>The cluster versions that a node supports before the upgrade.</summary>
-    public static readonly ClusterVersions Older = new(1, 1);
+    public static readonly ClusterVersions Older = ClusterVersions.OfThisProgram with
+    {
+        Newest = ClusterVersions.OfThisProgram.Oldest,
+    };
 
     /// <summary>The versions that the newer program supports.</summary>
     public static readonly ClusterVersions Newer = ClusterVersions.OfThisProgram;

@@ -84,7 +84,7 @@ internal sealed class QueueSituations(SituationCounts situations, CommittedLog c
                 situations.CountIf(type == ExchangeType.Headers, Situation.RoutedByHeaders);
                 situations.CountIf(type is ExchangeType.ConsistentHash or ExchangeType.ModulusHash, Situation.RoutedByHash);
                 break;
-            case RouteDeadLetters or ForwardDeadLetters:
+            case ForwardDeadLetters:
                 situations.Count(Situation.DeadLetterHeadersRead);
                 break;
             case OpenRun open when result.Refusal == Refusal.None:

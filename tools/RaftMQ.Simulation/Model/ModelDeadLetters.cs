@@ -27,6 +27,12 @@ internal sealed class ModelDeadLetters(ModelEngine engine)
     /// <summary>Whether a dead letter was postponed, because the work budget was used up.</summary>
     public bool HasPostponed { get; set; }
 
+    /// <summary>
+    /// The properties from which the leader has found the routes in the next entry. The model finds its own routes for these dead
+    /// letters, and so checks those of the leader.
+    /// </summary>
+    public Dictionary<(uint Queue, ulong Position), ReadOnlyMemory<byte>> HeadersOfLeader { get; set; } = [];
+
     /// <summary>The route that the leader has found for the current dead letter; null if the model finds the route.</summary>
     public (ModelQueue[] Queues, long DelayMs)? GivenRoute { get; private set; }
 
@@ -78,29 +84,10 @@ internal sealed class ModelDeadLetters(ModelEngine engine)
             if (engine.Queues.Find(each => each.Id == route.Queue) is { } source && targets.Length == route.Targets.Count
                 && route.TargetFingerprint == DeadLetterTarget.Fingerprint(source.Settings.DeadLetters))
             {
-                GivenRoute = (targets, route.DelayMs);
-                Do(new RouteDeadLetters([new DeadLetterHeaders(route.Queue, route.Position, default)]));
+                bool isKnown = HeadersOfLeader.TryGetValue((route.Queue, route.Position), out ReadOnlyMemory<byte> properties);
+                GivenRoute = isKnown ? null : (targets, route.DelayMs);
+                SendWaiting(source, route.Position, properties);
                 GivenRoute = null;
-            }
-        }
-
-        return default;
-    }
-
-    public RequestResult Do(RouteDeadLetters route)
-    {
-        foreach (DeadLetterHeaders letter in route.Letters)
-        {
-            ModelQueue? queue = engine.Queues.Find(each => each.Id == letter.Queue);
-            if (queue is { Name.IsOfExchange: true } && queue.Find(letter.Position) is { Holder: Holder.DeadLetter } due)
-            {
-                engine.Delays.Send(queue, due, letter.Properties);
-            }
-            else if (queue is { NextDeadLetterMs: long.MaxValue }
-                && queue.HeldBy(Holder.DeadLetter).First().Position == letter.Position)
-            {
-                queue.SendNextDeadLetter(letter.Properties);
-                engine.MarkChanged(queue);
             }
         }
 
@@ -137,6 +124,19 @@ internal sealed class ModelDeadLetters(ModelEngine engine)
         target.Add(CopyOf(message, copies: 1) with { Origin = origin });
         RemoveMoved(queue, message, Departure.Moved);
         queue.LeaveGroup(message);
+    }
+
+    private void SendWaiting(ModelQueue queue, ulong position, ReadOnlyMemory<byte> properties)
+    {
+        if (queue.Name.IsOfExchange && queue.Find(position) is { Holder: Holder.DeadLetter } due)
+        {
+            engine.Delays.Send(queue, due, properties);
+        }
+        else if (queue.NextDeadLetterMs == long.MaxValue && queue.HeldBy(Holder.DeadLetter).First().Position == position)
+        {
+            queue.SendNextDeadLetter(properties);
+            engine.MarkChanged(queue);
+        }
     }
 
     private long NextSecondMs => ((engine.NowMs / 1_000) + 1) * 1_000;

@@ -204,7 +204,6 @@ internal sealed class ModelEngine
         OpenRun open => _runs.Do(open),
         EndRun end => _runs.Do(end),
         AdvanceTime advance => _time.Advance(advance),
-        RouteDeadLetters route => DeadLetters.Do(route),
         ForwardDeadLetters forward => DeadLetters.Do(forward),
         ChangeLimits change => Do(change),
         _ => throw new ArgumentOutOfRangeException(nameof(operation), operation, "the model does not know it"),

@@ -25,11 +25,10 @@ internal sealed class ModelLimits(ModelEngine engine)
         _ => throw new ArgumentOutOfRangeException(nameof(resource), resource, "the model does not count it here"),
     };
 
-    public RequestResult Check(uint virtualHost, Resource resource, long amount, int factor = 1) =>
-        Check(virtualHost, resource, amount, Uses(resource), factor);
+    public RequestResult Check(uint virtualHost, Resource resource, long amount) =>
+        Check(virtualHost, resource, amount, Uses(resource));
 
-    public RequestResult Check(
-        uint virtualHost, Resource resource, long amount, IEnumerable<(uint Host, long Amount)> uses, int factor = 1)
+    public RequestResult Check(uint virtualHost, Resource resource, long amount, IEnumerable<(uint Host, long Amount)> uses)
     {
         if (amount <= 0)
         {
@@ -42,7 +41,6 @@ internal sealed class ModelLimits(ModelEngine engine)
             (own, others) = host == virtualHost ? (own + used, others) : (own, others + used);
         }
 
-        (own, others) = (own / factor, others / factor);
         long? ownLimit = engine.Exchanges.VirtualHosts.Find(host => host.Id == virtualHost).Limits[resource];
         long limit = engine.Limits[ResourceRow.Of(resource).ClusterLimit];
         return !engine.Exchanges.HasVirtualHost(virtualHost) ? new RequestResult { Refusal = Refusal.NoSuchVirtualHost }
@@ -55,9 +53,9 @@ internal sealed class ModelLimits(ModelEngine engine)
     /// <summary>Whether a message that moves may get additional copies.</summary>
     public bool AdmitsCopies(uint virtualHost, int copies, bool isDue, bool hasFullTarget)
     {
-        if (copies == 0 || !isDue || !engine.Features.LimitsDueMessages)
+        if (copies == 0 || !isDue)
         {
-            return Check(virtualHost, Resource.Messages, copies, factor: isDue ? 2 : 1).Refusal == Refusal.None;
+            return Check(virtualHost, Resource.Messages, copies).Refusal == Refusal.None;
         }
 
         long own = Messages.Count(each => each.VirtualHost == virtualHost);

@@ -34,12 +34,12 @@ internal sealed class ModelQueueChanges(ModelEngine engine)
         {
             _ when !declare.Queue.IsValid => Refusal.InvalidName,
             _ when !engine.Exchanges.HasVirtualHost(declare.Queue.VirtualHost) => Refusal.NoSuchVirtualHost,
-            null when engine.Features.HasMqtt && $"{declare.Queue}" == MqttQueues.Retained => Refusal.Locked,
+            null when $"{declare.Queue}" == MqttQueues.Retained => Refusal.Locked,
             null => declare.MustExist ? Refusal.NoSuchQueue : Refusal.None,
             _ when declare.MustBeNew => Refusal.QueueExists,
             _ when queue!.Owner != owner || queue.Role != QueueRole.Ordinary => Refusal.Locked,
             _ when current.Type != received.Type => Refusal.SettingsDiffer,
-            _ => received.HasPresets || current.Difference(received, engine.Features.ComparesOwnArguments) is null
+            _ => received.HasPresets || current.Difference(received, comparesOwn: false) is null
                 ? Refusal.None : Refusal.SettingsDiffer,
         };
         if (refusal != Refusal.None)

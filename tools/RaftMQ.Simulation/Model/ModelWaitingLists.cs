@@ -11,7 +11,7 @@ internal sealed class ModelWaitingLists(ModelEngine engine)
 
     public void Add(ModelQueue source, ModelMessage message, ModelQueue? target)
     {
-        if (target is not null && engine.Features.HasWaitingLists
+        if (target is not null
             && (target.Settings.Type == QueueType.Quorum || !(message.BodyLength > target.Settings.MaxBytes)))
         {
             _waiters.Add(new Waiter(source, message, target));

@@ -90,7 +90,7 @@ internal sealed class MeasuredEngine
             return Engine.NextAdvanceMs <= _nowMs + 1 ? BatchWriter.Alone(default(AdvanceTime)) : null;
         }
 
-        IEnumerable<Delivery> letters = Engine.DeadLettersWithoutHeaders(host, 0).Take(RouteDeadLetters.MaxLetters);
+        IEnumerable<Delivery> letters = Engine.DeadLettersWithoutHeaders(host, 0).Take(ForwardDeadLetters.MaxRoutes);
         DeadLetterHeaders[] headers = [.. letters.Select(letter => new DeadLetterHeaders(
             letter.Queue, letter.Position, MessageContent.Of(_log[letter.Message.Entry], letter.Message).Properties))];
         TimeSpan before = Environment.CpuUsage.TotalTime;

@@ -4,7 +4,7 @@ namespace RaftMQ.Http.Management.Definitions;
 /// Adds up what an import creates, and refuses the file if the engine would refuse an item because of a limit. Each limit is
 /// reported once, at the first item that exceeds it.
 /// </summary>
-internal sealed class ImportLimits(ImportState state, ImportNotes notes, ClusterFeatures features)
+internal sealed class ImportLimits(ImportState state, ImportNotes notes)
 {
     private readonly Dictionary<(PlannedHost Host, Resource Resource), long> _addedToHost = [];
     private readonly Dictionary<Resource, long> _added = [];
@@ -19,7 +19,7 @@ internal sealed class ImportLimits(ImportState state, ImportNotes notes, Cluster
 
     /// <summary>Counts a new user, permission or topic permission.</summary>
     /// <param name="existing">How many of its kind the cluster has.</param>
-    public void AddAccount(ImportItem item, int existing) => AddCounted(item, existing, features.MaxAccountsOfEach);
+    public void AddAccount(ImportItem item, int existing) => AddCounted(item, existing, Accounts.MaxOfEach);
 
     /// <summary>Counts a new queue, exchange, binding or policy.</summary>
     public void Add(ImportItem item, PlannedHost host, DefinitionSize size)

@@ -39,7 +39,7 @@ internal sealed class ImportPlan(BrokerSession session, ImportState state, Manag
 
     public ImportNotes Notes { get; } = new(options);
 
-    public ImportLimits Limits => field ??= new ImportLimits(state, Notes, session.Features);
+    public ImportLimits Limits => field ??= new ImportLimits(state, Notes);
 
     /// <summary>The steps in the order of their execution. The steps of one stage are independent of each other.</summary>
     public IEnumerable<IGrouping<ImportStage, ImportStep>> Stages =>

@@ -48,29 +48,6 @@ public sealed class FencedSettlementsTests : ChannelTest
     }
 
     [Fact]
-    public async Task Without_fences_an_acknowledgement_waits_for_the_results_before_it()
-    {
-        using RawConnection worker = await StartWorkerAsync();
-        Cluster.Node.Status = Cluster.Node.Status with { ClusterVersion = 1 };
-        var frames = new FrameWriter();
-        frames.Add(1, AmqpMethod.ChannelClose, (ushort)200, "", 0u);
-        frames.Add(1, AmqpMethod.ChannelOpen, "");
-        await worker.SendAsync(frames.Written);
-        await worker.ReadAsync(AmqpMethod.ChannelOpenOk);
-        await ConsumeInputsAsync(worker, new FrameWriter());
-
-        frames.Clear();
-        AddStep(frames, 1, isRefused: false);
-        AddStep(frames, 2, isRefused: true);
-        await worker.SendAsync(frames.Written);
-        await worker.ReadAsync(AmqpMethod.ChannelClose);
-        await worker.SendAsync(FrameWriter.Method(1, AmqpMethod.ChannelCloseOk));
-
-        await TestCluster.EventuallyAsync(() => Queue("inputs").Held == 0);
-        Queue("inputs").Ready.ShouldBe(Inputs - 1);
-    }
-
-    [Fact]
     public async Task The_errors_of_other_channels_do_not_make_a_publisher_repeat_its_messages()
     {
         using RawConnection worker = await StartWorkerAsync();

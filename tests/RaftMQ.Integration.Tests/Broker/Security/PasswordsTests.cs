@@ -99,17 +99,5 @@ public sealed class PasswordsTests
         PasswordHash.Matches("chosen by a team", HashOf(node)!).ShouldBeTrue();
     }
 
-    [SlowFact]
-    public async Task In_cluster_version_1_a_password_gets_a_hash_that_release_0_1_0_can_verify()
-    {
-        await using SecuredService node = await SecuredService.StartAsync(options => options with { PasswordCost = null });
-        node.Http.Node.Status = node.Http.Node.Status with { ClusterVersion = 1 };
-
-        await node.AddUserAsync("app");
-
-        await TestCluster.EventuallyAsync(() => HashOf(node) is not null);
-        HashOf(node).ShouldStartWith("pbkdf2-sha256$600000$");
-    }
-
     private static string? HashOf(SecuredService node) => node.Access.Accounts.Latest.FindUser("app")?.PasswordHash;
 }

@@ -25,7 +25,7 @@ internal sealed class NodeFolder : IDisposable
     private static readonly WalOptions Sizes = new() { SegmentBytes = 64 * 1024, MaxPayloadBytes = 8_192, SpareSegments = 1 };
     private static readonly ServerId Server = new(new NodeId(1), 7);
     private static readonly Membership Members = new(
-        [new Member(Server.Node, Server.Incarnation, "127.0.0.1:7001", "127.0.0.1:8081")]);
+        [new Member(Server.Node, Server.Incarnation, "127.0.0.1:7001", "127.0.0.1:8081")], ClusterFeatures.Newest.Version);
     private static readonly byte[] FirstPayload = new BootstrapEntry(
         new ClusterId(0xC1), Server, Members, BatchWriter.Alone(new ChangeLimits(new LimitChanges()))).Encode();
     private static readonly QueueName Orders = QueueName.Of("orders");
@@ -60,7 +60,7 @@ internal sealed class NodeFolder : IDisposable
         ulong ids = 5;
         using WriteAheadLog log = WriteAheadLog.Open(files, Sizes, () => ++ids, null, out _);
         Append(log, null, null, log.LastIndex.Value + 1, EntryKind.Membership,
-            new Membership([new Member(new NodeId(2), 8, "127.0.0.1:7002", "127.0.0.1:8082")]).Encode());
+            new Membership([new Member(new NodeId(2), 8, "127.0.0.1:7002", "127.0.0.1:8082")], Members.Version).Encode());
         log.WorkInBackground(idle: true);
     }
 

@@ -1,8 +1,10 @@
 using System.IO.Compression;
 using System.Net.Http.Json;
+using System.Security.Cryptography;
 using System.Text.Json.Nodes;
 using RaftMQ.Integration.Tests.Cli;
 using RaftMQ.Integration.Tests.Mqtt;
+using RaftMQ.Server;
 using RaftMQ.Testing.Processes;
 
 namespace RaftMQ.Integration.Tests.Server.Formats;
@@ -14,14 +16,21 @@ namespace RaftMQ.Integration.Tests.Server.Formats;
 /// </summary>
 public sealed class ReleasedFormatTests : IAsyncDisposable
 {
+    private const string Unsupported = "0.1.0";
+
+    /// <summary>The folder of 0.1.0, after 0.2.0 has opened it and has made a backup.</summary>
+    private const string Upgraded = "0.1.0-to-0.2.0";
+
     private readonly string _folder = Directory.CreateTempSubdirectory("raftmq-release-").FullName;
     private TestCluster? _cluster;
     private string _host = "";
     private bool _isRestored;
 
-    public static TheoryData<string> Versions => [.. Releases.With("folder.zip")];
+    public static TheoryData<string> Versions => [.. Releases.With("folder.zip").Except([Unsupported])];
 
-    public static TheoryData<string> VersionsWithJournal => [.. Releases.With("folder.zip").Except(["0.1.0"])];
+    public static TheoryData<string> VersionsWithJournal => [.. Releases.With("folder.zip").Except([Unsupported, Upgraded])];
+
+    public static TheoryData<string> VersionsWithEncryption => [.. Releases.With("encrypted.backup")];
 
     private static CancellationToken Cancelled => TestContext.Current.CancellationToken;
 
@@ -48,6 +57,33 @@ public sealed class ReleasedFormatTests : IAsyncDisposable
         (await ReceiveAsync("orders")).ShouldBe("new");
     }
 
+    [Fact]
+    public async Task The_data_of_0_1_0_is_refused_unchanged_with_a_remedy()
+    {
+        await ZipFile.ExtractToDirectoryAsync(Releases.PathOf(Unsupported, "folder.zip"), DataFolder, Cancelled);
+        string[] before = Contents();
+
+        Exception refusal = await Should.ThrowAsync<Exception>(() => TestCluster.StartWithAsync(1, plan => plan, _folder));
+        (_, string inspected, _) = await Commands.RunAsync("inspect", DataFolder);
+        (int code, _, string error) = await Commands.RunAsync(
+            "restore", Releases.PathOf(Unsupported, "plain.backup"), "--data", Path.Combine(_folder, "restored"));
+        (_, _, string ofRecover) = await Commands.RunAsync("recover", DataFolder, "--data", Path.Combine(_folder, "recovered"));
+
+        Contents().ShouldBe(before);
+        ofRecover.ShouldContain("recover it with raftmq 0.2.0");
+        refusal.Message.ShouldContain("run raftmq 0.2.0 on this node");
+        inspected.ShouldContain("run raftmq 0.2.0 on this node");
+        error.ShouldContain("restore it with raftmq 0.2.0");
+        code.ShouldBe(ExitCode.DataRefused.Value);
+
+        string[] Contents() =>
+        [
+            .. Directory.EnumerateFileSystemEntries(DataFolder, "*", SearchOption.AllDirectories).Order(StringComparer.Ordinal)
+                .Where(file => Path.GetFileName(file) != "lock")
+                .Select(file => file + (File.Exists(file) ? Convert.ToHexString(SHA256.HashData(File.ReadAllBytes(file))) : "")),
+        ];
+    }
+
     /// <summary>The log no longer has the entries of this virtual host, so only the journal has their events.</summary>
     [Theory]
     [MemberData(nameof(VersionsWithJournal))]
@@ -69,7 +105,7 @@ public sealed class ReleasedFormatTests : IAsyncDisposable
     public Task The_backup_of_a_release_is_restored(string version) => RestoreAsync(version, "plain.backup");
 
     [SlowTheory]
-    [MemberData(nameof(Versions))]
+    [MemberData(nameof(VersionsWithEncryption))]
     public async Task The_encrypted_backup_of_a_release_is_restored(string version)
     {
         string passphrase = Path.Combine(_folder, "passphrase");
@@ -108,7 +144,7 @@ public sealed class ReleasedFormatTests : IAsyncDisposable
             await RequireStreamAsync();
             await RequireRoutesAsync();
             await RequirePoliciesAsync();
-            await (version == "0.1.0" ? Task.CompletedTask : RequireDeviceAsync($"{host}-mqtt"));
+            await (version == Upgraded ? Task.CompletedTask : RequireDeviceAsync($"{host}-mqtt"));
         }
 
         (await LogInAsync("Basic", Convert.ToBase64String("snapshot:password of the fixture"u8))).ShouldBe("snapshot");

@@ -13,7 +13,7 @@ using RaftMQ.Queues.Users;
 using RaftMQ.Queues.Views;
 using RaftMQ.Replica.Requests;
 
-namespace RaftMQ.Cluster.Tests.Formats;
+namespace RaftMQ.Integration.Tests.Server.Formats;
 
 /// <summary>
 /// What the recorded requests of log entries in <c>tests/formats</c> mean. Add samples, but change none. Any two fields of an
@@ -94,7 +94,6 @@ public sealed class ReleasedEntryTests
         new AddToken(new Token(Id: "id", User: "zoë", Hash: "hash", ExpiresMs: 2_000, Description: "text")),
         new DeleteToken("id"),
         new ChangeVirtualHostLimits(Host, Quota.With(Resource.Queues, null)),
-        new RouteDeadLetters([new DeadLetterHeaders(Queue: 2, Position: 3, Properties)]),
         new SetTopicPermission(new TopicPermission("zoë", Host, Exchange: "name", Write: "w", Read: "r")),
         new DeleteTopicPermission("zoë", Host, Exchange: "name"),
         new DeleteTopicPermission("zoë", Host, Exchange: null),
@@ -145,7 +144,7 @@ public sealed class ReleasedEntryTests
         typeof(DeathReason), typeof(EngineLimit), typeof(Resource), typeof(ExchangeType), typeof(DelayedReturns),
         typeof(PolicyScope), typeof(SettleOutcome), typeof(PrefetchMode), typeof(MessageAction), typeof(UserCondition),
         typeof(UserRole), typeof(NodeLimit), typeof(ChangeOutcome), typeof(MessageState), typeof(QueueRole),
-        typeof(EventKind), typeof(EventCause), typeof(DropReason),
+        typeof(EventKind), typeof(EventCause), typeof(DropReason), typeof(Retention), typeof(Message.Flag),
     ];
 
     private static IEnumerable<(string Name, byte[] Bytes)> Samples => Operations
@@ -158,7 +157,8 @@ public sealed class ReleasedEntryTests
         Enum.GetValues<OperationKind>().Except(Operations.Select(operation => operation.Kind)).ShouldBeEmpty();
 
     [Fact]
-    public void Operations_are_written_as_released_programs_read_them() => Samples.ShouldBeRecordedIn(Fixture);
+    public void Operations_are_written_as_released_programs_read_them() =>
+        Samples.ShouldBeRecordedIn(Fixture, deleted: "RouteDeadLetters-1");
 
     /// <summary>Records compare their bytes and lists by reference, so this test compares the encodings.</summary>
     [Fact]
