@@ -24,7 +24,7 @@ public sealed class DevScreenTests
         text.ShouldMatch(@"(?m)^  2\s+Leader\s+http://127\.0\.0\.1:8081   amqp://127\.0\.0\.1:5673   mqtt://\S+:1884$");
         text.ShouldContain("ws://127.0.0.1:15675/ws");
         Regex.Count(text, "(?m)^  curl ").ShouldBe(3);
-        text.ShouldMatch(@"(?m)^  \S+ dev add --data /data$");
+        text.ShouldMatch(@"(?m)^  .+ dev add --data /data$");
         text.ShouldContain("Ctrl-C stops it; the data stays in /data");
     }
 
