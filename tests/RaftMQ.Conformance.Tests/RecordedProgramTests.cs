@@ -9,7 +9,8 @@ public sealed class RecordedProgramTests
 {
     /// <summary>Three nodes take twice the time, so they run fewer programs. Delays add to the allowed differences.</summary>
     [SlowTheory]
-    [InlineData("recorded.txt.br", 1, 300)]
+    [InlineData("recorded.txt.br", 1, 100)]
+    [FullData("recorded.txt.br", 1, 300)]
     [FullData("recorded.txt.br", 3, 150)]
     [InlineData("streams.txt.br", 1, 60)]
     [InlineData("delays.txt.br", 1, 60, 4)]
@@ -20,7 +21,6 @@ public sealed class RecordedProgramTests
     public async Task No_program_shows_a_difference_that_is_not_allowed(
         string file, int nodes, int programs, int cutShortOneIn = 6)
     {
-        programs = Effort.Of(gate: Math.Min(programs, Math.Max(18, programs / 3)), full: programs);
         List<Recording> recorded = Recording.Load(Path.Combine(AppContext.BaseDirectory, file));
         await using LocalCluster cluster = await LocalCluster.StartAsync(nodes);
         var referee = new Referee(rabbit: null, [cluster], timeout: TimeSpan.FromSeconds(30));
