@@ -53,6 +53,27 @@ public sealed class VersionCheckTests
         node.Replica.Machine.MessageCount.ShouldBe(1);
     }
 
+    /// <summary>A leader sends the entries after its oldest snapshot.</summary>
+    [Fact]
+    public void An_older_snapshot_of_a_deleted_version_is_dropped()
+    {
+        TestNode node = _cluster[1];
+        TakeSnapshots(node);
+        Install(Previous, [.. _cluster.Nodes]);
+        node.UpkeepIsHeld = false;
+        Restart(node, Previous);
+        _cluster.Pass(100);
+        node.Kill();
+
+        (OldestFor(Previous), OldestFor(Newest)).ShouldBe((1, 2));
+
+        int OldestFor(ClusterVersions program)
+        {
+            using ReplicaFolder folder = Open(node, program);
+            return RestoredState.FeaturesOf(folder.Snapshots.Oldest!).Version;
+        }
+    }
+
     [Fact]
     public void A_deleted_operation_after_the_snapshot_is_refused_too()
     {
