@@ -65,12 +65,8 @@ internal sealed class ReplicaHost : IReplicaPorts
 
     public ServerIdentity Identity => _replica.Identity;
 
-    /// <summary>
-    /// The cluster versions that this node announces to others. A node that waits for its first snapshot may know only a deleted
-    /// version. Its peers would refuse that version, so it announces the oldest one in which it can take part.
-    /// </summary>
-    public SpokenVersions Versions => new(
-        _replica.Understands, _replica.VersionInForce == 0 ? 0 : Math.Max(_replica.VersionInForce, _replica.Understands.Oldest));
+    /// <summary>The cluster versions that this node announces to others.</summary>
+    public SpokenVersions Versions => new(_replica.Understands, _replica.AnnouncedVersion);
 
     public bool IsStopping => _replica.IsStopping;
 

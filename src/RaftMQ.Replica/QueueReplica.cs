@@ -192,6 +192,12 @@ public sealed partial class QueueReplica
     /// <summary>The version of the configuration in force, committed or not; 0 while the node is uninitialised.</summary>
     public int VersionInForce => Core.Membership?.Version ?? 0;
 
+    /// <summary>
+    /// The version that peers must support; 0 while the node is uninitialised. A node that waits for its first snapshot may know
+    /// only a deleted version. Its peers would refuse that version, so it announces the oldest one in which it can take part.
+    /// </summary>
+    public int AnnouncedVersion => VersionInForce == 0 ? 0 : Math.Max(VersionInForce, Understands.Oldest);
+
     public ClusterVersions Understands => _context.Options.Understands;
 
     /// <summary>The cluster versions that each linked node supports. The dictionary is never modified, only replaced.</summary>

@@ -124,7 +124,9 @@ public sealed record ReplicaFolder(
     /// Returns why <see cref="Open"/> would refuse the folder of a cluster that began with a deleted version, or null. Unlike
     /// <see cref="Open"/>, this changes nothing: a doubtful folder is recovered in memory. Any other folder costs one small read.
     /// </summary>
-    public static string? FindRefusal(IFileSystem files, ClusterVersions understands, Heap? heap = null)
+    /// <param name="progress">Called from time to time during a long recovery; may be null.</param>
+    public static string? FindRefusal(
+        IFileSystem files, ClusterVersions understands, Heap? heap = null, Action<RecoveryProgress>? progress = null)
     {
         try
         {
@@ -132,7 +134,8 @@ public sealed record ReplicaFolder(
                 && IdentityFile.Read(files) is { Server.Node: var node })
             {
                 ulong id = 0;
-                Open(new ShadowFileSystem(files), node, new WalOptions(), () => ++id, null, default, understands, heap).Dispose();
+                var shadow = new ShadowFileSystem(files);
+                Open(shadow, node, new WalOptions(), () => ++id, progress, default, understands, heap).Dispose();
             }
 
             return null;

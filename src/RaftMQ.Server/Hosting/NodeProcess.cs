@@ -22,7 +22,11 @@ internal static partial class NodeProcess
         await host.OpenAsync(killed: default);
         IFileSystem files = OpenFolder(plan, logger);
         await FolderWait.UntilFreeAsync(files, logger, stop);
-        await host.OpenJournalAsync(files);
+
+        // This step reads the disk, which may be slow or hang. A request to stop must not wait for that.
+        Task opening = host.OpenJournalAsync(files);
+        await Task.WhenAny(opening, stop.Requested);
+        await ExitIfStuckAsync(opening);
 
         Task starting = host.StartAsync(files, stop);
         await Task.WhenAny(host.Node.Completion, stop.Requested);

@@ -108,7 +108,7 @@ public sealed class VersionCheckTests
         _cluster.Changes = message => message is RaftPeerMessage && message.To.Node.Value == wiped.Id ? [] : [message];
         wiped.Start();
         _cluster.Pass(100);
-        wiped.Replica.VersionInForce.ShouldBe(1);
+        (wiped.Replica.VersionInForce, wiped.Replica.AnnouncedVersion).ShouldBe((1, 2));
         wiped.Kill();
         _cluster.Changes = null;
         wiped.Start();

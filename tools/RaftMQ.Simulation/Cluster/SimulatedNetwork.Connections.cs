@@ -249,7 +249,7 @@ internal sealed partial class SimulatedNetwork
     {
         foreach ((SimulatedNode who, SimulatedNode of) in new[] { (a, b), (b, a) })
         {
-            int version = of.Replica!.VersionInForce;
+            int version = of.Replica!.AnnouncedVersion;
             if (version != 0 && !who.Program.Understands.Include(version))
             {
                 who.Program.ScheduleUpgrade();

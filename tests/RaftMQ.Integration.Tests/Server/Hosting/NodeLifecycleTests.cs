@@ -1,6 +1,9 @@
 using System.Diagnostics;
 using System.Net;
+using System.Runtime.InteropServices;
+using Microsoft.Win32.SafeHandles;
 using RaftMQ.Contracts;
+using RaftMQ.Server;
 using RaftMQ.Testing.Http;
 using RaftMQ.Testing.Processes;
 
@@ -45,6 +48,28 @@ public sealed class NodeLifecycleTests : NodeProcessTestBase
         (await Client.GetAsync("/topic", Cancelled)).StatusCode.ShouldBe(HttpStatusCode.OK);
         await Stop(first);
         await UntilLogged(second, LogEvent.LeadershipGained);
+    }
+
+    /// <summary>A lease on a file makes another process wait in <c>open</c>, like a disk that hangs. See fcntl(2).</summary>
+    [SlowFact(Tier.Full)]
+    public async Task A_stop_ends_a_node_whose_first_read_of_its_folder_hangs()
+    {
+        const int SetSignal = 10, SetLease = 1024, GetLease = 1025, WriteLease = 1, IgnoredSignal = 23;
+        ConfigurationFile file = ServeFile();
+        string folder = Directory.CreateDirectory(Path.Combine(file.Folder, "data")).FullName;
+        string snapshot = Path.Combine(folder, $"{1:D20}.snapshot");
+        using SafeFileHandle leased = File.OpenHandle(snapshot, FileMode.Create, FileAccess.Write);
+        (Control(leased, SetSignal, IgnoredSignal), Control(leased, SetLease, WriteLease)).ShouldBe((0, 0));
+        Process node = Start("serve", "--config", file.Path);
+        await Eventually.TrueAsync(() => Control(leased, GetLease, 0) != WriteLease, () => "the node has not opened the file");
+
+        await Stop(node);
+
+        await UntilSaid(node, Wording.Of("the node did not stop within"));
+        (await EndOf(node)).ShouldBe(ExitCode.InternalError.Value);
+
+        [DllImport("libc", EntryPoint = "fcntl")]
+        static extern int Control(SafeFileHandle file, int command, int argument);
     }
 
     [SlowFact]
