@@ -11,6 +11,9 @@ public sealed class RefusalWorkTests
 {
     private const int Queues = 50;
 
+    /// <summary>Not <see cref="Work.Refusal"/>, because a price of zero would then pass.</summary>
+    private const int StepsPerQueue = 24;
+
     private static readonly Utf8Text Fanout = Utf8Text.Of("amq.fanout");
     private static readonly Publish ToAll = new(new MessageContent(Fanout.Bytes, default, default));
 
@@ -68,6 +71,6 @@ public sealed class RefusalWorkTests
     private void ShouldHavePaid()
     {
         _test.Queue("0").Ready.ShouldBe(0);
-        _test.Results.Work.ShouldBeGreaterThan(Queues * Work.Refusal);
+        _test.Results.Work.ShouldBeGreaterThan(Queues * StepsPerQueue);
     }
 }

@@ -2,9 +2,11 @@ using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Messages;
 using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Policies;
 using RaftMQ.Queues.Results;
 using RaftMQ.Queues.Settings;
 using RaftMQ.Queues.Snapshots;
+using RaftMQ.Queues.State;
 using RaftMQ.Queues.Views;
 
 namespace RaftMQ.Queues.Tests.Snapshots;
@@ -128,6 +130,26 @@ public sealed class SnapshotTests
             _ = engine.StateHash;
             return GC.GetAllocatedBytesForCurrentThread() - before;
         }
+    }
+
+    /// <summary>Release 0.1.0 made such states, and a cluster that began with it may still have one.</summary>
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Only_a_deleted_exchange_may_name_a_policy_that_is_gone(bool isDeleted)
+    {
+        var engine = new TestEngine();
+        Utf8Text name = Utf8Text.Of("events");
+        engine.Do(new DeclareExchange(0, name, new ExchangeSettings(ExchangeType.Fanout)));
+        Topology topology = engine.Engine.State.Topology;
+        Exchange exchange = topology.Find(0, name)!;
+        exchange.IsDeleted = isDeleted;
+        topology.SetPolicy(exchange, Policy.Placeholder(0, Utf8Text.Of("gone")));
+        using EngineSnapshot snapshot = engine.Engine.Capture();
+
+        Exception? refusal = Record.Exception(() => Restore(Encode(snapshot), engine.Engine.ComputeStateHash()));
+
+        (refusal is null).ShouldBe(isDeleted, refusal?.Message);
     }
 
     [Fact]

@@ -1,3 +1,4 @@
+using RaftMQ.Consensus;
 using RaftMQ.Replica.Events;
 using RaftMQ.Replica.Peers;
 using RaftMQ.Replica.Requests;
@@ -64,6 +65,22 @@ public sealed class StallDetectorTests
 
         cluster.Leader!.Replica.Core.CurrentTerm.Value.ShouldBeLessThanOrEqualTo(term + 2, "the nodes stall in turn");
         cluster.Nodes.ShouldAllBe(node => node.Replica.Stall == Stall.Reads && !node.IsCutOff && !HasLostRun(cluster, node));
+    }
+
+    [Fact]
+    public void A_new_leader_that_stalls_does_not_hand_over_before_the_others_have_reported()
+    {
+        TestCluster cluster = Started();
+        cluster.Nodes.OrderBy(node => node != cluster.Leader).ToList().ForEach(node => Hang(cluster, node, Stall.Reads));
+        cluster.Pass(PromisedTicks);
+        TestNode successor = cluster.Follower;
+        Term term = successor.Replica.Core.CurrentTerm;
+        cluster.Changes = message => message is StatusReport ? [] : [message];
+
+        cluster.Leader!.Replica.Core.TransferLeadership(new NodeId(successor.Id)).ShouldBeTrue();
+        cluster.Pass(50);
+
+        (cluster.Leader, successor.Replica.Core.CurrentTerm.Value).ShouldBe((successor, term.Value + 1));
     }
 
     [Theory]

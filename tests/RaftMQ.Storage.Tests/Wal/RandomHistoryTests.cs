@@ -7,7 +7,6 @@ using RaftMQ.Storage.Wal;
 namespace RaftMQ.Storage.Tests.Wal;
 
 /// <summary>Compares the log with a list in memory after random operations.</summary>
-[Sampled]
 public sealed class RandomHistoryTests
 {
     [Fact]
@@ -23,6 +22,7 @@ public sealed class RandomHistoryTests
     }
 
     [Theory]
+    [Sampled]
     [InlineData(false)]
     [InlineData(true)]
     public void The_log_always_contains_the_same_entries_as_the_list(bool inSmallSteps)
@@ -95,13 +95,16 @@ public sealed class RandomHistoryTests
 
     /// <summary>dotNext #292: a wrong offset at the end of a segment. All sizes around that end are tested.</summary>
     [Theory]
+    [Sampled]
     [InlineData(0)]
     [InlineData(2_500)]
     public void Payloads_of_all_sizes_can_be_read_at_the_end_of_a_segment(int bytesBeforeEnd)
     {
         int space = TestLog.SegmentBytes - (4 * Page.Bytes) - bytesBeforeEnd;
         int left = Enumerable.Range(0, space).Last(payloadBytes => RecordHeader.RecordBytesOf(payloadBytes) <= space);
-        for (int size = left - 160; size <= left + 160; size += Effort.Of(quick: 11, gate: 3, full: 1))
+
+        // Each step divides 160, so that every tier tries the record that fills the segment exactly.
+        for (int size = left - 160; size <= left + 160; size += Effort.Of(quick: 16, gate: 5, full: 1))
         {
             var log = new TestLog(
                 new SimulatedDisk(1),
