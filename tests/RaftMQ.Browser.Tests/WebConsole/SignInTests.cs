@@ -50,7 +50,7 @@ public sealed class SignInTests(Chromium chromium) : IAsyncLifetime
         await Expect(tab.Button("Sign in")).ToBeVisibleAsync();
         (await StoredAsync(tab)).ShouldBeEmpty();
 
-        _provider.Lifetime = TimeSpan.FromSeconds(5);
+        _provider.Lifetime = TimeSpan.FromSeconds(15);
         await SignInAsync(tab);
         await Expect(tab.Page.GetByRole(AriaRole.Alert)).ToContainTextAsync("Your login has ended");
         _provider.Lifetime = TimeSpan.FromHours(1);

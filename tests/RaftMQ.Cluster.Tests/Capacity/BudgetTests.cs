@@ -26,7 +26,8 @@ public sealed class BudgetTests
     [FullData(3)]
     public async Task An_exhausted_disk_budget_refuses_publishes_until_messages_are_consumed(int nodes)
     {
-        using var cluster = new ServeCluster(nodes, wal: FrequentSnapshots, budgets: new { diskBytes = DiskBudget });
+        using var cluster = new ServeCluster(
+            nodes, wal: FrequentSnapshots, budgets: new { diskBytes = DiskBudget }, timeouts: ServeCluster.LongTimeouts);
         NodeClient leader = await cluster.StartAllAsync();
         NodeClient asked = cluster.Nodes.FirstOrDefault(node => node != leader) ?? leader;
         (await asked.CreateAsync("orders")).IsDone.ShouldBeTrue();

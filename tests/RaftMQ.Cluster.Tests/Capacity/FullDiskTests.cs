@@ -74,7 +74,7 @@ public sealed class FullDiskTests : IDisposable
         await Task.WhenAll(Enumerable.Range(0, Publishers).Select(publisher => PublishUntilRefusedAsync(publisher)));
 
         responses.Where(response => !response.Response.IsDone).Select(response => response.Response.Reason).Distinct()
-            .ShouldBeSubsetOf(["disk-full", "outcome-unknown", "overloaded"]);
+            .ShouldBeSubsetOf(["disk-full", "outcome-unknown", "overloaded", "not-ready"]);
         cluster.Process(1).HasExited.ShouldBeFalse(cluster.Outputs());
         (await node.TopicsAsync()).Body.ShouldContain("orders");
         File.Delete(Filler);

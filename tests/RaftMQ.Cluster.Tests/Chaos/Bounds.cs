@@ -40,12 +40,21 @@ internal sealed class Bounds(Episode episode, TimeSpan electionTimeout)
 
     private bool IsSingle => episode.PlannedFaults.Count == 1;
 
+    /// <summary>Extends a fault that has to depose the leader, if a busy machine has raised the election timeout.</summary>
+    public PlannedFault LongEnough(PlannedFault plannedFault) =>
+        HasToDepose(plannedFault) && plannedFault.Duration < UntilLed ? plannedFault with { Duration = UntilLed } : plannedFault;
+
     /// <summary>Describes the violations that count on any machine, however busy.</summary>
     public IEnumerable<string> ViolationsIn(EpisodeReport report)
     {
         if (!report.IsAnotherTerm && episode.PlannedFaults.FirstOrDefault(HasToDepose) is { } plannedFault)
         {
             yield return $"{plannedFault}: the leader did not change";
+        }
+
+        if (report.IsAnotherTerm && episode.PlannedFaults is [{ Fault.KeepsLeader: true }])
+        {
+            yield return "there was an election";
         }
 
         if (episode.IsPlannedChange && report.Failures.Length > 0)

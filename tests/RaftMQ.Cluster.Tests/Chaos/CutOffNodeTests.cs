@@ -13,7 +13,7 @@ public sealed class CutOffNodeTests
 {
     private const int Nodes = 3;
     private const int CutOffMs = 3_000;
-    private const int LostNodeMs = 5_000;
+    private const int LostNodeMs = 8_000;
 
     [SlowFact]
     public async Task No_two_single_active_consumers_overlap_and_a_paused_node_delivers_nothing_old()

@@ -8,26 +8,27 @@ internal static class DiskFaults
     /// <summary>The free space that a filled disk keeps.</summary>
     private const long LeftBytes = 1024 * 1024;
 
-    /// <summary>The longest wait until a disk is frozen.</summary>
-    private static readonly TimeSpan UntilStalled = TimeSpan.FromMilliseconds(400);
-
     /// <summary>Blocks writes and syncs, without making them fail.</summary>
     public static async Task<string> StallAsync(TestBed testBed, int target, TimeSpan duration, Random random)
     {
-        Task stalled = testBed.DiskOf(target).StallAsync(duration);
-        await TestBed.WaitAsync(UntilStalled);
-        Report? before = await testBed.Cluster[target].ReportAsync();
-        await TestBed.WaitAsync(duration - (2 * UntilStalled));
-        Report? after = await testBed.Cluster[target].ReportAsync();
-        await stalled;
-        if (testBed.ChecksTiming)
+        await testBed.DiskOf(target).WhileStalledAsync(testBed.ChecksTiming ? WatchAsync : () => TestBed.WaitAsync(duration));
+        return "frozen and thawed";
+
+        async Task WatchAsync()
         {
-            before.ShouldNotBeNull("a node answers while its disk is frozen");
-            after.ShouldNotBeNull("a node answers while its disk is frozen");
-            (after.LogSyncs - before.LogSyncs).ShouldBeLessThanOrEqualTo(1, "a frozen disk completes no sync");
+            Report before = await ReportAsync();
+            await TestBed.WaitAsync(duration);
+            ((await ReportAsync()).LogSyncs - before.LogSyncs).ShouldBeLessThanOrEqualTo(1, "a frozen disk completes no sync");
         }
 
-        return "frozen and thawed";
+        async Task<Report> ReportAsync()
+        {
+            Report? report = null;
+            await Eventually.TrueAsync(
+                async () => (report = await testBed.Cluster[target].ReportAsync()) is not null,
+                () => $"node {target} does not answer while its disk is frozen\n{testBed.Cluster.Outputs()}");
+            return report!;
+        }
     }
 
     /// <summary>

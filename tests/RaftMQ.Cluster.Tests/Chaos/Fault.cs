@@ -63,6 +63,9 @@ internal sealed record Fault(
     /// <summary>Whether all clients may wait for seconds, although no leader has failed.</summary>
     public bool SlowsAll { get; init; }
 
+    /// <summary>Whether the fault alone must not cause an election.</summary>
+    public bool KeepsLeader { get; init; }
+
     /// <summary>Whether the fault ends the process of its target.</summary>
     public bool EndsTheProcess { get; init; }
 }

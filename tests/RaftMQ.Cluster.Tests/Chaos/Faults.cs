@@ -38,7 +38,12 @@ internal static class Faults
         new("hung-reads", Impact.Node, 40, 50, 5, One, GreyFaults.HangReadsAsync),
         new("all-writes-hang", Impact.Outage, 130, 140, 5, Everybody, GreyFaults.HangAllWritesAsync),
         new("all-reads-hang", Impact.Outage, 130, 140, 5, Everybody, GreyFaults.HangAllReadsAsync),
-        new("slow-links", Impact.None, 5, 15, 8, Everybody, GreyFaults.SlowLinksAsync) { NeedsTraffic = true, SlowsAll = true },
+        new("slow-links", Impact.None, 5, 15, 8, Everybody, GreyFaults.SlowLinksAsync)
+        {
+            NeedsTraffic = true,
+            SlowsAll = true,
+            KeepsLeader = true,
+        },
         new("slow-lookups", Impact.Node, 2, 10, 8, One, GreyFaults.SlowLookupsAsync) { EndsTheProcess = true },
         new("failing-lookups", Impact.Node, 2, 15, 3, One, GreyFaults.FailLookupsAsync),
         new("dead-address", Impact.Node, 2, 10, 4, One, GreyFaults.DeadAddressAsync) { EndsTheProcess = true },

@@ -105,7 +105,8 @@ public sealed class FaultsUnderLoadTests : IDisposable
         Random[] randomSources =
             [.. episode.PlannedFaults.Select(
                 (_, i) => new Random(unchecked((31 * ((31 * ChaosSettings.Seed) + _episodes.Count)) + i)))];
-        string[] seen = await testBed.Rules.DuringAsync(episode, () => Task.WhenAll(episode.PlannedFaults.Select(
+        PlannedFault[] faults = [.. episode.PlannedFaults.Select(new Bounds(episode, before.ElectionTimeout).LongEnough)];
+        string[] seen = await testBed.Rules.DuringAsync(episode, () => Task.WhenAll(faults.Select(
             (planned, i) => planned.ApplyAsync(testBed, Chosen(planned.Target, before.Leader, followers), randomSources[i]))));
         long to = Stopwatch.GetTimestamp();
         Recovery well = await Recovery.AwaitAsync(testBed, to);

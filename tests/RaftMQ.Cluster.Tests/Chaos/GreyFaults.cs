@@ -62,18 +62,12 @@ internal static class GreyFaults
     /// <summary>Limits every node to 100 Mbit/s, and sends the largest message through one of them.</summary>
     public static async Task<string> SlowLinksAsync(TestBed testBed, int target, TimeSpan duration, Random random)
     {
-        ulong? term = (await testBed.Cluster[target].ReportAsync())?.Term;
         int node = random.Next(1, testBed.InitialMembers + 1);
         testBed.Network.LimitBandwidth("100mbit");
         try
         {
             Task<string> roundTrip = RoundTripAsync(testBed, node, TestBed.LargestMessageBytes, random);
             await Task.WhenAll(roundTrip, TestBed.WaitAsync(duration));
-            if (testBed is { HasSingleFault: true, ChecksTiming: true })
-            {
-                (await testBed.Cluster[target].ReportAsync())?.Term.ShouldBe(term!.Value, "a slow link causes no election");
-            }
-
             return await roundTrip;
         }
         finally

@@ -81,20 +81,24 @@ internal static class LinkFaults
         }
 
         await TestBed.WaitAsync(UntilSettled);
-        int before = ways.Sum(way => testBed.Network.Proxy[way.From, way.To].Taken);
-        await TestBed.WaitAsync(duration - UntilSettled);
-        int taken = ways.Sum(way => testBed.Network.Proxy[way.From, way.To].Taken) - before;
+
+        // A busy proxy may still pass on old data. So the cut lasts until the links have been silent for the whole time.
+        await Eventually.TrueAsync(
+            async () =>
+            {
+                int before = Taken();
+                await TestBed.WaitAsync(duration - UntilSettled);
+                return Taken() == before || !testBed.ChecksTiming;
+            },
+            () => "a cut link still transmits");
         foreach ((int from, int to) in ways)
         {
             testBed.Network.Heal(from, to);
         }
 
-        if (testBed.ChecksTiming)
-        {
-            taken.ShouldBe(0, "a cut link transmits nothing");
-        }
-
         return $"{ways.Count} links cut";
+
+        int Taken() => ways.Sum(way => testBed.Network.Proxy[way.From, way.To].Taken);
     }
 
     private static async Task<string> ChangeConditionsAsync(

@@ -85,22 +85,8 @@ internal sealed record Plan(string Name, int Nodes, IReadOnlyList<Episode> Episo
         [
             [Once("pause", Target.Leader, LongForAnyLink), Once("clock-forward", Target.Follower, 2)],
             [Once("disk-stall", Target.Leader, 3), Once("clock-back", Target.Follower, 2)],
-            [Once("isolate", Target.Leader, LongForAnyLink)],
-            [Once("block-outgoing", Target.Leader, LongForAnyLink)],
-            [Once("block-incoming", Target.Leader, LongForAnyLink)],
-            [Once("stall-outgoing", Target.Leader, LongForAnyLink)],
-            [Once("bridge", Target.Follower, 2)],
-            [Once("disconnect-all", Target.Everybody, LongForAnyLink)],
-            [Once("disk-full", Target.Leader, 0)],
-            [Once("bit-flip", Target.Follower, 0)],
-            [Once("erase", Target.OtherFollower, 0)],
-            [Once("rolling-restart", Target.Everybody, 0)],
-            [Once("add-and-remove", Target.Everybody, 0)],
+            .. SingleFaults(),
             [Once("replace", Target.Follower, 0), Once("kill", Target.Leader, 2, after: 1)],
-            [Once("slow-links", Target.Everybody, 0)],
-            [Once("slow-lookups", Target.Follower, 0)],
-            [Once("failing-lookups", Target.Leader, 1)],
-            [Once("dead-address", Target.OtherFollower, 0)],
             [
                 Once("hung-reads", Target.Follower, 15), Once("slow-syncs", Target.Everybody, 5),
                 Once("slow-client", Target.Leader, 4), Once("delay", Target.Everybody, 3, after: 5),
@@ -125,22 +111,8 @@ internal sealed record Plan(string Name, int Nodes, IReadOnlyList<Episode> Episo
             [Once("clock-forward", Target.Leader, 2)],
             [Once("clock-back", Target.Follower, 2)],
             [Once("disk-stall", Target.Leader, 3)],
-            [Once("isolate", Target.Leader, LongForAnyLink)],
-            [Once("block-outgoing", Target.Leader, LongForAnyLink)],
-            [Once("block-incoming", Target.Leader, LongForAnyLink)],
-            [Once("stall-outgoing", Target.Leader, LongForAnyLink)],
-            [Once("bridge", Target.Follower, 2)],
-            [Once("disconnect-all", Target.Everybody, LongForAnyLink)],
-            [Once("disk-full", Target.Leader, 0)],
-            [Once("bit-flip", Target.Follower, 0)],
-            [Once("erase", Target.OtherFollower, 0)],
-            [Once("rolling-restart", Target.Everybody, 0)],
-            [Once("add-and-remove", Target.Everybody, 0)],
+            .. SingleFaults(),
             [Once("replace", Target.Follower, 0)],
-            [Once("slow-links", Target.Everybody, 0)],
-            [Once("slow-lookups", Target.Follower, 0)],
-            [Once("failing-lookups", Target.Leader, 1)],
-            [Once("dead-address", Target.OtherFollower, 0)],
             [
                 Once("hung-reads", Target.Follower, 35), Once("slow-syncs", Target.Everybody, 5),
                 Once("slow-client", Target.Leader, 4),
@@ -211,6 +183,26 @@ internal sealed record Plan(string Name, int Nodes, IReadOnlyList<Episode> Episo
             (episode, i) => FormattableString.Invariant($@"{i + 1,3}  {episode.Start:mm\:ss}  {episode}"));
         return $"plan: {Name}, {Nodes} nodes and a spare node, {Episodes.Count} episodes\n{string.Join('\n', lines)}";
     }
+
+    /// <summary>The episodes that the gate and the full run share.</summary>
+    private static PlannedFault[][] SingleFaults() =>
+    [
+        [Once("isolate", Target.Leader, LongForAnyLink)],
+        [Once("block-outgoing", Target.Leader, LongForAnyLink)],
+        [Once("block-incoming", Target.Leader, LongForAnyLink)],
+        [Once("stall-outgoing", Target.Leader, LongForAnyLink)],
+        [Once("bridge", Target.Follower, 2)],
+        [Once("disconnect-all", Target.Everybody, LongForAnyLink)],
+        [Once("disk-full", Target.Leader, 0)],
+        [Once("bit-flip", Target.Follower, 0)],
+        [Once("erase", Target.OtherFollower, 0)],
+        [Once("rolling-restart", Target.Everybody, 0)],
+        [Once("add-and-remove", Target.Everybody, 0)],
+        [Once("slow-links", Target.Everybody, 0)],
+        [Once("slow-lookups", Target.Follower, 0)],
+        [Once("failing-lookups", Target.Leader, 1)],
+        [Once("dead-address", Target.OtherFollower, 0)],
+    ];
 
     private static PlannedFault Once(string fault, Target target, double seconds, double after = 0) =>
         new(Faults.Named(fault), target, TimeSpan.FromSeconds(seconds),

@@ -40,7 +40,7 @@ internal sealed class Services(TestBed testBed) : IDisposable
 
     public async Task StartAsync(NodeClient node)
     {
-        await using IConnection admin = await testBed.Connections.OpenAsync(node.Id);
+        await using IConnection admin = await testBed.Connections.OpenPatientAsync(testBed.Connections.AddressOf(node.Id));
         await using IChannel channel = await admin.CreateChannelAsync(WithConfirms);
         for (int service = 0; service < Count; service++)
         {

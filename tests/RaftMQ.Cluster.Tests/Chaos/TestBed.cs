@@ -173,6 +173,8 @@ internal sealed class TestBed : IDisposable
             await Cluster.UntilPhaseAsync(id, "member");
         }
 
+        // The first requests run cold code, and are not repeated.
+        Network.ClientPatience = Eventually.Patience;
         (await leader.CreateAsync(Topic)).IsDone.ShouldBeTrue(Cluster.Outputs());
         await _bulk.CreateAsync(leader);
         foreach (NodeClient outsider in Cluster.Nodes.Skip(InitialMembers))
@@ -181,6 +183,7 @@ internal sealed class TestBed : IDisposable
         }
 
         await Services.StartAsync(leader);
+        Network.ClientPatience = Network.UsualPatience;
         _load = Task.WhenAll(
             Accounting.RunAsync(Publishers, _stopPublishing.Token), Accounting.ConsumeAsync(Consumers, _stop.Token, Backlog));
         await Rules.StartAsync();

@@ -2,10 +2,12 @@ using System.Diagnostics;
 using System.Globalization;
 using System.Net;
 using System.Text.Json;
+using RaftMQ.Cluster.Tests.Support;
 
 namespace RaftMQ.Cluster.Tests.Course;
 
 /// <summary>Nodes that are started exactly as the course assignment describes.</summary>
+[Collection(QuietMachine.Name)]
 public sealed class ClassroomTests : IDisposable
 {
     private static readonly TimeSpan LeaderWithin = TimeSpan.FromSeconds(2);

@@ -46,7 +46,7 @@ public sealed class CourseContractTests
     [SlowFact]
     public async Task A_retry_with_a_key_returns_the_first_result_after_a_leader_change()
     {
-        using var cluster = new ServeCluster(3);
+        using var cluster = new ServeCluster(3, timeouts: ServeCluster.LongTimeouts);
         NodeClient leader = await cluster.StartAllAsync();
         await leader.CreateAsync("orders");
         await leader.PublishAsync("orders", "first", "publish-1");

@@ -20,7 +20,7 @@ public sealed class CompetingWorkerTests
     [SlowFact]
     public async Task A_message_whose_consumer_dies_goes_to_another()
     {
-        using var cluster = new ServeCluster(3);
+        using var cluster = new ServeCluster(3, timeouts: ServeCluster.LongTimeouts);
         NodeClient leader = await cluster.StartAllAsync();
         NodeClient follower = cluster.Nodes.First(node => node != leader);
         await AskAsync(leader, HttpMethod.Put, "", new { retryDelayMs = 0 });
@@ -38,7 +38,7 @@ public sealed class CompetingWorkerTests
     [SlowFact]
     public async Task A_waiting_receive_outlives_its_leader()
     {
-        using var cluster = new ServeCluster(3);
+        using var cluster = new ServeCluster(3, timeouts: ServeCluster.LongTimeouts);
         NodeClient leader = await cluster.StartAllAsync();
         NodeClient[] others = [.. cluster.Nodes.Where(node => node != leader)];
         await AskAsync(leader, HttpMethod.Put, "", new { });

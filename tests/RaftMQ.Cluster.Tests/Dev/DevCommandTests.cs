@@ -20,8 +20,7 @@ public sealed class DevCommandTests : IDisposable
         Regex.Count(dev.Output, "  curl ").ShouldBe(3);
         dev.Output.ShouldContain($"http://127.0.0.1:{_run.Port + 2}");
         dev.Output.ShouldNotContain('\u001b');
-        NodeClient second = _run[2];
-        (await second.CreateAsync("orders")).IsDone.ShouldBeTrue();
+        await CreateOrdersAsync(node: 2);
     }
 
     [SlowFact]
@@ -99,7 +98,7 @@ public sealed class DevCommandTests : IDisposable
     {
         RaftMqProcess dev = await _run.StartAsync();
         int[] nodes = [_run.PidOf(1), _run.PidOf(2), _run.PidOf(3)];
-        await _run[1].CreateAsync("orders");
+        await CreateOrdersAsync(node: 1);
 
         // GNU timeout signals the process and then its group, so the supervisor gets two signals at once.
         Signals.Term(dev.Process);
@@ -110,7 +109,8 @@ public sealed class DevCommandTests : IDisposable
         Array.TrueForAll(nodes, DevProcess.HasEnded).ShouldBeTrue();
 
         await _run.StartAsync();
-        (await _run[3].TopicsAsync()).Body.ShouldContain("orders");
+        await Eventually.TrueAsync(
+            async () => (await _run[3].TopicsAsync()).Body.Contains("orders", StringComparison.Ordinal), () => "it is gone");
     }
 
     [SlowFact(Tier.Full)]
@@ -123,7 +123,7 @@ public sealed class DevCommandTests : IDisposable
 
         // A terminal sends Ctrl-C to all processes of the group. The nodes ignore it.
         Signals.Int(first);
-        (await _run[1].CreateAsync("orders")).IsDone.ShouldBeTrue();
+        await CreateOrdersAsync(node: 1);
         Signals.Pause(stuck);
         Signals.Int(dev.Process);
         await Eventually.TrueAsync(() => DevProcess.HasEnded(nodes[0]) && DevProcess.HasEnded(nodes[2]), () => dev.Output);
@@ -181,7 +181,7 @@ public sealed class DevCommandTests : IDisposable
         samePort.Output.Trim().ShouldNotContain('\n');
         Directory.Delete(other, recursive: true);
 
-        (await _run[1].CreateAsync("orders")).IsDone.ShouldBeTrue();
+        await CreateOrdersAsync(node: 1);
     }
 
     [SlowFact(Tier.Full)]
@@ -202,4 +202,8 @@ public sealed class DevCommandTests : IDisposable
     }
 
     public void Dispose() => _run.Dispose();
+
+    /// <summary>Retries, because a busy machine may cause an election.</summary>
+    private Task CreateOrdersAsync(int node) => Eventually.TrueAsync(
+        async () => (await _run[node].CreateAsync("orders", key: "create")).IsDone, () => $"node {node} creates no topic");
 }

@@ -46,7 +46,7 @@ public sealed class BackupTests : IDisposable
         await stop.CancelAsync();
         await load;
 
-        using var restored = new ServeCluster(2, initialMembers: 1);
+        using var restored = new ServeCluster(2, initialMembers: 1, timeouts: ServeCluster.LongTimeouts);
         (await RunAsync(["restore", BackupPath, "--data", restored.DataOf(1), .. restored.AddressesOf(1)])).ShouldBe(0);
         restored.Start(1);
         NodeClient node = await restored.LeaderAsync();

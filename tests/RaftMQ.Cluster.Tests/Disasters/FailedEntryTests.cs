@@ -33,7 +33,7 @@ public sealed partial class FailedEntryTests
         (await ReportOfAsync(restarted.First(process => process.HasExited))).ShouldBe(report);
         Array.ForEach([1, 2, 3], cluster.Kill);
 
-        using var recovered = new ServeCluster(4);
+        using var recovered = new ServeCluster(4, timeouts: ServeCluster.LongTimeouts);
         int id = leader.Id;
         string[] recover =
             [cluster.DataOf(id), "--data", recovered.DataOf(id), .. recovered.AddressesOf(id), "--confirm", digits];

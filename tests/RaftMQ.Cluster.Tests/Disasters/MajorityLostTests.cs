@@ -25,7 +25,7 @@ public sealed class MajorityLostTests
 
         await cluster.UntilAppliedAsync(cluster[1], (await leader.ReportAsync())!.AppliedIndex);
         string old = (await leader.ReportAsync())!.Cluster!;
-        using var recovered = new ServeCluster(2, initialMembers: 1);
+        using var recovered = new ServeCluster(2, initialMembers: 1, timeouts: ServeCluster.LongTimeouts);
         string[] recover = ["recover", cluster.DataOf(1), "--data", recovered.DataOf(1), .. recovered.AddressesOf(1)];
         (await RunAsync([.. recover, "--confirm", old[..8]])).ShouldBe((3, true), "its node is running");
         for (int id = 1; id <= 3; id++)

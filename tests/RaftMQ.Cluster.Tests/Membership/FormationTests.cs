@@ -9,7 +9,7 @@ public sealed class FormationTests
     [SlowFact(Tier.Full)]
     public async Task A_new_cluster_waits_for_a_missing_member_and_names_it()
     {
-        using var cluster = new ServeCluster(3);
+        using var cluster = new ServeCluster(3, timeouts: ServeCluster.LongTimeouts);
         cluster.Start(1);
         cluster.Start(2);
         await UntilWaitsAsync(cluster, 1, missing: 3);
@@ -26,7 +26,7 @@ public sealed class FormationTests
     [SlowFact(Tier.Full)]
     public async Task A_missing_member_can_be_removed_from_the_configuration_of_a_new_cluster()
     {
-        using var cluster = new ServeCluster(3);
+        using var cluster = new ServeCluster(3, timeouts: ServeCluster.LongTimeouts);
         cluster.Start(2);
         cluster.Start(3);
         await UntilWaitsAsync(cluster, 2, missing: 1);
@@ -45,7 +45,7 @@ public sealed class FormationTests
     [SlowFact]
     public async Task A_majority_with_erased_disks_creates_no_second_cluster()
     {
-        using var cluster = new ServeCluster(3);
+        using var cluster = new ServeCluster(3, timeouts: ServeCluster.LongTimeouts);
         NodeClient leader = await cluster.StartAllAsync();
         (await leader.CreateAsync("orders")).IsDone.ShouldBeTrue();
         await cluster.UntilEqualAsync();
@@ -71,7 +71,7 @@ public sealed class FormationTests
     [SlowFact(Tier.Full)]
     public async Task A_node_with_an_erased_disk_votes_only_after_its_promotion()
     {
-        using var cluster = new ServeCluster(3);
+        using var cluster = new ServeCluster(3, timeouts: ServeCluster.LongTimeouts);
         NodeClient leader = await cluster.StartAllAsync();
         await leader.CreateAsync("orders");
         await leader.PublishAsync("orders", "kept");
@@ -117,7 +117,7 @@ public sealed class FormationTests
     [SlowFact(Tier.Full)]
     public async Task A_node_with_a_folder_of_another_cluster_cannot_join()
     {
-        using var cluster = new ServeCluster(3);
+        using var cluster = new ServeCluster(3, timeouts: ServeCluster.LongTimeouts);
         using var other = new ServeCluster(1);
         await cluster.StartAllAsync();
         await other.StartAllAsync();

@@ -95,16 +95,24 @@ public sealed class RaftMQClientTests
         using var client = new RaftMQClient(new() { Nodes = [Nowhere, .. nodes], RequestTimeout = timeout });
         await setup.CreateQueueAsync("jobs", cancellationToken: Cancelled);
         await setup.PublishAsync("jobs", "first", null, Cancelled);
+        var stored = new TaskCompletionSource();
         cluster.Intercept = async (context, next) =>
         {
             if (context.Connection.LocalPort != nodes[0].Port)
             {
+                // On a busy machine, the client may give up on the first node before that node has stored the message.
+                await stored.Task.WaitAsync(context.RequestAborted);
                 await next(context);
                 return;
             }
 
             context.Response.Body = Stream.Null;
             await next(context);
+            if (!context.RequestAborted.IsCancellationRequested)
+            {
+                stored.TrySetResult();
+            }
+
             (context.Response.StatusCode, context.Response.ContentLength) = (502, 0);
             if (firstNode == "closes")
             {

@@ -1,3 +1,5 @@
+using System.Diagnostics;
+
 namespace RaftMQ.Testing.Processes;
 
 /// <summary>
@@ -65,13 +67,29 @@ public sealed class MountedDisk : IDisposable
     }
 
     /// <summary>
-    /// Blocks every write and sync for this time (FIFREEZE). A separate process ends the freeze, even if the test fails.
+    /// Blocks every write and sync (FIFREEZE) while an action runs. A separate process ends the freeze when its input closes, so
+    /// also if the test's process dies.
     /// </summary>
-    public async Task StallAsync(TimeSpan duration)
+    public async Task WhileStalledAsync(Func<Task> action)
     {
-        const string Script = """fsfreeze --freeze "$1" && sleep "$2"; fsfreeze --unfreeze "$1" """;
-        string seconds = duration.TotalSeconds.ToString(System.Globalization.CultureInfo.InvariantCulture);
-        (await Task.Run(() => Shell.TryTool("sh", "-c", Script, "sh", Path, seconds))).ShouldBeNull();
+        const string Script = """fsfreeze --freeze "$1" && echo frozen && read -r _; fsfreeze --unfreeze "$1" """;
+        using Process freezer = Process.Start(new ProcessStartInfo("sh", ["-c", Script, "sh", Path])
+        {
+            RedirectStandardInput = true,
+            RedirectStandardOutput = true,
+        })!;
+        try
+        {
+            (await freezer.StandardOutput.ReadLineAsync()).ShouldBe("frozen");
+            await action();
+        }
+        finally
+        {
+            freezer.StandardInput.Close();
+            await freezer.WaitForExitAsync();
+        }
+
+        freezer.ExitCode.ShouldBe(0, "the disk is thawed");
     }
 
     public void Dispose()

@@ -230,8 +230,9 @@ public sealed class ClusterClientTests : IAsyncLifetime
 
         (await cluster.Api.FindLeaderAsync(Cancelled)).Unreached.ShouldNotBeNull().ShouldContain(" 1 s");
 
-        (await Should.ThrowAsync<CommandFailedException>(() => cluster.Api.GetClusterAsync(new Deadline(2), Cancelled)))
-            .Message.ShouldEndWith(Wording.Of("nothing was requested"));
+        (await TimeOutAsync(
+                deadline => cluster.Api.GetClusterAsync(deadline, Cancelled), when: () => cluster.Api.AwaitedNode is not null))
+            .ShouldEndWith(Wording.Of("nothing was requested"));
     }
 
     [Fact]
