@@ -3,7 +3,6 @@ using RaftMQ.Playground.Views;
 namespace RaftMQ.Playground.Tests;
 
 /// <summary>What the visitor can do to the cluster.</summary>
-[Sampled]
 public sealed class FreePlayTests
 {
     [Theory]
@@ -107,6 +106,7 @@ public sealed class FreePlayTests
 
     /// <summary>Disks are not wiped: a majority of wiped disks does lose data.</summary>
     [Fact]
+    [Sampled]
     public void Random_actions_break_no_invariant_and_are_replayed_exactly()
     {
         string[] actions =

@@ -7,7 +7,6 @@ namespace RaftMQ.Consensus.Tests.Scenarios;
 /// members and wipe disks. All servers must agree on the committed entries, and each committed entry must be on a majority of the
 /// disks. After the faults end, every server must catch up.
 /// </summary>
-[Sampled]
 public sealed class RandomWalkTests
 {
     private const int Steps = 3_000;
@@ -15,6 +14,7 @@ public sealed class RandomWalkTests
     public static TheoryData<int> Seeds => [.. Enumerable.Range(1, Effort.Of(quick: 12, gate: 30, full: 120))];
 
     [Theory]
+    [Sampled]
     [MemberData(nameof(Seeds))]
     public void Servers_agree_on_committed_entries_and_recover_from_faults(int seed)
     {

@@ -11,7 +11,6 @@ namespace RaftMQ.Integration.Tests.Rules;
 /// <summary>
 /// Any subset of the fields and headers of a publish, through each API, has the same effect, and reaches a reader of each API.
 /// </summary>
-[Sampled]
 public sealed class MessagePropertyRuleTests : IAsyncLifetime
 {
     private const long DelayMs = 5_000;
@@ -86,6 +85,7 @@ public sealed class MessagePropertyRuleTests : IAsyncLifetime
     }
 
     [Fact]
+    [Sampled]
     public Task A_reader_of_each_API_sees_what_was_published() =>
         Gen.Select(Publishes, Gen.Enum<Detour>()).CheckAsync(Cases, async input =>
         {
@@ -108,6 +108,7 @@ public sealed class MessagePropertyRuleTests : IAsyncLifetime
         });
 
     [Fact]
+    [Sampled]
     public Task Each_property_has_the_same_effect_through_each_API() => Publishes.CheckAsync(Cases, async input =>
     {
         (PublishingApi publisher, JsonObject message) = input;

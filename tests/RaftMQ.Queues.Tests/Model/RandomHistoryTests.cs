@@ -3,12 +3,12 @@ using System.Collections.Concurrent;
 namespace RaftMQ.Queues.Tests.Model;
 
 /// <summary>Random histories: the engine does what the model does.</summary>
-[Sampled]
 public sealed class RandomHistoryTests
 {
     private const int MaxFailures = 20;
 
     [Fact]
+    [Sampled]
     public void The_engine_does_what_the_model_does() => Compare(Effort.Of(quick: 20, gate: 120, full: 1_000));
 
     [Fact(Explicit = true)]

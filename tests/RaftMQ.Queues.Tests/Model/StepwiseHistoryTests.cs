@@ -13,7 +13,6 @@ namespace RaftMQ.Queues.Tests.Model;
 /// Random histories with the smallest budgets, so that each job that takes several entries is caught halfway. A snapshot is
 /// checked and restored after every entry, and the restored engine must apply the next entry exactly as the original does.
 /// </summary>
-[Sampled]
 public sealed class StepwiseHistoryTests
 {
     private const int Entries = 60;
@@ -33,6 +32,7 @@ public sealed class StepwiseHistoryTests
     }
 
     [Fact]
+    [Sampled]
     public void A_snapshot_can_be_restored_in_the_middle_of_every_job() => Run(Effort.Of(quick: 8, gate: 40, full: 400));
 
     [Fact(Explicit = true)]

@@ -6,7 +6,6 @@ namespace RaftMQ.Queues.Tests.Pages;
 /// Random changes against a <see cref="SortedDictionary{TKey,TValue}"/>, with captures that are read while the collection
 /// changes.
 /// </summary>
-[Sampled]
 public sealed class SortedPagesTests
 {
     private const int Changes = 4_000;
@@ -16,6 +15,7 @@ public sealed class SortedPagesTests
     public static TheoryData<KeyOrder> Orders => [.. Enum.GetValues<KeyOrder>()];
 
     [Theory]
+    [Sampled]
     [MemberData(nameof(Seeds))]
     public void It_holds_what_a_sorted_dictionary_holds(int seed)
     {

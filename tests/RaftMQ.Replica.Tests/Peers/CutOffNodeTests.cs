@@ -9,7 +9,6 @@ using RaftMQ.Replica.Requests;
 namespace RaftMQ.Replica.Tests.Peers;
 
 /// <summary>A node stops serving before a leader ends its run (docs/decisions/0031).</summary>
-[Sampled]
 public sealed class CutOffNodeTests
 {
     private const int CutOffMs = 7_000;
@@ -173,6 +172,7 @@ public sealed class CutOffNodeTests
     }
 
     [Theory]
+    [Sampled]
     [InlineData(false, CutOffMs)]
     [InlineData(true, CutOffMs)]
     [InlineData(false, 2_000)]

@@ -11,7 +11,6 @@ using RaftMQ.Storage.Snapshots;
 namespace RaftMQ.Replica.Tests.Snapshots;
 
 /// <summary>After a restart, a node continues from its newest complete snapshot (§7).</summary>
-[Sampled]
 public sealed class SnapshotTests
 {
     private const string SnapshotEnding = ".snapshot";
@@ -195,6 +194,7 @@ public sealed class SnapshotTests
     }
 
     [Fact]
+    [Sampled]
     public void If_a_node_is_killed_while_it_frees_space_the_next_start_continues()
     {
         for (int steps = 0; steps < 24; steps += Effort.Of(quick: 11, gate: 3, full: 1))

@@ -3,12 +3,12 @@ using RaftMQ.Simulation.Runs;
 namespace RaftMQ.Simulation.Tests.Cluster;
 
 /// <summary>A simulation depends only on its seed.</summary>
-[Sampled]
 public sealed class DeterminismTests
 {
     public static TheoryData<ulong> Seeds => Effort.Of<TheoryData<ulong>>(quick: [1], gate: [1], full: [1, 2, 3, 4]);
 
     [Theory]
+    [Sampled]
     [MemberData(nameof(Seeds))]
     public void The_same_seed_gives_exactly_the_same_trace(ulong seed)
     {

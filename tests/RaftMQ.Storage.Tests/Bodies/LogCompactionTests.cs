@@ -10,7 +10,6 @@ namespace RaftMQ.Storage.Tests.Bodies;
 /// <summary>
 /// Disk space that the oldest snapshot does not need is freed. Everything that it needs is kept, even after a crash.
 /// </summary>
-[Sampled]
 public sealed class LogCompactionTests
 {
     [Fact]
@@ -135,6 +134,7 @@ public sealed class LogCompactionTests
     }
 
     [Theory]
+    [Sampled]
     [InlineData(1, false, false)]
     [InlineData(2, false, true)]
     [InlineData(3, true, false)]

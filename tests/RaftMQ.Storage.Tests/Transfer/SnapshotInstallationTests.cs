@@ -12,7 +12,6 @@ namespace RaftMQ.Storage.Tests.Transfer;
 /// <summary>
 /// A snapshot with its bodies is sent to another folder and replaces its content, completely or not at all (§7).
 /// </summary>
-[Sampled]
 public sealed class SnapshotInstallationTests
 {
     private static readonly HardState OldVote = new(new Term(7), new ServerId(new NodeId(2), 22));
@@ -124,6 +123,7 @@ public sealed class SnapshotInstallationTests
     }
 
     [Fact]
+    [Sampled]
     public void Any_flipped_bit_is_detected_and_nothing_is_installed()
     {
         using CompactedLog from = Leader(out _);

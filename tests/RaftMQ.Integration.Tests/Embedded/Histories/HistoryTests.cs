@@ -3,13 +3,13 @@ namespace RaftMQ.Integration.Tests.Embedded.Histories;
 /// <summary>
 /// Random histories of clients. <see cref="Ledger.Judge"/> checks them for loss, order, duplicates and offsets.
 /// </summary>
-[Sampled]
 public sealed class HistoryTests
 {
     /// <summary>Four seeds in a row have each combination of crashes and limits.</summary>
     public static TheoryData<int> Seeds => [.. Effort.Of(quick: [7], gate: [0, 1, 2, 7], Enumerable.Range(0, 12))];
 
     [Theory]
+    [Sampled]
     [MemberData(nameof(Seeds))]
     public Task No_message_is_lost_doubled_or_out_of_order(int seed) => History.RunAsync(seed);
 
