@@ -85,7 +85,7 @@ public sealed class RaftNode : IQueueService, IAsyncDisposable, IPeerEvents
     /// <summary>Runs <see cref="ReplicaFolder.FindRefusal"/> on another thread, and logs the progress if it takes long.</summary>
     public Task<string?> FindRefusalAsync(IFileSystem files)
     {
-        var progress = new StartProgress(_options.Clock, text => Log.Starting(_logger, $"checking the cluster version, {text}"));
+        var progress = new StartProgress(_options.Clock, text => Log.Starting(_logger, $"{text} (a check of its version)"));
         return Task.Run(
             () => ReplicaFolder.FindRefusal(files, _options.Replica.Understands, _options.Replica.Heap, progress.OnRead));
     }

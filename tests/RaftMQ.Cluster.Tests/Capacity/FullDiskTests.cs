@@ -98,7 +98,7 @@ public sealed class FullDiskTests : IDisposable
                 response = await node.PublishAsync("orders", message + large);
                 responses.Add((message, response));
             }
-            while (response.IsDone && sent < 100);
+            while ((response.IsDone || response.Reason == "not-ready") && sent < 100);
         }
     }
 

@@ -110,7 +110,8 @@ public sealed class DevCommandTests : IDisposable
 
         await _run.StartAsync();
         await Eventually.TrueAsync(
-            async () => (await _run[3].TopicsAsync()).Body.Contains("orders", StringComparison.Ordinal), () => "it is gone");
+            async () => (await _run[3].TopicsAsync()).Body.Contains("orders", StringComparison.Ordinal),
+            () => "the topic is missing after the restart");
     }
 
     [SlowFact(Tier.Full)]

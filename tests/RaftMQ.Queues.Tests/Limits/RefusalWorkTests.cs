@@ -11,7 +11,7 @@ public sealed class RefusalWorkTests
 {
     private const int Queues = 50;
 
-    /// <summary>Not <see cref="Work.Refusal"/>, because a price of zero would then pass.</summary>
+    /// <summary>A copy of <see cref="Work.Refusal"/>. With the constant itself, the tests would pass if it were 0.</summary>
     private const int StepsPerQueue = 24;
 
     private static readonly Utf8Text Fanout = Utf8Text.Of("amq.fanout");

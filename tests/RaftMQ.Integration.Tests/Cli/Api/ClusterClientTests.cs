@@ -230,9 +230,12 @@ public sealed class ClusterClientTests : IAsyncLifetime
 
         (await cluster.Api.FindLeaderAsync(Cancelled)).Unreached.ShouldNotBeNull().ShouldContain(" 1 s");
 
-        (await TimeOutAsync(
-                deadline => cluster.Api.GetClusterAsync(deadline, Cancelled), when: () => cluster.Api.AwaitedNode is not null))
+        long began = TimeProvider.System.GetTimestamp();
+        (await TimeOutAsync(deadline => cluster.Api.GetClusterAsync(deadline, Cancelled), when: HasWaitedLonger))
             .ShouldEndWith(Wording.Of("nothing was requested"));
+
+        bool HasWaitedLonger() =>
+            cluster.Api.AwaitedNode is not null && TimeProvider.System.GetElapsedTime(began) > 2 * cluster.Api.SkipTimeout;
     }
 
     [Fact]

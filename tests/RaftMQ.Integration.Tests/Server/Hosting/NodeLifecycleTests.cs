@@ -51,10 +51,14 @@ public sealed class NodeLifecycleTests : NodeProcessTestBase
     }
 
     /// <summary>A lease on a file makes another process wait in <c>open</c>, like a disk that hangs. See fcntl(2).</summary>
-    [SlowFact(Tier.Full)]
+    [SlowFact]
     public async Task A_stop_ends_a_node_whose_first_read_of_its_folder_hangs()
     {
-        const int SetSignal = 10, SetLease = 1024, GetLease = 1025, WriteLease = 1, IgnoredSignal = 23;
+        const int SetSignal = 10;
+        const int SetLease = 1024;
+        const int GetLease = 1025;
+        const int WriteLease = 1;
+        const int IgnoredSignal = 23;
         ConfigurationFile file = ServeFile();
         string folder = Directory.CreateDirectory(Path.Combine(file.Folder, "data")).FullName;
         string snapshot = Path.Combine(folder, $"{1:D20}.snapshot");
