@@ -231,6 +231,28 @@ public sealed class ChannelDispatcherTests : ChannelTest
         await TestCluster.EventuallyAsync(() => Cluster.QueuesOf(1).Status.MessageCount == 0);
     }
 
+    [Fact]
+    public async Task Later_frames_do_not_change_the_messages_of_an_open_transaction()
+    {
+        byte[][] bodies = [.. Enumerable.Range(1, 20).Select(number => Enumerable.Repeat((byte)number, 100).ToArray())];
+        await DeclareAsync("a");
+        await Channel.TxSelectAsync();
+        foreach (byte[] body in bodies)
+        {
+            await Channel.BasicPublishAsync("", "a", body);
+
+            // After a round trip, the node reads into the same buffer again.
+            await Channel.QueueDeclarePassiveAsync("a");
+        }
+
+        await Channel.TxCommitAsync();
+
+        foreach (byte[] body in bodies)
+        {
+            (await Channel.BasicGetAsync("a", autoAck: true)).ShouldNotBeNull().Body.ToArray().ShouldBe(body);
+        }
+    }
+
     [SlowFact]
     public async Task A_transaction_of_acknowledgements_may_be_larger_than_a_log_entry()
     {
