@@ -42,7 +42,10 @@ public sealed class LoginTests
         foreach ((int done, TaskCompletionSource read) in reads.Index())
         {
             await TestCluster.EventuallyAsync(() => cluster.Node.PausedReads > done);
-            cluster.Clock.Advance(TimeSpan.FromMinutes(1));
+
+            // The handshake timeout counts ticks, and one advance gives only one tick.
+            TimeSpan until = cluster.Clock.Ahead + TimeSpan.FromMinutes(1);
+            await cluster.Clock.AdvanceUntilAsync(() => cluster.Clock.Ahead >= until, TimeSpan.FromSeconds(1));
             cluster.Node.ReadyToRead = reads[^1].Task;
             read.SetResult();
         }
