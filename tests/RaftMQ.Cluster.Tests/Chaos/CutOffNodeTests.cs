@@ -20,7 +20,7 @@ public sealed class CutOffNodeTests
     {
         string? whyUnavailable = NetworkNamespace.WhyUnavailable();
         Assert.SkipWhen(whyUnavailable is not null, $"no network can be created here ({whyUnavailable}): run as root");
-        using var network = new Network(Nodes, seed: 1);
+        using var network = new Network(Nodes, seed: 1) { ClientPatience = Eventually.Patience };
         Machine[] machines = [.. Enumerable.Range(1, Nodes)
             .Select(id => network.Machine(id) with { Amqp = SingleActiveConsumers.Port })];
         using var cluster = new ServeCluster(

@@ -77,10 +77,10 @@ public sealed class RaftMqProcess : IDisposable
             RedirectStandardError = true,
         })!;
 
-    public async Task<int> ExitAsync()
+    public async Task<int> ExitAsync(TimeSpan? patience = null)
     {
-        using var patience = new CancellationTokenSource(Eventually.Patience);
-        await Process.WaitForExitAsync(patience.Token);
+        using var limit = new CancellationTokenSource(patience ?? Eventually.Patience);
+        await Process.WaitForExitAsync(limit.Token);
         return Process.ExitCode;
     }
 

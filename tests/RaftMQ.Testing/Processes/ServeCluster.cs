@@ -246,7 +246,9 @@ public sealed partial class ServeCluster : IDisposable
     public async Task<(int ExitCode, string Output)> OperateAsync(int at, params string[] arguments)
     {
         using RaftMqProcess process = _machines[at - 1].Start(["cluster", .. arguments, "--url", this[at].Url.ToString()]);
-        int exitCode = await process.ExitAsync();
+
+        // A change may wait for a node to start and to catch up, and for an election. Each gets the usual patience.
+        int exitCode = await process.ExitAsync(3 * Eventually.Patience);
 
         // The last lines arrive after the end of the process.
         process.Process.WaitForExit();
