@@ -5,9 +5,9 @@ namespace RaftMQ.Server.Hosting;
 /// </summary>
 internal static partial class NodeProcess
 {
-    // The time limit for an orderly stop. The node itself stops within about three seconds. The fourth second is for sending the
-    // last responses, and the fifth is for the remaining work.
-    private static readonly TimeSpan StopLimit = TimeSpan.FromSeconds(5);
+    // The time from the request to stop until the process ends. Clients get one and a half seconds to leave. The node itself
+    // stops within about three seconds. One second is for sending the last responses, and one for the remaining work.
+    private static readonly TimeSpan StopLimit = TimeSpan.FromSeconds(6.5);
 
     /// <summary>Runs the node until it ends or is asked to stop.</summary>
     /// <exception cref="CommandFailedException">The node could not start or has failed.</exception>
@@ -17,34 +17,11 @@ internal static partial class NodeProcess
         // waiting messages, and can cause an election.
         System.Runtime.GCSettings.LatencyMode = System.Runtime.GCLatencyMode.SustainedLowLatency;
         ILogger logger = logs.CreateLogger("RaftMQ.Server");
-        RestoredFolder.RequireAloneAtFirstStart(plan);
-        await using var host = new NodeHost(plan with { WatchedHeap = new ProcessHeap() }, logs);
-        await host.OpenAsync(killed: default);
-        IFileSystem files = OpenFolder(plan, logger);
-        await FolderWait.UntilFreeAsync(files, logger, stop);
 
-        // This step reads the disk, which may be slow or hang. A request to stop must not wait for that.
-        Task opening = host.OpenJournalAsync(files);
-        await Task.WhenAny(opening, stop.Requested);
-        await ExitIfStuckAsync(opening);
-
-        Task starting = host.StartAsync(files, stop);
-        await Task.WhenAny(host.Node.Completion, stop.Requested);
-        if (host.Node.Completion.IsCompleted)
-        {
-            await host.CloseAsync();
-            throw Failed(await host.Node.Completion);
-        }
-
-        StopRequest request = await stop.Requested;
-        LogStopping(logger, request.Reason);
-        await ExitIfStuckAsync(await host.BeginStopAsync(request.HandsOver));
-        if (await host.Node.Completion is { Reason: not NodeEndReason.Stopped } end)
-        {
-            throw Failed(end);
-        }
-
-        await starting;
+        // Each step of the start and of the stop may hang on the disk. So they run on another thread, under one time limit.
+        Task running = Task.Run(() => RunUntilStoppedAsync(plan, logs, logger, stop));
+        await Task.WhenAny(running, stop.Requested);
+        await ExitIfStuckAsync(running);
         if (plan.RemoveDataAtStop)
         {
             RemoveData(plan.DataFolder, logger);
@@ -74,12 +51,41 @@ internal static partial class NodeProcess
         }
     }
 
+    /// <summary>Returns normally only if this process has owned the data folder, and the node has stopped on request.</summary>
+    private static async Task RunUntilStoppedAsync(NodePlan plan, ILoggerFactory logs, ILogger logger, StopSignal stop)
+    {
+        RestoredFolder.RequireAloneAtFirstStart(plan);
+        await using var host = new NodeHost(plan with { WatchedHeap = new ProcessHeap() }, logs);
+        await host.OpenAsync(killed: default);
+        IFileSystem files = OpenFolder(plan, logger);
+        await FolderWait.UntilFreeAsync(files, logger, stop);
+        await host.OpenJournalAsync(files);
+
+        Task starting = host.StartAsync(files, stop);
+        await Task.WhenAny(host.Node.Completion, stop.Requested);
+        if (host.Node.Completion.IsCompleted)
+        {
+            await host.CloseAsync();
+            throw Failed(await host.Node.Completion);
+        }
+
+        StopRequest request = await stop.Requested;
+        LogStopping(logger, request.Reason);
+        await await host.BeginStopAsync(request.HandsOver);
+        if (await host.Node.Completion is { Reason: not NodeEndReason.Stopped } end)
+        {
+            throw Failed(end);
+        }
+
+        await starting;
+    }
+
     private static async Task ExitIfStuckAsync(Task stopping)
     {
         await Task.WhenAny(stopping, Task.Delay(StopLimit, TimeProvider.System));
         if (!stopping.IsCompleted)
         {
-            // Exit instead of throwing. An exception would dispose the node, and the disposal would hang, too.
+            // Exit instead of throwing, because the hanging threads could keep the process alive.
             await Console.Error.WriteLineAsync(
                 $"raftmq: the node did not stop within {StopLimit.TotalSeconds} s and was killed; all acknowledged data is on "
                 + "disk");
