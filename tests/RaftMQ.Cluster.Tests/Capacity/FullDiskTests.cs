@@ -71,10 +71,11 @@ public sealed class FullDiskTests : IDisposable
         string large = new('x', 900_000);
 
         var responses = new ConcurrentBag<(string Message, NodeResponse Response)>();
-        await Task.WhenAll(Enumerable.Range(0, Publishers).Select(publisher => PublishUntilRefusedAsync(publisher)));
+        await Task.WhenAll(Enumerable.Range(0, Publishers).Select(publisher => PublishUntilTheDiskIsFullAsync(publisher)));
 
         responses.Where(response => !response.Response.IsDone).Select(response => response.Response.Reason).Distinct()
             .ShouldBeSubsetOf(["disk-full", "outcome-unknown", "overloaded", "not-ready"]);
+        responses.ShouldContain(response => response.Response.Reason == "disk-full", "the disk has become full");
         cluster.Process(1).HasExited.ShouldBeFalse(cluster.Outputs());
         (await node.TopicsAsync()).Body.ShouldContain("orders");
         File.Delete(Filler);
@@ -88,7 +89,7 @@ public sealed class FullDiskTests : IDisposable
         popped.ShouldBeUnique();
         responses.Where(response => response.Response.IsDone).Select(response => response.Message).ShouldBeSubsetOf(popped);
 
-        async Task PublishUntilRefusedAsync(int publisher)
+        async Task PublishUntilTheDiskIsFullAsync(int publisher)
         {
             NodeResponse response;
             int sent = 0;
@@ -98,7 +99,7 @@ public sealed class FullDiskTests : IDisposable
                 response = await node.PublishAsync("orders", message + large);
                 responses.Add((message, response));
             }
-            while ((response.IsDone || response.Reason == "not-ready") && sent < 100);
+            while (response.Reason != "disk-full" && sent < 100);
         }
     }
 
