@@ -26,13 +26,15 @@ internal sealed class ChannelDispatcher(AmqpConnection connection) : IDisposable
     /// <summary>The idle channels that have had frames in the current read. Only the reader uses this list.</summary>
     private readonly List<AmqpChannel> _used = [];
 
-    /// <summary>Guards <see cref="_busy"/>, its queues, and <see cref="_progress"/>.</summary>
+    /// <summary>Guards <see cref="_busy"/> and its queues.</summary>
     private readonly Lock _gate = new();
 
     /// <summary>By number, not by channel: a close and the next open of a number keep their order, too.</summary>
     private readonly Dictionary<ushort, FrameQueue> _busy = [];
+
+    /// <summary>Pulses when a busy channel has freed a block, or has become idle.</summary>
+    private readonly AsyncSignal _progress = new();
     private volatile int _busyCount;
-    private TaskCompletionSource? _progress;
 
     /// <summary>The open channels, and those that wait for their quota.</summary>
     private int _count;
@@ -113,7 +115,7 @@ internal sealed class ChannelDispatcher(AmqpConnection connection) : IDisposable
 
         if (!HasSpace)
         {
-            await connection.Session.PauseUntilAsync(() => HasSpace || _failure is not null, NextProgressAsync);
+            await connection.Session.PauseUntilAsync(() => HasSpace || _failure is not null, _progress.NextAsync);
         }
 
         _failure?.Throw();
@@ -125,7 +127,7 @@ internal sealed class ChannelDispatcher(AmqpConnection connection) : IDisposable
     public async Task DrainAsync()
     {
         SendCollected();
-        await connection.Session.PauseUntilAsync(() => _busyCount == 0 || _failure is not null, NextProgressAsync);
+        await connection.Session.PauseUntilAsync(() => _busyCount == 0 || _failure is not null, _progress.NextAsync);
         await (connection.HasEnded || _failure is not null ? Task.CompletedTask : WhenIdleAsync());
         _failure?.Throw();
     }
@@ -145,7 +147,7 @@ internal sealed class ChannelDispatcher(AmqpConnection connection) : IDisposable
     /// <summary>Completes when no channel is busy. The caller may then use all channels, if it dispatches no frame.</summary>
     public async Task WhenIdleAsync()
     {
-        for (Task progress = NextProgressAsync(); _busyCount > 0; progress = NextProgressAsync())
+        for (Task progress = _progress.NextAsync(); _busyCount > 0; progress = _progress.NextAsync())
         {
             await progress;
         }
@@ -329,18 +331,8 @@ internal sealed class ChannelDispatcher(AmqpConnection connection) : IDisposable
                 _busyCount--;
             }
 
-            _progress?.SetResult();
-            _progress = null;
+            _progress.Pulse();
             return hasWork;
-        }
-    }
-
-    /// <summary>Completes when a busy channel has freed a block, or has become idle.</summary>
-    private Task NextProgressAsync()
-    {
-        lock (_gate)
-        {
-            return (_progress ??= new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
         }
     }
 

@@ -182,12 +182,8 @@ public sealed partial class Publisher
 
     private void OnReported(int messages)
     {
-        lock (_gate)
-        {
-            _reported += messages;
-            _progress?.SetResult();
-            _progress = null;
-        }
+        _reported += messages;
+        _progress.Pulse();
     }
 
     /// <summary>

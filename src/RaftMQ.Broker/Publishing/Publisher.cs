@@ -14,7 +14,6 @@ public sealed partial class Publisher
     private readonly PublishPause _pause;
     private readonly IPublishListener _listener;
     private readonly FencedSettlements _settlements;
-    private readonly Lock _gate = new();
     private readonly Channel<PublishList> _pending = Channel.CreateUnbounded<PublishList>(
         new UnboundedChannelOptions { SingleReader = true, SingleWriter = true });
 
@@ -22,11 +21,11 @@ public sealed partial class Publisher
     private readonly Reservation _unsentMemory;
     private readonly Reservation _pausedMemory;
 
+    /// <summary>Pulses at each report, and when messages begin to wait for space.</summary>
+    private readonly AsyncSignal _progress = new();
+
     private PublishList? _collected;
     private PublishFence _fence;
-
-    /// <summary>Completes at the next report, or when messages begin to wait for space.</summary>
-    private TaskCompletionSource? _progress;
 
     /// <summary>
     /// Whether paused messages are being stored. New messages wait meanwhile; otherwise the pause would never end.
@@ -139,7 +138,7 @@ public sealed partial class Publisher
             _pause.Block(PublishPause.FullBuffer);
         }
 
-        bool isOver = await _pause.PauseUntilAsync(() => !MustWait, NextProgressAsync);
+        bool isOver = await _pause.PauseUntilAsync(() => !MustWait, _progress.NextAsync);
         if (isFull)
         {
             _pause.Unblock();
@@ -159,12 +158,12 @@ public sealed partial class Publisher
     {
         await SendAsync(maxLingering);
         bool IsPaused() => _fence.IsBroken || _pause.HasOverflowed;
-        for (Task progress = NextProgressAsync(); !IsIdle && !IsPaused(); progress = NextProgressAsync())
+        for (Task progress = _progress.NextAsync(); !IsIdle && !IsPaused(); progress = _progress.NextAsync())
         {
             await progress.WaitAsync(PublishPause.Tick, _session.Clock).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
-        bool isFlushed = IsIdle || await _pause.PauseUntilAsync(() => IsIdle, NextProgressAsync);
+        bool isFlushed = IsIdle || await _pause.PauseUntilAsync(() => IsIdle, _progress.NextAsync);
         if (!_pause.HasOverflowed)
         {
             await _session.FlushAsync(_settlements.Sent);
@@ -195,7 +194,7 @@ public sealed partial class Publisher
     internal async Task WhenDecidedAsync(int count)
     {
         bool IsDecided() => _reported - count >= 0 || _isBlocked || _hasFailed;
-        for (Task progress = NextProgressAsync(); !IsDecided(); progress = NextProgressAsync())
+        for (Task progress = _progress.NextAsync(); !IsDecided(); progress = _progress.NextAsync())
         {
             await progress;
         }
@@ -260,15 +259,6 @@ public sealed partial class Publisher
         }
 
         _unsentMemory.Resize(0);
-    }
-
-    /// <summary>Call this before checking a condition, so that no change is missed.</summary>
-    private Task NextProgressAsync()
-    {
-        lock (_gate)
-        {
-            return (_progress ??= new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
-        }
     }
 }
 

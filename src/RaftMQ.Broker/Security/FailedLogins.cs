@@ -24,8 +24,8 @@ internal sealed class FailedLogins(AccessOptions options, TimeProvider clock)
     /// </summary>
     private readonly Dictionary<(IPAddress? Address, string? User), int> _open = [];
 
-    /// <summary>Completes when the next password verification ends; null if none is in progress.</summary>
-    private volatile TaskCompletionSource? _guessEnded;
+    private readonly AsyncSignal _guessEnded = new();
+    private volatile bool _hasOpenGuesses;
     private volatile bool _hasFailures;
     private long _minuteBegan;
 
@@ -64,7 +64,7 @@ internal sealed class FailedLogins(AccessOptions options, TimeProvider clock)
     /// <exception cref="ProblemException">There were too many failures.</exception>
     public async ValueTask WaitForOpenGuessesAsync(IPAddress address, string user, CancellationToken cancellation)
     {
-        while (_hasFailures || _guessEnded is not null)
+        while (_hasFailures || _hasOpenGuesses)
         {
             Task ended;
             lock (_gate)
@@ -74,7 +74,7 @@ internal sealed class FailedLogins(AccessOptions options, TimeProvider clock)
                     return;
                 }
 
-                ended = _guessEnded!.Task;
+                ended = _guessEnded.NextAsync();
             }
 
             await ended.WaitAsync(cancellation);
@@ -97,7 +97,7 @@ internal sealed class FailedLogins(AccessOptions options, TimeProvider clock)
             }
 
             ChangeOpen(address, user, 1);
-            _guessEnded ??= new(TaskCreationOptions.RunContinuationsAsynchronously);
+            _hasOpenGuesses = true;
             return true;
         }
     }
@@ -111,8 +111,8 @@ internal sealed class FailedLogins(AccessOptions options, TimeProvider clock)
         lock (_gate)
         {
             ChangeOpen(address, user, -1);
-            _guessEnded!.SetResult();
-            _guessEnded = _open.Count == 0 ? null : new(TaskCreationOptions.RunContinuationsAsynchronously);
+            _hasOpenGuesses = _open.Count > 0;
+            _guessEnded.Pulse();
         }
     }
 
@@ -174,7 +174,7 @@ internal sealed class FailedLogins(AccessOptions options, TimeProvider clock)
     private bool MayGuess(IPAddress address, string user)
     {
         RequireNotBlocked(address, user);
-        return _guessEnded is null || ReachedLimit(ConnectionGate.NetworkOf(address), user, countsOpen: true) is null;
+        return !_hasOpenGuesses || ReachedLimit(ConnectionGate.NetworkOf(address), user, countsOpen: true) is null;
     }
 
     private void ChangeOpen(IPAddress address, string user, int change)

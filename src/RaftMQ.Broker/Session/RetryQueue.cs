@@ -11,7 +11,7 @@ internal sealed class RetryQueue(BrokerSession session)
 
     private readonly Lock _gate = new();
     private readonly Queue<Retry> _waiting = new();
-    private TaskCompletionSource? _attempted;
+    private readonly AsyncSignal _attempted = new();
 
     /// <summary>Completes when each earlier settlement is executed, or waits in this queue.</summary>
     private Task _settling = Task.CompletedTask;
@@ -63,7 +63,7 @@ internal sealed class RetryQueue(BrokerSession session)
         {
             _waiting.Enqueue(retry);
             _ = _waiting.Count == 1 ? RunAsync(retry) : null;
-            return (_attempted ??= new(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
+            return _attempted.NextAsync();
         }
     }
 
@@ -83,8 +83,7 @@ internal sealed class RetryQueue(BrokerSession session)
 
                 if (mustWait || next is null)
                 {
-                    _attempted?.SetResult();
-                    _attempted = null;
+                    _attempted.Pulse();
                 }
             }
         }

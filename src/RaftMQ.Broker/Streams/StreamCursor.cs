@@ -15,8 +15,8 @@ internal sealed class StreamCursor(
 
     private readonly Lock _gate = new();
     private readonly HashSet<long> _unsettled = new(KeyedHash.ComparerOf<long>());
+    private readonly AsyncSignal _changed = new();
     private Prefetch _prefetch = prefetch;
-    private TaskCompletionSource? _hasSpace;
     private Action? _cancelReading;
 
     /// <summary>The offset of the next message to look at.</summary>
@@ -180,7 +180,7 @@ internal sealed class StreamCursor(
                     return IsStopped ? 0 : Space;
                 }
 
-                changed = (_hasSpace = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
+                changed = _changed.NextAsync();
             }
 
             await changed;
@@ -220,8 +220,7 @@ internal sealed class StreamCursor(
 
     private void OnChanged()
     {
-        _hasSpace?.SetResult();
-        _hasSpace = null;
+        _changed.Pulse();
 
         // The memory of a connection counts only its current deliveries.
         if (_unsettled.Capacity > 8 * (_unsettled.Count + 8))

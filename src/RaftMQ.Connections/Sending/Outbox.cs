@@ -45,9 +45,9 @@ public sealed class Outbox(ByteBudget.Holder memory, int pieceBytes, TimeProvide
     private readonly Reservation _keptPayloads = memory.Reserve(MemoryUse.Consuming);
     private readonly Reservation _loadedPayloads = memory.Reserve(MemoryUse.Consuming);
     private readonly CancellationTokenSource _completed = new();
+    private readonly AsyncSignal _space = new();
+    private readonly AsyncSignal _work = new();
     private Origin? _lastOrigin;
-    private TaskCompletionSource? _space;
-    private TaskCompletionSource? _work;
 
     // Only the loop uses the fields below.
     private readonly List<object?> _taken = [];
@@ -118,8 +118,7 @@ public sealed class Outbox(ByteBudget.Holder memory, int pieceBytes, TimeProvide
     {
         lock (_gate)
         {
-            return HasSpace ? Task.CompletedTask
-                : (_space ??= new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
+            return HasSpace ? Task.CompletedTask : _space.NextAsync();
         }
     }
 
@@ -131,7 +130,7 @@ public sealed class Outbox(ByteBudget.Holder memory, int pieceBytes, TimeProvide
         lock (_gate)
         {
             HasEnded = true;
-            Wake(ref _work);
+            _work.Pulse();
         }
 
         _completed.Cancel();
@@ -185,19 +184,13 @@ public sealed class Outbox(ByteBudget.Holder memory, int pieceBytes, TimeProvide
             HasEnded = true;
             _waiting.Clear();
             _taken.Clear();
-            Wake(ref _space);
+            _space.Pulse();
         }
 
         _replies.Dispose();
         _messages.Dispose();
         _keptPayloads.Dispose();
         _loadedPayloads.Dispose();
-    }
-
-    private static void Wake(ref TaskCompletionSource? waiter)
-    {
-        waiter?.SetResult();
-        waiter = null;
     }
 
     private void Send(Reply reply)
@@ -214,7 +207,7 @@ public sealed class Outbox(ByteBudget.Holder memory, int pieceBytes, TimeProvide
         {
             _waiting.Enqueue(item);
             payer.Add(bytes);
-            Wake(ref _work);
+            _work.Pulse();
         }
     }
 
@@ -229,7 +222,7 @@ public sealed class Outbox(ByteBudget.Holder memory, int pieceBytes, TimeProvide
             if (_waiting.Count == 0)
             {
                 _lastOrigin = null;
-                return HasEnded ? null : (_work = new(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
+                return HasEnded ? null : _work.NextAsync();
             }
 
             long bytes = 0;
@@ -405,7 +398,7 @@ public sealed class Outbox(ByteBudget.Holder memory, int pieceBytes, TimeProvide
             _sentBytes = default;
             if (HasSpace)
             {
-                Wake(ref _space);
+                _space.Pulse();
             }
         }
     }
