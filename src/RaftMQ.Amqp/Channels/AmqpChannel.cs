@@ -4,9 +4,9 @@ namespace RaftMQ.Amqp.Channels;
 
 /// <summary>
 /// Executes the methods of a channel in order. A channel error closes only this channel, and nothing after it takes effect. The
-/// <see cref="ChannelDispatcher"/> awaits each call before it makes the next one.
+/// <see cref="AmqpDispatcher"/> awaits each call before it makes the next one.
 /// </summary>
-internal sealed class AmqpChannel : IDisposable
+internal sealed class AmqpChannel : IClientChannel
 {
     /// <summary>The fixed cost of a channel. After the channel is closed, no limit on channels bounds it any more.</summary>
     private const int ChannelBytes = 4 * 1024;
@@ -33,7 +33,7 @@ internal sealed class AmqpChannel : IDisposable
         AutoAcks = new AutoAcks(Settlements);
         Replies = new DirectReplies(this);
         Cancels = new CancelNotices(this);
-        _transaction = new ChannelTransaction(this);
+        _transaction = new ChannelTransaction(connection.Memory, Session, Unsettled, Settlements);
         _publishes = new PublishMethods(this, _transaction);
         _exchanges = new ExchangeMethods(this);
         _queues = new QueueMethods(this, _exchanges);
@@ -82,14 +82,6 @@ internal sealed class AmqpChannel : IDisposable
     private bool HoldsTooMuch => Connection.Memory.Level >= MemoryLevel.Scarce && Unsettled.Count >= AmqpConsumer.Window
         && Unsettled.FreePlaces < 2 * AmqpConsumer.Window;
 
-    /// <summary>
-    /// Whether <see cref="HandleAsync(in Frame)"/> needs the payload of a frame only until it returns. This holds for the frames
-    /// of each message: those of publishes and settlements.
-    /// </summary>
-    public static bool CopiesBeforeWaiting(in Frame frame) => frame.Type != FrameType.Method
-        || ArgumentReader.MethodOf(frame) is AmqpMethod.BasicPublish or AmqpMethod.BasicAck or AmqpMethod.BasicNack
-            or AmqpMethod.BasicReject;
-
     /// <inheritdoc cref="IListedClient.DescribeChannel"/>
     public ChannelDetails Describe() => new(
         Number, _publishes.HasConfirms, _transaction.IsOn, _consumers.Prefetch, _consumers.GlobalPrefetch, Unsettled.Count,
@@ -106,7 +98,6 @@ internal sealed class AmqpChannel : IDisposable
     public void Reply(AmqpMethod method, Action<FrameWriter>? arguments = null) =>
         Connection.Outbox.Send(FrameWriter.Method(Number, method, arguments));
 
-    /// <summary>Submits the messages that the client has published or settled since the last call.</summary>
     public ValueTask SendCollectedAsync()
     {
         ValueTask sent = _publishes.Publisher.SendAsync(MaxLingering);
@@ -114,10 +105,6 @@ internal sealed class AmqpChannel : IDisposable
         return sent;
     }
 
-    /// <summary>
-    /// Submits the settlements that wait for no publish, and resumes the deliveries that were held back by too many unsettled
-    /// messages. Thread-safe.
-    /// </summary>
     public void SendSettlements()
     {
         Settlements.Send(MaxLingering);
@@ -167,11 +154,15 @@ internal sealed class AmqpChannel : IDisposable
             ValueTask handled = isContent ? _publishes.AddAsync(frame) : HandleAsync(method, frame.Payload[sizeof(uint)..]);
             return handled.IsCompletedSuccessfully ? handled : CloseIfRefusedAsync(handled, method);
         }
-        catch (Exception refused) when (refused is AmqpException or ProblemException)
+        catch (Exception refused) when (IsRefusal(refused))
         {
             return CloseIfRefusedAsync(ValueTask.FromException(refused), method);
         }
     }
+
+    /// <summary>The code is not connection-forced (320): clients would assume that the whole connection is closed.</summary>
+    public ValueTask CloseAsync(ChannelCloseReason reason) => CloseAsync(
+        new AmqpException(ReplyCode.PreconditionFailed, reason.Text) { IsRoutine = reason.IsRoutine }, AmqpMethod.None);
 
     /// <summary>Ends the channel, and then sends <c>channel.close</c>.</summary>
     public async ValueTask CloseAsync(AmqpException reason, AmqpMethod method)
@@ -235,7 +226,7 @@ internal sealed class AmqpChannel : IDisposable
     /// <summary>Returns all messages that the client has not settled to their queues.</summary>
     public void ReturnAll(SettleOutcome outcome = SettleOutcome.Close)
     {
-        foreach (UnsettledMessage message in Unsettled.TakeUpTo(0))
+        foreach (UnsettledMessage message in Unsettled.TakeAll())
         {
             Settlements.Add(message.Receipt, outcome);
         }
@@ -317,13 +308,16 @@ internal sealed class AmqpChannel : IDisposable
         {
             await handled;
         }
-        catch (Exception refused) when (refused is AmqpException or ProblemException)
+        catch (Exception refused) when (IsRefusal(refused))
         {
             // Most methods translate their own problems, because only the method knows which queue or exchange is concerned. A
             // problem that arrives here concerns an exchange, or no object at all.
-            AmqpException wrong = refused is ProblemException { Problem: var problem }
-                ? Connection.RefusalOf(problem, $"exchange '{problem.Exchange}'")
-                : (AmqpException)refused;
+            AmqpException wrong = refused switch
+            {
+                ProblemException { Problem: var problem } => Connection.RefusalOf(problem, $"exchange '{problem.Exchange}'"),
+                TransactionException => new AmqpException(ReplyCode.PreconditionFailed, refused.Message),
+                _ => (AmqpException)refused,
+            };
             if (wrong.ClosesConnection)
             {
                 wrong.Method = method;
@@ -398,7 +392,7 @@ internal sealed class AmqpChannel : IDisposable
             AmqpClass.Queue => _queues.HandleAsync(method, payload),
             AmqpClass.Basic => _consumers.HandleAsync(method, payload),
             AmqpClass.Confirm when !_transaction.IsOn => _publishes.SelectConfirmsAsync(payload),
-            AmqpClass.Tx when !_publishes.HasConfirms => _transaction.HandleAsync(method),
+            AmqpClass.Tx when !_publishes.HasConfirms => TransactionMethods.HandleAsync(this, _transaction, method),
             AmqpClass.Confirm or AmqpClass.Tx =>
                 throw new AmqpException(ReplyCode.PreconditionFailed, "a channel has transactions or confirms, not both"),
             _ => throw new AmqpException(ReplyCode.NotImplemented, $"{method} is not supported"),
@@ -423,21 +417,33 @@ internal sealed class AmqpChannel : IDisposable
             AmqpMethod.BasicReject => SettleOutcome.Fail,
             _ => SettleOutcome.Nack,
         };
-        if (!isMultiple && !_transaction.IsOn)
-        {
-            _publishes.Publisher.Settle(Unsettled.Take(tag).Receipt, outcome);
-            return;
-        }
-
         if (_transaction.IsOn)
         {
-            _transaction.Add(outcome, isMultiple ? Unsettled.TakeUpTo(tag) : [Unsettled.Take(tag)]);
-            return;
+            if (!_transaction.TryAdd(outcome, isMultiple ? TakeUpTo(tag) : [Take(tag)]))
+            {
+                throw Refusals.Of(Connection.Memory);
+            }
         }
-
-        foreach (UnsettledMessage message in Unsettled.TakeUpTo(tag))
+        else if (isMultiple)
         {
-            _publishes.Publisher.Settle(message.Receipt, outcome);
+            foreach (UnsettledMessage message in TakeUpTo(tag))
+            {
+                _publishes.Publisher.Settle(message.Receipt, outcome);
+            }
+        }
+        else
+        {
+            _publishes.Publisher.Settle(Take(tag).Receipt, outcome);
         }
     }
+
+    private UnsettledMessage Take(ulong tag) => Unsettled.Take(tag) ?? throw UnknownTag(tag);
+
+    /// <param name="tag">The tag of the last message; 0 for all messages.</param>
+    private List<UnsettledMessage> TakeUpTo(ulong tag) =>
+        tag == 0 ? Unsettled.TakeAll() : Unsettled.TakeUpTo(tag) ?? throw UnknownTag(tag);
+
+    private static AmqpException UnknownTag(ulong tag) => new(ReplyCode.PreconditionFailed, $"unknown delivery tag {tag}");
+
+    private static bool IsRefusal(Exception error) => error is AmqpException or ProblemException or TransactionException;
 }

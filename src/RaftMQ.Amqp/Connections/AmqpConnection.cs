@@ -32,7 +32,7 @@ internal sealed class AmqpConnection : ClientConnection
         : base(socket, handler)
     {
         Handler = handler;
-        Channels = new ChannelDispatcher(this);
+        Channels = new AmqpDispatcher(this, handler);
         _frames = new FrameReader(this);
     }
 
@@ -40,7 +40,7 @@ internal sealed class AmqpConnection : ClientConnection
 
     public AmqpOptions Options => Handler.Options;
 
-    public ChannelDispatcher Channels { get; }
+    public AmqpDispatcher Channels { get; }
 
     /// <summary>The counters of all clients of this node.</summary>
     public ClientCounters Counters => Handler.Broker.Clients.Counters;
@@ -120,16 +120,6 @@ internal sealed class AmqpConnection : ClientConnection
         if (!written.IsCompleted)
         {
             Abort("the client has closed the connection, and did not read the reply to its basic.get");
-        }
-    }
-
-    /// <summary>Counts a new channel against the quotas.</summary>
-    /// <exception cref="AmqpException">A limit is reached.</exception>
-    public async ValueTask AddChannelToQuotaAsync()
-    {
-        if (await Handler.Quotas.TryAddAsync(Session, Resource.Channels) is { } refusal)
-        {
-            throw new AmqpException(ReplyCode.NotAllowed, refusal) { Method = AmqpMethod.ChannelOpen };
         }
     }
 
@@ -214,7 +204,7 @@ internal sealed class AmqpConnection : ClientConnection
 
         _listed = new ListedClient(this, handshake);
         Outbox.Send(FrameWriter.Method(0, AmqpMethod.ConnectionOpenOk, writer => writer.Octet(0)));
-        await using var timers = new ConnectionTimers(this, new ConsumerTimeouts(this).CheckAsync);
+        await using var timers = new ConnectionTimers(this, new ConsumerTimeouts<AmqpChannel>(Session, Channels).CheckAsync);
         if (handshake.HeartbeatSeconds is > 0 and int seconds)
         {
             timers.KeepAlive(

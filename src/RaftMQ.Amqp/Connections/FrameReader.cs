@@ -101,7 +101,7 @@ internal sealed class FrameReader(AmqpConnection connection)
 
         if (frame.Type != FrameType.Heartbeat)
         {
-            connection.Channels.Dispatch(frame);
+            connection.Channels.Dispatch(new ChannelFrame((byte)frame.Type, frame.Channel, frame.Payload));
         }
 
         return ValueTask.FromResult(true);

@@ -147,7 +147,9 @@ internal sealed class Handshake(AmqpConnection connection, FrameReader frames, C
         connection.WantsBlocked = HasCapability(properties, "connection.blocked");
         connection.WantsToImpersonate = ValueOf(properties, HeaderNames.Impersonate) is true;
         connection.AlwaysSharesPrefetch = ValueOf(properties, "product") is "py-amqp";
-        return (_sasl.Read(Mechanism, response), HasCapability(properties, "authentication_failure_close"));
+        (Credentials credentials, string? refusal) = _sasl.Read(Mechanism, response);
+        return refusal is null ? (credentials, HasCapability(properties, "authentication_failure_close"))
+            : throw new AmqpException(ReplyCode.AccessRefused, refusal);
     }
 
     private static bool HasCapability(FieldTable properties, string name) =>

@@ -28,5 +28,5 @@ internal sealed class ListedClient(AmqpConnection connection, Handshake handshak
         _connection.Channels.Find(channel)?.DescribeConsumers(fromId) ?? [];
 
     public override bool CloseChannel(int number, string reason) =>
-        _connection.Channels.RequestClose(number, reason, isRoutine: true);
+        _connection.Channels.RequestClose(number, new ChannelCloseReason(reason, IsRoutine: true));
 }

@@ -1,10 +1,13 @@
-namespace RaftMQ.Amqp.Channels;
+using RaftMQ.Queues.Settings;
+
+namespace RaftMQ.Connections.Channels;
 
 /// <summary>
 /// Closes a channel that leaves a message unsettled beyond the queue's <see cref="QueueSettings.ConsumerTimeoutMs"/>. Each check
 /// reads the current setting, so a new policy also ends a consumer that hangs already.
 /// </summary>
-internal sealed class ConsumerTimeouts(AmqpConnection connection)
+public sealed class ConsumerTimeouts<TChannel>(ConnectedSession session, ChannelDispatcher<TChannel> channels)
+    where TChannel : class, IClientChannel
 {
     /// <summary>
     /// The number of unsettled messages that delays the next check by one second. A check reads all unsettled messages, so checks
@@ -26,10 +29,10 @@ internal sealed class ConsumerTimeouts(AmqpConnection connection)
         }
 
         // While the node does not execute the client's frames, acknowledgements may wait among them. That time does not count.
-        long nowMs = connection.Session.ClientTimeMs;
+        long nowMs = session.ClientTimeMs;
         List<(ushort Channel, uint Queue, long AgeMs)> oldest = [];
         int messages = 0;
-        foreach (AmqpChannel channel in connection.Channels.Open)
+        foreach (TChannel channel in channels.Open)
         {
             channel.GrantWithheldPrefetch();
             messages += channel.Unsettled.Count;
@@ -43,17 +46,15 @@ internal sealed class ConsumerTimeouts(AmqpConnection connection)
 
     private async Task CloseLateChannelsAsync(List<(ushort Channel, uint Queue, long AgeMs)> oldest, CancellationToken ended)
     {
-        long?[] timeouts =
-            await connection.Session.Consumers.ReadTimeoutsMsAsync([.. oldest.Select(each => each.Queue)], ended);
+        long?[] timeouts = await session.Consumers.ReadTimeoutsMsAsync([.. oldest.Select(each => each.Queue)], ended);
         foreach (((ushort channel, _, long ageMs), long? timeoutMs) in oldest.Zip(timeouts))
         {
             if (ageMs > timeoutMs)
             {
                 // The first two sentences of the error text are the same as in RabbitMQ, because users search for that text.
-                connection.Channels.RequestClose(
-                    channel,
+                channels.RequestClose(channel, new ChannelCloseReason(
                     $"delivery acknowledgement on channel {channel} timed out. Timeout value used: {timeoutMs} ms. "
-                    + "Acknowledge earlier, or raise x-consumer-timeout or the policy key consumer-timeout");
+                    + "Acknowledge earlier, or raise x-consumer-timeout or the policy key consumer-timeout"));
             }
         }
     }

@@ -1,4 +1,6 @@
-namespace RaftMQ.Amqp.Channels;
+using System.Buffers.Binary;
+
+namespace RaftMQ.Connections.Channels;
 
 /// <summary>
 /// The frames that wait for a busy channel. They are copied into pooled blocks, so a frame needs no allocation. In a block, each
@@ -22,7 +24,7 @@ internal sealed class FrameQueue(Reservation memory)
     public CloseRequest? CloseRequest { get; set; }
 
     /// <summary>Reads the next frame of a block from <see cref="TryTake"/>, and removes it from the block.</summary>
-    public static bool TryRead(ref ReadOnlyMemory<byte> block, ushort channel, out Frame frame)
+    public static bool TryRead(ref ReadOnlyMemory<byte> block, ushort channel, out ChannelFrame frame)
     {
         if (block.IsEmpty)
         {
@@ -31,12 +33,12 @@ internal sealed class FrameQueue(Reservation memory)
         }
 
         int length = BinaryPrimitives.ReadInt32BigEndian(block.Span[1..]);
-        frame = new Frame((FrameType)block.Span[0], channel, block.Slice(HeadBytes, length));
+        frame = new ChannelFrame(block.Span[0], channel, block.Slice(HeadBytes, length));
         block = block[(HeadBytes + length)..];
         return true;
     }
 
-    public void Enqueue(in Frame frame)
+    public void Enqueue(in ChannelFrame frame)
     {
         int bytes = HeadBytes + frame.Payload.Length;
         if (bytes > _block.Length - _length)
@@ -47,7 +49,7 @@ internal sealed class FrameQueue(Reservation memory)
             memory.Add(_block.Length);
         }
 
-        _block[_length] = (byte)frame.Type;
+        _block[_length] = frame.Type;
         BinaryPrimitives.WriteInt32BigEndian(_block.AsSpan(_length + 1), frame.Payload.Length);
         frame.Payload.Span.CopyTo(_block.AsSpan(_length + HeadBytes));
         _length += bytes;
@@ -85,4 +87,4 @@ internal sealed class FrameQueue(Reservation memory)
 }
 
 /// <summary>A request to close a busy channel, from an operator or after a timeout.</summary>
-internal sealed record CloseRequest(AmqpChannel Channel, AmqpException Reason);
+internal sealed record CloseRequest(IClientChannel Channel, ChannelCloseReason Reason);

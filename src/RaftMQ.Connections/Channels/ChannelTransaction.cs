@@ -1,10 +1,14 @@
-namespace RaftMQ.Amqp.Channels;
+using RaftMQ.Broker.Consumers;
+using RaftMQ.Broker.Messages;
+
+namespace RaftMQ.Connections.Channels;
 
 /// <summary>
 /// Collects the publishes and settlements of a transaction. The commit submits them as one atomic request. Only a transaction
 /// that publishes nothing may be larger than a request, and is then committed in parts.
 /// </summary>
-internal sealed class ChannelTransaction(AmqpChannel channel) : IDisposable
+public sealed class ChannelTransaction(
+    ByteBudget.Holder memory, ConnectedSession session, UnsettledMessages unsettled, Settlements settlements) : IDisposable
 {
     /// <summary>
     /// The memory overhead of one published message: its slot in a list that grows by doubling, and the headers of its arrays.
@@ -24,18 +28,28 @@ internal sealed class ChannelTransaction(AmqpChannel channel) : IDisposable
     private Reservation? _tagMemory;
     private long _bytes;
 
-    /// <summary>Whether the client has sent <c>tx.select</c>.</summary>
+    /// <summary>Whether <see cref="Begin"/> was called.</summary>
     public bool IsOn => _memory is not null;
 
     public int UncommittedPublishes => _publishes.Count;
 
     public int UncommittedSettlements => _settled.Count;
 
+    /// <summary>The exchanges of the uncommitted publishes, for the text of an error.</summary>
+    public IEnumerable<Utf8Text> Exchanges => _publishes.Select(message => new Utf8Text(message.Content.Exchange)).Distinct();
+
+    /// <summary>Begins the first transaction of the channel. Idempotent.</summary>
+    public void Begin()
+    {
+        _memory ??= memory.Reserve(MemoryUse.Incoming);
+        _tagMemory ??= memory.Reserve(MemoryUse.Buffered);
+    }
+
     /// <summary>Checks a published message. Its body is not read.</summary>
+    /// <exception cref="TransactionException">The transaction has too many messages.</exception>
     public ValueTask CheckAsync(in NewMessage message) => _publishes.Count < MessageSession.MaxTransactionMessages
-        ? channel.Session.Messages.CheckTransactionMessageAsync(message, earlierBytes: _bytes)
-        : throw new AmqpException(
-            ReplyCode.PreconditionFailed,
+        ? session.Messages.CheckTransactionMessageAsync(message, earlierBytes: _bytes)
+        : throw new TransactionException(
             $"a transaction may publish {MessageSession.MaxTransactionMessages} messages; commit earlier");
 
     /// <summary>Keeps a copy of a checked message until the client commits.</summary>
@@ -46,7 +60,8 @@ internal sealed class ChannelTransaction(AmqpChannel channel) : IDisposable
         _publishes.Add(message.Copy());
     }
 
-    public void Add(SettleOutcome outcome, List<UnsettledMessage> messages)
+    /// <returns>False if the connection is evicted. The end of its session then returns the messages.</returns>
+    public bool TryAdd(SettleOutcome outcome, List<UnsettledMessage> messages)
     {
         int count = _settled.Count + messages.Count;
         if (count > _settled.Capacity)
@@ -54,48 +69,30 @@ internal sealed class ChannelTransaction(AmqpChannel channel) : IDisposable
             // Pay before the list grows, because one step of its growth may exceed the heap.
             int capacity = Math.Max(2 * _settled.Capacity, count);
             _tagMemory!.Resize((long)capacity * SettlementBytes);
-            if (channel.Connection.IsEvicted)
+            if (memory.Level == MemoryLevel.Evicted)
             {
-                throw Refusals.Of(channel.Connection.Memory);
+                return false;
             }
 
             _settled.Capacity = capacity;
         }
 
         _settled.AddRange(messages.Select(message => (outcome, message)));
+        return true;
     }
 
-    public async ValueTask HandleAsync(AmqpMethod method)
-    {
-        if (method != AmqpMethod.TxSelect && !IsOn)
-        {
-            throw new AmqpException(ReplyCode.PreconditionFailed, "channel is not transactional");
-        }
-
-        switch (method)
-        {
-            case AmqpMethod.TxSelect:
-                _memory ??= channel.Connection.Memory.Reserve(MemoryUse.Incoming);
-                _tagMemory ??= channel.Connection.Memory.Reserve(MemoryUse.Buffered);
-                channel.Reply(AmqpMethod.TxSelectOk);
-                break;
-            case AmqpMethod.TxCommit:
-                await (_publishes.Count == 0 ? CommitSettlementsAsync() : CommitAsync());
-                channel.Reply(AmqpMethod.TxCommitOk);
-                break;
-            default:
-                Rollback();
-                channel.Reply(AmqpMethod.TxRollbackOk);
-                break;
-        }
-    }
+    /// <summary>Commits the transaction, and begins the next transaction.</summary>
+    /// <returns>The messages that had to be routed, and matched no queue. The protocol returns them to the client.</returns>
+    /// <exception cref="TransactionException">The transaction is too large, or only a part of it was committed.</exception>
+    /// <exception cref="ProblemException">The broker has refused the transaction.</exception>
+    public Task<NewMessage[]> CommitAsync() => _publishes.Count == 0 ? CommitSettlementsAsync() : CommitAtomicallyAsync();
 
     /// <summary>Discards the published messages, and makes the settled messages unsettled again.</summary>
     public void Rollback()
     {
         // The tags must not count twice, because that could evict the connection.
         _tagMemory?.Resize(0);
-        channel.Unsettled.Return(_settled.Select(settled => settled.Message), _settled.Count);
+        unsettled.Return(_settled.Select(settled => settled.Message), _settled.Count);
         Clear();
     }
 
@@ -115,7 +112,7 @@ internal sealed class ChannelTransaction(AmqpChannel channel) : IDisposable
     ];
 
     /// <summary>A checkpoint of a stream processor may acknowledge millions of messages, but a log entry is small.</summary>
-    private async ValueTask CommitSettlementsAsync()
+    private async Task<NewMessage[]> CommitSettlementsAsync()
     {
         int committed = 0;
         foreach (SettledReceipts[] part in _settled.Chunk(MessageSession.MaxTransactionReceipts)
@@ -123,12 +120,11 @@ internal sealed class ChannelTransaction(AmqpChannel channel) : IDisposable
         {
             try
             {
-                await channel.Session.CommitAsync(part, []);
+                await session.CommitAsync(part, []);
             }
             catch (ProblemException refused) when (committed > 0 && refused.Problem.Reason == Reason.StaleReceipt)
             {
-                throw new AmqpException(
-                    ReplyCode.PreconditionFailed,
+                throw new TransactionException(
                     $"the transaction settles a message that has left its queue; {committed} of its {_settled.Count} settlements "
                         + "were committed");
             }
@@ -137,15 +133,15 @@ internal sealed class ChannelTransaction(AmqpChannel channel) : IDisposable
         }
 
         OnCommitted();
+        return [];
     }
 
-    private async ValueTask CommitAsync()
+    private async Task<NewMessage[]> CommitAtomicallyAsync()
     {
-        SettledReceipts[] settlements = ByQueue(_settled);
-        if (_settled.Count > MessageSession.MaxTransactionReceipts || settlements.Length > MessageSession.MaxTransactionParts)
+        SettledReceipts[] byQueue = ByQueue(_settled);
+        if (_settled.Count > MessageSession.MaxTransactionReceipts || byQueue.Length > MessageSession.MaxTransactionParts)
         {
-            throw new AmqpException(
-                ReplyCode.PreconditionFailed,
+            throw new TransactionException(
                 $"a transaction that publishes may settle {MessageSession.MaxTransactionReceipts} messages of "
                     + $"{MessageSession.MaxTransactionParts} queues; commit earlier");
         }
@@ -154,17 +150,9 @@ internal sealed class ChannelTransaction(AmqpChannel channel) : IDisposable
 
         // An unroutable message is returned, and does not fail the transaction.
         NewMessage[] optional = [.. messages.Select(message => message with { MustRoute = false, MayBePartial = false })];
-        IEnumerable<Utf8Text> exchanges = messages.Select(message => new Utf8Text(message.Content.Exchange)).Distinct();
-        PublishResult[] results = await channel.Connection.ExecuteAsync(
-            channel.Session.CommitAsync(settlements, optional), $"exchange '{string.Join("' or '", exchanges)}'");
+        PublishResult[] results = await session.CommitAsync(byQueue, optional);
         OnCommitted();
-        foreach ((NewMessage message, PublishResult result) in messages.Zip(results))
-        {
-            if (message.MustRoute && !result.IsRouted)
-            {
-                channel.Return(message.Content);
-            }
-        }
+        return [.. messages.Where((message, at) => message.MustRoute && !results[at].IsRouted)];
     }
 
     /// <summary>Settles the messages of streams, which the engine does not track, and begins the next transaction.</summary>
@@ -174,7 +162,7 @@ internal sealed class ChannelTransaction(AmqpChannel channel) : IDisposable
         {
             if (message.Receipt.IsOfStream)
             {
-                channel.Settlements.Add(message.Receipt, outcome);
+                settlements.Add(message.Receipt, outcome);
             }
         }
 
@@ -191,3 +179,6 @@ internal sealed class ChannelTransaction(AmqpChannel channel) : IDisposable
         (_publishes.Capacity, _settled.Capacity) = (0, 0);
     }
 }
+
+/// <summary>A transaction breaks a rule of <see cref="ChannelTransaction"/>. The protocol closes the channel.</summary>
+public sealed class TransactionException(string message) : Exception(message);

@@ -2,14 +2,19 @@ using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using System.Runtime.ExceptionServices;
 
-namespace RaftMQ.Amqp.Channels;
+namespace RaftMQ.Connections.Channels;
 
 /// <summary>
-/// Opens and ends the channels of a connection, and executes their frames (docs/decisions/0074). Each channel keeps its order,
+/// Holds the open channels of a connection, and executes their frames (docs/decisions/0074). Each channel keeps its order,
 /// and waits for no other channel. The reader executes a frame itself while the frame's channel is idle. If that has to wait, the
 /// channel becomes busy: its later frames are copied into a <see cref="FrameQueue"/>, and a task of its own executes them.
 /// </summary>
-internal sealed class ChannelDispatcher(AmqpConnection connection) : IDisposable
+/// <remarks>
+/// A protocol derives from this class, and reads the frames. If a frame causes an error that closes the connection, one of the
+/// reader's next calls throws that error.
+/// </remarks>
+public abstract class ChannelDispatcher<TChannel>(ClientConnection connection, ProtocolHandler handler) : IDisposable
+    where TChannel : class, IClientChannel
 {
     /// <summary>The reader pauses while the queues of all busy channels have more bytes.</summary>
     private const int MaxQueuedBytes = 1024 * 1024;
@@ -19,12 +24,12 @@ internal sealed class ChannelDispatcher(AmqpConnection connection) : IDisposable
     private const int BusyChannelBytes = 1024;
     private const int KeptCapacity = 128;
 
-    private readonly ConcurrentDictionary<ushort, AmqpChannel> _open = new(concurrencyLevel: 1, capacity: 1);
+    private readonly ConcurrentDictionary<ushort, TChannel> _open = new(concurrencyLevel: 1, capacity: 1);
     private readonly Reservation _queuedFrames = connection.Memory.Reserve(MemoryUse.Incoming);
     private readonly Reservation _busyChannels = connection.Memory.Reserve(MemoryUse.Buffered);
 
     /// <summary>The idle channels that have had frames in the current read. Only the reader uses this list.</summary>
-    private readonly List<AmqpChannel> _used = [];
+    private readonly List<TChannel> _used = [];
 
     /// <summary>Guards <see cref="_busy"/> and its queues.</summary>
     private readonly Lock _gate = new();
@@ -43,47 +48,44 @@ internal sealed class ChannelDispatcher(AmqpConnection connection) : IDisposable
     private ExceptionDispatchInfo? _failure;
 
     /// <summary>The channels that other threads have asked to close, each with the reason.</summary>
-    private ImmutableDictionary<ushort, AmqpException>? _toClose;
+    private ImmutableDictionary<ushort, ChannelCloseReason>? _toClose;
 
     /// <summary>Thread-safe.</summary>
-    public IEnumerable<AmqpChannel> Open => _open.Select(open => open.Value);
+    public IEnumerable<TChannel> Open => _open.Select(open => open.Value);
 
     private bool HasSpace =>
         _queuedFrames.Bytes <= ScarceQueuedBytes
         || (_queuedFrames.Bytes <= MaxQueuedBytes && connection.Memory.Level == MemoryLevel.Ample);
 
     /// <summary>The open channel with a number, or null. Thread-safe.</summary>
-    public AmqpChannel? Find(int number) => _open.GetValueOrDefault((ushort)number);
+    public TChannel? Find(int number) => _open.GetValueOrDefault((ushort)number);
 
     /// <summary>Closes a channel, for an operator or after a consumer timeout. Thread-safe.</summary>
     /// <returns>False if the channel is not open.</returns>
-    public bool RequestClose(int number, string reason, bool isRoutine = false)
+    public bool RequestClose(int number, ChannelCloseReason reason)
     {
         if (number is < 0 or > ushort.MaxValue || !_open.ContainsKey((ushort)number))
         {
             return false;
         }
 
-        // Do not use the code connection-forced (320) here: clients would assume that the whole connection is closed.
-        var error = new AmqpException(ReplyCode.PreconditionFailed, reason) { IsRoutine = isRoutine };
-        ImmutableInterlocked.Update(ref _toClose, asked => (asked ?? []).SetItem((ushort)number, error));
+        ImmutableInterlocked.Update(ref _toClose, asked => (asked ?? []).SetItem((ushort)number, reason));
         connection.Input.Wake();
         return true;
     }
 
     /// <summary>Executes a frame, or queues a copy of it. Only the reader calls this.</summary>
-    /// <exception cref="AmqpException">An error closes the connection.</exception>
-    public void Dispatch(in Frame frame)
+    public void Dispatch(in ChannelFrame frame)
     {
-        // The specification says to discard all methods after the node's connection.close. That includes acknowledgements: an
-        // acknowledgement must not take effect if the publish before it was discarded.
+        // Discard all frames after the node has closed the connection. That includes acknowledgements: an acknowledgement
+        // must not take effect if the publish before it was discarded.
         if (connection.HasEnded || (_busyCount > 0 && TryEnqueue(frame)))
         {
             return;
         }
 
         _failure?.Throw();
-        if (!_open.TryGetValue(frame.Channel, out AmqpChannel? channel) || !AmqpChannel.CopiesBeforeWaiting(frame))
+        if (!_open.TryGetValue(frame.Channel, out TChannel? channel) || !CopiesBeforeWaiting(frame))
         {
             var queue = new FrameQueue(_queuedFrames);
             queue.Enqueue(frame);
@@ -97,18 +99,17 @@ internal sealed class ChannelDispatcher(AmqpConnection connection) : IDisposable
             _used.Add(channel);
         }
 
-        Continue(channel, channel.HandleAsync(frame));
+        Continue(channel, HandleAsync(channel, frame));
     }
 
     /// <summary>
     /// Submits the publishes and settlements of one read, and closes the channels that other threads have asked to close. The
     /// task completes when the connection has space for more frames and for their replies. Only the reader calls this.
     /// </summary>
-    /// <exception cref="AmqpException">An error closes the connection.</exception>
     public async ValueTask OnReadAsync()
     {
         SendCollected();
-        foreach ((ushort number, AmqpException reason) in Interlocked.Exchange(ref _toClose, null) ?? [])
+        foreach ((ushort number, ChannelCloseReason reason) in Interlocked.Exchange(ref _toClose, null) ?? [])
         {
             Close(number, reason);
         }
@@ -123,7 +124,6 @@ internal sealed class ChannelDispatcher(AmqpConnection connection) : IDisposable
     }
 
     /// <summary>After the last frame: waits until all frames are executed, or the node has closed the connection.</summary>
-    /// <exception cref="AmqpException">An error closes the connection.</exception>
     public async Task DrainAsync()
     {
         SendCollected();
@@ -134,12 +134,12 @@ internal sealed class ChannelDispatcher(AmqpConnection connection) : IDisposable
 
     /// <summary>
     /// Gives the frames before a connection error some time. They may wait for acknowledgements that are no longer read.
+    /// Throws if one of those frames has an earlier error.
     /// </summary>
-    /// <exception cref="AmqpException">One of those frames has an earlier error.</exception>
     public async Task DrainBeforeErrorAsync()
     {
         SendCollected();
-        await WhenIdleAsync().WaitAsync(TimeSpan.FromMilliseconds(connection.Options.LeaveMs), connection.Clock)
+        await WhenIdleAsync().WaitAsync(TimeSpan.FromMilliseconds(handler.Options.LeaveMs), connection.Clock)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         _failure?.Throw();
     }
@@ -159,7 +159,7 @@ internal sealed class ChannelDispatcher(AmqpConnection connection) : IDisposable
     /// </summary>
     public void Dispose()
     {
-        foreach (AmqpChannel channel in Open)
+        foreach (TChannel channel in Open)
         {
             Remove(channel);
         }
@@ -167,9 +167,53 @@ internal sealed class ChannelDispatcher(AmqpConnection connection) : IDisposable
         _used.Clear();
         _queuedFrames.Dispose();
         _busyChannels.Dispose();
+        GC.SuppressFinalize(this);
     }
 
-    private bool TryEnqueue(in Frame frame)
+    /// <summary>
+    /// Whether <see cref="HandleAsync(TChannel, in ChannelFrame)"/> needs the payload of a frame only until it returns. This
+    /// should hold for the frames of each message, because any other frame is copied and makes its channel busy.
+    /// </summary>
+    protected abstract bool CopiesBeforeWaiting(in ChannelFrame frame);
+
+    /// <summary>Executes a frame of an open channel. Call <see cref="Remove"/> if the frame ends the channel.</summary>
+    protected abstract ValueTask HandleAsync(TChannel channel, in ChannelFrame frame);
+
+    /// <summary>Executes a frame whose channel is not open. Call <see cref="TryOpenAsync"/> if the frame opens it.</summary>
+    protected abstract ValueTask OpenAsync(ChannelFrame frame);
+
+    /// <summary>Whether an exception is an error that the client is told. Any other exception is an internal error.</summary>
+    protected abstract bool IsProtocolError(Exception error);
+
+    /// <summary>Counts a new channel against the limits, and then creates the channel.</summary>
+    /// <returns>Null if the channel is open. After a refusal, the protocol must close the connection.</returns>
+    protected async ValueTask<ChannelRefusal?> TryOpenAsync(int maxChannels, Func<TChannel> create)
+    {
+        if (Interlocked.Increment(ref _count) > maxChannels)
+        {
+            return new ChannelRefusal($"{maxChannels} channels are open, the limit of a connection", IsOfQuota: false);
+        }
+
+        if (await handler.Quotas.TryAddAsync(connection.Session, Resource.Channels) is { } refusal)
+        {
+            return new ChannelRefusal(refusal, IsOfQuota: true);
+        }
+
+        TChannel channel = create();
+        _open[channel.Number] = channel;
+        return null;
+    }
+
+    /// <summary>Frees an ended channel, and its place in the limits.</summary>
+    protected void Remove(TChannel channel)
+    {
+        _open.TryRemove(channel.Number, out _);
+        Interlocked.Decrement(ref _count);
+        handler.Quotas.Remove(connection.Session, Resource.Channels);
+        channel.Dispose();
+    }
+
+    private bool TryEnqueue(in ChannelFrame frame)
     {
         lock (_gate)
         {
@@ -196,7 +240,7 @@ internal sealed class ChannelDispatcher(AmqpConnection connection) : IDisposable
     /// <summary>A busy channel submits what it has collected itself.</summary>
     private void SendCollected()
     {
-        foreach (AmqpChannel channel in _used)
+        foreach (TChannel channel in _used)
         {
             if (IsIdle(channel.Number))
             {
@@ -208,25 +252,25 @@ internal sealed class ChannelDispatcher(AmqpConnection connection) : IDisposable
         _used.Capacity = Math.Min(_used.Capacity, KeptCapacity);
     }
 
-    private void Close(ushort number, AmqpException reason)
+    private void Close(ushort number, ChannelCloseReason reason)
     {
         lock (_gate)
         {
             if (_busy.TryGetValue(number, out FrameQueue? queue))
             {
-                queue.CloseRequest = _open.TryGetValue(number, out AmqpChannel? busy) ? new CloseRequest(busy, reason) : null;
+                queue.CloseRequest = _open.TryGetValue(number, out TChannel? busy) ? new CloseRequest(busy, reason) : null;
                 return;
             }
         }
 
-        if (!connection.HasEnded && _open.TryGetValue(number, out AmqpChannel? channel))
+        if (!connection.HasEnded && _open.TryGetValue(number, out TChannel? channel))
         {
-            Continue(channel, channel.CloseAsync(reason, AmqpMethod.None));
+            Continue(channel, channel.CloseAsync(reason));
         }
     }
 
     /// <summary>Makes an idle channel busy, unless its work is complete already.</summary>
-    private void Continue(AmqpChannel channel, ValueTask work)
+    private void Continue(TChannel channel, ValueTask work)
     {
         if (work.IsCompleted)
         {
@@ -255,8 +299,8 @@ internal sealed class ChannelDispatcher(AmqpConnection connection) : IDisposable
         {
             if (goesOn && !connection.HasEnded)
             {
-                ValueTask closed = close is not null && close.Channel == Find(number)
-                    ? close.Channel.CloseAsync(close.Reason, AmqpMethod.None)
+                ValueTask closed = close is not null && ReferenceEquals(close.Channel, Find(number))
+                    ? close.Channel.CloseAsync(close.Reason)
                     : ValueTask.CompletedTask;
                 goesOn = await TryAsync(ExecuteAsync(number, closed, block));
             }
@@ -274,7 +318,7 @@ internal sealed class ChannelDispatcher(AmqpConnection connection) : IDisposable
         }
         catch (Exception error)
         {
-            if (error is not AmqpException && !ClientConnection.IsDisconnect(error))
+            if (!IsProtocolError(error) && !ClientConnection.IsDisconnect(error))
             {
                 connection.Fail(error);
                 return false;
@@ -290,7 +334,7 @@ internal sealed class ChannelDispatcher(AmqpConnection connection) : IDisposable
     private async ValueTask ExecuteAsync(ushort number, ValueTask begun, ReadOnlyMemory<byte> block)
     {
         await WhileSettlingAsync(number, begun);
-        while (!connection.HasEnded && FrameQueue.TryRead(ref block, number, out Frame frame))
+        while (!connection.HasEnded && FrameQueue.TryRead(ref block, number, out ChannelFrame frame))
         {
             await TimeSlices.YieldAsync();
             await WhileSettlingAsync(number, HandleAsync(frame));
@@ -336,60 +380,10 @@ internal sealed class ChannelDispatcher(AmqpConnection connection) : IDisposable
         }
     }
 
-    private ValueTask HandleAsync(in Frame frame)
-    {
-        AmqpMethod method = ArgumentReader.MethodOf(frame);
-        if (!_open.TryGetValue(frame.Channel, out AmqpChannel? channel))
-        {
-            return OpenAsync(frame.Channel, method);
-        }
-
-        return method is AmqpMethod.ChannelClose or AmqpMethod.ChannelCloseOk ? EndAsync(channel, method)
-            : channel.HandleAsync(frame);
-    }
-
-    private async ValueTask OpenAsync(ushort number, AmqpMethod method)
-    {
-        if (method == AmqpMethod.ChannelCloseOk)
-        {
-            // Both sides have closed the channel at the same time.
-            return;
-        }
-
-        if (method != AmqpMethod.ChannelOpen)
-        {
-            throw new AmqpException(ReplyCode.ChannelError, $"channel {number} is not open") { Method = method };
-        }
-
-        int maxChannels = connection.Options.MaxChannels;
-        if (Interlocked.Increment(ref _count) > maxChannels)
-        {
-            throw new AmqpException(ReplyCode.NotAllowed, $"{maxChannels} channels are open, the limit of a connection");
-        }
-
-        await connection.AddChannelToQuotaAsync();
-        var channel = new AmqpChannel(number, connection);
-        _open[number] = channel;
-        channel.Reply(AmqpMethod.ChannelOpenOk, writer => writer.Long(0));
-    }
-
-    private async ValueTask EndAsync(AmqpChannel channel, AmqpMethod method)
-    {
-        await channel.EndForClientAsync();
-
-        // Update the counts before channel.close-ok, so that a client at its limit can open a channel again at once.
-        Remove(channel);
-        if (method == AmqpMethod.ChannelClose)
-        {
-            channel.Reply(AmqpMethod.ChannelCloseOk);
-        }
-    }
-
-    private void Remove(AmqpChannel channel)
-    {
-        _open.TryRemove(channel.Number, out _);
-        Interlocked.Decrement(ref _count);
-        connection.Handler.Quotas.Remove(connection.Session, Resource.Channels);
-        channel.Dispose();
-    }
+    private ValueTask HandleAsync(in ChannelFrame frame) =>
+        _open.TryGetValue(frame.Channel, out TChannel? channel) ? HandleAsync(channel, frame) : OpenAsync(frame);
 }
+
+/// <summary>Why a client gets no further channel.</summary>
+/// <param name="IsOfQuota">Whether a quota that connections share is reached. Otherwise the connection has its maximum.</param>
+public sealed record ChannelRefusal(string Text, bool IsOfQuota);

@@ -1,6 +1,7 @@
+using RaftMQ.Broker.Consumers;
 using RaftMQ.Queues.State;
 
-namespace RaftMQ.Amqp.Channels;
+namespace RaftMQ.Connections.Channels;
 
 /// <summary>
 /// The unsettled messages of a channel, by delivery tag. Thread-safe: the outbox adds while the client settles.
@@ -9,7 +10,7 @@ namespace RaftMQ.Amqp.Channels;
 /// Counts the memory of the table. No other limit bounds the table, because a delivery tag stays here even after its queue is
 /// deleted.
 /// </param>
-internal sealed class UnsettledMessages(ByteBudget.Holder memory, ConnectedSession session) : IDisposable
+public sealed class UnsettledMessages(ByteBudget.Holder memory, ConnectedSession session) : IDisposable
 {
     /// <summary>The memory of one entry of the table: 40 bytes of value, and its key, hash, link and bucket.</summary>
     private const int PlaceBytes = 60;
@@ -77,40 +78,31 @@ internal sealed class UnsettledMessages(ByteBudget.Holder memory, ConnectedSessi
         }
     }
 
-    /// <summary>Removes the message that the client settles.</summary>
-    /// <exception cref="AmqpException">The tag is unknown.</exception>
-    public UnsettledMessage Take(ulong tag)
+    /// <summary>Removes the message that the client settles. Returns null if the tag is unknown.</summary>
+    public UnsettledMessage? Take(ulong tag)
     {
         lock (_gate)
         {
-            return Remove(tag, out UnsettledMessage message) ? message : throw Unknown(tag);
+            return Remove(tag, out UnsettledMessage message) ? message : null;
         }
     }
 
-    /// <summary>Removes the messages that the client settles, in the order of their tags.</summary>
-    /// <param name="tag">The tag of the last message; 0 for all messages.</param>
-    /// <exception cref="AmqpException">The tag is unknown.</exception>
-    public List<UnsettledMessage> TakeUpTo(ulong tag)
+    /// <summary>Removes a message and all earlier messages, in the order of their tags.</summary>
+    /// <returns>Null if the tag is unknown. Then nothing is removed.</returns>
+    public List<UnsettledMessage>? TakeUpTo(ulong tag)
     {
         lock (_gate)
         {
-            if (tag != 0 && !_byTag.ContainsKey(tag))
-            {
-                throw Unknown(tag);
-            }
+            return _byTag.ContainsKey(tag) ? RemoveUpTo(tag) : null;
+        }
+    }
 
-            ulong last = tag == 0 ? _last : tag;
-            var taken = new List<UnsettledMessage>((int)Math.Min((ulong)_byTag.Count, last + 1 - _lowest));
-            foreach (ulong next in TagsUpTo(last))
-            {
-                if (Remove(next, out UnsettledMessage message))
-                {
-                    taken.Add(message);
-                }
-            }
-
-            _lowest = last + 1;
-            return taken;
+    /// <summary>Removes all messages, in the order of their tags.</summary>
+    public List<UnsettledMessage> TakeAll()
+    {
+        lock (_gate)
+        {
+            return RemoveUpTo(_last);
         }
     }
 
@@ -136,6 +128,21 @@ internal sealed class UnsettledMessages(ByteBudget.Holder memory, ConnectedSessi
             _byTag.TrimExcess();
             _memory.Dispose();
         }
+    }
+
+    private List<UnsettledMessage> RemoveUpTo(ulong last)
+    {
+        var taken = new List<UnsettledMessage>((int)Math.Min((ulong)_byTag.Count, last + 1 - _lowest));
+        foreach (ulong next in TagsUpTo(last))
+        {
+            if (Remove(next, out UnsettledMessage message))
+            {
+                taken.Add(message);
+            }
+        }
+
+        _lowest = last + 1;
+        return taken;
     }
 
     private bool Remove(ulong tag, out UnsettledMessage message)
@@ -178,13 +185,11 @@ internal sealed class UnsettledMessages(ByteBudget.Holder memory, ConnectedSessi
     private IEnumerable<ulong> TagsUpTo(ulong last) => last < _lowest + (ulong)_byTag.Count && last >= _lowest
         ? Enumerable.Sequence(_lowest, last, 1UL)
         : [.. _byTag.Keys.Where(tag => tag <= last).Order()];
-
-    private static AmqpException Unknown(ulong tag) => new(ReplyCode.PreconditionFailed, $"unknown delivery tag {tag}");
 }
 
 /// <summary>A message that the client has received and not settled.</summary>
 /// <param name="SentMs">The <see cref="ConnectedSession.ClientTimeMs"/> at which the message was sent.</param>
-internal readonly record struct UnsettledMessage(ulong Tag, DeliveryReceipt Receipt, long SentMs)
+public readonly record struct UnsettledMessage(ulong Tag, DeliveryReceipt Receipt, long SentMs)
 {
     public uint Queue => Receipt.Queue;
 }

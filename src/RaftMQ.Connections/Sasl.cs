@@ -1,8 +1,11 @@
-namespace RaftMQ.Amqp.Connections;
+using System.Text;
+using RaftMQ.Queues.Properties;
+
+namespace RaftMQ.Connections;
 
 /// <summary>The mechanisms with which a client logs in (RFC 4422).</summary>
 /// <param name="offersAnonymous">Whether a client may log in as the guest without credentials.</param>
-internal sealed class Sasl(ConnectionContext client, bool offersAnonymous)
+public sealed class Sasl(ConnectionContext client, bool offersAnonymous)
 {
     private readonly Credentials _nothing = new((client.RemoteEndPoint as IPEndPoint)?.Address);
     private readonly CertificateLogin? _certificate = client.Features.Get<CertificateLogin>();
@@ -12,15 +15,14 @@ internal sealed class Sasl(ConnectionContext client, bool offersAnonymous)
         "PLAIN AMQPLAIN" + (_certificate is null ? "" : " EXTERNAL") + (offersAnonymous ? " ANONYMOUS" : "");
 
     /// <summary>Reads the response of the client.</summary>
-    /// <exception cref="AmqpException">The client cannot use this mechanism.</exception>
-    public Credentials Read(string mechanism, ReadOnlyMemory<byte> response) => mechanism switch
+    public SaslResult Read(string mechanism, ReadOnlyMemory<byte> response) => mechanism switch
     {
-        "PLAIN" => Of(ReadPlain(response)),
-        "AMQPLAIN" => Of(ReadAmqPlain(response)),
-        "ANONYMOUS" => _nothing,
-        "EXTERNAL" when _certificate is not null => _nothing with { Certificate = _certificate },
-        "EXTERNAL" => throw new AmqpException(ReplyCode.AccessRefused, "EXTERNAL needs TLS with a client certificate"),
-        _ => throw new AmqpException(ReplyCode.AccessRefused, $"the mechanism {mechanism} is not known; use PLAIN or AMQPLAIN"),
+        "PLAIN" => new(Of(ReadPlain(response))),
+        "AMQPLAIN" => new(Of(ReadAmqPlain(response))),
+        "ANONYMOUS" => new(_nothing),
+        "EXTERNAL" when _certificate is not null => new(_nothing with { Certificate = _certificate }),
+        "EXTERNAL" => new(_nothing, "EXTERNAL needs TLS with a client certificate"),
+        _ => new(_nothing, $"the mechanism {mechanism} is not known; use PLAIN or AMQPLAIN"),
     };
 
     private Credentials Of((string User, string Password) sent) => _nothing with { User = sent.User, Secret = sent.Password };
@@ -42,3 +44,6 @@ internal sealed class Sasl(ConnectionContext client, bool offersAnonymous)
         return (user, password);
     }
 }
+
+/// <param name="Refusal">Why the client cannot use the mechanism; null if it can.</param>
+public readonly record struct SaslResult(Credentials Credentials, string? Refusal = null);

@@ -1,0 +1,44 @@
+namespace RaftMQ.Amqp.Channels;
+
+/// <summary>The methods of the class <c>tx</c>.</summary>
+internal static class TransactionMethods
+{
+    public static async ValueTask HandleAsync(AmqpChannel channel, ChannelTransaction transaction, AmqpMethod method)
+    {
+        if (method != AmqpMethod.TxSelect && !transaction.IsOn)
+        {
+            throw new AmqpException(ReplyCode.PreconditionFailed, "channel is not transactional");
+        }
+
+        switch (method)
+        {
+            case AmqpMethod.TxSelect:
+                transaction.Begin();
+                channel.Reply(AmqpMethod.TxSelectOk);
+                break;
+            case AmqpMethod.TxCommit:
+                await CommitAsync(channel, transaction);
+                channel.Reply(AmqpMethod.TxCommitOk);
+                break;
+            default:
+                transaction.Rollback();
+                channel.Reply(AmqpMethod.TxRollbackOk);
+                break;
+        }
+    }
+
+    private static async ValueTask CommitAsync(AmqpChannel channel, ChannelTransaction transaction)
+    {
+        try
+        {
+            foreach (NewMessage unroutable in await transaction.CommitAsync())
+            {
+                channel.Return(unroutable.Content);
+            }
+        }
+        catch (ProblemException refused) when (transaction.UncommittedPublishes > 0)
+        {
+            throw channel.Connection.RefusalOf(refused.Problem, $"exchange '{string.Join("' or '", transaction.Exchanges)}'");
+        }
+    }
+}

@@ -1,0 +1,35 @@
+namespace RaftMQ.Connections.Channels;
+
+/// <summary>
+/// A stream of frames that keeps its order within a connection: a channel of AMQP 0-9-1, or a session of AMQP 1.0. The
+/// <see cref="ChannelDispatcher{TChannel}"/> awaits each call before it makes the next call, unless a member is thread-safe.
+/// </summary>
+public interface IClientChannel : IDisposable
+{
+    ushort Number { get; }
+
+    UnsettledMessages Unsettled { get; }
+
+    /// <summary>Submits the messages that the client has published or settled since the last call.</summary>
+    ValueTask SendCollectedAsync();
+
+    /// <summary>
+    /// Submits the settlements that wait for no publish, and resumes the deliveries that were held back by too many unsettled
+    /// messages. Thread-safe.
+    /// </summary>
+    void SendSettlements();
+
+    /// <summary>Resumes the consumers that were paused while memory was scarce, if memory allows. Thread-safe.</summary>
+    void GrantWithheldPrefetch();
+
+    /// <summary>Ends the channel, and tells the client why.</summary>
+    ValueTask CloseAsync(ChannelCloseReason reason);
+}
+
+/// <summary>A frame of one channel. Only the protocol reads its type and its payload.</summary>
+/// <param name="Payload">Valid until the receive buffer is released.</param>
+public readonly record struct ChannelFrame(byte Type, ushort Channel, ReadOnlyMemory<byte> Payload);
+
+/// <summary>Why an operator or a timeout closes a channel.</summary>
+/// <param name="IsRoutine">Whether the close needs nobody's attention.</param>
+public sealed record ChannelCloseReason(string Text, bool IsRoutine = false);
