@@ -22,6 +22,7 @@ public sealed partial class MessageBroker
         Changes = new ClusterChanges(node, configuration, Peers);
         RemoteClients = new RemoteClients(Peers, Clients, configuration.Node.Value);
         Memory = new ByteBudget(Configuration.ClientBytes, Clock);
+        Sweep = new Sweep(Clock);
         StreamGaps = new StreamGaps(Clock);
         Audit = new AuditLog(logs.CreateLogger(AuditLog.Category), node);
         ClientErrors = new ClientErrors(
@@ -67,6 +68,9 @@ public sealed partial class MessageBroker
 
     /// <summary>The memory that the clients of all protocols hold on this node.</summary>
     public ByteBudget Memory { get; }
+
+    /// <summary>Runs the timed checks of all connections. A connection has no timer of its own.</summary>
+    public Sweep Sweep { get; }
 
     internal IQueueService Node { get; }
 

@@ -19,9 +19,10 @@ public abstract class ClientConnection : IConnectedClient, IMeteredClient, IDisp
     private readonly Lock _gate = new();
 
     /// <summary>Aborts a client that takes too long to disconnect.</summary>
-    private readonly ITimer _deadline;
+    private readonly Sweep.Check _deadline;
 
-    private readonly ITimer _handshakeTimer;
+    /// <summary>Calls <see cref="OnHandshakeTick"/> until <see cref="TryOpen"/>, and then <see cref="OnOpenTick"/>.</summary>
+    private Sweep.Check _ticks;
 
     /// <summary>The ticks of the handshake at which this node has waited for the client.</summary>
     private int _ticksOfClient;
@@ -43,10 +44,10 @@ public abstract class ClientConnection : IConnectedClient, IMeteredClient, IDisp
         Memory = handler.Broker.Memory.Open(handler.Options.ConnectionBytes, this);
         Outbox = new Outbox(Memory, handler.Options.ConnectionBytes, Clock);
         Input = new MeteredReader(socket.Transport.Input, this);
-        _deadline = Clock.CreateTimer(
-            _ => Abort("the client took too long to disconnect"), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        _deadline = Sweep.Create(() => Abort("the client took too long to disconnect"), OnError);
         TimeSpan tick = TimeSpan.FromMilliseconds(handler.Options.HandshakeMs) / HandshakeTicks;
-        _handshakeTimer = Clock.CreateTimer(_ => OnHandshakeTick(), null, tick, tick);
+        _ticks = Sweep.Create(OnHandshakeTick, OnError);
+        _ticks.Schedule(tick, tick);
         socket.Features.Get<ConnectionGate.Handshake>()?.WaitsForNode = () => WaitsForNode;
     }
 
@@ -106,6 +107,8 @@ public abstract class ClientConnection : IConnectedClient, IMeteredClient, IDisp
 
     /// <summary>Never cancelled: what the client has sent is executed even if the client disconnects.</summary>
     public CancellationToken Aborted => CancellationToken.None;
+
+    internal Sweep Sweep => _handler.Broker.Sweep;
 
     /// <summary>The loop of the outbox.</summary>
     protected Task Sending { get; private set; } = Task.CompletedTask;
@@ -195,7 +198,7 @@ public abstract class ClientConnection : IConnectedClient, IMeteredClient, IDisp
 
     /// <summary>
     /// Ends the handshake of a client that has logged in and has chosen its virtual host. From now on its memory and its time
-    /// count for that virtual host, and the connection is closed when the node is cut off.
+    /// count for that virtual host, and the connection is closed when its login ends or the node is cut off.
     /// </summary>
     /// <returns>False if the node lacks memory for the client. See <see cref="ByteBudget.Holder.Shortage"/>.</returns>
     public bool TryOpen(ConnectedSession session)
@@ -210,7 +213,9 @@ public abstract class ClientConnection : IConnectedClient, IMeteredClient, IDisp
         Outbox.Time = Memory.Time;
         Socket.Features.Get<FairReader>()?.Time = Memory.Time;
         _cutOff = session.CloseWhenCutOff();
-        _handshakeTimer.Dispose();
+        _ticks.Dispose();
+        _ticks = Sweep.Create(OnOpenTick, OnError);
+        _ticks.Schedule(RightsWatch.Interval, RightsWatch.Interval);
         return true;
     }
 
@@ -288,7 +293,7 @@ public abstract class ClientConnection : IConnectedClient, IMeteredClient, IDisp
     {
         _cutOff.Dispose();
         _deadline.Dispose();
-        _handshakeTimer.Dispose();
+        _ticks.Dispose();
         Session?.Close();
         Input.Dispose();
         Outbox.Dispose();
@@ -388,8 +393,7 @@ public abstract class ClientConnection : IConnectedClient, IMeteredClient, IDisp
         }
     }
 
-    protected void AbortAfter(int milliseconds) =>
-        _deadline.Change(TimeSpan.FromMilliseconds(milliseconds), Timeout.InfiniteTimeSpan);
+    protected void AbortAfter(int milliseconds) => _deadline.Schedule(TimeSpan.FromMilliseconds(milliseconds));
 
     /// <summary>
     /// Counts ticks instead of time, because a node that gets no processor misses ticks. A tick does not count either while this
@@ -402,6 +406,12 @@ public abstract class ClientConnection : IConnectedClient, IMeteredClient, IDisp
         {
             Abort("the client took too long to open the connection", isRoutine: Errors.User is null);
         }
+    }
+
+    private void OnOpenTick()
+    {
+        Traffic.OnTick();
+        Session.CheckLogin();
     }
 
     private async Task SendAsync()

@@ -1,22 +1,16 @@
 namespace RaftMQ.Connections;
 
-/// <summary>The periodic checks of an open connection. They run until the timers are disposed.</summary>
-public sealed class ConnectionTimers : IAsyncDisposable
+/// <summary>The periodic checks that a protocol chooses for a connection. The node's <see cref="Sweep"/> runs them.</summary>
+public sealed class ConnectionTimers(ClientConnection connection) : IAsyncDisposable
 {
-    private readonly ClientConnection _connection;
-    private readonly CancellationTokenSource _ended = new();
-    private readonly List<Task> _loops = [];
+    private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);
 
-    /// <param name="eachSecond">The protocol's own check, if any. Its token is cancelled when the timers are disposed.</param>
-    public ConnectionTimers(ClientConnection connection, Func<CancellationToken, Task>? eachSecond = null)
-    {
-        _connection = connection;
-        _loops.Add(RepeatAsync(eachSecond is null ? Traffic.Interval : TimeSpan.FromSeconds(1), () =>
-        {
-            connection.Traffic.OnTick();
-            return eachSecond?.Invoke(_ended.Token) ?? Task.CompletedTask;
-        }));
-    }
+    private readonly CancellationTokenSource _ended = new();
+    private readonly List<Sweep.Check> _checks = [];
+
+    /// <param name="run">Its token is cancelled when the timers are disposed.</param>
+    public void EachSecond(Func<CancellationToken, Task> run) =>
+        Start(connection.Sweep.Create(() => run(_ended.Token), connection.OnError), Second);
 
     /// <summary>
     /// Closes the connection if the client sends nothing for more than <paramref name="maxSilentTicks"/>. A tick in which the
@@ -26,46 +20,55 @@ public sealed class ConnectionTimers : IAsyncDisposable
     /// <param name="heartbeat">Is sent to the client at each tick, unless it is empty.</param>
     public void KeepAlive(TimeSpan tick, int maxSilentTicks, ReadOnlyMemory<byte> heartbeat, string reasonOfAbort)
     {
-        int reads = _connection.Input.Reads;
-        long sentBytes = _connection.Outbox.SentBytes;
+        int reads = connection.Input.Reads;
+        long sentBytes = connection.Outbox.SentBytes;
         int silentTicks = 0;
-        _loops.Add(RepeatAsync(tick, () =>
+        Sweep.Check? check = null;
+        check = connection.Sweep.Create(OnTick, connection.OnError);
+        Start(check, tick);
+
+        void OnTick()
         {
             if (!heartbeat.IsEmpty)
             {
-                _connection.Outbox.Send(heartbeat);
+                connection.Outbox.Send(heartbeat);
             }
 
-            bool isAwaited = _connection.IsClientsTurn && !_connection.Input.WaitsForMemory
-                && _connection.Memory.BytesOf(MemoryUse.Paused) == 0;
-            bool isAlive = reads != _connection.Input.Reads
-                || (!_connection.Outbox.HasSpace && sentBytes != _connection.Outbox.SentBytes);
+            bool isAwaited = connection.IsClientsTurn && !connection.Input.WaitsForMemory
+                && connection.Memory.BytesOf(MemoryUse.Paused) == 0;
+            bool isAlive = reads != connection.Input.Reads
+                || (!connection.Outbox.HasSpace && sentBytes != connection.Outbox.SentBytes);
             silentTicks = isAwaited && !isAlive ? silentTicks + 1 : 0;
-            reads = _connection.Input.Reads;
-            sentBytes = _connection.Outbox.SentBytes;
+            reads = connection.Input.Reads;
+            sentBytes = connection.Outbox.SentBytes;
+            if (silentTicks == 0)
+            {
+                // The silence begins now. If this tick is late, the next ticks must not make up for that.
+                check!.Schedule(tick, tick);
+            }
+
             if (silentTicks > maxSilentTicks)
             {
-                _connection.CloseAsSilent(reasonOfAbort);
+                connection.CloseAsSilent(reasonOfAbort);
             }
-
-            return Task.CompletedTask;
-        }));
+        }
     }
 
+    /// <summary>Ends the checks, and waits for those that are running.</summary>
     public async ValueTask DisposeAsync()
     {
         await _ended.CancelAsync();
-        await Task.WhenAll(_loops);
+        foreach (Sweep.Check check in _checks)
+        {
+            await check.DisposeAsync();
+        }
+
         _ended.Dispose();
     }
 
-    private async Task RepeatAsync(TimeSpan period, Func<Task> check)
+    private void Start(Sweep.Check check, TimeSpan period)
     {
-        using var timer = new PeriodicTimer(period, _connection.Clock);
-        using CancellationTokenRegistration stop = _ended.Token.Register(timer.Dispose);
-        while (await timer.WaitForNextTickAsync(CancellationToken.None))
-        {
-            await check();
-        }
+        _checks.Add(check);
+        check.Schedule(period, period);
     }
 }

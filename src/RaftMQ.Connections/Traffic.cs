@@ -3,7 +3,7 @@ namespace RaftMQ.Connections;
 /// <summary>Counts the messages of a connection, and measures their rates as for queues: over the last 5 to 10 seconds.</summary>
 public sealed class Traffic(TimeProvider clock)
 {
-    internal static readonly TimeSpan Interval = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(5);
 
     private long _published;
     private long _delivered;

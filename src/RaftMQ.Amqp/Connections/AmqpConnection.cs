@@ -204,7 +204,8 @@ internal sealed class AmqpConnection : ClientConnection
 
         _listed = new ListedClient(this, handshake);
         Outbox.Send(FrameWriter.Method(0, AmqpMethod.ConnectionOpenOk, writer => writer.Octet(0)));
-        await using var timers = new ConnectionTimers(this, new ConsumerTimeouts<AmqpChannel>(Session, Channels).CheckAsync);
+        await using var timers = new ConnectionTimers(this);
+        timers.EachSecond(new ConsumerTimeouts<AmqpChannel>(Session, Channels).CheckAsync);
         if (handshake.HeartbeatSeconds is > 0 and int seconds)
         {
             timers.KeepAlive(

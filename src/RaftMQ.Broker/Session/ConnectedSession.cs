@@ -2,9 +2,8 @@ namespace RaftMQ.Broker.Session;
 
 /// <summary>
 /// The session of a client that stays connected to one virtual host. It can also pipeline publishes, subscribe, and own queues.
-/// The session closes the connection when the login ends or the virtual host is deleted. A changed password does not end the
-/// login, as in RabbitMQ. The channels of a connection may use the session at the same time. At the end, the protocol calls
-/// <see cref="EndAsync"/> and then <see cref="Close"/>.
+/// The channels of a connection may use the session at the same time. At the end, the protocol calls <see cref="EndAsync"/> and
+/// then <see cref="Close"/>.
 /// </summary>
 public sealed class ConnectedSession : BrokerSession, IHoldingSession
 {
@@ -21,7 +20,6 @@ public sealed class ConnectedSession : BrokerSession, IHoldingSession
 
     private readonly PublishPause _pause;
     private readonly PublishTargets _targets;
-    private readonly ITimer _loginWatch;
     private ServingPermit? _permit;
 
     /// <summary>Whether the client has ever asked for a consumer, a message or an exclusive queue.</summary>
@@ -34,7 +32,6 @@ public sealed class ConnectedSession : BrokerSession, IHoldingSession
         Consumers = new ConsumerSession(this);
         _pause = new PublishPause(this) { Epoch = host.Epoch };
         _targets = new PublishTargets(this);
-        _loginWatch = Clock.CreateTimer(_ => CheckLogin(), null, RightsWatch.Interval, RightsWatch.Interval);
     }
 
     /// <summary>The id under which the cluster knows the session.</summary>
@@ -65,6 +62,25 @@ public sealed class ConnectedSession : BrokerSession, IHoldingSession
     {
         _permit = Broker.Permit!;
         return _permit.Ended.Register(() => Client.Close(SessionEnd.CutOff));
+    }
+
+    /// <summary>
+    /// Closes the connection if the login has ended or the virtual host is deleted. A changed password does not end the login, as
+    /// in RabbitMQ. The connection calls this once in each <see cref="RightsWatch.Interval"/>.
+    /// </summary>
+    public void CheckLogin()
+    {
+        uint id = VirtualHost.Id;
+        VirtualHostInfo? host = Node.Status.VirtualHosts.Find(id);
+        _pause.Epoch = host?.Epoch ?? _pause.Epoch;
+        if (id != 0 && host is not { IsDeleted: false })
+        {
+            _ = CloseIfVirtualHostIsDeletedAsync();
+        }
+        else if (!Caller.MayUse(id))
+        {
+            Client.Close(SessionEnd.LoginEnded);
+        }
     }
 
     /// <summary>
@@ -157,12 +173,10 @@ public sealed class ConnectedSession : BrokerSession, IHoldingSession
         : SubmitWithRetryAsync(Encode(new EndSession(Id) { HasBroken = hasBroken }));
 
     /// <summary>
-    /// Stops the periodic check of the login, and frees the ids of the session and its consumers. Call this only once, as the
-    /// last call on the session.
+    /// Frees the ids of the session and its consumers. Call this only once, as the last call on the session.
     /// </summary>
     public void Close()
     {
-        _loginWatch.Dispose();
         _targets.Dispose();
         Consumers.ReleaseAllIds();
         Broker.SessionIds.Release(Id);
@@ -224,21 +238,6 @@ public sealed class ConnectedSession : BrokerSession, IHoldingSession
         using IDisposable? turn = bytes <= Broker.Configuration.MaxRequestBytes / 32 ? null
             : await Broker.LargeCommits.TakeAsync($"{VirtualHost.Id}", Aborted);
         return await SubmitAsync(Encode(transaction), Aborted);
-    }
-
-    private void CheckLogin()
-    {
-        uint id = VirtualHost.Id;
-        VirtualHostInfo? host = Node.Status.VirtualHosts.Find(id);
-        _pause.Epoch = host?.Epoch ?? _pause.Epoch;
-        if (id != 0 && host is not { IsDeleted: false })
-        {
-            _ = CloseIfVirtualHostIsDeletedAsync();
-        }
-        else if (!Caller.MayUse(id))
-        {
-            Client.Close(SessionEnd.LoginEnded);
-        }
     }
 
     /// <summary>
