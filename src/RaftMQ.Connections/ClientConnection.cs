@@ -139,7 +139,7 @@ public abstract class ClientConnection : IConnectedClient, IMeteredClient, IDisp
     public async Task RunAsync(CancellationToken stopping)
     {
         Sending = SendAsync();
-        using CancellationTokenRegistration stop = stopping.Register(() => Dismiss(ProtocolHandler.Stopping));
+        using CancellationTokenRegistration stop = stopping.Register(() => Dismiss(Dismissal.Shutdown));
         try
         {
             await ServeAsync();
@@ -272,7 +272,7 @@ public abstract class ClientConnection : IConnectedClient, IMeteredClient, IDisp
     public abstract void Close(SessionEnd reason);
 
     /// <summary>Closes the connection because the node stops, or because an operator wants it.</summary>
-    public abstract void Dismiss(string reason);
+    public abstract void Dismiss(Dismissal reason);
 
     /// <inheritdoc/>
     public virtual void OnBlocked(string reason) => _isBlocked = true;

@@ -11,9 +11,6 @@ public static class CloseReasons
 
     private static readonly Dictionary<Reason, string> TextsOfNode = new()
     {
-        [Reason.NoLeader] = NoLeader,
-        [Reason.NotReady] = NoLeader,
-        [Reason.NotAMember] = NoLeader,
         [Reason.Standby] = "this node is a standby; connect to another node",
         [Reason.NotLeader] = "the node cannot do this now; try again",
         [Reason.Stopping] = ProtocolHandler.Stopping,
@@ -24,10 +21,12 @@ public static class CloseReasons
     };
 
     /// <summary>The text for a problem that concerns this node and not the request; null for other problems.</summary>
-    public static string? OfNode(Problem problem) => TextsOfNode.GetValueOrDefault(problem.Reason);
+    public static string? OfNode(Problem problem) =>
+        IsNoLeader(problem) ? NoLeader : TextsOfNode.GetValueOrDefault(problem.Reason);
 
     /// <summary>Whether this node reaches no leader, so that the client should try another node.</summary>
-    public static bool IsNoLeader(Problem problem) => OfNode(problem) == NoLeader;
+    public static bool IsNoLeader(Problem problem) =>
+        problem.Reason == Reason.NoLeader || problem.Reason == Reason.NotReady || problem.Reason == Reason.NotAMember;
 
     public static string Of(SessionEnd end, ConnectedSession session) => end switch
     {
@@ -38,4 +37,20 @@ public static class CloseReasons
         SessionEnd.TakenOver => TakenOver,
         _ => throw new ArgumentOutOfRangeException(nameof(end)),
     };
+}
+
+/// <summary>Why the node sends away a client that has done nothing wrong.</summary>
+/// <param name="Text">What the client is told.</param>
+public sealed record Dismissal(DismissalCause Cause, string Text)
+{
+    public static Dismissal Shutdown { get; } = new(DismissalCause.Shutdown, ProtocolHandler.Stopping);
+}
+
+public enum DismissalCause
+{
+    /// <summary>The node stops.</summary>
+    Shutdown,
+
+    /// <summary>An operator has closed the connection, or has deleted its session.</summary>
+    Operator,
 }

@@ -154,8 +154,8 @@ internal sealed class AmqpConnection : ClientConnection
         _closing = SendCloseAsync(reason);
     });
 
-    public override void Dismiss(string reason) =>
-        Close(new AmqpException(ReplyCode.ConnectionForced, reason) { IsRoutine = true });
+    public override void Dismiss(Dismissal reason) =>
+        Close(new AmqpException(ReplyCode.ConnectionForced, reason.Text) { IsRoutine = true });
 
     public override void Close(SessionEnd reason) =>
         Close(new AmqpException(ReplyCode.ConnectionForced, CloseReasons.Of(reason, Session)));

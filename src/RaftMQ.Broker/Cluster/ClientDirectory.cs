@@ -100,8 +100,12 @@ public interface IListedClient
     /// <summary>The consumers of a channel in the order of their ids, from an id on.</summary>
     IEnumerable<ConsumerDetails> ConsumersOf(int channel, uint fromId);
 
+    /// <summary>Closes the connection for an operator.</summary>
     /// <param name="reason">The text that the client receives.</param>
     void Close(string reason);
+
+    /// <summary>Tells the client that this node stops, and closes the connection.</summary>
+    void CloseForShutdown();
 
     /// <param name="reason">The text that the client receives.</param>
     /// <returns>False if the channel does not exist.</returns>

@@ -175,7 +175,7 @@ public sealed class MessageSession(BrokerSession session)
     }
 
     internal static PublishResult ResultOf(RequestResult reply, NewMessage message) => message.Cancels
-        ? new(reply.Published.Id, Queues: 0, reply.IsDuplicate) { Cancelled = reply.Published.QueueCount }
+        ? new(reply.Published.Id, Queues: 0, reply.IsDuplicate) { Cancelled = reply.Published.Cancelled }
         : new(reply.Published.Id, reply.Published.QueueCount, reply.IsDuplicate);
 
     internal static Transaction ToTransaction(Settle[] settles, IReadOnlyList<NewMessage> messages) =>

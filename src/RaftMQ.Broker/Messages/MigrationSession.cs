@@ -45,13 +45,14 @@ public sealed class MigrationSession(BrokerSession session)
         }
 
         var import = new ImportMessages(queue, messages) { Bookmark = bookmark, NextOffset = nextOffset };
-        return (await session.ExecuteAsync(import, $"{queue}", key)).Reply.Purged.Messages;
+        return (await session.ExecuteAsync(import, $"{queue}", key)).Reply.Imported.Messages;
     }
 
     /// <inheritdoc cref="RemoveExported"/>
     public async Task<int> RemoveAsync(QueueName queue, IReadOnlyList<MessageHandle> handles, string? key)
     {
-        return (await session.ExecuteAsync(new RemoveExported(queue, handles), $"{queue}", key)).Reply.Purged.Messages;
+        var removal = new RemoveExported(queue, handles);
+        return (await session.ExecuteAsync(removal, $"{queue}", key)).Reply.ExportedRemoved.Messages;
     }
 
     private (uint, ExportedStream)? Describe(StreamView stream, long fromOffset) => (stream.Id, new ExportedStream(

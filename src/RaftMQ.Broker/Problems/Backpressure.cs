@@ -16,7 +16,7 @@ public sealed partial class Backpressure(ILogger logger, TimeProvider clock)
     private const int BetweenLinesMs = 60_000;
 
     private readonly Lock _gate = new();
-    private readonly Dictionary<PublishPause, (string Shortage, long SinceMs)> _blocked = [];
+    private readonly Dictionary<PublishPause, (Shortage Shortage, long SinceMs)> _blocked = [];
     private readonly Dictionary<string, (long SinceMs, long LastMs)> _refusals = [];
     private readonly Dictionary<string, long> _loggedMs = [];
 
@@ -50,13 +50,13 @@ public sealed partial class Backpressure(ILogger logger, TimeProvider clock)
         }
     }
 
-    internal void OnBlocked(PublishPause connection, string shortage)
+    internal void OnBlocked(PublishPause connection, Shortage shortage)
     {
         lock (_gate)
         {
             // The first shortage of a connection is kept, unless it would hide an outage.
-            if (!_blocked.TryGetValue(connection, out (string Shortage, long) first)
-                || (IsOutage(shortage) && !IsOutage(first.Shortage)))
+            if (!_blocked.TryGetValue(connection, out (Shortage Shortage, long) first)
+                || (shortage.IsOutage && !first.Shortage.IsOutage))
             {
                 _blocked[connection] = (shortage, clock.NowMs());
                 TryLog(TextOfBlock(shortage));
@@ -82,7 +82,7 @@ public sealed partial class Backpressure(ILogger logger, TimeProvider clock)
             [
                 .. from shortage in _blocked.Values.Where(block => nowMs - block.SinceMs >= LastingMs)
                        .Select(block => block.Shortage).Distinct()
-                   select new LastingBackpressure(TextOfBlock(shortage), IsOutage(shortage)),
+                   select new LastingBackpressure(TextOfBlock(shortage), shortage.IsOutage),
                 .. from refusal in _refusals
                    where nowMs - refusal.Value.LastMs < LastingMs && refusal.Value.LastMs - refusal.Value.SinceMs >= LastingMs
                    select new LastingBackpressure(refusal.Key, IsOutage: false),
@@ -90,14 +90,7 @@ public sealed partial class Backpressure(ILogger logger, TimeProvider clock)
         }
     }
 
-    /// <summary>
-    /// A full buffer only follows from another shortage, which the paused publishers report themselves. While large messages wait
-    /// for each other, small messages still pass.
-    /// </summary>
-    private static bool IsOutage(string shortage) =>
-        shortage is not (PublishPause.LimitOfVirtualHost or PublishPause.FullBuffer or PublishPause.IncomingMemory);
-
-    private static string TextOfBlock(string shortage) => $"blocks publishers, because it is low on {shortage}";
+    private static string TextOfBlock(Shortage shortage) => $"blocks publishers, because it is low on {shortage.Text}";
 
     [LoggerMessage(EventName = "Backpressure", Level = LogLevel.Warning, Message = "this node {Text}; raftmq top shows more")]
     private static partial void Log(ILogger logger, string text);

@@ -6,15 +6,6 @@ namespace RaftMQ.Broker.Publishing;
 /// </summary>
 internal sealed class PublishPause(ConnectedSession session)
 {
-    /// <summary>The shortage of a virtual host that has reached a limit of its own.</summary>
-    public const string LimitOfVirtualHost = "space within the limits of the virtual host";
-
-    /// <summary>The shortage of a publisher that must wait because other publishes are paused, for whatever reason.</summary>
-    public const string FullBuffer = "memory for paused publishes";
-
-    /// <summary>The shortage of a connection that must wait until other large messages have arrived.</summary>
-    public const string IncomingMemory = "memory for incoming messages (budgets.clientBytes)";
-
     /// <summary>How often a paused publisher checks for space.</summary>
     public static readonly TimeSpan Tick = TimeSpan.FromMilliseconds(100);
 
@@ -57,14 +48,14 @@ internal sealed class PublishPause(ConnectedSession session)
     private ByteBudget.Holder Memory => session.Client.Memory;
 
     /// <summary>The resource that the broker lacks, if the publisher must pause; otherwise null.</summary>
-    public static string? ShortageOf(RequestOutcome outcome, in RequestResult reply) => outcome switch
+    public static Shortage? ShortageOf(RequestOutcome outcome, in RequestResult reply) => outcome switch
     {
-        RequestOutcome.DiskFull => "disk",
-        RequestOutcome.Overloaded => "capacity of this node",
+        RequestOutcome.DiskFull => Shortage.Disk,
+        RequestOutcome.Overloaded => Shortage.Capacity,
         _ when !reply.LacksSpace => null,
-        _ when reply.Resource == Resource.MemoryBytes => "memory",
-        _ when reply.Scope == LimitScope.VirtualHost => LimitOfVirtualHost,
-        _ => "space within the limits of the cluster",
+        _ when reply.Resource == Resource.MemoryBytes => Shortage.Memory,
+        _ when reply.Scope == LimitScope.VirtualHost => Shortage.LimitOfVirtualHost,
+        _ => Shortage.LimitOfCluster,
     };
 
     /// <summary>The exponential backoff after another failed attempt, in milliseconds.</summary>
@@ -82,16 +73,14 @@ internal sealed class PublishPause(ConnectedSession session)
     /// Tells the client that its publishes are paused, unless it has been told already. Pair each call with
     /// <see cref="Unblock"/>.
     /// </summary>
-    public void Block(string shortage)
+    public void Block(Shortage shortage)
     {
         lock (_gate)
         {
             session.Broker.Backpressure.OnBlocked(this, shortage);
             if (++_blocked == 1)
             {
-                session.Client.OnBlocked(shortage == IncomingMemory
-                    ? $"low on {shortage}; wait until other clients have sent their messages"
-                    : $"low on {shortage}; empty some queues, or lower the retention of streams");
+                session.Client.OnBlocked($"low on {shortage.Text}; {shortage.Advice}");
             }
         }
     }
@@ -146,7 +135,7 @@ internal sealed class PublishPause(ConnectedSession session)
         await reserved.WaitAsync(Tick, session.Clock).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (!reserved.IsCompleted)
         {
-            Block(IncomingMemory);
+            Block(Shortage.IncomingMemory);
             await PauseUntilAsync(reserved);
             Unblock();
         }

@@ -52,7 +52,7 @@ public sealed partial class Publisher
         {
             while (_pending.Reader.TryRead(out PublishList? next))
             {
-                string? shortage = null;
+                Shortage? shortage = null;
                 int done = next.IsSubmitted ? Report(next, await next.TakeResultAsync(), isRetry: false, out shortage) : 0;
                 bool isPaused = done < next.Request.ListCount;
                 if (isPaused || !_pending.Reader.TryPeek(out PublishList? following) || !following.HasResult)
@@ -75,7 +75,7 @@ public sealed partial class Publisher
     /// <summary>Retries the paused messages, one list at a time. Later messages are paused behind them.</summary>
     /// <param name="shortage">The resource that the broker lacks; null if the messages were paused only because of a stale
     /// epoch.</param>
-    private async Task RetryAsync(PausedPublishes paused, string? shortage)
+    private async Task RetryAsync(PausedPublishes paused, Shortage? shortage)
     {
         int maxMessages = shortage is null ? PublishList.MaxMessages : 1;
         int backoffMs = 0;
@@ -190,7 +190,7 @@ public sealed partial class Publisher
     /// Reports the results of a list's messages to the listener. Stops before the first message that must be retried.
     /// </summary>
     /// <returns>How many messages were reported.</returns>
-    private int Report(PublishList list, in OperationResult result, bool isRetry, out string? shortage)
+    private int Report(PublishList list, in OperationResult result, bool isRetry, out Shortage? shortage)
     {
         shortage = null;
         if (result.IsComplete && result.Published.Count == 0)
@@ -204,7 +204,7 @@ public sealed partial class Publisher
         foreach (Request request in RequestList.Read(list.Request.Encoded))
         {
             OperationResult own = result.OfPublish(place);
-            shortage = isRetry && own.Outcome is RequestOutcome.NoLeader or RequestOutcome.NotReady ? "nodes"
+            shortage = isRetry && own.Outcome is RequestOutcome.NoLeader or RequestOutcome.NotReady ? Shortage.Nodes
                 : PublishPause.ShortageOf(own.Outcome, own.Reply);
             if (shortage is not null || own.Reply.Refusal == Refusal.StaleEpoch)
             {

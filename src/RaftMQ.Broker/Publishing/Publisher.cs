@@ -135,7 +135,7 @@ public sealed partial class Publisher
         bool isFull = IsBufferFull;
         if (isFull)
         {
-            _pause.Block(PublishPause.FullBuffer);
+            _pause.Block(Shortage.FullBuffer);
         }
 
         bool isOver = await _pause.PauseUntilAsync(() => !MustWait, _progress.NextAsync);

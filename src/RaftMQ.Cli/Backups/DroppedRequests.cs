@@ -63,9 +63,9 @@ internal sealed class DroppedRequests
         RequestResult result = results.Requests[request.Place];
         return request.Kind switch
         {
-            _ when result.Refusal != Refusal.None => JsonNamingPolicy.KebabCaseLower.ConvertName(result.Refusal.ToString()),
+            _ when result.IsRefused => JsonNamingPolicy.KebabCaseLower.ConvertName(result.Refusal.ToString()),
             _ when result.IsDuplicate => null,
-            OperationKind.Publish when result.Published.QueueCount == 0 =>
+            OperationKind.Publish when result.Published is { QueueCount: 0, Cancelled: 0 } =>
                 request.ReadOperation() is Publish { Cancels: true } ? "it cancels no message" : "no-route",
             OperationKind.Settle when results.Settled.Take(result.Settled.Receipts).Any(each => each != SettleResult.Done) =>
                 "it acks or returns a message that the client does not hold",

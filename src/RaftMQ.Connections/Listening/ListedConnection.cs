@@ -55,5 +55,7 @@ public abstract class ListedConnection(ClientConnection connection) : IListedCli
 
     public virtual bool CloseChannel(int number, string reason) => false;
 
-    public void Close(string reason) => connection.Dismiss(reason);
+    public void Close(string reason) => connection.Dismiss(new Dismissal(DismissalCause.Operator, reason));
+
+    public void CloseForShutdown() => connection.Dismiss(Dismissal.Shutdown);
 }

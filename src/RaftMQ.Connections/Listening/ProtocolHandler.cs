@@ -56,7 +56,7 @@ public abstract class ProtocolHandler : ConnectionHandler
         long began = Broker.Clock.GetTimestamp();
         for (int i = 0; i < clients.Count; i++)
         {
-            clients[i].Close(Stopping);
+            clients[i].CloseForShutdown();
             TimeSpan early = (time * (i + 1) / Math.Max(clients.Count, ManyClients)) - Broker.Clock.GetElapsedTime(began);
             if (early > TimeSpan.Zero)
             {

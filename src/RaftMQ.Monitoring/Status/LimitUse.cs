@@ -120,7 +120,7 @@ internal sealed record LimitUse(
         long needed = row.Resource == Resource.Bytes ? NeededSpace(used, queues.Used(host.Id, Resource.Messages), most)
             : row.IsSpace ? Math.Max(1, most / SmallestFreePart)
             : 1;
-        bool isReached = queues.Check(host.Id, row.Resource, needed).Refusal != Refusal.None;
+        bool isReached = queues.Check(host.Id, row.Resource, needed).IsRefused;
         var use = new LimitUse(row.Resource, host.Id, used, isOwn ? most : limit, isOwn, isReached);
         return row.Resource == Resource.Consumers ? use.WithLargestUser(queues, share, users.Value) : use;
     }

@@ -142,9 +142,10 @@ internal sealed class MqttConnection : ClientConnection
         Input.Wake();
     });
 
-    public override void Dismiss(string reason) => Close(
+    public override void Dismiss(Dismissal reason) => Close(
         new MqttException(
-            reason == ProtocolHandler.Stopping ? ReasonCode.ServerShuttingDown : ReasonCode.AdministrativeAction, reason)
+            reason.Cause == DismissalCause.Shutdown ? ReasonCode.ServerShuttingDown : ReasonCode.AdministrativeAction,
+            reason.Text)
         {
             IsRoutine = true,
         });

@@ -105,7 +105,7 @@ internal sealed class Deliveries : IConsumer, IDisposable
         Add(new OutgoingPublish(_connection, delivery, shared: null), payload);
 
     /// <summary>After a takeover or a loss of the session, the connection is closed already.</summary>
-    public void OnEnded() => _connection.Dismiss("the session was deleted");
+    public void OnEnded() => _connection.Dismiss(new Dismissal(DismissalCause.Operator, "the session was deleted"));
 
     /// <param name="payload">Dropped if the message must wait. The outbox then loads the payload from the log later.</param>
     public void Add(OutgoingPublish message, ReadOnlyMemory<byte> payload)

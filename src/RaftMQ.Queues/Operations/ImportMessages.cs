@@ -2,8 +2,8 @@ namespace RaftMQ.Queues.Operations;
 
 /// <summary>
 /// Adds messages of another cluster to one queue, in the state that they had there, and without routing them. The import stops
-/// at the first message that is refused. <see cref="Purged.Messages"/> counts the messages before it; only the refusal of the
-/// first message refuses the request.
+/// at the first message that is refused. <see cref="Imported.Messages"/> counts the messages before it; only the refusal of
+/// the first message refuses the request.
 /// </summary>
 /// <param name="Queue">An ordinary queue, a stream, a delay queue, or the queue of retained messages.</param>
 /// <param name="Messages">At most <see cref="MaxMessages"/> messages. Empty only with a <see cref="NextOffset"/>.</param>
@@ -24,7 +24,7 @@ public readonly record struct ImportMessages(QueueName Queue, IReadOnlyList<Expo
     public OperationKind Kind => OperationKind.ImportMessages;
 
     static OperationTraits IOperation<ImportMessages>.Traits =>
-        new(Placement.InRun, KeyedResult: ResultKind.Purged, IsAudited: true);
+        new(Placement.InRun, KeyedResult: ResultKind.Imported, IsAudited: true);
 
     bool IOperation.NeedsSpace => true;
 
@@ -35,7 +35,8 @@ public readonly record struct ImportMessages(QueueName Queue, IReadOnlyList<Expo
     // An imported message may name any user and any MQTT client as its publisher.
     string? IOperation.MissingPermission(IRights rights) => rights.MissingRole(UserRole.Admin);
 
-    AuditedChange IOperation.ChangeOf(in RequestResult result) => new($"{result.Purged.Messages} to {Queue}", Queue.VirtualHost);
+    AuditedChange IOperation.ChangeOf(in RequestResult result) =>
+        new($"{result.Imported.Messages} to {Queue}", Queue.VirtualHost);
 
     RequestResult IOperation.Execute(RequestRules rules) => rules.Imports.Execute(this);
 
@@ -70,7 +71,7 @@ public readonly record struct ImportMessages(QueueName Queue, IReadOnlyList<Expo
 
 /// <summary>
 /// Removes messages that another cluster has imported. It skips a message that has left, or that a client holds.
-/// <see cref="Purged.Messages"/> counts the others.
+/// <see cref="ExportedRemoved.Messages"/> counts the others.
 /// </summary>
 /// <param name="Handles">At most <see cref="ImportMessages.MaxMessages"/> messages.</param>
 public readonly record struct RemoveExported(QueueName Queue, IReadOnlyList<MessageHandle> Handles) : IOperation<RemoveExported>
@@ -78,7 +79,7 @@ public readonly record struct RemoveExported(QueueName Queue, IReadOnlyList<Mess
     public OperationKind Kind => OperationKind.RemoveExported;
 
     static OperationTraits IOperation<RemoveExported>.Traits =>
-        new(Placement.InRun, KeyedResult: ResultKind.Purged, IsAudited: true);
+        new(Placement.InRun, KeyedResult: ResultKind.ExportedRemoved, IsAudited: true);
 
     bool IOperation.NeedsSpace => false;
 
@@ -88,7 +89,8 @@ public readonly record struct RemoveExported(QueueName Queue, IReadOnlyList<Mess
 
     string? IOperation.MissingPermission(IRights rights) => rights.MissingRole(UserRole.Admin);
 
-    AuditedChange IOperation.ChangeOf(in RequestResult result) => new($"{result.Purged.Messages} of {Queue}", Queue.VirtualHost);
+    AuditedChange IOperation.ChangeOf(in RequestResult result) =>
+        new($"{result.ExportedRemoved.Messages} of {Queue}", Queue.VirtualHost);
 
     RequestResult IOperation.Execute(RequestRules rules) => rules.Imports.Execute(this);
 

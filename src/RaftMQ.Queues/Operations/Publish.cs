@@ -62,7 +62,7 @@ public readonly record struct Publish(MessageContent Content) : IOperation<Publi
 
     /// <summary>
     /// Whether the message is not stored, and only removes the waiting messages with its <see cref="Key"/>. The result counts
-    /// them in <see cref="Published.QueueCount"/>.
+    /// them in <see cref="Published.Cancelled"/>.
     /// </summary>
     public bool Cancels { get; init; }
 

@@ -20,6 +20,8 @@ public readonly record struct RequestResult
 
     public Refusal Refusal { get; init; }
 
+    public bool IsRefused => Refusal != Refusal.None;
+
     /// <summary>
     /// Whether the request changed nothing because it had been executed before. This is the case if its idempotency key is known,
     /// or if all target queues of a publish know its deduplication id. The result of a duplicate repeats the original result, as
@@ -77,8 +79,9 @@ public readonly record struct RequestResult
 
     public Published Published
     {
-        get => Holds(ResultKind.Published) ? new(new MessageId(_start, _id), _count) : default;
-        init => (Kind, _id, _count, _start, _rest) = (ResultKind.Published, value.Id.Offset, value.QueueCount, value.Id.Entry, 0);
+        get => Holds(ResultKind.Published) ? new(new MessageId(_start, _id), _count, (int)_rest) : default;
+        init => (Kind, _id, _count, _start, _rest) =
+            (ResultKind.Published, value.Id.Offset, value.QueueCount, value.Id.Entry, (ulong)value.Cancelled);
     }
 
     public Received Received
@@ -124,6 +127,18 @@ public readonly record struct RequestResult
         get => Holds(ResultKind.Purged) ? new(_id, _count, _rest, _start) : default;
         init => (Kind, _id, _count, _start, _rest) =
             (ResultKind.Purged, value.QueueId, value.Messages, value.ContinueFrom, value.ContinueBelow);
+    }
+
+    public Imported Imported
+    {
+        get => Holds(ResultKind.Imported) ? new(_id, _count) : default;
+        init => (Kind, _id, _count, _start, _rest) = (ResultKind.Imported, value.QueueId, value.Messages, 0, 0);
+    }
+
+    public ExportedRemoved ExportedRemoved
+    {
+        get => Holds(ResultKind.ExportedRemoved) ? new(_id, _count) : default;
+        init => (Kind, _id, _count, _start, _rest) = (ResultKind.ExportedRemoved, value.QueueId, value.Messages, 0, 0);
     }
 
     public QueueDeleted QueueDeleted

@@ -19,11 +19,14 @@ public enum ResultKind : byte
     RunOpened,
     Claimed,
     FilterChanged,
+    Imported,
+    ExportedRemoved,
 }
 
 /// <summary>The result of a <see cref="Publish"/>.</summary>
 /// <param name="QueueCount">How many queues stored the message. A direct reply counts as 1.</param>
-public readonly record struct Published(MessageId Id, int QueueCount);
+/// <param name="Cancelled">How many messages a publish with <see cref="Publish.Cancels"/> removed. No queue stores it.</param>
+public readonly record struct Published(MessageId Id, int QueueCount, int Cancelled = 0);
 
 /// <summary>Identifies a published message in the cluster, whatever queues it is in.</summary>
 /// <param name="Entry">The log index of the entry with the publish.</param>
@@ -93,6 +96,13 @@ public readonly record struct Purged(uint QueueId, int Messages, ulong ContinueB
 {
     public bool IsComplete => ContinueBelow == 0;
 }
+
+/// <summary>The result of an <see cref="ImportMessages"/>.</summary>
+/// <param name="Messages">How many messages came before the first message that was refused.</param>
+public readonly record struct Imported(uint QueueId, int Messages);
+
+/// <summary>The result of a <see cref="RemoveExported"/>.</summary>
+public readonly record struct ExportedRemoved(uint QueueId, int Messages);
 
 /// <summary>The result of a <see cref="DeleteQueue"/>.</summary>
 /// <param name="Messages">How many messages the queue had; see <see cref="DeleteQueue.IgnoresDelivered"/>.</param>

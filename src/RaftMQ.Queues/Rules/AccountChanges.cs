@@ -105,7 +105,7 @@ internal sealed class AccountChanges(EngineState state, RequestScope scope)
     }
 
     private RequestResult Declare(Accounts changed, bool isNew) =>
-        Change(changed) is { Refusal: not Refusal.None } refused ? refused : new RequestResult { Declared = new(0, isNew) };
+        Change(changed) is { IsRefused: true } refused ? refused : new RequestResult { Declared = new(0, isNew) };
 
     private RequestResult Change(Accounts changed)
     {
@@ -117,7 +117,7 @@ internal sealed class AccountChanges(EngineState state, RequestScope scope)
         }
 
         if (state.CheckCluster(changed.MemoryBytes - Accounts.MemoryBytes, Accounts.MemoryBytes)
-            is { Refusal: not Refusal.None } refused)
+            is { IsRefused: true } refused)
         {
             return refused;
         }

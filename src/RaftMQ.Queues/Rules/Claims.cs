@@ -16,7 +16,7 @@ internal sealed class Claims(
         scope.Work += 4 * Work.Definition;
         Queue? former = state.Queues.Find(claim.Queue);
         bool resumes = former is { Claim.OutlivesOwner: true } && !claim.StartsClean;
-        if (Check(claim, former, resumes, out SettingLayers layers) is { Refusal: not Refusal.None } refused)
+        if (Check(claim, former, resumes, out SettingLayers layers) is { IsRefused: true } refused)
         {
             return refused;
         }

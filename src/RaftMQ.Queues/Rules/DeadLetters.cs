@@ -251,7 +251,7 @@ internal sealed class DeadLetters(
         Origin largest = _delayMs > 0 ? origin.Delayed() : origin;
         largest = _fullTargets.Count == 0 ? largest : largest.WithRetryTarget(uint.MaxValue);
         long moreBytes = idBytes + (_fullTargets.Count * Footprint.Waiter);
-        if (space.CheckMove(_targets, message, largest, moreBytes, queue.IsDelayQueue) is { Refusal: not Refusal.None } refused)
+        if (space.CheckMove(_targets, message, largest, moreBytes, queue.IsDelayQueue) is { IsRefused: true } refused)
         {
             return OutcomeOf(refused);
         }
@@ -330,7 +330,7 @@ internal sealed class DeadLetters(
         // Unlike a dead letter, a due message may not exceed the limit of a queue that has a free consumer. Thousands of messages
         // may become due before that consumer gets its next delivery.
         bool MustWaitFor(Queue to) =>
-            space.CheckQueue(to, message.BodyLength).Refusal != Refusal.None && !Space.DeadLettersRefused(to);
+            space.CheckQueue(to, message.BodyLength).IsRefused && !Space.DeadLettersRefused(to);
         _fullTargets.Clear();
         _fullTargets.AddRange(_targets.Where(MustWaitFor));
         _targets.RemoveAll(MustWaitFor);
@@ -378,7 +378,7 @@ internal sealed class DeadLetters(
     /// count as full, because a delivery is about to free space.
     /// </summary>
     private bool IsFull(Queue queue, in Message message) =>
-        space.CheckQueue(queue, message.BodyLength).Refusal != Refusal.None
+        space.CheckQueue(queue, message.BodyLength).IsRefused
         && !(queue is { Settings.Type: QueueType.Classic, Messages.Ready: > 0 } && queue.Consumers.Next(queue, idle: false) != 0);
 
     private static DeadLetterOutcome OutcomeOf(in RequestResult check) => check.Refusal switch

@@ -21,7 +21,7 @@ internal sealed class HostAndPolicyChanges(EngineState state, RequestScope scope
         }
 
         if (state.CheckCluster(Footprint.VirtualHost, state.VirtualHosts.All.Count * Footprint.VirtualHost)
-            is { Refusal: not Refusal.None } refused)
+            is { IsRefused: true } refused)
         {
             return refused;
         }
@@ -106,7 +106,7 @@ internal sealed class HostAndPolicyChanges(EngineState state, RequestScope scope
         // Each later declaration matches its name against all patterns, and is never refused for too much work. So check here
         // that this matching stays within the work limit for any name.
         long growth = (policy?.MaxWorkToMatch ?? 0) - (former?.MaxWorkToMatch ?? 0);
-        if (growth > 0 && state.CheckWork(state.Policies.MaxWorkToMatch(host) + growth) is { Refusal: > 0 } tooCostly)
+        if (growth > 0 && state.CheckWork(state.Policies.MaxWorkToMatch(host) + growth) is { IsRefused: true } tooCostly)
         {
             return tooCostly;
         }
@@ -131,7 +131,7 @@ internal sealed class HostAndPolicyChanges(EngineState state, RequestScope scope
         // The work limit applies separately to matching the names and to deriving the settings. So a policy with an ordinary
         // pattern can apply to all queues of a cluster.
         long settingSteps = (long)queues.Count * Work.Definition;
-        if (state.CheckWork(Math.Max(steps, settingSteps)) is { Refusal: not Refusal.None } refused)
+        if (state.CheckWork(Math.Max(steps, settingSteps)) is { IsRefused: true } refused)
         {
             return refused;
         }

@@ -34,8 +34,8 @@ internal sealed class Imports(
             count += refused.Refusal == Refusal.None ? 1 : 0;
         }
 
-        return count == 0 && refused.Refusal != Refusal.None ? refused
-            : new RequestResult { Purged = new(state.Queues.Find(import.Queue)?.Id ?? 0, count) };
+        return count == 0 && refused.IsRefused ? refused
+            : new RequestResult { Imported = new(state.Queues.Find(import.Queue)?.Id ?? 0, count) };
     }
 
     public RequestResult Execute(in RemoveExported removal)
@@ -67,7 +67,7 @@ internal sealed class Imports(
 
         scope.Messages += count;
         scope.Change(queue);
-        return new RequestResult { Purged = new(queue.Id, count) };
+        return new RequestResult { ExportedRemoved = new(queue.Id, count) };
     }
 
     /// <summary>Exclusive queues, MQTT sessions and wills belong to the connections of one cluster.</summary>
@@ -187,7 +187,7 @@ internal sealed class Imports(
             return default;
         }
 
-        if (CheckSpace(queue, exported, origin) is { Refusal: not Refusal.None } refused)
+        if (CheckSpace(queue, exported, origin) is { IsRefused: true } refused)
         {
             return refused;
         }
@@ -199,7 +199,7 @@ internal sealed class Imports(
 
     private RequestResult Hold(Queue queue, in ExportedMessage exported)
     {
-        if (CheckSpace(queue, exported, exported.Origin) is { Refusal: not Refusal.None } refused)
+        if (CheckSpace(queue, exported, exported.Origin) is { IsRefused: true } refused)
         {
             return refused;
         }
@@ -235,7 +235,7 @@ internal sealed class Imports(
         RequestResult full = exported.State != MessageState.Parked ? space.CheckQueue(queue, bodyLength)
             : new() { Refusal = queue.ExceedsParkedLimit(1, bodyLength) ? Refusal.TargetFull : Refusal.None };
         List<Queue> target = [queue];
-        return full.Refusal != Refusal.None ? full
+        return full.IsRefused ? full
             : space.Check(target, exported.Content.EncodedBytes, Space.MemoryBytesOf(target, origin));
     }
 

@@ -39,7 +39,7 @@ internal sealed class KeyedRequests(EngineState state, RequestScope scope)
             result = state.CheckConsuming(_host, Resource.IdempotencyKeys, Footprint.Key, bytes);
         }
 
-        return result.Refusal != Refusal.None;
+        return result.IsRefused;
     }
 
     /// <summary>
@@ -95,7 +95,8 @@ internal sealed class KeyedRequests(EngineState state, RequestScope scope)
             case OperationKind.Transaction:
                 return RepeatTransaction((Transaction)request.ReadOperation(), remembered.ToPublished().Id);
             case OperationKind.Publish:
-                return new RequestResult { Published = remembered.ToPublished() };
+                bool cancels = ((Publish)request.ReadOperation()).Cancels;
+                return new RequestResult { Published = cancels ? remembered.ToCancellation() : remembered.ToPublished() };
             case OperationKind.Receive:
                 return DeliverAgain(remembered.Value, remembered.SmallValue);
             case OperationKind.Settle:

@@ -99,7 +99,7 @@ internal sealed class Publishing(
             state.Events.OnDropped(publish, _exchange, DropReason.Returned);
         }
 
-        if (refused.Refusal != Refusal.None)
+        if (refused.IsRefused)
         {
             return refused;
         }
@@ -120,7 +120,7 @@ internal sealed class Publishing(
     public RequestResult Check(in Publish publish)
     {
         RequestResult refused = Plan(publish);
-        if (refused.Refusal != Refusal.None)
+        if (refused.IsRefused)
         {
             return refused;
         }
@@ -169,7 +169,7 @@ internal sealed class Publishing(
             return new RequestResult { Refusal = Refusal.NoSuchVirtualHost };
         }
 
-        return Route(publish, out bool hasRoute) is { Refusal: not Refusal.None } refused ? refused
+        return Route(publish, out bool hasRoute) is { IsRefused: true } refused ? refused
             : CheckRoute(publish, hasRoute);
     }
 
@@ -188,7 +188,7 @@ internal sealed class Publishing(
         int removed = replacements.Execute(publish, _targets, IsDuplicate(publish));
         if (publish.Cancels)
         {
-            return new RequestResult { Published = new(id, QueueCount: removed) };
+            return new RequestResult { Published = new(id, QueueCount: 0, Cancelled: removed) };
         }
 
         VirtualHostState host = CountPublish(publish);
@@ -280,7 +280,7 @@ internal sealed class Publishing(
     private RequestResult CheckRoute(in Publish publish, bool hasRoute)
     {
         bool isGroupValid = TryReadGroup(publish.Content);
-        if (state.CheckWork(Steps + (_targets.Count * Work.Queue)) is { Refusal: not Refusal.None } tooMuch)
+        if (state.CheckWork(Steps + (_targets.Count * Work.Queue)) is { IsRefused: true } tooMuch)
         {
             return tooMuch;
         }

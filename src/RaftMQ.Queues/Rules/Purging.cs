@@ -19,7 +19,7 @@ internal sealed class Purging(
     public RequestResult Execute(in PurgeQueue purge)
     {
         Treatment treatment = purge.IncludesParked ? Treatment.PurgeWithParked : Treatment.Purge;
-        if (queues.CheckToRemove(purge.Queue, purge.Session) is { Refusal: not Refusal.None } refused)
+        if (queues.CheckToRemove(purge.Queue, purge.Session) is { IsRefused: true } refused)
         {
             return refused;
         }
@@ -36,14 +36,14 @@ internal sealed class Purging(
     public RequestResult Execute(in RedriveQueue redrive)
     {
         Treatment treatment = redrive.ToSource ? Treatment.SendBack : Treatment.Redrive;
-        return queues.CheckNoStream(redrive.Queue, redrive.Session) is { Refusal: not Refusal.None } refused ? refused
+        return queues.CheckNoStream(redrive.Queue, redrive.Session) is { IsRefused: true } refused ? refused
             : Treat(redrive.Queue, redrive.QueueId, redrive.Below, redrive.From, treatment);
     }
 
     public RequestResult Execute(in ChangeMessage change)
     {
         bool deletesOfMqtt = change.Action == MessageAction.Delete && state.Queues.Find(change.Queue) is { Role: > 0 };
-        if (!deletesOfMqtt && queues.CheckNoStream(change.Queue) is { Refusal: not Refusal.None } refused)
+        if (!deletesOfMqtt && queues.CheckNoStream(change.Queue) is { IsRefused: true } refused)
         {
             return refused;
         }
@@ -64,7 +64,7 @@ internal sealed class Purging(
             _ when TryTreat(queue, stored, treatment) => default,
             _ => new() { Refusal = Refusal.TargetFull },
         };
-        if (result.Refusal != Refusal.None)
+        if (result.IsRefused)
         {
             return result;
         }
@@ -98,7 +98,7 @@ internal sealed class Purging(
 
     private RequestResult Move(Queue queue, in StoredMessage stored, QueueName targetName)
     {
-        if (queue.IsDelayQueue || queues.CheckNoStream(targetName).Refusal != Refusal.None
+        if (queue.IsDelayQueue || queues.CheckNoStream(targetName).IsRefused
             || state.Queues.Find(targetName)!.Settings.TimeToLiveMs == 0)
         {
             return new RequestResult { Refusal = Refusal.InvalidTarget };

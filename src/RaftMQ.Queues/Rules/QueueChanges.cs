@@ -4,7 +4,7 @@ internal sealed class QueueChanges(EngineState state, RequestScope scope, QueueR
 {
     public RequestResult Execute(in DeclareQueue declare)
     {
-        if (Check(declare, out SettingLayers layers) is { Refusal: not Refusal.None } refused)
+        if (Check(declare, out SettingLayers layers) is { IsRefused: true } refused)
         {
             return refused;
         }
@@ -60,7 +60,7 @@ internal sealed class QueueChanges(EngineState state, RequestScope scope, QueueR
 
     public RequestResult Execute(in PauseQueue pause)
     {
-        if (CheckNoStream(pause.Queue) is { Refusal: not Refusal.None } refused)
+        if (CheckNoStream(pause.Queue) is { IsRefused: true } refused)
         {
             return refused;
         }
@@ -90,12 +90,12 @@ internal sealed class QueueChanges(EngineState state, RequestScope scope, QueueR
 
     /// <summary>Refuses a queue that does not exist, is exclusive to another session, or is a stream.</summary>
     public RequestResult CheckNoStream(QueueName name, uint session = 0) =>
-        Check(name, session) is { Refusal: not Refusal.None } refused ? refused
+        Check(name, session) is { IsRefused: true } refused ? refused
             : new RequestResult { Refusal = state.Queues.Find(name)!.IsStream ? Refusal.IsStream : Refusal.None };
 
     public RequestResult Execute(in ChangeQueue change)
     {
-        if (Check(change.Queue, change.Session) is { Refusal: not Refusal.None } refused)
+        if (Check(change.Queue, change.Session) is { IsRefused: true } refused)
         {
             return refused;
         }
@@ -104,7 +104,7 @@ internal sealed class QueueChanges(EngineState state, RequestScope scope, QueueR
         SettingLayers layers = queue.Layers.With(change.Changes, change.Removed);
         scope.Work += Work.Definition + ((layers.Overrides.Count + change.Removed.Count) * Work.Message);
         int bytes = QueueTable.MemoryBytesOf(queue.Name, layers) - QueueTable.MemoryBytesOf(queue.Name, queue.Layers);
-        if (state.CheckMemory(queue.Host, bytes, Growth.Definition) is { Refusal: not Refusal.None } tooLarge)
+        if (state.CheckMemory(queue.Host, bytes, Growth.Definition) is { IsRefused: true } tooLarge)
         {
             return tooLarge;
         }
@@ -122,7 +122,7 @@ internal sealed class QueueChanges(EngineState state, RequestScope scope, QueueR
 
     public RequestResult Execute(in DeleteQueue delete)
     {
-        if (Check(delete) is { Refusal: not Refusal.None } refused)
+        if (Check(delete) is { IsRefused: true } refused)
         {
             return refused;
         }
@@ -151,7 +151,7 @@ internal sealed class QueueChanges(EngineState state, RequestScope scope, QueueR
             null when isNew => new RequestResult { Refusal = Refusal.NoSuchOffset },
             _ => isNew ? state.CheckDefinition(queue.Host, Resource.Offsets, 1, StoredOffsets.BytesOf(store.Reader)) : default,
         };
-        if (refused.Refusal != Refusal.None)
+        if (refused.IsRefused)
         {
             return refused;
         }
@@ -243,7 +243,7 @@ internal sealed class QueueChanges(EngineState state, RequestScope scope, QueueR
     private RequestResult Check(in DeleteQueue delete)
     {
         RequestResult checkedQueue = CheckToRemove(delete.Queue, delete.Session);
-        if (checkedQueue.Refusal != Refusal.None)
+        if (checkedQueue.IsRefused)
         {
             return checkedQueue;
         }

@@ -4,7 +4,7 @@ internal sealed class Receiving(EngineState state, RequestScope scope, MessageMo
 {
     public RequestResult Execute(in Receive receive)
     {
-        if (Check(receive) is { Refusal: not Refusal.None } refused)
+        if (Check(receive) is { IsRefused: true } refused)
         {
             return refused;
         }

@@ -121,7 +121,7 @@ internal sealed class RequestRules
         }
 
         RequestResult result = request.Type.Execute(request.Reader, this);
-        if (result.Refusal != Refusal.None)
+        if (result.IsRefused)
         {
             return result;
         }

@@ -79,12 +79,12 @@ internal sealed class Space(EngineState state)
         }
 
         VirtualHostState host = queues[0].Host;
-        if (state.Check(host, Resource.Messages, _plannedInAll.Messages + queues.Count) is { Refusal: not Refusal.None } tooMany)
+        if (state.Check(host, Resource.Messages, _plannedInAll.Messages + queues.Count) is { IsRefused: true } tooMany)
         {
             return tooMany;
         }
 
-        if (state.Check(host, Resource.Bytes, _plannedInAll.Bytes + bytes) is { Refusal: not Refusal.None } tooLarge)
+        if (state.Check(host, Resource.Bytes, _plannedInAll.Bytes + bytes) is { IsRefused: true } tooLarge)
         {
             return tooLarge;
         }
@@ -119,7 +119,7 @@ internal sealed class Space(EngineState state)
             : CheckCopies(host, queues, isDue);
         long freed = Footprint.Message + (message.HasOrigin ? Footprint.OriginReference : 0);
         long bytes = MemoryBytesOf(queues, origin) + moreBytes - freed + _plannedMemory.Added;
-        return refused.Refusal != Refusal.None ? refused
+        return refused.IsRefused ? refused
             : state.CheckMemory(host, bytes, areIdle ? Growth.Definition : Growth.Move);
     }
 

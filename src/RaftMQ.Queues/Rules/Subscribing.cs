@@ -4,7 +4,7 @@ internal sealed class Subscribing(EngineState state, RequestScope scope, Message
 {
     public RequestResult Execute(in Subscribe subscribe)
     {
-        if (Check(subscribe) is { Refusal: not Refusal.None } refused)
+        if (Check(subscribe) is { IsRefused: true } refused)
         {
             return refused;
         }

@@ -28,7 +28,7 @@ internal sealed class TopologyChanges(EngineState state, RequestScope scope, Que
         exchange = new Exchange(Topology.FreeExchange, host, declare.Exchange.Copy(), declare.Settings);
         bool needsDelayQueue = declare.Settings.IsDelayed && state.Queues.Find(exchange.DelayQueue) is null;
         (_, int amount, int bytes) = DefinitionSize.Of(exchange.Name, declare.Settings with { IsDelayed = needsDelayQueue });
-        if (state.CheckDefinition(host, Resource.Exchanges, amount, bytes) is { Refusal: not Refusal.None } refused)
+        if (state.CheckDefinition(host, Resource.Exchanges, amount, bytes) is { IsRefused: true } refused)
         {
             return refused;
         }
@@ -195,7 +195,7 @@ internal sealed class TopologyChanges(EngineState state, RequestScope scope, Que
     {
         RequestResult refused =
             state.CheckDefinition(binding.Source.Host, Resource.Bindings, binding.Amount, binding.MemoryBytes);
-        if (refused.Refusal != Refusal.None)
+        if (refused.IsRefused)
         {
             return refused;
         }

@@ -15,7 +15,7 @@ internal sealed class Transactions(EngineState state, RequestScope scope, Settli
         }
 
         space.EndReservation();
-        if (refused.Refusal != Refusal.None)
+        if (refused.IsRefused)
         {
             scope.Work += plannedCopies * Work.Refusal;
             return refused;
@@ -54,7 +54,7 @@ internal sealed class Transactions(EngineState state, RequestScope scope, Settli
         (int routed, long steps) = (0, 0);
         foreach (Publish publish in transaction.Publishes)
         {
-            if (publishing.Check(publish) is { Refusal: not Refusal.None } refused)
+            if (publishing.Check(publish) is { IsRefused: true } refused)
             {
                 return refused with { RefusedOperation = place };
             }
@@ -79,7 +79,7 @@ internal sealed class Transactions(EngineState state, RequestScope scope, Settli
             }
 
             steps += publishing.Steps;
-            if (state.CheckWork(steps + (space.PlannedQueues * Work.Queue)) is { Refusal: not Refusal.None } tooMuch)
+            if (state.CheckWork(steps + (space.PlannedQueues * Work.Queue)) is { IsRefused: true } tooMuch)
             {
                 return tooMuch with { RefusedOperation = place };
             }

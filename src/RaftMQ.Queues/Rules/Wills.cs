@@ -23,7 +23,7 @@ internal sealed class Wills(EngineState state, RequestScope scope, Arrivals arri
             return new RequestResult { Refusal = Refusal.MessageTooLarge, Limit = state.Limits.MaxMessageBytes };
         }
 
-        return state.Check(host, Resource.Messages, 1) is { Refusal: not Refusal.None } refused ? refused
+        return state.Check(host, Resource.Messages, 1) is { IsRefused: true } refused ? refused
             : state.Check(host, Resource.Bytes, will.Content.EncodedBytes);
     }
 

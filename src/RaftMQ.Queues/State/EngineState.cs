@@ -170,7 +170,7 @@ internal sealed class EngineState
 
     /// <summary>Checks the count and the memory of a new queue, exchange, binding or policy.</summary>
     public RequestResult CheckDefinition(VirtualHostState host, Resource resource, long amount, long bytes) =>
-        Check(host, resource, amount) is { Refusal: not Refusal.None } refused ? refused
+        Check(host, resource, amount) is { IsRefused: true } refused ? refused
             : CheckMemory(host, bytes, Growth.Definition);
 
     /// <summary>

@@ -9,8 +9,12 @@ internal readonly record struct KeyResult(ulong Value, uint SmallValue)
     private const int EntryBits = 48;
     private const int NumberBits = 32;
 
-    public static KeyResult Of(in Published published) =>
-        new(published.Id.Entry | ((ulong)Math.Min(published.QueueCount, ushort.MaxValue) << EntryBits), published.Id.Offset);
+    /// <summary>One of the two counts is 0, so they share their bits.</summary>
+    public static KeyResult Of(in Published published)
+    {
+        int count = Math.Min(published.QueueCount + published.Cancelled, ushort.MaxValue);
+        return new(published.Id.Entry | ((ulong)count << EntryBits), published.Id.Offset);
+    }
 
     /// <summary>
     /// Packs the result of a request other than a publish, receive request or transaction. For an incomplete purge or redrive,
@@ -22,6 +26,9 @@ internal readonly record struct KeyResult(ulong Value, uint SmallValue)
         : new(((ulong)result.IdAndCount.Id << NumberBits) | (uint)result.IdAndCount.Count, 0);
 
     public Published ToPublished() => new(new MessageId(Value & ((1UL << EntryBits) - 1), SmallValue), (int)(Value >> EntryBits));
+
+    /// <summary>The result of a publish with <see cref="Publish.Cancels"/>.</summary>
+    public Published ToCancellation() => ToPublished() with { QueueCount = 0, Cancelled = (int)(Value >> EntryBits) };
 
     public RequestResult ToOther(ResultKind kind) => SmallValue != 0
         ? new() { Purged = new(SmallValue, Messages: 0, ContinueBelow: Value) }

@@ -53,7 +53,7 @@ public sealed class ImportsTests
     {
         _test.Declare("q", QueueSettings.Default with { MaxParked = 1 });
 
-        _test.Do(new ImportMessages(Queue, [Parked, Parked, Delayed("m", 1)])).Purged.Messages.ShouldBe(1);
+        _test.Do(new ImportMessages(Queue, [Parked, Parked, Delayed("m", 1)])).Imported.Messages.ShouldBe(1);
 
         _test.Do(new ImportMessages(Queue, [Parked])).Refusal.ShouldBe(Refusal.TargetFull);
         _test.Bodies(Queue).ShouldBe(["parked"]);
@@ -85,7 +85,7 @@ public sealed class ImportsTests
         _test.Declare("q", QueueSettings.Default with { Type = QueueType.Stream });
         ExportedMessage[] apart = [.. Enumerable.Range(1, 6).Select(number => Ready("m") with { Offset = 10 * number })];
 
-        _test.Do(new ImportMessages(Queue, apart) { Bookmark = Bookmark }).Purged.Messages.ShouldBe(5);
+        _test.Do(new ImportMessages(Queue, apart) { Bookmark = Bookmark }).Imported.Messages.ShouldBe(5);
 
         _test.Do(new ImportMessages(Queue, apart[5..]) { Bookmark = Bookmark }).Refusal.ShouldBe(Refusal.TooManyGaps);
         _test.Engine.FindStream(Queue)!.Value.LagOf(10).ShouldBe(5);
@@ -118,7 +118,7 @@ public sealed class ImportsTests
         _test.Receive("q");
         MessageHandle[] handles = [.. _test.Engine.Messages(Queue).Select(stored => new MessageHandle(id, stored.Position))];
 
-        _test.Do(new RemoveExported(Queue, handles)).Purged.Messages.ShouldBe(1);
+        _test.Do(new RemoveExported(Queue, handles)).ExportedRemoved.Messages.ShouldBe(1);
 
         _test.Bodies(Queue).ShouldBe(["held"]);
     }

@@ -27,7 +27,7 @@ public sealed class ReplacementsTests
         _test.Do(Keyed("new"));
 
         _test.Bodies(Queue).ShouldBe(["delivered", "of another user", "new"]);
-        _test.Do(Keyed("") with { Cancels = true }).Published.QueueCount.ShouldBe(1);
+        _test.Do(Keyed("") with { Cancels = true }).Published.Cancelled.ShouldBe(1);
         _test.Bodies(Queue).ShouldBe(["delivered", "of another user"]);
     }
 
@@ -68,7 +68,7 @@ public sealed class ReplacementsTests
         _test.Do(new Bind(0, exchange, Utf8Text.Of("q"), default));
         _test.Do(Through("cancelled", firstDelayMs));
 
-        _test.Do(Through("", secondDelayMs) with { Cancels = true }).Published.QueueCount.ShouldBe(1);
+        _test.Do(Through("", secondDelayMs) with { Cancels = true }).Published.Cancelled.ShouldBe(1);
         _test.Do(Through("replaced", firstDelayMs));
         _test.Do(Through("kept", secondDelayMs));
 

@@ -155,7 +155,7 @@ internal sealed class ModelEngine
 
     /// <summary>Whether the engine has stopped an import after so many messages, perhaps for lack of memory.</summary>
     public bool MayLackMemoryAfter(int imported) =>
-        HasMemoryLimit && imported > 0 && _results.Requests[Place].Purged.Messages == imported;
+        HasMemoryLimit && imported > 0 && _results.Requests[Place].Imported.Messages == imported;
 
     /// <summary>The engine's outcome of the next attempt to send a dead letter.</summary>
     public DeadLetterOutcome NextDeadLetter() => _results.DeadLetters.ElementAtOrDefault(Results.DeadLetters++);

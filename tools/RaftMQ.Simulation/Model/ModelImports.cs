@@ -60,7 +60,7 @@ internal sealed class ModelImports(ModelEngine engine)
 
         engine.Work += count * engine.Limits.WorkPerMessage;
         engine.MarkChanged(queue);
-        return Done(removal.Queue, count);
+        return new RequestResult { ExportedRemoved = new(queue.Id, count) };
     }
 
     private static Refusal RefusalOf(ModelQueue? queue) => queue switch
@@ -82,7 +82,7 @@ internal sealed class ModelImports(ModelEngine engine)
         _ => queue is { Role: QueueRole.Ordinary, Settings.IsStream: false },
     };
 
-    private RequestResult Done(QueueName queue, int count) => new() { Purged = new(engine.Find(queue)?.Id ?? 0, count) };
+    private RequestResult Done(QueueName queue, int count) => new() { Imported = new(engine.Find(queue)?.Id ?? 0, count) };
 
     private RequestResult Skip(ImportMessages import)
     {

@@ -117,7 +117,7 @@ internal sealed class ModelPublishing(ModelEngine engine)
         if (publish.Cancels)
         {
             int removed = OtherRoute(publish).Concat(Route(publish)).Sum(queue => queue.RemoveFoundBy(publish.Key));
-            return new RequestResult { Published = new(id, removed) };
+            return new RequestResult { Published = new(id, QueueCount: 0, Cancelled: removed) };
         }
 
         return StoreNew(publish, id);
