@@ -361,7 +361,7 @@ public sealed partial class QueueEngine
 
     /// <summary>The names of the queues that exist now, the oldest first. Entries may be applied while you enumerate.</summary>
     public IEnumerable<QueueName> QueueNames() =>
-        _state.Queues.InOrder.ToArray().Where(queue => !queue.IsDelayQueue).Select(queue => queue.Name);
+        _state.Queues.InOrder.ToArray().Where(queue => queue.Traits.IsListed).Select(queue => queue.Name);
 
     /// <summary>
     /// The messages of a queue in all states, lazily and in the order of their positions. Apply no entry while you enumerate.
@@ -475,7 +475,7 @@ public sealed partial class QueueEngine
 
     /// <summary>Copies only the references, which takes far less time than to read the queues.</summary>
     private IEnumerable<Queue> VisibleQueues() =>
-        _state.Queues.InOrder.ToArray().Where(queue => !queue.IsDelayQueue && !queue.IsDeleted);
+        _state.Queues.InOrder.ToArray().Where(queue => queue.Traits.IsListed && !queue.IsDeleted);
 
     private ExchangeInfo InfoOf(Exchange exchange) => exchange.ToInfo(_state.Queues.Find(exchange.DelayQueue));
 

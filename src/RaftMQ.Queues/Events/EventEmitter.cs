@@ -119,7 +119,7 @@ internal sealed class EventEmitter(EngineState state)
             BodyBytes = message.BodyLength,
             RoutingKey = origin?.RoutingKey ?? new(queue.Name.Utf8),
             IsRoutine = reason is DropReason.Replaced or DropReason.Cancelled
-                || (queue.IsOfOneClient && (queue.Role, reason) is not (QueueRole.Session, DropReason.OverLimit)),
+                || (queue.IsOfOneClient && (reason != DropReason.OverLimit || queue.Traits.OverflowIsRoutine)),
             Sender = reason is DropReason.Rejected or DropReason.Purged or DropReason.Deleted ? Sender : default,
         };
         if (reason == DropReason.DeadLetterLost)
@@ -159,11 +159,11 @@ internal sealed class EventEmitter(EngineState state)
         if (deleted.Count > 0)
         {
             DropReason reason = cause == EventCause.Unused ? DropReason.QueueExpired : DropReason.QueueDeleted;
-            bool isRoutine = queue.IsOfOneClient || queue.Role == QueueRole.SharedSubscription;
+            bool isRoutine = queue.IsOfOneClient || queue.Traits.DeletionIsRoutine;
             Sink?.Record(deleted with { Kind = EventKind.Dropped, Reason = reason, IsRoutine = isRoutine });
         }
 
-        if (!queue.IsDelayQueue)
+        if (queue.Traits.IsListed)
         {
             Sink?.Record(deleted);
         }

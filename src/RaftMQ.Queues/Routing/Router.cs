@@ -48,7 +48,7 @@ internal sealed class Router(EngineState state)
         if (envelope is { Exchange.IsEmpty: true, HasMoreKeys: false })
         {
             if (state.Queues.Find(new QueueName(envelope.RoutingKey.Bytes, envelope.VirtualHost)) is
-                { Role: QueueRole.Ordinary } queue)
+                { Traits.IsAddressable: true } queue)
             {
                 queues.Add(queue);
             }
@@ -104,7 +104,7 @@ internal sealed class Router(EngineState state)
     {
         search.TrySpend(search.RoutingKeys.Count * Work.Visit);
         IEnumerable<Queue?> named = search.RoutingKeys.Select(key => state.Queues.Find(new QueueName(key.Bytes, virtualHost)));
-        return InOrder([.. named.OfType<Queue>().Where(queue => queue.Role == QueueRole.Ordinary)]);
+        return InOrder([.. named.OfType<Queue>().Where(queue => queue.Traits.IsAddressable)]);
     }
 
     private Queue[] Search(Exchange first, RouteSearch search)

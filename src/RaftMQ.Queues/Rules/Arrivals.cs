@@ -20,13 +20,13 @@ internal sealed class Arrivals(EngineState state, RequestScope scope, Grouping g
     public ulong Add(
         Queue queue, Message message, Origin? origin, ulong? group, ulong holder = 0, long untilMs = 0, bool keepsTime = false)
     {
-        if (queue.Role == QueueRole.Retained)
+        if (queue.Traits.Keys == ReplacingKey.Topic)
         {
             (message, origin) = Retain(queue, message, origin!);
         }
 
         queue.Counters.Published++;
-        queue.Host.Counters.Enqueued += queue.IsDelayQueue ? 0 : 1;
+        queue.Host.Counters.Enqueued += queue.Traits.IsListed ? 1 : 0;
         scope.Messages++;
         scope.Work += Work.Copy;
         scope.Change(queue);

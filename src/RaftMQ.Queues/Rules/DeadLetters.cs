@@ -94,7 +94,7 @@ internal sealed class DeadLetters(
     public bool TrySendBack(Queue queue, ulong position, in Message message)
     {
         Death death = queue.Messages.OriginOf(position, message)!.Deaths[0];
-        if (state.Queues.Find(new QueueName(death.Queue.Bytes, queue.Host.Id)) is not { Role: QueueRole.Ordinary } source)
+        if (state.Queues.Find(new QueueName(death.Queue.Bytes, queue.Host.Id)) is not { Traits.IsAddressable: true } source)
         {
             return false;
         }

@@ -118,7 +118,7 @@ internal sealed class HostAndPolicyChanges(EngineState state, RequestScope scope
         long steps = 0;
         var queues = Rematch(
             (names?.Select(name => state.Queues.Find(new QueueName(name.Bytes, host))) ?? state.Queues.Visible)
-                .Where(queue => queue?.Role != QueueRole.Retained),
+                .Where(queue => queue is not { Traits.FollowsPolicies: false }),
             queue => (
                 queue.Host.Id, isOperator ? queue.Layers.OperatorPolicy : queue.Layers.Policy,
                 RabbitKey.TargetOf(queue.Settings.Type), new Utf8Text(queue.Name.Utf8)));

@@ -74,7 +74,7 @@ internal sealed class Imports(
     private static Refusal CheckQueue(Queue? queue) => queue switch
     {
         null => Refusal.NoSuchQueue,
-        { Owner: not 0 } or { Role: QueueRole.Session or QueueRole.SharedSubscription } => Refusal.Locked,
+        { Owner: not 0 } or { Traits.IsMigrated: false } => Refusal.Locked,
         { IsDelayQueue: true } when new Utf8Text(queue.Name.Utf8) == MqttTopics.Exchange => Refusal.Locked,
         _ => Refusal.None,
     };

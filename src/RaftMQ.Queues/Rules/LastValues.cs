@@ -20,7 +20,7 @@ internal sealed class LastValues(EngineState state, RequestScope scope)
 
     /// <summary>The positions of the newest messages with a key. A stream keeps all its messages, so it has none.</summary>
     public static IEnumerable<ulong> CandidatesIn(Queue queue, MessageKey key) =>
-        queue is { IsStream: false, Messages.Keys: { } keys } ? keys.PositionsOf(key).Take(MaxCandidates) : [];
+        queue is { Traits.Keys: not ReplacingKey.None, Messages.Keys: { } keys } ? keys.PositionsOf(key).Take(MaxCandidates) : [];
 
     /// <summary>The messages that a key replaces in a queue.</summary>
     public IEnumerable<StoredMessage> Waiting(Queue queue, MessageKey key)

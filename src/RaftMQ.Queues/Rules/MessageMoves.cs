@@ -240,7 +240,7 @@ internal sealed class MessageMoves(
     /// <summary>Removes a detached message that goes nowhere.</summary>
     public void Drop(Queue queue, ulong position, in Message message, DropReason reason)
     {
-        if (queue.IsStream && reason is DropReason.Expired or DropReason.OverLimit)
+        if (queue.Traits.HasRetention && reason is DropReason.Expired or DropReason.OverLimit)
         {
             state.Events.On(EventKind.Retired, queue, position, message);
             Remove(queue, position, message, Departure.Retention);
@@ -279,7 +279,7 @@ internal sealed class MessageMoves(
         // In a delay queue, an older message may have become due since the headers were read. That message does not block the
         // others, so the order is not checked.
         return state.Queues.Find(queueId) is { NextDeadLetterMs: long.MaxValue } queue
-            && queue.Messages.TryGetFirstOf(Holder.DeadLetter, queue.IsDelayQueue ? position : 0, out letter)
+            && queue.Messages.TryGetFirstOf(Holder.DeadLetter, queue.Traits.RetriesBlockOthers ? 0 : position, out letter)
             && letter.Position == position ? queue : null;
     }
 

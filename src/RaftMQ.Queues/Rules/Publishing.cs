@@ -211,7 +211,7 @@ internal sealed class Publishing(
         return _full with { Refusal = Refusal.None, Published = new(id, _targets.Count) };
     }
 
-    private static bool IsOfflineSession(Queue queue) => queue is { Role: QueueRole.Session, Owner: 0 };
+    private static bool SkipsTransient(Queue queue) => queue is { Traits.KeepsTransientWithoutOwner: false, Owner: 0 };
 
     /// <summary>
     /// Whether all targets know the id of the planned message, or a queue behind its delayed exchange does. That queue will drop
@@ -260,9 +260,9 @@ internal sealed class Publishing(
         hasRoute |= publish.Cancels && replacements.OtherQueues.Count > 0;
 
         // A session without a connection keeps no message with QoS 0.
-        if (_targets.Exists(IsOfflineSession) && !MessageProperties.IsPersistent(publish.Content.Properties))
+        if (_targets.Exists(SkipsTransient) && !MessageProperties.IsPersistent(publish.Content.Properties))
         {
-            _targets.RemoveAll(IsOfflineSession);
+            _targets.RemoveAll(SkipsTransient);
         }
 
         if (publish.Retains && !replacements.TryPlanRetained(publish, _targets))
@@ -396,7 +396,7 @@ internal sealed class Publishing(
     private RequestResult CheckQueues(in Publish publish)
     {
         bool hasOption = publish is { Priority: > 0 } or { TimeToLiveMs: not null } or { DelayMs: > 0 } or { Key.IsEmpty: false };
-        if (publish.IsStrict && hasOption && _targets.Count > 0 && _targets.TrueForAll(queue => queue.IsStream))
+        if (publish.IsStrict && hasOption && _targets.Count > 0 && !_targets.Exists(queue => queue.Traits.ObeysMessageOptions))
         {
             return new RequestResult { Refusal = Refusal.IdleOption };
         }

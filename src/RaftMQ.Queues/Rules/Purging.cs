@@ -42,8 +42,9 @@ internal sealed class Purging(
 
     public RequestResult Execute(in ChangeMessage change)
     {
-        bool deletesOfMqtt = change.Action == MessageAction.Delete && state.Queues.Find(change.Queue) is { Role: > 0 };
-        if (!deletesOfMqtt && queues.CheckNoStream(change.Queue) is { IsRefused: true } refused)
+        bool bypassesLock =
+            change.Action == MessageAction.Delete && state.Queues.Find(change.Queue) is { Traits.OperatorsBypassLock: true };
+        if (!bypassesLock && queues.CheckNoStream(change.Queue) is { IsRefused: true } refused)
         {
             return refused;
         }

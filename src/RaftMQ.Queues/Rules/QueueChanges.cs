@@ -56,7 +56,7 @@ internal sealed class QueueChanges(EngineState state, RequestScope scope, QueueR
     /// remove those of MQTT.
     /// </summary>
     public RequestResult CheckToRemove(QueueName name, uint session) =>
-        session == 0 && state.Queues.Find(name) is { Role: not QueueRole.Ordinary } ? default : Check(name, session);
+        session == 0 && state.Queues.Find(name) is { Traits.OperatorsBypassLock: true } ? default : Check(name, session);
 
     public RequestResult Execute(in PauseQueue pause)
     {
@@ -214,7 +214,7 @@ internal sealed class QueueChanges(EngineState state, RequestScope scope, QueueR
     /// <summary>Checks that an existing queue is what a declaration asks for.</summary>
     private RequestResult Compare(in DeclareQueue declare, Queue queue)
     {
-        if (declare.MustBeNew || queue.Owner != OwnerOf(declare) || queue.Role != QueueRole.Ordinary)
+        if (declare.MustBeNew || queue.Owner != OwnerOf(declare) || !queue.Traits.IsAddressable)
         {
             return new RequestResult { Refusal = declare.MustBeNew ? Refusal.QueueExists : Refusal.Locked };
         }
@@ -253,7 +253,7 @@ internal sealed class QueueChanges(EngineState state, RequestScope scope, QueueR
         // A shared subscription has members as long as it has its queue.
         return new RequestResult
         {
-            Refusal = (delete.IfUnused && queue.Consumers.Subscribed > 0) || queue.Role == QueueRole.SharedSubscription
+            Refusal = (delete.IfUnused && queue.Consumers.Subscribed > 0) || queue.Traits.EndsWithLastMember
                 ? Refusal.InUse
                 : delete.IfEmpty && queue.Messages.Count > (delete.IgnoresDelivered ? queue.Messages.Held : 0) ? Refusal.NotEmpty
                 : Refusal.None,

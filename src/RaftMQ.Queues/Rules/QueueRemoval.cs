@@ -28,7 +28,7 @@ internal sealed class QueueRemoval(EngineState state, RequestScope scope, Prefet
         counters[Departure.Deleted] += queue.Messages.Count;
         state.Deleted = state.Deleted.Plus(counters);
         state.DeliveredByDeleted = state.DeliveredByDeleted.Plus(queue.Deliveries);
-        queue.Host.Counters.QueuesDeleted += queue.IsDelayQueue ? 0 : 1;
+        queue.Host.Counters.QueuesDeleted += queue.Traits.IsListed ? 1 : 0;
         if (queue.Messages.Shared == 0 && !state.Memory.WaitingLists.HasMessagesOf(queue.Id))
         {
             queue.Messages.Clear();

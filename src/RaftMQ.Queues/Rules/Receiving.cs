@@ -44,7 +44,7 @@ internal sealed class Receiving(EngineState state, RequestScope scope, MessageMo
         Refusal refusal = queue.Settings switch
         {
             _ when queue.IsLockedFor(scope.Run, receive.Session) => Refusal.Locked,
-            _ when queue.IsStream => Refusal.IsStream,
+            _ when !queue.Traits.HoldsDeliveries => Refusal.IsStream,
             { SingleActiveConsumer: true, Type: not QueueType.Classic } => Refusal.SingleActiveConsumer,
             _ => isIdTaken ? Refusal.ConsumerExists : Refusal.None,
         };

@@ -66,7 +66,7 @@ internal sealed class Replacements(EngineState state, RequestScope scope, Router
 
         // The keys of the retained messages are topics. No key of a publish may find them.
         int removed = 0;
-        foreach (Queue queue in targets.Concat(_otherQueues).Where(static each => each.Role != QueueRole.Retained))
+        foreach (Queue queue in targets.Concat(_otherQueues).Where(static each => each.Traits.Keys == ReplacingKey.OfPublish))
         {
             removed += lastValues.Remove(queue, publish.Key, publish.Cancels ? DropReason.Cancelled : DropReason.Replaced);
         }

@@ -31,7 +31,7 @@ internal sealed class Space(EngineState state)
         foreach (Queue queue in queues)
         {
             bytes += queue.Messages.BytesOfNext + (origin is null ? 0 : origin.ReferenceBytes + origin.MemoryBytes);
-            if (queue.Role == QueueRole.Retained)
+            if (queue.Traits.Keys == ReplacingKey.Topic)
             {
                 // The message gets a key and a shared body there, and the first message creates the queue.
                 bytes += Footprint.MessageKey + (2 * QueueName.MaxBytes) + Footprint.SharedBody
@@ -57,7 +57,7 @@ internal sealed class Space(EngineState state)
     public RequestResult CheckQueue(
         Queue queue, long bodyLength, bool isStrict = false, (long Messages, long Bytes) replaced = default)
     {
-        if ((isStrict || queue.IsStream) && bodyLength > queue.Settings.MaxBytes)
+        if ((isStrict || queue.Traits.RefusesOversized) && bodyLength > queue.Settings.MaxBytes)
         {
             return Full(queue, Refusal.MessageTooLarge, QueueSetting.MaxBytes);
         }

@@ -28,7 +28,7 @@ internal sealed class Subscribing(EngineState state, RequestScope scope, Message
         {
             User = subscribe.User,
             AutoAck = subscribe.AutoAck,
-            Prefetch = queue.IsStream ? 0 : subscribe.Prefetch,
+            Prefetch = queue.Traits.HoldsDeliveries ? subscribe.Prefetch : 0,
             IsMetered = IsMetered(queue, subscribe.Mode),
             Turn = ++queue.LastTurn,
 
@@ -60,7 +60,7 @@ internal sealed class Subscribing(EngineState state, RequestScope scope, Message
         }
 
         Queue queue = state.Queues.Find(consumer.Queue)!;
-        if (queue.IsStream)
+        if (!queue.Traits.HoldsDeliveries)
         {
             return new RequestResult { Refusal = Refusal.IsStream };
         }
@@ -167,7 +167,7 @@ internal sealed class Subscribing(EngineState state, RequestScope scope, Message
     private RequestResult Join(Consumer consumer, in SharePrefetch share)
     {
         Queue queue = state.Queues.Find(consumer.Queue)!;
-        RequestResult result = queue.IsStream ? new RequestResult { Refusal = Refusal.IsStream }
+        RequestResult result = !queue.Traits.HoldsDeliveries ? new RequestResult { Refusal = Refusal.IsStream }
             : state.CheckConsuming(
                 queue.Host, Resource.Consumers, Footprint.Consumer + Footprint.FirstConsumer, Footprint.PoolMember);
         if (result.Refusal == Refusal.None)
@@ -178,7 +178,7 @@ internal sealed class Subscribing(EngineState state, RequestScope scope, Message
         return result;
     }
 
-    private static bool JoinsPool(Queue queue, in Subscribe subscribe) => subscribe.Pool != 0 && !queue.IsStream;
+    private static bool JoinsPool(Queue queue, in Subscribe subscribe) => subscribe.Pool != 0 && queue.Traits.HoldsDeliveries;
 
     private static bool IsMetered(Queue queue, PrefetchMode mode) =>
         mode == PrefetchMode.Metered && queue.Settings.Type != QueueType.Quorum;

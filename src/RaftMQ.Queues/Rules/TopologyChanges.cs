@@ -166,7 +166,7 @@ internal sealed class TopologyChanges(EngineState state, RequestScope scope, Que
     public RequestResult? ResultOfRepetition(in Bind bind)
     {
         (Exchange? source, Exchange? exchange, Queue? queue) = EndsOf(bind);
-        if (bind.Removes || source is null || (exchange is null && queue is not { Owner: 0, Role: QueueRole.Ordinary }))
+        if (bind.Removes || source is null || (exchange is null && queue is not { Owner: 0, Traits.IsAddressable: true }))
         {
             return null;
         }

@@ -103,7 +103,7 @@ internal sealed class EngineState
     {
         Queues.NextId = queue.Id + 1;
         Queues.Add(queue);
-        if (!queue.IsDelayQueue)
+        if (queue.Traits.IsListed)
         {
             queue.Host.Counters.QueuesCreated++;
             Events.OnChanged(EventKind.Declared, queue);

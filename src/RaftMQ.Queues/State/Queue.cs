@@ -29,15 +29,14 @@ internal sealed class Queue(
         init
         {
             field = value;
-
-            // Nobody consumes the retained messages, so the first message may stay for ever. The messages behind it must still
-            // expire.
-            if (value == QueueRole.Retained)
+            if (Traits.IndexesExpiries)
             {
                 Messages.IndexExpiries();
             }
         }
     }
+
+    public QueueTraits Traits => QueueTraits.Of(Role, name.IsOfExchange, Settings.Type);
 
     /// <summary>Null unless the role is <see cref="QueueRole.Session"/>.</summary>
     public Claim? Claim { get; set; }
@@ -180,22 +179,21 @@ internal sealed class Queue(
     public bool AllowsEarlyDeliveries => Settings is { Type: QueueType.Classic, MaxPerGroup: 0 };
 
     /// <summary>Whether the queue ends with its client: it is exclusive, auto-delete, or transient with an expiry.</summary>
-    public bool IsTemporary => Owner != 0 || Role is QueueRole.Session or QueueRole.SharedSubscription || Settings.AutoDelete
+    public bool IsTemporary => Owner != 0 || Traits.IsTemporary || Settings.AutoDelete
         || (Settings.ExpiresUnusedMs > 0 && !Layers.Declaration.Durable);
 
     /// <summary>Whether the queue is temporary, and no other client can use it or knows its name.</summary>
     public bool IsOfOneClient =>
-        Owner != 0 || Role == QueueRole.Session || (IsTemporary && QueueName.LooksGenerated(Name.Utf8.Span));
+        Owner != 0 || Traits.IsOfOneClient || (IsTemporary && QueueName.LooksGenerated(Name.Utf8.Span));
 
     /// <summary>Whether the queue is meant to come and go with its clients, so that its changes are routine.</summary>
-    public bool IsShortLived =>
-        IsOfOneClient || Role == QueueRole.SharedSubscription || (IsTemporary && !Layers.Declaration.Durable);
+    public bool IsShortLived => IsOfOneClient || Traits.IsTemporary || (IsTemporary && !Layers.Declaration.Durable);
 
     /// <inheritdoc cref="QueueName.IsOfExchange"/>
     public bool IsDelayQueue => name.IsOfExchange;
 
     /// <summary>Whether the queue stores the groups of new messages. A delay queue keeps them for the final queues.</summary>
-    public bool StoresGroups => Settings.MaxPerGroup > 0 || IsDelayQueue;
+    public bool StoresGroups => Settings.MaxPerGroup > 0 || Traits.AlwaysStoresGroups;
 
     /// <summary>Whether the queue refuses messages when it is full, instead of evicting older messages.</summary>
     public bool Rejects => Settings.Overflow is QueueOverflow.Reject or QueueOverflow.RejectAndDeadLetter;
@@ -253,13 +251,13 @@ internal sealed class Queue(
     /// <see cref="MaxRetried"/> dead letters are already being retried. In a delay queue, retries block no other message.
     /// </summary>
     public long? NextDeadLetterMs =>
-        Messages.DeadLetters > 0 && (Messages.Retried < MaxRetried || IsDelayQueue) ? DeadLettersDueMs : null;
+        Messages.DeadLetters > 0 && (Messages.Retried < MaxRetried || !Traits.RetriesBlockOthers) ? DeadLettersDueMs : null;
 
     /// <summary>
     /// The time to live that the queue applies to its stored messages, in milliseconds. Null for classic and quorum queues,
     /// because they copy their time to live into each message when the message arrives.
     /// </summary>
-    public long? StoredTimeToLiveMs => IsStream ? Settings.TimeToLiveMs : null;
+    public long? StoredTimeToLiveMs => Traits.HasRetention ? Settings.TimeToLiveMs : null;
 
     /// <summary>Whether serving the queue would change something.</summary>
     public bool HasWork => Consumers.FirstEnded != 0 || Consumers.FirstCalled != 0
@@ -270,8 +268,8 @@ internal sealed class Queue(
 
     /// <summary>The first message on the waiting list of this queue, if the queue has space for it.</summary>
     public Waiter? NextWaiter => memory.WaitingLists.TryGetFirst(id, out Waiter first, out long bodyLength)
-        && RefusingLimit(bodyLength, planned: default) == QueueSetting.None && !(IsStream && bodyLength > Settings.MaxBytes)
-        ? first : null;
+        && RefusingLimit(bodyLength, planned: default) == QueueSetting.None
+        && !(Traits.RefusesOversized && bodyLength > Settings.MaxBytes) ? first : null;
 
     /// <summary>Whether the head has a time to live of 0. Such a message expires unless it is delivered on arrival.</summary>
     public bool HeadCannotWait =>
@@ -321,7 +319,7 @@ internal sealed class Queue(
     /// <summary>Whether the queue is exclusive to another session, or is a queue of MQTT, which has its own operations.</summary>
     /// <param name="session">The id of the session within the run; 0 for no session.</param>
     public bool IsLockedFor(uint run, uint session) =>
-        Role != QueueRole.Ordinary || (Owner != 0 && Owner != Holder.Of(run, session));
+        !Traits.IsAddressable || (Owner != 0 && Owner != Holder.Of(run, session));
 
     /// <summary>The log time at which the queue is deleted if nobody uses it, in milliseconds.</summary>
     public long UnusedAtMs => Math.Min(
@@ -332,7 +330,7 @@ internal sealed class Queue(
     /// Whether the queue is in use, so that it cannot expire. As in RabbitMQ, unacknowledged messages do not keep a classic queue
     /// in use, unless they have a lease: a lease promises its holder the time to finish. A shared subscription has members.
     /// </summary>
-    private bool IsInUse => Messages.DeadLetters > 0 || Role == QueueRole.SharedSubscription
+    private bool IsInUse => Messages.DeadLetters > 0 || Traits.EndsWithLastMember
         || (Settings.Type == QueueType.Classic ? Consumers.Subscribed + Messages.Leased : Consumers.Count + Messages.Held) > 0;
 
     /// <summary>
@@ -359,7 +357,7 @@ internal sealed class Queue(
 
     public MessageCounts Counts => new()
     {
-        Queues = IsDelayQueue ? 0 : 1,
+        Queues = Traits.IsListed ? 1 : 0,
         FullQueues = IsFull ? 1 : 0,
         Consumers = Consumers.Subscribed,
         Ready = Messages.Ready + Messages.Isolated,

@@ -66,7 +66,7 @@ internal sealed class QueueTable(EngineMemory memory)
             return;
         }
 
-        queue.Host.Count(ResourceOf(queue), 1);
+        queue.Host.Count(queue.Traits.CountsAs, 1);
         _byHost.Add(queue.Host.Id, queue.Id);
         _byName.Add(queue.Name, queue);
         _byId.Add(queue.Id, queue);
@@ -84,7 +84,7 @@ internal sealed class QueueTable(EngineMemory memory)
         queue.IsDeleted = true;
         CountSize(queue, 1);
         Reindex(queue, QueueIndexEntry.Nothing);
-        queue.Host.Count(ResourceOf(queue), -1);
+        queue.Host.Count(queue.Traits.CountsAs, -1);
         _byHost.Remove(queue.Host.Id, queue.Id);
         _byName.RemoveAndShrink(queue.Name);
         _byId.RemoveAndShrink(queue.Id);
@@ -171,7 +171,7 @@ internal sealed class QueueTable(EngineMemory memory)
     }
 
     /// <summary>The queues that clients see, in the order of their creation: all but the delay queues.</summary>
-    public IEnumerable<Queue> Visible => InOrder.Where(queue => !queue.IsDelayQueue);
+    public IEnumerable<Queue> Visible => InOrder.Where(queue => queue.Traits.IsListed);
 
     /// <summary>The first exclusive queue whose owner id is at least <paramref name="owner"/>, or null.</summary>
     public Queue? FirstOwnedFrom(ulong owner) =>
@@ -237,8 +237,6 @@ internal sealed class QueueTable(EngineMemory memory)
             _changed.Add(queue);
         }
     }
-
-    private static Resource ResourceOf(Queue queue) => queue.IsDelayQueue ? Resource.Exchanges : Resource.Queues;
 
     private static int NameBytesOf(QueueName name, SettingLayers layers) =>
         name.Utf8.Length + layers.Declaration.TextBytes + layers.Overrides.TextBytes;

@@ -1,6 +1,8 @@
 namespace RaftMQ.Queues.Views;
 
-/// <summary>What a queue is for. The numbers are part of the snapshot format.</summary>
+/// <summary>
+/// What a queue is for. The numbers are part of the snapshot format. <see cref="QueueTraits"/> says how each role behaves.
+/// </summary>
 /// <remarks>
 /// The engine creates the queues of MQTT itself (docs/decisions/0082). Other clients cannot consume from them, bind them or
 /// publish to them by name, because that would bypass the topic permissions.

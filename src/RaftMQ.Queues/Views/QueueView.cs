@@ -21,7 +21,7 @@ public readonly struct QueueView
     public bool IsDeleted => _queue.IsDeleted;
 
     /// <summary>False if the queue is deleted, or holds the messages of a delayed exchange.</summary>
-    public bool IsVisible => !_queue.IsDeleted && !_queue.IsDelayQueue;
+    public bool IsVisible => !_queue.IsDeleted && _queue.Traits.IsListed;
 
     public QueueSettings Settings => _queue.Settings;
 
@@ -167,7 +167,7 @@ public readonly struct ExchangeView
     {
         not null => _exchange.Outgoing.Where(binding => !binding.IsDead).Select(binding =>
             binding.Source.Settings.Type == ExchangeType.Headers ? new(binding.Arguments.Encoded) : binding.RoutingKey),
-        _ when IsDefault => _state.Queues.Of(Name.VirtualHost).Where(queue => !queue.IsDelayQueue)
+        _ when IsDefault => _state.Queues.Of(Name.VirtualHost).Where(queue => queue.Traits.IsListed)
             .Select(queue => new Utf8Text(queue.Name.Utf8)),
         _ => _state.Topology.ExchangesOf(Name.VirtualHost).Where(other => !other.IsDeleted).Select(other => other.Name),
     };
