@@ -63,6 +63,7 @@ internal sealed class ConsumerMessage(IRecipient recipient, in Delivery delivery
 
     protected override bool WriteBody(SendBuffer output, ref int offset, int maxBytes)
     {
+        ConnectionInvariant.Require(!_isWritten, "the body of a delivery is written once");
         FrameWriter frames = EmptyFrames();
         ReadOnlySpan<byte> body = Content.Body.Span;
         int end = offset + Math.Min(body.Length - offset, maxBytes);

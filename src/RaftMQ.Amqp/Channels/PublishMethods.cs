@@ -214,6 +214,7 @@ internal sealed class PublishMethods : IPublishListener, IDisposable
     /// </summary>
     public void Flush()
     {
+        ConnectionInvariant.Require((ulong)_dueConfirms <= _lastTag, "only messages with a tag are confirmed");
         if (_dueConfirms > 0 && !IsClosing && !_hasGap)
         {
             SendResult(AmqpMethod.BasicAck, isMultiple: _dueConfirms > 1);
@@ -250,6 +251,7 @@ internal sealed class PublishMethods : IPublishListener, IDisposable
     /// <param name="body">The content of <see cref="_body"/>, or the payload of the only body frame.</param>
     private ValueTask PublishAsync(ReadOnlyMemory<byte> body)
     {
+        ConnectionInvariant.Require(body.Length == _size, "a body has the size that its header announced");
         _next = FrameType.Method;
         CountPublish();
         NewMessage message = ToMessage(body);
@@ -276,6 +278,7 @@ internal sealed class PublishMethods : IPublishListener, IDisposable
     /// <summary>Copies a checked message into the transaction or the publisher, which then pays for it.</summary>
     private ValueTask CollectAsync(in NewMessage message)
     {
+        ConnectionInvariant.Require(!(HasConfirms && _transaction.IsOn), "a channel has transactions or confirms, not both");
         if (_transaction.IsOn)
         {
             _transaction.Add(message);

@@ -57,6 +57,8 @@ internal sealed class FencedSettlements(ConnectedSession session, Publisher publ
             && !publisher.HasEndedWithin(batch[^1].Publishes) && !batch.Exists(each => each.Receipt.IsOfStream);
         try
         {
+            ConnectionInvariant.Require(
+                batch[^1].Publishes - batch[0].Publishes >= 0, "settlements are in the order of their publishes");
             bool isDone = mayFence && !(await Task.WhenAll(Submit(batch, fence, mayLinger))).Contains(false);
             await earlier;
             if (!isDone)

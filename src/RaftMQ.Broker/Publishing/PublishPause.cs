@@ -89,6 +89,7 @@ internal sealed class PublishPause(ConnectedSession session)
     {
         lock (_gate)
         {
+            ConnectionInvariant.Require(_blocked > 0, "each Unblock follows a Block");
             if (--_blocked == 0)
             {
                 session.Broker.Backpressure.OnUnblocked(this);

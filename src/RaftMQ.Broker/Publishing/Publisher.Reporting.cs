@@ -52,6 +52,7 @@ public sealed partial class Publisher
         {
             while (_pending.Reader.TryRead(out PublishList? next))
             {
+                ConnectionInvariant.Require(!_isBlocked && !_isCatchingUp, "a pause ends before a later list is reported");
                 Shortage? shortage = null;
                 int done = next.IsSubmitted ? Report(next, await next.TakeResultAsync(), isRetry: false, out shortage) : 0;
                 bool isPaused = done < next.Request.ListCount;
@@ -99,6 +100,7 @@ public sealed partial class Publisher
             paused.CopyTo(list, maxMessages);
             OperationResult result = await SubmitRetryAsync(list, paused);
             int done = Report(list, result, isRetry: true, out shortage);
+            ConnectionInvariant.Require(done <= paused.Count, "a retry reports only paused messages");
             _listener.Flush();
             paused.Remove(done);
             _isCatchingUp &= paused.Count > 0;
@@ -182,6 +184,7 @@ public sealed partial class Publisher
 
     private void OnReported(int messages)
     {
+        ConnectionInvariant.Require(messages <= _added - _reported, "no more messages are reported than were added");
         _reported += messages;
         _progress.Pulse();
     }

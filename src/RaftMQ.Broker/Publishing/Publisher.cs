@@ -8,6 +8,24 @@ namespace RaftMQ.Broker.Publishing;
 /// (docs/decisions/0036). After an invalid message, no later message or settlement takes effect (docs/decisions/0074). The caller
 /// must await each method before it calls the next one. A background loop reports the results to the listener.
 /// </summary>
+/// <remarks>
+/// <code>
+///             no space                  space
+///   Flowing ────────────▶ Waiting ◀──────────────▶ Catching up
+///    │ ▲ │                            no space        ▲   │
+///    │ │ └─────────────── stale epoch ────────────────┘   │
+///    │ └─────────────── no message is paused ─────────────┘
+///    ▼
+///   Ended (from any state)
+/// </code>
+/// <list type="bullet">
+/// <item>Flowing: each list is submitted at once. All lists share a <see cref="PublishFence"/>.</item>
+/// <item>Waiting: the fence is broken, so later lists join the paused messages. The client is blocked.</item>
+/// <item>Catching up: the loop retries the paused messages, and the caller adds no message.</item>
+/// <item>Ended: a message has closed the channel, paused messages were dropped, or the loop has failed.</item>
+/// </list>
+/// A message is added, then collected in a list, then submitted or paused, and then reported.
+/// </remarks>
 public sealed partial class Publisher
 {
     private readonly ConnectedSession _session;

@@ -200,7 +200,8 @@ public abstract class ChannelDispatcher<TChannel>(ClientConnection connection, P
         }
 
         TChannel channel = create();
-        _open[channel.Number] = channel;
+        bool isNew = _open.TryAdd(channel.Number, channel);
+        ConnectionInvariant.Require(isNew, "a number has one open channel");
         return null;
     }
 

@@ -146,6 +146,8 @@ public sealed class ChannelTransaction(
                     + $"{MessageSession.MaxTransactionParts} queues; commit earlier");
         }
 
+        ConnectionInvariant.Require(
+            _publishes.Count <= MessageSession.MaxTransactionMessages, "each publish of a transaction was checked");
         NewMessage[] messages = [.. _publishes];
 
         // An unroutable message is returned, and does not fail the transaction.

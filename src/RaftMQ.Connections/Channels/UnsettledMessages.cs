@@ -132,6 +132,8 @@ public sealed class UnsettledMessages(ByteBudget.Holder memory, ConnectedSession
 
     private List<UnsettledMessage> RemoveUpTo(ulong last)
     {
+        ConnectionInvariant.Require(
+            _lowest <= last + 1 && last <= _last, "the settled tags lie between the lowest and the last tag");
         var taken = new List<UnsettledMessage>((int)Math.Min((ulong)_byTag.Count, last + 1 - _lowest));
         foreach (ulong next in TagsUpTo(last))
         {
@@ -148,6 +150,7 @@ public sealed class UnsettledMessages(ByteBudget.Holder memory, ConnectedSession
     private bool Remove(ulong tag, out UnsettledMessage message)
     {
         bool isFound = _byTag.Remove(tag, out message);
+        ConnectionInvariant.Require(!isFound || tag >= _lowest, "all tags below the lowest tag are settled");
         int capacity = _byTag.Capacity;
         if (_byTag.Count < capacity / 4 && capacity > ScarceKeptCapacity
             && (capacity > KeptCapacity || memory.Level >= MemoryLevel.Scarce))

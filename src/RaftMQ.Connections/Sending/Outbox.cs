@@ -217,6 +217,7 @@ public sealed class Outbox(ByteBudget.Holder memory, int pieceBytes, TimeProvide
     /// </returns>
     private Task? TakeAsync()
     {
+        ConnectionInvariant.Require(_taken.Count == 0, "the loop writes all taken items before it takes more");
         lock (_gate)
         {
             if (_waiting.Count == 0)
@@ -314,6 +315,7 @@ public sealed class Outbox(ByteBudget.Holder memory, int pieceBytes, TimeProvide
 
     private bool WritePiece(OutgoingMessage message, SendBuffer output, int maxBytes, Action<string> abort)
     {
+        ConnectionInvariant.Require(message.HasBegun || _offset == 0, "a message begins after the end of the previous item");
         if (message is { HasBegun: true, HasPayload: false } && !IsBroken)
         {
             // No protocol can cancel a message that is partly sent, so the connection must be aborted.

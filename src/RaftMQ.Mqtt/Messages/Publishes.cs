@@ -109,6 +109,7 @@ internal sealed class Publishes : IPublishListener, IDisposable
     {
         lock (_gate)
         {
+            ConnectionInvariant.Require(count <= _pending.Count, "each stored message is pending");
             for (int i = 0; i < count; i++)
             {
                 Acknowledge(_pending.Dequeue());

@@ -42,6 +42,7 @@ internal sealed class Qos2Steps(MqttConnection connection)
             return ValueTask.CompletedTask;
         }
 
+        ConnectionInvariant.Require(steps.Count <= MqttSession.MaxPackets, "the collected steps fit into one request");
         _collected = null;
         bool mustWait = Interlocked.Increment(ref _requests) >= MaxRequests;
         _replied = CommitAsync(steps, earlier: _replied);

@@ -133,6 +133,7 @@ internal sealed class Deliveries : IConsumer, IDisposable
                 return false;
             }
 
+            ConnectionInvariant.Require(IsAt(message.PacketId, Stage.InOutbox), "a message in the outbox owns its packet id");
             if (qos == 0)
             {
                 Free(message.PacketId);
@@ -200,10 +201,15 @@ internal sealed class Deliveries : IConsumer, IDisposable
         {
             foreach (ushort id in received)
             {
+                ConnectionInvariant.Require(IsAt(id, Stage.CommitsPubRec), "a packet id stays in use while its PUBREC commits");
                 _inFlight[id] = new InFlight(default, Stage.AwaitsPubComp);
             }
 
-            completed.ForEach(Free);
+            foreach (ushort id in completed)
+            {
+                ConnectionInvariant.Require(IsAt(id, Stage.CommitsPubComp), "a packet id stays in use while its PUBCOMP commits");
+                Free(id);
+            }
         }
     }
 
@@ -224,6 +230,8 @@ internal sealed class Deliveries : IConsumer, IDisposable
     }
 
     public void Dispose() => _memory.Dispose();
+
+    private bool IsAt(ushort id, Stage stage) => _inFlight.TryGetValue(id, out InFlight sent) && sent.Stage == stage;
 
     private DeliveryReceipt[] Unsent()
     {
