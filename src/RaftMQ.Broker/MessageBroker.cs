@@ -11,27 +11,32 @@ public sealed partial class MessageBroker
     /// <summary>The maximum size of one request with all its parts, in bytes. A request must fit into one log entry.</summary>
     public const int MaxRequestBytes = LogEntry.MaxPayloadBytes;
 
+    /// <summary>The name under which the broker's own reads are paced. No user has an empty name.</summary>
+    private const string OwnReader = "";
+
     private readonly Logins _logins;
     private readonly FirstAccounts _firstAccounts;
     private readonly OutdatedHashes _outdatedHashes;
 
     public MessageBroker(IQueueService node, NodeOptions configuration, AccessOptions options, ILoggerFactory logs)
     {
-        (Node, Configuration, Options, Clock) = (node, configuration, options, node.Clock);
-        Peers = new PeerRpc(node, configuration.Node.Value);
-        Changes = new ClusterChanges(node, configuration, Peers);
+        Reads = new ReadPacer(node.Clock);
+        Node = new PacedNode(node, Reads, OwnReader);
+        (Configuration, Options, Clock) = (configuration, options, node.Clock);
+        Peers = new PeerRpc(Node, configuration.Node.Value);
+        Changes = new ClusterChanges(Node, configuration, Peers);
         RemoteClients = new RemoteClients(Peers, Clients, configuration.Node.Value);
         Memory = new ByteBudget(Configuration.ClientBytes, Clock);
         Sweep = new Sweep(Clock);
         StreamGaps = new StreamGaps(Clock);
-        Audit = new AuditLog(logs.CreateLogger(AuditLog.Category), node);
+        Audit = new AuditLog(logs.CreateLogger(AuditLog.Category), Node);
         ClientErrors = new ClientErrors(
             logs.CreateLogger(ClientErrors.Category), logs.CreateLogger(ClientErrors.AuditCategory), Clock,
             configuration.Node.Value);
         Backpressure = new Backpressure(logs.CreateLogger(ClientErrors.Category), Clock);
         Passwords = new Passwords(options.PasswordCost);
         _firstAccounts = new FirstAccounts(this, options);
-        Accounts = new KnownAccounts(node, _firstAccounts);
+        Accounts = new KnownAccounts(Node, _firstAccounts);
         LoginTokens = new LoginTokens(this);
         _logins = new Logins(options, Accounts, Passwords, Clock);
         _outdatedHashes = new OutdatedHashes(this);
@@ -51,6 +56,9 @@ public sealed partial class MessageBroker
 
     /// <summary>The clients that keep a connection to this node.</summary>
     public ClientDirectory Clients { get; } = new();
+
+    /// <summary>The limits of the ports. Whoever refuses clients at a limit adds it here before the ports open.</summary>
+    public List<Func<IEnumerable<LimitReport>>> PortLimits { get; } = [];
 
     /// <summary>The limits of the cluster, as this node knows them. Never waits.</summary>
     public EngineLimits Limits => Node.Status.Limits ?? Configuration.Replica.Limits;
@@ -72,7 +80,8 @@ public sealed partial class MessageBroker
     /// <summary>Runs the timed checks of all connections. A connection has no timer of its own.</summary>
     public Sweep Sweep { get; }
 
-    internal IQueueService Node { get; }
+    /// <summary>For the broker's own reads. A session has a node of its own, whose reads are charged to its user.</summary>
+    internal PacedNode Node { get; }
 
     /// <summary>The limits in these options apply until the node knows the cluster's limits.</summary>
     internal NodeOptions Configuration { get; }
@@ -91,7 +100,7 @@ public sealed partial class MessageBroker
 
     internal LoginTokens LoginTokens { get; }
 
-    internal ScanPacer Scans { get; } = new();
+    internal ReadPacer Reads { get; }
 
     /// <summary>
     /// Limits the stream readers that read at the same time. One message can wake thousands of readers, and their reads must not

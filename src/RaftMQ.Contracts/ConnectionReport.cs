@@ -48,11 +48,15 @@ public sealed record MqttClientReport(
     bool CleanStart, long SessionExpiryMs, WillReport? Will = null);
 
 /// <summary>The message that is published if the connection of an MQTT client breaks.</summary>
-/// <param name="Topic">The topic of the message.</param>
+/// <param name="Topic">The topic of the message; "(hidden)" unless you are an administrator.</param>
 /// <param name="Qos">The QoS of the message.</param>
 /// <param name="Retain">Whether the message is retained.</param>
 /// <param name="DelaySeconds">How long the message waits for the client to come back.</param>
-public sealed record WillReport(string Topic, int Qos, bool Retain, long DelaySeconds);
+public sealed record WillReport(string Topic, int Qos, bool Retain, long DelaySeconds)
+{
+    /// <summary>What a user who is no administrator sees instead of the topic.</summary>
+    public const string HiddenTopic = "(hidden)";
+}
 
 /// <summary>One page of the AMQP and MQTT connections of all nodes.</summary>
 /// <param name="Connections">The connections. Unless the request names a field, they are ordered by node and name.</param>

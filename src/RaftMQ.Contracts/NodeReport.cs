@@ -86,10 +86,17 @@ public sealed record NodeReport
 }
 
 /// <summary>A limit and its usage.</summary>
-/// <param name="Name">The configuration key that sets the limit.</param>
+/// <param name="Name">The configuration key that sets the limit. A limit without a key begins with "fixed.".</param>
 /// <param name="Used">How much is in use, in the unit of the limit.</param>
 /// <param name="Limit">The value of the limit; null for no limit.</param>
-public sealed record LimitReport(string Name, long Used, long? Limit);
+/// <param name="Scope">
+/// For a limit that applies several times: the protocol, or "vhost" or "user" for the share of the largest one.
+/// </param>
+public sealed record LimitReport(string Name, long Used, long? Limit, string? Scope = null)
+{
+    /// <summary>The name of the limit of connections, which has a row for each protocol.</summary>
+    public const string MaxConnections = "budgets.maxConnections";
+}
 
 /// <summary>A member of a cluster, as the log stores it.</summary>
 /// <param name="Node">The id of the node.</param>

@@ -60,7 +60,7 @@ public sealed class EmbeddedNode
     public Uri MqttUri => new($"mqtt://{_mqtt}");
 
     /// <summary>The address of this node for MQTT over WebSocket.</summary>
-    public Uri WebMqttUri => new($"ws://{_webMqtt}{WebSocketPort.Path}");
+    public Uri WebMqttUri => new($"ws://{_webMqtt}{Protocol.WebMqtt.WebSocket!.Paths[0]}");
 
     /// <summary>The address of this node for HTTP clients.</summary>
     public Uri HttpUri => new($"http://{_http}");
@@ -308,8 +308,8 @@ public sealed class EmbeddedNode
             },
             Listeners =
             [
-                new Listener(ListenerKind.Client, _http), new Listener(ListenerKind.Amqp, _amqp),
-                new Listener(ListenerKind.Mqtt, _mqtt), new Listener(ListenerKind.WebMqtt, _webMqtt),
+                new Listener(ListenerKind.Client, _http), new Listener(Protocol.Amqp.Listener, _amqp),
+                new Listener(Protocol.Mqtt.Listener, _mqtt), new Listener(Protocol.WebMqtt.Listener, _webMqtt),
             ],
             Peers = new PeerNetworkOptions { Address = $"{_peers}", Listen = _peers, Peers = OtherNodes() },
             DataFolder = Path.Combine(_broker.Options.DataFolder ?? "", $"node-{Id}"),

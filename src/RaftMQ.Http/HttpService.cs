@@ -8,6 +8,7 @@ public sealed class HttpService : IHttpLoad
         (Access, Monitor, Connections) = (broker, monitor, connections);
         Bodies = new RequestReader(broker.Memory.GuaranteedBytes);
         monitor.Http = this;
+        broker.PortLimits.Add(connections.ReportLimits);
     }
 
     /// <summary>
@@ -22,12 +23,6 @@ public sealed class HttpService : IHttpLoad
     int IHttpLoad.MaxConnections => Connections.Options.MaxConnections;
 
     CancellationToken IHttpLoad.Draining => Connections.Draining;
-
-    IReadOnlyList<LimitReport> IHttpLoad.Limits =>
-    [
-        new("http.maxConnections", Connections.Count, Connections.Options.MaxConnections),
-        new("budgets.clientBytes", Access.Memory.UsedBytes, Access.Memory.Limit),
-    ];
 
     internal NodeMonitor Monitor { get; }
 

@@ -9,17 +9,21 @@ namespace RaftMQ.Monitoring;
 public sealed class NodeMonitor
 {
     private readonly MessageBroker _broker;
+    private readonly IQueueService _queues;
 
     public NodeMonitor(MessageBroker broker, ILogger logger)
     {
         _broker = broker;
-        Journal = new EventJournal(broker.Node, broker.Configuration, logger);
+
+        // Scrapes and overviews must not delay the reads of logins, so they have their own name. No user has a control character.
+        _queues = broker.Node.For("\0monitor");
+        Journal = new EventJournal(_queues, broker.Configuration, logger);
         long heapBytes = broker.Configuration.Replica.Heap.Bytes;
-        History = new Sampler(broker.Node, broker.Clients.Counts, broker.Clock, Sampler.BudgetOf(heapBytes));
+        History = new Sampler(_queues, broker.Clients.Counts, broker.Clock, Sampler.BudgetOf(heapBytes));
         Poll = new ClusterPoll(this, broker.Peers, broker.Clock);
-        Overviews = new OverviewSampler(broker.Node, Poll, Observe);
-        Streams = new OverviewStreams(broker.Node, this, Overviews, History);
-        Clients = new ClusterClients(broker, new NodeClients(broker.Node, broker.Clients, History, Node));
+        Overviews = new OverviewSampler(_queues, Poll, Observe);
+        Streams = new OverviewStreams(_queues, this, Overviews, History);
+        Clients = new ClusterClients(broker, new NodeClients(_queues, broker.Clients, History, Node));
     }
 
     public EventJournal Journal { get; }
@@ -71,6 +75,13 @@ public sealed class NodeMonitor
 
     internal bool IsShedding => _broker.Memory.IsUnderPressure;
 
+    /// <summary>
+    /// Whether the node refuses the next connection of some protocol, virtual host or user. Many nodes have only one virtual host
+    /// and one user, whose shares are used up before the limit of the node.
+    /// </summary>
+    internal bool LacksConnections => LimitsOf(Status).Any(limit =>
+        limit is { Name: LimitReport.MaxConnections, Scope: not "metrics" } && limit.Used >= limit.Limit);
+
     internal int BlockedConnections => _broker.Backpressure.BlockedConnections;
 
     internal NodeStatus Status => _broker.Node.Status;
@@ -91,7 +102,7 @@ public sealed class NodeMonitor
 
     /// <summary>Starts recording metrics for <c>/metrics</c>. Dispose the returned object to stop.</summary>
     public IDisposable StartMetrics(bool withRabbitMqNames = false) =>
-        Metrics = new NodeMetrics(_broker.Node, this, _broker.Clients, withRabbitMqNames);
+        Metrics = new NodeMetrics(_queues, this, _broker.Clients, withRabbitMqNames);
 
     /// <summary>Starts taking the samples from which all rates come. Dispose the returned object to stop.</summary>
     /// <param name="onError">Gets an internal error of a sample.</param>
@@ -176,15 +187,27 @@ public sealed class NodeMonitor
             new("limits.maxQueues", used.Queues, cluster.MaxQueues),
             new("limits.maxMessages", status.MessageCount, cluster.MaxMessages),
             new("limits.maxBytes", used.Bytes, cluster.MaxBytes),
-            new("limits.maxKeys", used.RequestKeys, cluster.MaxKeys),
+            new("limits.maxKeys", Math.Max(used.RequestKeys, used.DeduplicationIds), cluster.MaxKeys),
+            new("limits.maxExchanges", used.Exchanges, cluster.MaxExchanges),
+            new("limits.maxBindings", used.Bindings, cluster.MaxBindings),
+            new("limits.maxConsumers", used.Consumers, cluster.MaxConsumers),
+            new("fixed.maxPolicies", used.Policies, cluster.MaxPolicies),
+            new("fixed.maxOffsets", used.Offsets, cluster.MaxOffsets),
             new("budgets.memoryBytes", used.MemoryBytes, Options.Replica.MemoryBudgetBytes),
             new("budgets.diskBytes", used.FolderBytes, Options.DiskBudgetBytes),
             new("budgets.maxRequests", requests, Options.MaxRequests),
             new("budgets.maxRequestBytes", requestBytes, Options.MaxRequestBytes),
             new("budgets.maxUncommittedEntries", used.UncommittedEntries, Options.Replica.Raft.MaxUncommittedEntries),
             new("budgets.maxUncommittedBytes", used.UncommittedBytes, Options.Replica.Raft.MaxUncommittedBytes),
-            .. Http?.Limits ?? [],
+            new("budgets.clientBytes", _broker.Memory.UsedBytes, _broker.Memory.Limit),
+            OfShortage("fixed.exemptBytes", used.ExemptBytes),
+            OfShortage("fixed.exemptWills", used.ExemptMessages),
+            .. _broker.Clients.Counts.Report(),
+            .. _broker.PortLimits.SelectMany(report => report()),
         ];
+
+        static LimitReport OfShortage(string name, (long Used, long Limit) use) =>
+            new(name, use.Used, use == default ? null : use.Limit, "vhost");
     }
 }
 
@@ -198,9 +221,6 @@ public interface IHttpLoad
 
     /// <summary>Cancelled when the node begins to drain its clients.</summary>
     CancellationToken Draining { get; }
-
-    /// <summary>The limits of the <c>http</c> settings, with their usage.</summary>
-    IReadOnlyList<LimitReport> Limits { get; }
 }
 
 /// <summary>The status that a node sends to the other nodes.</summary>

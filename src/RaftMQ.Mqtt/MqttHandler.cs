@@ -21,8 +21,14 @@ public sealed class MqttHandler(MessageBroker broker, MqttOptions options, ILogg
 
 public sealed record MqttOptions : ConnectionOptions
 {
-    /// <summary>Devices are many, and their messages are small.</summary>
-    public MqttOptions() => ConnectionBytes = 16 * 1024;
+    public MqttOptions()
+    {
+        // Devices are many, and their messages are small.
+        ConnectionBytes = 16 * 1024;
+
+        // A whole fleet reconnects at once after a fail-over. So only the free connections limit the number of handshakes.
+        MaxHandshakes = int.MaxValue;
+    }
 
     /// <summary>How long a session stays without a connection at most. A session of MQTT 3 stays this long.</summary>
     public long MaxSessionExpiryMs { get; init; } = 24 * 60 * 60 * 1_000;

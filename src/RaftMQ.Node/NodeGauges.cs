@@ -8,12 +8,40 @@ public readonly record struct NodeGauges(
     int Queues, long Bytes, int RequestKeys, int UncommittedEntries, long UncommittedBytes,
     long MemoryBytes, long FolderBytes, long FreeBytes)
 {
+    public long Exchanges { get; init; }
+
+    public long Bindings { get; init; }
+
+    public long Consumers { get; init; }
+
+    public long Policies { get; init; }
+
+    public long Offsets { get; init; }
+
+    public long DeduplicationIds { get; init; }
+
+    /// <inheritdoc cref="QueueReplica.ExemptBytes"/>
+    public (long Used, long Limit) ExemptBytes { get; init; }
+
+    /// <inheritdoc cref="QueueReplica.ExemptMessages"/>
+    public (long Used, long Limit) ExemptMessages { get; init; }
+
     internal static NodeGauges Of(QueueReplica replica, long folderBytes)
     {
         (int entries, long bytes) = replica.Core.Role == Role.Leader ? replica.Core.Uncommitted : default;
         return new NodeGauges(
             replica.Machine.QueueCount, replica.Machine.MessageBytes, replica.Machine.RequestKeyCount, entries, bytes,
-            replica.Machine.MemoryBytes, folderBytes, replica.Space.FreeBytes);
+            replica.Machine.MemoryBytes, folderBytes, replica.Space.FreeBytes)
+        {
+            Exchanges = replica.Machine.Used(Resource.Exchanges),
+            Bindings = replica.Machine.Used(Resource.Bindings),
+            Consumers = replica.Machine.Used(Resource.Consumers),
+            Policies = replica.Machine.Used(Resource.Policies),
+            Offsets = replica.Machine.Used(Resource.Offsets),
+            DeduplicationIds = replica.Machine.Used(Resource.DeduplicationIds),
+            ExemptBytes = replica.ExemptBytes,
+            ExemptMessages = replica.ExemptMessages,
+        };
     }
 }
 

@@ -253,8 +253,8 @@ public sealed partial class QueueEngine
         _state.Queues.Find(name) is { Role: QueueRole.Session } queue ? SessionInfo.Of(queue) : null;
 
     /// <summary>
-    /// The retained messages whose topics begin as a filter does, in the order of their topics. The caller must still match each
-    /// topic, so that it can bound its work. Apply no entry while you enumerate.
+    /// The retained messages that may match a filter, in the order of their topics. The caller must still match each topic, so
+    /// that it can bound its work. Apply no entry while you enumerate.
     /// </summary>
     /// <param name="from">The first topic; empty for the beginning.</param>
     public IEnumerable<(Utf8Text Topic, StoredMessage Message)> RetainedNear(uint virtualHost, Utf8Text filter, Utf8Text from)
@@ -264,9 +264,7 @@ public sealed partial class QueueEngine
             yield break;
         }
 
-        (Utf8Text first, Utf8Text last) = MqttTopics.RangeOf(filter);
-        first = from.Bytes.Span.SequenceCompareTo(first.Bytes.Span) > 0 ? from : first;
-        foreach (KeyIndex.Entry entry in messages.Keys?.InRange(new(first, User: 0), new(last, User: 0)) ?? [])
+        foreach (KeyIndex.Entry entry in messages.Keys?.CandidatesOf(filter, from) ?? [])
         {
             messages.TryGet(entry.Position, out StoredMessage stored);
             yield return (entry.Key.Name, stored);
@@ -308,6 +306,19 @@ public sealed partial class QueueEngine
             Bind bind => _rules.Topology.ResultOfRepetition(bind),
             _ => null,
         };
+
+    /// <summary>
+    /// Whether a request would only replace a record that exists, so that it needs none of the space that it declares. Consumers
+    /// send such requests when they return: they resume a session, subscribe again, or store their offset.
+    /// </summary>
+    /// <param name="request">An encoded request without a key.</param>
+    public bool ReplacesRecord(ReadOnlyMemory<byte> request) => Request.Decode(request) switch
+    {
+        ClaimQueue { Will: null } claim => _state.Queues.Find(claim.Queue) is not null,
+        ChangeFilter change => _state.Queues.Find(change.Queue)?.Filters.ContainsKey(change.Filter.Text) == true,
+        StoreOffset store => _state.Queues.Find(store.Queue)?.Offsets.Find(store.Reader) is not null,
+        _ => false,
+    };
 
     /// <summary>Whether the queue with this id has messages for a receive request. These messages may have expired.</summary>
     public bool CanReceiveFrom(uint id) => HasMessagesToReceive(_state.Queues.Find(id));

@@ -15,6 +15,7 @@ public sealed partial class QueueReplica
     private readonly Applier _applier;
     private readonly ContentLoader _contents;
     private readonly DiskCapacity _capacity;
+    private readonly SpaceAdmission _admission;
     private readonly SnapshotScheduler _snapshots;
     private readonly SnapshotRelay _relay;
     private readonly BackupReader _backups;
@@ -56,6 +57,7 @@ public sealed partial class QueueReplica
         _context.UpdateTime(start);
         _contents = new ContentLoader(_context);
         _capacity = new DiskCapacity(_context);
+        _admission = new SpaceAdmission(_context, _capacity);
         _snapshots = new SnapshotScheduler(_context, _capacity, _contents);
         _relay = new SnapshotRelay(_context);
         _backups = new BackupReader(_context, _snapshots);
@@ -69,7 +71,7 @@ public sealed partial class QueueReplica
         _sender = new BatchSender(_context, _intake);
         var deadlines = new Deadlines();
         _reads = new ReadTracker(_context, deadlines, _contents);
-        _requests = new ClientRequests(_context, deadlines, _reads, _sender, _contents, _capacity);
+        _requests = new ClientRequests(_context, deadlines, _reads, _sender, _contents, _admission);
         _applier = new Applier(_context, _snapshots, _requests);
         _idle = new IdleDetector(_context, _cutOff);
         _standbys = new StandbyMonitor(_context, _memory);
@@ -153,6 +155,12 @@ public sealed partial class QueueReplica
 
     /// <summary>The free bytes for publishes, and whether the cluster refuses them.</summary>
     public (long FreeBytes, bool IsFull) Space => (_capacity.FreeBytes, !IsStandby && _capacity.RefusalOfPublish(0) is not null);
+
+    /// <summary>What clients may still store on a full disk, for the virtual host that has the least left.</summary>
+    public (long Used, long Limit) ExemptBytes => _admission.ExemptBytes;
+
+    /// <summary>The same for the wills beyond a limit of messages or bytes.</summary>
+    public (long Used, long Limit) ExemptMessages => _admission.ExemptMessages;
 
     /// <summary>The rule that divides the disk of this node among the virtual hosts.</summary>
     public DiskShare DiskShare => _capacity.Share;
@@ -364,6 +372,7 @@ public sealed partial class QueueReplica
         _standbys.OnTick();
         _links.OnTick();
         _capacity.OnTick();
+        _admission.OnTick();
         _context.Stalls.OnTick(isDiskFull: _capacity.IsExhausted);
         _persister.OnTick();
         _requests.OnTick();

@@ -139,6 +139,9 @@ public sealed record DiskSpaceInput(WalSpace Space, long FreeBytes, long? Budget
     /// The free space that the virtual hosts share (<see cref="WriteAheadLog.UnusedBytes"/>); null if it is not known.
     /// </summary>
     public long? UnusedBytes { get; init; }
+
+    /// <inheritdoc cref="WriteAheadLog.HasRoomForCleanup"/>
+    public bool HasRoomForCleanup { get; init; }
 }
 
 /// <summary>The reply to an <see cref="AsideRemoval"/>, if there was something to delete.</summary>

@@ -112,6 +112,12 @@ public sealed record ReplicaOptions
     /// </summary>
     public long SnapshotLogBytes { get; init; } = 64 * 1024 * 1024;
 
+    /// <summary>
+    /// How many bytes consumers may store in sum while the disk is full (docs/decisions/0085). The reserve has about two
+    /// segments for them, and compaction may keep as much dead space beside them. So a node allows half a segment.
+    /// </summary>
+    public long ExemptBytes { get; init; } = 8 * 1024 * 1024;
+
     /// <summary>How long no entry must be applied before the replica takes a snapshot only to shrink its folder.</summary>
     public int ShrinkAfterMilliseconds { get; init; } = 10_000;
 

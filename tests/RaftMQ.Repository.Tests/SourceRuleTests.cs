@@ -31,12 +31,15 @@ public sealed partial class SourceRuleTests
     public void No_error_is_swallowed() =>
         Programs.Where(path => EmptyCatch().IsMatch(Repository.Read(path))).ShouldBeEmpty();
 
-    /// <summary><c>BrokerSession.SubmitAsync</c> checks the permission. Any other way to the node could forget that.</summary>
+    /// <summary>
+    /// <c>BrokerSession.SubmitAsync</c> checks the permission. Any other way to the node could forget that. <c>PacedNode</c> only
+    /// passes the call on.
+    /// </summary>
     [Fact]
     public void Only_the_session_submits_requests_to_the_node() => Offenders("src", SubmitWithoutSession())
         .Where(place => !place.StartsWith("src/RaftMQ.Node/", StringComparison.Ordinal))
-        .Select(place => place.Split(':')[0])
-        .ShouldBe(["src/RaftMQ.Broker/Session/BrokerSession.cs", "src/RaftMQ.Broker/Session/BrokerSession.cs"]);
+        .Select(place => place.Split(':')[0].Replace("src/RaftMQ.Broker/Session/", "", StringComparison.Ordinal))
+        .ShouldBe(["BrokerSession.cs", "BrokerSession.cs", "PacedNode.cs"]);
 
     /// <summary>Otherwise a metric could be missing from <c>MetricTable</c>, and so from the reference.</summary>
     [Fact]

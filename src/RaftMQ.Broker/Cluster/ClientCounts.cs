@@ -4,7 +4,7 @@ namespace RaftMQ.Broker.Cluster;
 public sealed class ClientCounts
 {
     private readonly Lock _gate = new();
-    private readonly Dictionary<(Resource, string User), long> _ofUsers = [];
+    private readonly Dictionary<(Resource Resource, string User), long> _ofUsers = [];
     private readonly Dictionary<(Resource Resource, uint VirtualHost), long> _ofHosts = [];
     private readonly Dictionary<Resource, long> _ofNode = [];
     private readonly Dictionary<Resource, long> _opened = [];
@@ -44,6 +44,22 @@ public sealed class ClientCounts
         }
     }
 
+    /// <summary>The use of the channels, and the shares of the largest virtual host and of the largest user.</summary>
+    public LimitReport[] Report()
+    {
+        const string MaxChannels = "fixed.maxChannels";
+        lock (_gate)
+        {
+            long? maxChannels = Limits.TryGetValue(Resource.Channels, out long limit) ? limit : null;
+            return
+            [
+                .. SharesOf(Resource.Connections, LimitReport.MaxConnections),
+                new(MaxChannels, _ofNode.GetValueOrDefault(Resource.Channels), maxChannels),
+                .. SharesOf(Resource.Channels, MaxChannels),
+            ];
+        }
+    }
+
     /// <summary>How many connections or channels were opened and closed on this node since its start.</summary>
     internal (long Opened, long Closed) ChurnOf(Resource resource)
     {
@@ -52,6 +68,21 @@ public sealed class ClientCounts
             long opened = _opened.GetValueOrDefault(resource);
             return (opened, opened - _ofNode.GetValueOrDefault(resource));
         }
+    }
+
+    private LimitReport[] SharesOf(Resource resource, string name)
+    {
+        long all = _ofNode.GetValueOrDefault(resource);
+        long ofHost = _ofHosts.Where(each => each.Key.Resource == resource).Max(each => (long?)each.Value) ?? 0;
+
+        // Many different clients share the login of the guest, so it has no share.
+        long ofUser = _ofUsers.Where(each => each.Key.Resource == resource && each.Key.User != Login.Guest.User)
+            .Max(each => (long?)each.Value) ?? 0;
+        return !Limits.TryGetValue(resource, out long limit) ? [] :
+        [
+            new(name, ofHost, SharedLimit.ShareOf(limit, all - ofHost), "vhost"),
+            new(name, ofUser, SharedLimit.ShareOf(SharedLimit.ShareOf(limit, all - ofUser), 0), "user"),
+        ];
     }
 
     private static long Add<TKey>(Dictionary<TKey, long> counts, TKey key, long amount)

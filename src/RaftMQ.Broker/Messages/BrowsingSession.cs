@@ -270,7 +270,7 @@ public sealed class BrowsingSession(BrokerSession session)
         GroupMember?[] members = [];
         BlockingMessage[]? blocking = null;
         IReadOnlyList<ReceivedMessage> messages = await session.ScanAsync(
-            Find, isLarge: true, timed => session.Node.ReadMessagesAsync(timed, ReadConsistency.Local, session.Aborted));
+            Find, isLarge: true, (node, timed) => node.ReadMessagesAsync(timed, ReadConsistency.Local, session.Aborted));
         return (RequireBrowsable(queue, seen), [.. messages.Select((message, place) => new PeekedMessage(
             message, found[place], members[place],
             queue.IsOfExchange ? WhyOverdue(found[place]) : blocking?[place].Why ?? WhyParked(found[place]),

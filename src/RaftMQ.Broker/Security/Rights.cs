@@ -118,6 +118,18 @@ internal readonly record struct Rights(string User, UserRole Role, Accounts Acco
                 + "use dead letters with a fixed, permitted routing key, or ask an administrator for the write pattern .*";
     }
 
+    public string? MissingToForwardAllTopics(uint virtualHost)
+    {
+        bool readsOnlySome = Stored is not null
+            && Accounts.FindTopicPermission(User, virtualHost, $"{MqttTopics.Exchange}") is { } topic
+            && !AllTopics.IsMatch(topic.Read);
+        bool readsNone =
+            Role < UserRole.Operator && Missing(Access.Read, "exchange", virtualHost, MqttTopics.Exchange.Bytes) is not null;
+        return Role == UserRole.Admin || !(readsOnlySome || readsNone) ? null
+            : $"\"{User}\" may not read all topics of \"{MqttTopics.Exchange}\", and this policy could forward the messages of "
+                + "MQTT clients; begin its pattern with ^ and the start of your own names, or ask an administrator";
+    }
+
     public string? MissingToSetPolicies(uint virtualHost) =>
         Role < UserRole.Operator && UserRules.HasTag(Stored?.Tags, UserRules.Policymaker)
             ? MissingVirtualHost(virtualHost)

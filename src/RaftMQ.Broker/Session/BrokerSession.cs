@@ -76,7 +76,7 @@ public class BrokerSession
     /// <summary>Identifies the user in requests. The session's consumers count against that user's share of the limits.</summary>
     internal ulong UserTag => User.TagOf(Caller.Login.User);
 
-    internal IQueueService Node => Broker.Node;
+    internal PacedNode Node => field ??= Broker.Node.For(Caller.Login.User);
 
     internal TimeProvider Clock => Broker.Clock;
 
@@ -134,7 +134,14 @@ public class BrokerSession
     internal ValueTask<OperationResult> SubmitAsync(
         in QueueRequest request, CancellationToken cancellation, IDeliveryTarget? consumer = null)
     {
-        QueueRequest sent = request with { User = Caller.Login.User, Label = Connection.Label };
+        QueueRequest sent = request with
+        {
+            User = Caller.Login.User,
+            Label = Connection.Label,
+
+            // Applications and whole fleets of devices often log in as an administrator. They get no privilege for that.
+            IsOfAdmin = this is not ConnectedSession && request.ListCount == 0 && Caller.Role == UserRole.Admin,
+        };
         return WasCheckedBefore(sent) ? Node.SubmitAsync(sent, consumer, cancellation)
             : CheckAndSubmitAsync(this, sent, consumer, cancellation);
 
@@ -248,10 +255,10 @@ public class BrokerSession
         return ValueOf(result);
     }
 
-    /// <summary>Runs a read whose time grows with the state. <see cref="ScanPacer"/> slows down these reads.</summary>
+    /// <summary>Runs a read whose time grows with the state. It always waits in the <see cref="ReadPacer"/>.</summary>
     /// <param name="isLarge">Whether the result may be large. The protocol then reserves memory for its response first.</param>
     internal Task<TValue> ScanAsync<TValue>(Func<QueueEngine, TValue> scan, bool isLarge = true) =>
-        ScanAsync(scan, isLarge, timed => Node.ReadLocalAsync(timed, Aborted));
+        ScanAsync(scan, isLarge, (node, timed) => node.ReadLocalAsync(timed, Aborted));
 
     /// <summary>Runs a scan of many items in <see cref="Steps"/>. No item is older than the start of the scan.</summary>
     /// <param name="use">Gets each item, but not on the replica's thread. It must not send the item to the client yet.</param>
@@ -259,7 +266,7 @@ public class BrokerSession
     {
         // All scans of the node wait for these steps, so only the end waits for a sync.
         await ScanAsync(
-            Steps.Over(items), isLarge, step => Steps.RunAsync(() => Node.ReadUncommittedAsync(step, Aborted), use),
+            Steps.Over(items), isLarge, (node, step) => Steps.RunAsync(() => node.ReadUncommittedAsync(step, Aborted), use),
             Steps.IsLast);
         ValueOf(await AwaitCommitAsync(Aborted));
     }
@@ -269,8 +276,8 @@ public class BrokerSession
         Node.ReadLocalAsync(static _ => true, cancellation);
 
     internal async Task<TValue> ScanAsync<TFound, TValue>(
-        Func<QueueEngine, TFound> scan, bool isLarge, Func<Func<QueueEngine, TFound>, ValueTask<ReadResult<TValue>>> readLocal,
-        Predicate<TFound>? isLast = null)
+        Func<QueueEngine, TFound> scan, bool isLarge,
+        Func<IQueueService, Func<QueueEngine, TFound>, ValueTask<ReadResult<TValue>>> readLocal, Predicate<TFound>? isLast = null)
     {
         // After this linearizable read, the local state is new enough, and the scan can read locally. So a scan never waits for a
         // leader while it blocks other scans.
@@ -281,7 +288,7 @@ public class BrokerSession
             await Connection.ReserveResponseAsync();
         }
 
-        ReadResult<TValue> result = await Broker.Scans.RunAsync(Caller.Login.User, scan, readLocal, isLast, Aborted);
+        ReadResult<TValue> result = await Node.ScanAsync(scan, readLocal, isLast, Aborted);
 
         // The local state can go back in time: a node that repairs itself restarts with an older state.
         bool isStale = result.Outcome == RequestOutcome.Replied && result.Index < current.Index;

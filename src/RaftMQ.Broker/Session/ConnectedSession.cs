@@ -7,10 +7,6 @@ namespace RaftMQ.Broker.Session;
 /// </summary>
 public sealed class ConnectedSession : BrokerSession, IHoldingSession
 {
-    /// <summary>The maximum size of a declaration or binding that may use the reserved space of a full disk, in bytes.</summary>
-    private const int SmallDeclarationBytes = 1_024;
-    private const int SmallBindingParts = 10;
-
     /// <summary>
     /// How long the session retries the declaration of a queue that is exclusive to another connection. A client that has
     /// reconnected declares its exclusive queues again, and the cluster may not know yet that the old connection is lost.
@@ -216,13 +212,9 @@ public sealed class ConnectedSession : BrokerSession, IHoldingSession
             _mayHoldAnything = true;
         }
 
-        // A small declaration may use the reserved space of a full disk. Only consumers can free a full disk, and a client
-        // usually declares its queue before it consumes.
-        bool isSmallDeclaration = operation is DeclareQueue or DeclareExchange or Bind { Parts: <= SmallBindingParts }
-            && request.Encoded.Length <= SmallDeclarationBytes;
         return request with
         {
-            AddsToQueues = request.AddsToQueues && !isSmallDeclaration,
+            Stores = request.Stores.OfConnectedClient(request.Encoded.Length),
             SkipsContents = operation is Receive,
             EarlySession = operation is Receive ? Id : 0,
             HoldingSession = operation is DeclareQueue { Owner: not 0 } or Receive { AutoAck: false } ? this : null,

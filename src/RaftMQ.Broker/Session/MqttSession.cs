@@ -135,7 +135,8 @@ public sealed class MqttSession(ConnectedSession session)
             string? next = (await session.ExecuteAsync(copy, $"{Queue}")).Reply.NextTopic;
             return next is null ? null : cursor with { From = Utf8Text.Of(next) };
         }
-        catch (ProblemException refused) when (refused.Problem.Refusal == Refusal.LimitReached)
+        catch (ProblemException refused) when (refused.Problem.Refusal == Refusal.LimitReached
+            || refused.Problem.Reason == Reason.DiskFull || refused.Problem.Reason == Reason.NodesFull)
         {
             return cursor;
         }

@@ -36,7 +36,7 @@ internal sealed class DevScreen(TextWriter output, bool isTerminal)
         text.AppendLine($"  Web console: {url}{ConsolePages.Path}");
         text.AppendLine($"  All requests: {url}{ReferencePage.Path}");
         text.Append(PlaygroundPage.IsIncluded ? $"  Raft, live in your browser: {url}{PlaygroundPage.Path}\n" : string.Empty);
-        text.AppendLine($"  MQTT over WebSocket: ws://{plan.Nodes[0].WebMqttAddress}{WebSocketPort.Path}");
+        text.AppendLine($"  MQTT over WebSocket: ws://{plan.Nodes[0].WebMqttAddress}{Protocol.WebMqtt.WebSocket!.Paths[0]}");
         text.AppendLine($"  RabbitMQ's management API: http://{plan.Nodes[0].ManagementAddress}/api").AppendLine();
         text.AppendLine("  Add or remove a node, in a second terminal and this folder:").AppendLine();
         text.AppendLine($"  {DevCommand.InShell("add", folder)}");

@@ -8,8 +8,9 @@ public sealed class ConnectionQuotas(MessageBroker broker)
 {
     private readonly ClientCounts _counts = broker.Clients.Counts;
 
-    /// <summary>Sets the number of connections or channels that the tenants of this node share.</summary>
-    public void SetLimitOfNode(Resource resource, int limit) => _counts.Limits[resource] = limit;
+    /// <summary>Sets the number of connections or channels that the tenants of this node share. The lowest counts.</summary>
+    public void SetLimitOfNode(Resource resource, int limit) =>
+        _counts.Limits[resource] = Math.Min(limit, _counts.Limits.GetValueOrDefault(resource, long.MaxValue));
 
     /// <summary>
     /// Counts a new connection or channel, and checks the limits. This node counts first and then asks the other nodes, so two

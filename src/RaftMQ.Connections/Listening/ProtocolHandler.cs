@@ -33,7 +33,9 @@ public abstract class ProtocolHandler : ConnectionHandler
         _gate = new ConnectionGate
         {
             MaxHandshakes = () => Math.Min(options.MaxHandshakes, (FreeConnections + 1) / 2),
+            MaxHandshakeBytes = broker.Memory.GuaranteedBytes / ConnectionGate.HandshakeDivisor,
         };
+        broker.PortLimits.Add(ReportLimits);
     }
 
     public string Protocol { get; }
@@ -46,7 +48,9 @@ public abstract class ProtocolHandler : ConnectionHandler
 
     public ConnectionQuotas Quotas { get; }
 
-    private int FreeConnections => Math.Min(Options.MaxConnections, Options.Room()) - Broker.Clients.Count;
+    private int MaxConnections => Math.Min(Options.MaxConnections, Options.Room());
+
+    private int FreeConnections => MaxConnections - Broker.Clients.Count;
 
     /// <summary>Drains a stopping node. The clients are closed one by one, so that they do not all reconnect at once.</summary>
     /// <param name="time">The time over which the closing of the clients is spread.</param>
@@ -72,16 +76,16 @@ public abstract class ProtocolHandler : ConnectionHandler
     public IConnectionListenerFactory ListenWhileServing(IConnectionListenerFactory transport) =>
         new ServingTransport(transport, this);
 
-    /// <summary>Middleware that applies <see cref="ConnectionOptions.MaxHandshakes"/>. Put it before TLS.</summary>
+    /// <summary>Middleware that limits the connections without a login, and their bytes. Put it before TLS.</summary>
     public ConnectionDelegate LimitHandshakes(ConnectionDelegate next) => async connection =>
     {
         using ConnectionGate.Handshake counted = _gate.BeginHandshake(connection.RemoteEndPoint, () =>
         {
-            const string Why = "too many clients have not logged in yet";
-            RecordRefusal(connection, Why);
-            connection.Abort(new ConnectionAbortedException(Why));
+            RecordRefusal(connection, ConnectionGate.WhyEvicted);
+            connection.Abort(new ConnectionAbortedException(ConnectionGate.WhyEvicted));
         });
         connection.Features.Set(counted);
+        connection.Transport = counted.Meter(connection.Transport);
         await next(connection);
     };
 
@@ -96,7 +100,8 @@ public abstract class ProtocolHandler : ConnectionHandler
         }
         else
         {
-            string cause = Options.Room() < Options.MaxConnections ? "HTTP uses the other open files" : "http.maxConnections";
+            string cause = MaxConnections < Options.MaxConnections
+                ? "HTTP uses the other open files" : LimitReport.MaxConnections;
             RecordRefusal(connection, $"the node is full ({cause})");
         }
     }
@@ -104,6 +109,14 @@ public abstract class ProtocolHandler : ConnectionHandler
     /// <summary>Runs a <see cref="ClientConnection"/> of the protocol to its end.</summary>
     /// <param name="stopping">Cancelled when the node accepts no more clients.</param>
     protected abstract Task ServeAsync(ConnectionContext socket, CancellationToken stopping);
+
+    /// <summary>All protocols with lasting connections share one limit, so each of them shows the clients of all.</summary>
+    private IEnumerable<LimitReport> ReportLimits() =>
+    [
+        new(LimitReport.MaxConnections, Broker.Clients.Count, MaxConnections, Protocol),
+        new("fixed.maxHandshakes", _gate.Handshakes.Count, Math.Max(1, _gate.MaxHandshakes()), Protocol),
+        new("fixed.handshakeBytes", _gate.Handshakes.Bytes, _gate.MaxHandshakeBytes, Protocol),
+    ];
 
     private void RecordRefusal(ConnectionContext connection, string why)
     {

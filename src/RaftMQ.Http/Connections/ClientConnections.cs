@@ -11,7 +11,8 @@ public sealed class ClientConnections(
 {
     private readonly CancellationTokenSource _draining = new();
     private readonly ConnectionGate _refused = new() { MaxHandshakes = () => HttpLimits.MaxRefusedConnections };
-    private readonly ConnectionGate _gate = GateFor(room ?? (() => options.MaxConnections), maxWithoutLogin);
+    private readonly ConnectionGate _gate = GateFor(
+        room ?? (() => options.MaxConnections), maxWithoutLogin, memory.GuaranteedBytes / ConnectionGate.HandshakeDivisor);
 
     public ClientErrors? Errors { get; init; }
 
@@ -56,6 +57,15 @@ public sealed class ClientConnections(
         return await input.ReadAsync(timeout);
     }
 
+    /// <summary>The limits of the port, with their use.</summary>
+    public IEnumerable<LimitReport> ReportLimits() =>
+    [
+        new(LimitReport.MaxConnections, Count, _gate.MaxConnections(), "http"),
+        new(LimitReport.MaxConnections, _gate.OfLargestUser.Count, _gate.OfLargestUser.Share, "http-user"),
+        new("fixed.maxHandshakes", _gate.Handshakes.Count, Math.Min(_gate.MaxHandshakes(), _gate.MaxConnections()), "http"),
+        new("fixed.handshakeBytes", _gate.Handshakes.Bytes, _gate.MaxHandshakeBytes, "http"),
+    ];
+
     /// <summary>Called when the node is about to stop. Ends long polls, and makes each response close its connection.</summary>
     public void BeginDraining() => _draining.Cancel();
 
@@ -75,10 +85,11 @@ public sealed class ClientConnections(
 
         using ConnectionGate.Handshake anonymous = _gate.BeginHandshake(
             connection.RemoteEndPoint,
-            () => Evict(connection, "the client has not logged in, and the port is full (http.maxConnections)"));
+            () => Evict(connection, ConnectionGate.WhyEvicted));
         using var metered = new MeteredConnection(ticket, anonymous, memory, shortage => Evict(
             connection, $"{shortage}; let the client read its responses and finish its uploads, or give the node more memory"));
         connection.Features.Set(metered);
+        connection.Transport = anonymous.Meter(connection.Transport);
         await next(connection);
     };
 
@@ -106,13 +117,14 @@ public sealed class ClientConnections(
     /// A connection is in its handshake until its first login. If such connections hold a twentieth of a full port, a new one
     /// replaces the oldest. Otherwise a user could take the tenth that is kept for others, by not logging in.
     /// </summary>
-    private static ConnectionGate GateFor(Func<int> maxConnections, int maxWithoutLogin)
+    private static ConnectionGate GateFor(Func<int> maxConnections, int maxWithoutLogin, long maxHandshakeBytes)
     {
         ConnectionGate gate = null!;
         return gate = new ConnectionGate
         {
             MaxConnections = maxConnections,
             MaxHandshakes = () => gate.Count < maxConnections() ? maxWithoutLogin : Math.Max(8, maxConnections() / 20),
+            MaxHandshakeBytes = maxHandshakeBytes,
         };
     }
 
@@ -139,11 +151,11 @@ public sealed class ClientConnections(
         RefusalCounters.RecordHttp(Reason.Overloaded);
         Backpressure?.OnRefused(Reason.Overloaded);
         int limit = _gate.MaxConnections();
-        string cause = limit < options.MaxConnections ? "AMQP and MQTT use the other open files" : "http.maxConnections";
+        string cause = limit < options.MaxConnections ? "other protocols use the other open files" : LimitReport.MaxConnections;
         var problem = new Problem(Reason.Overloaded, $"{limit} connections are open ({cause})")
         {
             Limit = limit,
-            Setting = "http.maxConnections",
+            Setting = LimitReport.MaxConnections,
         };
         (int status, ReadOnlyMemory<byte> body, string mediaType) = dialect.Encode(problem);
         string head = string.Create(CultureInfo.InvariantCulture, $"""

@@ -90,6 +90,7 @@ public sealed class MeteredConnection : IMeteredClient, IDisposable
         finally
         {
             connection.FreeRequest(context);
+            connection._anonymous.CountsBytes = true;
         }
     }
 
@@ -113,7 +114,8 @@ public sealed class MeteredConnection : IMeteredClient, IDisposable
         bool hasLoggedIn = caller.Login.Method != LoginMethod.MetricsPort;
         if (hasLoggedIn && caller.Role != UserRole.Admin && !_ticket.TryAssign(user, out int own))
         {
-            throw Closing(Overloaded($"{user} has {own} connections, and so has used up its share of http.maxConnections"));
+            throw Closing(
+                Overloaded($"{user} has {own} connections, and so has used up its share of {LimitReport.MaxConnections}"));
         }
 
         if (!Memory.TryJoin(new Tenant(User: user)))
@@ -219,6 +221,7 @@ public sealed class MeteredConnection : IMeteredClient, IDisposable
     private void BeginRequest(HttpContext context)
     {
         _hasServed = true;
+        _anonymous.CountsBytes = false;
         context.Features.Get<FairReader>()?.OnRequest();
         _contentLength = Math.Min(context.Request.ContentLength ?? 0, HttpLimits.LargestBodyBytes);
         _response.Begin(context);

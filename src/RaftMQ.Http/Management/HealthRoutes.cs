@@ -88,7 +88,7 @@ internal static class HealthRoutes
 
     private static string? WhyNoConnections(HttpService node) =>
         node.Connections.Options.MaxConnections is var max && node.Monitor.ConnectedClients >= max
-            ? $"this node has reached its limit of {max} connections (http.maxConnections)"
+            ? $"this node has reached its limit of {max} connections ({LimitReport.MaxConnections})"
             : null;
 
     /// <summary>

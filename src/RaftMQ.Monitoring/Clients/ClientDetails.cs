@@ -151,6 +151,28 @@ public sealed record ConnectionDetails(
     /// <summary>The first queues that it consumes from. Only for <see cref="ClientDepth.Summaries"/>.</summary>
     public string[] Queues { get; init; } = [];
 
+    /// <summary>Only administrators may list wills. Other users see only that the client has a will.</summary>
+    public ConnectionDetails WithoutWillTopic()
+    {
+        if (Mqtt?.Will is not { } will)
+        {
+            return this;
+        }
+
+        Dictionary<string, object?> properties = [];
+        foreach (Field field in new FieldTable(Properties))
+        {
+            properties[$"{new Utf8Text(field.Name)}"] = field.ToObject();
+        }
+
+        properties.Remove("will_topic");
+        return this with
+        {
+            Mqtt = Mqtt with { Will = will with { Topic = WillReport.HiddenTopic } },
+            Properties = FieldTable.Of(properties).Encoded,
+        };
+    }
+
     public ConnectionReport ToReport() => new(
         RemoteClients.IdOf(Node, Session, ConnectedMs), $"{Node}-{Session}", Node, Name, ClientName, Product, User, VirtualHost,
         IsEncrypted, ConnectedMs, ChannelCount, FirstChannels, Consumers, Unsettled, WithoutConfirms, PublishRate, DeliveryRate,

@@ -20,7 +20,9 @@ public sealed class ClientsSession
     {
         await Caller.RequireAsync(UserRole.Monitor, Aborted);
         await _session.Connection.ReserveResponseAsync();
-        return await AskNodesAsync(all => all.ListAsync(query, _session.Connection));
+        ClientList found = await AskNodesAsync(all => all.ListAsync(query, _session.Connection));
+        return Caller.Role == UserRole.Admin ? found
+            : found with { Connections = [.. found.Connections.Select(connection => connection.WithoutWillTopic())] };
     }
 
     /// <inheritdoc cref="ClusterErrors.ListAsync"/>

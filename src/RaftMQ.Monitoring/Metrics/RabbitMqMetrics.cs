@@ -189,6 +189,6 @@ internal sealed class RabbitMqMetrics(MessageTotals totals, NodeMonitor monitor,
         Write(output, "alarms_memory_used_watermark", "1 if a virtual host gets no more memory",
             state?.Totals is null ? null : state.LacksMemory ? 1 : 0);
         Write(output, "alarms_file_descriptor_limit", "1 if the node has reached its limit of client connections",
-            process.Sockets.Used >= process.Sockets.Limit ? 1 : 0);
+            monitor.LacksConnections ? 1 : 0);
     }
 }

@@ -51,9 +51,9 @@ internal sealed class StatusMetrics(NodeMonitor monitor, Meter meter)
         Gauge(MetricTable.DiskFree, () => Status.Gauges.FreeBytes);
         Gauge(MetricTable.MemoryUsage, () => Status.Gauges.MemoryBytes);
         Series(MetricTable.LimitUsed, () => monitor.LimitsOf(Status)
-            .Select(limit => new Metric.Sample<long>(limit.Used, limit.Name)));
+            .Select(limit => new Metric.Sample<long>(limit.Used, limit.Name, limit.Scope ?? "all")));
         Series(MetricTable.LimitMax, () => monitor.LimitsOf(Status).Where(limit => limit.Limit is not null)
-            .Select(limit => new Metric.Sample<long>(limit.Limit!.Value, limit.Name)));
+            .Select(limit => new Metric.Sample<long>(limit.Limit!.Value, limit.Name, limit.Scope ?? "all")));
         Gauge(MetricTable.ProcessMemory, () => Environment.WorkingSet);
         MetricTable.ProcessCpuTime.Observe(meter, () => Environment.CpuUsage.TotalTime.TotalSeconds);
         Threads(MetricTable.ThreadBusy, thread => thread.BusyTime);

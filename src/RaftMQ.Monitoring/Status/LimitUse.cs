@@ -98,7 +98,7 @@ internal sealed record LimitUse(
         { Node: not null, Resource: Resource.Bytes } =>
             (null, ReduceOr("give the node more disk (docs/operations/full-disks.md)")),
         { Node: not null } =>
-            (Resource == Resource.Connections ? "http.maxConnections" : null, ReduceOr("connect to other nodes")),
+            (Resource == Resource.Connections ? LimitReport.MaxConnections : null, ReduceOr("connect to other nodes")),
         { Resource: Resource.MemoryBytes } => (ClusterLimits.SettingOf(row), ReduceOr("give the smallest node more memory")),
         _ when ClusterLimits.SettingOf(row) is { } setting =>
             (setting, ReduceOr("raise the limit", $"cluster limits --set {ClusterLimits.NameOf(row.ClusterLimit)}=NUMBER")),

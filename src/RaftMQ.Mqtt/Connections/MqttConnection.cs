@@ -241,7 +241,7 @@ internal sealed class MqttConnection : ClientConnection
             {
                 Version = ConnectPacket.PeekVersion(body.Span);
                 connect = ConnectPacket.Read(body.Span);
-                parsed.Add(PacketReader.ParsedBytesOf(body));
+                parsed.Add(connect.HeapBytesOf(body.Length));
                 return ValueTask.FromResult(false);
             },
             () => ValueTask.CompletedTask);
@@ -254,6 +254,7 @@ internal sealed class MqttConnection : ClientConnection
         _connect = connect with { UserName = null, Password = null, Will = null, UserProperties = [] };
         var handshake = new Handshake(this, connect);
         await OpenAsync(handshake);
+        Memory.Time?.Enter();
         Settlements settlements = Session.Consumers.CreateSettlements();
         MqttSession = new MqttSession(Session);
         Qos2 = new Qos2Steps(this);
@@ -281,7 +282,8 @@ internal sealed class MqttConnection : ClientConnection
         Handler.Owners[MqttSession.Queue] = this;
         _hasWill = connect.Will is not null;
         SessionInfo state = claimed.IsResumed ? await MqttSession.ReadAsync() : SessionInfo.Empty;
-        await Filters.ResumeAsync(state.Filters);
+        await TimeSlices.YieldAsync();
+        await Filters.ResumeAsync(HasEnded ? [] : state.Filters);
         Publishes.Resume(claimed.IsResumed, state.UnreleasedIds);
         IfOpen(() =>
         {

@@ -14,8 +14,14 @@ internal sealed class Publishes : IPublishListener, IDisposable
     /// <summary>The memory of an item in one of the tables, which grow by doubling.</summary>
     private const int ItemBytes = 48;
 
+    /// <summary>The memory of a refusal without its text: an exception with its stack trace.</summary>
+    private const int RefusalBytes = 1_024;
+
     private readonly MqttConnection _connection;
     private readonly Reservation _memory;
+
+    /// <summary>Pays for the refusals that wait for their turn. They count as paused messages, and so stop the reader.</summary>
+    private readonly Reservation _refusals;
     private readonly Lock _gate = new();
 
     /// <summary>The messages without a result, in their order. A message that this node has refused waits for its turn.</summary>
@@ -47,6 +53,7 @@ internal sealed class Publishes : IPublishListener, IDisposable
     {
         _connection = connection;
         _memory = connection.Memory.Reserve(MemoryUse.Buffered);
+        _refusals = connection.Memory.Reserve(MemoryUse.Paused);
         Publisher = connection.Session.CreatePublisher(this, settlements);
     }
 
@@ -76,8 +83,7 @@ internal sealed class Publishes : IPublishListener, IDisposable
         }
         catch (Exception error) when (Refusals.Of(error) is { } refusal)
         {
-            Refuse(pending, refusal);
-            return ValueTask.CompletedTask;
+            return RefuseAsync(pending, refusal);
         }
     }
 
@@ -153,7 +159,10 @@ internal sealed class Publishes : IPublishListener, IDisposable
         IsClosing = true;
         Publisher.Complete();
         _memory.Dispose();
+        _refusals.Dispose();
     }
+
+    private static long BytesOf(MqttException refusal) => RefusalBytes + (sizeof(char) * refusal.Message.Length);
 
     private async ValueTask AddAsync(NewMessage message, Pending pending)
     {
@@ -174,7 +183,7 @@ internal sealed class Publishes : IPublishListener, IDisposable
         }
         catch (ProblemException refused)
         {
-            Refuse(pending, Refusals.Of(refused.Problem));
+            await RefuseAsync(pending, Refusals.Of(refused.Problem));
             return;
         }
 
@@ -259,14 +268,20 @@ internal sealed class Publishes : IPublishListener, IDisposable
 
     /// <summary>Refuses a message before it reaches the publisher.</summary>
     /// <exception cref="MqttException">No acknowledgement can tell the client.</exception>
-    private void Refuse(Pending pending, MqttException refusal)
+    private async ValueTask RefuseAsync(Pending pending, MqttException refusal)
     {
         if (!CanTell(pending, refusal))
         {
             throw refusal;
         }
 
+        if (Publisher.MustWait)
+        {
+            await Publisher.WaitAsync();
+        }
+
         _connection.Record(refusal);
+        _refusals.Add(BytesOf(refusal));
         Enqueue(pending with { Refusal = refusal });
         lock (_gate)
         {
@@ -331,8 +346,9 @@ internal sealed class Publishes : IPublishListener, IDisposable
 
     private void AcknowledgeRefused()
     {
-        while (_pending.TryPeek(out Pending next) && next.Refusal is not null)
+        while (_pending.TryPeek(out Pending next) && next.Refusal is { } refusal)
         {
+            _refusals.Release(BytesOf(refusal));
             Acknowledge(_pending.Dequeue());
         }
     }

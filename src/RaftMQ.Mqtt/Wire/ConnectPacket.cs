@@ -14,6 +14,9 @@ internal sealed record ConnectPacket
     private const int PasswordFlag = 0x40;
     private const int UserNameFlag = 0x80;
 
+    /// <summary>Two empty strings, and their place in a list that may be half empty.</summary>
+    private const int UserPropertyBytes = 96;
+
     public MqttVersion Version { get; init; }
 
     /// <summary>Clean Session in MQTT 3.</summary>
@@ -94,6 +97,11 @@ internal sealed record ConnectPacket
         packet.RequireClientId();
         return packet;
     }
+
+    /// <summary>An upper bound for the memory of this object. A string has two bytes for each character.</summary>
+    /// <param name="bodyBytes">The size of the packet from which it was read.</param>
+    public long HeapBytesOf(int bodyBytes) =>
+        (2L * bodyBytes) + (UserPropertyBytes * (UserProperties.Count + (Will?.Properties.UserProperties?.Count ?? 0)));
 
     private static MqttVersion ReadVersion(ref FieldReader reader, MqttVersion? expected)
     {

@@ -36,14 +36,17 @@ public sealed class Metric
     public static string PrometheusNameOf(string name, string? unit, bool isCounter) =>
         name.Replace('.', '_') + unit switch { "s" => "_seconds", "By" => "_bytes", _ => "" } + (isCounter ? "_total" : "");
 
-    /// <summary>Pairs the labels with their values, in the order of the table. Does not allocate.</summary>
-    public TagList Tags(params ReadOnlySpan<string> values)
+    /// <summary>Pairs the labels with their values, in the order of the table. A label whose value is null is left out.</summary>
+    public TagList Tags(params ReadOnlySpan<string?> values)
     {
         ArgumentOutOfRangeException.ThrowIfNotEqual(values.Length, Labels.Count);
         TagList tags = default;
         for (int i = 0; i < values.Length; i++)
         {
-            tags.Add(Labels[i], values[i]);
+            if (values[i] is { } value)
+            {
+                tags.Add(Labels[i], value);
+            }
         }
 
         return tags;
@@ -75,5 +78,5 @@ public sealed class Metric
     }
 
     /// <param name="Labels">The values of the labels, in the order of the table.</param>
-    public sealed record Sample<T>(T Value, params string[] Labels);
+    public sealed record Sample<T>(T Value, params string?[] Labels);
 }

@@ -102,9 +102,10 @@ public static class MetricTable
         "raftmq.memory.usage", "By", "Memory that counts against budgets.memoryBytes");
 
     public static readonly Metric LimitUsed = Gauge(
-        "raftmq.limit.used", null, "Use of each limit, in the unit of its setting", "limit");
+        "raftmq.limit.used", null, "Use of each limit, in the unit of its setting", "limit", "scope");
 
-    public static readonly Metric LimitMax = Gauge("raftmq.limit.max", null, "Value of each limit that is set", "limit");
+    public static readonly Metric LimitMax = Gauge(
+        "raftmq.limit.max", null, "Value of each limit that is set", "limit", "scope");
 
     public static readonly Metric ProcessMemory = Gauge("process.memory.usage", "By", "Resident memory of the process");
 

@@ -31,6 +31,9 @@ public static class Work
     /// <summary>Adding or removing a queue, an exchange or a binding, or computing the settings of a queue.</summary>
     public const int Definition = 40;
 
+    /// <summary>Finding the next retained topic that may match a filter.</summary>
+    public const int Seek = 24;
+
     /// <summary>Visiting an exchange, or a word of a topic pattern.</summary>
     public const int Visit = 4;
 

@@ -10,6 +10,9 @@ public readonly record struct Bind(uint VirtualHost, Utf8Text Exchange, Utf8Text
     /// <summary>The maximum size of <see cref="Arguments"/>, in bytes.</summary>
     public const int MaxArgumentBytes = 16 * 1024;
 
+    /// <summary>The most <see cref="Parts"/> of a binding that a consumer may make on a full disk.</summary>
+    private const int SmallParts = 10;
+
     public bool ToExchange { get; init; }
 
     /// <summary>
@@ -30,7 +33,8 @@ public readonly record struct Bind(uint VirtualHost, Utf8Text Exchange, Utf8Text
 
     static OperationTraits IOperation<Bind>.Traits => new(Placement.InRun, KeyedResult: ResultKind.Changed, IsAudited: true);
 
-    bool IOperation.NeedsSpace => !Removes;
+    SpaceDemand IOperation.Stores => Removes ? SpaceDemand.Nothing
+        : Parts <= SmallParts ? SpaceDemand.Declaration() : SpaceDemand.Definition;
 
     uint IOperation.ChargedVirtualHost => VirtualHost;
 

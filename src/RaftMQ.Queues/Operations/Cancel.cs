@@ -10,7 +10,7 @@ public readonly record struct Cancel(uint Consumer, bool ReturnHeld) : IOperatio
 
     static OperationTraits IOperation<Cancel>.Traits => new(Placement.InRun, KeyedResult: null, IsAudited: false);
 
-    bool IOperation.NeedsSpace => false;
+    SpaceDemand IOperation.Stores => SpaceDemand.Nothing;
 
     uint IOperation.ChargedVirtualHost => 0;
 

@@ -16,7 +16,8 @@ public readonly record struct ChangeFilter(QueueName Queue, uint Session, Sessio
     static OperationTraits IOperation<ChangeFilter>.Traits => new(Placement.InRun, KeyedResult: null, IsAudited: false);
 
     // Only subscribers can empty a full disk.
-    bool IOperation.NeedsSpace => false;
+    SpaceDemand IOperation.Stores =>
+        Removes ? SpaceDemand.Nothing : SpaceDemand.Setup(Filter.IsShared ? SnapshotSize.Queue : 0);
 
     uint IOperation.ChargedVirtualHost => Queue.VirtualHost;
 

@@ -9,7 +9,7 @@ public readonly record struct ChangeLimits(LimitChanges Changes) : IOperation<Ch
 
     static OperationTraits IOperation<ChangeLimits>.Traits => new(Placement.InRunOrAlone, KeyedResult: null, IsAudited: true);
 
-    bool IOperation.NeedsSpace => false;
+    SpaceDemand IOperation.Stores => SpaceDemand.Nothing;
 
     uint IOperation.ChargedVirtualHost => 0;
 

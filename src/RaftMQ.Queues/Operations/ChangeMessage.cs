@@ -12,7 +12,7 @@ public readonly record struct ChangeMessage(
     static OperationTraits IOperation<ChangeMessage>.Traits =>
         new(Placement.InRun, KeyedResult: ResultKind.Purged, IsAudited: true);
 
-    bool IOperation.NeedsSpace => false;
+    SpaceDemand IOperation.Stores => SpaceDemand.Nothing;
 
     uint IOperation.ChargedVirtualHost => Queue.VirtualHost;
 

@@ -21,7 +21,7 @@ public readonly record struct ChangeQueue(QueueName Queue, SettingChanges Change
     static OperationTraits IOperation<ChangeQueue>.Traits =>
         new(Placement.InRun, KeyedResult: ResultKind.Declared, IsAudited: true);
 
-    bool IOperation.NeedsSpace => false;
+    SpaceDemand IOperation.Stores => SpaceDemand.Bookkeeping();
 
     uint IOperation.ChargedVirtualHost => Queue.VirtualHost;
 

@@ -10,10 +10,12 @@ namespace RaftMQ.Queues.Operations;
 public readonly record struct ClaimQueue(QueueName Queue, uint Session, uint Consumer, int Prefetch) : IOperation<ClaimQueue>
 {
     /// <summary>
-    /// A will of up to this size, in bytes, needs no space for messages. Only consumers can empty a full broker, and most devices
-    /// cannot connect without their will.
+    /// The engine checks no limit of messages for a will of up to this size, in bytes. Only consumers can empty a full broker,
+    /// and most devices cannot connect without their will. The node bounds the sum of such wills; see <see cref="SpaceDemand"/>.
     /// </summary>
     public const int SmallWillBytes = 1_024;
+
+    private const int SessionBytes = SnapshotSize.Queue + SnapshotSize.Role;
 
     /// <summary>The user, as a tag from <see cref="Users.User.TagOf"/>. No other user can claim the queue.</summary>
     public ulong User { get; init; }
@@ -42,7 +44,12 @@ public readonly record struct ClaimQueue(QueueName Queue, uint Session, uint Con
 
     static OperationTraits IOperation<ClaimQueue>.Traits => new(Placement.InRun, KeyedResult: null, IsAudited: false);
 
-    bool IOperation.NeedsSpace => HasLargeWill;
+    SpaceDemand IOperation.Stores => this switch
+    {
+        { HasLargeWill: true } => SpaceDemand.Messages,
+        { Will: not null } => SpaceDemand.Setup(SessionBytes + SnapshotSize.Message) with { HasExemptMessage = true },
+        _ => SpaceDemand.Setup(SessionBytes),
+    };
 
     uint IOperation.ChargedVirtualHost => Queue.VirtualHost;
 

@@ -22,7 +22,8 @@ public readonly record struct CopyRetained(uint Session, Utf8Text Filter, ulong 
 
     static OperationTraits IOperation<CopyRetained>.Traits => new(Placement.InRun, KeyedResult: null, IsAudited: false);
 
-    bool IOperation.NeedsSpace => false;
+    SpaceDemand IOperation.Stores =>
+        SpaceDemand.Setup(MaxCopies * (SnapshotSize.Message + SnapshotSize.OriginReference + (2 * QueueName.MaxBytes)));
 
     uint IOperation.ChargedVirtualHost => 0;
 

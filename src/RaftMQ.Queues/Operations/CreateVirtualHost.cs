@@ -20,7 +20,7 @@ public readonly record struct CreateVirtualHost(Utf8Text Name) : IOperation<Crea
     static OperationTraits IOperation<CreateVirtualHost>.Traits =>
         new(Placement.InRun, KeyedResult: ResultKind.Declared, IsAudited: true);
 
-    bool IOperation.NeedsSpace => true;
+    SpaceDemand IOperation.Stores => SpaceDemand.Definition;
 
     uint IOperation.ChargedVirtualHost => 0;
 

@@ -9,7 +9,7 @@ public readonly record struct DeclareExchange(uint VirtualHost, Utf8Text Exchang
     static OperationTraits IOperation<DeclareExchange>.Traits =>
         new(Placement.InRun, KeyedResult: ResultKind.Declared, IsAudited: true);
 
-    bool IOperation.NeedsSpace => true;
+    SpaceDemand IOperation.Stores => SpaceDemand.Declaration();
 
     uint IOperation.ChargedVirtualHost => VirtualHost;
 

@@ -36,7 +36,7 @@ public readonly record struct DeclareQueue(QueueName Queue, QueueDeclaration Dec
     static OperationTraits IOperation<DeclareQueue>.Traits =>
         new(Placement.InRun, KeyedResult: ResultKind.Declared, IsAudited: true);
 
-    bool IOperation.NeedsSpace => true;
+    SpaceDemand IOperation.Stores => SpaceDemand.Declaration(SnapshotSize.Queue);
 
     uint IOperation.ChargedVirtualHost => Queue.VirtualHost;
 

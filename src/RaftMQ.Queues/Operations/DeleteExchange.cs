@@ -17,7 +17,7 @@ public readonly record struct DeleteExchange(uint VirtualHost, Utf8Text Exchange
     static OperationTraits IOperation<DeleteExchange>.Traits =>
         new(Placement.InRun, KeyedResult: ResultKind.ExchangeDeleted, IsAudited: true);
 
-    bool IOperation.NeedsSpace => false;
+    SpaceDemand IOperation.Stores => SpaceDemand.Nothing;
 
     uint IOperation.ChargedVirtualHost => VirtualHost;
 

@@ -8,7 +8,7 @@ public readonly record struct DeletePolicy(uint VirtualHost, Utf8Text Policy) : 
 
     static OperationTraits IOperation<DeletePolicy>.Traits => new(Placement.InRun, KeyedResult: ResultKind.None, IsAudited: true);
 
-    bool IOperation.NeedsSpace => false;
+    SpaceDemand IOperation.Stores => SpaceDemand.Nothing;
 
     uint IOperation.ChargedVirtualHost => VirtualHost;
 

@@ -21,7 +21,7 @@ public readonly record struct DeleteQueue(QueueName Queue, uint Session = 0) : I
     static OperationTraits IOperation<DeleteQueue>.Traits =>
         new(Placement.InRun, KeyedResult: ResultKind.QueueDeleted, IsAudited: true);
 
-    bool IOperation.NeedsSpace => false;
+    SpaceDemand IOperation.Stores => SpaceDemand.Nothing;
 
     uint IOperation.ChargedVirtualHost => Queue.VirtualHost;
 

@@ -14,7 +14,7 @@ public readonly record struct DeleteVirtualHost(Utf8Text Name) : IOperation<Dele
     static OperationTraits IOperation<DeleteVirtualHost>.Traits =>
         new(Placement.InRun, KeyedResult: ResultKind.VirtualHostDeleted, IsAudited: true);
 
-    bool IOperation.NeedsSpace => false;
+    SpaceDemand IOperation.Stores => SpaceDemand.Nothing;
 
     uint IOperation.ChargedVirtualHost => 0;
 

@@ -11,7 +11,7 @@ public readonly record struct EndSession(uint Session) : IOperation<EndSession>
 
     static OperationTraits IOperation<EndSession>.Traits => new(Placement.InRun, KeyedResult: null, IsAudited: false);
 
-    bool IOperation.NeedsSpace => false;
+    SpaceDemand IOperation.Stores => SpaceDemand.Nothing;
 
     uint IOperation.ChargedVirtualHost => 0;
 

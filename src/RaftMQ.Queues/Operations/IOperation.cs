@@ -9,8 +9,8 @@ public interface IOperation
     /// <summary>The type code of the operation in the log.</summary>
     OperationKind Kind { get; }
 
-    /// <summary>Whether the operation stores something for a long time. A node with a full disk refuses the operation.</summary>
-    bool NeedsSpace { get; }
+    /// <summary>What the operation stores. This decides whether a node accepts the operation while space is scarce.</summary>
+    SpaceDemand Stores { get; }
 
     /// <summary>
     /// The id of the virtual host that is charged for the request: the request and its idempotency key count towards the limits
@@ -56,7 +56,7 @@ internal interface IOperation<TSelf> : IOperation
 /// </summary>
 internal interface IAdminOperation : IOperation
 {
-    bool IOperation.NeedsSpace => false;
+    SpaceDemand IOperation.Stores => SpaceDemand.Bookkeeping();
 
     uint IOperation.ChargedVirtualHost => 0;
 

@@ -26,7 +26,7 @@ public readonly record struct ImportMessages(QueueName Queue, IReadOnlyList<Expo
     static OperationTraits IOperation<ImportMessages>.Traits =>
         new(Placement.InRun, KeyedResult: ResultKind.Imported, IsAudited: true);
 
-    bool IOperation.NeedsSpace => true;
+    SpaceDemand IOperation.Stores => SpaceDemand.Messages;
 
     uint IOperation.ChargedVirtualHost => Queue.VirtualHost;
 
@@ -81,7 +81,7 @@ public readonly record struct RemoveExported(QueueName Queue, IReadOnlyList<Mess
     static OperationTraits IOperation<RemoveExported>.Traits =>
         new(Placement.InRun, KeyedResult: ResultKind.ExportedRemoved, IsAudited: true);
 
-    bool IOperation.NeedsSpace => false;
+    SpaceDemand IOperation.Stores => SpaceDemand.Nothing;
 
     uint IOperation.ChargedVirtualHost => Queue.VirtualHost;
 

@@ -12,7 +12,7 @@ public readonly record struct MuteWarnings(QueueName Subject, uint Warnings, boo
     static OperationTraits IOperation<MuteWarnings>.Traits =>
         new(Placement.InRun, KeyedResult: ResultKind.Declared, IsAudited: true);
 
-    bool IOperation.NeedsSpace => false;
+    SpaceDemand IOperation.Stores => SpaceDemand.Nothing;
 
     uint IOperation.ChargedVirtualHost => Subject.VirtualHost;
 

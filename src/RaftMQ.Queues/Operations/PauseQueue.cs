@@ -10,7 +10,7 @@ public readonly record struct PauseQueue(QueueName Queue, bool IsPaused) : IOper
     static OperationTraits IOperation<PauseQueue>.Traits =>
         new(Placement.InRun, KeyedResult: ResultKind.Declared, IsAudited: true);
 
-    bool IOperation.NeedsSpace => false;
+    SpaceDemand IOperation.Stores => SpaceDemand.Nothing;
 
     uint IOperation.ChargedVirtualHost => Queue.VirtualHost;
 

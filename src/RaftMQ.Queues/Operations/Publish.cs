@@ -91,7 +91,7 @@ public readonly record struct Publish(MessageContent Content) : IOperation<Publi
     static OperationTraits IOperation<Publish>.Traits =>
         new(Placement.InRun, KeyedResult: ResultKind.Published, IsAudited: false);
 
-    bool IOperation.NeedsSpace => true;
+    SpaceDemand IOperation.Stores => SpaceDemand.Messages;
 
     uint IOperation.ChargedVirtualHost => VirtualHost;
 

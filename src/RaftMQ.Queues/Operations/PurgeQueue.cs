@@ -22,7 +22,7 @@ public readonly record struct PurgeQueue(QueueName Queue, uint Session = 0) : IO
 
     static OperationTraits IOperation<PurgeQueue>.Traits => new(Placement.InRun, KeyedResult: ResultKind.Purged, IsAudited: true);
 
-    bool IOperation.NeedsSpace => false;
+    SpaceDemand IOperation.Stores => SpaceDemand.Nothing;
 
     uint IOperation.ChargedVirtualHost => Queue.VirtualHost;
 

@@ -42,7 +42,7 @@ public readonly record struct Receive(QueueName Queue, int MaxMessages, long Lea
 
     static OperationTraits IOperation<Receive>.Traits => new(Placement.InRun, KeyedResult: ResultKind.Received, IsAudited: false);
 
-    bool IOperation.NeedsSpace => false;
+    SpaceDemand IOperation.Stores => SpaceDemand.Nothing;
 
     uint IOperation.ChargedVirtualHost => Queue.VirtualHost;
 

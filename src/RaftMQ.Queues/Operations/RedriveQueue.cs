@@ -30,7 +30,7 @@ public readonly record struct RedriveQueue(QueueName Queue, uint Session = 0) : 
     static OperationTraits IOperation<RedriveQueue>.Traits =>
         new(Placement.InRun, KeyedResult: ResultKind.Purged, IsAudited: true);
 
-    bool IOperation.NeedsSpace => false;
+    SpaceDemand IOperation.Stores => SpaceDemand.Nothing;
 
     uint IOperation.ChargedVirtualHost => Queue.VirtualHost;
 

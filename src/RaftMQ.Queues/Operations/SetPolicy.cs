@@ -5,8 +5,7 @@ public readonly record struct SetPolicy(Policy Policy) : IOperation<SetPolicy>
 {
     /// <summary>
     /// The largest policy (name, pattern and keys, in bytes) that a node with a full disk accepts. Small policies must pass,
-    /// because a policy can free space. At this size, the default number of policies fits into the disk reserve
-    /// (docs/decisions/0009).
+    /// because a policy can free space (docs/decisions/0009).
     /// </summary>
     private const int MaxBytesOnFullDisk = 512;
 
@@ -14,7 +13,8 @@ public readonly record struct SetPolicy(Policy Policy) : IOperation<SetPolicy>
 
     static OperationTraits IOperation<SetPolicy>.Traits => new(Placement.InRun, KeyedResult: ResultKind.Changed, IsAudited: true);
 
-    bool IOperation.NeedsSpace => Policy.Name.Bytes.Length + Policy.TextBytes > MaxBytesOnFullDisk;
+    SpaceDemand IOperation.Stores => Policy.Name.Bytes.Length + Policy.TextBytes > MaxBytesOnFullDisk
+        ? SpaceDemand.Definition : SpaceDemand.Bookkeeping(SnapshotSize.Policy);
 
     uint IOperation.ChargedVirtualHost => Policy.VirtualHost;
 
@@ -25,7 +25,8 @@ public readonly record struct SetPolicy(Policy Policy) : IOperation<SetPolicy>
         ?? (Policy.Alternate is { } alternate ? rights.MissingToForward(Policy.VirtualHost, alternate, routingKey: null) : null)
         ?? (Policy.Settings.DeadLetters is { } target
             ? rights.MissingToForward(Policy.VirtualHost, target.Exchange, target.RoutingKey)
-            : null);
+            : null)
+        ?? (Policy.MayForwardTopics ? rights.MissingToForwardAllTopics(Policy.VirtualHost) : null);
 
     AuditedChange IOperation.ChangeOf(in RequestResult result) =>
         new($"{Policy.Name} for {Policy.Pattern}: {Policy.Settings}", Policy.VirtualHost);

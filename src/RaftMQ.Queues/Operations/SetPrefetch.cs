@@ -14,7 +14,7 @@ public readonly record struct SetPrefetch(uint Consumer, int Messages) : IOperat
 
     static OperationTraits IOperation<SetPrefetch>.Traits => new(Placement.InRun, KeyedResult: null, IsAudited: false);
 
-    bool IOperation.NeedsSpace => false;
+    SpaceDemand IOperation.Stores => SpaceDemand.Nothing;
 
     uint IOperation.ChargedVirtualHost => 0;
 

@@ -26,7 +26,7 @@ public readonly record struct Settle(uint Queue, SettleOutcome Outcome, ReceiptL
 
     static OperationTraits IOperation<Settle>.Traits => new(Placement.InRun, KeyedResult: ResultKind.Settled, IsAudited: false);
 
-    bool IOperation.NeedsSpace => false;
+    SpaceDemand IOperation.Stores => SpaceDemand.Nothing;
 
     uint IOperation.ChargedVirtualHost => 0;
 

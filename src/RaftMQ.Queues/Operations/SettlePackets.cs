@@ -34,7 +34,7 @@ public readonly record struct SettlePackets(uint Session) : IOperation<SettlePac
 
     static OperationTraits IOperation<SettlePackets>.Traits => new(Placement.InRun, KeyedResult: null, IsAudited: false);
 
-    bool IOperation.NeedsSpace => false;
+    SpaceDemand IOperation.Stores => SpaceDemand.Nothing;
 
     uint IOperation.ChargedVirtualHost => 0;
 

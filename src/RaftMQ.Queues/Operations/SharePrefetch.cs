@@ -17,7 +17,7 @@ public readonly record struct SharePrefetch(uint Pool, int Messages) : IOperatio
 
     static OperationTraits IOperation<SharePrefetch>.Traits => new(Placement.InRun, KeyedResult: null, IsAudited: false);
 
-    bool IOperation.NeedsSpace => false;
+    SpaceDemand IOperation.Stores => SpaceDemand.Nothing;
 
     uint IOperation.ChargedVirtualHost => 0;
 

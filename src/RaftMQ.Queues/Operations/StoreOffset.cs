@@ -13,7 +13,7 @@ public readonly record struct StoreOffset(QueueName Queue, Utf8Text Reader, long
     static OperationTraits IOperation<StoreOffset>.Traits =>
         new(Placement.InRun, KeyedResult: ResultKind.Declared, IsAudited: false);
 
-    bool IOperation.NeedsSpace => false;
+    SpaceDemand IOperation.Stores => Offset is null ? SpaceDemand.Nothing : SpaceDemand.Bookkeeping(SnapshotSize.Offset);
 
     uint IOperation.ChargedVirtualHost => Queue.VirtualHost;
 

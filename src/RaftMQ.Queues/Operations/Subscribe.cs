@@ -44,7 +44,7 @@ public readonly record struct Subscribe(QueueName Queue, uint Consumer, uint Ses
 
     static OperationTraits IOperation<Subscribe>.Traits => new(Placement.InRun, KeyedResult: null, IsAudited: false);
 
-    bool IOperation.NeedsSpace => false;
+    SpaceDemand IOperation.Stores => SpaceDemand.Nothing;
 
     uint IOperation.ChargedVirtualHost => 0;
 

@@ -30,7 +30,7 @@ public readonly record struct Transaction(IReadOnlyList<Settle> Settles, IReadOn
     static OperationTraits IOperation<Transaction>.Traits =>
         new(Placement.InRun, KeyedResult: ResultKind.Committed, IsAudited: false);
 
-    bool IOperation.NeedsSpace => Publishes.Count > 0;
+    SpaceDemand IOperation.Stores => Publishes.Count > 0 ? SpaceDemand.Messages : SpaceDemand.Nothing;
 
     uint IOperation.ChargedVirtualHost => 0;
 

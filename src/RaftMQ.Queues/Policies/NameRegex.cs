@@ -55,6 +55,38 @@ internal sealed class NameRegex
         return !ends[^1].IsEmpty;
     }
 
+    /// <summary>Whether the pattern may match a name that begins with a prefix. In doubt, as with a lookaround, it may.</summary>
+    public bool MayMatchNameWith(ReadOnlySpan<byte> prefix)
+    {
+        if (!_isAnchored)
+        {
+            return true;
+        }
+
+        HashSet<(int State, int Position)> seen = [];
+        var waiting = new Stack<(int State, int Position)>([(_programs[^1].Entry, 0)]);
+        while (waiting.TryPop(out (int State, int Position) at))
+        {
+            RegexState state = _states[at.State];
+            if (state.Kind == StateKind.Accept || at.Position == prefix.Length)
+            {
+                return true;
+            }
+
+            bool readsByte = state.Kind == StateKind.Byte;
+            if (seen.Add(at) && state.Kind != StateKind.End && (!readsByte || state.Bytes.Has(prefix[at.Position])))
+            {
+                waiting.Push((state.Next, at.Position + (readsByte ? 1 : 0)));
+                if (state.Kind == StateKind.Split)
+                {
+                    waiting.Push((state.Other, at.Position));
+                }
+            }
+        }
+
+        return false;
+    }
+
     /// <summary>
     /// Starts a program at every position, and returns the positions at which the program accepts. A lookahead is compiled and
     /// run backwards, so it accepts at the positions where the lookahead is true. The program for the whole pattern stops as soon

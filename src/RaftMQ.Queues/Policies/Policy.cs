@@ -69,6 +69,15 @@ public sealed record Policy(uint VirtualHost, Utf8Text Name, Utf8Text Pattern, l
     /// <summary>The steps of <see cref="Work"/> for reading the definition and compiling the pattern.</summary>
     internal int WorkToRead => Work.Definition + (Work.Visit * (TextBytes + (Regex is null ? 0 : NameRegex.MaxStates)));
 
+    /// <summary>
+    /// Whether the policy may forward messages of MQTT: the dead letters of a session or of a shared subscription, or what
+    /// <c>amq.topic</c> cannot route.
+    /// </summary>
+    internal bool MayForwardTopics =>
+        (Settings.DeadLetters is not null && Targets.HasFlag(Targets.Classic)
+            && (MayMatchNameWith(MqttQueues.SessionPrefix) || MayMatchNameWith(MqttQueues.SharedPrefix)))
+        || (Alternate is not null && MatchesTopicExchange());
+
     private object Identity => (VirtualHost, Name, Pattern, Priority, Scope, IsOperator, new Utf8Text(Definition.Encoded));
 
     /// <summary>Null if the policy has an <see cref="ExactName"/>.</summary>
@@ -202,6 +211,15 @@ public sealed record Policy(uint VirtualHost, Utf8Text Name, Utf8Text Pattern, l
         Policy? policy = head.Define(reader.Table(MaxDefinitionBytes), out _);
         reader.Require(policy is not null);
         return policy ?? head;
+    }
+
+    private bool MayMatchNameWith(string prefix) =>
+        Regex?.MayMatchNameWith(Encoding.UTF8.GetBytes(prefix)) ?? $"{ExactName}".StartsWith(prefix, StringComparison.Ordinal);
+
+    private bool MatchesTopicExchange()
+    {
+        long steps = 0;
+        return Matches(Targets.Exchanges, MqttTopics.Exchange, ref steps);
     }
 
     private static Utf8Text? ExactNameOf(ReadOnlySpan<byte> pattern)

@@ -82,6 +82,61 @@ public static class MqttTopics
         return Matches(Encoding.UTF8.GetBytes(levels), [(byte)'/', .. topic.Bytes.Span]);
     }
 
+    /// <summary>
+    /// Lets a search in sorted topics skip the branches that cannot match. No topic between <paramref name="topic"/> and the
+    /// result matches the filter. For <c>+/door</c> and <c>a/light/1</c>, the result is <c>a0</c>: the first text after all
+    /// topics that begin with <c>a/</c>.
+    /// </summary>
+    /// <param name="topic">A topic that does not match the filter.</param>
+    /// <returns>A text above the topic, or null if no later topic can match.</returns>
+    internal static byte[]? NextCandidate(ReadOnlySpan<byte> filter, ReadOnlySpan<byte> topic)
+    {
+        const byte Slash = (byte)'/';
+        if (topic is [(byte)'$', ..] && filter is [(byte)'+' or (byte)'#', ..])
+        {
+            return [(byte)'$' + 1];
+        }
+
+        // The levels before the offset match. The last of them that a + has matched ends before endOfBranch.
+        int offset = 0;
+        int endOfBranch = -1;
+        foreach (Range range in filter.Split(Slash))
+        {
+            ReadOnlySpan<byte> rest = topic[offset..];
+            ReadOnlySpan<byte> level = filter[range];
+            if (level is [(byte)'+'])
+            {
+                level = rest.IndexOf(Slash) is >= 0 and var end ? rest[..end] : rest;
+                if (level.Length == rest.Length)
+                {
+                    return [.. topic, 0];
+                }
+
+                endOfBranch = offset + level.Length;
+            }
+
+            if (rest.SequenceCompareTo(level) < 0)
+            {
+                return [.. topic[..offset], .. level];
+            }
+
+            int after = rest.Length > level.Length ? rest[level.Length] : -1;
+            if (!rest.StartsWith(level) || after > Slash || range.End.Value == filter.Length)
+            {
+                break;
+            }
+
+            if (after < Slash)
+            {
+                return [.. topic[..offset], .. level, Slash];
+            }
+
+            offset += level.Length + 1;
+        }
+
+        return endOfBranch < 0 ? null : [.. topic[..endOfBranch], Slash + 1];
+    }
+
     /// <summary>The lowest and the highest text that a filter can match, when texts are compared byte by byte.</summary>
     internal static (Utf8Text First, Utf8Text Last) RangeOf(Utf8Text filter)
     {

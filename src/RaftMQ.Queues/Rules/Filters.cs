@@ -39,9 +39,11 @@ internal sealed class Filters(EngineState state, RequestScope scope, Arrivals ar
 
         int visits = 0;
         int copies = 0;
-        foreach ((MessageKey key, ulong position) in Candidates(retained, copy.Filter, copy.From))
+        bool skips = state.Features.SkipsRetainedBranches;
+        foreach ((MessageKey key, ulong position) in skips
+            ? retained.Messages.Keys?.CandidatesOf(copy.Filter, copy.From) ?? [] : InRange(retained, copy.Filter, copy.From))
         {
-            scope.Work += Work.Message;
+            scope.Work += skips ? Work.Seek : Work.Message;
             retained.Messages.TryGet(position, out StoredMessage stored);
             bool isWanted = Position.SequenceOf(position) < copy.Below && !moves.IsExpired(retained, stored.Message)
                 && MqttTopics.Matches(copy.Filter.Bytes.Span, key.Name.Bytes.Span);
@@ -54,7 +56,7 @@ internal sealed class Filters(EngineState state, RequestScope scope, Arrivals ar
                 return new RequestResult { NextTopic = $"{key.Name}" };
             }
 
-            if (isWanted && Copy(retained, stored, session) is { Refusal: not Refusal.None } refused)
+            if (isWanted && Copy(retained, stored, session) is { IsRefused: true } refused)
             {
                 return copies == 0 ? refused : new RequestResult { NextTopic = $"{key.Name}" };
             }
@@ -75,7 +77,7 @@ internal sealed class Filters(EngineState state, RequestScope scope, Arrivals ar
         }
     }
 
-    private static IEnumerable<KeyIndex.Entry> Candidates(Queue retained, Utf8Text filter, Utf8Text from)
+    private static IEnumerable<KeyIndex.Entry> InRange(Queue retained, Utf8Text filter, Utf8Text from)
     {
         (Utf8Text first, Utf8Text last) = MqttTopics.RangeOf(filter);
         return retained.Messages.Keys?.InRange(new(from.IsEmpty ? first : from, User: 0), new(last, User: 0)) ?? [];
@@ -94,7 +96,7 @@ internal sealed class Filters(EngineState state, RequestScope scope, Arrivals ar
 
         // A shared subscription gets no retained messages (MQTT 5.0, section 4.8.2).
         Queue? retained = filter.IsShared ? null : RetainedOf(session.Host);
-        bool mayMatch = retained is not null && Candidates(retained, filter.Text, from: default).Any();
+        bool mayMatch = retained is not null && InRange(retained, filter.Text, from: default).Any();
         return new RequestResult { FilterChanged = new(Existed: former is not null, mayMatch ? retained!.NextSequence : 0) };
     }
 
@@ -119,9 +121,9 @@ internal sealed class Filters(EngineState state, RequestScope scope, Arrivals ar
             bytes += route.MemoryBytes + QueueTable.MemoryBytesOf(shared.Name, shared.Layers);
         }
 
-        refused = refused.Refusal != Refusal.None ? refused
+        refused = refused.IsRefused ? refused
             : state.CheckDefinition(session.Host, Resource.Bindings, amount, bytes);
-        if (refused.Refusal != Refusal.None)
+        if (refused.IsRefused)
         {
             return refused;
         }
@@ -178,12 +180,12 @@ internal sealed class Filters(EngineState state, RequestScope scope, Arrivals ar
         Origin original = retained.Messages.OriginOf(stored.Position, stored.Message)!;
         var origin = Origin.Of(original.Exchange, original.RoutingKey, lastValue: new(Retention: Retention.Copy));
         RequestResult result = state.Check(session.Host, Resource.Messages, 1);
-        if (result.Refusal == Refusal.None)
+        if (!result.IsRefused)
         {
             result = state.CheckMemory(session.Host, Space.MemoryBytesOf([session], origin), Growth.Move);
         }
 
-        if (result.Refusal == Refusal.None)
+        if (!result.IsRefused)
         {
             arrivals.Add(session, stored.Message, origin, group: null);
         }

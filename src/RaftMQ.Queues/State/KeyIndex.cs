@@ -32,6 +32,38 @@ internal sealed class KeyIndex
         }
     }
 
+    /// <summary>
+    /// The topics that a search for an MQTT filter must look at: all that match, and one for each branch that it skips. Do not
+    /// change the queue meanwhile.
+    /// </summary>
+    /// <param name="from">The first topic; empty for the beginning.</param>
+    public IEnumerable<Entry> CandidatesOf(Utf8Text filter, Utf8Text from)
+    {
+        (Utf8Text first, Utf8Text last) = MqttTopics.RangeOf(filter);
+        byte[]? lowest = (from.Bytes.Span.SequenceCompareTo(first.Bytes.Span) > 0 ? from : first).Bytes.ToArray();
+        for (bool mustSeek = true; mustSeek;)
+        {
+            mustSeek = false;
+            foreach (Entry entry in InRange(new(new Utf8Text(lowest), User: 0), new(last, User: 0)))
+            {
+                // The next entry is often the next candidate, and a step is cheaper than a search from the root.
+                ReadOnlyMemory<byte> topic = entry.Key.Name.Bytes;
+                if (topic.Span.SequenceCompareTo(lowest) < 0)
+                {
+                    mustSeek = true;
+                    break;
+                }
+
+                yield return entry;
+                if (!MqttTopics.Matches(filter.Bytes.Span, topic.Span)
+                    && (lowest = MqttTopics.NextCandidate(filter.Bytes.Span, topic.Span)) is null)
+                {
+                    yield break;
+                }
+            }
+        }
+    }
+
     private SortedSet<Entry> Between(MessageKey first, MessageKey last) =>
         _entries.GetViewBetween(new Entry(first, 0), new Entry(last, ulong.MaxValue));
 

@@ -37,6 +37,9 @@ public interface IRights
     /// <param name="routingKey">The key that the route gives to all messages; null if the messages keep their keys.</param>
     string? MissingToForward(uint virtualHost, Utf8Text exchange, Utf8Text? routingKey);
 
+    /// <summary>Checks a policy that may forward the messages of any MQTT client. Its author must be able to read them.</summary>
+    string? MissingToForwardAllTopics(uint virtualHost);
+
     /// <summary>Requires the role operator, or RabbitMQ's tag <c>policymaker</c> and a permission in the virtual host.</summary>
     string? MissingToSetPolicies(uint virtualHost);
 }

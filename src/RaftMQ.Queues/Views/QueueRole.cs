@@ -36,8 +36,10 @@ public static class MqttQueues
     /// </summary>
     public const ulong NoUser = ulong.MaxValue;
 
+    internal const string SharedPrefix = "mqtt-share-";
+
     // RabbitMQ's name, so that permissions and policies for its sessions go on working.
-    private const string SessionPrefix = "mqtt-subscription-";
+    internal const string SessionPrefix = "mqtt-subscription-";
     private const string SessionSuffix = "qos1";
 
     private static readonly Utf8Text RetainedInUtf8 = Utf8Text.Of(Retained);
@@ -55,7 +57,7 @@ public static class MqttQueues
     {
         Retained => QueueRole.Retained,
         _ when name.StartsWith(SessionPrefix, StringComparison.Ordinal) => QueueRole.Session,
-        _ when name.StartsWith("mqtt-share-", StringComparison.Ordinal) => QueueRole.SharedSubscription,
+        _ when name.StartsWith(SharedPrefix, StringComparison.Ordinal) => QueueRole.SharedSubscription,
         _ => QueueRole.Ordinary,
     };
 

@@ -97,7 +97,7 @@ internal sealed class BatchIntake(ReplicaContext context, DiskCapacity capacity)
             return _awaitedIndex is null;
         }
 
-        if (capacity.IsExhausted)
+        if (!capacity.AcceptsEntries)
         {
             return false;
         }

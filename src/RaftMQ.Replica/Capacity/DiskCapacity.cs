@@ -13,6 +13,7 @@ internal sealed class DiskCapacity(ReplicaContext context)
     private const int BetweenTransfersMs = 5_000;
 
     private (ServerId Leader, RequestOutcome Outcome, LimitReached Limit)? _leaderRefusal;
+    private ServerId? _reportingLeader;
     private DiskSpaceInput _space = new(WalSpace.Ample, long.MaxValue);
     private long _snapshotBytes;
     private long _noTransferBeforeMs;
@@ -25,8 +26,18 @@ internal sealed class DiskCapacity(ReplicaContext context)
     /// <summary>Whether this node refuses publishes because its disk is full.</summary>
     public bool IsFull => _space.Space != WalSpace.Ample;
 
-    /// <summary>Whether even the reserve is used up, so that the log accepts no entries.</summary>
+    /// <summary>Whether even the reserve is used up, so that the requests of ordinary clients are refused.</summary>
     public bool IsExhausted => _space.Space == WalSpace.Exhausted;
+
+    /// <summary>
+    /// Whether the log accepts entries. After the reserve, the rest of the last segment is left for an administrator who cleans
+    /// up. It stays unused while the cluster accepts publishes, which would fill it at once.
+    /// </summary>
+    public bool AcceptsEntries => !IsExhausted || (_space.HasRoomForCleanup && RefusalOfPublish(0) is not null);
+
+    /// <summary>False around an election. <see cref="RefusalOfPublish"/> then refuses nothing.</summary>
+    public bool KnowsSpaceOfLeader =>
+        context.Core.Role == Role.Leader || (_reportingLeader is not null && _reportingLeader == context.Core.Leader);
 
     /// <summary>The limit that a refusal reports when this node's own disk is full.</summary>
     public LimitReached Limit =>
@@ -45,7 +56,7 @@ internal sealed class DiskCapacity(ReplicaContext context)
         _space = input;
 
         // Without space, Raft neither stores nor acknowledges new entries. The leader sends them again later.
-        context.Core.HasSpaceForEntries = !IsExhausted;
+        context.Core.HasSpaceForEntries = AcceptsEntries;
         if (isChanged)
         {
             ReportChange();
@@ -56,6 +67,7 @@ internal sealed class DiskCapacity(ReplicaContext context)
     {
         ReportSnapshotSize();
         context.Core.AcceptsPublishes = !IsFull;
+        context.Core.HasSpaceForEntries = AcceptsEntries;
         TransferIfFull();
         Followers.OnTick();
     }
@@ -89,8 +101,11 @@ internal sealed class DiskCapacity(ReplicaContext context)
         Share.Allows(context.Machine, virtualHost, bytes) ? null
             : (RequestOutcome.DiskFull, new LimitReached(NodeLimit.DiskShare, 0));
 
-    public void OnLeaderReport(StatusReport report) =>
+    public void OnLeaderReport(StatusReport report)
+    {
+        _reportingLeader = report.From;
         _leaderRefusal = report.Refusal == RequestOutcome.Replied ? null : (report.From, report.Refusal, report.Limit);
+    }
 
     private void ReportChange()
     {

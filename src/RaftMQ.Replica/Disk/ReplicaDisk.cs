@@ -277,7 +277,11 @@ public sealed class ReplicaDisk : IDiskWorker, IDisposable
     private void ReportSpace(List<DiskResult> results)
     {
         WalSpace space = _requiredSpares > 0 ? WalSpace.Exhausted : Log.Space;
-        var report = new DiskSpaceInput(space, Log.FreeBytes, _files.BudgetInForce) { UnusedBytes = Log.UnusedBytes };
+        var report = new DiskSpaceInput(space, Log.FreeBytes, _files.BudgetInForce)
+        {
+            UnusedBytes = Log.UnusedBytes,
+            HasRoomForCleanup = space == WalSpace.Exhausted && _requiredSpares == 0 && Log.HasRoomForCleanup,
+        };
         if (report != _reportedSpace)
         {
             _reportedSpace = report;

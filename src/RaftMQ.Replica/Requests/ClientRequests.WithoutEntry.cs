@@ -40,6 +40,10 @@ internal sealed partial class ClientRequests
             var result = new OperationResult(RequestOutcome.Replied, context.Core.Leader?.Node);
             End(declaration, result with { Reply = unchanged, Index = index.Value });
         }
+        else if (space.Admit(declaration, batches.WaitingBytes) is { } lackOfSpace)
+        {
+            End(declaration, lackOfSpace);
+        }
         else
         {
             declaration.BeginWait(context, deadlines);

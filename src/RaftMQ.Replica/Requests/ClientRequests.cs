@@ -9,7 +9,7 @@ namespace RaftMQ.Replica.Requests;
 /// </summary>
 internal sealed partial class ClientRequests(
     ReplicaContext context, Deadlines deadlines, ReadTracker reads, BatchSender batches, ContentLoader contents,
-    DiskCapacity capacity)
+    SpaceAdmission space)
 {
     private readonly LongPolls _polls = new(context, deadlines, batches);
     private readonly StreamPolls _streamPolls = new(context, deadlines);
@@ -26,9 +26,9 @@ internal sealed partial class ClientRequests(
         operation.PollUntilMs = context.NowMs + operation.Request.WaitMs;
         operation.BeginWait(context, deadlines);
         bool looksLikeRead = false;
-        if (RefusalOf(operation) is var (outcome, limit))
+        if (RefusalOf(operation) is { } refusal)
         {
-            Refuse(operation, outcome, limit);
+            End(operation, refusal);
         }
         else if (!context.TryRead(operation, LooksLikeRead, out looksLikeRead))
         {
@@ -38,6 +38,10 @@ internal sealed partial class ClientRequests(
         {
             operation.Stage = OperationStage.Reading;
             reads.RequestIndex(operation);
+        }
+        else if (space.Admit(operation, batches.WaitingBytes) is { } lackOfSpace)
+        {
+            End(operation, lackOfSpace);
         }
         else
         {
@@ -288,37 +292,17 @@ internal sealed partial class ClientRequests(
         operation is { MayBeInSnapshot: true } or { PartResults: not null }
             or { Stage: OperationStage.Sent or OperationStage.Loading };
 
-    private (RequestOutcome Outcome, LimitReached Limit)? RefusalOf(PendingOperation operation)
+    private OperationResult? RefusalOf(PendingOperation operation)
     {
-        if (context.Refusal is { } outcome)
-        {
-            return (outcome, default);
-        }
-
-        if (operation.Request.Fence is { IsBroken: true })
-        {
-            return (RequestOutcome.Overloaded, default);
-        }
-
-        if (capacity.IsExhausted)
-        {
-            // Refuse the request. This node gets results only by applying its own log, and the full log accepts no entries.
-            return (RequestOutcome.DiskFull, capacity.Limit);
-        }
-
-        long bytes = batches.WaitingBytes + operation.Request.Encoded.Length;
-        bool addsMessages = operation.Request.Kind
-            is OperationKind.Publish or OperationKind.Transaction or OperationKind.ImportMessages;
-        (RequestOutcome, LimitReached)? refusal = !operation.Request.AddsToQueues ? null : capacity.RefusalOfPublish(bytes)
-            ?? (addsMessages ? capacity.RefusalOfShare(operation.Request.Client.VirtualHost, bytes) : null);
-
-        // A repeated request gets its stored result, so it needs no disk space.
-        return refusal is null || context.Machine.HasRequestKey(operation.Request.Key.Span) ? null : refusal;
+        RequestOutcome? outcome =
+            context.Refusal ?? (operation.Request.Fence is { IsBroken: true } ? RequestOutcome.Overloaded : null);
+        return outcome is null ? space.RefusalOfLog(operation.Request)
+            : new OperationResult(outcome.Value, context.Core.Leader?.Node);
     }
 
     private void OnApplied(PendingOperation operation, EngineResults results, in RequestResult reply, LogIndex index)
     {
-        bool isReceive = operation.Request.Kind == OperationKind.Receive && reply.Refusal == Refusal.None;
+        bool isReceive = operation.Request.Kind == OperationKind.Receive && !reply.IsRefused;
         if (!isReceive)
         {
             End(operation, new OperationResult(RequestOutcome.Replied, context.Core.Leader?.Node)
@@ -327,7 +311,7 @@ internal sealed partial class ClientRequests(
                 Index = index.Value,
                 Settled = operation.Request.Kind == OperationKind.Settle
                     ? [.. results.Settled.Take(reply.Settled.Receipts)] : [],
-                Published = operation.Request.Kind == OperationKind.Transaction && reply.Refusal == Refusal.None
+                Published = operation.Request.Kind == OperationKind.Transaction && !reply.IsRefused
                     ? [.. results.Published.Take(reply.Committed.Publishes)] : [],
             });
             return;
@@ -389,7 +373,7 @@ internal sealed partial class ClientRequests(
         bool isRefused = false;
         foreach (ref readonly RequestResult reply in replies)
         {
-            isRefused |= reply.Refusal != Refusal.None || reply.FullQueue is not null;
+            isRefused |= reply.IsRefused || reply.FullQueue is not null;
         }
 
         End(list, new OperationResult(RequestOutcome.Replied, context.Core.Leader?.Node)

@@ -77,10 +77,11 @@ public readonly record struct QueueRequest
     /// <summary>How long a receive request waits for a message if there is none, in milliseconds. 0 means no waiting.</summary>
     public int WaitMs { get; init; }
 
-    /// <summary>
-    /// Whether the request occupies disk space for a long time, as a publish does. It is refused on a full disk.
-    /// </summary>
-    public bool AddsToQueues { get; init; }
+    /// <inheritdoc cref="IOperation.Stores"/>
+    public SpaceDemand Stores { get; init; }
+
+    /// <summary>Whether <see cref="User"/> is an administrator, who must always be able to clean up.</summary>
+    public bool IsOfAdmin { get; init; }
 
     /// <summary>
     /// Whether nobody waits for the request, so that it may wait for the next request of this node. It waits at most
@@ -101,7 +102,7 @@ public readonly record struct QueueRequest
             Encoded = publishes.Complete(),
             Kind = OperationKind.Publish,
             Key = key,
-            AddsToQueues = true,
+            Stores = SpaceDemand.Messages,
         };
     }
 
@@ -128,6 +129,6 @@ public readonly record struct QueueRequest
             Key = key,
             ReceivesFrom = operation is Receive receive && key.IsEmpty ? receive.Queue : null,
             SettledQueue = operation is Settle settle ? settle.Queue : 0,
-            AddsToQueues = operation.NeedsSpace,
+            Stores = key.IsEmpty ? operation.Stores : operation.Stores.WithKey(),
         };
 }

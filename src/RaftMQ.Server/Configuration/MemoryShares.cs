@@ -49,10 +49,10 @@ internal static class MemoryShares
     public static HttpOptions Http { get; } = new() { MaxConnections = ConnectionsOf(AvailableBytes, OpenFileLimit.OfProcess()) };
 
     /// <summary>
-    /// The maximum number of connections of a node with a port for MQTT. Devices are many and mostly idle, so their connections
+    /// The maximum number of connections of a node with a port for devices. They are many and mostly idle, so their connections
     /// may take 1/4 of the memory. One user then gets 15,000 connections in a container with 2 GiB.
     /// </summary>
-    public static int ConnectionsWithMqtt { get; } = ConnectionsWithMqttOf(AvailableBytes, OpenFileLimit.OfProcess());
+    public static int ConnectionsWithDevices { get; } = ConnectionsWithDevicesOf(AvailableBytes, OpenFileLimit.OfProcess());
 
     /// <summary>The default for the maximum size of a message in a new cluster, in bytes.</summary>
     public static int MessageBytes { get; } = MessageBytesOf(AvailableBytes);
@@ -102,9 +102,9 @@ internal static class MemoryShares
         return (int)Math.Clamp(available / 8 / ConnectionBytes, 64, ofFiles);
     }
 
-    /// <inheritdoc cref="ConnectionsWithMqtt"/>
-    public static int ConnectionsWithMqttOf(long available, int? openFiles = null) =>
-        ConnectionsOf(2 * available, openFiles, OpenFileLimit.ShareWithMqtt);
+    /// <inheritdoc cref="ConnectionsWithDevices"/>
+    public static int ConnectionsWithDevicesOf(long available, int? openFiles = null) =>
+        ConnectionsOf(2 * available, openFiles, OpenFileLimit.ShareWithDevices);
 
     /// <summary>
     /// Returns the memory for the newest log entries: 1/32 of the available memory, from 8 to 512 MiB. Uncommitted entries count

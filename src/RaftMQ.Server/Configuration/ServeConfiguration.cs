@@ -36,17 +36,15 @@ internal sealed record ServeConfiguration : NodeSettings
     /// <summary>The address to listen on for HTTP clients: <c>clientListen</c>, or else the member's client address.</summary>
     public HostPort ClientListen => Listeners.GetValueOrDefault(ListenerKind.Client) ?? Self.Client;
 
-    /// <summary>
-    /// The part of the sockets for clients that HTTP may have, and the part that AMQP and MQTT may have together.
-    /// </summary>
+    /// <summary>The part of the sockets for clients that HTTP may have, and that the other protocols may have together.</summary>
     public double ShareOfSockets =>
-        ServesMqtt ? OpenFileLimit.ShareWithMqtt
-        : Listeners.Keys.Any(kind => kind.Protocol == Protocol.Amqp) ? OpenFileLimit.ShareWithAmqp
+        ServesDevices ? OpenFileLimit.ShareWithDevices
+        : Listeners.Keys.Any(kind => kind.Protocol.HasConnectedClients) ? OpenFileLimit.ShareWithAmqp
         : 1;
 
-    public bool ServesMqtt => Listeners.Keys.Any(kind => kind.Protocol is Protocol.Mqtt or Protocol.WebMqtt);
+    public bool ServesDevices => Listeners.Keys.Any(kind => kind.Protocol.ServesDevices);
 
-    /// <summary>Whether <c>http.maxConnections</c> is configured. Otherwise it depends on <see cref="ServesMqtt"/>.</summary>
+    /// <summary>Whether the limit of connections is configured. Otherwise it depends on <see cref="ServesDevices"/>.</summary>
     public bool SetsMaxConnections { get; init; }
 
     /// <summary>The address to listen on for the other nodes; null for the member's peer address.</summary>

@@ -15,16 +15,13 @@ internal static class ServeDefaults
     /// <summary>The data folder of a node outside a container, relative to the current folder.</summary>
     private const string DataFolder = "raftmq-data";
 
+    private const int ManagementTlsPort = 15671;
+
     private const string Loopback = "127.0.0.1";
 
     /// <summary>RabbitMQ's port for a protocol.</summary>
-    public static int UsualPort(ListenerKind kind, bool hasTls) => kind.Protocol switch
-    {
-        _ when !hasTls => kind.ExamplePort,
-        Protocol.Mqtt => 8883,
-        Protocol.WebMqtt => 15676,
-        _ => kind.ExamplePort - 1,
-    };
+    public static int UsualPort(ListenerKind kind, bool hasTls) =>
+        !hasTls ? kind.ExamplePort : kind == ListenerKind.Management ? ManagementTlsPort : kind.Protocol.UsualPorts.Tls;
 
     /// <summary>Whether a host stands for all addresses of a machine.</summary>
     public static bool IsWildcard(string host) =>
@@ -77,8 +74,8 @@ internal static class ServeDefaults
         listen is null || IsWildcard(listen.Host) ? new HostPort(Loopback, listen?.Port ?? usualPort) : listen;
 
     private static ServeConfiguration WithConnectionsForDevices(ServeConfiguration configuration) =>
-        configuration.SetsMaxConnections || !configuration.ServesMqtt ? configuration
-        : configuration with { Http = configuration.Http with { MaxConnections = MemoryShares.ConnectionsWithMqtt } };
+        configuration.SetsMaxConnections || !configuration.ServesDevices ? configuration
+        : configuration with { Http = configuration.Http with { MaxConnections = MemoryShares.ConnectionsWithDevices } };
 
     /// <summary>Decides who may log in as guest, and from where.</summary>
     private static ServeConfiguration WithLogins(ServeConfiguration configuration)
@@ -132,7 +129,8 @@ internal static class ServeDefaults
     private static ServeConfiguration WithUsualListeners(ServeConfiguration configuration, string host)
     {
         ListenerKind[] kinds = configuration is { IsContainer: true, TlsFolder: null, MetricsEnabled: true }
-            ? [ListenerKind.Amqp, ListenerKind.Management, ListenerKind.Metrics] : [ListenerKind.Amqp, ListenerKind.Management];
+            ? [Protocol.Amqp.Listener, ListenerKind.Management, ListenerKind.Metrics]
+            : [Protocol.Amqp.Listener, ListenerKind.Management];
         foreach (ListenerKind kind in kinds)
         {
             int port = UsualPort(kind, hasTls: configuration.TlsFolder is not null);

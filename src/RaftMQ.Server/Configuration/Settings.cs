@@ -39,7 +39,7 @@ internal static class Settings
         .. ListenerKind.Optional.Where(kind => !kind.IsPlain).Select(Listener),
         new SwitchSetting("allowInsecure", (c, v) => c with { AllowInsecure = v }),
         .. TlsSettings(),
-        .. new[] { Protocol.Amqp, Protocol.Http, Protocol.Mqtt, Protocol.WebMqtt }.Select(Balancers),
+        .. Protocol.All.Where(protocol => protocol != Protocol.Metrics).Select(Balancers),
         .. LoginSettings.All,
         new TextSetting(
             StartDefinitions.PathKey, (c, v) => c with { Definitions = c.Definitions with { Location = NotEmpty(v) } }),
@@ -49,7 +49,7 @@ internal static class Settings
         .. LimitSettings(),
         .. BudgetSettings(),
         .. HttpSettings(),
-        .. MqttSettings(),
+        .. Protocol.All.SelectMany(protocol => protocol.Settings),
         .. TimeoutSettings(),
         .. WalSettings(),
         new SwitchSetting("repair.automatic", (c, v) => c with { Node = c.Node with { AutomaticRepair = v } }),
@@ -60,14 +60,16 @@ internal static class Settings
         new TextSetting("statusSocket", (c, v) => c with { StatusSocket = NotEmpty(v) }),
     ];
 
+    /// <summary>All keys that a node accepts: <see cref="All"/>, and the former names of settings.</summary>
+    public static IReadOnlyList<Setting> Accepted { get; } = [MaxConnections("http.maxConnections"), .. All];
+
     /// <summary>The prefix of the keys for the limits of the cluster.</summary>
     public const string LimitPrefix = "limits.";
 
-    public static Setting? Find(string key) => All.FirstOrDefault(setting => setting.Key == key);
+    public static Setting? Find(string key) => Accepted.FirstOrDefault(setting => setting.Key == key);
 
     /// <summary>The key of the addresses that send a PROXY header to the ports of a protocol.</summary>
-    public static string BalancersKey(Protocol protocol) =>
-        $"proxyProtocol.{JsonNamingPolicy.CamelCase.ConvertName(protocol.ToString())}From";
+    public static string BalancersKey(Protocol protocol) => $"proxyProtocol.{protocol.Key}From";
 
     public static HostPort ClientAddress(string text) => HostPort.ParseReachable(text, ExampleClientPort);
 
@@ -110,6 +112,7 @@ internal static class Settings
         OfNode(
             "budgets.clientBytes", Megabyte, Terabyte, n => n.ClientBytes,
             (n, v) => n with { ClientBytes = v, LendsFreeHeap = false }),
+        MaxConnections(LimitReport.MaxConnections),
         OfNode("budgets.maxRequests", 1, 1_000_000, n => n.MaxRequests, (n, v) => n with { MaxRequests = (int)v }),
         OfNode(
             "budgets.maxRequestBytes", MemoryShares.MinShareBytes, Terabyte, n => n.MaxRequestBytes,
@@ -127,29 +130,12 @@ internal static class Settings
 
     private static IEnumerable<Setting> HttpSettings() =>
     [
-        new NumberSetting(
-            "http.maxConnections", 1, 1_000_000, c => c.Http.MaxConnections,
-            (c, v) => c with { Http = c.Http with { MaxConnections = (int)v }, SetsMaxConnections = true }),
         Http("maxHeaderBytes", 1_024, 64 * 1024, h => h.MaxHeaderBytes, (h, v) => h with { MaxHeaderBytes = (int)v }),
         Http("headersTimeoutMs", 1_000, 600_000, h => h.HeadersTimeoutMs, (h, v) => h with { HeadersTimeoutMs = (int)v }),
         Http("keepAliveMs", 1_000, Day, h => h.KeepAliveMs, (h, v) => h with { KeepAliveMs = (int)v }),
         Http("minDataBytesPerSecond", 1, Megabyte, h => h.MinDataBytesPerSecond,
         (h, v) => h with { MinDataBytesPerSecond = (int)v }),
     ];
-
-    private static IEnumerable<Setting> MqttSettings() =>
-    [
-        new NumberSetting(
-            "mqtt.maxSessionExpiryMs", 0, 3_650 * Day, c => c.Mqtt.MaxSessionExpiryMs,
-            (c, v) => c with { Mqtt = c.Mqtt with { MaxSessionExpiryMs = v } }),
-        new NumberSetting(
-            "mqtt.maxQueuedMessages", 1, 1_000_000_000, c => c.Mqtt.MaxQueuedMessages,
-            (c, v) => c with { Mqtt = c.Mqtt with { MaxQueuedMessages = v } }),
-        new TextSetting("mqtt.vhost", (c, v) => c with { Mqtt = c.Mqtt with { VirtualHost = VirtualHostName(v) } }),
-    ];
-
-    private static string VirtualHostName(string text) => QueueName.Of(text).IsValid ? text
-        : throw new FormatException($"the name is not allowed; use 1 to {QueueName.MaxBytes} bytes without control characters");
 
     private static IEnumerable<Setting> TimeoutSettings() =>
     [
@@ -176,6 +162,10 @@ internal static class Settings
         OfReplica(
             "wal.snapshotAfterBytes", Megabyte, Terabyte, r => r.SnapshotLogBytes, (r, v) => r with { SnapshotLogBytes = v }),
     ];
+
+    private static NumberSetting MaxConnections(string key) => new(
+        key, 1, 1_000_000, c => c.Http.MaxConnections,
+        (c, v) => c with { Http = c.Http with { MaxConnections = (int)v }, SetsMaxConnections = true });
 
     private static TextSetting Listener(ListenerKind kind) =>
         new(kind.Key, (c, v) =>

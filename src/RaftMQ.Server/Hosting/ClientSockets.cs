@@ -1,8 +1,8 @@
 namespace RaftMQ.Server.Hosting;
 
 /// <summary>
-/// The sockets that clients may hold. They have two kinds of users: HTTP, and the protocols with lasting connections (AMQP and
-/// MQTT). Where open files are too few for the limits of both, each kind can have what the other leaves.
+/// The sockets that clients may hold. They have two kinds of users: HTTP, and the protocols with lasting connections.
+/// Where open files are too few for the limits of both, each kind can have what the other leaves.
 /// </summary>
 /// <param name="maxOfEach">The limit of connections for each kind.</param>
 /// <param name="maxTogether">The connections that the <see cref="OpenFileLimit"/> allows.</param>

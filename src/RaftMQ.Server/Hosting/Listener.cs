@@ -20,13 +20,10 @@ internal static partial class ListenLog
                 LogListenWarning(logger, warning);
             }
         }
-        else if (listener.Kind == ListenerKind.Amqp)
+        else if (listener.Kind is { IsPlain: false, Protocol: { HasConnectedClients: true } protocol })
         {
-            LogAmqp(logger, listener.Scheme, listener.Address);
-        }
-        else if (listener.Kind == ListenerKind.Mqtt || listener.Kind == ListenerKind.WebMqtt)
-        {
-            LogMqtt(logger, listener.Scheme, listener.Address, listener.Kind == ListenerKind.WebMqtt ? WebSocketPort.Path : "");
+            string name = protocol.Name.ToUpperInvariant();
+            LogProtocol(logger, name, listener.Scheme, listener.Address, protocol.WebSocket?.Paths[0] ?? "");
         }
         else if (listener.Kind == ListenerKind.Management)
         {
@@ -47,12 +44,10 @@ internal static partial class ListenLog
         Message = "raftmq {Version}, node {Node}: clients at {Scheme}://{Address}")]
     private static partial void LogListening(ILogger logger, string version, uint node, string scheme, string address);
 
-    [LoggerMessage(Level = LogLevel.Information, EventName = "AmqpListening", Message = "AMQP clients at {Scheme}://{Address}")]
-    private static partial void LogAmqp(ILogger logger, string scheme, IPEndPoint address);
-
     [LoggerMessage(
-        Level = LogLevel.Information, EventName = "MqttListening", Message = "MQTT clients at {Scheme}://{Address}{Path}")]
-    private static partial void LogMqtt(ILogger logger, string scheme, IPEndPoint address, string path);
+        Level = LogLevel.Information, EventName = "ProtocolListening",
+        Message = "{Protocol} clients at {Scheme}://{Address}{Path}")]
+    private static partial void LogProtocol(ILogger logger, string protocol, string scheme, IPEndPoint address, string path);
 
     [LoggerMessage(
         Level = LogLevel.Information, EventName = "PlainListening", Message = "clients without TLS at {Scheme}://{Address}")]

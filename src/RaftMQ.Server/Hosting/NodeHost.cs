@@ -34,8 +34,6 @@ internal sealed partial class NodeHost : IAsyncDisposable
     private readonly NodeStartup _startup;
     private readonly ClientSockets _sockets;
     private readonly ClientConnections _connections;
-    private readonly ProtocolListener _amqpListener;
-    private readonly ProtocolListener _mqttListener;
     private HeapWatch? _heapWatch;
     private IOpenIdProvider? _openId;
     private IDisposable? _export;
@@ -64,27 +62,21 @@ internal sealed partial class NodeHost : IAsyncDisposable
             MaxOpenFiles = OpenFileLimit.OfProcess(),
         };
         _sockets = new ClientSockets(plan.Http.MaxConnections, plan.MaxClientSockets);
+        bool servesDevices = plan.Listeners.Any(listener => listener.Kind.Protocol.ServesDevices);
         _connections = new ClientConnections(
-            plan.Http, Broker.Memory, _sockets.RoomForHttp,
-            maxWithoutLogin: plan.ListenersOf(Protocol.Mqtt, Protocol.WebMqtt) is [] ? int.MaxValue : plan.MaxClientSockets / 2)
+            plan.Http, Broker.Memory, _sockets.RoomForHttp, servesDevices ? plan.MaxClientSockets / 2 : int.MaxValue)
         {
             Errors = Broker.ClientErrors,
             Backpressure = Broker.Backpressure,
         };
         Http = new HttpService(Broker, Monitor, _connections);
-        AmqpOptions amqp = plan.Amqp(MemoryShares.AmqpOf(plan.Node) with
-        {
-            MaxConnections = plan.Http.MaxConnections,
-            Room = () => _sockets.RoomBeside(_connections.Count),
-        });
-        Amqp = new AmqpHandler(Broker, amqp, logs.CreateLogger("RaftMQ.Amqp"));
-
-        // A whole fleet reconnects at once after a fail-over. So only the free connections limit the handshakes of MQTT.
-        Mqtt = new MqttHandler(
-            Broker, plan.Mqtt with { MaxConnections = amqp.MaxConnections, Room = amqp.Room, MaxHandshakes = int.MaxValue },
-            logs.CreateLogger("RaftMQ.Mqtt"));
-        _amqpListener = new ProtocolListener(Amqp, plan.ListenersOf(Protocol.Amqp));
-        _mqttListener = new ProtocolListener(Mqtt, plan.ListenersOf(Protocol.Mqtt, Protocol.WebMqtt));
+        Protocols =
+        [
+            .. from protocol in Protocol.All
+               where protocol.CreateHandler is not null
+               let handler = protocol.CreateHandler!(plan, Broker, () => _sockets.RoomBeside(_connections.Count), logs)
+               select new ProtocolListener(handler, plan.ListenersOf(protocol)),
+        ];
     }
 
     public RaftNode Node { get; }
@@ -95,9 +87,8 @@ internal sealed partial class NodeHost : IAsyncDisposable
 
     public HttpService Http { get; }
 
-    public AmqpHandler Amqp { get; }
-
-    public MqttHandler Mqtt { get; }
+    /// <summary>The protocols whose clients stay connected.</summary>
+    public IReadOnlyList<ProtocolListener> Protocols { get; }
 
     private bool SharesPort => _plan.Peers.Listen is null;
 
@@ -107,6 +98,8 @@ internal sealed partial class NodeHost : IAsyncDisposable
     public async Task OpenAsync(CancellationToken killed)
     {
         BindPeerPort();
+        var ports = new PortSecurity(_plan, Broker.ClientErrors) { Killed = killed, Backpressure = Broker.Backpressure };
+        Broker.PortLimits.Add(ports.ReportLimits);
         _heapWatch = _plan.WatchedHeap is not { } heap ? null : new HeapWatch(heap, Broker.Memory, Node.OnHeapPressure, _logger)
         {
             StateBytes = _plan.Node.LendsFreeHeap ? () => Node.Status.Gauges.MemoryBytes : null,
@@ -115,16 +108,20 @@ internal sealed partial class NodeHost : IAsyncDisposable
         _metrics = _plan.MetricsEnabled ? Monitor.StartMetrics(_plan.RabbitMqMetrics) : null;
         _history = _plan.SamplesRates ? Monitor.StartHistory(error => LogSampleFailed(_logger, error)) : null;
         _problemWatch = _plan.SamplesRates ? Monitor.StartWatchingProblems(error => LogSampleFailed(_logger, error)) : null;
-        var ports = new PortSecurity(_plan, Broker.ClientErrors) { Killed = killed, Backpressure = Broker.Backpressure };
         _listener = await ClientListener.StartAsync(
             _plan.ListenersOf(Protocol.Http), _connections, UseApi, _logs,
             SharesPort ? new SharedPort(_connections, _network.AcceptAsync, _logger).Route : null, ports, _sockets);
-        await _amqpListener.StartAsync(ports, _sockets, _logs);
-        await _mqttListener.StartAsync(ports, _sockets, _logs);
+        foreach (ProtocolListener protocol in Protocols)
+        {
+            await protocol.StartAsync(ports, _sockets, _logs);
+        }
+
         if (_plan.ListenersOf(Protocol.Metrics) is [_, ..] metricsPort)
         {
             var scrapers = new ClientConnections(
                 _plan.Http with { MaxConnections = HttpLimits.MaxMetricsConnections }, Broker.Memory);
+            Broker.PortLimits.Add(
+                () => [new(LimitReport.MaxConnections, scrapers.Count, HttpLimits.MaxMetricsConnections, "metrics")]);
             _metricsListener = await ClientListener.StartAsync(
                 metricsPort, scrapers, app => HttpApi.UseOnlyMetrics(app, Http, _logger), _logs, sniffer: null, ports);
         }
@@ -163,7 +160,7 @@ internal sealed partial class NodeHost : IAsyncDisposable
     }
 
     /// <summary>
-    /// The first half of an orderly stop. AMQP and MQTT clients are sent away. If the node hands over, each HTTP response then
+    /// The first half of an orderly stop. Connected clients are sent away. If the node hands over, each HTTP response then
     /// closes its connection, and later no new connection is accepted. So a client that moves to another node loses no request.
     /// </summary>
     /// <returns>The second half, which ends with the node and its last client.</returns>
@@ -216,12 +213,11 @@ internal sealed partial class NodeHost : IAsyncDisposable
         using IDisposable? export = _export, metrics = _metrics, history = _history, heapWatch = _heapWatch, openId = _openId;
         using IDisposable? problemWatch = _problemWatch;
         await using ClientListener? listener = _listener, metricsListener = _metricsListener;
-        await using ProtocolListener amqpListener = _amqpListener, mqttListener = _mqttListener;
         using StatusSocket? status = _status;
+        await Task.WhenAll(Protocols.Select(protocol => protocol.DisposeAsync().AsTask()));
     }
 
-    private Task StopProtocolsAsync() =>
-        Task.WhenAll(_amqpListener.StopAsync(ListenerStopTimeout), _mqttListener.StopAsync(ListenerStopTimeout));
+    private Task StopProtocolsAsync() => Task.WhenAll(Protocols.Select(protocol => protocol.StopAsync(ListenerStopTimeout)));
 
     private MessageBroker CreateBroker()
     {

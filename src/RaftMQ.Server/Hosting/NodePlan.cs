@@ -110,17 +110,10 @@ internal sealed record NodePlan : NodeSettings
 
         static OpenPort PortOf(PortUse use, IPEndPoint at, bool usesTls) => new(use, $"{at.Address}", at.Port, usesTls);
 
-        static PortUse UseOf(ListenerKind kind) => kind switch
-        {
-            { Protocol: Protocol.Amqp } => PortUse.Amqp,
-            { Protocol: Protocol.Mqtt } => PortUse.Mqtt,
-            { Protocol: Protocol.WebMqtt } => PortUse.WebMqtt,
-            { Protocol: Protocol.Metrics } => PortUse.Metrics,
-            _ when kind == ListenerKind.Management => PortUse.Management,
-            _ => PortUse.Http,
-        };
+        static PortUse UseOf(ListenerKind kind) => kind == ListenerKind.Management ? PortUse.Management : kind.Protocol.Use;
     }
 
-    public Listener[] ListenersOf(params Protocol[] protocols) =>
-        [.. Listeners.Where(listener => protocols.Contains(listener.Kind.Protocol))];
+    /// <summary>The ports of a protocol, also those on which it runs over a WebSocket.</summary>
+    public Listener[] ListenersOf(Protocol protocol) =>
+        [.. Listeners.Where(listener => listener.Kind.Protocol.Name == protocol.Name)];
 }

@@ -20,10 +20,10 @@ internal static partial class OpenFileLimit
     public const double ShareWithAmqp = 0.5;
 
     /// <summary>
-    /// MQTT devices can be very many. So HTTP, or AMQP and MQTT together, may use up to 7/8 of the sockets, if the other side
+    /// Devices can be very many. So HTTP, or the other protocols together, may use up to 7/8 of the sockets, if the other side
     /// does not need them.
     /// </summary>
-    public const double ShareWithMqtt = 0.875;
+    public const double ShareWithDevices = 0.875;
 
     private const string Advice = "LimitNOFILE= in the systemd unit, or ulimit -n";
 
@@ -82,6 +82,6 @@ internal static partial class OpenFileLimit
         Level = LogLevel.Warning,
         EventName = "FewOpenFiles",
         Message = "this process may open {Limit} files, enough for {Room} client connections on each port and not for "
-            + "{Configured} (http.maxConnections); raise the limit to {Needed} ({Advice})")]
+            + "{Configured} (budgets.maxConnections); raise the limit to {Needed} ({Advice})")]
     private static partial void LogLowered(ILogger logger, int limit, int room, int configured, int needed, string advice);
 }

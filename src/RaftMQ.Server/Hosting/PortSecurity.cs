@@ -13,6 +13,9 @@ internal sealed class PortSecurity(NodePlan plan, ClientErrors errors)
     /// <summary>Aborts all connections of an embedded node. A node that owns its process has the default.</summary>
     public CancellationToken Killed { get; init; }
 
+    public IEnumerable<LimitReport> ReportLimits() =>
+        [new("security.maxConnectionsPerAddress", _gate.OfLargestAddress, _gate.MaxPerAddress)];
+
     /// <summary>Adds the middleware that finds the address of a client, and applies the limit for that address.</summary>
     public void Use(IConnectionBuilder port, Protocol protocol)
     {
@@ -43,7 +46,7 @@ internal sealed class PortSecurity(NodePlan plan, ClientErrors errors)
         {
             Backpressure?.OnRefused(Reason.Overloaded);
             errors.RecordClosed(
-                protocol.Name(), connection.RemoteEndPoint,
+                protocol.Name, connection.RemoteEndPoint,
                 $"its address has {_gate.MaxPerAddress} other connections; if it is a proxy, use the PROXY protocol or raise "
                 + "security.maxConnectionsPerAddress");
         }

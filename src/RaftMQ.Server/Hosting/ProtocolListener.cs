@@ -3,10 +3,12 @@ using RaftMQ.Connections.Listening;
 
 namespace RaftMQ.Server.Hosting;
 
-/// <summary>The ports of a protocol whose clients stay connected: AMQP or MQTT.</summary>
+/// <summary>The ports of a protocol whose clients stay connected.</summary>
 internal sealed class ProtocolListener(ProtocolHandler handler, Listener[] listeners) : IAsyncDisposable
 {
     private WebApplication? _app;
+
+    public ProtocolHandler Handler => handler;
 
     /// <summary>Starts to listen, if the protocol has ports.</summary>
     /// <param name="logs">The logger factory. The listener does not dispose it.</param>
@@ -50,9 +52,9 @@ internal sealed class ProtocolListener(ProtocolHandler handler, Listener[] liste
         Protocol protocol = listener.Kind.Protocol;
         security.Use(listen, protocol);
         listen.Use(handler.LimitHandshakes);
-        if (protocol == Protocol.WebMqtt)
+        if (protocol.WebSocket is not null)
         {
-            WebSocketPort.Use(listen, listener.UsesTls ? security.Tls : null);
+            WebSocketPort.Use(listen, protocol, listener.UsesTls ? security.Tls : null);
             return;
         }
 
@@ -61,7 +63,7 @@ internal sealed class ProtocolListener(ProtocolHandler handler, Listener[] liste
             TlsOutput.Use(listen, security.Tls!, protocol);
         }
 
-        if (protocol == Protocol.Mqtt)
+        if (protocol.ClosesWithoutReply)
         {
             listen.Use(ReadAhead.Around);
         }

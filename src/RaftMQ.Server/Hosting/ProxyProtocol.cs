@@ -54,7 +54,7 @@ internal sealed class ProxyProtocol(IReadOnlyList<IPNetwork> balancers, Protocol
         catch (Exception wrong) when (wrong is FormatException or TimeoutException)
         {
             errors.RecordClosed(
-                protocol.Name(), connection.RemoteEndPoint,
+                protocol.Name, connection.RemoteEndPoint,
                 $"{wrong.Message}; turn on the PROXY protocol in the balancer, or remove its address from "
                 + Settings.BalancersKey(protocol));
             return false;

@@ -6,22 +6,14 @@ using RaftMQ.Http.Pipeline;
 namespace RaftMQ.Server.Hosting;
 
 /// <summary>
-/// The HTTP part of a port for MQTT over WebSocket (MQTT 5.0, section 6). A connection gets one request. After the upgrade, the
+/// The HTTP part of a port whose protocol runs over a WebSocket (RFC 6455). A connection gets one request. After the upgrade, the
 /// handler of the TCP port serves the client.
 /// </summary>
 internal static class WebSocketPort
 {
-    /// <summary>The path of RabbitMQ.</summary>
-    public const string Path = "/ws";
-
-    /// <summary>The default path of most clients.</summary>
-    public const string OtherPath = "/mqtt";
-
-    private static readonly string[] Subprotocols = ["mqtt", "mqttv3.1"];
-
     /// <summary>Adds the last middleware of the port. HTTP follows.</summary>
     /// <param name="tls">Null for clear text.</param>
-    public static void Use(ListenOptions listen, ClientTls? tls)
+    public static void Use(ListenOptions listen, Protocol protocol, ClientTls? tls)
     {
         listen.Protocols = HttpProtocols.Http1;
         if (tls is null)
@@ -30,12 +22,13 @@ internal static class WebSocketPort
         }
         else
         {
-            tls.Use(listen, Protocol.WebMqtt);
+            tls.Use(listen, protocol);
         }
 
         listen.Use(next => connection =>
         {
             connection.Features.Set(connection);
+            connection.Features.Set(protocol);
             return next(connection);
         });
     }
@@ -44,7 +37,7 @@ internal static class WebSocketPort
     /// <param name="serve">Serves a client after the upgrade.</param>
     public static void Use(IApplicationBuilder app, ConnectionDelegate serve, ConnectionOptions options)
     {
-        // MQTT has its own keep-alive.
+        // The protocol has its own keep-alive.
         app.UseWebSockets(new WebSocketOptions { KeepAliveInterval = TimeSpan.Zero });
         app.Run(context => ServeAsync(context, serve, options));
     }
@@ -68,16 +61,18 @@ internal static class WebSocketPort
 
     private static async Task ServeAsync(HttpContext context, ConnectionDelegate serve, ConnectionOptions options)
     {
-        if (context.Request.Path.Value is not (Path or OtherPath))
+        Protocol protocol = context.Features.GetRequiredFeature<Protocol>();
+        WebSocketRoute route = protocol.WebSocket!;
+        if (!route.Paths.Contains(context.Request.Path.Value))
         {
-            await RefuseAsync(context, StatusCodes.Status404NotFound);
+            await RefuseAsync(context, protocol, StatusCodes.Status404NotFound);
             return;
         }
 
-        string? subprotocol = Subprotocols.FirstOrDefault(context.WebSockets.WebSocketRequestedProtocols.Contains);
+        string? subprotocol = route.Subprotocols.FirstOrDefault(context.WebSockets.WebSocketRequestedProtocols.Contains);
         if (!context.WebSockets.IsWebSocketRequest || subprotocol is null)
         {
-            await RefuseAsync(context, StatusCodes.Status400BadRequest);
+            await RefuseAsync(context, protocol, StatusCodes.Status400BadRequest);
             return;
         }
 
@@ -92,12 +87,13 @@ internal static class WebSocketPort
         await serve(connection);
     }
 
-    private static Task RefuseAsync(HttpContext context, int status)
+    private static Task RefuseAsync(HttpContext context, Protocol protocol, int status)
     {
         context.Response.StatusCode = status;
         context.Response.Headers.Connection = "close";
         context.Response.ContentType = "text/plain";
         return context.Response.WriteAsync(
-            $"This port is for MQTT over WebSocket. Connect to {Path} or {OtherPath} with the subprotocol mqtt.\n");
+            $"This port is for {protocol.Name.ToUpperInvariant()} over WebSocket. Connect to "
+            + $"{string.Join(" or ", protocol.WebSocket!.Paths)} with the subprotocol {protocol.WebSocket.Subprotocols[0]}.\n");
     }
 }

@@ -90,7 +90,7 @@ internal sealed class ClientTls(NodeCertificates certificates, ClientErrors erro
             }
 
             errors.RecordClosed(
-                protocol.Name(), connection.RemoteEndPoint,
+                protocol.Name, connection.RemoteEndPoint,
                 $"it sent clear text to the TLS port {connection.LocalEndPoint}; use {protocol.Scheme(usesTls: true)}://");
             connection.Transport.Input.AdvanceTo(read.Buffer.End);
             await connection.Transport.Output.WriteAsync(toClearText, timeout.Token);
@@ -112,7 +112,7 @@ internal sealed class ClientTls(NodeCertificates certificates, ClientErrors erro
         {
             ServerCertificateContext = CertificateFor(handshake.ClientHelloInfo.ServerName, node, other).Own,
             EnabledSslProtocols = SslProtocols.Tls12 | SslProtocols.Tls13,
-            ApplicationProtocols = [protocol.Alpn()],
+            ApplicationProtocols = [protocol.Alpn],
             AllowRenegotiation = false,
 
             // Disable session resumption, because a resumed session no longer has the client's intermediate certificates.
@@ -130,7 +130,7 @@ internal sealed class ClientTls(NodeCertificates certificates, ClientErrors erro
             if (problem is not null)
             {
                 errors.Record(new(
-                    ClientErrorReport.LoginRefused, protocol.Name(),
+                    ClientErrorReport.LoginRefused, protocol.Name,
                     $"its certificate {problem}; `raftmq secure client` creates a valid one",
                     Address: $"{connection.RemoteEndPoint}"));
             }

@@ -11,6 +11,6 @@ public enum WalSpace
     /// </summary>
     ReserveOnly,
 
-    /// <summary>The reserve is nearly used up. The log accepts no more entries.</summary>
+    /// <summary>The reserve is nearly used up. Only <see cref="WriteAheadLog.HasRoomForCleanup"/> may be left.</summary>
     Exhausted,
 }

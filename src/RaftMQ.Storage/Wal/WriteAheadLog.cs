@@ -53,6 +53,12 @@ public sealed partial class WriteAheadLog : IDisposable
     }
 
     /// <summary>
+    /// Whether the current segment can take some small entries, even if no spare segment is left. Its last eighth is kept for
+    /// the votes of elections.
+    /// </summary>
+    public bool HasRoomForCleanup => _bytesLeft >= _options.SegmentBytes / 8;
+
+    /// <summary>
     /// The number of record bytes that are guaranteed to fit without using the reserve: half of the free space, plus half of a
     /// spare segment. Only half is counted, because a record that does not fit into a segment leaves the rest of that segment
     /// unused.

@@ -116,6 +116,22 @@ public sealed class MqttListTests : MqttScene
         await SendAsync("GET /v1/retained?filter=home/%23/heat", refusal: HttpStatusCode.BadRequest);
     }
 
+    [Theory]
+    [InlineData("/v1/connections")]
+    [InlineData("/api/connections")]
+    public async Task Only_an_administrator_sees_the_topic_of_a_will(string path)
+    {
+        await FurnishAsync();
+        await SendAsync("PUT /v1/users/ada", new { password = "correct horse", role = "operator" });
+        $"{await SendAsync($"GET {path}")}".ShouldContain("status/sensor");
+        Http.DefaultRequestHeaders.Authorization = new("Basic", Convert.ToBase64String("ada:correct horse"u8));
+
+        string list = await Http.GetStringAsync(path);
+
+        list.ShouldContain("sensor");
+        list.ShouldNotContain("status/sensor");
+    }
+
     [Fact]
     public async Task Only_an_administrator_finds_retained_messages()
     {

@@ -33,15 +33,13 @@ public sealed class RefusalTests : MqttTest
         Device other = await SubscriberAsync("other", "t", 0);
         Device device = await ConnectAsync("a");
 
+        // The node waits only briefly for the commit. That time must not pass on a busy machine.
+        Cluster.Clock.Freeze();
         await device.SendAsync($"32 [ 't' 0001 00 01 ] {bad} 30 [ 't' 00 02 ]");
 
         await other.ExpectAsync("30 [ 't' 00 01 ]");
-        if (await device.ReadAsync() is { } first && !first.StartsWith("E0", StringComparison.Ordinal))
-        {
-            // A busy machine may take longer for the commit than the node waits for it.
-            await device.ExpectCloseAsync(code);
-        }
-
+        await device.ExpectAsync("40 [ 0001 ]");
+        await device.ExpectCloseAsync(code);
         await other.ExpectNothingAsync();
         Cluster.ClientErrors.Lines.ShouldContain(line => line.Contains($": 0x{code} ", StringComparison.Ordinal));
     }
@@ -200,6 +198,29 @@ public sealed class RefusalTests : MqttTest
     }
 
     [Theory]
+    [InlineData(".*", "dead-letter-exchange", false)]
+    [InlineData("d1", "dead-letter-exchange", false)]
+    [InlineData("^mqtt-subscription-d1qos1$", "dead-letter-exchange", false)]
+    [InlineData("^(shop|mqtt-sh)", "dead-letter-exchange", false)]
+    [InlineData("^amq", "alternate-exchange", false)]
+    [InlineData("^shop[.]", "dead-letter-exchange", true)]
+    [InlineData("^shop[.]", "alternate-exchange", true)]
+    [InlineData(".*", "dead-letter-routing-key", true)]
+    public async Task A_policy_forwards_messages_of_MQTT_only_if_its_author_may_read_all_topics(
+        string pattern, string key, bool mayNarrowUser)
+    {
+        await Cluster.AddUserAsync("eve", ".*", ".*", ".*");
+        await Cluster.DoAsync(new SetUser("eve") { Tags = "policymaker" });
+        string policy = $$$"""{"pattern":"{{{pattern}}}","apply-to":"all","definition":{"{{{key}}}":"mine"}}""";
+        (await RequestAsync("eve", HttpMethod.Put, "api/policies/%2F/wide", policy)).Status.ShouldBe(HttpStatusCode.Created);
+
+        await Cluster.DoAsync(new SetTopicPermission(new TopicPermission("eve", 0, "amq.topic", ".*", "^eve")));
+
+        (await RequestAsync("eve", HttpMethod.Put, "api/policies/%2F/narrow", policy)).Status
+            .ShouldBe(mayNarrowUser ? HttpStatusCode.Created : HttpStatusCode.Forbidden);
+    }
+
+    [Theory]
     [InlineData("02", "", 0x87)]
     [InlineData("C2", "'guest' 'guest'", 0x87)]
     [InlineData("C2", "'device' 000D 636F727265637420686F727365", 0x00)]
@@ -342,11 +363,13 @@ public sealed class RefusalTests : MqttTest
     private async Task<HttpStatusCode> SendAsync(string user, HttpMethod method, string path) =>
         (await RequestAsync(user, method, path)).Status;
 
-    private async Task<(HttpStatusCode Status, string Body)> RequestAsync(string user, HttpMethod method, string path)
+    private async Task<(HttpStatusCode Status, string Body)> RequestAsync(
+        string user, HttpMethod method, string path, string? json = null)
     {
         using var http = new HttpClient();
         using var request = new HttpRequestMessage(method, new Uri(Cluster.Urls[0], path));
         request.Headers.Authorization = new("Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes($"{user}:correct horse")));
+        request.Content = json is null ? null : new StringContent(json, Encoding.UTF8, "application/json");
         using HttpResponseMessage response = await http.SendAsync(request);
         return (response.StatusCode, await response.Content.ReadAsStringAsync());
     }

@@ -1,3 +1,4 @@
+using System.IO.Pipelines;
 using System.Net;
 using RaftMQ.Node.Limits;
 
@@ -23,6 +24,52 @@ public sealed class ConnectionGateTests
 
         ticket.Dispose();
         gate.TryEnter(IPEndPoint.Parse(first)).ShouldNotBeNull();
+    }
+
+    [Fact]
+    public async Task Large_handshakes_are_evicted_by_size_times_age_and_small_ones_never()
+    {
+        var port = new Port();
+
+        await port.SendAsync("small", 0);
+        await port.SendAsync("old", 3_000);
+        ConnectionGate.Handshake middle = await port.SendAsync("middle", 3_000);
+        port.Evicted.ShouldBeEmpty();
+        await port.SendAsync("new", 5_000);
+
+        port.Evicted.ShouldBe(["old"]);
+        port.Gate.Handshakes.ShouldBe((3, 8_000));
+        middle.Dispose();
+        port.Gate.Handshakes.ShouldBe((2, 5_000));
+    }
+
+    [Fact]
+    public async Task A_fleet_with_large_handshakes_gets_in_because_those_that_wait_for_their_login_stay()
+    {
+        var port = new Port();
+
+        foreach (string device in (string[])["first", "second", "third", "fourth", "fifth"])
+        {
+            (await port.SendAsync(device, 3_000)).WaitsForNode = () => true;
+        }
+
+        port.Evicted.ShouldBe(["fourth", "fifth"]);
+    }
+
+    [Fact]
+    public async Task Bytes_count_only_when_the_reader_has_looked_at_them()
+    {
+        var gate = new ConnectionGate();
+        var pipe = new Pipe();
+        PipeReader input = gate.BeginHandshake(null, () => { }).Meter(new Socket(pipe.Reader, pipe.Writer)).Input;
+        await pipe.Writer.WriteAsync(new byte[ConnectionGate.SmallHandshakeBytes + 500]);
+
+        input.AdvanceTo((await input.ReadAsync()).Buffer.GetPosition(100));
+        gate.Handshakes.Bytes.ShouldBe(0);
+        ReadResult rest = await input.ReadAsync();
+        input.AdvanceTo(rest.Buffer.Start, rest.Buffer.End);
+
+        gate.Handshakes.Bytes.ShouldBe(500);
     }
 
     [Fact]
@@ -94,4 +141,30 @@ public sealed class ConnectionGateTests
         evicted.ShouldBe([1, 2, 3]);
         Array.ForEach(flood, handshake => handshake.Dispose());
     }
+
+    private sealed class Port
+    {
+        public ConnectionGate Gate { get; } = new() { MaxHandshakeBytes = 10_000 };
+
+        public List<string> Evicted { get; } = [];
+
+        /// <summary>The second read gets the bytes of the first again, and they must count once.</summary>
+        /// <param name="bytes">The size beyond a small handshake.</param>
+        public async Task<ConnectionGate.Handshake> SendAsync(string name, int bytes)
+        {
+            ConnectionGate.Handshake handshake = Gate.BeginHandshake(null, () => Evicted.Add(name));
+            var pipe = new Pipe();
+            PipeReader input = handshake.Meter(new Socket(pipe.Reader, pipe.Writer)).Input;
+            foreach (int part in (int[])[100, ConnectionGate.SmallHandshakeBytes + bytes - 100])
+            {
+                await pipe.Writer.WriteAsync(new byte[part]);
+                ReadResult read = await input.ReadAsync();
+                input.AdvanceTo(read.Buffer.GetPosition(10), read.Buffer.End);
+            }
+
+            return handshake;
+        }
+    }
+
+    private sealed record Socket(PipeReader Input, PipeWriter Output) : IDuplexPipe;
 }

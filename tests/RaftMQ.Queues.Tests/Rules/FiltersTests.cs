@@ -86,6 +86,23 @@ public sealed class FiltersTests
         _test.Bodies(QueueOf("d")).ShouldBe(["live"]);
     }
 
+    [Theory]
+    [InlineData(2, "site/4096/state")]
+    [InlineData(3, null)]
+    public void From_version_3_a_copy_skips_the_topics_that_cannot_match(int version, string? nextTopic)
+    {
+        var test = new TestEngine(version);
+        foreach (int[] devices in Enumerable.Range(0, CopyRetained.MaxVisits + 1).Chunk(1_000))
+        {
+            test.Do(new Transaction([], [.. devices.Select(device => Retained($"site/{device:D4}/state", "on"))]));
+        }
+
+        test.Do(Connect("one", 1));
+        ulong below = test.Do(Filter("one", 1, "+/door")).FilterChanged.RetainedBelow;
+
+        test.Do(new CopyRetained(1, Utf8Text.Of("+/door"), below)).NextTopic.ShouldBe(nextTopic);
+    }
+
     /// <summary>LINQ would count the items of a collection, and a subscription to # would then visit all topics.</summary>
     [Fact]
     public void A_range_of_keys_is_no_collection() =>

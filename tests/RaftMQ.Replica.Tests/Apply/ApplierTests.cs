@@ -67,7 +67,7 @@ public sealed class ApplierTests
         var (capacity, contents, deadlines) = (new DiskCapacity(context), new ContentLoader(context), new Deadlines());
         var sender = new BatchSender(context, new BatchIntake(context, capacity));
         var reads = new ReadTracker(context, deadlines, contents);
-        var requests = new ClientRequests(context, deadlines, reads, sender, contents, capacity);
+        var requests = new ClientRequests(context, deadlines, reads, sender, contents, new SpaceAdmission(context, capacity));
         return new Applier(context, new SnapshotScheduler(context, capacity, contents), requests);
     }
 

@@ -172,6 +172,66 @@ public sealed class FullDiskTests
         leader.Replica.Machine.MessageCount.ShouldBe(1);
     }
 
+    [Theory]
+    [InlineData(1)]
+    [InlineData(3)]
+    public void After_the_reserve_the_rest_of_the_log_is_for_an_administrator_who_cleans_up(int nodes)
+    {
+        var cluster = new TestCluster(seed: 29, nodes);
+        TestNode leader = cluster.StartAndElect();
+        cluster.Do(leader.Id, Ask.Create("orders"));
+        cluster.Do(leader.Id, Ask.Publish("orders", "kept"u8));
+        foreach (TestNode node in cluster.Nodes)
+        {
+            node.Handle(new DiskSpaceInput(WalSpace.Exhausted, 0) { HasRoomForCleanup = true });
+        }
+
+        QueueRequest purge = QueueRequest.Of(new PurgeQueue(QueueName.Of("orders"))) with { User = "ada" };
+        cluster.Do(leader.Id, purge).Outcome.ShouldBe(RequestOutcome.DiskFull);
+        cluster.Do(leader.Id, Ask.Publish("orders", "no"u8) with { IsOfAdmin = true }).Outcome.ShouldBe(RequestOutcome.DiskFull);
+        cluster.Do(leader.Id, purge with { IsOfAdmin = true }).IsComplete.ShouldBeTrue();
+        leader.Replica.Machine.MessageCount.ShouldBe(0);
+    }
+
+    [Fact]
+    public void The_allowance_of_a_full_disk_is_renewed_by_free_space_and_not_by_an_election()
+    {
+        var cluster = new TestCluster(seed: 29, nodes: 3, options => options with { ExemptBytes = 20_000 });
+        cluster.StartAndElect();
+        TestNode client = cluster.Follower;
+        int names = 0;
+        cluster.Do(client.Id, Ask.Create("orders"));
+        FillDisks();
+        DeclareUntilRefused().ShouldBeInRange(2, 50);
+
+        cluster.Isolate(client.Id);
+        cluster.Until(() => client.Replica.Core.Leader is null);
+        cluster.Pass(200);
+        cluster.Heal();
+        cluster.Pass(200);
+        DeclareUntilRefused().ShouldBe(0);
+
+        cluster.Nodes.ToList().ForEach(node => node.Disk.CapacityBytes = long.MaxValue);
+        cluster.Until(() =>
+        {
+            cluster.Nodes.ToList().ForEach(node => node.RestDisk());
+            return !client.Replica.Space.IsFull;
+        });
+        FillDisks();
+        DeclareUntilRefused().ShouldBeInRange(2, 50);
+
+        void FillDisks()
+        {
+            cluster.Nodes.ToList().ForEach(node => node.Disk.CapacityBytes = node.Disk.UsedBytes);
+            cluster.Until(() => !cluster.Do(client.Id, Ask.Publish("orders", new byte[2_000])).IsComplete
+                && client.Replica.Space.IsFull);
+        }
+
+        int DeclareUntilRefused() => Enumerable.Range(0, 100).Select(_ => Ask.Create($"q{names++}"))
+            .Select(create => create with { User = "ada", Stores = create.Stores.OfConnectedClient(create.Encoded.Length) })
+            .TakeWhile(create => cluster.Do(client.Id, create).IsComplete).Count();
+    }
+
     [Fact]
     public void A_leader_without_disk_reserve_delays_the_batches_of_others()
     {

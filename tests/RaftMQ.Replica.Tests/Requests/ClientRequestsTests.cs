@@ -22,7 +22,7 @@ public sealed class ClientRequestsTests
         var deadlines = new Deadlines();
         _reads = new ReadTracker(context, deadlines, contents);
         var sender = new BatchSender(context, new BatchIntake(context, capacity));
-        _requests = new ClientRequests(context, deadlines, _reads, sender, contents, capacity);
+        _requests = new ClientRequests(context, deadlines, _reads, sender, contents, new SpaceAdmission(context, capacity));
     }
 
     private int LeaderWaitMs => _node.Replica.Options.LeaderWaitMilliseconds;

@@ -86,7 +86,7 @@ public sealed class TestCluster : IAsyncDisposable, ILoggerFactory
     /// <summary>Starts a node whose AMQP clients begin with a PROXY header, so that they can claim any address.</summary>
     public static Task<TestCluster> StartBehindBalancerAsync() => StartWithAsync(1, plan => plan with
     {
-        Balancers = plan.Balancers.Add(Server.Configuration.Protocol.Amqp, [System.Net.IPNetwork.Parse("127.0.0.1/32")]),
+        Balancers = plan.Balancers.Add(Protocol.Amqp, [System.Net.IPNetwork.Parse("127.0.0.1/32")]),
     });
 
     /// <summary>Waits until a condition is true.</summary>
@@ -112,7 +112,8 @@ public sealed class TestCluster : IAsyncDisposable, ILoggerFactory
     }.CreateConnectionAsync();
 
     /// <summary>Drains the AMQP connections of a node.</summary>
-    public Task StopListeningAsync(uint node, TimeSpan time) => HostOf(node).Amqp.StopAsync(time);
+    public Task StopListeningAsync(uint node, TimeSpan time) =>
+        HostOf(node).Protocols.Single(protocol => protocol.Handler.Protocol == Protocol.Amqp.Name).Handler.StopAsync(time);
 
     /// <inheritdoc cref="EmbeddedNode.KillAsync"/>
     public Task KillAsync(uint node) => Embedded.Nodes[(int)node - 1].KillAsync();

@@ -8,7 +8,7 @@ namespace RaftMQ.Testing.Processes;
 /// <summary>The log events that tests with processes look for. A name is the <c>event</c> of a JSON log line.</summary>
 public enum LogEvent
 {
-    AmqpListening,
+    ProtocolListening,
     CertificatesNotRenewed,
     ClientError,
     ClusterAbandoned,

@@ -4,6 +4,7 @@ using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Messages;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
+using RaftMQ.Queues.Routing;
 using RaftMQ.Queues.Settings;
 using RaftMQ.Queues.Views;
 
@@ -55,6 +56,7 @@ internal sealed class ModelRetained(ModelEngine engine)
         (uint host, string filter, int copies) = (session.Name.VirtualHost, $"{copy.Filter}", 0);
         bool hasFilter = engine.Filters.Of(session).Any(each => each.Filter.Text == copy.Filter);
         IEnumerable<(string, ModelMessage)> candidates = hasFilter ? InRange(host, filter, $"{copy.From}") : [];
+        candidates = engine.Features.SkipsRetainedBranches ? WithoutSkipped(candidates, filter) : candidates;
         foreach ((int visits, (string topic, ModelMessage message)) in candidates.Index())
         {
             bool isWanted = Position.SequenceOf(message.Position) < copy.Below && Matches(filter, topic)
@@ -82,6 +84,25 @@ internal sealed class ModelRetained(ModelEngine engine)
         }
 
         return default;
+    }
+
+    /// <summary>The model shares with the engine how far a search skips, but never skips a topic that matches.</summary>
+    private static IEnumerable<(string, ModelMessage)> WithoutSkipped(IEnumerable<(string, ModelMessage)> all, string filter)
+    {
+        byte[]? lowest = [];
+        foreach ((string topic, ModelMessage message) in all)
+        {
+            byte[] bytes = Encoding.UTF8.GetBytes(topic);
+            if (Matches(filter, topic))
+            {
+                yield return (topic, message);
+            }
+            else if (lowest is not null && bytes.AsSpan().SequenceCompareTo(lowest) >= 0)
+            {
+                lowest = MqttTopics.NextCandidate(Encoding.UTF8.GetBytes(filter), bytes);
+                yield return (topic, message);
+            }
+        }
     }
 
     private static QueueName NameIn(uint host) => QueueName.Of("mqtt-retained", host);

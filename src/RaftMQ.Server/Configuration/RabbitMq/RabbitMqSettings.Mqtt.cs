@@ -12,7 +12,7 @@ internal sealed partial class RabbitMqSettings
         configuration = hasWebSocket ? WithWebMqttPort(configuration) : configuration;
         configuration = hasWebSocket || keys.Plugins.Contains(RabbitMqKeys.MqttPlugin)
             ? WithMqttPort(configuration) : configuration;
-        if (!configuration.ServesMqtt)
+        if (!configuration.ServesDevices)
         {
             return configuration;
         }
@@ -22,8 +22,7 @@ internal sealed partial class RabbitMqSettings
             configuration.Guest is not GuestAccess.Loopback);
         TakeIf("mqtt.exchange", "amq.topic");
         TakeIf("mqtt.ssl_cert_login", "true", configuration.TlsFolder is not null);
-        TakeIf("web_mqtt.ws_path", WebSocketPort.Path);
-        TakeIf("web_mqtt.ws_path", WebSocketPort.OtherPath);
+        Array.ForEach(Protocol.WebMqtt.WebSocket!.Paths, path => TakeIf("web_mqtt.ws_path", path));
         return WithSessionExpiry(WithMqttVirtualHost(configuration));
     }
 
@@ -38,21 +37,21 @@ internal sealed partial class RabbitMqSettings
 
     private ServeConfiguration WithMqttPort(ServeConfiguration configuration)
     {
-        if (!IsOpen(configuration, ListenerKind.Mqtt))
+        if (!IsOpen(configuration, Protocol.Mqtt.Listener))
         {
             return configuration;
         }
 
         bool hasTls = configuration.TlsFolder is not null;
         string group = hasTls ? "mqtt.listeners.ssl" : "mqtt.listeners.tcp";
-        var usual = new HostPort(ServeDefaults.AllAddresses, ServeDefaults.UsualPort(ListenerKind.Mqtt, hasTls));
-        return keys.Take(group) == None ? configuration.Without(ListenerKind.Mqtt)
-            : configuration.With(ListenerKind.Mqtt, TakeListener(group) ?? usual);
+        var usual = new HostPort(ServeDefaults.AllAddresses, ServeDefaults.UsualPort(Protocol.Mqtt.Listener, hasTls));
+        return keys.Take(group) == None ? configuration.Without(Protocol.Mqtt.Listener)
+            : configuration.With(Protocol.Mqtt.Listener, TakeListener(group) ?? usual);
     }
 
     private ServeConfiguration WithWebMqttPort(ServeConfiguration configuration)
     {
-        if (!IsOpen(configuration, ListenerKind.WebMqtt))
+        if (!IsOpen(configuration, Protocol.WebMqtt.Listener))
         {
             return configuration;
         }
@@ -62,12 +61,12 @@ internal sealed partial class RabbitMqSettings
         string? listener = keys.Take(group + ".listener") ?? keys.Take(group);
         if (listener == None)
         {
-            return configuration.Without(ListenerKind.WebMqtt);
+            return configuration.Without(Protocol.WebMqtt.Listener);
         }
 
         string host = keys.Take(group + ".ip") ?? ServeDefaults.AllAddresses;
-        string port = keys.Take(group + ".port") ?? $"{ServeDefaults.UsualPort(ListenerKind.WebMqtt, hasTls)}";
-        return configuration.With(ListenerKind.WebMqtt, AddressOf(listener ?? $"{host}:{port}", group));
+        string port = keys.Take(group + ".port") ?? $"{ServeDefaults.UsualPort(Protocol.WebMqtt.Listener, hasTls)}";
+        return configuration.With(Protocol.WebMqtt.Listener, AddressOf(listener ?? $"{host}:{port}", group));
     }
 
     private ServeConfiguration WithMqttVirtualHost(ServeConfiguration configuration)

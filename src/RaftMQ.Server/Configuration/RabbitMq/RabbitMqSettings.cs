@@ -183,7 +183,7 @@ internal sealed partial class RabbitMqSettings(RabbitMqKeys keys, ICollection<st
     /// <summary>RaftMQ has one port for AMQP. It is the listener for TLS if the node has certificates.</summary>
     private ServeConfiguration WithAmqpPort(ServeConfiguration configuration)
     {
-        if (!IsOpen(configuration, ListenerKind.Amqp))
+        if (!IsOpen(configuration, Protocol.Amqp.Listener))
         {
             return configuration;
         }
@@ -192,7 +192,7 @@ internal sealed partial class RabbitMqSettings(RabbitMqKeys keys, ICollection<st
         if (!hasTls && keys.TakeVariable("RABBITMQ_NODE_PORT") is { } port)
         {
             string host = keys.TakeVariable("RABBITMQ_NODE_IP_ADDRESS") ?? ServeDefaults.AllAddresses;
-            return configuration.With(ListenerKind.Amqp, AddressOf($"{host}:{port}", "RABBITMQ_NODE_PORT"));
+            return configuration.With(Protocol.Amqp.Listener, AddressOf($"{host}:{port}", "RABBITMQ_NODE_PORT"));
         }
 
         if (!hasTls && keys.Take("listeners.tcp") == None)
@@ -203,7 +203,7 @@ internal sealed partial class RabbitMqSettings(RabbitMqKeys keys, ICollection<st
         }
 
         return TakeListener(hasTls ? "listeners.ssl" : "listeners.tcp") is { } address
-            ? configuration.With(ListenerKind.Amqp, address) : configuration;
+            ? configuration.With(Protocol.Amqp.Listener, address) : configuration;
     }
 
     /// <summary>Takes the listener <c>default</c> of a group, or else its first listener. Null if the group has none.</summary>

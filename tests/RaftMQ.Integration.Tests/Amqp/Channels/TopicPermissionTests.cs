@@ -82,8 +82,8 @@ public sealed class TopicPermissionTests
     [InlineData("PUT queues/%2F/q", """{"durable":true,"arguments":{"x-dead-letter-exchange":"TARGET"}}""")]
     [InlineData("PUT exchanges/%2F/x", """{"type":"direct","arguments":{"alternate-exchange":"TARGET"}}""")]
     [InlineData("POST bindings/%2F/e/amq.fanout/e/TARGET", "{}")]
-    [InlineData("PUT policies/%2F/p", """{"pattern":"q","definition":{"dead-letter-exchange":"TARGET"}}""")]
-    [InlineData("PUT policies/%2F/p", """{"pattern":"x","definition":{"alternate-exchange":"TARGET"}}""")]
+    [InlineData("PUT policies/%2F/p", """{"pattern":"^q","definition":{"dead-letter-exchange":"TARGET"}}""")]
+    [InlineData("PUT policies/%2F/p", """{"pattern":"^x","definition":{"alternate-exchange":"TARGET"}}""")]
     public async Task A_user_with_some_topics_cannot_forward_messages_to_all_topics_of_MQTT(string request, string json)
     {
         await using TestCluster cluster = await StartAsync();

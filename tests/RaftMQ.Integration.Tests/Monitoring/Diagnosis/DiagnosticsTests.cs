@@ -80,32 +80,37 @@ public sealed class DiagnosticsTests
         using JsonDocument document = JsonDocument.Parse((await service.Get("/v1/node")).Body);
 
         document.RootElement.GetProperty("diskFreeBytes").GetInt64().ShouldBe(99);
-        document
-            .RootElement.GetProperty("limits")
-            .EnumerateArray()
+        JsonElement[] limits = [.. document.RootElement.GetProperty("limits").EnumerateArray()];
+        limits
+            .Where(limit => !limit.TryGetProperty("scope", out JsonElement scope) || scope.GetString() is null or "http")
             .Select(limit =>
-                $"{limit.GetProperty("name").GetString()} {limit.GetProperty("used").GetInt64()} of "
-                    + $"{limit.GetProperty("limit").GetRawText()}")
+                $"{limit.GetProperty("name")} {limit.GetProperty("used")} of {limit.GetProperty("limit").GetRawText()}")
             .ShouldBe([
                 "limits.maxQueues 1 of 71",
                 "limits.maxMessages 5 of 100000000",
                 "limits.maxBytes 2 of 1099511627776",
                 "limits.maxKeys 3 of 4000000",
+                "limits.maxExchanges 0 of 10000",
+                "limits.maxBindings 0 of 100000",
+                "limits.maxConsumers 0 of 50000",
+                "fixed.maxPolicies 0 of 31000",
+                "fixed.maxOffsets 0 of 50000",
                 "budgets.memoryBytes 8 of 700000000",
                 "budgets.diskBytes 10 of null",
                 "budgets.maxRequests 11 of 16384",
                 "budgets.maxRequestBytes 12 of 67108864",
                 "budgets.maxUncommittedEntries 6 of 65536",
                 "budgets.maxUncommittedBytes 7 of 67108864",
-                "http.maxConnections 1 of 9",
                 "budgets.clientBytes 0 of 268435456",
+                "fixed.maxChannels 0 of 65536",
+                "budgets.maxConnections 1 of 9",
+                "fixed.maxHandshakes 0 of 9",
+                "fixed.handshakeBytes 0 of 67108864",
+                "security.maxConnectionsPerAddress 0 of 1000000",
             ]);
-        string[] settings = [.. Settings.All.Select(setting => setting.Key)];
-        document
-            .RootElement.GetProperty("limits")
-            .EnumerateArray()
-            .Select(limit => limit.GetProperty("name").GetString()!)
-            .ShouldBeSubsetOf(settings);
+        limits.Select(limit => limit.GetProperty("name").GetString()!)
+            .Where(name => !name.StartsWith("fixed.", StringComparison.Ordinal))
+            .ShouldBeSubsetOf([.. Settings.All.Select(setting => setting.Key)]);
     }
 
     [Fact]

@@ -75,7 +75,7 @@ public sealed class MemorySharesTests
     [Fact]
     public void One_user_gets_15000_MQTT_connections_in_a_container_with_2_GiB()
     {
-        long ofVirtualHost = SharedLimit.ShareOf(MemoryShares.ConnectionsWithMqttOf(1_536 * Megabyte, 65_536), 0);
+        long ofVirtualHost = SharedLimit.ShareOf(MemoryShares.ConnectionsWithDevicesOf(1_536 * Megabyte, 65_536), 0);
 
         SharedLimit.ShareOf(ofVirtualHost, 0).ShouldBeGreaterThanOrEqualTo(15_000);
     }

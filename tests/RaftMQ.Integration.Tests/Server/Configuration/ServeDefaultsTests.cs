@@ -25,7 +25,7 @@ public sealed class ServeDefaultsTests : IDisposable
         ServeConfiguration node = _root.Load(variables).Configuration;
 
         string Of(ListenerKind kind) => node.Listeners.GetValueOrDefault(kind)?.ToString() ?? "-";
-        $"{node.ClientListen} {node.PeerListen ?? node.Self.Peer} {Of(ListenerKind.Amqp)} {Of(ListenerKind.Management)}"
+        $"{node.ClientListen} {node.PeerListen ?? node.Self.Peer} {Of(Protocol.Amqp.Listener)} {Of(ListenerKind.Management)}"
             .ShouldBe(ports);
     }
 
@@ -45,7 +45,7 @@ public sealed class ServeDefaultsTests : IDisposable
     [InlineData(Container, "RAFTMQ_TLS_FOLDER=tls")]
     public void The_ports_of_MQTT_are_closed_by_default(params string[] variables) =>
         _root.Load(variables).Configuration.Listeners.Keys
-            .ShouldBeSubsetOf([ListenerKind.Client, ListenerKind.Amqp, ListenerKind.Management, ListenerKind.Metrics]);
+            .ShouldBeSubsetOf([ListenerKind.Client, Protocol.Amqp.Listener, ListenerKind.Management, ListenerKind.Metrics]);
 
     [Fact]
     public void A_metrics_port_without_metrics_is_refused() =>

@@ -258,14 +258,15 @@ public sealed partial class ReferencePageTests
             "budgets.clientBytes" => MemoryShares.ClientBytesOf,
             "wal.tailBytes" => MemoryShares.TailBytesOf,
             "limits.maxKeys" => bytes => MemoryShares.KeysOf(bytes),
-            "http.maxConnections" => bytes => MemoryShares.ConnectionsOf(bytes, OpenFileLimit.OfProcess()),
+            "budgets.maxConnections" => bytes => MemoryShares.ConnectionsOf(bytes, OpenFileLimit.OfProcess()),
             _ => null,
         };
         long here = setting.Get(new ServeConfiguration());
         here.ShouldBe(ofMemory?.Invoke(MemoryShares.AvailableBytes) ?? here, setting.Key);
 
         // The page assumes enough open files.
-        return setting.Key == "http.maxConnections" ? MemoryShares.ConnectionsOf(2L << 30) : ofMemory?.Invoke(2L << 30) ?? here;
+        return setting.Key == "budgets.maxConnections"
+            ? MemoryShares.ConnectionsOf(2L << 30) : ofMemory?.Invoke(2L << 30) ?? here;
     }
 
     private static string TextOf(SettingRow row, QueueSettings settings) =>

@@ -83,7 +83,7 @@ public sealed class ListenAddressTests
             Members = [new MemberAddresses(1, new HostPort("10.0.0.1", 8080), new HostPort("10.0.0.1", 7000))],
             TlsFolder = "tls",
         }.With(ListenerKind.PlainClient, new HostPort("localhost", 8081));
-        ServeConfiguration open = secure.With(ListenerKind.PlainAmqp, new HostPort("10.0.0.1", 5672));
+        ServeConfiguration open = secure.With(Protocol.Amqp.PlainListener, new HostPort("10.0.0.1", 5672));
 
         (await ServeAddresses.FindAsync(secure)).Listeners.ShouldBe(
         [
@@ -92,7 +92,8 @@ public sealed class ListenAddressTests
         ]);
         (await Should.ThrowAsync<CommandFailedException>(() => ServeAddresses.FindAsync(open))).Message
             .ShouldStartWith("plainAmqpListen: other machines can reach 10.0.0.1:5672");
-        (await ServeAddresses.FindAsync(open with { AllowInsecure = true })).Listeners[^1].Kind.ShouldBe(ListenerKind.PlainAmqp);
+        (await ServeAddresses.FindAsync(open with { AllowInsecure = true })).Listeners[^1].Kind
+            .ShouldBe(Protocol.Amqp.PlainListener);
     }
 
     private static Task<ServeAddresses> FindAsync(string self, string other, bool allowInsecure) => ServeAddresses.FindAsync(

@@ -51,7 +51,7 @@ public sealed class NodeStartupTests : IDisposable
              "permissions": [{"user": "shop", "vhost": "/", "configure": ".*", "write": ".*", "read": ".*"}]}
             """);
         await using RunningNode node = await StartAsync(Definitions, "RAFTMQ_TIMEOUTS_LEADER_WAIT_MS=10000");
-        await node.Log.UntilLine(Wording.Of("AMQP clients at"));
+        await node.Log.UntilLine("amqp://");
         var factory = new ConnectionFactory { HostName = "127.0.0.1", Port = node.AmqpPort, UserName = "shop", Password = "s" };
 
         await using IConnection connection = await factory.CreateConnectionAsync(Cancelled);
@@ -67,7 +67,7 @@ public sealed class NodeStartupTests : IDisposable
         IEnumerable<string> users = Enumerable.Range(1, 100).Select(i => $$"""{"name":"u{{i}}","password":"password"}""");
         _root.Write("d.json", $$"""{"users": [{{string.Join(',', users)}}]}""");
         await using RunningNode node = await StartAsync(Definitions);
-        await node.Log.UntilLine(Wording.Of("AMQP clients at"));
+        await node.Log.UntilLine("amqp://");
 
         await Eventually.TrueAsync(
             async () => await node.SendAsync(HttpMethod.Get, "/healthz/ready", null) == HttpStatusCode.OK, () => "not ready");

@@ -20,7 +20,7 @@ public sealed class OpenFileLimitTests
 
         log.Single().ShouldBe(
             $"this process may open {limit} files, enough for {connections} client connections on each port and not for 4096 "
-            + "(http.maxConnections); "
+            + "(budgets.maxConnections); "
             + "raise the limit to 4544 (LimitNOFILE= in the systemd unit, or ulimit -n)");
     }
 

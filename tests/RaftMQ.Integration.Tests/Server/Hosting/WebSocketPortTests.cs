@@ -27,11 +27,11 @@ public sealed class WebSocketPortTests : IAsyncLifetime
 
     public async ValueTask InitializeAsync()
     {
-        Listener[] port = [new(ListenerKind.WebMqtt, new IPEndPoint(IPAddress.Loopback, 0))];
+        Listener[] port = [new(Protocol.WebMqtt.Listener, new IPEndPoint(IPAddress.Loopback, 0))];
         var options = new MqttOptions { HandshakeMs = 2_000 };
         WebApplicationBuilder builder = KestrelHost.CreateBuilder(
             port, NullLoggerFactory.Instance, sockets => new BoundedTransport(sockets, 8),
-            (_, listen) => WebSocketPort.Use(listen, tls: null));
+            (_, listen) => WebSocketPort.Use(listen, Protocol.WebMqtt, tls: null));
         builder.WebHost.ConfigureKestrel(kestrel => WebSocketPort.SetLimits(kestrel, options));
         _app = builder.Build();
         WebSocketPort.Use(

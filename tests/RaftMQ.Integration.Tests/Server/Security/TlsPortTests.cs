@@ -130,7 +130,7 @@ public sealed class TlsPortTests : IAsyncDisposable
         using var silent = new TcpClient("127.0.0.1", _listener!.Address.Port);
         SpinWait.SpinUntil(() => connections.Count == 1, TimeSpan.FromSeconds(30)).ShouldBeTrue();
 
-        (await GetAsync(_authority.ClientOptions())).ShouldNotBeNull().ShouldContain("http.maxConnections");
+        (await GetAsync(_authority.ClientOptions())).ShouldNotBeNull().ShouldContain("budgets.maxConnections");
     }
 
     [Fact]

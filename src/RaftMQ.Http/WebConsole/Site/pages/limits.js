@@ -10,7 +10,7 @@ import { useResource } from '../lib/resource.js';
 import { link, route } from '../lib/route.js';
 import { defineAction } from '../lib/submission.js';
 
-/** @typedef {Pick<Api.LimitReport, 'name' | 'used' | 'limit'>} Limit */
+/** @typedef {Pick<Api.LimitReport, 'name' | 'used' | 'limit' | 'scope'>} Limit */
 /** @typedef {keyof Api.ClusterLimitValues} ClusterLimit */
 /** @typedef {ClusterLimit | keyof Api.VirtualHostLimitChanges | keyof Api.UserLimitChanges} LimitName */
 
@@ -39,7 +39,15 @@ const MEANINGS = /** @satisfies {{[Name in LimitName | `${string}.${string}`]?: 
     'budgets.maxRequestBytes': 'Size of the requests in progress',
     'budgets.maxUncommittedEntries': 'Uncommitted log entries',
     'budgets.maxUncommittedBytes': 'Size of the uncommitted log entries',
-    'http.maxConnections': 'HTTP connections',
+    'budgets.maxConnections': 'Connections',
+    'security.maxConnectionsPerAddress': 'Connections from one address',
+    'fixed.maxPolicies': 'Policies',
+    'fixed.maxOffsets': 'Stored offsets',
+    'fixed.maxChannels': 'AMQP channels',
+    'fixed.maxHandshakes': 'Connections without a login',
+    'fixed.handshakeBytes': 'Memory for large handshakes',
+    'fixed.exemptBytes': 'Space for consumers on a full disk',
+    'fixed.exemptWills': 'Wills beyond a limit of messages',
     'budgets.clientBytes': 'Memory for clients',
 });
 
@@ -48,7 +56,10 @@ const formatOf = name => (name.endsWith('Bytes') ? bytes : name.endsWith('Ms') ?
 
 /** @type {Column<Limit>[]} */
 const COLUMNS = [
-    { title: 'Limit', cell: ({ name }) => html`${MEANINGS[name]} <code class="faint">${name}</code>` },
+    {
+        title: 'Limit',
+        cell: ({ name, scope }) => html`${MEANINGS[name]}${scope && ` (${scope})`} <code class="faint">${name}</code>`,
+    },
     { title: 'Used', cell: ({ name, used, limit }) => html`${formatOf(name)(used)}<${Meter} used=${used} limit=${limit} />` },
     { title: 'Allowed', isNumber: true, cell: ({ name, limit }) => (limit == null ? 'unlimited' : formatOf(name)(limit)) },
 ];
@@ -99,7 +110,7 @@ export function LimitsPage() {
                 <${Loaded} resource=${node}>
                     ${data => html`
                         <${Table} rows=${data.limits.filter(limit => !limit.name.startsWith('limits.'))}
-                            rowKey=${limit => limit.name} columns=${COLUMNS} />`}
+                            rowKey=${limit => `${limit.name} ${limit.scope}`} columns=${COLUMNS} />`}
                 <//>
             <//>`
         }`;

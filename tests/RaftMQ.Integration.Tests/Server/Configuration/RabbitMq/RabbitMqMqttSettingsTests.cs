@@ -1,4 +1,5 @@
 using RaftMQ.Server.Configuration;
+using RaftMQ.Server.Hosting;
 using static RaftMQ.Integration.Tests.Server.Configuration.FakeRoot;
 
 namespace RaftMQ.Integration.Tests.Server.Configuration.RabbitMq;
@@ -31,8 +32,8 @@ public sealed class RabbitMqMqttSettingsTests : IDisposable
     {
         LoadedConfiguration loaded = Load(plugins, keys, variables);
 
-        (loaded.Configuration.Listeners.GetValueOrDefault(ListenerKind.Mqtt)?.ToString()).ShouldBe(mqtt);
-        (loaded.Configuration.Listeners.GetValueOrDefault(ListenerKind.WebMqtt)?.ToString()).ShouldBe(webMqtt);
+        (loaded.Configuration.Listeners.GetValueOrDefault(Protocol.Mqtt.Listener)?.ToString()).ShouldBe(mqtt);
+        (loaded.Configuration.Listeners.GetValueOrDefault(Protocol.WebMqtt.Listener)?.ToString()).ShouldBe(webMqtt);
         loaded.Warnings.ShouldBeEmpty();
     }
 
@@ -69,7 +70,7 @@ public sealed class RabbitMqMqttSettingsTests : IDisposable
     [Fact]
     public void A_port_for_MQTT_raises_only_the_default_limit_of_connections()
     {
-        Load(Mqtt, "").Configuration.Http.MaxConnections.ShouldBe(MemoryShares.ConnectionsWithMqtt);
+        Load(Mqtt, "").Configuration.Http.MaxConnections.ShouldBe(MemoryShares.ConnectionsWithDevices);
         Load(Mqtt, "", "RAFTMQ_HTTP_MAX_CONNECTIONS=100").Configuration.Http.MaxConnections.ShouldBe(100);
         Load("[].", "").Configuration.Http.MaxConnections.ShouldBe(MemoryShares.Http.MaxConnections);
     }

@@ -3,6 +3,7 @@ using RaftMQ.Broker.Security;
 using RaftMQ.Queues.Settings;
 using RaftMQ.Server;
 using RaftMQ.Server.Configuration;
+using RaftMQ.Server.Hosting;
 using static RaftMQ.Integration.Tests.Server.Configuration.FakeRoot;
 
 namespace RaftMQ.Integration.Tests.Server.Configuration.RabbitMq;
@@ -95,7 +96,7 @@ public sealed class RabbitMqSettingsTests : IDisposable
         node.Access.FirstVirtualHost.ShouldBe("v");
         node.Access.LoopbackUsers.ShouldBe(["guest"]);
         node.Access.DefaultQueueType.ShouldBe(QueueType.Quorum);
-        node.Listeners[ListenerKind.Amqp].ShouldBe(new HostPort("0.0.0.0", 5673));
+        node.Listeners[Protocol.Amqp.Listener].ShouldBe(new HostPort("0.0.0.0", 5673));
         node.Listeners[ListenerKind.Management].ShouldBe(new HostPort("::", 15673));
         node.Node.Replica.Limits.MaxMessageBytes.ShouldBe(1024);
     }
