@@ -105,11 +105,10 @@ internal sealed class MqttClients(TestBed testBed) : IDisposable
             subscriber,
             (client, options) =>
             {
-                // A shared message that goes to another member has no DUP flag.
                 client.ApplicationMessageReceivedAsync += received =>
                 {
                     MqttApplicationMessage message = received.ApplicationMessage;
-                    Ledger.Deliver(message.Payload.ToArray(), isRedelivered: message.Dup || subscriber > 0);
+                    Ledger.Deliver(message.Payload.ToArray(), isRedelivered: message.Dup);
                     return Task.CompletedTask;
                 };
                 options.WithClientId($"subscriber-{subscriber}").WithCleanStart(false)
@@ -119,7 +118,8 @@ internal sealed class MqttClients(TestBed testBed) : IDisposable
             {
                 if (!hasSubscribed)
                 {
-                    await client.SubscribeAsync(Filters[subscriber], MqttQualityOfServiceLevel.AtLeastOnce, patience);
+                    // The broker grants only QoS 1 to a shared subscription.
+                    await client.SubscribeAsync(Filters[subscriber], MqttQualityOfServiceLevel.ExactlyOnce, patience);
                     hasSubscribed = true;
                     Interlocked.Increment(ref _subscribed);
                 }

@@ -208,13 +208,15 @@ public sealed class SessionTests : MqttTest
 
         int seconds = 0;
         Task closed = silent.ExpectCloseAsync("8D");
-        for (; !closed.IsCompleted; seconds += 10)
+        for (; !closed.IsCompleted && seconds < 2 * 80; seconds += 10)
         {
             await pinging.SendAsync("C0 [ ]");
             await pinging.ExpectAsync("D0 [ ]");
-            Cluster.Clock.Advance(TimeSpan.FromSeconds(10));
+            Cluster.Clock.Advance(TimeSpan.FromSeconds(10) + Node.Sweep.Resolution);
+            await Eventually.PauseAsync();
         }
 
+        // The clock stops after two keep-alives, so a node that waits much longer never closes.
         await closed;
         seconds.ShouldBeGreaterThanOrEqualTo(120);
         await pinging.ExpectNothingAsync();

@@ -3,6 +3,7 @@ using System.Text.Json.Nodes;
 using CsCheck;
 using RabbitMQ.Client;
 using RaftMQ.Contracts;
+using RaftMQ.Integration.Tests.Mqtt;
 using RaftMQ.Queues.Limits;
 using RaftMQ.Testing.Http;
 
@@ -133,6 +134,64 @@ public sealed class MessagePropertyRuleTests : IAsyncLifetime
         (await _channel.MessageCountAsync($"{exchange}-cc")).ShouldBe(message["headers"]?["CC"] is null ? 0u : 2u, "CC");
         (await _channel.MessageCountAsync($"{exchange}-bcc")).ShouldBe(message["headers"]?["BCC"] is null ? 0u : 2u, "BCC");
     });
+
+    [Fact]
+    [Sampled]
+    public Task A_subscriber_of_MQTT_sees_the_part_of_a_message_that_MQTT_can_carry() =>
+        Gen.Select(Publishes, Gen.Bool).CheckAsync(Cases, async input =>
+        {
+            ((PublishingApi publisher, JsonObject message), bool isV5) = input;
+            using RawMqttClient device = await RawMqttClient.ConnectAsync(_service.Cluster, new(isV5, $"d{++_inputs}"));
+            await device.TrySubscribeAsync($"of/{_inputs}", qos: 2);
+
+            await _apis.PublishAsync(publisher, "amq.topic", $"of.{_inputs}", message);
+
+            MqttPacket seen = (await device.NextAsync())!;
+            (seen.Topic, Convert.ToBase64String(seen.PayloadBytes)).ShouldBe(($"of/{_inputs}", (string)message["bodyBase64"]!));
+            seen.Qos.ShouldBe((long?)message["deliveryMode"] == 2 ? 1 : 0);
+            foreach ((byte[] start, JsonNode? value) in ((byte[], JsonNode?)[])
+            [
+                ([0x03], message["contentType"]), ([0x09], message["correlationId"]),
+                ([0x26, .. RawMqttClient.Text("text")], message["headers"]?["text"]),
+            ])
+            {
+                byte[] property = [.. start, .. RawMqttClient.Text($"{value}")];
+                (seen.Properties.AsSpan().IndexOf(property) >= 0).ShouldBe(isV5 && value is not null, $"{value}");
+            }
+        });
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(1)]
+    [InlineData(2)]
+    public async Task A_reader_of_each_API_sees_what_a_device_has_published(int qos)
+    {
+        foreach (ReadingApi reader in Enum.GetValues<ReadingApi>())
+        {
+            await DeclareAsync("amq.topic", $"{reader}", "a.b", reader == ReadingApi.Stream ? """{"type":"stream"}""" : "{}");
+        }
+
+        using RawMqttClient device = await RawMqttClient.ConnectAsync(_service.Cluster, new(IsV5: true, "d"));
+        byte[] properties =
+        [
+            0x03, .. RawMqttClient.Text("text/plain"), 0x09, .. RawMqttClient.Text("call"), 0x02, 0, 0, 0, 60,
+            0x26, .. RawMqttClient.Text("unit"), .. RawMqttClient.Text("volt"),
+        ];
+
+        await device.TryPublishAsync("a/b", "{}", qos, properties: properties);
+
+        foreach (ReadingApi reader in Enum.GetValues<ReadingApi>())
+        {
+            JsonObject seen = await _apis.ReadAsync(reader, $"amq.topic-{reader}");
+            JsonNode?[] fields =
+            [
+                seen["bodyBase64"], seen["contentType"], seen["correlationId"], seen["timeToLiveMs"], seen["deliveryMode"],
+                seen["headers"]!["unit"], seen["headers"]!["x-mqtt-client-id"],
+            ];
+            string.Join(' ', fields.Select(field => $"{field}"))
+                .ShouldBe($"e30= text/plain call 60000 {(qos == 0 ? 1 : 2)} volt d", $"the reader {reader}");
+        }
+    }
 
     [Theory]
     [InlineData("""{"userId":"somebody else"}""")]

@@ -1,6 +1,7 @@
 using System.Text.RegularExpressions;
 using CsCheck;
 using RaftMQ.Amqp.Wire;
+using RaftMQ.Integration.Tests.Mqtt;
 using RaftMQ.Queues.Properties;
 using RaftMQ.Testing.Http;
 using static RaftMQ.Integration.Tests.Rules.RawChannel;
@@ -18,6 +19,8 @@ public sealed class PermissionRuleTests
 
     /// <summary>The exchange with the topic permission.</summary>
     private const string Topics = "x1";
+
+    private const string Session = "mqtt-subscription-dqos1";
 
     private static readonly string[] Queues = ["q1", "q2"];
     private static readonly string[] Exchanges = [Topics, "x2"];
@@ -103,6 +106,40 @@ public sealed class PermissionRuleTests
         });
     }
 
+    [Fact]
+    public async Task MQTT_allows_what_AMQP_needs_for_the_same_effect()
+    {
+        await using Service service = await FreshHost.StartBrokerAsync();
+        Gen<string[]> someNames = Gen.OneOf(Session, "amq.topic", "other").Array[0, 1]
+            .Select(forbidden => ((string[])[Session, "amq.topic"]).Except(forbidden).ToArray());
+        Gen<Grant> grants = Gen.Select(
+            someNames.Array[2], Gen.OneOf(Keys).Array[1, 2].Array[2],
+            (names, keys) => new Grant([Session], names[0], names[1], keys[0], keys[1]));
+
+        int cases = Effort.Of(quick: 4, gate: 20, full: 100);
+        await Gen.Select(Gen.Bool, Gen.Int[0, 2], grants.Array[2]).CheckAsync(cases, async input =>
+        {
+            (bool isV5, int qos, Grant[] all) = input;
+            await using FreshHost host = await FreshHost.CreateAsync(service);
+            string user = host.Name.Replace('+', '-');
+            await host.PutAsync($"/v1/users/{user}", new { password = Password });
+            var connect = new MqttConnect(isV5, "d") { User = $"{host.Name}:{user}", Password = Password, IsLasting = true };
+            foreach ((Grant grant, string key) in all.SelectMany(_ => Keys, (grant, key) => (grant, key)))
+            {
+                await GrantAsync(host, user, grant, "amq.topic");
+                bool mayWrite = grant.Write.Contains("amq.topic") && grant.WriteKeys!.Contains(key);
+                bool mayRead = grant.Read.Length == 2 && grant.Write.Contains(Session) && grant.ReadKeys!.Contains(key);
+                using RawMqttClient? withWill = await RawMqttClient.TryConnectAsync(
+                    service.Cluster, connect with { Will = (key, "gone", false) });
+                using RawMqttClient device = await RawMqttClient.ConnectAsync(service.Cluster, connect);
+
+                (withWill is not null).ShouldBe(mayWrite, $"a will for {key} with {grant}");
+                (await device.TrySubscribeAsync(key, qos)).ShouldBe(mayRead, $"a subscription to {key} with {grant}");
+                (await device.TryPublishAsync(key, "m", qos)).ShouldBe(mayWrite, $"a message for {key} with {grant}");
+            }
+        });
+    }
+
     private static bool IsAllowed(Attempt attempt, Grant grant, bool hasTags)
     {
         (Act act, string queue, string exchange, string key, string secondKey) = attempt;
@@ -125,14 +162,14 @@ public sealed class PermissionRuleTests
             grant.Write.Contains(exchange) && (exchange != Topics || grant.WriteKeys?.Contains(each) != false);
     }
 
-    private static async Task GrantAsync(FreshHost host, string user, Grant grant)
+    private static async Task GrantAsync(FreshHost host, string user, Grant grant, string exchange = Topics)
     {
         await host.PutAsync(
             $"/api/permissions/~/{user}",
             new { configure = PatternOf(grant.Configure), write = PatternOf(grant.Write), read = PatternOf(grant.Read) });
         string topics = $"/api/topic-permissions/~/{user}";
         await (grant is { WriteKeys: { } write, ReadKeys: { } read }
-            ? (Task)host.PutAsync(topics, new { exchange = Topics, write = PatternOf(write), read = PatternOf(read) })
+            ? (Task)host.PutAsync(topics, new { exchange, write = PatternOf(write), read = PatternOf(read) })
             : host.TryAsync(HttpMethod.Delete, topics));
 
         static string PatternOf(string[] names) => string.Join('|', names.Select(name => $"^{Regex.Escape(name)}$"));

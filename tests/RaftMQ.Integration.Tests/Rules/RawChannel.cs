@@ -39,10 +39,15 @@ internal sealed class RawChannel(TestCluster cluster) : IDisposable
 
     /// <summary>Adds a message to the next write.</summary>
     public void Publish(
-        string exchange, string routingKey, string body, bool mandatory = false, Dictionary<string, object?>? headers = null)
+        string exchange, string routingKey, string body, bool mandatory = false, Dictionary<string, object?>? headers = null,
+        bool isPersistent = false)
     {
         Add(AmqpMethod.BasicPublish, Ticket, exchange, routingKey, Bits(mandatory));
-        var properties = new MessageProperties { Headers = headers is null ? null : FieldTable.Of(headers) };
+        var properties = new MessageProperties
+        {
+            Headers = headers is null ? null : FieldTable.Of(headers),
+            DeliveryMode = isPersistent ? (byte)2 : null,
+        };
         _unsent.Content(1, properties.Encode(), Encoding.UTF8.GetBytes(body), MaxFrameBytes);
     }
 

@@ -1,0 +1,133 @@
+using RaftMQ.Server.Hosting;
+
+namespace RaftMQ.Integration.Tests.Contract;
+
+/// <summary>
+/// What a protocol tells the contract: all ways in which its clients make the broker hold, store or read something. The rules
+/// are in the tests beside this file, and know no protocol. All clients are those of <see cref="Scene.User"/>.
+/// </summary>
+internal abstract class Driver
+{
+    public static IReadOnlyList<Driver> All { get; } =
+        [new HttpDriver(), new AmqpDriver(), new MqttDriver(isV5: false), new MqttDriver(isV5: true)];
+
+    public abstract string Name { get; }
+
+    /// <summary>The rows of the server that this driver stands for.</summary>
+    public abstract Protocol[] Protocols { get; }
+
+    public abstract UnfinishedHandshake[] Handshakes { get; }
+
+    public abstract Hold[] Holds { get; }
+
+    public abstract Store[] Stores { get; }
+
+    public abstract Read[] Reads { get; }
+
+    public abstract Burst[] Bursts { get; }
+
+    /// <summary>The name of each way of all drivers, for the cases of a theory.</summary>
+    public static IEnumerable<string> Names<T>(Func<Driver, T[]> ways, Func<T, bool>? filter = null)
+        where T : Way => All.SelectMany(driver => ways(driver).Where(filter ?? (_ => true)).Select(driver.NameOf));
+
+    public static T Find<T>(string name, Func<Driver, T[]> ways)
+        where T : Way => All.SelectMany(driver => ways(driver).Where(way => driver.NameOf(way) == name)).Single();
+
+    public static Driver Named(string name) => All.Single(driver => driver.Name == name);
+
+    /// <summary>Logs in on a new connection, which stays open. Returns false if the broker refuses it.</summary>
+    /// <param name="isLarge">Whether the handshake has as many bytes as an honest client may need.</param>
+    public abstract Task<bool> LogInAsync(Scene scene, bool isLarge = false);
+
+    private string NameOf(Way way) => $"{Name}: {way.Name}";
+}
+
+internal abstract record Way(string Name)
+{
+    /// <summary>The rule that this way is known to break, and what is missing; null for none.</summary>
+    public virtual (Rule Rule, string Missing)? Gap { get; init; }
+
+    /// <summary>Checks a rule. A known gap is an expected failure, and must still fail.</summary>
+    public async Task CheckAsync(Rule rule, Func<Task> check)
+    {
+        if (Gap is not { } gap || gap.Rule != rule)
+        {
+            await check();
+            return;
+        }
+
+        (await Record.ExceptionAsync(check)).ShouldBeOfType<ShouldAssertException>($"remove the gap \"{gap.Missing}\"");
+        TestContext.Current.TestOutputHelper?.WriteLine($"expected failure: {gap.Missing}");
+    }
+}
+
+/// <summary>The rules in which a way can have a gap.</summary>
+internal enum Rule
+{
+    SharedCommits,
+    TopicPermissions,
+    Counters,
+    Export,
+}
+
+/// <param name="BeginAsync">Opens a connection, and sends as much as the protocol allows without logging in.</param>
+internal sealed record UnfinishedHandshake(string Name, Func<Scene, Task<(Stream Connection, int SentBytes)>> BeginAsync)
+    : Way(Name);
+
+/// <param name="Use">The use under which the broker must count the memory.</param>
+/// <param name="FloodAsync">Sends about <see cref="Scene.FloodBytes"/>, and reads nothing. It may never end.</param>
+internal sealed record Hold(string Name, MemoryUse Use, Func<Scene, Task> FloodAsync) : Way(Name)
+{
+    /// <summary>Runs before the flood.</summary>
+    public Func<Scene, Task> PrepareAsync { get; init; } = _ => Task.CompletedTask;
+
+    /// <summary>Whether the node must stop reading. Otherwise it must only bound the memory.</summary>
+    public bool StopsTheReader { get; init; }
+}
+
+/// <param name="TryAsync">Stores one more thing, with a new name from the number. Returns false if the broker refuses it.</param>
+internal sealed record Store(string Name, Stored What, Func<Scene, int, Task<bool>> TryAsync) : Way(Name)
+{
+    public override (Rule Rule, string Missing)? Gap { get; init; } = What is Stored.TopicMessage or Stored.ExemptMessage
+        ? (Rule.Export, "raftmq migrate changes the exchange of a ready message, and strips its MQTT headers") : null;
+}
+
+internal enum Stored
+{
+    /// <summary><see cref="Scene.Payload"/> for <see cref="Scene.Sink"/>, through the topic <c>t/NUMBER</c>.</summary>
+    TopicMessage,
+
+    /// <summary>The same, but the broker may accept it while it refuses publishes.</summary>
+    ExemptMessage,
+
+    /// <summary>The same, by the name of the queue.</summary>
+    QueueMessage,
+
+    /// <summary>Anything else: a definition, a key, an offset.</summary>
+    Record,
+}
+
+/// <param name="TryAsync">
+/// Calls <c>publish</c> once, and returns the payload that the client then gets; null for none. That message has the topic
+/// <c>t/1</c>, is retained, and also goes to <see cref="Scene.Sink"/> and <see cref="Scene.Stream"/>.
+/// </param>
+internal sealed record Read(string Name, Func<Scene, Func<Task>, Task<string?>> TryAsync) : Way(Name)
+{
+    /// <summary>Whether the client names a topic, so that its topic permission applies.</summary>
+    public bool IsByTopic { get; init; }
+
+    /// <summary>The queue whose message the client consumes and acknowledges; null if it only looks.</summary>
+    public string? Consumes { get; init; }
+
+    /// <summary>Whether the broker need not send the message. The counters must still agree with the client.</summary>
+    public bool MayGetNothing { get; init; }
+}
+
+/// <param name="RunAsync">Does <see cref="Scene.Many"/> things at once, and waits for their results.</param>
+internal sealed record Burst(string Name, Func<Scene, Task> RunAsync) : Way(Name)
+{
+    /// <summary>Runs before the syncs are counted.</summary>
+    public Func<Scene, Task> PrepareAsync { get; init; } = _ => Task.CompletedTask;
+
+    public int MaxSyncs { get; init; } = Scene.Many / 5;
+}

@@ -1,0 +1,128 @@
+using System.Net.Sockets;
+using Microsoft.Extensions.Logging.Abstractions;
+using RaftMQ.Contracts;
+using RaftMQ.Server.Hosting;
+using RaftMQ.Server.Security;
+
+namespace RaftMQ.Integration.Tests.Contract;
+
+/// <summary>What a client makes a node hold is bounded and counted, and the other clients go on.</summary>
+public sealed class MemoryContractTests
+{
+    private const int Megabyte = 1 << 20;
+    private const int Flood = 100;
+    private const int Budget = Megabyte;
+
+    public static TheoryData<string> Handshakes => [.. Driver.Names(driver => driver.Handshakes)];
+
+    public static TheoryData<string> Holds => [.. Driver.Names(driver => driver.Holds)];
+
+    public static TheoryData<string> Drivers => [.. Driver.All.Select(driver => driver.Name)];
+
+    [SlowTheory]
+    [MemberData(nameof(Handshakes))]
+    public async Task The_bytes_before_a_login_are_bounded_and_honest_clients_of_all_protocols_still_log_in(string name)
+    {
+        UnfinishedHandshake way = Driver.Find(name, driver => driver.Handshakes);
+        await using Scene scene = await Scene.StartAsync(plan => plan with { Node = plan.Node with { ClientBytes = Budget } });
+
+        await RequireBoundedAsync(Enumerable.Range(0, Flood).Select(_ => way.BeginAsync(scene)));
+
+        foreach (Driver driver in Driver.All)
+        {
+            (await driver.LogInAsync(scene)).ShouldBeTrue(driver.Name);
+            (await driver.LogInAsync(scene, isLarge: true)).ShouldBeTrue($"a large handshake of {driver.Name}");
+        }
+
+        (await scene.Admin.Get("/healthz/ready")).Status.ShouldBe(200);
+    }
+
+    [SlowFact]
+    public async Task The_bytes_of_unfinished_TLS_handshakes_are_bounded_at_each_port()
+    {
+        var authority = new TestAuthority();
+        DirectoryInfo root = Directory.CreateTempSubdirectory("raftmq-test-");
+        await using var certificates = new NodeCertificates(
+            authority.WriteFolder(Path.Combine(root.FullName, "tls"), authority.Node()), null, NullLogger.Instance);
+        root.Delete(recursive: true);
+        Listener[] ports = [];
+        await using TestCluster cluster = await TestCluster.StartWithAsync(1, plan => plan.SecuredBy(certificates) with
+        {
+            Node = plan.Node with { ClientBytes = Budget },
+            Listeners = ports = [.. plan.Listeners.Select(port => port with { UsesTls = true })],
+        });
+
+        // A record of 16 KiB with the start of a ClientHello, without its last byte.
+        byte[] hello = [0x16, 3, 1, 0x40, 0, 1, 0, 0x3F, 0xFC, 3, 3, .. new byte[(16 * 1024) - 7]];
+        ports.Select(port => port.Kind.Protocol).ShouldBe(Protocol.All.Except([Protocol.Metrics]), ignoreOrder: true);
+        foreach (Listener port in ports)
+        {
+            TcpClient[] sockets = [.. Enumerable.Range(0, Flood).Select(_ => new TcpClient("127.0.0.1", port.Address.Port))];
+
+            await RequireBoundedAsync(sockets.Select(async socket =>
+            {
+                await socket.GetStream().WriteAsync(hello);
+                return ((Stream)socket.GetStream(), hello.Length);
+            }));
+
+            Array.ForEach(sockets, socket => socket.Dispose());
+        }
+    }
+
+    [SlowTheory]
+    [MemberData(nameof(Holds))]
+    public async Task What_a_client_makes_the_node_hold_is_counted_and_bounded(string name)
+    {
+        Hold way = Driver.Find(name, driver => driver.Holds);
+        await using Scene scene = await Scene.StartAsync();
+        await way.PrepareAsync(scene);
+        ByteBudget memory = scene.Broker.Memory;
+
+        Task flood = way.FloodAsync(scene);
+
+        await Eventually.TrueAsync(
+            () => memory.BytesOf(way.Use) >= (way.StopsTheReader ? 3 * Megabyte : Megabyte * 9 / 10),
+            () => $"only {memory.BytesOf(way.Use)} bytes are counted", TestCluster.Patience);
+        for (int i = 0; i < 20; i++)
+        {
+            await scene.BystanderWorksAsync();
+            await Eventually.PauseAsync();
+            memory.UsedBytes.ShouldBeLessThan(way.StopsTheReader ? 6 * Megabyte : Scene.ClientBytes + (4 * Megabyte));
+        }
+
+        (way.StopsTheReader && flood.IsCompleted).ShouldBeFalse("the node neither reads the whole flood nor closes it");
+    }
+
+    [Theory]
+    [MemberData(nameof(Drivers))]
+    public async Task A_refused_connection_shows_as_a_limit_that_is_used_up(string name)
+    {
+        const int Limit = 30;
+        await using Scene scene = await Scene.StartAsync(plan => plan with { Http = plan.Http with { MaxConnections = Limit } });
+        scene.Admin.Monitor.LacksConnections.ShouldBeFalse();
+
+        int connections = 0;
+        while (connections <= Limit && await Driver.Named(name).LogInAsync(scene))
+        {
+            connections++;
+        }
+
+        connections.ShouldBeInRange(Limit * 3 / 4, Limit);
+        scene.Admin.Monitor.LacksConnections.ShouldBeTrue();
+        scene.Admin.Monitor.LimitsOf(scene.Admin.Node.Status).ShouldContain(
+            limit => limit.Name == LimitReport.MaxConnections && limit.Used == connections && limit.Limit == connections);
+    }
+
+    /// <summary>The wait ends before the timeout of a handshake, so only their bytes can have closed the connections.</summary>
+    private static async Task RequireBoundedAsync(IEnumerable<Task<(Stream Connection, int SentBytes)>> handshakes)
+    {
+        (Task Closed, int SentBytes)[] flood =
+            [.. (await Task.WhenAll(handshakes)).Select(each => (each.Connection.CopyToAsync(Stream.Null), each.SentBytes))];
+
+        long Held() => flood.Where(each => !each.Closed.IsCompleted).Sum(each => (long)each.SentBytes);
+        await Eventually.TrueAsync(
+            () => Held() <= (Flood * ConnectionGate.SmallHandshakeBytes) + (Budget / ConnectionGate.HandshakeDivisor),
+            () => $"the open handshakes have sent {Held()} bytes", TimeSpan.FromSeconds(8));
+        Held().ShouldBePositive();
+    }
+}
