@@ -250,6 +250,8 @@ public sealed class FrameworkFeatureTests
             await channel.TxCommitAsync();
         }
 
+        // The limit is for each transaction, not for the channel.
+        await CommitAsync(2);
         await CommitAsync(2);
         await Should.ThrowAsync<Exception>(() => CommitAsync(3));
 

@@ -139,6 +139,19 @@ public sealed class RefusalTests : MqttTest
     }
 
     [Fact]
+    public async Task A_CONNECT_with_a_forbidden_will_does_not_close_the_former_connection()
+    {
+        await AddDeviceUserAsync();
+        Device first = await LogInAsync("d1", Lasting);
+        Device second = await OpenAsync();
+
+        await second.SendAsync(Connect("d1", flags: "C4", rest: $"[ ] 'of/d2/x' 'x' 'device' {Password}"));
+
+        await second.ExpectCloseAsync("87");
+        await first.PublishAsync("of/d1/x", "01");
+    }
+
+    [Fact]
     public async Task A_resumed_session_loses_the_subscriptions_that_its_user_may_no_longer_make()
     {
         await Cluster.AddUserAsync("device", ".*", ".*", ".*");
@@ -299,6 +312,21 @@ public sealed class RefusalTests : MqttTest
         await device.SendAsync("A2 [ 0002 00 '$share/g0/t' ]");
         await device.ExpectAsync("B0 [ 0002 00 00 ]");
         await device.SubscribeAsync("x", 0);
+    }
+
+    [Fact]
+    public async Task A_replaced_subscription_counts_once()
+    {
+        await Cluster.DoAsync(new ChangeLimits(new LimitChanges().Set(EngineLimit.MaxBindings, 500)));
+        Device device = await ConnectAsync("a");
+
+        // The session may have a fifth of the bindings.
+        for (int i = 0; i < 100; i++)
+        {
+            await device.SubscribeAsync("x", 0);
+        }
+
+        await device.SubscribeAsync("y", 0);
     }
 
     [Fact]

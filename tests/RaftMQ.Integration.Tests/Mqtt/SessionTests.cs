@@ -1,3 +1,6 @@
+using RaftMQ.Integration.Tests.Amqp;
+using RaftMQ.Queues.Limits;
+using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Views;
 using static RaftMQ.Integration.Tests.Mqtt.Device;
 
@@ -68,6 +71,17 @@ public sealed class SessionTests : MqttTest
 
         await ConnectAsync("short", resumes: false);
         await ConnectAsync("long", resumes: true);
+    }
+
+    [Fact]
+    public async Task DISCONNECT_cannot_raise_the_expiry_above_the_maximum_of_one_day()
+    {
+        await (await ConnectAsync("a", Lasting)).DisconnectAsync("00 [ 11 00100000 ]");
+        await UntilOfflineAsync("a");
+
+        await Cluster.Embedded.AdvanceTimeAsync(TimeSpan.FromHours(25), waitForConsumers: false);
+
+        await ConnectAsync("a", resumes: false);
     }
 
     [Fact]
@@ -220,5 +234,26 @@ public sealed class SessionTests : MqttTest
         await closed;
         seconds.ShouldBeGreaterThanOrEqualTo(120);
         await pinging.ExpectNothingAsync();
+    }
+
+    [Fact]
+    public async Task A_silent_client_is_not_closed_while_its_publish_waits_for_space()
+    {
+        Device subscriber = await SubscriberAsync("a", "t", 1);
+        await (await ConnectAsync("p")).PublishAsync("t", "01");
+        await subscriber.ExpectAsync("32 [ 't' 0001 00 01 ]");
+        await Cluster.DoAsync(new ChangeVirtualHostLimits(0, ResourceLimits.None.With(Resource.Messages, 1)));
+        Device paused = await OpenAsync();
+        Device silent = await OpenAsync();
+        await paused.SendAsync("10 [ 'MQTT' 05 00 0008 00 'paused' ] 32 [ 't' 0005 00 02 ]");
+        await silent.SendAsync("10 [ 'MQTT' 05 00 0010 00 'silent' ]");
+        await Task.WhenAll(paused.ReadAsync(), silent.ReadAsync());
+        await TestCluster.EventuallyAsync(() => Cluster.PausedBytes > 0);
+
+        // The other client has twice the keep-alive, so its close shows that enough time has passed.
+        await Cluster.Clock.AdvanceUntilAsync(silent.ExpectCloseAsync("8D"), TimeSpan.FromSeconds(1));
+        await subscriber.SendAsync("40 [ 0001 ]");
+
+        await Cluster.Clock.AdvanceUntilAsync(paused.ExpectAsync("40 [ 0005 ]"), TimeSpan.FromMilliseconds(100));
     }
 }

@@ -74,6 +74,16 @@ public sealed class SubscriptionTests : MqttTest
     }
 
     [Fact]
+    public async Task Each_message_of_a_connection_has_its_own_retain_flag()
+    {
+        Device device = await SubscriberAsync("a", "t", 0x08);
+
+        await device.SendAsync("30 [ 't' 00 01 ] 31 [ 't' 00 02 ] 30 [ 't' 00 03 ]");
+
+        await device.ExpectAsync("30 [ 't' 00 01 ]", "31 [ 't' 00 02 ]", "30 [ 't' 00 03 ]");
+    }
+
+    [Fact]
     public async Task More_retained_messages_than_one_request_copies_all_arrive_once()
     {
         string[] topics = [.. Enumerable.Range(1_000, 3_000).Select(number => $"r/{number}")];
@@ -165,6 +175,20 @@ public sealed class SubscriptionTests : MqttTest
         await two.DisconnectAsync();
 
         (await FindQueueAsync("mqtt-share-g/t")).ShouldBeNull();
+    }
+
+    [Fact]
+    public async Task A_member_at_its_Receive_Maximum_leaves_the_next_message_to_another_member()
+    {
+        Device busy = await SubscriberAsync("busy", "$share/g/t", 1, "21 0001");
+        Device publisher = await ConnectAsync("p");
+        await publisher.PublishAsync("t", "01");
+        await publisher.PublishAsync("t", "02");
+        await ExpectSharedAsync(busy, "32", "01");
+
+        Device idle = await SubscriberAsync("idle", "$share/g/t", 1);
+
+        await ExpectSharedAsync(idle, "32", "02");
     }
 
     [Fact]

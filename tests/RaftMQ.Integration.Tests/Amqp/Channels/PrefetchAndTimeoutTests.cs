@@ -262,6 +262,23 @@ public sealed class PrefetchAndTimeoutTests : ChannelTest
         Channel.IsOpen.ShouldBeTrue();
     }
 
+    [Fact]
+    public async Task A_later_delivery_does_not_restart_the_timeout_of_an_earlier_one()
+    {
+        await DeclareAsync("a", ("x-consumer-timeout", 600_000));
+        await ConsumeAsync("a", "hung");
+
+        for (int delivered = 1; delivered <= 2; delivered++)
+        {
+            await Channel.BasicPublishAsync("", "a", "job"u8.ToArray());
+            await WhenDeliveredAsync(delivered);
+            Cluster.Clock.Advance(TimeSpan.FromSeconds(400));
+        }
+
+        await TestCluster.EventuallyAsync(() => Channel.IsClosed);
+        Channel.CloseReason!.ReplyText.ShouldContain("timed out");
+    }
+
     private async Task StartConsumerAsync(string queue, string type, ushort prefetch)
     {
         await DeclareAsync(queue, ("x-queue-type", type));
