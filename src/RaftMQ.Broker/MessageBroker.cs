@@ -131,7 +131,7 @@ public sealed partial class MessageBroker
 
         try
         {
-            Login login = await _logins.VerifyAsync(credentials, connection.Aborted);
+            Login login = await _logins.VerifyAsync(credentials with { Connection = connection }, connection.Aborted);
             var caller = new Caller(this, login, credentials.Address);
             _outdatedHashes.OnLogin(caller, credentials.Secret);
             return new BrokerSession(this, caller, connection);

@@ -86,7 +86,9 @@ public sealed record NodeReport
 }
 
 /// <summary>A limit and its usage.</summary>
-/// <param name="Name">The configuration key that sets the limit. A limit without a key begins with "fixed.".</param>
+/// <param name="Name">
+/// The configuration key that sets the limit. A limit without a key begins with "fixed.", "vhost." or "user.".
+/// </param>
 /// <param name="Used">How much is in use, in the unit of the limit.</param>
 /// <param name="Limit">The value of the limit; null for no limit.</param>
 /// <param name="Scope">

@@ -200,14 +200,11 @@ public sealed class NodeMonitor
             new("budgets.maxUncommittedEntries", used.UncommittedEntries, Options.Replica.Raft.MaxUncommittedEntries),
             new("budgets.maxUncommittedBytes", used.UncommittedBytes, Options.Replica.Raft.MaxUncommittedBytes),
             new("budgets.clientBytes", _broker.Memory.UsedBytes, _broker.Memory.Limit),
-            OfShortage("fixed.exemptBytes", used.ExemptBytes),
-            OfShortage("fixed.exemptWills", used.ExemptMessages),
+            .. status.TightestLimits.Select(each => new LimitReport(each.Name, each.Used, each.Limit, "vhost")),
             .. _broker.Clients.Counts.Report(),
+            .. _broker.Clients.Counts.ReportQuotas(status.VirtualHosts, status.Accounts),
             .. _broker.PortLimits.SelectMany(report => report()),
         ];
-
-        static LimitReport OfShortage(string name, (long Used, long Limit) use) =>
-            new(name, use.Used, use == default ? null : use.Limit, "vhost");
     }
 }
 

@@ -20,12 +20,6 @@ public readonly record struct NodeGauges(
 
     public long DeduplicationIds { get; init; }
 
-    /// <inheritdoc cref="QueueReplica.ExemptBytes"/>
-    public (long Used, long Limit) ExemptBytes { get; init; }
-
-    /// <inheritdoc cref="QueueReplica.ExemptMessages"/>
-    public (long Used, long Limit) ExemptMessages { get; init; }
-
     internal static NodeGauges Of(QueueReplica replica, long folderBytes)
     {
         (int entries, long bytes) = replica.Core.Role == Role.Leader ? replica.Core.Uncommitted : default;
@@ -39,8 +33,6 @@ public readonly record struct NodeGauges(
             Policies = replica.Machine.Used(Resource.Policies),
             Offsets = replica.Machine.Used(Resource.Offsets),
             DeduplicationIds = replica.Machine.Used(Resource.DeduplicationIds),
-            ExemptBytes = replica.ExemptBytes,
-            ExemptMessages = replica.ExemptMessages,
         };
     }
 }

@@ -68,7 +68,7 @@ public sealed record NodeOptions
         FreshCluster = new ClusterId(new UInt128(RandomId.Draw(), RandomId.Draw())),
         FreshSecret = new ClusterSecret(new UInt128(RandomId.Draw(), RandomId.Draw())),
         MaxBatchBytes = Math.Min(Replica.MaxBatchBytes, Wal.MaxPayloadBytes),
-        ExemptBytes = Wal.SegmentBytes / 2,
+        ExemptBytes = Wal.SegmentBytes / 10,
         Raft = Replica.Raft with
         {
             WaitWindowTicks = Replica.Raft.TicksOf(WaitWindowMs),

@@ -183,6 +183,9 @@ public sealed record NodeStatus
 
     public NodeGauges Gauges { get; init; }
 
+    /// <inheritdoc cref="QueueReplica.TightestLimits"/>
+    public IReadOnlyList<LimitOfVirtualHost> TightestLimits { get; init; } = [];
+
     /// <summary>On a leader: the progress of all other members, including learners.</summary>
     public IReadOnlyList<FollowerProgress> Followers { get; init; } = [];
 

@@ -76,7 +76,7 @@ internal sealed class StatusPublisher(NodeId node, TimeProvider clock)
             || before.Gauges.MemoryBytes / GaugeStepBytes != replica.Machine.MemoryBytes / GaugeStepBytes
             || before.AcceptsPublishes != core.AcceptsPublishes || before.IsClusterFull != replica.Space.IsFull
             || before.Gauges.FreeBytes != replica.Space.FreeBytes
-            || before.Gauges.FolderBytes != disk.FolderBytes
+            || before.Gauges.FolderBytes != disk.FolderBytes || !ReferenceEquals(before.TightestLimits, replica.TightestLimits)
             || before.ElectionTimeoutMs != replica.ElectionTimeoutMs
             || phase == NodePhase.Uninitialised || !before.Followers.SequenceEqual(followers)
             || !ReferenceEquals(before.Membership, core.Membership)
@@ -131,6 +131,7 @@ internal sealed class StatusPublisher(NodeId node, TimeProvider clock)
                 WaitingFor = replica.WaitingFor,
                 LogSyncs = disk.Syncs,
                 Gauges = NodeGauges.Of(replica, disk.FolderBytes),
+                TightestLimits = replica.TightestLimits,
                 Limits = _definitions?.Limits,
                 Accounts = _definitions?.Accounts ?? replica.Machine.Accounts,
                 VirtualHosts = _definitions?.VirtualHosts ?? replica.Machine.VirtualHosts(),

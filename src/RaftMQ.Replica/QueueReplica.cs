@@ -156,11 +156,8 @@ public sealed partial class QueueReplica
     /// <summary>The free bytes for publishes, and whether the cluster refuses them.</summary>
     public (long FreeBytes, bool IsFull) Space => (_capacity.FreeBytes, !IsStandby && _capacity.RefusalOfPublish(0) is not null);
 
-    /// <summary>What clients may still store on a full disk, for the virtual host that has the least left.</summary>
-    public (long Used, long Limit) ExemptBytes => _admission.ExemptBytes;
-
-    /// <summary>The same for the wills beyond a limit of messages or bytes.</summary>
-    public (long Used, long Limit) ExemptMessages => _admission.ExemptMessages;
+    /// <inheritdoc cref="SpaceAdmission.Tightest"/>
+    public IReadOnlyList<LimitOfVirtualHost> TightestLimits => _admission.Tightest;
 
     /// <summary>The rule that divides the disk of this node among the virtual hosts.</summary>
     public DiskShare DiskShare => _capacity.Share;

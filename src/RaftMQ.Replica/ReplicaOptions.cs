@@ -113,10 +113,11 @@ public sealed record ReplicaOptions
     public long SnapshotLogBytes { get; init; } = 64 * 1024 * 1024;
 
     /// <summary>
-    /// How many bytes consumers may store in sum while the disk is full (docs/decisions/0085). The reserve has about two
-    /// segments for them, and compaction may keep as much dead space beside them. So a node allows half a segment.
+    /// How many bytes consumers may store in sum while the disk is full (docs/decisions/0085). The reserve needs two whole
+    /// segments for the log, so only its last quarter of a segment is left. Each stored byte needs a little more than two bytes
+    /// of that: in the last snapshot, and in the space for the next one. So a node allows a tenth of a segment.
     /// </summary>
-    public long ExemptBytes { get; init; } = 8 * 1024 * 1024;
+    public long ExemptBytes { get; init; } = 1_700 * 1024;
 
     /// <summary>How long no entry must be applied before the replica takes a snapshot only to shrink its folder.</summary>
     public int ShrinkAfterMilliseconds { get; init; } = 10_000;

@@ -60,6 +60,26 @@ public sealed class ClientCounts
         }
     }
 
+    /// <summary>
+    /// For each kind of quota, the virtual host or the user that has the least left. A quota holds for the whole cluster, but
+    /// only the clients of this node count here.
+    /// </summary>
+    public LimitReport[] ReportQuotas(VirtualHostList hosts, Accounts accounts)
+    {
+        lock (_gate)
+        {
+            IEnumerable<LimitReport> all =
+            [
+                .. _ofHosts.Select(each => Of("vhost", each.Key.Resource, each.Value, hosts.Find(each.Key.VirtualHost)?.Limits)),
+                .. _ofUsers.Select(each => Of("user", each.Key.Resource, each.Value, accounts.FindUser(each.Key.User)?.Limits)),
+            ];
+            return [.. all.Where(use => use.Limit is not null).OrderBy(use => use.Limit - use.Used).DistinctBy(use => use.Name)];
+        }
+
+        static LimitReport Of(string scope, Resource resource, long used, ResourceLimits? limits) =>
+            new($"{scope}.{ResourceRow.Of(resource).LimitName}", used, limits?[resource], scope);
+    }
+
     /// <summary>How many connections or channels were opened and closed on this node since its start.</summary>
     internal (long Opened, long Closed) ChurnOf(Resource resource)
     {

@@ -28,4 +28,8 @@ public readonly struct Credentials(IPAddress? address)
     /// requests that only show the node's status.
     /// </summary>
     public bool NeedsNoLeader { get; init; }
+
+    internal IClientConnection? Connection { private get; init; }
+
+    internal bool HasLeft => Connection is IConnectedClient { IsDisconnected: true } or { Aborted.IsCancellationRequested: true };
 }

@@ -5,6 +5,9 @@ internal sealed class Logins(AccessOptions options, KnownAccounts accounts, Pass
     private const string WrongPassword = "the user or the password is wrong";
     private const string NoCredentials = "the request has no credentials";
 
+    /// <summary>A client may send its login and its messages, and leave at once. That works unless logins are so slow.</summary>
+    private static readonly TimeSpan LongestWaitOfAbsent = TimeSpan.FromSeconds(5);
+
     private readonly FailedLogins _failures = new(options, clock);
 
     /// <exception cref="ProblemException">The login is refused, or cannot be verified now.</exception>
@@ -112,11 +115,13 @@ internal sealed class Logins(AccessOptions options, KnownAccounts accounts, Pass
     /// <summary>
     /// Verifies a password that did not match the cache. Known and unknown user names are treated in the same way. The method
     /// continues if the client disconnects, because a wrong password must always be counted: the delay alone has told the client
-    /// that the password did not match the cache.
+    /// that the password did not match the cache. But after a long wait, the hash of a client that has left is skipped. Otherwise
+    /// a flood would keep the ports full for minutes after its end.
     /// </summary>
     /// <param name="user">The user as this node knew it when it looked into the cache.</param>
     private async Task<User> VerifyGuessAsync(Credentials shown, string name, User? user, string password, bool isKnownAsWrong)
     {
+        long began = clock.GetTimestamp();
         while (!_failures.TryBeginGuess(shown.Address, name))
         {
             await _failures.WaitForOpenGuessesAsync(shown.Address, name, CancellationToken.None);
@@ -127,8 +132,7 @@ internal sealed class Logins(AccessOptions options, KnownAccounts accounts, Pass
         {
             user = (await ReadAsync(shown, CancellationToken.None)).FindUser(name);
             isWrong = !await passwords.VerifyAsync(
-                user, password, $"{ConnectionGate.NetworkOf(shown.Address)}",
-                () => _failures.HasFailed(shown.Address, passwords.FingerprintOf(name, user, password)));
+                user, password, $"{ConnectionGate.NetworkOf(shown.Address)}", HasFailed);
             return isWrong ? throw Refused(WrongPassword) : user!;
         }
         finally
@@ -140,6 +144,10 @@ internal sealed class Logins(AccessOptions options, KnownAccounts accounts, Pass
 
             _failures.EndGuess(shown.Address, name);
         }
+
+        bool HasFailed() => shown.HasLeft && clock.GetElapsedTime(began) > LongestWaitOfAbsent
+            ? throw new OperationCanceledException("the client has left")
+            : _failures.HasFailed(shown.Address, passwords.FingerprintOf(name, user, password));
     }
 
     /// <summary>

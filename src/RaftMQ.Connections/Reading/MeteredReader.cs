@@ -95,6 +95,26 @@ public sealed class MeteredReader(PipeReader input, ClientConnection connection)
         }
     }
 
+    /// <summary>Waits for the memory of a parsed frame, which can be many times as large as the frame.</summary>
+    /// <exception cref="OperationCanceledException">The client has disconnected or was evicted meanwhile.</exception>
+    public async ValueTask<Reservation> ReserveAsync(long bytes)
+    {
+        Reservation parsed = connection.Memory.Reserve(MemoryUse.Incoming);
+        Task reserved = parsed.AddAsync(bytes, _disconnected.Token);
+        if (!reserved.IsCompleted)
+        {
+            await WaitForMemoryAsync(reserved);
+        }
+
+        if (!reserved.IsCompletedSuccessfully)
+        {
+            parsed.Dispose();
+            throw new OperationCanceledException("the connection has ended while it waited for memory");
+        }
+
+        return parsed;
+    }
+
     /// <summary>Adds the size of a message to the <see cref="Reservation.AnnouncedBytes"/>. Thread-safe.</summary>
     public void OnMessageBegun(int bytes) => Interlocked.Add(ref _announcedBytes, bytes);
 

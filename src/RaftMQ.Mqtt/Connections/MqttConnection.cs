@@ -365,11 +365,10 @@ internal sealed class MqttConnection : ClientConnection
         }
     }
 
-    /// <summary>Reserves memory for the objects of a packet while the packet is executed.</summary>
+    /// <summary>Waits for memory for the objects of a packet, and keeps it while the packet is executed.</summary>
     private async ValueTask KeepParsedAsync(ReadOnlyMemory<byte> body, Func<Task> execute)
     {
-        using Reservation parsed = Memory.Reserve(MemoryUse.Buffered);
-        parsed.Add(PacketReader.ParsedBytesOf(body));
+        using Reservation parsed = await Input.ReserveAsync(PacketReader.ParsedBytesOf(body));
         await execute();
     }
 

@@ -31,11 +31,11 @@ internal sealed class SpaceAdmission(ReplicaContext context, DiskCapacity capaci
     private long _nextSurveyMs;
     private bool _wasDiskFull;
 
-    /// <summary>The allowance for setup of the virtual host that has the least left; (0, 0) without a shortage.</summary>
-    public (long Used, long Limit) ExemptBytes { get; private set; }
-
-    /// <summary>The same for the messages beyond a limit.</summary>
-    public (long Used, long Limit) ExemptMessages { get; private set; }
+    /// <summary>
+    /// For each limit that applies to single virtual hosts: the use by the one that has the least left. At most a second old. The
+    /// list is replaced only when it has changed.
+    /// </summary>
+    public IReadOnlyList<LimitOfVirtualHost> Tightest { get; private set; } = [];
 
     private QueueEngine Queues => context.Machine;
 
@@ -45,14 +45,13 @@ internal sealed class SpaceAdmission(ReplicaContext context, DiskCapacity capaci
     /// </summary>
     public void OnTick()
     {
-        bool isDiskFull = capacity.RefusalOfPublish(0) is not null;
-        if ((context.NowMs < _nextSurveyMs && isDiskFull == _wasDiskFull) || !capacity.KnowsSpaceOfLeader)
+        ObserveDisk();
+        if (context.NowMs < _nextSurveyMs || !capacity.KnowsSpaceOfLeader)
         {
             return;
         }
 
         _nextSurveyMs = context.NowMs + SurveyIntervalMs;
-        _wasDiskFull = isDiskFull;
         IEnumerable<uint> existing = Queues.VirtualHosts().Select(each => each.Id);
         foreach (uint host in existing.Union(_diskShortages.Keys).Union(_messageShortages.Keys).ToArray())
         {
@@ -67,9 +66,9 @@ internal sealed class SpaceAdmission(ReplicaContext context, DiskCapacity capaci
             }
         }
 
-        long ofAll = BytesOfAllShortages();
-        ExemptBytes = Tightest(_diskShortages.Values.Select(each => (each.GrownBytes, AllowanceOf(each, ofAll) / SetupDivisor)));
-        ExemptMessages = Tightest(_messageShortages.Keys.Select(HeadroomOf));
+        LimitOfVirtualHost[] tightest =
+            [.. LimitsOfVirtualHosts().GroupBy(use => use.Name, (_, uses) => uses.MinBy(use => use.Limit - use.Used))];
+        Tightest = tightest.SequenceEqual(Tightest) ? Tightest : tightest;
     }
 
     /// <summary>The result of a request that even the reserve cannot take; null if the log accepts the request.</summary>
@@ -87,9 +86,9 @@ internal sealed class SpaceAdmission(ReplicaContext context, DiskCapacity capaci
         QueueRequest request = operation.Request;
         OperationResult? refusal = request.Stores.HasExemptMessage ? RefusalOfMessage(request.Client.VirtualHost) : null;
         refusal ??= RefusalOfDisk(operation, waitingBytes + request.Encoded.Length);
-        if (refusal is null && request.Stores.Class == SpaceClass.Messages && capacity.KnowsSpaceOfLeader)
+        if (refusal is null && request.Stores.Class >= SpaceClass.Declaration && capacity.KnowsSpaceOfLeader)
         {
-            // The next survey may come too late, and would count this message as an exemption.
+            // The next survey may come too late, and would count this request as an exemption.
             _diskShortages.Remove(request.Client.VirtualHost);
         }
 
@@ -99,8 +98,46 @@ internal sealed class SpaceAdmission(ReplicaContext context, DiskCapacity capaci
 
     private static bool IsTrusted(in QueueRequest request) => request.IsOfAdmin || request.User is null;
 
-    private static (long Used, long Limit) Tightest(IEnumerable<(long Used, long Limit)> uses) =>
-        uses.DefaultIfEmpty().MinBy(use => use.Limit - use.Used);
+    /// <summary>
+    /// Each time that the disk becomes full, its reserve is whole. What a virtual host has stored beyond its share until then was
+    /// not taken from the reserve.
+    /// </summary>
+    private void ObserveDisk()
+    {
+        if (capacity.KnowsSpaceOfLeader && (capacity.RefusalOfPublish(0) is not null) != _wasDiskFull)
+        {
+            _wasDiskFull = !_wasDiskFull;
+            _diskShortages.Clear();
+            _nextSurveyMs = 0;
+        }
+    }
+
+    private IEnumerable<LimitOfVirtualHost> LimitsOfVirtualHosts()
+    {
+        long ofAll = BytesOfAllShortages();
+        foreach (DiskShortage shortage in _diskShortages.Values)
+        {
+            yield return new("fixed.exemptBytes", shortage.GrownBytes, AllowanceOf(shortage, ofAll) / SetupDivisor);
+        }
+
+        foreach ((long used, long limit) in _messageShortages.Keys.Select(HeadroomOf))
+        {
+            yield return new("fixed.exemptWills", used, limit);
+        }
+
+        foreach (VirtualHostInfo host in Queues.VirtualHosts())
+        {
+            foreach (ResourceRow row in ResourceRow.OfEngine.Where(row => host.Limits[row.Resource] is not null))
+            {
+                yield return new($"vhost.{row.LimitName}", Queues.Used(host.Id, row.Resource), host.Limits[row.Resource]!.Value);
+            }
+
+            if (capacity.Share is { UnusedBytes: not null } share && DiskShare.UsedBy(Queues, host.Id) is var usedBytes)
+            {
+                yield return new("fixed.diskShareBytes", usedBytes, share.MostFor(usedBytes, Queues.MaxSnapshotBytesOf(host.Id)));
+            }
+        }
+    }
 
 #pragma warning disable CS8524 // Without a default, a new class of requests is a compiler error.
     private OperationResult? RefusalOfDisk(PendingOperation operation, long bytes)
@@ -132,6 +169,7 @@ internal sealed class SpaceAdmission(ReplicaContext context, DiskCapacity capaci
             return null;
         }
 
+        ObserveDisk();
         DiskShortage own = ShortageOf(request.Client.VirtualHost);
         own.Measure();
         long most = AllowanceOf(own, BytesOfAllShortages()) / (request.Stores.Class == SpaceClass.Setup ? SetupDivisor : 1);
@@ -207,44 +245,7 @@ internal sealed class SpaceAdmission(ReplicaContext context, DiskCapacity capaci
     /// <param name="Fewest">The lowest number of messages since the virtual host has reached its limit.</param>
     /// <param name="Queues">The number of queues when it reached the limit.</param>
     private readonly record struct MessageShortage(long Fewest, long Queues);
-
-    /// <summary>What a virtual host has stored since it began to lack disk space.</summary>
-    private sealed class DiskShortage(ReplicaContext context, uint host)
-    {
-        private readonly long _firstSnapshotBytes = context.Machine.MaxSnapshotBytesOf(host);
-        private readonly Queue<PendingOperation> _pending = new();
-
-        /// <summary>A consumed message frees no space until its whole file goes. So its bytes are no credit.</summary>
-        private long _fewestMessageBytes = long.MaxValue;
-
-        /// <summary>As of the last <see cref="Measure"/>.</summary>
-        public long GrownBytes { get; private set; }
-
-        /// <summary>An upper bound for what the admitted requests without a result will add.</summary>
-        public long PendingBytes { get; private set; }
-
-        public void Add(PendingOperation operation)
-        {
-            _pending.Enqueue(operation);
-            PendingBytes += BytesOf(operation);
-        }
-
-        public void Measure()
-        {
-            // A long poll leaves the count when it begins to wait. Otherwise the requests behind it would stay in the count.
-            while (_pending.TryPeek(out PendingOperation? oldest)
-                && oldest.Stage is not (OperationStage.Waiting or OperationStage.Sent))
-            {
-                PendingBytes -= BytesOf(_pending.Dequeue());
-            }
-
-            long messageBytes = context.Machine.Used(host, Resource.Bytes);
-            _fewestMessageBytes = Math.Min(_fewestMessageBytes, messageBytes);
-            GrownBytes = messageBytes - _fewestMessageBytes
-                + Math.Max(0, context.Machine.MaxSnapshotBytesOf(host) - _firstSnapshotBytes);
-        }
-
-        private static long BytesOf(PendingOperation operation) =>
-            operation.Request.Encoded.Length + operation.Request.Stores.RecordBytes;
-    }
 }
+
+/// <param name="Name">The name of the limit in the metrics.</param>
+public readonly record struct LimitOfVirtualHost(string Name, long Used, long Limit);

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Security.Authentication;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Https;
@@ -22,10 +23,16 @@ internal sealed class ClientTls(NodeCertificates certificates, ClientErrors erro
     /// </summary>
     private static readonly TimeSpan HandshakeTimeout = TimeSpan.FromSeconds(60);
 
+    private readonly ConcurrentDictionary<Protocol, FairSemaphore> _hellos = [];
+
+    /// <summary>The line in which the ClientHellos of a protocol wait, by their network.</summary>
+    public FairSemaphore HellosOf(Protocol protocol) => _hellos.GetOrAdd(protocol, _ => new FairSemaphore(1, 1));
+
     /// <summary>Adds TLS to a port.</summary>
     /// <param name="toClearText">The response to a client without TLS.</param>
     public void Use(ListenOptions listen, Protocol protocol, ReadOnlyMemory<byte> toClearText = default)
     {
+        FairSemaphore hellos = HellosOf(protocol);
         listen.Use(next => async connection =>
         {
             if (await BeginsWithTlsAsync(connection, protocol, toClearText))
@@ -38,13 +45,28 @@ internal sealed class ClientTls(NodeCertificates certificates, ClientErrors erro
         listen.UseHttps(new TlsHandshakeCallbackOptions
         {
             HandshakeTimeout = HandshakeTimeout,
-            OnConnection = handshake => ValueTask.FromResult(OptionsFor(handshake, protocol)),
+            OnConnection = async handshake =>
+            {
+                await WaitForTurnAsync(hellos, handshake.Connection);
+                return OptionsFor(handshake, protocol);
+            },
         });
         listen.Use(next => connection =>
         {
             connection.Features.Set(new HandshakeDone());
             return next(connection);
         });
+    }
+
+    /// <summary>
+    /// The reply to a ClientHello needs a signature, but the hello costs the client nothing. So only one hello of a port
+    /// is in the queue of the thread pool at a time, and all other work passes a flood. A client that has left gets no reply.
+    /// </summary>
+    private static async Task WaitForTurnAsync(FairSemaphore hellos, ConnectionContext connection)
+    {
+        IPAddress address = (connection.RemoteEndPoint as IPEndPoint)?.Address ?? IPAddress.None;
+        using IDisposable turn = await hellos.TakeAsync($"{ConnectionGate.NetworkOf(address)}", connection.ConnectionClosed);
+        await Task.Yield();
     }
 
     /// <summary>

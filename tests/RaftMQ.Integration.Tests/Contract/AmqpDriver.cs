@@ -14,7 +14,6 @@ internal sealed class AmqpDriver : Driver
 
     private static readonly byte None = Bits(false);
     private static readonly byte Durable = Bits(false, true);
-    private static readonly FieldTable NoArguments = default;
     private static readonly byte[] NoProperties = new MessageProperties().Encode();
 
     public override string Name => "AMQP";
@@ -154,6 +153,8 @@ internal sealed class AmqpDriver : Driver
             }
         }),
     ];
+
+    private static FieldTable NoArguments => default;
 
     /// <summary>A handshake of AMQP is never large, because its frames have at most 8 KiB.</summary>
     public override async Task<bool> LogInAsync(Scene scene, bool isLarge = false)

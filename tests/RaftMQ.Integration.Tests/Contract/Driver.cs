@@ -88,8 +88,8 @@ internal sealed record Hold(string Name, MemoryUse Use, Func<Scene, Task> FloodA
 /// <param name="TryAsync">Stores one more thing, with a new name from the number. Returns false if the broker refuses it.</param>
 internal sealed record Store(string Name, Stored What, Func<Scene, int, Task<bool>> TryAsync) : Way(Name)
 {
-    public override (Rule Rule, string Missing)? Gap { get; init; } = What is Stored.TopicMessage or Stored.ExemptMessage
-        ? (Rule.Export, "raftmq migrate changes the exchange of a ready message, and strips its MQTT headers") : null;
+    public override (Rule Rule, string Missing)? Gap { get; init; } =
+        What >= Stored.Key ? null : (Rule.Export, "raftmq migrate changes the exchange or the headers of a ready message");
 }
 
 internal enum Stored
@@ -103,7 +103,10 @@ internal enum Stored
     /// <summary>The same, by the name of the queue.</summary>
     QueueMessage,
 
-    /// <summary>Anything else: a definition, a key, an offset.</summary>
+    /// <summary>An idempotency key. Consumers need keys, so a few may exceed the limit of memory.</summary>
+    Key,
+
+    /// <summary>Anything else: a definition, a session, an offset.</summary>
     Record,
 }
 

@@ -55,7 +55,10 @@ internal sealed class HttpDriver : Driver
             scene, HttpMethod.Post, "/api/exchanges/%2F/amq.topic/publish",
             new { routing_key = $"t.{n}", payload = Scene.Payload, properties = new { } })),
         new("delayed message", Stored.QueueMessage, (scene, _) =>
-            TryAsync(scene, HttpMethod.Post, $"{Sink}/messages", new { body = Scene.Payload, delayMs = 600_000 })),
+            TryAsync(scene, HttpMethod.Post, $"{Sink}/messages", new { body = Scene.Payload, delayMs = 600_000 }))
+        {
+            Gap = null,
+        },
         new("course message", Stored.QueueMessage, (scene, _) =>
             TryAsync(scene, HttpMethod.Put, "/message", new { topic = Scene.Sink, message = Scene.Payload })),
         new("queue", Stored.Record, (scene, n) => TryAsync(scene, HttpMethod.Put, $"/v1/queues/{Scene.LongName(n)}")),
@@ -68,7 +71,7 @@ internal sealed class HttpDriver : Driver
             new { pattern = $"^{Scene.LongName(n)}$", definition = new Dictionary<string, int> { ["max-length"] = 1 } })),
         new("offset", Stored.Record, (scene, n) =>
             TryAsync(scene, HttpMethod.Put, $"/v1/queues/{Scene.Stream}/offsets/{Scene.LongName(n)}", new { offset = 0 })),
-        new("change with an idempotency key", Stored.Record, (scene, n) =>
+        new("change with an idempotency key", Stored.Key, (scene, n) =>
             TryAsync(scene, HttpMethod.Patch, Sink, new { maxFailures = 2 + n }, key: $"key-{n}")),
     ];
 

@@ -113,6 +113,21 @@ public sealed class MemoryContractTests
             limit => limit.Name == LimitReport.MaxConnections && limit.Used == connections && limit.Limit == connections);
     }
 
+    [Theory]
+    [InlineData("AMQP", "/v1/vhosts/%2F/limits", "vhost.maxConnections")]
+    [InlineData("MQTT 5", $"/v1/users/{Scene.User}/limits", "user.maxConnections")]
+    [InlineData("MQTT 5", "/v1/vhosts/%2F/limits", "vhost.maxConsumers")]
+    public async Task The_limit_of_a_tenant_shows_when_it_refuses_a_client(string name, string path, string limit)
+    {
+        await using Scene scene = await Scene.StartAsync();
+        await scene.AdminAsync(HttpMethod.Patch, path, new Dictionary<string, int> { [limit.Split('.')[1]] = 1 });
+
+        (await Driver.Named(name).LogInAsync(scene), await Driver.Named(name).LogInAsync(scene)).ShouldBe((true, false));
+
+        await TestCluster.EventuallyAsync(() => scene.Admin.Monitor.LimitsOf(scene.Cluster.QueuesOf(1).Status)
+            .Any(each => each is { Used: 1, Limit: 1 } && each.Name == limit));
+    }
+
     /// <summary>The wait ends before the timeout of a handshake, so only their bytes can have closed the connections.</summary>
     private static async Task RequireBoundedAsync(IEnumerable<Task<(Stream Connection, int SentBytes)>> handshakes)
     {

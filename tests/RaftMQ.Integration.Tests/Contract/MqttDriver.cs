@@ -37,6 +37,9 @@ internal sealed class MqttDriver(bool isV5) : Driver
     [
         new("half of a PUBLISH", MemoryUse.Incoming, scene => scene.FloodUnfinishedAsync(
             PortOf(scene), n => [.. Connect($"d{n}").Encode(), .. _packets.Publish("t/1", new string('x', 1_000_000))[..^1]])),
+        new("the filters of large SUBSCRIBE packets", MemoryUse.Incoming, scene => scene.FloodUnfinishedAsync(
+            PortOf(scene),
+            n => [.. Connect($"d{n}").Encode(), .. _packets.Subscribe(0, Enumerable.Repeat(Scene.LongName(1), 700))])),
         BehindPausedPublish("behind a paused publish", "t/1"),
 
         // MQTT 3 cannot refuse a message without closing the connection.

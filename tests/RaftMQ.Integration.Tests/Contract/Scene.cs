@@ -118,8 +118,8 @@ internal sealed class Scene : IAsyncDisposable
     public Task<RawMqttClient?> MqttAsync(MqttConnect connect) =>
         _mqtt ??= KeepAsync(RawMqttClient.TryConnectAsync(Cluster, connect));
 
-    /// <summary>Lets the next way connect again. The broker closes a client of MQTT 3 when it refuses a message.</summary>
-    public void ForgetMqtt() => _mqtt = null;
+    /// <summary>Lets the next way connect again. Some refusals close the connection.</summary>
+    public void ForgetClients() => (_mqtt, _amqp) = (null, null);
 
     /// <summary>Closes all clients except those of HTTP, and waits until their sessions have ended.</summary>
     public Task CloseClientsAsync()

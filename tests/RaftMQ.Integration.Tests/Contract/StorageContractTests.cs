@@ -26,6 +26,7 @@ public sealed class StorageContractTests
         QueueLength,
         MessagesOfVirtualHost,
         BytesOfVirtualHost,
+        Keys,
         Memory,
         DiskShare,
         Disk,
@@ -37,7 +38,7 @@ public sealed class StorageContractTests
         .. from way in Driver.Names(driver => driver.Stores).Index()
            let what = Driver.Find(way.Item, driver => driver.Stores).What
            from limit in Enum.GetValues<Limit>()
-           where what != Stored.Record || limit >= Limit.Memory
+           where Applies(limit, what)
            let isSampled = (way.Index + (int)limit) % 4 == 0
                || way.Item.StartsWith("MQTT 5: retained will", StringComparison.Ordinal)
            where Effort.Of(gate: isSampled, full: true)
@@ -60,12 +61,7 @@ public sealed class StorageContractTests
         await RestrictAsync(scene, limit);
         long before = await StoredBytesAsync(scene);
 
-        int stored = 0;
-        int attempts = limit == Limit.QueueLength ? 2 * MaxMessages : MaxAttempts;
-        while (stored < attempts && await TryAsync(scene, way, stored))
-        {
-            stored++;
-        }
+        int stored = await FloodAsync(scene, way, limit == Limit.QueueLength ? 2 * MaxMessages : MaxAttempts);
 
         stored.ShouldBeGreaterThanOrEqualTo(limit < Limit.DiskShare || way.What == Stored.ExemptMessage ? 1 : 0);
         await (limit switch
@@ -75,14 +71,19 @@ public sealed class StorageContractTests
             Limit.MessagesOfVirtualHost or Limit.BytesOfVirtualHost =>
                 RequireAsync(
                     scene.UsedAsync(Resource.Messages), way.What == Stored.ExemptMessage ? 10 * MaxMessages : MaxMessages),
-            Limit.Memory => RequireAsync(Task.FromResult<long>(stored), MaxAttempts - 1),
-            _ => RequireAsync(StoredBytesAsync(scene), before + (SegmentBytes * 3 / 4)),
+            Limit.Keys or Limit.Memory => RequireAsync(Task.FromResult<long>(stored), MaxAttempts - 1),
+            _ => RequireAsync(StoredBytesAsync(scene), before + (limit == Limit.Disk ? SegmentBytes / 8 : SegmentBytes * 3 / 4)),
         });
-        await (limit == Limit.Disk
-            ? scene.AdminAsync(HttpMethod.Post, "/v1/queues/bystander/receive?vhost=other") : scene.BystanderWorksAsync());
-        await scene.AdminAsync(HttpMethod.Post, $"/v1/queues/{Scene.Sink}/receive", key: "receive");
-        await scene.AdminAsync(HttpMethod.Post, $"/v1/queues/{Scene.Sink}/purge", key: "purge");
-        await scene.AdminAsync(HttpMethod.Delete, $"/v1/queues/{Scene.Sink}");
+        if (limit != Limit.Disk)
+        {
+            await SucceedAsync(() => scene.Admin.Post("/v1/queues/bystander/messages?vhost=other", """{"body":"again"}"""));
+        }
+
+        string? key = limit == Limit.Keys ? null : "purge";
+        await SucceedAsync(() => scene.Admin.Send(HttpMethod.Post, "/v1/queues/bystander/receive?vhost=other", null, "receive"));
+        await SucceedAsync(() => scene.Http.Send(HttpMethod.Post, $"/v1/queues/{Scene.Sink}/receive"));
+        await SucceedAsync(() => scene.Admin.Send(HttpMethod.Post, $"/v1/queues/{Scene.Sink}/purge", null, key));
+        await SucceedAsync(() => scene.Admin.Send(HttpMethod.Delete, $"/v1/queues/{Scene.Sink}"));
 
         async Task RequireAsync(Task<long> used, long most) => (await used).ShouldBeLessThanOrEqualTo(most, $"after {stored}");
     }
@@ -126,13 +127,10 @@ public sealed class StorageContractTests
 
         await ReadContractTests.PublishAsync(scene);
         await RestrictAsync(scene, Limit.Disk);
-        int stored = 0;
-        while (stored < MaxAttempts && await Driver.Find(name, driver => driver.Stores).TryAsync(scene, stored))
-        {
-            stored++;
-        }
 
-        stored.ShouldBeInRange(10, 200);
+        int stored = await FloodAsync(scene, Driver.Find(name, driver => driver.Stores), MaxAttempts);
+
+        stored.ShouldBeInRange(5, 50);
         await Eventually.TrueAsync(
             () => scene.Admin.Monitor.LimitsOf(scene.Cluster.QueuesOf(1).Status)
                 .Any(limit => limit.Name == "fixed.exemptBytes" && limit.Used >= limit.Limit * 9 / 10),
@@ -142,7 +140,7 @@ public sealed class StorageContractTests
         (await second.NextAsync()).ShouldNotBeNull().Payload.ShouldBe(Scene.Payload);
         (await second.SyncAsync()).ShouldBeTrue("a retained message that finds no space closes no connection");
         await using var worker = new Service(scene.Cluster) { Login = $"worker:{Scene.Password}" };
-        (await worker.Send(HttpMethod.Post, $"/v1/queues/{Scene.Sink}/purge", null, "purge")).Status.ShouldBe(200);
+        await SucceedAsync(() => worker.Send(HttpMethod.Post, $"/v1/queues/{Scene.Sink}/purge", null, "purge"));
     }
 
     [Theory]
@@ -171,7 +169,7 @@ public sealed class StorageContractTests
 
         foreach (Store way in Driver.Named(name).Stores.Where(way => way.What is Stored.TopicMessage or Stored.ExemptMessage))
         {
-            scene.ForgetMqtt();
+            scene.ForgetClients();
             (await way.TryAsync(scene, 1)).ShouldBeFalse(way.Name);
         }
 
@@ -187,7 +185,7 @@ public sealed class StorageContractTests
         await using TestBroker target = await TestBroker.StartAsync();
         (await way.TryAsync(scene, 1)).ShouldBeTrue();
         await Eventually.TrueAsync(
-            async () => way.What == Stored.Record || (await StateAsync(scene.Cluster)).Contains("message"), () => "no message");
+            async () => way.What >= Stored.Key || (await StateAsync(scene.Cluster)).Contains("message"), () => "no message");
         await scene.CloseClientsAsync();
         string before = await StateAsync(scene.Cluster);
 
@@ -195,6 +193,14 @@ public sealed class StorageContractTests
 
         await way.CheckAsync(Rule.Export, async () => (await StateAsync(target.Cluster)).ShouldBe(before));
     }
+
+    private static bool Applies(Limit limit, Stored what) => limit switch
+    {
+        Limit.Keys => what == Stored.Key,
+        Limit.Memory => what != Stored.Key,
+        Limit.DiskShare or Limit.Disk => true,
+        _ => what < Stored.Key,
+    };
 
     private static NodePlan WithSmallDisk(NodePlan plan) => plan with
     {
@@ -208,6 +214,44 @@ public sealed class StorageContractTests
 
     private static Task<long> StoredBytesAsync(Scene scene) =>
         scene.ReadAsync(state => state.MessageBytes + state.MaxSnapshotBytes);
+
+    /// <summary>
+    /// Each write takes a page of the log, and a full disk reuses its segments only once a second. So a flood can fill the small
+    /// segments of this test for a moment. Such a refusal does not end the flood, and must not last.
+    /// </summary>
+    /// <returns>How many attempts have succeeded before a limit has refused one.</returns>
+    private static async Task<int> FloodAsync(Scene scene, Store way, int attempts)
+    {
+        int stored = 0;
+        while (stored < attempts)
+        {
+            if (await TryAsync(scene, way, stored))
+            {
+                stored++;
+            }
+            else if (await IsLogFullAsync())
+            {
+                await Eventually.TrueAsync(async () => !await IsLogFullAsync(), () => $"the log stays full after {stored}");
+                scene.ForgetClients();
+            }
+            else
+            {
+                break;
+            }
+        }
+
+        return stored;
+
+        async Task<bool> IsLogFullAsync() => (await scene.Http.Send(HttpMethod.Post, "/v1/queues/none/purge")).Status == 507;
+    }
+
+    /// <summary>Repeats the request while the log is full for a moment; see <see cref="FloodAsync"/>.</summary>
+    private static async Task SucceedAsync(Func<Task<Reply>> send)
+    {
+        Reply reply = null!;
+        await Eventually.TrueAsync(async () => (reply = await send()).Status != 507, () => reply.Body);
+        reply.Status.ShouldBeLessThan(300, reply.Body);
+    }
 
     /// <summary>A publisher that the broker has paused counts as refused.</summary>
     private static async Task<bool> TryAsync(Scene scene, Store way, int number)
@@ -230,6 +274,7 @@ public sealed class StorageContractTests
                 scene.AdminAsync(HttpMethod.Patch, $"/v1/queues/{Scene.Sink}", new { maxMessages = MaxMessages }),
             Limit.MessagesOfVirtualHost => scene.AdminAsync(HttpMethod.Patch, Limits, new { maxMessages = MaxMessages }),
             Limit.BytesOfVirtualHost => scene.AdminAsync(HttpMethod.Patch, Limits, new { maxBytes = 4 * Scene.Payload.Length }),
+            Limit.Keys => scene.AdminAsync(HttpMethod.Patch, Limits, new { maxIdempotencyKeys = 10 }),
             Limit.Memory => scene.AdminAsync(
                 HttpMethod.Patch, Limits, new { maxMemoryBytes = await scene.UsedAsync(Resource.MemoryBytes) + 20_000 }),
             _ => FillDiskAsync(scene, obeysShare: limit == Limit.DiskShare),
@@ -239,7 +284,8 @@ public sealed class StorageContractTests
     /// <summary>The share does not apply to the definitions of a node. So messages that pose as such fill the disk.</summary>
     private static async Task FillDiskAsync(Scene scene, bool obeysShare)
     {
-        foreach (int bytes in (int[])[16_000, 500])
+        Node.IQueueService node = scene.Cluster.QueuesOf(1);
+        foreach (int bytes in (int[])[16_000, 3_500])
         {
             var message = new MessageContent(default, Utf8Text.Of(Scene.Sink).Bytes, new byte[bytes]);
             QueueRequest publish = QueueRequest.Of(new Queues.Operations.Publish(message)) with
@@ -250,9 +296,16 @@ public sealed class StorageContractTests
             // A snapshot may free some space after a refusal.
             for (int refusals = 0; refusals < 5;)
             {
-                bool isStored = (await scene.Cluster.QueuesOf(1).SubmitAsync(publish, null, default)).IsComplete;
+                bool isStored = (await node.SubmitAsync(publish, null, default)).IsComplete;
                 refusals = isStored ? 0 : refusals + 1;
                 await (isStored ? Task.CompletedTask : Eventually.PauseAsync());
+            }
+
+            // Publishes stop before the reserve. Other entries go on, and then the node uses its reserve.
+            while (!obeysShare && bytes < 16_000 && !node.Status.IsClusterFull)
+            {
+                await node.SubmitAsync(publish with { Stores = SpaceDemand.Nothing }, null, default);
+                await Eventually.PauseAsync();
             }
         }
     }

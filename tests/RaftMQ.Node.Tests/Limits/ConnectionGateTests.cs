@@ -62,11 +62,12 @@ public sealed class ConnectionGateTests
         var gate = new ConnectionGate();
         var pipe = new Pipe();
         PipeReader input = gate.BeginHandshake(null, () => { }).Meter(new Socket(pipe.Reader, pipe.Writer)).Input;
-        await pipe.Writer.WriteAsync(new byte[ConnectionGate.SmallHandshakeBytes + 500]);
+        CancellationToken cancelled = TestContext.Current.CancellationToken;
+        await pipe.Writer.WriteAsync(new byte[ConnectionGate.SmallHandshakeBytes + 500], cancelled);
 
-        input.AdvanceTo((await input.ReadAsync()).Buffer.GetPosition(100));
+        input.AdvanceTo((await input.ReadAsync(cancelled)).Buffer.GetPosition(100));
         gate.Handshakes.Bytes.ShouldBe(0);
-        ReadResult rest = await input.ReadAsync();
+        ReadResult rest = await input.ReadAsync(cancelled);
         input.AdvanceTo(rest.Buffer.Start, rest.Buffer.End);
 
         gate.Handshakes.Bytes.ShouldBe(500);

@@ -233,6 +233,31 @@ public sealed class FullDiskTests
     }
 
     [Fact]
+    public void Publishes_that_are_applied_after_the_disk_has_become_full_leave_the_allowance_to_consumers()
+    {
+        var cluster = new TestCluster(seed: 29, nodes: 3, options => options with { ExemptBytes = 8_000 });
+        TestNode leader = cluster.StartAndElect();
+        cluster.Do(leader.Id, Ask.Create("orders"));
+        cluster.Loss = 1;
+        PendingOperation late = leader.Submit(Ask.Publish("orders", new byte[10_000]));
+        cluster.Pass();
+        foreach (TestNode node in cluster.Nodes)
+        {
+            node.Handle(new DiskSpaceInput(WalSpace.ReserveOnly, 0));
+        }
+
+        cluster.Pass();
+        cluster.Loss = 0;
+        cluster.Until(() => late.HasEnded);
+        leader.Handle(new DiskSpaceInput(WalSpace.ReserveOnly, 0));
+        QueueRequest create = Ask.Create("mine") with { User = "ada" };
+
+        OperationResult result = cluster.Do(leader.Id, create with { Stores = create.Stores.OfConnectedClient(100) });
+
+        (late.Result.IsComplete, result.Outcome).ShouldBe((true, RequestOutcome.Replied));
+    }
+
+    [Fact]
     public void A_leader_without_disk_reserve_delays_the_batches_of_others()
     {
         var cluster = new TestCluster(seed: 29, nodes: 3);

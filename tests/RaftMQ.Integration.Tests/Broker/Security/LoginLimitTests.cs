@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Net;
+using RaftMQ.Broker;
 using RaftMQ.Broker.Problems;
 using RaftMQ.Broker.Security;
 using RaftMQ.Contracts;
@@ -39,6 +40,28 @@ public sealed class LoginLimitTests
 
         (await node.TryAsync("127.0.0.1", "guest", "guest")).ShouldBe("ok");
         (await node.TryAsync("192.0.2.1", "guest", "guest")).ShouldBe(Refused);
+    }
+
+    [Theory]
+    [InlineData(4, typeof(ProblemException))]
+    [InlineData(6, typeof(OperationCanceledException))]
+    public async Task The_password_of_a_client_that_has_left_is_checked_only_after_a_short_wait(int seconds, Type expected)
+    {
+        await using TestCluster cluster = await TestCluster.StartAsync(1);
+        await cluster.BrokerOf(1).LogInAsync(new Credentials(null), new LeavingClient(default));
+        var leader = new TaskCompletionSource();
+        cluster.Node.ReadyToRead = leader.Task;
+        cluster.Clock.Freeze();
+        using var left = new CancellationTokenSource();
+        var wrong = new Credentials(null) { User = "nobody", Secret = "wrong password" };
+        Task login = cluster.BrokerOf(1).LogInAsync(wrong, new LeavingClient(left.Token)).AsTask();
+        await TestCluster.EventuallyAsync(() => cluster.Node.PausedReads > 0);
+
+        await left.CancelAsync();
+        cluster.Clock.Advance(TimeSpan.FromSeconds(seconds));
+        leader.SetResult();
+
+        (await Record.ExceptionAsync(() => login)).ShouldBeOfType(expected);
     }
 
     [Fact]
@@ -256,5 +279,12 @@ public sealed class LoginLimitTests
         TestContext.Current.TestOutputHelper!.WriteLine(
             string.Join(", ", users.Zip(ratios, (user, ratio) => $"{user} {ratio:F3}")));
         (ratios.Max() / ratios.Min()).ShouldBeLessThan(1.1);
+    }
+
+    private sealed record LeavingClient(CancellationToken Aborted) : IClientConnection
+    {
+        public string Protocol => "test";
+
+        public object Id => this;
     }
 }

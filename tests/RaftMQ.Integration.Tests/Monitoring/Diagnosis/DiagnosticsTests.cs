@@ -109,7 +109,7 @@ public sealed class DiagnosticsTests
                 "security.maxConnectionsPerAddress 0 of 1000000",
             ]);
         limits.Select(limit => limit.GetProperty("name").GetString()!)
-            .Where(name => !name.StartsWith("fixed.", StringComparison.Ordinal))
+            .Where(name => name.Split('.')[0] is not ("fixed" or "vhost" or "user"))
             .ShouldBeSubsetOf([.. Settings.All.Select(setting => setting.Key)]);
     }
 

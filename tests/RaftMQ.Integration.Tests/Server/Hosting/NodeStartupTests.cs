@@ -8,7 +8,6 @@ using RaftMQ.Contracts;
 using RaftMQ.Integration.Tests.Cli;
 using RaftMQ.Integration.Tests.Server.Configuration;
 using RaftMQ.Server;
-using RaftMQ.Server.Configuration;
 using RaftMQ.Server.Hosting;
 
 namespace RaftMQ.Integration.Tests.Server.Hosting;

@@ -8,7 +8,6 @@ using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.Extensions.Logging.Abstractions;
 using RaftMQ.Mqtt;
-using RaftMQ.Server.Configuration;
 using RaftMQ.Server.Hosting;
 
 namespace RaftMQ.Integration.Tests.Server.Hosting;

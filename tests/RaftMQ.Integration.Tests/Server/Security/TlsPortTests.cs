@@ -38,6 +38,7 @@ public sealed class TlsPortTests : IAsyncDisposable
     private readonly RecordedLog _log = new();
     private NodeCertificates? _certificates;
     private ClientListener? _listener;
+    private PortSecurity? _security;
 
     private ClientErrors Errors => field ??= new(_log, _log, TimeProvider.System, node: 1);
 
@@ -178,6 +179,26 @@ public sealed class TlsPortTests : IAsyncDisposable
         served.ShouldBe(20_000);
     }
 
+    [Fact]
+    public async Task Hellos_wait_in_a_line_and_a_client_that_leaves_loses_its_place()
+    {
+        await StartAsync();
+        FairSemaphore line = _security!.Tls!.HellosOf(Protocol.Http);
+        IDisposable flood = await line.TakeAsync("another network", default);
+        Task<string?> patient = GetAsync(_authority.ClientOptions(null));
+        using var socket = new TcpClient("127.0.0.1", _listener!.Address.Port);
+        await using var impatient = new SslStream(socket.GetStream());
+        Task hello = impatient.AuthenticateAsClientAsync("localhost");
+        await TestCluster.EventuallyAsync(() => line.WaitingOf("127.0.0.1") == 2);
+
+        socket.Close();
+
+        (await Record.ExceptionAsync(() => hello)).ShouldNotBeNull();
+        await TestCluster.EventuallyAsync(() => line.WaitingOf("127.0.0.1") == 1);
+        flood.Dispose();
+        (await patient).ShouldBe("https nobody");
+    }
+
     private async Task<ClientConnections> StartAsync(string? publicFolder = null, int maxConnections = 100)
     {
         string folder = _authority.WriteFolder(Path.Combine(_root, "node"), _authority.Node());
@@ -187,7 +208,7 @@ public sealed class TlsPortTests : IAsyncDisposable
         _listener = await ClientListener.StartAsync(
             [new Listener(ListenerKind.Client, AnyPort, UsesTls: true)],
             connections, app => app.Run(RespondAsync), NullLoggerFactory.Instance,
-            security: new PortSecurity(Plan.SecuredBy(_certificates), Errors));
+            security: _security = new PortSecurity(Plan.SecuredBy(_certificates), Errors));
         return connections;
 
         static Task RespondAsync(HttpContext context) => context.Response.WriteAsync(

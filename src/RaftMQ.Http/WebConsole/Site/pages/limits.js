@@ -47,9 +47,13 @@ const MEANINGS = /** @satisfies {{[Name in LimitName | `${string}.${string}`]?: 
     'fixed.maxHandshakes': 'Connections without a login',
     'fixed.handshakeBytes': 'Memory for large handshakes',
     'fixed.exemptBytes': 'Space for consumers on a full disk',
+    'fixed.diskShareBytes': 'Share of the disk',
     'fixed.exemptWills': 'Wills beyond a limit of messages',
     'budgets.clientBytes': 'Memory for clients',
 });
+
+/** @param {string} name */
+const meaningOf = name => MEANINGS[name.replace(/^(vhost|user)\./, '')];
 
 /** @param {string} name */
 const formatOf = name => (name.endsWith('Bytes') ? bytes : name.endsWith('Ms') ? duration : number);
@@ -58,7 +62,7 @@ const formatOf = name => (name.endsWith('Bytes') ? bytes : name.endsWith('Ms') ?
 const COLUMNS = [
     {
         title: 'Limit',
-        cell: ({ name, scope }) => html`${MEANINGS[name]}${scope && ` (${scope})`} <code class="faint">${name}</code>`,
+        cell: ({ name, scope }) => html`${meaningOf(name)}${scope && ` (${scope})`} <code class="faint">${name}</code>`,
     },
     { title: 'Used', cell: ({ name, used, limit }) => html`${formatOf(name)(used)}<${Meter} used=${used} limit=${limit} />` },
     { title: 'Allowed', isNumber: true, cell: ({ name, limit }) => (limit == null ? 'unlimited' : formatOf(name)(limit)) },
