@@ -167,6 +167,36 @@ public sealed class RefusalTests : MqttTest
         await again.ExpectAsync("30 [ 'of/d1/x' 00 ]");
     }
 
+    [Theory]
+    [InlineData("of/d2/x")]
+    [InlineData("$share/g/of/d2/x")]
+    public async Task A_subscription_that_lost_its_permission_does_not_return_with_the_permission(string filter)
+    {
+        await Cluster.AddUserAsync("device", ".*", ".*", ".*");
+        Device first = await LogInAsync("d1", Lasting);
+        await first.SubscribeAsync(filter, 0);
+        await first.DisconnectAsync();
+        await AddDeviceUserAsync();
+        await (await LogInAsync("d1", Lasting, resumes: true)).DisconnectAsync();
+        await Cluster.DoAsync(new SetTopicPermission(new TopicPermission("device", 0, "amq.topic", ".*", ".*")));
+        Device again = await LogInAsync("d1", Lasting, resumes: true);
+
+        await again.SendAsync($"A2 [ 0002 00 '{filter}' ]");
+
+        await again.ExpectAsync("B0 [ 0002 00 11 ]");
+    }
+
+    [Fact]
+    public async Task An_alias_has_the_permission_of_its_latest_topic()
+    {
+        await AddDeviceUserAsync();
+        Device device = await LogInAsync("d1", "17 00");
+
+        await device.SendAsync("32 [ 'of/d1/x' 0001 [ 23 0001 ] ] 32 [ 'of/d2/x' 0002 [ 23 0001 ] ] 32 [ '' 0003 [ 23 0001 ] ]");
+
+        await device.ExpectAsync("40 [ 0001 ]", "40 [ 0002 87 ]", "40 [ 0003 87 ]");
+    }
+
     [Fact]
     public async Task A_user_sees_in_its_session_only_the_topics_that_it_may_still_read()
     {

@@ -4,8 +4,8 @@ using RaftMQ.Mqtt.Wire;
 namespace RaftMQ.Integration.Tests.Mqtt.Wire;
 
 /// <summary>
-/// A notation for packets. Hex digits are bytes. A text in single quotes gets its length of two bytes. Brackets put a length of
-/// one byte before their contents: <c>30 [ 'a' ]</c> is <c>30 03 00 01 61</c>.
+/// A notation for packets. Hex digits are bytes. A text in single quotes gets its length of two bytes. Brackets put a variable
+/// length before their contents: <c>30 [ 'a' ]</c> is <c>30 03 00 01 61</c>.
 /// </summary>
 internal static class Packets
 {
@@ -22,12 +22,12 @@ internal static class Packets
             else if (word == "]")
             {
                 int start = open.Pop();
-                bytes.Insert(start, (byte)checked((sbyte)(bytes.Count - start)));
+                bytes.InsertRange(start, LengthOf(bytes.Count - start));
             }
             else if (word[0] == '\'')
             {
                 byte[] text = Encoding.UTF8.GetBytes(word[1..^1]);
-                bytes.AddRange([0, checked((byte)text.Length), .. text]);
+                bytes.AddRange([checked((byte)(text.Length >> 8)), (byte)text.Length, .. text]);
             }
             else
             {
@@ -59,4 +59,6 @@ internal static class Packets
             _ => header,
         };
     }
+
+    private static byte[] LengthOf(int count) => count < 0x80 ? [(byte)count] : [(byte)(count | 0x80), .. LengthOf(count >> 7)];
 }
