@@ -1,0 +1,129 @@
+using RaftMQ.Broker.Consumers;
+using RaftMQ.Broker.Messages;
+using RaftMQ.Connections.Channels;
+using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Messages;
+
+namespace RaftMQ.Integration.Tests.Connections.Channels;
+
+public sealed class UnsettledMessagesTests : ConnectionTest
+{
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    [InlineData(3)]
+    public void Any_order_of_deliveries_settlements_and_rollbacks_takes_the_right_tags(int seed)
+    {
+        var random = new Random(seed);
+        using var unsettled = new UnsettledMessages(Connection.Memory, Connection.Session);
+        SortedSet<ulong> expected = [];
+        List<UnsettledMessage> taken = [];
+        int last = 0;
+        Action[] steps =
+        [
+            Deliver, Deliver, Deliver, Deliver,
+            () => unsettled.NextTag().ShouldBe((ulong)++last),
+            () => Check(AnyTag(), tag => unsettled.Take(tag) is { } one ? [one] : null, isMultiple: false),
+            () => Check(AnyTag(), unsettled.TakeUpTo, isMultiple: true),
+            () => taken.Clear(),
+            Rollback,
+        ];
+        for (int i = 0; i < 1_000; i++)
+        {
+            steps[random.Next(steps.Length)]();
+            unsettled.Count.ShouldBe(expected.Count);
+        }
+
+        unsettled.TakeAll().Select(message => message.Tag).ShouldBe(expected);
+        unsettled.TakeAll().ShouldBeEmpty();
+
+        ulong AnyTag() => (ulong)Math.Max(0, last + 1 - random.Next(10));
+
+        void Deliver()
+        {
+            unsettled.Add(default).ShouldBe((ulong)++last);
+            expected.Add((ulong)last);
+        }
+
+        void Check(ulong tag, Func<ulong, List<UnsettledMessage>?> take, bool isMultiple)
+        {
+            ulong[] tags = [.. expected.Where(each => expected.Contains(tag) && (isMultiple ? each <= tag : each == tag))];
+            List<UnsettledMessage>? messages = take(tag);
+            (messages is null).ShouldBe(tags.Length == 0);
+            (messages ?? []).Select(message => message.Tag).ShouldBe(tags);
+            expected.ExceptWith(tags);
+            taken.AddRange(messages ?? []);
+        }
+
+        void Rollback()
+        {
+            unsettled.Return(taken, taken.Count);
+            expected.UnionWith(taken.Select(message => message.Tag));
+            taken.Clear();
+        }
+    }
+
+    [Fact]
+    public void The_table_counts_as_memory_and_shrinks_after_a_burst()
+    {
+        using var unsettled = new UnsettledMessages(Connection.Memory, Connection.Session);
+        Deliver(unsettled, 20_000);
+        BytesOf(MemoryUse.Buffered).ShouldBeInRange(20_000 * 60, 3 * 20_000 * 60);
+
+        unsettled.TakeAll();
+
+        BytesOf(MemoryUse.Buffered).ShouldBeLessThanOrEqualTo(8_192 * 60);
+        unsettled.Dispose();
+        BytesOf(MemoryUse.Buffered).ShouldBe(0);
+    }
+
+    [Fact]
+    public void Each_queue_has_the_time_of_its_oldest_unsettled_message()
+    {
+        using var unsettled = new UnsettledMessages(Connection.Memory, Connection.Session);
+        Deliver(unsettled, 4);
+        unsettled.TakeAll();
+        unsettled.Return([Sent(1, queue: 7), Sent(4, queue: 8), Sent(2, queue: 8), Sent(3, queue: 7)], 4);
+
+        unsettled.OldestOfEachQueue().OrderBy(each => each.Key).Select(each => each.Value).ShouldBe([1L, 2L]);
+        unsettled.Take(1);
+        unsettled.OldestOfEachQueue().OrderBy(each => each.Key).Select(each => each.Value).ShouldBe([3L, 2L]);
+
+        static UnsettledMessage Sent(ulong tag, uint queue) => new(tag, new DeliveryReceipt(queue, default), (long)tag);
+    }
+
+    [Fact]
+    public void Each_rollback_returns_its_own_settlements_once_and_frees_the_memory_of_the_transaction()
+    {
+        using var unsettled = new UnsettledMessages(Connection.Memory, Connection.Session);
+        using var transaction =
+            new ChannelTransaction(Connection.Memory, Connection.Session, unsettled, new Settlements(Connection.Session));
+        Deliver(unsettled, 10);
+        long tableBytes = BytesOf(MemoryUse.Buffered);
+        var content = new MessageContent(default, "a"u8.ToArray(), new byte[1_000]);
+        for (int round = 0; round < 3; round++)
+        {
+            transaction.Begin();
+            transaction.Add(NewMessage.From(Connection.Session.VirtualHost.Id, content, Connection.Session.Caller));
+            transaction.TryAdd(SettleOutcome.Accept, unsettled.TakeUpTo(4)!).ShouldBeTrue();
+            transaction.Begin();
+            transaction.TryAdd(SettleOutcome.Accept, unsettled.TakeUpTo(6)!).ShouldBeTrue();
+            (transaction.UncommittedPublishes, transaction.UncommittedSettlements).ShouldBe((1, 6));
+            BytesOf(MemoryUse.Incoming).ShouldBeInRange(1_300, 1_500);
+            BytesOf(MemoryUse.Buffered).ShouldBeGreaterThan(tableBytes);
+
+            transaction.Rollback();
+
+            (unsettled.Count, transaction.IsOn).ShouldBe((10, true));
+            (BytesOf(MemoryUse.Incoming), BytesOf(MemoryUse.Buffered)).ShouldBe((0L, tableBytes));
+        }
+    }
+
+    private static void Deliver(UnsettledMessages unsettled, int messages)
+    {
+        for (int i = 0; i < messages; i++)
+        {
+            unsettled.Add(default);
+        }
+    }
+}
