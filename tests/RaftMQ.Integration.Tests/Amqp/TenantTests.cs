@@ -35,6 +35,16 @@ public sealed class TenantTests
     }
 
     [Fact]
+    public async Task The_limit_of_a_virtual_host_counts_the_connections_on_other_nodes()
+    {
+        await using TestCluster cluster = await TestCluster.StartAsync();
+        await cluster.DoAsync(new ChangeVirtualHostLimits(0, ResourceLimits.None.With(Resource.Connections, 1)));
+        cluster.Clients.Counts.AskOtherNodes = _ => Task.FromResult(new ClientUse(0, 1, 1));
+
+        (await RefusalAsync(cluster.ConnectAsync())).ShouldEndWith("connection limit (1) is reached");
+    }
+
+    [Fact]
     public async Task The_limits_of_a_user_count_the_connections_and_channels_on_other_nodes()
     {
         await using TestCluster cluster = await SecuredCluster.StartAsync();

@@ -1,3 +1,4 @@
+using System.IO.Pipelines;
 using RaftMQ.Connections;
 
 namespace RaftMQ.Integration.Tests.Connections;
@@ -86,5 +87,38 @@ public sealed class ClientConnectionTests : ConnectionTest
         timers.KeepAlive(TimeSpan.FromMilliseconds(25), maxSilentTicks, new byte[1], "silent");
 
         (await heartbeats.Task.WaitAsync(TestCluster.Patience)).ShouldBe(maxSilentTicks + 1);
+    }
+
+    [Fact]
+    public async Task A_client_with_a_full_outbox_is_not_silent_in_a_tick_in_which_it_reads()
+    {
+        // The unsent heartbeats count the ticks. Each is much larger than the piece that the client reads.
+        const int HeartbeatBytes = 500_000;
+        var socket = new Pipe(new PipeOptions(pauseWriterThreshold: 1, resumeWriterThreshold: 1));
+        Connection.Outbox.Send(new byte[5_000_000]);
+        Task sending = Connection.Outbox.RunAsync(socket.Writer, _ => throw new NotSupportedException(), _ => { });
+        await TestCluster.EventuallyAsync(() => Connection.Outbox.IsBlocked);
+        var ticksToNextSilence = new TaskCompletionSource<double>(TaskCreationOptions.RunContinuationsAsynchronously);
+        Connection.OnSilent = () =>
+        {
+            long bytes = BytesOf(MemoryUse.Buffered);
+            long sentBytes = Connection.Outbox.SentBytes;
+            Connection.OnSilent = () =>
+                ticksToNextSilence.TrySetResult((BytesOf(MemoryUse.Buffered) - bytes) / (double)HeartbeatBytes);
+            socket.Reader.TryRead(out ReadResult read);
+            socket.Reader.AdvanceTo(read.Buffer.End);
+            SpinWait.SpinUntil(() => Connection.Outbox.SentBytes > sentBytes, TestCluster.Patience);
+        };
+
+        await using (var timers = new ConnectionTimers(Connection))
+        {
+            timers.KeepAlive(TimeSpan.FromMilliseconds(25), maxSilentTicks: 0, new byte[HeartbeatBytes], "silent");
+            await ticksToNextSilence.Task.WaitAsync(TestCluster.Patience);
+        }
+
+        Connection.Outbox.Complete();
+        await socket.Reader.CompleteAsync();
+        await sending.WaitAsync(TestCluster.Patience);
+        (await ticksToNextSilence.Task).ShouldBe(2, tolerance: 0.5);
     }
 }

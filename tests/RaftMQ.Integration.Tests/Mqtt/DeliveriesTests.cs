@@ -1,3 +1,5 @@
+using RaftMQ.Mqtt.Messages;
+using RaftMQ.Queues.Results;
 using RaftMQ.Queues.Views;
 using static RaftMQ.Integration.Tests.Mqtt.Device;
 
@@ -84,6 +86,28 @@ public sealed class DeliveriesTests : MqttTest
     }
 
     [Fact]
+    public async Task Repeated_PUBRELs_keep_their_order_when_the_packet_ids_wrap_around()
+    {
+        // With No Local, the client's own messages use up all packet ids but the last, and are not sent.
+        Device first = await SubscriberAsync("a", "t", 0x06, Lasting);
+        foreach (string[] messages in Enumerable.Repeat("30 [ 't' 00 ]", 0x7FFE).Chunk(1_000))
+        {
+            await first.SendAsync(string.Join(' ', messages));
+            await first.PublishAsync("other", "");
+        }
+
+        await (await ConnectAsync("p")).SendAsync("34 [ 't' 0007 00 01 ] 34 [ 't' 0008 00 02 ]");
+        await first.ExpectAsync("34 [ 't' 7FFF 00 01 ]", "34 [ 't' 0001 00 02 ]");
+        await first.SendAsync("50 [ 7FFF ] 50 [ 0001 ]");
+        await first.ExpectAsync("62 [ 7FFF ]", "62 [ 0001 ]");
+        await first.DisconnectAsync();
+
+        Device again = await ConnectAsync("a", Lasting, resumes: true);
+
+        await again.ExpectAsync("62 [ 7FFF ]", "62 [ 0001 ]");
+    }
+
+    [Fact]
     public async Task A_message_of_exactly_the_Maximum_Packet_Size_is_sent_after_a_larger_message_was_dropped()
     {
         Device device = await SubscriberAsync("a", "t", 1, "21 0001 27 00000020");
@@ -104,6 +128,19 @@ public sealed class DeliveriesTests : MqttTest
         await device.SendAsync(string.Join(' ', messages));
 
         await device.ExpectAsync(messages);
+    }
+
+    [Theory]
+    [InlineData(0, 2)]
+    [InlineData(999, 2)]
+    [InlineData(1_000, 1)]
+    [InlineData(1_999, 1)]
+    public void The_expiry_of_a_delivery_is_reduced_by_the_whole_seconds_that_it_has_waited(long waitedMs, uint seconds)
+    {
+        byte[] properties = MessageMapping.Encode("p", qos: 1, retain: false, new() { ExpirySeconds = 2 });
+        var message = new ReceivedMessage(default, new(default, default, default) { Properties = properties });
+
+        MessageMapping.PropertiesOf(message, waitedMs).ExpirySeconds.ShouldBe(seconds);
     }
 
     /// <summary>A lasting session that has got one message with the packet id 1, and has not acknowledged it.</summary>

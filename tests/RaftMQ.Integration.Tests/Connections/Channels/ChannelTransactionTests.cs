@@ -74,4 +74,23 @@ public sealed class ChannelTransactionTests : ChannelTest
 
         await WhenDeliveredAsync(3);
     }
+
+    [Fact]
+    public async Task A_transaction_may_publish_10000_messages_and_no_more()
+    {
+        await Channel.TxSelectAsync();
+        await CommitAsync(10_000);
+
+        (await RefusalAsync(CommitAsync(10_001))).ShouldStartWith("406 ");
+
+        async Task CommitAsync(int messages)
+        {
+            for (int i = 0; i < messages; i++)
+            {
+                await Channel.BasicPublishAsync("", "nowhere", new byte[1]);
+            }
+
+            await Channel.TxCommitAsync();
+        }
+    }
 }
