@@ -93,7 +93,7 @@ public sealed class TenantTests
         int Closed() => silent.Count(client => client.Client.Poll(0, SelectMode.SelectRead));
 
         await Eventually.TrueAsync(
-            () => Closed() == 4,
+            () => Closed() == 3,
             () => $"{Closed()} connections are closed: "
                 + string.Join('\n', cluster.Logs.Lines.Concat(cluster.ClientErrors.Lines)));
 

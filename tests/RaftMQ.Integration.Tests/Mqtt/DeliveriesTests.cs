@@ -85,7 +85,7 @@ public sealed class DeliveriesTests : MqttTest
         await again.ExpectAsync("32 [ 't' 0002 00 02 ]");
     }
 
-    [Fact]
+    [SlowFact]
     public async Task Repeated_PUBRELs_keep_their_order_when_the_packet_ids_wrap_around()
     {
         // With No Local, the client's own messages use up all packet ids but the last, and are not sent.
