@@ -183,7 +183,8 @@ public sealed class GreedyClientTests : IAsyncDisposable
         unread.TryAdd(1_000_000).ShouldBeTrue("the reader has the loan");
         int Receives() => _node.Http.Node.Submitted.Count(kind => kind == OperationKind.Receive);
         Task<Reply> poll = _node.As("eve").Post("/v1/queues/jobs/receive", """{"waitMs":20000}""");
-        await UntilAsync(() => Task.FromResult(Receives() == 1));
+        await _node.Http.Node.Polled.WaitAsync(_limit.Token);
+        await UntilAsync(() => Task.FromResult(_node.Http.Node.RequestsInFlight.Count == 0));
         await UntilAsync(async () => (await _node.As("bob").Post("/v1/queues/jobs/receive", """{"autoAccept":true}"""))
             .Json.GetProperty("messages").GetArrayLength() == 1);
         int before = Receives();
