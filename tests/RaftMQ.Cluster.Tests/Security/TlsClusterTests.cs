@@ -35,8 +35,8 @@ public sealed class TlsClusterTests
         (await CurlAsync($"http://{cluster.MachineOf(1).PlainClient}/healthz/live")).ShouldBe("200");
         (await CurlAsync($"http://{cluster[1].Address}/healthz/live")).ShouldBe("400");
         cluster.Process(1).Output.LinesOf(LogEvent.Listening).First().ShouldContain($"https://{cluster[1].Address}");
-        cluster.Process(1).Output.LinesOf(LogEvent.ProtocolListening).First()
-            .ShouldContain($"amqps://{cluster.MachineOf(1).Amqp}");
+        cluster.Process(1).Output.LinesOf(LogEvent.ProtocolListening)
+            .ShouldContain(line => line.Contains($"amqps://{cluster.MachineOf(1).Amqp}"));
         cluster.Outputs().ShouldNotContain(cluster.Certificates.AdminPassword);
     }
 

@@ -74,7 +74,10 @@ public sealed class MemoryContractTests
     public async Task What_a_client_makes_the_node_hold_is_counted_and_bounded(string name)
     {
         Hold way = Driver.Find(name, driver => driver.Holds);
-        await using Scene scene = await Scene.StartAsync();
+
+        // The publishes that are in flight at the first refusal join the paused ones. A small window keeps them below 1 MiB.
+        await using Scene scene = await Scene.StartAsync(
+            plan => way.Use == MemoryUse.Paused ? plan with { Node = plan.Node with { MaxRequestBytes = 2 * Megabyte } } : plan);
         await way.PrepareAsync(scene);
         ByteBudget memory = scene.Broker.Memory;
 
