@@ -37,9 +37,11 @@ public sealed class MeteredReader(PipeReader input, ClientConnection connection)
 
     /// <summary>
     /// Whether another read must come before the next frame is handled, because memory is scarce. What is kept of a frame can
-    /// be many times as large as the frame.
+    /// be many times as large as the frame, and a frame can announce a large message.
     /// </summary>
-    private bool MustReadAgain => connection.Memory.BytesOf(MemoryUse.Incoming) > _incomingBytesAtRead + ByteBudget.SmallBytes
+    private bool MustReadAgain =>
+        (connection.Memory.BytesOf(MemoryUse.Incoming) > _incomingBytesAtRead + ByteBudget.SmallBytes
+            || Volatile.Read(ref _announcedBytes) > _memory.AnnouncedBytes + ByteBudget.SmallBytes)
         && connection.Memory.Level != MemoryLevel.Ample;
 
     /// <summary>
@@ -54,10 +56,9 @@ public sealed class MeteredReader(PipeReader input, ClientConnection connection)
         _hasUnhandledBytes = true;
         _memory.AnnouncedBytes = Volatile.Read(ref _announcedBytes);
 
-        // The handshake has only small frames, so it never waits. Later reads wait for a small fixed amount. The bytes that are
-        // really kept are counted at the next read.
+        // The handshake has only small frames, so it never waits.
         if (connection.Session is not null
-            && _memory.AddAsync(ByteBudget.SmallBytes, _disconnected.Token) is { IsCompleted: false } reserved)
+            && _memory.AddAsync(GrowthOf(read), _disconnected.Token) is { IsCompleted: false } reserved)
         {
             await WaitForMemoryAsync(reserved);
         }
@@ -177,6 +178,18 @@ public sealed class MeteredReader(PipeReader input, ClientConnection connection)
     {
         _memory.Dispose();
         _disconnected.Dispose();
+    }
+
+    /// <summary>
+    /// How many bytes a read adds to the messages that have begun. The read that completes them copies them into one piece. The
+    /// estimate must not be much too low, because freed memory wakes many connections at once. All other frames get a small fixed
+    /// amount, so that acknowledgements never wait; what is really kept of them is counted at the next read.
+    /// </summary>
+    private long GrowthOf(in ReadResult read)
+    {
+        long arrived = read.Buffer.Length - _partialBytes;
+        long missing = _memory.AnnouncedBytes - connection.Memory.BytesOf(MemoryUse.Incoming);
+        return Math.Max(ByteBudget.SmallBytes, arrived < missing ? arrived : _memory.AnnouncedBytes);
     }
 
     private async Task WaitForMemoryAsync(Task reserved)

@@ -40,6 +40,11 @@ internal sealed class PacketReader(MqttConnection connection) : IDisposable
 
     private async ValueTask<bool> HandleAsync(Packet packet, Handler handle)
     {
+        if (!packet.IsWhole)
+        {
+            return true;
+        }
+
         if (!connection.Outbox.HasSpace)
         {
             await connection.Outbox.WhenSpaceAsync();
@@ -50,40 +55,59 @@ internal sealed class PacketReader(MqttConnection connection) : IDisposable
         return goesOn;
     }
 
-    /// <returns>False if the packet is incomplete. At most a part of a header is left in <paramref name="rest"/> then.</returns>
+    /// <summary>
+    /// Takes a whole packet, or only the header of a packet that arrives in pieces. The reader can then wait for memory before
+    /// the first piece is collected.
+    /// </summary>
+    /// <returns>False if more bytes are needed. At most a part of a header is left in <paramref name="rest"/> then.</returns>
     private bool TryTake(ref ReadOnlySequence<byte> rest, out Packet packet)
     {
         packet = default;
-        FixedHeader header = _header ?? default;
-        if (connection.HasEnded || (_header is null && !TryReadHeader(ref rest, out header)))
+        if (connection.HasEnded)
         {
             return false;
         }
 
-        ReadOnlySequence<byte> arrived = rest.Slice(0, Math.Min(rest.Length, header.RemainingLength - _body.Length));
-        rest = rest.Slice(arrived.End);
-        connection.Input.OnFrame((int)arrived.Length);
-        ReadOnlyMemory<byte> body = arrived.First;
-        bool isWhole = (_header is null && body.Length == header.RemainingLength) || TryCollect(header, arrived, out body);
-        packet = new Packet(header, body);
-        return isWhole;
-    }
+        if (_header is { } begun)
+        {
+            return TryCollect(begun, Take(ref rest, begun.RemainingLength - _body.Length), out packet);
+        }
 
-    private bool TryCollect(FixedHeader header, in ReadOnlySequence<byte> arrived, out ReadOnlyMemory<byte> body)
-    {
-        if (_header is null)
+        if (!TryReadHeader(ref rest, out FixedHeader header))
+        {
+            return false;
+        }
+
+        if (rest.First.Length >= header.RemainingLength)
+        {
+            packet = new Packet(header, Take(ref rest, header.RemainingLength).First, IsWhole: true);
+        }
+        else
         {
             _header = header;
             connection.Input.OnMessageBegun(header.RemainingLength);
         }
 
+        return true;
+    }
+
+    private ReadOnlySequence<byte> Take(ref ReadOnlySequence<byte> rest, int maxBytes)
+    {
+        ReadOnlySequence<byte> taken = rest.Slice(0, Math.Min(rest.Length, maxBytes));
+        rest = rest.Slice(taken.End);
+        connection.Input.OnFrame((int)taken.Length);
+        return taken;
+    }
+
+    private bool TryCollect(FixedHeader header, in ReadOnlySequence<byte> arrived, out Packet packet)
+    {
         foreach (ReadOnlyMemory<byte> piece in arrived)
         {
             _body.Append(piece.Span);
         }
 
         bool isComplete = _body.Length == header.RemainingLength;
-        body = isComplete ? _body.Join() : default;
+        packet = isComplete ? new Packet(header, _body.Join(), IsWhole: true) : default;
         if (isComplete)
         {
             _header = null;
@@ -120,5 +144,5 @@ internal sealed class PacketReader(MqttConnection connection) : IDisposable
         return true;
     }
 
-    private readonly record struct Packet(FixedHeader Header, ReadOnlyMemory<byte> Body);
+    private readonly record struct Packet(FixedHeader Header, ReadOnlyMemory<byte> Body, bool IsWhole);
 }

@@ -86,11 +86,15 @@ public sealed class MemoryContractTests
         await Eventually.TrueAsync(
             () => memory.BytesOf(way.Use) >= (way.StopsTheReader ? 3 * Megabyte : Megabyte * 9 / 10),
             () => $"only {memory.BytesOf(way.Use)} bytes are counted", TestCluster.Patience);
-        for (int i = 0; i < 20; i++)
+        (long PeakBytes, int Clients) before = default;
+        for (int calmRounds = 0; calmRounds < 20;)
         {
             await scene.BystanderWorksAsync();
             await Eventually.PauseAsync();
-            memory.UsedBytes.ShouldBeLessThan(way.StopsTheReader ? 6 * Megabyte : Scene.ClientBytes + (4 * Megabyte));
+            (long PeakBytes, int Clients) now = (Math.Max(before.PeakBytes, memory.UsedBytes), scene.Cluster.Clients.Count);
+            now.PeakBytes.ShouldBeLessThan(way.StopsTheReader ? 6 * Megabyte : Scene.ClientBytes + (4 * Megabyte));
+            calmRounds = now == before ? calmRounds + 1 : 0;
+            before = now;
         }
 
         (way.StopsTheReader && flood.IsCompleted).ShouldBeFalse("the node neither reads the whole flood nor closes it");
