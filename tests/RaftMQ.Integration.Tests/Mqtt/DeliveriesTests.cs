@@ -1,3 +1,4 @@
+using RabbitMQ.Client;
 using RaftMQ.Mqtt.Messages;
 using RaftMQ.Queues.Results;
 using RaftMQ.Queues.Views;
@@ -141,6 +142,147 @@ public sealed class DeliveriesTests : MqttTest
         var message = new ReceivedMessage(default, new(default, default, default) { Properties = properties });
 
         MessageMapping.PropertiesOf(message, waitedMs).ExpirySeconds.ShouldBe(seconds);
+    }
+
+    [Fact]
+    public async Task A_session_holds_256_messages_and_those_that_wait_count_as_memory()
+    {
+        Device device = await SubscriberAsync("a", "t", 1, "21 0001");
+        Device publisher = await ConnectAsync("p");
+
+        await publisher.SendAsync(Many(300, id => $"32 [ 't' {id:X4} 00 ]"));
+
+        await publisher.ExpectAsync(Many(300, id => $"40 [ {id:X4} ]"));
+        await device.ExpectAsync("32 [ 't' 0001 00 ]");
+        QueueInfo session = (await FindQueueAsync("mqtt-subscription-aqos1"))!;
+        (session.Held, session.Ready).ShouldBe((256, 44));
+        await UntilCountedAsync(MemoryUse.Buffered, 255 * 256, 2 * 255 * 256);
+    }
+
+    [Fact]
+    public async Task Acknowledgements_may_linger_only_while_half_of_the_smallest_prefetch_is_free()
+    {
+        Device device = await SubscriberAsync("a", "t", 1, "21 0002");
+        await (await ConnectAsync("p")).SendAsync(Many(3, id => $"32 [ 't' {id:X4} 00 ]"));
+        await device.ExpectAsync(Many(2, id => $"32 [ 't' {id:X4} 00 ]"));
+        await TestCluster.EventuallyAsync(() => ConnectionOf("a").Deliveries.MaxLingering == 128 - 3);
+
+        await device.SubscribeAsync("$share/g/s", 1);
+
+        ConnectionOf("a").Deliveries.MaxLingering.ShouldBe(1 - 3);
+    }
+
+    [Theory]
+    [InlineData("t", "mqtt-subscription-aqos1")]
+    [InlineData("$share/g/t", "mqtt-share-g/t")]
+    public async Task A_message_that_has_only_waited_at_the_end_of_a_connection_is_no_duplicate(string filter, string queue)
+    {
+        Device first = await SubscriberAsync("a", "busy", 1, $"{Lasting} 21 0001");
+        await first.SubscribeAsync(filter, 1);
+        Device publisher = await ConnectAsync("p");
+        await publisher.PublishAsync("busy", "01");
+        await first.ExpectAsync("32 [ 'busy' 0001 00 01 ]");
+        await publisher.PublishAsync("t", "02");
+        await first.ExpectNothingAsync();
+        await first.DisconnectAsync();
+        (await FindQueueAsync(queue))!.Held.ShouldBe(0);
+
+        Device again = await ConnectAsync("a", Lasting, resumes: true);
+
+        string?[] packets = [await again.ReadAsync(), await again.ReadAsync()];
+        packets.Select(packet => $"{packet![..2]} {packet[^2..]}").ShouldBe(["3A 01", "32 02"], ignoreOrder: true);
+    }
+
+    [Fact]
+    public async Task A_waiting_message_whose_subscription_is_removed_is_accepted_and_not_sent()
+    {
+        Device device = await ReceiverAsync(1, "21 0001");
+        await (await ConnectAsync("q")).PublishAsync("t", "02");
+        await device.SendAsync("A2 [ 0002 00 't' ]");
+        await device.ExpectAsync("B0 [ 0002 00 00 ]");
+
+        await device.SendAsync("40 [ 0001 ]");
+
+        (await UntilEmptyAsync("mqtt-subscription-aqos1")).Counters[Departure.Rejected].ShouldBe(0);
+        await device.ExpectNothingAsync();
+    }
+
+    [Fact]
+    public async Task A_message_that_expires_while_it_waits_counts_as_expired()
+    {
+        Device device = await ReceiverAsync(1, "21 0001");
+        await (await ConnectAsync("q")).PublishAsync("t", "02", properties: "02 00000010");
+        await device.ExpectNothingAsync();
+        await Cluster.Embedded.AdvanceTimeAsync(TimeSpan.FromSeconds(17), waitForConsumers: false);
+
+        await device.SendAsync("40 [ 0001 ]");
+
+        (await UntilEmptyAsync("mqtt-subscription-aqos1")).Counters[Departure.Expired].ShouldBe(1);
+    }
+
+    [Fact]
+    public async Task A_member_with_QoS_0_does_not_get_what_another_member_may_have_got()
+    {
+        Device first = await SubscriberAsync("first", "$share/g/t", 1);
+        await (await ConnectAsync("p")).PublishAsync("t", "01");
+        await first.ReadAsync();
+        Device second = await SubscriberAsync("second", "$share/g/t", 0);
+
+        await first.DisconnectAsync();
+
+        await UntilEmptyAsync("mqtt-share-g/t");
+        await second.ExpectNothingAsync();
+    }
+
+    [Fact]
+    public async Task The_messages_of_two_shared_subscriptions_have_different_ids_and_do_not_wait_for_each_other()
+    {
+        Device device = await SubscriberAsync("a", "$share/g/t", 1);
+        await device.SubscribeAsync("$share/h/t", 1);
+
+        await (await ConnectAsync("p")).SendAsync(Many(3, id => $"32 [ 't' {id:X4} 00 ]"));
+
+        HashSet<string?> packets = [];
+        for (int i = 0; i < 6; i++)
+        {
+            packets.Add(await device.ReadAsync()).ShouldBeTrue();
+        }
+    }
+
+    [Fact]
+    public async Task A_routing_key_that_is_no_topic_is_rejected_and_reported()
+    {
+        Device device = await SubscriberAsync("a", "#", 0);
+        await using IConnection connection = await Cluster.ConnectAsync();
+        IChannel channel = await connection.CreateChannelAsync();
+
+        foreach (string key in (string[])["", "a.+", "a.#", "a\u0001", "valid"])
+        {
+            await channel.BasicPublishAsync("amq.topic", key, new byte[] { 1 });
+        }
+
+        await device.ExpectAsync("30 [ 'valid' 00 01 ]");
+        (await UntilEmptyAsync("mqtt-subscription-aqos1")).Counters[Departure.Rejected].ShouldBe(4);
+        Errors.Select(error => (error.Code, error.Count)).ShouldBe([(0x90, 4)]);
+    }
+
+    [Fact]
+    public async Task A_large_message_with_QoS_0_is_accepted_when_it_is_written()
+    {
+        string message = $"30 [ 't' 00 {new string('0', 2 * 100_000)} ]";
+        Device device = await SubscriberAsync("a", "t", 0);
+
+        await device.SendAsync(message);
+
+        await device.ExpectAsync(message);
+        await UntilEmptyAsync("mqtt-subscription-aqos1");
+    }
+
+    private async Task<QueueInfo> UntilEmptyAsync(string queue)
+    {
+        await Eventually.TrueAsync(
+            async () => await FindQueueAsync(queue) is { Ready: 0, Held: 0 }, () => $"{queue} still has a message");
+        return (await FindQueueAsync(queue))!;
     }
 
     /// <summary>A lasting session that has got one message with the packet id 1, and has not acknowledged it.</summary>

@@ -9,6 +9,9 @@ internal sealed class Device : IDisposable
     /// <summary>The properties of a CONNECT whose session stays for 100 s.</summary>
     public const string Lasting = "11 00000064";
 
+    /// <summary>The property of a CONNECT whose acknowledgements have no reason strings.</summary>
+    public const string NoReasons = "17 00";
+
     private readonly TcpClient _socket = new() { NoDelay = true };
 
     /// <summary>Opens the socket, and sends nothing.</summary>
@@ -36,6 +39,11 @@ internal sealed class Device : IDisposable
     /// <inheritdoc cref="ConnectAsync" path="/param"/>
     public static string Connect(string id, string properties = "", string flags = "00", string rest = "") =>
         $"10 [ 'MQTT' 05 {flags} 0000 [ {properties} ] '{id}' {rest} ]";
+
+    /// <summary>One packet, or one part of a packet, for each number from 1 on.</summary>
+    public static string[] Many(int count, Func<int, string> notationOf) => [.. Enumerable.Range(1, count).Select(notationOf)];
+
+    public Task SendAsync(string[] packets) => SendAsync(string.Join(' ', packets));
 
     public Task SendAsync(string packets) => SendAsync(Packets.Bytes(packets));
 
@@ -126,54 +134,5 @@ internal sealed class Device : IDisposable
         byte[] bytes = new byte[count];
         await _socket.GetStream().ReadExactlyAsync(bytes, timeout);
         return bytes;
-    }
-}
-
-/// <summary>A test with one node, whose end also checks that no connection has left memory or an internal error behind.</summary>
-public abstract class MqttTest : IAsyncLifetime
-{
-    private readonly List<Device> _devices = [];
-
-    protected TestCluster Cluster { get; private set; } = null!;
-
-    public async ValueTask InitializeAsync() => Cluster = await StartAsync();
-
-    public async ValueTask DisposeAsync()
-    {
-        _devices.ForEach(device => device.Dispose());
-        await Cluster.DisposeAsync();
-        Cluster.Logs.Lines.ShouldNotContain(line => line.Contains("internal error", StringComparison.Ordinal));
-        GC.SuppressFinalize(this);
-    }
-
-    protected virtual Task<TestCluster> StartAsync() => TestCluster.StartAsync();
-
-    private protected async Task<Device> OpenAsync(int node = 1) => Keep(await Device.OpenAsync(Cluster, node));
-
-    /// <inheritdoc cref="Device.ConnectAsync"/>
-    private protected async Task<Device> ConnectAsync(
-        string id, string properties = "", string flags = "00", string rest = "", bool resumes = false, int node = 1) =>
-        Keep(await Device.ConnectAsync(Cluster, id, properties, flags, rest, resumes, node));
-
-    private protected async Task<Device> SubscriberAsync(
-        string id, string filter, byte options, string properties = "", int node = 1)
-    {
-        Device device = await ConnectAsync(id, properties, node: node);
-        await device.SubscribeAsync(filter, options);
-        return device;
-    }
-
-    /// <summary>Waits until the cluster knows that a lasting session has no connection.</summary>
-    protected Task UntilOfflineAsync(string id) => Eventually.TrueAsync(
-        async () => await FindQueueAsync($"mqtt-subscription-{id}qos1") is { Owner: 0 }, () => $"{id} is still online");
-
-    protected async Task<Queues.Views.QueueInfo?> FindQueueAsync(string name) =>
-        (await Cluster.QueuesOf(Cluster.Leader!.Value)
-            .ReadAsync(state => state.FindQueue(Queues.QueueName.Of(name)), default)).Value;
-
-    private Device Keep(Device device)
-    {
-        _devices.Add(device);
-        return device;
     }
 }

@@ -1,6 +1,14 @@
+using RaftMQ.Broker.Security;
+using RaftMQ.Contracts;
 using RaftMQ.Integration.Tests.Amqp;
+using RaftMQ.Mqtt.Connections;
+using RaftMQ.Mqtt.Subscriptions;
+using RaftMQ.Queues;
 using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Routing;
+using RaftMQ.Queues.Users;
+using RaftMQ.Queues.Views;
 using static RaftMQ.Integration.Tests.Mqtt.Device;
 
 namespace RaftMQ.Integration.Tests.Mqtt;
@@ -139,4 +147,182 @@ public sealed class FiltersTests : MqttTest
 
         await device.ExpectCloseAsync("81");
     }
+
+    [Theory]
+    [InlineData(1_000, 199, "", 15, "00")]
+    [InlineData(1_000, 200, "", 0, "97")]
+    [InlineData(1_000, 199, "", 16, "97")]
+    [InlineData(1_000, 198, "", 31, "00")]
+    [InlineData(1_000, 198, "", 32, "97")]
+    [InlineData(1_000, 100, "$share/g/", 0, "00")]
+    [InlineData(1_000, 101, "$share/g/", 0, "97")]
+    [InlineData(250, 99, "", 0, "00")]
+    [InlineData(250, 100, "", 0, "97")]
+    public async Task A_session_has_a_fifth_of_the_bindings_or_100_and_deep_and_shared_filters_weigh_more(
+        int maxBindings, int present, string prefix, int slashes, string code)
+    {
+        await Cluster.DoAsync(new ChangeLimits(new LimitChanges().Set(EngineLimit.MaxBindings, maxBindings)));
+        Device device = await ConnectAsync("a", NoReasons);
+        await SubscribeAsync(device, Many(present, number => $"t{number}"));
+
+        await device.SendAsync($"82 [ 0002 00 '{prefix}x{new string('/', slashes)}' 00 ]");
+
+        await device.ExpectAsync($"90 [ 0002 00 {code} ]");
+    }
+
+    [Theory]
+    [InlineData("", 360)]
+    [InlineData("+/", 360)]
+    [InlineData("$share/g/", 1_384)]
+    public async Task A_subscription_counts_as_memory_once_until_it_is_removed(string prefix, int bytesOfEach)
+    {
+        const int OtherBytes = 2_000;
+        string[] filters = Many(40, number => $"{prefix}{number}".PadRight(200, 'x'));
+        Device device = await ConnectAsync("a");
+
+        await SubscribeAsync(device, filters);
+        await SubscribeAsync(device, filters);
+
+        await UntilCountedAsync(MemoryUse.Buffered, filters.Length * bytesOfEach, (filters.Length * bytesOfEach) + OtherBytes);
+        await device.SendAsync($"A2 [ 0002 00 {string.Join(' ', filters.Select(filter => $"'{filter}'"))} ]");
+        await UntilCountedAsync(MemoryUse.Buffered, 0, OtherBytes);
+    }
+
+    [Fact]
+    public async Task A_message_that_arrives_before_the_result_of_its_subscription_follows_the_SUBACK()
+    {
+        Device device = await ConnectAsync("a");
+        Device publisher = await ConnectAsync("p");
+        TaskCompletionSource results = HoldResults();
+        await device.SendAsync("82 [ 0001 00 't' 01 ]");
+        await Eventually.TrueAsync(async () => (await FiltersOfAsync("a")).Length == 1, () => "the filter is not stored");
+        await publisher.SendAsync("32 [ 't' 0001 00 01 ]");
+        await Eventually.TrueAsync(
+            async () => await FindQueueAsync("mqtt-subscription-aqos1") is { Held: 1 }, () => "the message is not delivered");
+
+        results.SetResult();
+
+        await device.ExpectAsync("90 [ 0001 00 01 ]", "32 [ 't' 0001 00 01 ]");
+    }
+
+    [Fact]
+    public async Task Only_64_filters_wait_for_their_commit_and_the_filters_of_a_client_that_has_left_are_dropped()
+    {
+        Device device = await ConnectAsync("a", Lasting);
+        MqttConnection connection = ConnectionOf("a");
+        TaskCompletionSource results = HoldResults();
+
+        await device.SendAsync($"82 [ 0001 00 {string.Join(' ', Many(200, number => $"'t{number}' 00"))} ]");
+
+        await TestCluster.EventuallyAsync(() => Submitted(OperationKind.ChangeFilter) >= 64);
+        device.Dispose();
+        await TestCluster.EventuallyAsync(() => connection.IsDisconnected);
+        Submitted(OperationKind.ChangeFilter).ShouldBe(64);
+        results.SetResult();
+        await UntilOfflineAsync("a");
+        (await FiltersOfAsync("a")).Length.ShouldBeInRange(64, 65);
+    }
+
+    [Fact]
+    public async Task A_shared_subscription_that_gets_no_consumer_is_refused_and_leaves_nothing_behind()
+    {
+        Device device = await ConnectAsync("a", NoReasons);
+        await Cluster.DoAsync(new ChangeVirtualHostLimits(0, ResourceLimits.None.With(Resource.Consumers, 1)));
+
+        await device.SendAsync("82 [ 0001 00 '$share/g/t' 01 ] A2 [ 0002 00 '$share/g/t' ]");
+
+        await device.ExpectAsync("90 [ 0001 00 97 ]", "B0 [ 0002 00 11 ]");
+        (await FiltersOfAsync("a")).ShouldBeEmpty();
+    }
+
+    [Fact]
+    public async Task SUBACK_has_the_reason_of_the_first_refusal_but_hides_permissions_from_a_client_without_credentials()
+    {
+        await Cluster.AddUserAsync("guest", ".*", ".*", ".*");
+        await Cluster.DoAsync(new SetUser("guest") { PasswordHash = PasswordHash.Of("guest", HashCost.Fast) });
+        await Cluster.DoAsync(new SetTopicPermission(new TopicPermission("guest", 0, "amq.topic", "^open", "^open")));
+        Device anonymous = await ConnectAsync("a");
+        Device named = await ConnectAsync("b", flags: "C0", rest: "'guest' 'guest'");
+        string tooLong = new('x', 256);
+
+        await anonymous.SendAsync("82 [ 0001 00 'secret' 00 'open' 01 ]");
+        await named.SendAsync($"82 [ 0001 00 '{tooLong}' 00 'secret' 00 ]");
+
+        await anonymous.ExpectAsync("90 [ 0001 00 80 01 ]");
+        (await named.ReadAsync()).ShouldNotBeNull().ShouldEndWith($"{Convert.ToHexString("255 bytes"u8)}8F87");
+        Errors.Where(error => error is { Kind: ClientErrorReport.RequestRefused, Code: 0x87 }).Sum(error => error.Count)
+            .ShouldBe(2);
+    }
+
+    [Theory]
+    [InlineData("a/*", "a/b", true, null)]
+    [InlineData("+/*", "a/b", true, null)]
+    [InlineData("a/*", "other", true, 2)]
+    [InlineData("a/*", "other", false, null)]
+    [InlineData("a/*", "a/*", true, 1)]
+    public async Task A_message_without_a_subscription_is_sent_again_only_if_its_binding_is_gone(
+        string filter, string topic, bool wasSent, int? qos)
+    {
+        await SubscriberAsync("a", filter, 1);
+
+        Grant? grant = ConnectionOf("a").Filters.Match(Utf8Text.Of(topic), publisher: default, identifiers: [], wasSent);
+
+        (grant?.Qos).ShouldBe(qos);
+    }
+
+    [Fact]
+    public async Task A_shared_filter_matches_as_the_standard_says_and_gets_no_retained_message()
+    {
+        Device publisher = await ConnectAsync("p");
+        await publisher.PublishAsync("a/*", "01", retain: true);
+        Device device = await SubscriberAsync("a", "$share/g/a/*", 0);
+
+        await publisher.SendAsync("30 [ 'a/b' 00 02 ] 30 [ 'a/*' 00 03 ]");
+
+        await device.ExpectAsync("30 [ 'a/*' 00 03 ]");
+    }
+
+    [Fact]
+    public async Task Each_unfinished_copy_of_retained_messages_counts_as_memory_and_ends_with_its_connection()
+    {
+        Device publisher = await ConnectAsync("p");
+        await publisher.SendAsync(Many(4_000, number => $"31 [ 'r/{number}' 00 01 ]"));
+        await publisher.DisconnectAsync();
+
+        // The client never completes its one message with QoS 1, so no copy leaves its session.
+        Device device = await SubscriberAsync("a", "t", 1, "21 0001");
+        await (await ConnectAsync("q")).PublishAsync("t", "01");
+        await device.ExpectAsync("32 [ 't' 0001 00 01 ]");
+        await device.SubscribeAsync("r/#", 0);
+        await LetTheNodeWorkAsync();
+        long before = BytesOf(MemoryUse.Buffered);
+
+        await SubscribeAsync(device, [.. Enumerable.Repeat("r/#", 20)]);
+
+        await UntilCountedAsync(MemoryUse.Buffered, before + (18 * 1_024), before + (22 * 1_024));
+        Task copying = ConnectionOf("a").Filters.WhenIdleAsync();
+        copying.IsCompleted.ShouldBeFalse();
+        device.Dispose();
+        await Cluster.Clock.AdvanceUntilAsync(copying, TimeSpan.FromSeconds(1));
+    }
+
+    [Fact]
+    public async Task A_client_that_subscribes_may_go_on_under_memory_pressure()
+    {
+        Device device = await ConnectAsync("a");
+        ConnectionOf("a").Memory.IsEssential = false;
+
+        await device.SubscribeAsync("t", 0);
+
+        ConnectionOf("a").Memory.IsEssential.ShouldBeTrue();
+    }
+
+    private static async Task SubscribeAsync(Device device, string[] filters)
+    {
+        await device.SendAsync($"82 [ 0001 00 {string.Join(' ', filters.Select(filter => $"'{filter}' 00"))} ]");
+        await device.ExpectAsync($"90 [ 0001 00 {new string('0', 2 * filters.Length)} ]");
+    }
+
+    private async Task<SessionFilter[]> FiltersOfAsync(string id) =>
+        (await Cluster.QueuesOf(1).ReadAsync(state => state.FindSession(MqttQueues.SessionOf(id, 0)), default)).Value!.Filters;
 }

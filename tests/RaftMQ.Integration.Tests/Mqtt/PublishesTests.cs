@@ -1,9 +1,11 @@
+using RabbitMQ.Client;
+using RaftMQ.Contracts;
+using static RaftMQ.Integration.Tests.Mqtt.Device;
+
 namespace RaftMQ.Integration.Tests.Mqtt;
 
 public sealed class PublishesTests : MqttTest
 {
-    private const string NoReasons = "17 00";
-
     [Theory]
     [InlineData("30 [ 'long/topic' 00 ]", "30 [ 'a' 00 ]")]
     [InlineData("30 [ 'a' 00 ]", "30 [ 'long/topic' 00 ]")]
@@ -63,10 +65,10 @@ public sealed class PublishesTests : MqttTest
     [Fact]
     public async Task A_released_id_of_an_earlier_connection_no_longer_hides_a_refusal()
     {
-        Device first = await ConnectAsync("a", Device.Lasting);
+        Device first = await ConnectAsync("a", Lasting);
         await first.SendAsync("34 [ 't' 0007 00 ]");
         await first.DisconnectAsync();
-        Device again = await ConnectAsync("a", $"{Device.Lasting} {NoReasons}", resumes: true);
+        Device again = await ConnectAsync("a", $"{Lasting} {NoReasons}", resumes: true);
         await again.SendAsync("62 [ 0007 ]");
         await again.ExpectAsync("70 [ 0007 ]");
 
@@ -100,5 +102,111 @@ public sealed class PublishesTests : MqttTest
         await device.SendAsync(message);
 
         await device.ExpectAsync(message);
+    }
+
+    [Fact]
+    public async Task A_full_queue_refuses_in_order_and_only_a_message_with_QoS_2_reaches_no_other_queue()
+    {
+        await AddFullQueueAsync();
+        Device watcher = await SubscriberAsync("w", "full", 0);
+        Device device = await ConnectAsync("a", NoReasons);
+
+        await device.SendAsync("30 [ 'full' 00 00 ] 32 [ 'full' 0001 00 01 ] 34 [ 'full' 0002 00 02 ] 32 [ '$SYS' 0003 00 ]");
+
+        await device.ExpectAsync("40 [ 0001 97 ]", "50 [ 0002 97 ]", "40 [ 0003 90 ]");
+        await device.PublishAsync("t", "");
+        await watcher.ExpectAsync("30 [ 'full' 00 00 ]", "30 [ 'full' 00 01 ]");
+        await watcher.ExpectNothingAsync();
+        Errors.Select(error => error.Kind).Distinct().ShouldBe([ClientErrorReport.RequestRefused]);
+        Errors.Sum(error => error.Count).ShouldBe(4);
+    }
+
+    [Theory]
+    [InlineData("32 [ 'full' 0002 ]")]
+    [InlineData("34 [ 'full' 0002 ]")]
+    [InlineData("32 [ '$SYS' 0002 ]")]
+    public async Task A_refusal_closes_a_client_of_MQTT_3_and_no_later_message_is_acknowledged(string refused)
+    {
+        await AddFullQueueAsync();
+        Device device = await ConnectWithMqtt3Async("a");
+        Cluster.Clock.Freeze();
+
+        await device.SendAsync($"32 [ 't' 0001 ] {refused} 32 [ 't' 0003 ]");
+
+        await device.ExpectAsync("40 [ 0001 ]");
+        (await device.ReadAsync()).ShouldBeNull();
+    }
+
+    [Fact]
+    public async Task A_refusal_waits_for_its_turn_in_counted_memory_and_has_a_reason()
+    {
+        Device device = await ConnectAsync("a");
+        TaskCompletionSource results = HoldResults();
+
+        await device.SendAsync("32 [ 't' 0001 00 ] 32 [ '$SYS' 0002 00 ] 32 [ '$SYS' 0003 00 ]");
+
+        await UntilCountedAsync(MemoryUse.Paused, 2 * 1_100, 2 * 1_300);
+        results.SetResult();
+        await device.ExpectAsync("40 [ 0001 ]");
+        (await device.ReadAsync()).ShouldNotBeNull().ShouldMatch("^40..000290..1F");
+        (await device.ReadAsync()).ShouldNotBeNull().ShouldMatch("^40..000390..1F");
+        Cluster.PausedBytes.ShouldBe(0);
+    }
+
+    [Fact]
+    public async Task The_repetition_of_a_stored_message_with_QoS_2_is_never_refused()
+    {
+        Device device = await ConnectAsync("a", NoReasons);
+
+        await device.SendAsync("34 [ 't' 0007 00 ] 3C [ '$SYS' 0007 00 ]");
+
+        await device.ExpectAsync("50 [ 0007 ]", "50 [ 0007 ]");
+        await device.SendAsync("62 [ 0007 ]");
+        await device.ExpectAsync("70 [ 0007 ]");
+    }
+
+    [Fact]
+    public async Task A_burst_counts_as_memory_until_it_has_its_results()
+    {
+        const int Messages = 2_000;
+        Device device = await ConnectAsync("a");
+        TaskCompletionSource results = HoldResults();
+
+        await device.SendAsync(Many(Messages, _ => "30 [ 't' 00 ]"));
+
+        await UntilCountedAsync(MemoryUse.Buffered, 48 * Messages, 2 * 48 * Messages);
+        results.SetResult();
+        await UntilCountedAsync(MemoryUse.Buffered, 0, 16 * 1024);
+    }
+
+    [Fact]
+    public async Task Open_ids_count_as_memory_but_those_of_an_earlier_connection_not_for_the_Receive_Maximum()
+    {
+        const int Messages = 1_000;
+        Device first = await ConnectWithMqtt3Async("a");
+        await first.SendAsync(Many(Messages, id => $"34 [ 't' {id:X4} ]"));
+        await first.ExpectAsync(Many(Messages, id => $"50 [ {id:X4} ]"));
+        await first.SendAsync("32 [ 't' 7000 ]");
+        await first.ExpectAsync("40 [ 7000 ]");
+        await UntilCountedAsync(MemoryUse.Buffered, 48 * Messages, 4 * 48 * Messages);
+        await first.DisconnectAsync();
+        await UntilCountedAsync(MemoryUse.Buffered, 0, 0);
+        Device again = await ConnectAsync("a", Lasting, resumes: true);
+
+        await again.SendAsync("34 [ 't' 7000 00 ]");
+
+        await again.ExpectAsync("50 [ 7000 ]");
+        await UntilCountedAsync(MemoryUse.Buffered, 48 * Messages, 4 * 48 * Messages);
+    }
+
+    /// <summary>Adds a queue that refuses all messages of the topic "full".</summary>
+    private async Task AddFullQueueAsync()
+    {
+        await using IConnection connection = await Cluster.ConnectAsync();
+        IChannel channel = await connection.CreateChannelAsync();
+        var limit = new Dictionary<string, object?> { ["x-max-length"] = 1, ["x-overflow"] = "reject-publish" };
+        await channel.QueueDeclareAsync("q", durable: true, exclusive: false, autoDelete: false, limit);
+        await channel.QueueBindAsync("q", "amq.topic", "full");
+        await (await ConnectAsync("filler")).PublishAsync("full", "FF");
     }
 }

@@ -70,7 +70,7 @@ public sealed class FaultyNode(RaftNode node, TimeProvider clock) : IQueueServic
     public ConcurrentQueue<OperationKind> Submitted { get; } = new();
 
     /// <summary>Sees each request before the node does.</summary>
-    public Action<QueueRequest> OnSubmit { get; init; } = _ => { };
+    public Action<QueueRequest> OnSubmit { get; set; } = _ => { };
 
     /// <summary>The user that each request names for the log.</summary>
     public ConcurrentQueue<string?> Senders { get; } = new();

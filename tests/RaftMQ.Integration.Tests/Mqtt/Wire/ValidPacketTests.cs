@@ -134,6 +134,79 @@ public sealed class ValidPacketTests
         refused.ShouldBeInRange(Inputs / 4, Inputs * 19 / 20);
     }
 
+    [Theory]
+    [InlineData("40 [ 0001 {0} ]", "00 10 80 83 87 90 91 97 99")]
+    [InlineData("50 [ 0001 {0} ]", "00 10 80 83 87 90 91 97 99")]
+    [InlineData("62 [ 0001 {0} ]", "00 92")]
+    [InlineData("70 [ 0001 {0} ]", "00 92")]
+    [InlineData("E0 [ {0} ]", "00 04 80 81 82 83 87 89 8B 8C 8D 8E 8F 90 93 94 95 96 97 98 99 9A 9B 9C 9D 9E 9F A0 A1 A2")]
+    public void A_packet_allows_exactly_its_reason_codes(string packet, string codes) =>
+        Enumerable.Range(0, 256).Select(code => $"{code:X2}").Where(code => IsValid(packet.Replace("{0}", code)))
+            .ShouldBe(codes.Split(' '));
+
+    [Theory]
+    [InlineData("10 [ 'MQTT' 05 00 0000 [ {0} ] 'c' ]", "11 15 17 19 21 22 26 27")]
+    [InlineData("10 [ 'MQTT' 05 04 0000 00 'c' [ {0} ] 'w' '' ]", "01 02 03 08 09 18 26")]
+    [InlineData("30 [ 't' [ {0} ] ]", "01 02 03 08 09 23 26")]
+    [InlineData("40 [ 0001 00 [ {0} ] ]", "1F 26")]
+    [InlineData("82 [ 0001 [ {0} ] 't' 00 ]", "0B 26")]
+    [InlineData("A2 [ 0001 [ {0} ] 't' ]", "26")]
+    [InlineData("E0 [ 00 [ {0} ] ]", "11 1C 1F 26")]
+    public void A_packet_allows_exactly_its_properties(string packet, string ids)
+    {
+        const string All = "01 01,02 00000001,03 'x',08 'x',09 'x',0B 01,11 00000001,12 'x',13 0001,15 'x',16 'x',17 01,"
+            + "18 00000001,19 01,1A 'x',1C 'x',1F 'x',21 0001,22 0001,23 0001,24 01,25 01,26 'k' 'v',27 00000001,28 01";
+
+        All.Split(',').Where(property => IsValid(packet.Replace("{0}", property))).Select(property => property[..2])
+            .ShouldBe(ids.Split(' '));
+    }
+
+    [Theory]
+    [InlineData(1_000, true)]
+    [InlineData(1_001, false)]
+    public void A_packet_may_have_a_thousand_user_properties(int count, bool isValid) =>
+        IsValid($"30 [ 't' [ {string.Join(' ', Enumerable.Repeat("26 '' ''", count))} ] ]").ShouldBe(isValid);
+
+    [Theory]
+    [InlineData(0, "00")]
+    [InlineData(127, "7F")]
+    [InlineData(128, "8001")]
+    [InlineData(16_383, "FF7F")]
+    [InlineData(16_384, "808001")]
+    [InlineData(2_097_151, "FFFF7F")]
+    [InlineData(2_097_152, "80808001")]
+    [InlineData(268_435_455, "FFFFFF7F")]
+    public void A_variable_integer_has_the_bytes_of_the_standard(int value, string expected)
+    {
+        byte[] bytes = new byte[VariableInteger.SizeOf(value)];
+
+        VariableInteger.Write(bytes, value).ShouldBe(bytes.Length);
+
+        Convert.ToHexString(bytes).ShouldBe(expected);
+        (VariableInteger.TryRead(bytes, out int read, out int size), read, size).ShouldBe((true, value, bytes.Length));
+    }
+
+    [Theory]
+    [InlineData(true, new[] { 0x20, 0x7E, 0xA0, 0xFDCF, 0xFDF0, 0xFFFD, 0x10000, 0x1FFFD, 0x10FFFD })]
+    [InlineData(false, new[] { 0x00, 0x1F, 0x7F, 0x9F, 0xFDD0, 0xFDEF, 0xFFFE, 0xFFFF, 0x1FFFE, 0x10FFFF })]
+    public void A_text_has_no_control_characters_and_no_non_characters_at_any_place(bool isAllowed, int[] codePoints) =>
+        codePoints.Select(char.ConvertFromUtf32).SelectMany(each => (string[])[$"{each}a", $"é{each}", $"a😀b{each}"])
+            .ShouldAllBe(text => MqttText.IsAllowed(text) == isAllowed && IsAllowedInUtf8(text) == isAllowed);
+
+    private static bool IsAllowedInUtf8(string text) => MqttText.IsAllowed(System.Text.Encoding.UTF8.GetBytes(text));
+
+    private static bool IsValid(string packet)
+    {
+        try
+        {
+            return Packets.Read(Packets.Bytes(packet), MqttVersion.V5) is not null;
+        }
+        catch (MqttException)
+        {
+            return false;
+        }
+    }
+
     private static byte[] Damaged(byte[] bytes, Random random)
     {
         if (random.Next(10) == 0)
