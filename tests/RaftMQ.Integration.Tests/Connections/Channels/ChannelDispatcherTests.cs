@@ -192,7 +192,190 @@ public sealed class ChannelDispatcherTests : ConnectionTest
         Channels.Dispose();
 
         var key = new ClientKey(Resource.Channels, Connection.Session.VirtualHost.Id, Connection.Session.Caller.Login.User);
-        Cluster.Clients.Counts.Add(key, 0).OfUser.ShouldBe(0);
+        Broker.Clients.Counts.Add(key, 0).OfUser.ShouldBe(0);
+    }
+
+    [Theory]
+    [InlineData(false, 64)]
+    [InlineData(true, 1)]
+    public async Task The_reader_pauses_while_the_queued_frames_exceed_their_limit(bool isScarce, int maxBlocks)
+    {
+        MakeMemoryScarce(isScarce);
+        var block = new ChannelFrame((byte)Kind.Data, 1, new byte[(16 * 1024) - 5]);
+        await RunAsync(1, Kind.Open);
+        Send(1, Kind.Hold);
+        for (int i = 0; i < maxBlocks; i++)
+        {
+            Channels.Dispatch(block);
+        }
+
+        Channels.OnReadAsync().AsTask().IsCompleted.ShouldBeTrue();
+        Send(1, Kind.Data);
+        Task paused = Channels.OnReadAsync().AsTask();
+
+        paused.IsCompleted.ShouldBeFalse();
+        await ReleaseAsync();
+        await paused.WaitAsync(TestCluster.Patience);
+    }
+
+    [Fact]
+    public async Task The_reader_pauses_while_the_outbox_is_full()
+    {
+        Connection.Outbox.CountUntilSent(5_000_000);
+        Connection.IsClientsTurn.ShouldBeFalse();
+
+        Task paused = Channels.OnReadAsync().AsTask();
+
+        paused.IsCompleted.ShouldBeFalse();
+        _ = Connection.RunAsync(default);
+        await paused.WaitAsync(TestCluster.Patience);
+    }
+
+    [Fact]
+    public async Task An_error_of_one_channel_ends_the_waits_of_the_reader_for_another_channel()
+    {
+        await RunAsync(1, Kind.Open);
+        await RunAsync(2, Kind.Open);
+        Send(1, Kind.Hold);
+        Channels.Dispatch(new ChannelFrame((byte)Kind.Data, 1, new byte[2_000_000]));
+        Channels.Held = new TaskCompletionSource();
+        Send(2, Kind.Hold);
+        Task[] waits = [Channels.OnReadAsync().AsTask(), Channels.DrainAsync()];
+
+        Channels.Held.SetException(new FormatException());
+
+        await Task.WhenAll(waits.Select(wait => Assert.ThrowsAsync<FormatException>(() => wait.WaitAsync(TestCluster.Patience))));
+    }
+
+    [Theory]
+    [InlineData(typeof(InvalidOperationException), "internal error", null)]
+    [InlineData(typeof(OperationCanceledException), "", typeof(OperationCanceledException))]
+    public async Task A_busy_channel_reports_an_internal_error_itself_and_passes_a_disconnect_to_the_reader(
+        Type error, string close, Type? ofReader)
+    {
+        await RunAsync(1, Kind.Open);
+        Send(1, Kind.Hold, Kind.Data);
+
+        Channels.Held.SetException((Exception)Activator.CreateInstance(error)!);
+
+        await Channels.WhenIdleAsync().WaitAsync(TestCluster.Patience);
+        Exception? thrown = await Record.ExceptionAsync(Channels.DrainAsync);
+        (string.Concat(Connection.Closes), thrown?.GetType()).ShouldBe((close, ofReader));
+        Channels.Executed.ShouldBe(["1 Hold"]);
+    }
+
+    [Fact]
+    public async Task The_reader_gets_the_first_of_two_errors()
+    {
+        await RunAsync(1, Kind.Open);
+        await RunAsync(2, Kind.Open);
+        Send(1, Kind.Hold);
+
+        // This frame is copied, so its channel is busy when it fails.
+        Assert.Throws<FormatException>(() => Channels.Dispatch(new ChannelFrame((byte)Kind.Invalid, 2, "method"u8.ToArray())));
+        Channels.Held.SetException(new IOException());
+
+        await Channels.WhenIdleAsync().WaitAsync(TestCluster.Patience);
+        await Assert.ThrowsAsync<FormatException>(Channels.DrainAsync);
+    }
+
+    [Fact]
+    public async Task A_frame_that_needs_its_payload_after_a_wait_gets_a_copy()
+    {
+        await RunAsync(1, Kind.Open);
+        byte[] received = "method"u8.ToArray();
+
+        Channels.Dispatch(new ChannelFrame((byte)Kind.Hold, 1, received));
+        Array.Clear(received);
+
+        Channels.LastPayload.ToArray().ShouldBe("method"u8.ToArray());
+        BytesOf(MemoryUse.Buffered).ShouldBe(1_024);
+        await ReleaseAsync();
+    }
+
+    [Fact]
+    public async Task The_frames_before_a_connection_error_are_submitted_and_get_a_limited_time()
+    {
+        await RunAsync(1, Kind.Open);
+        await RunAsync(2, Kind.Open);
+        Send(1, Kind.Hold);
+        Send(2, Kind.Data);
+
+        Task drained = Channels.DrainBeforeErrorAsync();
+
+        Channels.Find(2)!.Collected.ShouldBe(0);
+        Clock.Advance(TimeSpan.FromMilliseconds(Handler.Options.LeaveMs - 1));
+        drained.IsCompleted.ShouldBeFalse();
+        Clock.Advance(TimeSpan.FromMilliseconds(1));
+        await drained.WaitAsync(TestCluster.Patience);
+    }
+
+    [Fact]
+    public async Task The_frames_of_a_disconnected_client_are_awaited_but_not_those_of_a_closed_connection()
+    {
+        await RunAsync(1, Kind.Open);
+        await RunAsync(2, Kind.Open);
+        Send(1, Kind.Hold);
+        Socket.Disconnect();
+        Channels.DrainAsync().IsCompleted.ShouldBeFalse();
+
+        Connection.End();
+
+        await Channels.DrainAsync().WaitAsync(TestCluster.Patience);
+        Channels.RequestClose(1, new("late"));
+        Channels.RequestClose(2, new("late"));
+        await Channels.OnReadAsync();
+        await ReleaseAsync();
+        Channels.Executed.ShouldBe(["1 Hold"]);
+    }
+
+    [Fact]
+    public async Task A_close_request_reaches_a_busy_channel_without_queued_frames_and_frees_the_channel()
+    {
+        await RunAsync(1, Kind.Open);
+        Channel channel = Channels.Find(1)!;
+        Send(1, Kind.Hold);
+        Channels.RequestClose(-65_535, new("negative")).ShouldBeFalse();
+        Channels.RequestClose(1, new("late"));
+        await Channels.OnReadAsync();
+
+        await ReleaseAsync();
+
+        Channels.Executed.ShouldBe(["1 Hold", "1 late"]);
+        channel.IsDisposed.ShouldBeTrue();
+    }
+
+    [Theory]
+    [InlineData(1, true)]
+    [InlineData(100, false)]
+    public async Task A_refusal_tells_a_shared_quota_from_the_limit_of_the_connection(int limitOfNode, bool isOfQuota)
+    {
+        Handler.Quotas.SetLimitOfNode(Resource.Channels, limitOfNode);
+
+        for (ushort number = 1; Channels.Refusal is null && number <= 3; number++)
+        {
+            await RunAsync(number, Kind.Open);
+        }
+
+        (Channels.Refusal!.IsOfQuota, Channels.Open.Count()).ShouldBe((isOfQuota, Math.Min(limitOfNode, MaxChannels)));
+        Broker.Clients.Counts.OnThisNode(new(Resource.Channels, 0, "guest")).OfUser.ShouldBe(Channels.Open.Count());
+    }
+
+    [Fact]
+    public async Task A_queued_frame_that_waits_submits_the_settlements_and_is_the_last_one_if_the_connection_ends()
+    {
+        await RunAsync(1, Kind.Open);
+        TaskCompletionSource first = Channels.Held;
+        Send(1, Kind.Hold, Kind.Hold, Kind.Data);
+        Channels.Held = new TaskCompletionSource();
+        Channels.Find(1)!.HasSentSettlements = false;
+        first.SetResult();
+        await TestCluster.EventuallyAsync(() => Channels.Find(1)!.HasSentSettlements);
+
+        Connection.End();
+        await ReleaseAsync();
+
+        Channels.Executed.ShouldBe(["1 Hold", "1 Hold"]);
     }
 
     private void Send(ushort channel, params Kind[] frames)
@@ -224,7 +407,11 @@ public sealed class ChannelDispatcherTests : ConnectionTest
         /// <summary>A frame of the kind <see cref="Kind.Hold"/> waits for this task.</summary>
         public TaskCompletionSource Held { get; set; } = new();
 
-        protected override bool CopiesBeforeWaiting(in ChannelFrame frame) => true;
+        public ReadOnlyMemory<byte> LastPayload { get; private set; }
+
+        public ChannelRefusal? Refusal { get; private set; }
+
+        protected override bool CopiesBeforeWaiting(in ChannelFrame frame) => !frame.Payload.Span.SequenceEqual("method"u8);
 
         protected override bool IsProtocolError(Exception error) => error is FormatException;
 
@@ -232,6 +419,7 @@ public sealed class ChannelDispatcherTests : ConnectionTest
         {
             var kind = (Kind)frame.Type;
             channel.Collected++;
+            LastPayload = frame.Payload;
             Executed.Enqueue($"{channel.Number} {kind}");
             if (kind == Kind.Close)
             {
@@ -245,7 +433,7 @@ public sealed class ChannelDispatcherTests : ConnectionTest
         {
             if ((Kind)frame.Type == Kind.Open)
             {
-                await TryOpenAsync(MaxChannels, () => new Channel(frame.Channel, Close));
+                Refusal = await TryOpenAsync(MaxChannels, () => new Channel(frame.Channel, Close));
             }
         }
 
@@ -265,7 +453,9 @@ public sealed class ChannelDispatcherTests : ConnectionTest
         /// <summary>The frames that are executed and not submitted.</summary>
         public int Collected { get; set; }
 
-        public bool HasSentSettlements { get; private set; }
+        public bool HasSentSettlements { get; set; }
+
+        public bool IsDisposed { get; private set; }
 
         public ValueTask SendCollectedAsync()
         {
@@ -283,8 +473,6 @@ public sealed class ChannelDispatcherTests : ConnectionTest
             return default;
         }
 
-        public void Dispose()
-        {
-        }
+        public void Dispose() => IsDisposed = true;
     }
 }

@@ -1,5 +1,6 @@
 using RaftMQ.Broker.Consumers;
 using RaftMQ.Broker.Messages;
+using RaftMQ.Broker.Problems;
 using RaftMQ.Connections.Channels;
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Messages;
@@ -117,6 +118,85 @@ public sealed class UnsettledMessagesTests : ConnectionTest
             (unsettled.Count, transaction.IsOn).ShouldBe((10, true));
             (BytesOf(MemoryUse.Incoming), BytesOf(MemoryUse.Buffered)).ShouldBe((0L, tableBytes));
         }
+    }
+
+    [Theory]
+    [InlineData(false, 1_000, 2_000)]
+    [InlineData(true, 1, 64)]
+    public void A_table_of_a_usual_size_shrinks_only_while_memory_is_scarce(bool isScarce, int minPlaces, int maxPlaces)
+    {
+        using var unsettled = new UnsettledMessages(Connection.Memory, Connection.Session);
+        Deliver(unsettled, 1_000);
+        MakeMemoryScarce(isScarce);
+
+        unsettled.TakeUpTo(999);
+
+        (unsettled.FreePlaces + 1).ShouldBeInRange(minPlaces, maxPlaces);
+        BytesOf(MemoryUse.Buffered).ShouldBe((unsettled.FreePlaces + 1) * 60);
+        unsettled.Dispose();
+        unsettled.Count.ShouldBe(0);
+    }
+
+    [Fact]
+    public void An_evicted_connection_grows_neither_its_table_nor_its_transaction()
+    {
+        using var unsettled = new UnsettledMessages(Connection.Memory, Connection.Session);
+        using ChannelTransaction transaction = Begin(unsettled, queues: 0, messagesOfEach: 0);
+        Broker.Memory.EndLargestHolders(1);
+
+        unsettled.Add(default).ShouldBe(1UL);
+        unsettled.Return([new UnsettledMessage(1, default, 0)], 1);
+
+        (unsettled.Count, BytesOf(MemoryUse.Buffered)).ShouldBe((0, 0L));
+        transaction.TryAdd(SettleOutcome.Accept, [default]).ShouldBeFalse();
+        transaction.UncommittedSettlements.ShouldBe(0);
+    }
+
+    [Theory]
+    [InlineData(MessageSession.MaxTransactionParts, 1, 1)]
+    [InlineData(MessageSession.MaxTransactionParts + 1, 1, 2)]
+    [InlineData(1, MessageSession.MaxTransactionReceipts, 1)]
+    [InlineData(1, MessageSession.MaxTransactionReceipts + 1, 2)]
+    public async Task Settlements_beyond_one_request_are_committed_in_parts_and_only_without_a_publish(
+        int queues, int messagesOfEach, int requests)
+    {
+        using var unsettled = new UnsettledMessages(Connection.Memory, Connection.Session);
+        using ChannelTransaction settling = Begin(unsettled, queues, messagesOfEach);
+        await settling.CommitAsync();
+        (Node.Submitted.Count, settling.UncommittedSettlements, BytesOf(MemoryUse.Buffered)).ShouldBe((requests, 0, 0L));
+
+        using ChannelTransaction publishing = Begin(unsettled, queues, messagesOfEach);
+        publishing.Add(NewMessage.From(0, new MessageContent(default, "a"u8.ToArray(), default), Connection.Session.Caller));
+        Exception? refusal = await Record.ExceptionAsync(publishing.CommitAsync);
+
+        (refusal?.GetType()).ShouldBe(requests == 1 ? null : typeof(TransactionException), $"{refusal}");
+    }
+
+    [Theory]
+    [InlineData(1, typeof(ProblemException), "")]
+    [InlineData(MessageSession.MaxTransactionReceipts, typeof(TransactionException), "10000 of its 10001 settlements")]
+    public async Task A_stale_settlement_in_a_later_part_tells_how_much_was_committed(int earlier, Type refusal, string text)
+    {
+        using var unsettled = new UnsettledMessages(Connection.Memory, Connection.Session);
+        using ChannelTransaction transaction = Begin(unsettled, queues: 1, earlier);
+        var stale = new DeliveryReceipt(await DeclareQueueAsync(), new Receipt(1, 1));
+        transaction.TryAdd(SettleOutcome.Accept, [new UnsettledMessage(0, stale, 0)]);
+
+        (await Assert.ThrowsAsync(refusal, transaction.CommitAsync)).Message.ShouldContain(text);
+    }
+
+    /// <summary>Begins a transaction that settles messages of queues that do not exist. The broker ignores those.</summary>
+    private ChannelTransaction Begin(UnsettledMessages unsettled, int queues, int messagesOfEach)
+    {
+        var transaction =
+            new ChannelTransaction(Connection.Memory, Connection.Session, unsettled, new Settlements(Connection.Session));
+        transaction.Begin();
+        IEnumerable<UnsettledMessage> messages =
+            from queue in Enumerable.Range(1_000, queues)
+            from position in Enumerable.Range(1, messagesOfEach)
+            select new UnsettledMessage(0, new DeliveryReceipt((uint)queue, new Receipt((ulong)position, 1)), 0);
+        transaction.TryAdd(SettleOutcome.Accept, [.. messages]).ShouldBeTrue();
+        return transaction;
     }
 
     private static void Deliver(UnsettledMessages unsettled, int messages)

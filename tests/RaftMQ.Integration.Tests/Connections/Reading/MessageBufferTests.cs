@@ -21,7 +21,7 @@ public sealed class MessageBufferTests
                 buffer.Append(piece);
             }
 
-            memory.BytesOf(MemoryUse.Incoming).ShouldBeInRange(length, (3 * length) + 256);
+            memory.BytesOf(MemoryUse.Incoming).ShouldBeInRange(length, Math.Min((3 * length) + 256, length + 65_536));
             buffer.Join().Span.SequenceEqual(message).ShouldBeTrue();
             memory.BytesOf(MemoryUse.Incoming).ShouldBeInRange(length, (2 * length) + 256);
             buffer.Append([42]);

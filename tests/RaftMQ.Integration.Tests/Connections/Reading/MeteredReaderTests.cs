@@ -52,6 +52,171 @@ public sealed class MeteredReaderTests : ConnectionTest
         (await found.WaitAsync(TestCluster.Patience)).ShouldBe(isFound);
     }
 
+    [Theory]
+    [InlineData(0, 0, 0, 10_000, ByteBudget.SmallBytes)]
+    [InlineData(100_000, 0, 0, 10, ByteBudget.SmallBytes)]
+    [InlineData(100_000, 0, 0, 10_000, 10_000)]
+    [InlineData(100_000, 0, 3_000, 10_000, 10_000)]
+    [InlineData(100_000, 90_000, 0, 9_999, 9_999)]
+    [InlineData(100_000, 90_000, 0, 10_000, 100_000)]
+    [InlineData(100_000, 120_000, 0, 1, 100_000)]
+    public async Task A_read_reserves_the_bytes_that_it_adds_to_a_message_or_the_whole_message_if_it_may_complete_it(
+        int announcedBytes, int keptBytes, int partialBytes, int arrivedBytes, int reservedBytes)
+    {
+        Connection.Input.OnMessageBegun(announcedBytes);
+        Connection.Input.OnMessageBegun(500_000);
+        Connection.Input.OnMessageEnded(500_000);
+        Own(Connection.Memory.Reserve(MemoryUse.Incoming)).Add(keptBytes);
+        Connection.Input.Wake();
+        Connection.Input.AdvanceTo((await SendAndReadAsync(partialBytes)).Buffer, needsMore: true);
+        long bytesBefore = BytesOf(MemoryUse.Incoming);
+
+        await SendAndReadAsync(arrivedBytes);
+
+        (BytesOf(MemoryUse.Incoming) - bytesBefore).ShouldBe(reservedBytes);
+    }
+
+    [Theory]
+    [InlineData(5_536, false)]
+    [InlineData(5_537, true)]
+    public async Task A_read_waits_until_its_bytes_fit_into_the_memory(int arrivedBytes, bool waits)
+    {
+        Reservation others = UseUpMemory();
+        Connection.Input.OnMessageBegun(1_000_000);
+        Own(Connection.Memory.Reserve(MemoryUse.Incoming)).Add(60_000);
+
+        Task<ReadResult> read = SendAndReadAsync(arrivedBytes);
+
+        (read.IsCompleted, Connection.Input.WaitsForMemory, Connection.Input.HasUnhandledBytes).ShouldBe((!waits, waits, true));
+        others.Dispose();
+        await read.WaitAsync(TestCluster.Patience);
+        (Connection.Input.WaitsForMemory, BytesOf(MemoryUse.Incoming)).ShouldBe((false, 60_000L + arrivedBytes));
+
+        // A wait that has succeeded does not cancel later waits.
+        others = MakeMemoryScarce();
+        others.Resize(Broker.Memory.Limit);
+        Task<Reservation> parsed = Connection.Input.ReserveAsync(100_000).AsTask();
+        parsed.IsCompleted.ShouldBeFalse();
+        others.Dispose();
+        Own(await parsed.WaitAsync(TestCluster.Patience)).Bytes.ShouldBe(100_000);
+    }
+
+    [Fact]
+    public async Task Neither_a_handshake_nor_a_client_that_has_disconnected_waits_for_memory()
+    {
+        BareConnection opening = Accept();
+        UseUpMemory();
+        Own(opening.Memory.Reserve(MemoryUse.Incoming)).Add(100_000);
+        await opening.Client.Incoming.Writer.WriteAsync(new byte[1]);
+        opening.Input.ReadAsync().AsTask().IsCompleted.ShouldBeTrue();
+        Own(Connection.Memory.Reserve(MemoryUse.Incoming)).Add(100_000);
+        Task<ReadResult> read = SendAndReadAsync(1);
+        await AdvanceUntilAsync(() => Connection.IsBlocked);
+
+        Socket.Disconnect();
+
+        await AdvanceUntilAsync(() => read.IsCompleted);
+        Connection.Input.AdvanceTo((await read).Buffer, needsMore: true);
+        SendAndReadAsync(1).IsCompletedSuccessfully.ShouldBeTrue();
+    }
+
+    [Fact]
+    public async Task A_parsed_frame_gets_no_memory_if_its_client_disconnects_while_it_waits()
+    {
+        UseUpMemory();
+        Own(await Connection.Input.ReserveAsync(1_000));
+        Task<Reservation> parsed = Connection.Input.ReserveAsync(100_000).AsTask();
+        Connection.Input.WaitsForMemory.ShouldBeTrue();
+
+        Socket.Disconnect();
+
+        await AdvanceUntilAsync(() => parsed.IsCompleted);
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => parsed);
+        BytesOf(MemoryUse.Incoming).ShouldBe(1_000);
+    }
+
+    [Theory]
+    [InlineData(false, 5_000, 5_000, "4")]
+    [InlineData(true, 0, 0, "4")]
+    [InlineData(true, 4_096, 0, "22")]
+    [InlineData(true, 4_097, 0, "1111")]
+    [InlineData(true, 0, 4_096, "22")]
+    [InlineData(true, 0, 4_097, "1111")]
+    public async Task While_memory_is_scarce_a_new_read_follows_frames_that_keep_or_announce_many_bytes(
+        bool isScarce, int keptBytes, int announcedBytes, string framesOfEachRead)
+    {
+        MakeMemoryScarce(isScarce);
+        Reservation kept = Own(Connection.Memory.Reserve(MemoryUse.Incoming));
+        await Incoming.Writer.WriteAsync(new byte[4 * FrameBytes]);
+        List<int> frames = [];
+        while (frames.Sum() < 4)
+        {
+            frames.Add(0);
+            ReadResult read = await Connection.Input.ReadAsync().AsTask().WaitAsync(TestCluster.Patience);
+            (await Connection.Input.HandleAsync<int>(read, TryTake, HandleAsync)).ShouldBeTrue();
+            (BytesOf(MemoryUse.Incoming), Connection.TransferredBytes).ShouldBe((kept.Bytes, frames.Sum() * FrameBytes));
+        }
+
+        string.Concat(frames).ShouldBe(framesOfEachRead);
+
+        ValueTask<bool> HandleAsync(int bytes)
+        {
+            frames[^1]++;
+            kept.Add(keptBytes);
+            Connection.Input.OnMessageBegun(announcedBytes);
+            return new(true);
+        }
+    }
+
+    [Fact]
+    public async Task A_frame_that_fails_is_consumed_and_the_end_of_the_input_stops_the_reader_after_the_last_frame()
+    {
+        ReadResult read = await SendAndReadAsync((2 * FrameBytes) + 1);
+        await Assert.ThrowsAsync<FormatException>(
+            () => Connection.Input.HandleAsync<int>(read, TryTake, _ => throw new FormatException()).AsTask());
+        await Incoming.Writer.CompleteAsync();
+
+        read = await Connection.Input.ReadAsync();
+
+        (await Connection.Input.HandleAsync<int>(read, TryTake, _ => new(true))).ShouldBeFalse();
+        Connection.TransferredBytes.ShouldBe((2 * FrameBytes) + 1);
+    }
+
+    [Fact]
+    public async Task Without_a_last_frame_the_input_is_discarded_until_the_client_is_silent()
+    {
+        // This write ends only when the node has consumed the bytes.
+        Task written = Incoming.Writer.WriteAsync(new byte[100_000]).AsTask();
+
+        Task<bool> found = Connection.Input.DiscardAsync(default, Second);
+
+        await written.WaitAsync(TestCluster.Patience);
+        Clock.Advance(0.9 * Second);
+        found.IsCompleted.ShouldBeFalse();
+        await AdvanceUntilAsync(() => found.IsCompleted);
+        (await found).ShouldBeFalse();
+    }
+
+    [Fact]
+    public async Task A_reader_whose_tenant_has_used_up_its_time_gives_up_its_thread_before_the_next_frame()
+    {
+        ReadResult read = await SendAndReadAsync(FrameBytes);
+        using var isInCall = new ThreadLocal<bool> { Value = true };
+        Connection.Memory.Time!.Enter();
+        UseUpTimeSlice();
+
+        ValueTask<bool> isHandledLater = Connection.Input.HandleAsync<int>(read, TryTake, _ => new(!isInCall.Value));
+        isInCall.Value = false;
+
+        (await isHandledLater).ShouldBeTrue();
+    }
+
+    private async Task<ReadResult> SendAndReadAsync(int bytes)
+    {
+        await Incoming.Writer.WriteAsync(new byte[bytes]);
+        return await Connection.Input.ReadAsync();
+    }
+
     private bool TryTake(ref ReadOnlySequence<byte> rest, out int bytes)
     {
         bytes = rest.Length < FrameBytes ? 0 : FrameBytes;
