@@ -27,6 +27,17 @@ public sealed class Sweep(TimeProvider clock)
     private ITimer? _timer;
     private long _wakeSlot = Never;
 
+    internal Check[] ScheduledChecks
+    {
+        get
+        {
+            lock (_gate)
+            {
+                return [.. _scheduled.Select(each => each.Check)];
+            }
+        }
+    }
+
     private TimeSpan Now => clock.GetElapsedTime(_began);
 
     /// <summary>Creates a check that runs after <see cref="Check.Schedule"/>.</summary>
@@ -175,6 +186,8 @@ public sealed class Sweep(TimeProvider clock)
         internal long PeriodSlots { get; set; }
 
         internal bool IsDisposed { get; set; }
+
+        internal bool IsRunning => _isRunning;
 
         /// <summary>Replaces the earlier schedule. Both times are rounded up. Does nothing after the check is disposed.</summary>
         /// <param name="period">Zero for a single run.</param>

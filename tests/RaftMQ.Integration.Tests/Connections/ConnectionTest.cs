@@ -1,5 +1,4 @@
 using System.IO.Pipelines;
-using System.Reflection;
 using Microsoft.Extensions.Time.Testing;
 using RabbitMQ.Client;
 using RaftMQ.Broker;
@@ -44,17 +43,7 @@ public abstract class ConnectionTest : IAsyncLifetime
 
     protected IEnumerable<ClientErrorReport> RecordedErrors => Broker.ClientErrors.Recent().SelectMany(tenant => tenant.Errors);
 
-    /// <summary>The timed checks of all connections. Only the sweep itself knows whether a check is still running.</summary>
-    protected Sweep.Check[] ScheduledChecks
-    {
-        get
-        {
-            lock (FieldOf<Lock>(Broker.Sweep, "_gate"))
-            {
-                return [.. FieldOf<List<(long, Sweep.Check Check)>>(Broker.Sweep, "_scheduled").Select(each => each.Check)];
-            }
-        }
-    }
+    protected Sweep.Check[] ScheduledChecks => Broker.Sweep.ScheduledChecks;
 
     public async ValueTask InitializeAsync()
     {
@@ -103,7 +92,7 @@ public abstract class ConnectionTest : IAsyncLifetime
         {
             Sweep.Check[] checks = ScheduledChecks;
             Clock.Advance(TimeSpan.FromMilliseconds(stepMs));
-            bool HaveEnded() => !checks.Any(check => FieldOf<bool>(check, "_isRunning"));
+            bool HaveEnded() => !checks.Any(check => check.IsRunning);
             SpinWait.SpinUntil(HaveEnded, millisecondsTimeout: 1);
             await TestCluster.EventuallyAsync(HaveEnded);
         }
@@ -161,7 +150,4 @@ public abstract class ConnectionTest : IAsyncLifetime
         Caller caller = user is null ? _guest : new Caller(Broker, new Login(user, LoginMethod.Password), _guest.Address);
         return connection.TryOpen(new ConnectedSession(Broker, caller, connection, host ?? new(0, Utf8Text.Of("/"))));
     }
-
-    private static T FieldOf<T>(object owner, string name) =>
-        (T)owner.GetType().GetField(name, BindingFlags.Instance | BindingFlags.NonPublic)!.GetValue(owner)!;
 }

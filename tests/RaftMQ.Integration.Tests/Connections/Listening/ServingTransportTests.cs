@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Sockets;
-using System.Runtime.CompilerServices;
 using System.Threading.Channels;
 using Microsoft.AspNetCore.Connections;
 using RaftMQ.Node;
@@ -29,7 +28,7 @@ public sealed class ServingTransportTests : ConnectionTest
             await TestCluster.EventuallyAsync(() => closed.EmptyAccepts > 0);
             _transport.Ports.Count.ShouldBe(round);
 
-            permit = Continue(permit, long.MaxValue);
+            permit = permit.Continue(long.MaxValue);
 
             await TestCluster.EventuallyAsync(() => _transport.Ports.Count == round + 1);
             var client = new BareSocket();
@@ -51,7 +50,7 @@ public sealed class ServingTransportTests : ConnectionTest
         _transport.Failures.Enqueue(new AddressInUseException("taken"));
         _transport.Failures.Enqueue(new SocketException());
         Broker.Permit!.End();
-        Continue(Broker.Permit, long.MaxValue);
+        Broker.Permit.Continue(long.MaxValue);
         await Handler.Log.UntilLine("the BARE port 127.0.0.1:5672", "taken");
         _transport.Binds.Count.ShouldBe(2);
 
@@ -91,10 +90,6 @@ public sealed class ServingTransportTests : ConnectionTest
         (await accepted.WaitAsync(TestCluster.Patience)).ShouldBeNull();
         _transport.Ports.Single().IsDisposed.ShouldBeFalse();
     }
-
-    /// <summary>Starts the next permit, as the replica does when a leader hears this node again.</summary>
-    [UnsafeAccessor(UnsafeAccessorKind.Method)]
-    private static extern ServingPermit Continue(ServingPermit ended, long untilMs);
 
     private sealed class Transport : IConnectionListenerFactory
     {
