@@ -121,6 +121,19 @@ public sealed class DeliveriesTests : MqttTest
     }
 
     [Fact]
+    public async Task More_dropped_messages_than_the_prefetch_do_not_stop_the_deliveries_to_a_silent_client()
+    {
+        Device device = await SubscriberAsync("a", "t", 1, "27 00000020");
+        Device publisher = await ConnectAsync("p");
+
+        await publisher.SendAsync(
+            string.Join(' ', Enumerable.Range(1, 600).Select(id => $"32 [ 't' {id:X4} 00 {new string('0', 2 * 40)} ]")));
+        await publisher.SendAsync("32 [ 't' 1000 00 AB ]");
+
+        (await device.ReadAsync()).ShouldNotBeNull().ShouldEndWith("AB");
+    }
+
+    [Fact]
     public async Task More_messages_with_QoS_0_than_the_prefetch_need_no_acknowledgement()
     {
         string[] messages = [.. Enumerable.Range(1, 300).Select(number => $"30 [ 't' 00 {number:X4} ]")];
