@@ -20,6 +20,7 @@ public sealed class MeteredReader(PipeReader input, ClientConnection connection)
 
     /// <summary>The sizes of all incomplete messages. The frames of several channels may be interleaved.</summary>
     private long _announcedBytes;
+    private volatile int _lastMessageBytes;
 
     /// <summary>Takes the next whole frame from the received bytes. Returns false if more bytes are needed.</summary>
     public delegate bool TryTake<TFrame>(ref ReadOnlySequence<byte> rest, out TFrame frame);
@@ -117,7 +118,11 @@ public sealed class MeteredReader(PipeReader input, ClientConnection connection)
     }
 
     /// <summary>Adds the size of a message to the <see cref="Reservation.AnnouncedBytes"/>. Thread-safe.</summary>
-    public void OnMessageBegun(int bytes) => Interlocked.Add(ref _announcedBytes, bytes);
+    public void OnMessageBegun(int bytes)
+    {
+        _lastMessageBytes = bytes;
+        Interlocked.Add(ref _announcedBytes, bytes);
+    }
 
     /// <summary>Undoes <see cref="OnMessageBegun"/>, when the message is complete or dropped. Thread-safe.</summary>
     public void OnMessageEnded(int bytes) => Interlocked.Add(ref _announcedBytes, -bytes);
@@ -181,15 +186,17 @@ public sealed class MeteredReader(PipeReader input, ClientConnection connection)
     }
 
     /// <summary>
-    /// How many bytes a read adds to the messages that have begun. The read that completes them copies them into one piece. The
-    /// estimate must not be much too low, because freed memory wakes many connections at once. All other frames get a small fixed
-    /// amount, so that acknowledgements never wait; what is really kept of them is counted at the next read.
+    /// How many bytes a read adds to the messages that have begun. The read that completes a message copies it into one piece.
+    /// The estimate must not be much too low, because freed memory wakes many connections at once. It must not exceed one
+    /// message either, because a loan grows with the largest reservation. All other frames get a small fixed amount, so that
+    /// acknowledgements never wait; what is really kept of them is counted at the next read.
     /// </summary>
     private long GrowthOf(in ReadResult read)
     {
         long arrived = read.Buffer.Length - _partialBytes;
         long missing = _memory.AnnouncedBytes - connection.Memory.BytesOf(MemoryUse.Incoming);
-        return Math.Max(ByteBudget.SmallBytes, arrived < missing ? arrived : _memory.AnnouncedBytes);
+        long oneMessage = Math.Min(_memory.AnnouncedBytes, _lastMessageBytes);
+        return Math.Max(ByteBudget.SmallBytes, arrived < missing ? arrived : oneMessage);
     }
 
     private async Task WaitForMemoryAsync(Task reserved)

@@ -76,6 +76,21 @@ public sealed class MeteredReaderTests : ConnectionTest
         (BytesOf(MemoryUse.Incoming) - bytesBefore).ShouldBe(reservedBytes);
     }
 
+    [Fact]
+    public async Task A_read_that_may_complete_interleaved_messages_reserves_only_one_of_them()
+    {
+        for (int channel = 0; channel < 10; channel++)
+        {
+            Connection.Input.OnMessageBegun(10_000);
+        }
+
+        Own(Connection.Memory.Reserve(MemoryUse.Incoming)).Add(99_990);
+
+        await SendAndReadAsync(10);
+
+        BytesOf(MemoryUse.Incoming).ShouldBe(99_990 + 10_000);
+    }
+
     [Theory]
     [InlineData(5_536, false)]
     [InlineData(5_537, true)]
