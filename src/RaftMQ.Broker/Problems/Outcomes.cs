@@ -25,6 +25,7 @@ public static class Outcomes
             RequestOutcome.Overloaded => OfTheNode(Reason.Overloaded, limit),
             RequestOutcome.DiskFull when limit.Limit == NodeLimit.NodesWithSpace => OfTheNode(Reason.NodesFull, limit),
             RequestOutcome.DiskFull => OfTheNode(Reason.DiskFull, limit),
+            RequestOutcome.NoHeadroom => ProblemOf(result.Reply, queue),
             RequestOutcome.Stopping => new Problem(Reason.Stopping),
             RequestOutcome.OutcomeUnknown => new Problem(Reason.OutcomeUnknown),
             _ => new Problem(Reason.Internal),

@@ -209,11 +209,7 @@ internal sealed class SpaceAdmission(ReplicaContext context, DiskCapacity capaci
     {
         RequestResult ofPublish = ObserveLimits(host);
         return !ofPublish.IsRefused || (HeadroomOf(host) is var (used, limit) && used < limit) ? null
-            : new OperationResult(RequestOutcome.Replied, context.Core.Leader?.Node)
-            {
-                Reply = ofPublish,
-                Index = context.Applied.Index.Value,
-            };
+            : new OperationResult(RequestOutcome.NoHeadroom, context.Core.Leader?.Node) { Reply = ofPublish };
     }
 
     /// <returns>The refusal that the engine would give to a small message; default for none.</returns>

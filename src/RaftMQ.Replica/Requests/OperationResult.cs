@@ -3,7 +3,7 @@ namespace RaftMQ.Replica.Requests;
 /// <summary>The result of a request to the queues.</summary>
 /// <param name="Outcome">
 /// How the request ended. Except for <see cref="Limit"/> and those of <see cref="OfPublish"/>, the other properties are set only
-/// if the outcome is <see cref="RequestOutcome.Replied"/>.
+/// if the outcome is <see cref="RequestOutcome.Replied"/>. <see cref="RequestOutcome.NoHeadroom"/> has a reply, too.
 /// </param>
 /// <param name="Leader">The leader that this node knew, if any.</param>
 public readonly record struct OperationResult(RequestOutcome Outcome, NodeId? Leader)

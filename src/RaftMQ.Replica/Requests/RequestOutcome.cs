@@ -37,4 +37,10 @@ public enum RequestOutcome : byte
 
     /// <summary>Not executed: reading the state threw an exception, which is an internal error. A retry does not help.</summary>
     ReadFailed = 9,
+
+    /// <summary>
+    /// Not executed: wills have used up their headroom above a limit, which <see cref="OperationResult.Reply"/> names. This node
+    /// has judged that by its own state, which may be behind the leader's. The client may repeat the request later.
+    /// </summary>
+    NoHeadroom = 10,
 }

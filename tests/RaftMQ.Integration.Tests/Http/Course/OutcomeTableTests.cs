@@ -183,7 +183,11 @@ public sealed class OutcomeTableTests
         foreach (RequestOutcome outcome in Enum.GetValues<RequestOutcome>()
             .Except([RequestOutcome.Replied, RequestOutcome.Cancelled, RequestOutcome.ReadFailed]))
         {
-            service.Node.Prescribed = new OperationResult(outcome, null);
+            service.Node.Prescribed = new OperationResult(outcome, null)
+            {
+                Reply = outcome == RequestOutcome.NoHeadroom
+                    ? new RequestResult { Refusal = Refusal.LimitReached, Resource = Resource.Messages } : default,
+            };
             (await service.Get("/message/t")).Reason.ShouldNotBe("internal-error", outcome.ToString());
         }
 
