@@ -5,7 +5,8 @@ namespace RaftMQ.Connections.Reading;
 /// <summary>
 /// Reads from the socket of a client, and is the one place where a connection waits for <see cref="MemoryUse.Incoming"/> memory.
 /// Whoever keeps bytes of a read adds them to a reservation without waiting, and the next read then waits for them. So only bytes
-/// that have arrived count, and a connection exceeds its limit only by what is kept of one frame.
+/// that have arrived count, and a connection exceeds its limit only by what is kept of one frame. A read of a large
+/// message waits for its bytes in advance; see <see cref="GrowthOf"/>.
 /// </summary>
 public sealed class MeteredReader(PipeReader input, ClientConnection connection) : IDisposable
 {
@@ -38,11 +39,12 @@ public sealed class MeteredReader(PipeReader input, ClientConnection connection)
 
     /// <summary>
     /// Whether another read must come before the next frame is handled, because memory is scarce. What is kept of a frame can
-    /// be many times as large as the frame, and a frame can announce a large message.
+    /// be many times as large as the frame, and a frame can announce a large message. After the end of a large message, the
+    /// connection must give up its loan before it begins the next message.
     /// </summary>
     private bool MustReadAgain =>
         (connection.Memory.BytesOf(MemoryUse.Incoming) > _incomingBytesAtRead + ByteBudget.SmallBytes
-            || Volatile.Read(ref _announcedBytes) > _memory.AnnouncedBytes + ByteBudget.SmallBytes)
+            || Math.Abs(Volatile.Read(ref _announcedBytes) - _memory.AnnouncedBytes) > ByteBudget.SmallBytes)
         && connection.Memory.Level != MemoryLevel.Ample;
 
     /// <summary>

@@ -184,6 +184,26 @@ public sealed class MeteredReaderTests : ConnectionTest
     }
 
     [Fact]
+    public async Task While_memory_is_scarce_a_connection_holds_nothing_between_two_large_messages()
+    {
+        MakeMemoryScarce();
+        Connection.Input.OnMessageBegun(5_000);
+        Reservation message = Own(Connection.Memory.Reserve(MemoryUse.Incoming));
+        message.Add(5_000 - FrameBytes);
+        int frames = 0;
+
+        await Connection.Input.HandleAsync<int>(await SendAndReadAsync(3 * FrameBytes), TryTake, _ =>
+        {
+            frames++;
+            message.Resize(0);
+            Connection.Input.OnMessageEnded(5_000);
+            return new(true);
+        });
+
+        (frames, BytesOf(MemoryUse.Incoming)).ShouldBe((1, 0));
+    }
+
+    [Fact]
     public async Task A_frame_that_fails_is_consumed_and_the_end_of_the_input_stops_the_reader_after_the_last_frame()
     {
         ReadResult read = await SendAndReadAsync((2 * FrameBytes) + 1);
