@@ -1,11 +1,12 @@
+using System.Diagnostics.CodeAnalysis;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Hosting.Internal;
 
 namespace RaftMQ.Http.OpenApi;
 
 /// <summary>
-/// Generates the OpenAPI document from a node's endpoints. The generator has its own dependency injection container, because
-/// registering the services of OpenAPI in the node's container would load their assemblies at every start.
+/// Generates the OpenAPI document from a node's endpoints. Only tests call it, because it needs reflection that the native
+/// program does not have. It is in this project, because ASP.NET reads the comments of internal handlers only here.
 /// </summary>
 internal static class DocumentGenerator
 {
@@ -14,6 +15,9 @@ internal static class DocumentGenerator
     /// </summary>
     public const int ErrorStatus = StatusCodes.Status500InternalServerError;
 
+    private const string NeedsReflection = "ASP.NET asks for the schemas of types that have no generated serializer.";
+
+    [RequiresUnreferencedCode(NeedsReflection), RequiresDynamicCode(NeedsReflection)]
     public static async Task<byte[]> GenerateAsync(string version)
     {
         IEnumerable<RouteEndpoint> routes = HttpApi.Routes

@@ -24,8 +24,13 @@ internal sealed class SchemaTransformer : IOpenApiSchemaTransformer
             Maximum = isNumber ? rule.Max.ToString(CultureInfo.InvariantCulture) : null,
             MaxLength = rule is { Kind: FieldKind.Text, Max: <= int.MaxValue } ? (int)rule.Max : null,
             Enum = rule.Words.Count > 0 ? EnumOf(rule.Words) : null,
-            Default = rule.Default is { } usual ? JsonSerializer.SerializeToNode(usual)
-                : rule.AcceptsNull ? JsonNullSentinel.JsonNull : null,
+            Default = rule.Default switch
+            {
+                null => rule.AcceptsNull ? JsonNullSentinel.JsonNull : null,
+                bool flag => (JsonNode)flag,
+                string text => text,
+                var number => Convert.ToInt64(number, CultureInfo.InvariantCulture),
+            },
         };
     }
 

@@ -7,13 +7,12 @@ using RaftMQ.Broker.Problems;
 using RaftMQ.Cli;
 using RaftMQ.Contracts;
 using RaftMQ.Http.Connections;
+using RaftMQ.Http.OpenApi;
 using RaftMQ.Http.Queues;
-using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Settings;
 using RaftMQ.Server;
 using RaftMQ.Server.Configuration;
 using RaftMQ.Server.Hosting;
-using RaftMQ.Testing.Http;
 using RaftMQ.Testing.Processes;
 using static RaftMQ.Testing.ReferencePages;
 
@@ -52,8 +51,7 @@ public sealed partial class ReferencePageTests
     [Trait("Category", "Generated")]
     public async Task The_tables_of_routes_are_generated()
     {
-        await using Service service = await Service.StartAsync(new EngineLimits());
-        JsonElement paths = (await service.Get("/v1/openapi.json")).Json.GetProperty("paths");
+        JsonElement paths = JsonElement.Parse(await DocumentGenerator.GenerateAsync(ProgramVersion.Number)).GetProperty("paths");
 
         IEnumerable<IGrouping<string, string[]>> tables =
             from path in paths.EnumerateObject()
@@ -74,7 +72,6 @@ public sealed partial class ReferencePageTests
     [Trait("Category", "Generated")]
     public async Task The_OpenAPI_document_is_generated()
     {
-        await using Service service = await Service.StartAsync(new EngineLimits());
         var indented = new JsonSerializerOptions
         {
             WriteIndented = true,
@@ -82,7 +79,7 @@ public sealed partial class ReferencePageTests
             Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
         };
 
-        string document = JsonNode.Parse((await service.Get("/v1/openapi.json")).Body)!.ToJsonString(indented);
+        string document = JsonNode.Parse(await DocumentGenerator.GenerateAsync(ProgramVersion.Number))!.ToJsonString(indented);
 
         // The descriptions come from XML comments, which have the line ends of the system that has built the program.
         GeneratedFile.ShouldHave(PathOf("openapi.json"), document.Replace(@"\r\n", @"\n", StringComparison.Ordinal) + '\n');
