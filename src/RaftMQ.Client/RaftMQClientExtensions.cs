@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using RaftMQ.Client;
 
 // This class has no namespace, so that broker.Client.PublishAsync("jobs", "one") needs no using directive, as in release 0.1.0.
@@ -24,6 +25,7 @@ public static class RaftMQClientExtensions
         client.PublishAsync(OutboundMessage.ToQueue(queue, body, options), cancellationToken);
 
     /// <summary>Publishes an object to a queue or a stream. The default content type is <c>application/json</c>.</summary>
+    [RequiresUnreferencedCode(JsonBodies.NeedsReflection), RequiresDynamicCode(JsonBodies.NeedsReflection)]
     public static Task<PublishedMessage> PublishJsonAsync<T>(
         this IRaftMQClient client, string queue, T value, PublishOptions? options = null,
         CancellationToken cancellationToken = default) =>
@@ -42,6 +44,7 @@ public static class RaftMQClientExtensions
         client.PublishAsync(OutboundMessage.ToExchange(exchange, routingKey, body, options), cancellationToken);
 
     /// <summary>Publishes an object to an exchange. The default content type is <c>application/json</c>.</summary>
+    [RequiresUnreferencedCode(JsonBodies.NeedsReflection), RequiresDynamicCode(JsonBodies.NeedsReflection)]
     public static Task<PublishedMessage> PublishJsonToExchangeAsync<T>(
         this IRaftMQClient client, string exchange, string routingKey, T value, PublishOptions? options = null,
         CancellationToken cancellationToken = default) =>
@@ -57,6 +60,7 @@ public static class RaftMQClientExtensions
 
     /// <summary>Publishes objects to a queue or a stream, as <see cref="PublishBatchAsync"/> does.</summary>
     /// <param name="options">Returns the properties of the message for an object.</param>
+    [RequiresUnreferencedCode(JsonBodies.NeedsReflection), RequiresDynamicCode(JsonBodies.NeedsReflection)]
     public static Task<IReadOnlyList<PublishedMessage>> PublishJsonBatchAsync<T>(
         this IRaftMQClient client, string queue, IEnumerable<T> values, Func<T, PublishOptions>? options = null,
         CancellationToken cancellationToken = default) =>
@@ -71,6 +75,7 @@ public static class RaftMQClientExtensions
     /// Like <see cref="IRaftMQClient.ConsumeAsync"/>, but the handler also gets the body as an object. A body that does not parse
     /// is logged, and its message fails. The loop goes on.
     /// </summary>
+    [RequiresUnreferencedCode(JsonBodies.NeedsReflection), RequiresDynamicCode(JsonBodies.NeedsReflection)]
     public static Task ConsumeJsonAsync<T>(
         this IRaftMQClient client, string queue, Func<T, ReceivedMessage, CancellationToken, Task> handler,
         ConsumeOptions? options = null, CancellationToken cancellationToken = default)
@@ -169,6 +174,7 @@ public static class RaftMQClientExtensions
             $"No message has come from {queue} within {timeout.TotalSeconds} s. {instead}"));
     }
 
+    [RequiresUnreferencedCode(JsonBodies.NeedsReflection), RequiresDynamicCode(JsonBodies.NeedsReflection)]
     internal static byte[] Serialize<T>(this IRaftMQClient client, T value) =>
         JsonSerializer.SerializeToUtf8Bytes(value, client.JsonOptions ?? JsonSerializerOptions.Web);
 

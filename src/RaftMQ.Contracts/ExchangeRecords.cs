@@ -13,7 +13,7 @@ public sealed record CreateExchangeRequest(
     [property: AllowedValues("direct", "fanout", "topic", "headers", "consistent-hash", "modulus-hash")] string Type,
     [property: AcceptsNull] string? AlternateExchange = null, bool AutoDelete = false, bool Internal = false,
     bool Delayed = false,
-    [property: MaxLength(FieldBounds.MaxTextBytes)] string? HashHeader = null,
+    [property: MaxBytes(FieldBounds.MaxTextBytes)] string? HashHeader = null,
     [property: AllowedValues("message_id", "correlation_id", "timestamp")] string? HashProperty = null);
 
 /// <summary>The exchange exists with the requested settings.</summary>
@@ -65,18 +65,18 @@ public sealed record DeleteExchangeResponse(long Bindings);
 public sealed record RouteRequest
 {
     /// <summary>Empty by default.</summary>
-    [MaxLength(FieldBounds.MaxTextBytes)]
+    [MaxBytes(FieldBounds.MaxTextBytes)]
     public string? RoutingKey { get; init; }
 
     /// <summary>An object of strings, numbers and booleans.</summary>
     public JsonElement? Headers { get; init; }
 
     /// <summary>For an exchange with the hashProperty message_id.</summary>
-    [MaxLength(FieldBounds.MaxTextBytes)]
+    [MaxBytes(FieldBounds.MaxTextBytes)]
     public string? MessageId { get; init; }
 
     /// <summary>For an exchange with the hashProperty correlation_id.</summary>
-    [MaxLength(FieldBounds.MaxTextBytes)]
+    [MaxBytes(FieldBounds.MaxTextBytes)]
     public string? CorrelationId { get; init; }
 
     /// <summary>For an exchange with the hashProperty timestamp: seconds since 1970.</summary>

@@ -1,3 +1,5 @@
+using System.Diagnostics.CodeAnalysis;
+
 namespace RaftMQ.Contracts;
 
 /// <summary>An example of a correct request body. Error messages and the OpenAPI document show it.</summary>
@@ -11,6 +13,16 @@ public sealed class ExampleAttribute(string json) : Attribute
 /// <summary>Marks a field that a request may set to null. Other optional fields must be left out instead.</summary>
 [AttributeUsage(AttributeTargets.Property)]
 public sealed class AcceptsNullAttribute : Attribute;
+
+/// <summary>The maximum size of a text, in bytes of UTF-8.</summary>
+[AttributeUsage(AttributeTargets.Property | AttributeTargets.Parameter)]
+[method: UnconditionalSuppressMessage("Trimming", "IL2026", Justification = "The base class needs no reflection for a string.")]
+public sealed class MaxBytesAttribute(int bytes) : MaxLengthAttribute(bytes);
+
+/// <summary>The minimum and the maximum number of elements in a list.</summary>
+[AttributeUsage(AttributeTargets.Property)]
+[method: UnconditionalSuppressMessage("Trimming", "IL2026", Justification = "The base class needs no reflection for a list.")]
+public sealed class ListLengthAttribute(int min, int max) : LengthAttribute(min, max);
 
 /// <summary>Bounds that several requests share. A test compares them with the bounds of the queue engine.</summary>
 public static class FieldBounds

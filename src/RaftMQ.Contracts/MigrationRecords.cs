@@ -24,11 +24,11 @@ public sealed record ExportedMessageResponse(string Handle, Utf8String Data);
 public sealed record ImportRequest
 {
     /// <summary>The messages, in the order of the export. Empty only with "nextOffset".</summary>
-    [Length(0, FieldBounds.MaxListLength)]
+    [ListLength(0, FieldBounds.MaxListLength)]
     public required IReadOnlyList<ImportedMessage> Messages { get; init; }
 
     /// <summary>For a stream: the bookmark of the export.</summary>
-    [MaxLength(FieldBounds.MaxTextBytes)]
+    [MaxBytes(FieldBounds.MaxTextBytes)]
     public string? Bookmark { get; init; }
 
     /// <summary>Instead of messages: the offset at which a stream continues, because the source has removed the rest.</summary>
@@ -48,7 +48,7 @@ public sealed record ImportedMessage
 public sealed record RemoveExportedRequest
 {
     /// <summary>The field "handle" of each message.</summary>
-    [Length(1, FieldBounds.MaxListLength)]
+    [ListLength(1, FieldBounds.MaxListLength)]
     public required IReadOnlyList<string> Handles { get; init; }
 }
 

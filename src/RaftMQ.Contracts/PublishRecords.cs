@@ -15,30 +15,30 @@ public record MessageRequest
     public Utf8String? BodyBase64 { get; init; }
 
     /// <summary>The media type of the payload.</summary>
-    [MaxLength(FieldBounds.MaxTextBytes)]
+    [MaxBytes(FieldBounds.MaxTextBytes)]
     public string? ContentType { get; init; }
 
     /// <summary>How the payload is encoded, for example gzip. The broker does not decode it.</summary>
-    [MaxLength(FieldBounds.MaxTextBytes)]
+    [MaxBytes(FieldBounds.MaxTextBytes)]
     public string? ContentEncoding { get; init; }
 
     /// <summary>The headers of the message, as an object. CC and BCC are lists of further routing keys.</summary>
     public JsonElement? Headers { get; init; }
 
     /// <summary>Your own id of the message.</summary>
-    [MaxLength(FieldBounds.MaxTextBytes)]
+    [MaxBytes(FieldBounds.MaxTextBytes)]
     public string? MessageId { get; init; }
 
     /// <summary>Correlates a reply with its request.</summary>
-    [MaxLength(FieldBounds.MaxTextBytes)]
+    [MaxBytes(FieldBounds.MaxTextBytes)]
     public string? CorrelationId { get; init; }
 
     /// <summary>The queue for a reply.</summary>
-    [MaxLength(FieldBounds.MaxTextBytes)]
+    [MaxBytes(FieldBounds.MaxTextBytes)]
     public string? ReplyTo { get; init; }
 
     /// <summary>The kind of message.</summary>
-    [MaxLength(FieldBounds.MaxTextBytes)]
+    [MaxBytes(FieldBounds.MaxTextBytes)]
     public string? Type { get; init; }
 
     /// <summary>When you made the message, in seconds since 1970.</summary>
@@ -50,19 +50,19 @@ public record MessageRequest
     public int? DeliveryMode { get; init; }
 
     /// <summary>The name of your user. The broker checks it, so a consumer can trust it.</summary>
-    [MaxLength(FieldBounds.MaxTextBytes)]
+    [MaxBytes(FieldBounds.MaxTextBytes)]
     public string? UserId { get; init; }
 
     /// <summary>The name of your application.</summary>
-    [MaxLength(FieldBounds.MaxTextBytes)]
+    [MaxBytes(FieldBounds.MaxTextBytes)]
     public string? AppId { get; init; }
 
     /// <summary>AMQP's cluster id, for the consumer.</summary>
-    [MaxLength(FieldBounds.MaxTextBytes)]
+    [MaxBytes(FieldBounds.MaxTextBytes)]
     public string? ClusterId { get; init; }
 
     /// <summary>The group of the message, for a queue with maxPerGroup. It becomes the header x-group-id.</summary>
-    [MaxLength(FieldBounds.MaxTextBytes)]
+    [MaxBytes(FieldBounds.MaxTextBytes)]
     public string? Group { get; init; }
 
     /// <summary>Messages with a higher priority are received first.</summary>
@@ -81,19 +81,19 @@ public record MessageRequest
     /// An id for deduplication. While the queue remembers the id, it stores no other message with the same id. It becomes the
     /// header x-deduplication-header.
     /// </summary>
-    [MaxLength(FieldBounds.MaxTextBytes)]
+    [MaxBytes(FieldBounds.MaxTextBytes)]
     public string? DeduplicationId { get; init; }
 
     /// <summary>
     /// The key of the message. The message replaces your waiting messages with the same key. It becomes the header x-replace-key.
     /// </summary>
-    [MaxLength(FieldBounds.MaxTextBytes)]
+    [MaxBytes(FieldBounds.MaxTextBytes)]
     public string? ReplaceKey { get; init; }
 
     /// <summary>
     /// Removes your waiting messages with this key, and stores nothing. Omit the body, and all fields that do not affect routing.
     /// </summary>
-    [MaxLength(FieldBounds.MaxTextBytes)]
+    [MaxBytes(FieldBounds.MaxTextBytes)]
     public string? CancelKey { get; init; }
 }
 
@@ -101,7 +101,7 @@ public record MessageRequest
 public record ExchangeMessageRequest : MessageRequest
 {
     /// <summary>The routing key, which decides which queues get the message.</summary>
-    [MaxLength(FieldBounds.MaxTextBytes), DefaultValue(""), JsonPropertyOrder(1)]
+    [MaxBytes(FieldBounds.MaxTextBytes), DefaultValue(""), JsonPropertyOrder(1)]
     public string? RoutingKey { get; init; }
 
     /// <summary>Whether the message is refused if no queue gets it.</summary>
@@ -114,7 +114,7 @@ public record ExchangeMessageRequest : MessageRequest
 public sealed record QueuePublishRequest : MessageRequest
 {
     /// <summary>Several messages, instead of all other fields.</summary>
-    [Length(1, FieldBounds.MaxListLength), JsonPropertyOrder(2)]
+    [ListLength(1, FieldBounds.MaxListLength), JsonPropertyOrder(2)]
     public IReadOnlyList<MessageRequest>? Messages { get; init; }
 }
 
@@ -123,7 +123,7 @@ public sealed record QueuePublishRequest : MessageRequest
 public sealed record ExchangePublishRequest : ExchangeMessageRequest
 {
     /// <summary>Several messages, instead of all other fields.</summary>
-    [Length(1, FieldBounds.MaxListLength), JsonPropertyOrder(2)]
+    [ListLength(1, FieldBounds.MaxListLength), JsonPropertyOrder(2)]
     public IReadOnlyList<ExchangeMessageRequest>? Messages { get; init; }
 }
 

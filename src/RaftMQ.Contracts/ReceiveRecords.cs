@@ -160,6 +160,6 @@ public sealed record DeathResponse(
 public sealed record MoveMessageRequest
 {
     /// <summary>The name of a queue in the same virtual host.</summary>
-    [MaxLength(FieldBounds.MaxTextBytes)]
+    [MaxBytes(FieldBounds.MaxTextBytes)]
     public required string Queue { get; init; }
 }

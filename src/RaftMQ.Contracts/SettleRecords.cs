@@ -14,7 +14,7 @@ public record SettleMessagesRequest
     public required string Outcome { get; init; }
 
     /// <summary>The receipt of each message.</summary>
-    [Length(1, FieldBounds.MaxListLength)]
+    [ListLength(1, FieldBounds.MaxListLength)]
     public required IReadOnlyList<string> Receipts { get; init; }
 
     /// <summary>Only for release and fail: the delay before the messages can be received again.</summary>
@@ -35,8 +35,8 @@ public sealed record SettleResponse([property: AllowedValues("done", "stale", "g
 [Example(
     """{"settle": [{"queue": "in", "outcome": "accept", "receipts": ["…"]}], "publish": [{"queue": "out", "body": "…"}]}""")]
 public sealed record TransactionRequest(
-    [property: Length(1, FieldBounds.MaxListLength)] IReadOnlyList<TransactionSettleRequest>? Settle = null,
-    [property: Length(1, FieldBounds.MaxListLength)] IReadOnlyList<TransactionPublishRequest>? Publish = null);
+    [property: ListLength(1, FieldBounds.MaxListLength)] IReadOnlyList<TransactionSettleRequest>? Settle = null,
+    [property: ListLength(1, FieldBounds.MaxListLength)] IReadOnlyList<TransactionPublishRequest>? Publish = null);
 
 /// <summary>Settles messages that were received from one queue.</summary>
 public sealed record TransactionSettleRequest : SettleMessagesRequest

@@ -16,7 +16,7 @@ namespace RaftMQ.Contracts;
 public sealed record ReadStreamRequest(
     JsonValue? From = null,
     [property: Range(0d, StreamPosition.MaxOffset)] long? FromMs = null,
-    [property: MaxLength(FieldBounds.MaxTextBytes)] string? Reader = null,
+    [property: MaxBytes(FieldBounds.MaxTextBytes)] string? Reader = null,
     [property: Range(1, 1_000)] int MaxMessages = 100,
     [property: Range(0, 60_000)] int WaitMs = 0,
     bool Backward = false,

@@ -107,7 +107,7 @@ internal sealed partial class CommandClient
             after = nextOf(page.Value);
             foreach (JsonElement item in page.Items(list))
             {
-                items.Add(JsonObject.Create(item));
+                items.Add((JsonNode?)JsonObject.Create(item));
             }
         }
         while (after is not null);

@@ -1,3 +1,5 @@
+using System.Diagnostics.CodeAnalysis;
+
 namespace RaftMQ.Client;
 
 /// <summary>What received, peeked and stream messages have in common. A unit test can set every property.</summary>
@@ -122,6 +124,7 @@ public abstract class BrokerMessage
 
     /// <summary>Deserializes the body. The content type is not checked, because many publishers do not set it.</summary>
     /// <exception cref="JsonException">The body is not JSON, does not match the type, or is <c>null</c>.</exception>
+    [RequiresUnreferencedCode(JsonBodies.NeedsReflection), RequiresDynamicCode(JsonBodies.NeedsReflection)]
     public T ReadJson<T>()
     {
         try
@@ -240,4 +243,10 @@ public sealed record MessageDeath(string Queue, string Reason, long Count, DateT
 {
     internal static MessageDeath Of(DeathResponse death) =>
         new(death.Queue, death.Reason, death.Count, WireValues.TimeOf(death.FirstMs).GetValueOrDefault());
+}
+
+internal static class JsonBodies
+{
+    public const string NeedsReflection =
+        "JSON bodies use reflection. Give JsonOptions a source-generated TypeInfoResolver, and then suppress this warning.";
 }

@@ -1,3 +1,5 @@
+using System.Diagnostics.CodeAnalysis;
+
 namespace RaftMQ.Client;
 
 /// <summary>
@@ -28,10 +30,12 @@ public sealed class MessageTransaction
         Publish(OutboundMessage.ToQueue(queue, body, options));
 
     /// <summary>Publishes an object as JSON to a queue or a stream.</summary>
+    [RequiresUnreferencedCode(JsonBodies.NeedsReflection), RequiresDynamicCode(JsonBodies.NeedsReflection)]
     public MessageTransaction PublishJson<T>(string queue, T value, PublishOptions? options = null) =>
         Publish(OutboundMessage.ToQueue(queue, _client.Serialize(value), options.ForJson()));
 
     /// <summary>Publishes an object as JSON to an exchange.</summary>
+    [RequiresUnreferencedCode(JsonBodies.NeedsReflection), RequiresDynamicCode(JsonBodies.NeedsReflection)]
     public MessageTransaction PublishJsonToExchange<T>(
         string exchange, string routingKey, T value, PublishOptions? options = null) =>
         Publish(OutboundMessage.ToExchange(exchange, routingKey, _client.Serialize(value), options.ForJson()));

@@ -34,7 +34,7 @@ internal static class BrowseEndpoints
         HttpContext context, BrokerSession session, string queue,
         [AllowedValues("ready", "held", "delayed", "blocked", "blocking", "parked")] string state = "ready",
         [Range(1, 100)] int limit = 10, [Range(0, BrowsingSession.MaxPeekBytes)] int maxBodyBytes = 1024,
-        [MaxLength(FieldBounds.MaxTextBytes)] string? search = null, string? after = null) => PeekAsync(
+        [MaxBytes(FieldBounds.MaxTextBytes)] string? search = null, string? after = null) => PeekAsync(
         context, session, session.QueueNamed(queue), Enum.Parse<MessageState>(state, ignoreCase: true), limit, maxBodyBytes,
         search, after);
 
@@ -65,8 +65,8 @@ internal static class BrowseEndpoints
     /// <param name="limit">The maximum number of messages in the response.</param>
     /// <param name="from">Continue the list: the value of "next" in the previous response.</param>
     internal static async Task<Ok<RetainedListResponse>> ListRetainedAsync(
-        BrokerSession session, [MaxLength(QueueName.MaxBytes)] string filter = "#", [Range(1, 100)] int limit = 100,
-        [MaxLength(QueueName.MaxBytes)] string? from = null)
+        BrokerSession session, [MaxBytes(QueueName.MaxBytes)] string filter = "#", [Range(1, 100)] int limit = 100,
+        [MaxBytes(QueueName.MaxBytes)] string? from = null)
     {
         string[] levels = filter.Split('/');
         if (levels.SkipLast(1).Contains("#")
@@ -91,7 +91,7 @@ internal static class BrowseEndpoints
     internal static Task PeekDelayedMessagesAsync(
         HttpContext context, BrokerSession session, string exchange, [Range(1, 100)] int limit = 10,
         [Range(0, BrowsingSession.MaxPeekBytes)] int maxBodyBytes = 1024,
-        [MaxLength(FieldBounds.MaxTextBytes)] string? search = null, string? after = null) =>
+        [MaxBytes(FieldBounds.MaxTextBytes)] string? search = null, string? after = null) =>
         PeekAsync(context, session, DelayQueueOf(session, exchange), MessageState.Delayed, limit, maxBodyBytes, search, after);
 
     /// <summary>Look at one message of a delayed exchange, with its whole payload.</summary>

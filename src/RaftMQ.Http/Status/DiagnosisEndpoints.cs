@@ -24,7 +24,7 @@ internal static class DiagnosisEndpoints
     /// <param name="id">A message id, correlation id, group or trace id, or the id that the broker gave to a message.</param>
     /// <param name="limit">The maximum number of messages in the response.</param>
     internal static async Task<Ok<TraceResponse>> TraceMessagesAsync(
-        BrokerSession session, MonitorSession monitor, [MaxLength(FieldBounds.MaxTextBytes)] string id,
+        BrokerSession session, MonitorSession monitor, [MaxBytes(FieldBounds.MaxTextBytes)] string id,
         [Range(1, 100)] int limit = 10) =>
         TypedResults.Ok(await monitor.Journal.TraceAsync(session.VirtualHost.Id, NotEmpty("id", id), limit));
 
@@ -33,7 +33,7 @@ internal static class DiagnosisEndpoints
     /// <param name="text">A text in the payload, in an id, or in a header as name=value.</param>
     /// <param name="after">Continue the search: the value of "next" in the previous response.</param>
     internal static async Task<Ok<SearchResponse>> SearchMessagesAsync(
-        BrokerSession session, [MaxLength(FieldBounds.MaxTextBytes)] string text, string? after = null)
+        BrokerSession session, [MaxBytes(FieldBounds.MaxTextBytes)] string text, string? after = null)
     {
         SearchCursor? cursor = after is null ? null : SearchCursor.Parse(after) ?? throw FieldRule.Refused(
             "after", Reason.BadValue, "the cursor is not valid", "use \"next\" of the previous response");

@@ -52,8 +52,7 @@ internal static class Logs
             console.FormatterName = formatter;
             console.LogToStandardErrorThreshold = LogLevel.Trace;
         });
-        logging.AddConsoleFormatter<TextLineFormatter, ConsoleFormatterOptions>();
-        logging.AddConsoleFormatter<JsonLineFormatter, ConsoleFormatterOptions>();
+        logging.Services.AddSingleton<ConsoleFormatter, TextLineFormatter>().AddSingleton<ConsoleFormatter, JsonLineFormatter>();
     }
 
     private static string Warning(ConsoleFormatter formatter, string sentence)
