@@ -10,6 +10,8 @@ SupervisedProcess.IgnoreTerminalIfSupervised(args);
 AppDomain.CurrentDomain.UnhandledException +=
     (_, crash) => Environment.Exit(CommandLine.Report(crash.ExceptionObject, args).Value);
 
+RuntimeSettings.RestartIfIgnored(args);
+
 int exitCode = await CommandLine.RunAsync(args);
 
 // Exit instead of returning, so that a thread that hangs on a failed disk cannot keep the process alive.

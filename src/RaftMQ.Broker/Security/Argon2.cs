@@ -1,12 +1,14 @@
+using System.Reflection;
 using System.Runtime.InteropServices;
+using Microsoft.Win32.SafeHandles;
 using Org.BouncyCastle.Crypto.Generators;
 using Org.BouncyCastle.Crypto.Parameters;
 
 namespace RaftMQ.Broker.Security;
 
 /// <summary>
-/// Argon2id with one lane (RFC 9106). libsodium computes it about five times as fast as managed code. But a native library cannot
-/// be inside a single file, so a program that was copied without the library uses Bouncy Castle (docs/decisions/0023).
+/// Argon2id with one lane (RFC 9106). libsodium computes it about five times as fast as managed code. A program that cannot load
+/// this library uses Bouncy Castle (docs/decisions/0023).
 /// </summary>
 internal static partial class Argon2
 {
@@ -15,8 +17,11 @@ internal static partial class Argon2
     /// <summary>The value of <c>crypto_pwhash_argon2id_ALG_ARGON2ID13</c>.</summary>
     private const int Version13 = 2;
 
+    /// <summary>The flag <c>MFD_CLOEXEC</c>.</summary>
+    private const uint CloseOnExec = 1;
+
     public static bool HasSodium { get; } =
-        NativeLibrary.TryLoad(Sodium, typeof(Argon2).Assembly, DllImportSearchPath.AssemblyDirectory, out _)
+        (TryLoadEmbedded() || NativeLibrary.TryLoad(Sodium, typeof(Argon2).Assembly, DllImportSearchPath.AssemblyDirectory, out _))
         && sodium_init() >= 0;
 
     /// <param name="salt">16 bytes.</param>
@@ -39,6 +44,36 @@ internal static partial class Argon2
             .WithIterations(cost.Iterations).WithMemoryAsKB(cost.MemoryKibibytes).WithParallelism(1).WithSalt(salt).Build());
         generator.GenerateBytes(password, hash);
     }
+
+    /// <summary>
+    /// The native program contains the library as a resource, so that it is one file. It loads the library from a file in memory,
+    /// because a node may have no folder that is both writable and executable.
+    /// </summary>
+    private static bool TryLoadEmbedded()
+    {
+        using Stream? resource = Assembly.GetEntryAssembly()?.GetManifestResourceStream($"{Sodium}.so");
+        if (resource is null || memfd_create(Sodium, CloseOnExec) is not (>= 0 and var descriptor))
+        {
+            return false;
+        }
+
+        // The descriptor stays open: the loader knows a library by its path, and no other file may get this path.
+        using (var file = new FileStream(new SafeFileHandle(descriptor, ownsHandle: false), FileAccess.Write))
+        {
+            resource.CopyTo(file);
+        }
+
+        if (!NativeLibrary.TryLoad($"/proc/self/fd/{descriptor}", out nint library))
+        {
+            return false;
+        }
+
+        NativeLibrary.SetDllImportResolver(typeof(Argon2).Assembly, (name, _, _) => name == Sodium ? library : 0);
+        return true;
+    }
+
+    [LibraryImport("libc", StringMarshalling = StringMarshalling.Utf8)]
+    private static partial int memfd_create(string name, uint flags);
 
     [LibraryImport(Sodium)]
     [DefaultDllImportSearchPaths(DllImportSearchPath.AssemblyDirectory)]

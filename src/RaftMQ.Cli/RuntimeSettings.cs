@@ -1,0 +1,59 @@
+using System.Collections;
+using System.Runtime.CompilerServices;
+
+namespace RaftMQ.Cli;
+
+/// <summary>
+/// The native runtime silently ignores two forms of a variable that the usual runtime obeys: a number that begins with
+/// <c>0x</c>, and a name that begins with <c>COMPlus_</c>. An operator's limit of the heap would be gone after an upgrade.
+/// </summary>
+internal static class RuntimeSettings
+{
+    private const string Prefix = "DOTNET_";
+    private const string OldPrefix = "COMPlus_";
+
+    /// <summary>
+    /// The runtime has read its variables before <c>Main</c>. So the process replaces itself, and keeps its id and its files.
+    /// </summary>
+    /// <exception cref="CommandFailedException">The program cannot be executed again.</exception>
+    public static void RestartIfIgnored(string[] args)
+    {
+        if (RuntimeFeature.IsDynamicCodeSupported || !OperatingSystem.IsLinux())
+        {
+            return;
+        }
+
+        Dictionary<string, string> variables = Environment.GetEnvironmentVariables().Cast<DictionaryEntry>()
+            .ToDictionary(each => (string)each.Key, each => (string)each.Value!);
+        if (CorrectionsOf(variables) is [var first, ..] corrections)
+        {
+            Array.ForEach(corrections, each => _ = setenv(Terminated(each.Name), Terminated(each.Value), overwrite: 1));
+            nint[] words = [.. args.Prepend(Environment.ProcessPath!).Select(Marshal.StringToCoTaskMemUTF8), 0];
+            _ = execv(Terminated(Environment.ProcessPath!), words);
+            throw new CommandFailedException(
+                ExitCode.Configuration, $"the runtime ignores this form of {first.Name}; write {first.Name}={first.Value}");
+        }
+    }
+
+    /// <summary>The variables of the garbage collector that must be set, so that the native runtime obeys all of them.</summary>
+    public static (string Name, string Value)[] CorrectionsOf(IReadOnlyDictionary<string, string> variables) =>
+    [
+        .. from variable in variables
+           let name = variable.Key.StartsWith(OldPrefix, StringComparison.Ordinal)
+               ? Prefix + variable.Key[OldPrefix.Length..]
+               : variable.Key
+           where name.StartsWith(Prefix + "GC", StringComparison.OrdinalIgnoreCase)
+               && (name == variable.Key || !variables.ContainsKey(name))
+           let value = variable.Value.StartsWith("0x", StringComparison.OrdinalIgnoreCase) ? variable.Value[2..] : variable.Value
+           where name != variable.Key || value != variable.Value
+           select (name, value),
+    ];
+
+    private static byte[] Terminated(string text) => Encoding.UTF8.GetBytes(text + '\0');
+
+    [DllImport("libc")]
+    private static extern int setenv(byte[] name, byte[] value, int overwrite);
+
+    [DllImport("libc")]
+    private static extern int execv(byte[] path, nint[] arguments);
+}
