@@ -21,7 +21,8 @@ internal static partial class Argon2
     private const uint CloseOnExec = 1;
 
     public static bool HasSodium { get; } =
-        (TryLoadEmbedded() || NativeLibrary.TryLoad(Sodium, typeof(Argon2).Assembly, DllImportSearchPath.AssemblyDirectory, out _))
+        (TryLoadEmbedded()
+            || NativeLibrary.TryLoad(Sodium, typeof(Argon2).Assembly, DllImportSearchPath.AssemblyDirectory, out _))
         && sodium_init() >= 0;
 
     /// <param name="salt">16 bytes.</param>
