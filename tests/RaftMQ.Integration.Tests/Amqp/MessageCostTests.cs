@@ -108,13 +108,25 @@ public sealed class MessageCostTests : IDisposable
         // The first rounds fill the pools of buffers.
         await RunAsync(5);
         ConcurrentDictionary<LogIndex, int> entries = WatchEntries(cluster);
-        (long syncs, long allocated) = (cluster.QueuesOf(1).Status.LogSyncs, GC.GetTotalAllocatedBytes(precise: true));
-        await RunAsync(rounds);
+        long syncs = cluster.QueuesOf(1).Status.LogSyncs;
+
+        // The nodes also allocate for their periodic work, and a slow disk puts more of that into a run. The median of short
+        // parts leaves that work out.
+        const int RoundsOfPart = 10;
+        int parts = rounds % RoundsOfPart == 0 ? rounds / RoundsOfPart : 1;
+        long[] allocated = new long[parts];
+        for (int part = 0; part < parts; part++)
+        {
+            long before = GC.GetTotalAllocatedBytes(precise: true);
+            await RunAsync(rounds / parts);
+            allocated[part] = GC.GetTotalAllocatedBytes(precise: true) - before;
+        }
+
         double messages = rounds * together;
         return new Costs(
             (cluster.QueuesOf(1).Status.LogSyncs - syncs) / messages,
             entries.Values.Sum() / messages,
-            (GC.GetTotalAllocatedBytes(precise: true) - allocated) / messages);
+            allocated.Order().ElementAt(parts / 2) * parts / messages);
 
         async Task RunAsync(int count)
         {

@@ -149,6 +149,9 @@ public sealed class PausedPublisherTests : ChannelTest
         for (int i = 0; i < Clients; i++)
         {
             await RawClient.SendAsync(cluster, frames.Written.ToArray());
+
+            // A connection can end before its refused message counts as paused. Two messages fill the buffer.
+            await TestCluster.EventuallyAsync(() => cluster.PausedBytes >= 30_000 * Math.Min(i + 1, 2));
         }
 
         cluster.PausedBytes.ShouldBeInRange(30_000, 150_000);
