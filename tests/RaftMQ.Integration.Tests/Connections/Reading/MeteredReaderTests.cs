@@ -236,14 +236,22 @@ public sealed class MeteredReaderTests : ConnectionTest
     public async Task A_reader_whose_tenant_has_used_up_its_time_gives_up_its_thread_before_the_next_frame()
     {
         ReadResult read = await SendAndReadAsync(FrameBytes);
-        using var isInCall = new ThreadLocal<bool> { Value = true };
-        Connection.Memory.Time!.Enter();
-        UseUpTimeSlice();
+        bool isInCall = true;
 
-        ValueTask<bool> isHandledLater = Connection.Input.HandleAsync<int>(read, TryTake, _ => new(!isInCall.Value));
-        isInCall.Value = false;
+        // On an exclusive scheduler, no other thread can end the wait before the call has returned.
+        Task<bool> isHandledLater = await Task.Factory.StartNew(
+            Call, CancellationToken.None, TaskCreationOptions.None, new ConcurrentExclusiveSchedulerPair().ExclusiveScheduler);
 
         (await isHandledLater).ShouldBeTrue();
+
+        Task<bool> Call()
+        {
+            Connection.Memory.Time!.Enter();
+            UseUpTimeSlice();
+            Task<bool> handled = Connection.Input.HandleAsync<int>(read, TryTake, _ => new(!isInCall)).AsTask();
+            isInCall = false;
+            return handled;
+        }
     }
 
     private async Task<ReadResult> SendAndReadAsync(int bytes)
