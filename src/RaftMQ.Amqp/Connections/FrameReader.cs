@@ -6,6 +6,8 @@ internal sealed class FrameReader(AmqpConnection connection)
     /// <summary>A handshake counts for no tenant's time, so its frames must be few.</summary>
     private const int MaxEarlyHeartbeats = 100;
 
+    private Func<ReadOnlySequence<byte>, ReadOnlyMemory<byte>>? _join;
+
     /// <summary>The method with which the client has ended the connection, if any.</summary>
     public AmqpMethod LastMethod { get; private set; }
 
@@ -87,7 +89,7 @@ internal sealed class FrameReader(AmqpConnection connection)
 
     private bool TryTake(ref ReadOnlySequence<byte> rest, out Frame frame)
     {
-        bool isWhole = Frame.TryRead(ref rest, connection.MaxFrameBytes, out frame);
+        bool isWhole = Frame.TryRead(ref rest, connection.MaxFrameBytes, out frame, _join ??= connection.Input.Join);
         connection.Input.OnFrame(isWhole ? frame.Payload.Length : 0);
         return isWhole;
     }

@@ -17,8 +17,11 @@ internal readonly record struct Frame(FrameType Type, ushort Channel, ReadOnlyMe
     /// <summary>Reads the next frame, if it is complete.</summary>
     /// <param name="buffer">The received bytes. The frame is removed from them.</param>
     /// <param name="maxBytes">The negotiated maximum size of a frame.</param>
+    /// <param name="join">Copies a frame that is in several pieces into one. By default, such a frame gets a new array.</param>
     /// <exception cref="AmqpException">The bytes are not a valid frame.</exception>
-    public static bool TryRead(ref ReadOnlySequence<byte> buffer, int maxBytes, out Frame frame)
+    public static bool TryRead(
+        ref ReadOnlySequence<byte> buffer, int maxBytes, out Frame frame,
+        Func<ReadOnlySequence<byte>, ReadOnlyMemory<byte>>? join = null)
     {
         frame = default;
         if (buffer.Length < HeaderBytes)
@@ -49,7 +52,12 @@ internal readonly record struct Frame(FrameType Type, ushort Channel, ReadOnlyMe
         }
 
         int frameBytes = (int)length + OverheadBytes;
-        first = first.Length < frameBytes ? buffer.Slice(0, frameBytes).ToArray() : first;
+        if (first.Length < frameBytes)
+        {
+            ReadOnlySequence<byte> pieces = buffer.Slice(0, frameBytes);
+            first = join?.Invoke(pieces) ?? pieces.ToArray();
+        }
+
         if (first.Span[frameBytes - 1] != End)
         {
             throw new AmqpException(ReplyCode.FrameError, "a frame has no frame-end byte at the position that its size gives");

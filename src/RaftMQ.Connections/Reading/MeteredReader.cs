@@ -18,6 +18,7 @@ public sealed class MeteredReader(PipeReader input, ClientConnection connection)
     private long _handledBytes;
     private long _partialBytes;
     private long _incomingBytesAtRead;
+    private byte[] _joined = [];
 
     /// <summary>The sizes of all incomplete messages. The frames of several channels may be interleaved.</summary>
     private long _announcedBytes;
@@ -99,6 +100,15 @@ public sealed class MeteredReader(PipeReader input, ClientConnection connection)
         }
     }
 
+    /// <summary>Copies a frame into one piece, which is valid until the next call or <see cref="AdvanceTo"/>.</summary>
+    public ReadOnlyMemory<byte> Join(ReadOnlySequence<byte> frame)
+    {
+        ReturnJoined();
+        _joined = ByteBuffers.Rent((int)frame.Length);
+        frame.CopyTo(_joined);
+        return _joined.AsMemory(0, (int)frame.Length);
+    }
+
     /// <summary>Waits for the memory of a parsed frame, which can be many times as large as the frame.</summary>
     /// <exception cref="OperationCanceledException">The client has disconnected or was evicted meanwhile.</exception>
     public async ValueTask<Reservation> ReserveAsync(long bytes)
@@ -136,6 +146,8 @@ public sealed class MeteredReader(PipeReader input, ClientConnection connection)
     /// <param name="needsMore">Whether those bytes are an incomplete frame. Otherwise the next read returns at once.</param>
     public void AdvanceTo(in ReadOnlySequence<byte> rest, bool needsMore)
     {
+        ReturnJoined();
+
         // Count the bytes twice, because the socket begins a new buffer block when the last block is half full.
         _partialBytes = needsMore ? rest.Length : 0;
         _memory.Resize(2 * _partialBytes);
@@ -199,6 +211,12 @@ public sealed class MeteredReader(PipeReader input, ClientConnection connection)
         long missing = _memory.AnnouncedBytes - connection.Memory.BytesOf(MemoryUse.Incoming);
         long oneMessage = Math.Min(_memory.AnnouncedBytes, _lastMessageBytes);
         return Math.Max(ByteBudget.SmallBytes, arrived < missing ? arrived : oneMessage);
+    }
+
+    private void ReturnJoined()
+    {
+        ByteBuffers.Return(_joined);
+        _joined = [];
     }
 
     private async Task WaitForMemoryAsync(Task reserved)

@@ -19,9 +19,17 @@ public sealed class BatchWriter
     private const int ClientPrefixBytes = 3;
     private const int MaxClientBytes = ClientPrefixBytes + (2 * ClientLabel.MaxTextBytes);
     private const int MaxLengthBytes = 5;
+
+    /// <summary>Only a request with a large body exceeds this size. A list of small messages does not.</summary>
+    private const int MaxBufferedBytes = 32 * 1024;
+
     private static readonly byte[] Header = new byte[Batch.HeaderBytes];
 
     private readonly PayloadWriter _writer = new();
+
+    /// <summary>The large requests, and their places among the bytes of the writer. They are copied only once.</summary>
+    private readonly List<(int At, ReadOnlyMemory<byte> Bytes)> _large = [];
+    private int _largeBytes;
 
     private string _user = "";
     private ClientLabel _client = ClientLabel.None;
@@ -36,11 +44,11 @@ public sealed class BatchWriter
     public int Count { get; private set; }
 
     /// <summary>Adds a request.</summary>
-    /// <param name="request">The output of <see cref="Request.Encode"/>.</param>
+    /// <param name="request">The output of <see cref="Request.Encode"/>. It must not change until the batch is complete.</param>
     /// <param name="user">The user who sent the request, at most <see cref="MaxUserBytes"/>; empty for the node itself.</param>
     /// <param name="client">The client of that user; null to leave it unnamed.</param>
     /// <returns>False if the request does not fit: complete this batch first. An empty batch accepts any request.</returns>
-    public bool TryAdd(ReadOnlySpan<byte> request, string user = "", ClientLabel? client = null)
+    public bool TryAdd(ReadOnlyMemory<byte> request, string user = "", ClientLabel? client = null)
     {
         if (!TryBegin(1, MaxLengthBytes + request.Length, user, client ?? ClientLabel.None))
         {
@@ -48,24 +56,24 @@ public sealed class BatchWriter
         }
 
         _writer.Number(request.Length);
-        _writer.Bytes(request);
+        Write(request);
         Count++;
         return true;
     }
 
     /// <summary>Adds all requests of a list.</summary>
-    /// <param name="requests">The output of <see cref="RequestList.Complete"/>.</param>
+    /// <param name="requests">The output of <see cref="RequestList.Complete"/>. It must not change either.</param>
     /// <param name="user">The user who sent the requests, at most <see cref="MaxUserBytes"/>; empty for the node itself.</param>
     /// <param name="client">The client of that user; null to leave it unnamed.</param>
     /// <returns>False if the requests do not fit: complete this batch first.</returns>
-    public bool TryAddList(ReadOnlySpan<byte> requests, int count, string user = "", ClientLabel? client = null)
+    public bool TryAddList(ReadOnlyMemory<byte> requests, int count, string user = "", ClientLabel? client = null)
     {
         if (!TryBegin(count, requests.Length, user, client ?? ClientLabel.None))
         {
             return false;
         }
 
-        _writer.Bytes(requests);
+        Write(requests);
         Count += count;
         return true;
     }
@@ -75,7 +83,7 @@ public sealed class BatchWriter
     /// <param name="number">The sequence number of the batch in its run, from 1.</param>
     public byte[] Complete(uint run, ulong number)
     {
-        byte[] payload = _writer.Complete();
+        byte[] payload = _large.Count == 0 ? _writer.Complete() : CompleteWithLarge();
         payload[0] = Batch.Format;
         BinaryPrimitives.WriteUInt32LittleEndian(payload.AsSpan(1), run);
         BinaryPrimitives.WriteUInt64LittleEndian(payload.AsSpan(1 + sizeof(uint)), number);
@@ -128,6 +136,41 @@ public sealed class BatchWriter
         return true;
     }
 
+    private void Write(ReadOnlyMemory<byte> requests)
+    {
+        if (requests.Length <= MaxBufferedBytes)
+        {
+            _writer.Bytes(requests.Span);
+            return;
+        }
+
+        _large.Add((_writer.Count, requests));
+        _largeBytes += requests.Length;
+    }
+
+    private byte[] CompleteWithLarge()
+    {
+        // The log keeps an entry for seconds, so the garbage collector would move it twice. A still larger array never moves.
+        int length = _writer.Count + _largeBytes;
+        byte[] payload = GC.AllocateUninitializedArray<byte>(length, pinned: length <= DefaultMaxBytes);
+        ReadOnlySpan<byte> small = _writer.Written.Span;
+        Span<byte> free = payload;
+        int from = 0;
+        foreach ((int at, ReadOnlyMemory<byte> large) in _large)
+        {
+            small[from..at].CopyTo(free);
+            large.Span.CopyTo(free[(at - from)..]);
+            free = free[(at - from + large.Length)..];
+            from = at;
+        }
+
+        small[from..].CopyTo(free);
+        _writer.Clear();
+        _large.Clear();
+        _largeBytes = 0;
+        return payload;
+    }
+
     private void WriteText(string text)
     {
         Span<byte> bytes = stackalloc byte[byte.MaxValue];
@@ -135,5 +178,5 @@ public sealed class BatchWriter
     }
 
     private bool HasSpaceFor(int requests, int bytes) =>
-        Count + requests <= MaxRequests && (Count == 0 || _writer.Count + bytes <= MaxBytes);
+        Count + requests <= MaxRequests && (Count == 0 || _writer.Count + _largeBytes + bytes <= MaxBytes);
 }

@@ -54,7 +54,7 @@ public sealed class RequestList
     }
 
     /// <summary>A range of the requests that <see cref="Complete"/> returned, in the same encoding.</summary>
-    public static ReadOnlySpan<byte> Slice(ReadOnlyMemory<byte> requests, int skip, int count)
+    public static ReadOnlyMemory<byte> Slice(ReadOnlyMemory<byte> requests, int skip, int count)
     {
         var reader = new PayloadReader(requests);
         int start = 0;
@@ -64,7 +64,7 @@ public sealed class RequestList
             reader.Bytes((int)reader.Number(int.MaxValue));
         }
 
-        return reader.Since(start).Span;
+        return reader.Since(start);
     }
 
     /// <summary>Reads the requests from the bytes that <see cref="Complete"/> returned.</summary>

@@ -207,10 +207,10 @@ internal sealed class BatchWindow<TRequest>(Action<ReadOnlyMemory<byte>> send, i
         TRequest request = part.Request;
         if (request.ListCount == 0)
         {
-            return _writer.TryAdd(request.Encoded.Span, request.User, request.Label);
+            return _writer.TryAdd(request.Encoded, request.User, request.Label);
         }
 
-        ReadOnlySpan<byte> requests = part.Count == request.ListCount ? request.Encoded.Span
+        ReadOnlyMemory<byte> requests = part.Count == request.ListCount ? request.Encoded
             : RequestList.Slice(request.Encoded, request.AppliedCount, part.Count);
         return _writer.TryAddList(requests, part.Count, request.User, request.Label);
     }

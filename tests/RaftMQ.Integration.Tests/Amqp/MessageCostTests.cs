@@ -44,15 +44,15 @@ public sealed class MessageCostTests : IDisposable
         costs.ShouldBeWithin(new(Syncs: 1.05, LogBytes: 160 + LabelBytes, AllocatedBytes: 23_000));
     }
 
-    /// <summary>The body is allocated for its frames, for the request, and for the log entry of each node.</summary>
+    /// <summary>The body is allocated for the request, and for the log entry of each node.</summary>
     [Theory]
     [InlineData(64 * 1024, 100)]
     [InlineData(1024 * 1024, 8)]
-    public async Task A_large_body_is_allocated_five_times_and_logged_once(int size, int rounds)
+    public async Task A_large_body_is_allocated_four_times_and_logged_once(int size, int rounds)
     {
         Costs costs = await MeasureAsync(size, together: 1, rounds, autoAck: false);
 
-        costs.ShouldBeWithin(new(Syncs: 1.3, LogBytes: size + 100 + LabelBytes, AllocatedBytes: 5.9 * size));
+        costs.ShouldBeWithin(new(Syncs: 1.3, LogBytes: size + 100 + LabelBytes, AllocatedBytes: 4.9 * size));
     }
 
     [Fact]

@@ -154,6 +154,38 @@ public sealed class EntryFormatTests
     }
 
     [Fact]
+    public void Small_and_large_requests_keep_their_order_and_bytes_in_any_mix()
+    {
+        var random = new Random(97);
+        var writer = new BatchWriter();
+        for (ulong number = 1; number <= 100; number++)
+        {
+            List<byte[]> bodies = [];
+            for (byte[] body = NextBody(); TryAdd(body); body = NextBody())
+            {
+                bodies.Add(body);
+            }
+
+            byte[] payload = writer.Complete(1, number);
+
+            payload.Length.ShouldBeInRange(BatchWriter.DefaultMaxBytes - 71_000, BatchWriter.DefaultMaxBytes);
+            Batch.TryRead(payload, out Batch batch).ShouldBeTrue();
+            batch.WithUsers().Select(sent => Convert.ToHexString(((Publish)sent.Request.ReadOperation()).Content.Body.Span))
+                .ShouldBe(bodies.Select(Convert.ToHexString));
+        }
+
+        bool TryAdd(byte[] body) =>
+            writer.TryAdd(Request.Encode(new Publish(MessageContent.For(Name, body))), $"user {random.Next(2)}");
+
+        byte[] NextBody()
+        {
+            byte[] body = new byte[random.Next(2) == 0 ? random.Next(100) : random.Next(30_000, 70_000)];
+            random.NextBytes(body);
+            return body;
+        }
+    }
+
+    [Fact]
     public void A_list_of_requests_is_written_like_single_ones()
     {
         var single = new BatchWriter();

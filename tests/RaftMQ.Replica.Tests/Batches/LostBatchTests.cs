@@ -198,7 +198,7 @@ public sealed class LostBatchTests
         TestCluster cluster = WithQueue(seed: 38);
         var tooLarge = new BatchWriter { MaxBytes = 2 * LogEntry.MaxPayloadBytes };
         QueueRequest half = Ask.Publish("orders", new byte[LogEntry.MaxPayloadBytes / 2]);
-        (tooLarge.TryAdd(half.Encoded.Span) && tooLarge.TryAdd(half.Encoded.Span)).ShouldBeTrue();
+        (tooLarge.TryAdd(half.Encoded) && tooLarge.TryAdd(half.Encoded)).ShouldBeTrue();
         byte[][] wrong =
         [
             [1, 2, 3],

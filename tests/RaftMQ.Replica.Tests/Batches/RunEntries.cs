@@ -20,7 +20,7 @@ internal sealed class RunEntries
         var writer = new BatchWriter();
         foreach (QueueRequest request in requests)
         {
-            writer.TryAdd(request.Encoded.Span).ShouldBeTrue();
+            writer.TryAdd(request.Encoded).ShouldBeTrue();
         }
 
         return writer.Complete(Run, ++_last);

@@ -87,7 +87,7 @@ public sealed class EntryRulesTests
         BatchMessage real = _cluster.SentDuring(() => _follower.Submit(Ask.Create("other"))).OfType<BatchMessage>().Single();
         (uint run, ulong number) = Batch.ReadHeader(real.Entry.Span);
         var writer = new BatchWriter();
-        writer.TryAdd(Ask.Create("forged").Encoded.Span).ShouldBeTrue();
+        writer.TryAdd(Ask.Create("forged").Encoded).ShouldBeTrue();
         BatchMessage forged = real with { Entry = writer.Complete(run, number + 1) };
 
         _leader.Handle(new PeerMessageInput(_leader.Replica.Identity.Cluster, forged));

@@ -84,7 +84,7 @@ internal sealed partial class WrittenHistory
         }
 
         var writer = new BatchWriter();
-        writer.TryAdd(RequestOf(what).Encoded.Span);
+        writer.TryAdd(RequestOf(what).Encoded);
         var entry = new CommittedEntry(index, timeMs, writer.Complete(1, ++_lastBatch));
         EngineResults results = Apply(entry);
         ReceivedMessage[] messages =
