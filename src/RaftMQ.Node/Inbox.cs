@@ -24,7 +24,7 @@ internal sealed class Inbox<T>(bool isUrgent = true, ThreadLoad? load = null)
     private static readonly TimeSpan ShortSleep = TimeSpan.FromMilliseconds(2);
 
     private readonly Lock _gate = new();
-    private readonly AutoResetEvent _arrived = new(false);
+    private readonly WakeSignal _arrived = new();
     private Queue<T> _waiting = new();
     private long _waitingBytes;
     private long _takenBytes;
@@ -82,7 +82,7 @@ internal sealed class Inbox<T>(bool isUrgent = true, ThreadLoad? load = null)
         if (!TrySwap(ref taken, willSleep: timeoutMs > 0) && timeoutMs > 0)
         {
             long began = TimeProvider.System.GetTimestamp();
-            _arrived.WaitOne(timeoutMs);
+            _arrived.Wait(timeoutMs);
             _shortSleeps =
                 TimeProvider.System.GetElapsedTime(began) < ShortSleep ? Math.Min(_shortSleeps + 1, ShortSleepsBeforeSpin) : 0;
             TrySwap(ref taken, willSleep: false);

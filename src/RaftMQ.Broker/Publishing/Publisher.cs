@@ -32,8 +32,10 @@ public sealed partial class Publisher
     private readonly PublishPause _pause;
     private readonly IPublishListener _listener;
     private readonly FencedSettlements _settlements;
+
+    /// <summary>An idle loop goes on in the caller's thread. It then usually only begins to wait for the result.</summary>
     private readonly Channel<PublishList> _pending = Channel.CreateUnbounded<PublishList>(
-        new UnboundedChannelOptions { SingleReader = true, SingleWriter = true });
+        new UnboundedChannelOptions { SingleReader = true, SingleWriter = true, AllowSynchronousContinuations = true });
 
     /// <summary>Pays for the lists that wait for the node's window.</summary>
     private readonly Reservation _unsentMemory;
