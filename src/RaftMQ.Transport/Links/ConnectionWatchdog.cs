@@ -29,19 +29,15 @@ internal sealed class ConnectionWatchdog(PeerTimeouts timeouts)
     {
         TimeSpan shortest = timeouts.Handshake < timeouts.Stall ? timeouts.Handshake : timeouts.Stall;
         using var timer = new PeriodicTimer(shortest / 4, timeouts.Clock);
-        try
+
+        // A cancelled wait would create a stack trace. The first one takes 30 ms in the native program.
+        using CancellationTokenRegistration registration = stopping.Register(timer.Dispose);
+        while (await timer.WaitForNextTickAsync(CancellationToken.None).ConfigureAwait(false))
         {
-            while (await timer.WaitForNextTickAsync(stopping).ConfigureAwait(false))
+            foreach (PeerConnection connection in _connections.Keys)
             {
-                foreach (PeerConnection connection in _connections.Keys)
-                {
-                    connection.CloseIfStalled(timeouts);
-                }
+                connection.CloseIfStalled(timeouts);
             }
-        }
-        catch (OperationCanceledException)
-        {
-            // The network is stopping.
         }
     }
 }
