@@ -53,24 +53,34 @@ internal static partial class Argon2
     private static bool TryLoadEmbedded()
     {
         using Stream? resource = Assembly.GetEntryAssembly()?.GetManifestResourceStream($"{Sodium}.so");
-        if (resource is null || memfd_create(Sodium, CloseOnExec) is not (>= 0 and var descriptor))
-        {
-            return false;
-        }
-
-        // The descriptor stays open: the loader knows a library by its path, and no other file may get this path.
-        using (var file = new FileStream(new SafeFileHandle(descriptor, ownsHandle: false), FileAccess.Write))
-        {
-            resource.CopyTo(file);
-        }
-
-        if (!NativeLibrary.TryLoad($"/proc/self/fd/{descriptor}", out nint library))
+        if (resource is null || CopyToMemory(resource) is not { } path || !NativeLibrary.TryLoad(path, out nint library))
         {
             return false;
         }
 
         NativeLibrary.SetDllImportResolver(typeof(Argon2).Assembly, (name, _, _) => name == Sodium ? library : 0);
         return true;
+    }
+
+    /// <returns>The path of the copy; null if the system has no files in memory, as before glibc 2.27.</returns>
+    private static string? CopyToMemory(Stream content)
+    {
+        try
+        {
+            if (memfd_create(Sodium, CloseOnExec) is not (>= 0 and var descriptor))
+            {
+                return null;
+            }
+
+            // The descriptor stays open: the loader knows a library by its path, and no other file may get this path.
+            using var file = new FileStream(new SafeFileHandle(descriptor, ownsHandle: false), FileAccess.Write);
+            content.CopyTo(file);
+            return $"/proc/self/fd/{descriptor}";
+        }
+        catch (Exception failure) when (failure is EntryPointNotFoundException or IOException)
+        {
+            return null;
+        }
     }
 
     [LibraryImport("libc", StringMarshalling = StringMarshalling.Utf8)]
