@@ -69,6 +69,9 @@ public sealed record NodeReport
     /// <summary>The free space on the disk, or in the budget of the data folder.</summary>
     public required long DiskFreeBytes { get; init; }
 
+    /// <summary>The memory that the heap of the process may use; null at a node of release 0.2.0.</summary>
+    public long? AvailableMemoryBytes { get; init; }
+
     /// <summary>How often the log was synced since the process started.</summary>
     public required long LogSyncs { get; init; }
 

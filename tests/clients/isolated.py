@@ -40,7 +40,7 @@ def read(path):
 def set_up(addresses):
     """Enters the folder of the test. Provides the command raftmq, the given host names, and a trusted wildcard certificate."""
     program, folder = os.path.abspath(sys.argv[1]), sys.argv[2]
-    write(f"{folder}/bin/raftmq", f'#!/bin/sh\nexec dotnet "{program}" "$@"\n')
+    write(f"{folder}/bin/raftmq", f'#!/bin/sh\nexec "{program}" "$@"\n')
     os.chdir(folder)
     write("hosts", "".join(f"{address} {name}\n" for name, address in (addresses | {"localhost": "127.0.0.1"}).items()))
     shell("""chmod +x bin/raftmq; mount --bind hosts /etc/hosts; ip link set lo up; mkdir wildcard

@@ -13,7 +13,7 @@ import urllib.request
 import pika
 from pika.exceptions import AMQPError
 
-RAFTMQ = ["dotnet", os.path.abspath(sys.argv[1])]
+RAFTMQ = [os.path.abspath(sys.argv[1])]
 COUNT = 300
 NODES = [1, 2, 3]
 DEADLINE = time.monotonic() + 100

@@ -11,7 +11,7 @@ import time
 import pika
 from pika.credentials import ExternalCredentials
 
-RAFTMQ = ["dotnet", os.path.abspath(sys.argv[1])]
+RAFTMQ = [os.path.abspath(sys.argv[1])]
 AUTHORITY = "secrets/authority/ca.crt"
 
 

@@ -56,6 +56,7 @@ public static class StatusReports
             Messages = status.MessageCount,
             AcceptsPublishes = status.AcceptsPublishes,
             DiskFreeBytes = status.Gauges.FreeBytes,
+            AvailableMemoryBytes = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes,
             LogSyncs = status.LogSyncs,
             CertificateDaysLeft = monitor.WholeCertificateDays,
             Limits = monitor.LimitsOf(status),

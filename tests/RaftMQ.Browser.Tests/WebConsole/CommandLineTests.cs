@@ -86,8 +86,8 @@ public sealed class CommandLineTests(Chromium chromium, SharedCluster shared)
     private static async Task RunInShellAsync(string line)
     {
         const string Programs =
-            """raftmq() { dotnet "$0" "$@"; }; curl() { command curl -sS --fail-with-body "$@"; }; exec 2>&1""";
-        string[] arguments = ["-c", $"{Programs}; {line}", ProgramUnderTest.Assembly];
+            """raftmq() { "$0" "$@"; }; curl() { command curl -sS --fail-with-body "$@"; }; exec 2>&1""";
+        string[] arguments = ["-c", $"{Programs}; {line}", ProgramUnderTest.Executable];
         (int code, string output, _) = await Shell.RunOtherAsync("bash", arguments);
         code.ShouldBe(0, $"{line}\n{output}");
     }

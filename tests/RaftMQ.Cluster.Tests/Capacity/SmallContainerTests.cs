@@ -22,6 +22,20 @@ public sealed class SmallContainerTests
         ["RAFTMQ_TIMEOUTS_REQUEST_MS"] = "5000",
     };
 
+    /// <summary>The native runtime ignores these forms by itself (docs/decisions/0015).</summary>
+    [SlowTheory]
+    [InlineData("DOTNET_GCHeapHardLimit", "0x8000000")]
+    [InlineData("COMPlus_GCHeapHardLimit", "8000000")]
+    public async Task A_node_obeys_each_form_of_the_heap_limit(string name, string value)
+    {
+        using var cluster = new ServeCluster(1);
+        cluster.SetEnvironment(name, value);
+
+        NodeClient node = await cluster.StartAllAsync();
+
+        (await node.ReportAsync())!.AvailableMemoryBytes.ShouldBe(0x8000000);
+    }
+
     [SlowFact(Tier.Full)]
     public async Task A_burst_of_large_messages_does_not_end_a_node()
     {
@@ -81,6 +95,7 @@ public sealed class SmallContainerTests
         using var cluster = new ServeCluster(Nodes, machines: machines);
         cluster.Start(1);
         await Eventually.TrueAsync(async () => await cluster[1].ReportAsync() is not null, cluster.Outputs);
+        await cluster.RequireHeapLimitAsync(1);
 
         // One of three nodes has no leader, so each request waits for some seconds.
         byte[] request = [.. "GET /message/orders HTTP/1.1\r\nHost: t\r\n\r\n"u8, .. new byte[MessageBytes]];

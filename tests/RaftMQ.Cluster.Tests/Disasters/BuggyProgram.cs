@@ -22,8 +22,9 @@ internal sealed class BuggyProgram : IDisposable
     public BuggyProgram(bool runsOutOfMemory = false)
     {
         // Not the published program: its native code would ignore the change.
-        string[] files = Directory.GetFiles(AppContext.BaseDirectory);
-        foreach (string file in files.Where(file => Path.GetExtension(file) is ".dll" or ".json"))
+        IEnumerable<string> files = Directory.GetFiles(AppContext.BaseDirectory)
+            .Where(file => Path.GetExtension(file) is ".dll" or ".json" || file == ProgramUnderTest.Managed);
+        foreach (string file in files)
         {
             File.Copy(file, Path.Combine(_folder, Path.GetFileName(file)));
         }
@@ -33,8 +34,7 @@ internal sealed class BuggyProgram : IDisposable
         File.WriteAllBytes(Path.Combine(_folder, Library), library);
     }
 
-    /// <summary>The file to start with <c>dotnet</c>.</summary>
-    public string Assembly => Path.Combine(_folder, "raftmq.dll");
+    public string Executable => ProgramUnderTest.In(_folder);
 
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 

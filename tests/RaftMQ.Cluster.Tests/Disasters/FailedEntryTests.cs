@@ -17,7 +17,7 @@ public sealed partial class FailedEntryTests
     {
         using var program = new BuggyProgram();
         using var cluster = new ServeCluster(3, timeouts: ServeCluster.LongTimeouts);
-        Array.ForEach([1, 2, 3], id => cluster.Install(id, program.Assembly));
+        Array.ForEach([1, 2, 3], id => cluster.Install(id, program.Executable));
         NodeClient leader = await cluster.StartAllAsync();
         string digits = await PrepareAsync(leader);
 
@@ -47,7 +47,7 @@ public sealed partial class FailedEntryTests
 
         recovered.WriteConfiguration(id, id, members: id);
         recovered.WriteConfiguration(4, 4, joinsAt: id);
-        recovered.Install(id, program.Assembly);
+        recovered.Install(id, program.Executable);
         recovered.Start(id);
         await recovered.LeaderAsync();
         recovered.Start(4);
@@ -70,7 +70,7 @@ public sealed partial class FailedEntryTests
         await PurgeAsAliceAsync(node);
         await node.PublishAsync("orders", "after");
         cluster.Kill(1);
-        cluster.Install(1, program.Assembly);
+        cluster.Install(1, program.Executable);
 
         string report = await ReportOfAsync(cluster.Start(1));
 
@@ -134,7 +134,7 @@ public sealed partial class FailedEntryTests
     private static async Task<string> RecoverAsync(BuggyProgram program, int exitCode, string[] arguments)
     {
         using var process =
-            RaftMqProcess.StartProgram(program.Assembly, new Dictionary<string, string>(), null, ["recover", .. arguments]);
+            RaftMqProcess.StartProgram(program.Executable, new Dictionary<string, string>(), null, ["recover", .. arguments]);
         (await process.ExitAsync()).ShouldBe(exitCode, process.Output);
         return process.Output;
     }

@@ -18,7 +18,7 @@ internal static class SoakSettings
 
     /// <summary>The program that the nodes run before the upgrade.</summary>
     public static string FirstProgram { get; } =
-        Variable("FROM") is { } folder ? Path.Combine(folder, "raftmq.dll") : ProgramUnderTest.Assembly;
+        Variable("FROM") is { } folder ? ProgramUnderTest.In(folder) : ProgramUnderTest.Executable;
 
     /// <summary>The file for the output of the nodes.</summary>
     public static string? LogFile { get; } = Variable("LOG");

@@ -21,7 +21,7 @@ internal sealed class SoakSteps(TestBed testBed, int seed)
     /// <summary>Restarts one node after the other with the program under test.</summary>
     public async Task<string> UpgradeAsync()
     {
-        Install(ProgramUnderTest.Assembly);
+        Install(ProgramUnderTest.Executable);
         string seen = await ProcessFaults.RollAsync(testBed, SteadyNode, TimeSpan.Zero, _random);
         testBed.SteadyNode = SteadyNode;
         return $"rolling upgrade ({seen})";

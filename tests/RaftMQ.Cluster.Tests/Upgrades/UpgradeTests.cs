@@ -21,7 +21,7 @@ public sealed class UpgradeTests : IDisposable
     /// <summary>Release 0.1.0, whose rules this program has deleted.</summary>
     private static readonly string First = Environment.GetEnvironmentVariable("UPGRADE_FIRST") ?? "";
     private static readonly string Old = Environment.GetEnvironmentVariable("UPGRADE_FROM") ?? "";
-    private static readonly string New = ProgramUnderTest.Assembly;
+    private static readonly string New = ProgramUnderTest.Executable;
     private static readonly int NewVersion = ClusterVersions.OfThisProgram.Newest;
 
     private readonly Stopwatch _time = Stopwatch.StartNew();

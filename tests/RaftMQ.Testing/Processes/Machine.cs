@@ -48,8 +48,8 @@ public sealed record Machine(IPEndPoint Client, IPEndPoint Peer)
     /// <summary>The limit on open files for each process, or null for the limit of the test process.</summary>
     public int? OpenFiles { get; init; }
 
-    /// <summary>The <c>raftmq.dll</c> that is installed on the machine.</summary>
-    public string Program { get; init; } = ProgramUnderTest.Assembly;
+    /// <summary>The executable that is installed on the machine.</summary>
+    public string Program { get; init; } = ProgramUnderTest.Executable;
 
     /// <summary>Creates machines on the loopback interface, with free ports.</summary>
     public static IReadOnlyList<Machine> OnLoopback(int count) =>

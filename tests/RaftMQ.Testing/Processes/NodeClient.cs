@@ -32,6 +32,8 @@ public sealed record Report(
 
     public long DiskFreeBytes { get; init; }
 
+    public long? AvailableMemoryBytes { get; init; }
+
     public long LogSyncs { get; init; }
 
     public IReadOnlyList<LimitLine> Limits { get; init; } = [];

@@ -6,7 +6,7 @@ namespace RaftMQ.Testing.Processes;
 /// <summary>A process of the program under test, with its output.</summary>
 public sealed class RaftMqProcess : IDisposable
 {
-    private static readonly string Program = ProgramUnderTest.Assembly;
+    private static readonly string Program = ProgramUnderTest.Executable;
 
     private readonly StringBuilder _output = new();
     private readonly Lock _gate = new();
@@ -39,12 +39,12 @@ public sealed class RaftMqProcess : IDisposable
         IReadOnlyDictionary<string, string> environment, int? openFiles, params string[] arguments) =>
         StartProgram(Program, environment, openFiles, arguments);
 
-    /// <summary>Starts a given <c>raftmq.dll</c>.</summary>
+    /// <summary>Starts a given executable, such as that of an older release.</summary>
     public static RaftMqProcess StartProgram(
         string program, IReadOnlyDictionary<string, string> environment, int? openFiles, string[] arguments)
     {
         string[] limited = openFiles is { } files ? ["sh", "-c", $"ulimit -n {files} && exec \"$@\"", "sh"] : [];
-        string[] command = [.. limited, "dotnet", program, .. arguments];
+        string[] command = [.. limited, program, .. arguments];
         var start = new ProcessStartInfo(command[0], command[1..])
         {
             RedirectStandardOutput = true,
@@ -70,7 +70,7 @@ public sealed class RaftMqProcess : IDisposable
 
     /// <summary>Starts the program with a standard output that is already full and that nobody reads.</summary>
     public static Process StartUnread(params string[] arguments) => Process.Start(
-        new ProcessStartInfo("sh", ["-c", "cat /dev/zero & sleep 0.3; kill $!; exec dotnet \"$0\" \"$@\"", Program, .. arguments])
+        new ProcessStartInfo("sh", ["-c", "cat /dev/zero & sleep 0.3; kill $!; exec \"$0\" \"$@\"", Program, .. arguments])
         {
             RedirectStandardInput = true,
             RedirectStandardOutput = true,

@@ -70,7 +70,7 @@ public sealed partial class ServeCluster : IDisposable
         return _processes[id - 1] = _machines[id - 1].Start("serve", "--config", ConfigurationOf(id));
     }
 
-    /// <summary>Sets the <c>raftmq.dll</c> for the next start of a node.</summary>
+    /// <summary>Sets the executable for the next start of a node.</summary>
     public void Install(int id, string program) => _machines[id - 1] = _machines[id - 1] with { Program = program };
 
     /// <summary>Sets an environment variable for the next start of every node.</summary>
@@ -112,7 +112,18 @@ public sealed partial class ServeCluster : IDisposable
                         || (reports.Length == Nodes.Count && Array.TrueForAll(reports, report => report is { Phase: "member" })));
             },
             () => "no leader\n" + Outputs());
-        return leader!;
+        await RequireHeapLimitAsync(leader!.Id);
+        return leader;
+    }
+
+    /// <summary>A test of a small heap would pass without testing anything if the runtime ignored the limit.</summary>
+    public async Task RequireHeapLimitAsync(int id)
+    {
+        if (MachineOf(id).Environment.TryGetValue("DOTNET_GCHeapHardLimit", out string? limit)
+            && await this[id].ReportAsync() is { AvailableMemoryBytes: { } reported })
+        {
+            reported.ShouldBe(Convert.ToInt64(limit, 16), $"node {id} ignores its heap limit");
+        }
     }
 
     public void Kill(int id)

@@ -51,6 +51,7 @@ public sealed class DiagnosticsTests
                 "messages",
                 "acceptsPublishes",
                 "diskFreeBytes",
+                "availableMemoryBytes",
                 "logSyncs",
                 "certificateDaysLeft",
                 "limits",

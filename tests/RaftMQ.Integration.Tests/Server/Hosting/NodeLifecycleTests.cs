@@ -130,7 +130,7 @@ public sealed class NodeLifecycleTests : NodeProcessTestBase
             export DOTNET_STARTUP_HOOKS='{typeof(StartupHook).Assembly.Location}' {StartupHook.CrashFile}='{now}'
             exec "$0" serve --config '{file.Path}'
             """;
-        Process node = StartProgram("sh", "-c", script, ProgramPath);
+        Process node = StartProgram("sh", "-c", script, ProgramUnderTest.Managed);
         await UntilLeader();
 
         await File.WriteAllTextAsync(now, "", Cancelled);

@@ -26,7 +26,7 @@ public sealed class ReportedFailureTests : NodeProcessTestBase
         string now = Path.Combine(file.Folder, "now");
         Process node = StartProgram(
             "env", $"DOTNET_STARTUP_HOOKS={typeof(StartupHook).Assembly.Location}", $"{StartupHook.CrashFile}={now}",
-            ProgramPath, "serve", "--config", file.Path);
+            ProgramUnderTest.Managed, "serve", "--config", file.Path);
 
         // After its first line, the program has its handler.
         await node.StandardError.ReadLineAsync(Cancelled);
