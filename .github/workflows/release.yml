@@ -21,7 +21,7 @@ jobs:
 
   packages:
     runs-on: ubuntu-24.04
-    timeout-minutes: 60
+    timeout-minutes: 90
     steps:
       - uses: actions/checkout@v5
         with:
@@ -38,6 +38,10 @@ jobs:
           path: ${{ runner.temp }}/notes.md
           overwrite: true
           retention-days: 7
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          micromamba-binary-path: /usr/local/bin/micromamba
+          init-shell: none
       # Without helm, scripts/release would leave out the chart.
       - run: helm version
       - run: scripts/release

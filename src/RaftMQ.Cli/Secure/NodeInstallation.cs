@@ -15,7 +15,6 @@ namespace RaftMQ.Cli.Secure;
 internal sealed class NodeInstallation(string root, string? program, Action<string[]> run)
 {
     private const string Unit = "raftmq.service";
-    private const string Library = "libsodium.so";
     private const UnixFileMode GroupFile = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead;
     private const UnixFileMode PublicFile = GroupFile | UnixFileMode.OtherRead;
     private const UnixFileMode Executable = UnixFileMode.UserExecute | UnixFileMode.GroupExecute;
@@ -53,7 +52,7 @@ internal sealed class NodeInstallation(string root, string? program, Action<stri
         // A renewal with an old copy of the program must not downgrade the node.
         if (program != ProgramPath && (installed is null || !File.Exists(ProgramPath)))
         {
-            CopyProgram(program!);
+            Copy(program!, ProgramPath, PublicExecutable);
         }
 
         StartService();
@@ -146,18 +145,6 @@ internal sealed class NodeInstallation(string root, string? program, Action<stri
             run(["chown", "root:raftmq", folder]);
             File.SetUnixFileMode(folder, GroupFile | Executable | UnixFileMode.SetGroup);
         }
-    }
-
-    /// <summary>The program also works without libsodium, but then it checks passwords more slowly.</summary>
-    private void CopyProgram(string source)
-    {
-        string library = Path.Combine(Path.GetDirectoryName(source)!, Library);
-        if (File.Exists(library))
-        {
-            Copy(library, Path.Combine(Path.GetDirectoryName(ProgramPath)!, Library), PublicFile);
-        }
-
-        Copy(source, ProgramPath, PublicExecutable);
     }
 
     private void StartService()

@@ -48,16 +48,6 @@ public sealed class NodeInstallationTests : IDisposable
     }
 
     [Fact]
-    public async Task The_library_beside_the_program_is_installed_with_it()
-    {
-        File.WriteAllText(At("libsodium.so"), "the library");
-
-        await InstallAsync("mq1");
-
-        (Read("usr/local/bin/libsodium.so"), ModeOf("usr/local/bin/libsodium.so")).ShouldBe(("the library", "644"));
-    }
-
-    [Fact]
     public async Task A_second_installation_updates_certificates_and_members_and_keeps_other_settings()
     {
         await InstallAsync("mq1");
