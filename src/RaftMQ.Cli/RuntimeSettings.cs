@@ -28,6 +28,9 @@ internal static class RuntimeSettings
         if (CorrectionsOf(variables) is [var first, ..] corrections)
         {
             Array.ForEach(corrections, each => _ = setenv(Terminated(each.Name), Terminated(each.Value), overwrite: 1));
+
+            // The new runtime opens its socket for diagnostic tools under the same name.
+            DeleteSockets($"dotnet-diagnostic-{Environment.ProcessId}-*-socket");
             nint[] words = [.. args.Prepend(Environment.ProcessPath!).Select(Marshal.StringToCoTaskMemUTF8), 0];
             _ = execv(Terminated(Environment.ProcessPath!), words);
             throw new CommandFailedException(
@@ -35,19 +38,32 @@ internal static class RuntimeSettings
         }
     }
 
-    /// <summary>The variables of the garbage collector that must be set, so that the native runtime obeys all of them.</summary>
+    /// <summary>The variables that must be set, so that the native runtime obeys all of them.</summary>
     public static (string Name, string Value)[] CorrectionsOf(IReadOnlyDictionary<string, string> variables) =>
     [
         .. from variable in variables
            let name = variable.Key.StartsWith(OldPrefix, StringComparison.Ordinal)
                ? Prefix + variable.Key[OldPrefix.Length..]
                : variable.Key
-           where name.StartsWith(Prefix + "GC", StringComparison.OrdinalIgnoreCase)
-               && (name == variable.Key || !variables.ContainsKey(name))
-           let value = variable.Value.StartsWith("0x", StringComparison.OrdinalIgnoreCase) ? variable.Value[2..] : variable.Value
+           where name == variable.Key || !variables.ContainsKey(name)
+           let hasBase = name.StartsWith(Prefix + "GC", StringComparison.OrdinalIgnoreCase)
+               && variable.Value.StartsWith("0x", StringComparison.OrdinalIgnoreCase)
+           let value = hasBase ? variable.Value[2..] : variable.Value
            where name != variable.Key || value != variable.Value
            select (name, value),
     ];
+
+    private static void DeleteSockets(string pattern)
+    {
+        try
+        {
+            Array.ForEach(Directory.GetFiles(Path.GetTempPath(), pattern), File.Delete);
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        {
+            // The node also runs without a temporary folder, and without diagnostic tools.
+        }
+    }
 
     private static byte[] Terminated(string text) => Encoding.UTF8.GetBytes(text + '\0');
 

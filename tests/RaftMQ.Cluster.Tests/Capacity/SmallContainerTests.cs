@@ -34,6 +34,10 @@ public sealed class SmallContainerTests
         NodeClient node = await cluster.StartAllAsync();
 
         (await node.ReportAsync())!.AvailableMemoryBytes.ShouldBe(0x8000000);
+        string diagnostics = Directory.GetFiles(Path.GetTempPath(), $"dotnet-diagnostic-{cluster.Process(1).Process.Id}-*-socket")
+            .MaxBy(File.GetLastWriteTimeUtc)!;
+        using var tool = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
+        await tool.ConnectAsync(new UnixDomainSocketEndPoint(diagnostics), TestContext.Current.CancellationToken);
     }
 
     [SlowFact(Tier.Full)]

@@ -8,6 +8,7 @@ public sealed class RuntimeSettingsTests
     [InlineData("DOTNET_GCHeapHardLimit=0x8000000", "DOTNET_GCHeapHardLimit=8000000")]
     [InlineData("DOTNET_GCgen0size=0X10000 DOTNET_gcConcurrent=0x0", "DOTNET_GCgen0size=10000 DOTNET_gcConcurrent=0")]
     [InlineData("COMPlus_GCHeapHardLimit=0xC00", "DOTNET_GCHeapHardLimit=C00")]
+    [InlineData("COMPlus_EnableDiagnostics=0", "DOTNET_EnableDiagnostics=0")]
     [InlineData("COMPlus_GCHeapHardLimit=C00", "DOTNET_GCHeapHardLimit=C00")]
     [InlineData("COMPlus_GCHeapHardLimit=0xC00 DOTNET_GCHeapHardLimit=800", "")]
     [InlineData("DOTNET_GCHeapHardLimit=8000000 DOTNET_ROOT=0xfolder GCHeapHardLimit=0x1", "")]
