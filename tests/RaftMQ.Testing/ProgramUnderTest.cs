@@ -13,7 +13,7 @@ public static class ProgramUnderTest
 
     public static string Executable { get; } = In(Folder);
 
-    /// <summary>The program in the folder of the tests. It is never native, so a test can change its code.</summary>
+    /// <summary>The program beside the tests. It is never native, so a test can change its code, or see what it loads.</summary>
     public static string Managed { get; } = In(AppContext.BaseDirectory);
 
     public static string In(string folder) => Path.Combine(folder, OperatingSystem.IsWindows() ? "raftmq.exe" : "raftmq");

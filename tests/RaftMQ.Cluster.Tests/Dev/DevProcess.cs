@@ -43,7 +43,7 @@ internal sealed class DevProcess : IDisposable
         RaftMqProcess dev = Start("dev", "--port", Text(Port), "--data", Folder);
         await UntilSaysAsync(dev, LastLineOfStart);
 
-        // On a busy machine the table appears before the leader is elected and before all nodes are members.
+        // On a busy machine the table appears before the leader is elected, and before all nodes have stored the first entry.
         int[] nodes =
         [
             .. Regex.Matches(dev.Output, "(?m)^  ([0-9]+) .* http://127")
@@ -53,7 +53,7 @@ internal sealed class DevProcess : IDisposable
             async () =>
             {
                 Report?[] reports = await Task.WhenAll(nodes.Select(node => this[node].ReportAsync()));
-                return reports.All(report => report?.Phase == "member") && reports.Any(report => report?.Role == "leader");
+                return reports.All(report => report is { CaughtUp: true }) && reports.Any(report => report?.Role == "leader");
             },
             () => dev.Output);
         return dev;

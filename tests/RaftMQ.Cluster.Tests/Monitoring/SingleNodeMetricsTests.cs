@@ -10,6 +10,7 @@ public sealed class SingleNodeMetricsTests
     public async Task A_node_without_a_leader_responds_and_has_not_loaded_OpenTelemetry()
     {
         using var cluster = new ServeCluster(3);
+        cluster.Install(1, ProgramUnderTest.Managed);
         RaftMqProcess process = cluster.Start(1);
         await cluster.UntilPhaseAsync(1, "uninitialised");
 

@@ -18,7 +18,7 @@ public sealed class EncryptedBackupTests : NodeProcessTestBase
         string backup = Path.Combine(file.Folder, "backup");
         string secret = Path.Combine(file.Folder, "secret");
         await File.WriteAllTextAsync(secret, Passphrase + "\r\nnot a part of it\n", Cancelled);
-        Process node = Start("serve", "--config", file.Path);
+        Process node = StartProgram(ProgramUnderTest.Managed, "serve", "--config", file.Path);
         await UntilLeader();
         await Put("/topic", """{"topic":"orders"}""");
         await Put("/message", $$"""{"topic":"orders","message":"{{Message}}"}""");

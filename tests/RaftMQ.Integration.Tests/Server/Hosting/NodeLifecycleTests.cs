@@ -120,6 +120,19 @@ public sealed class NodeLifecycleTests : NodeProcessTestBase
         (await EndOf(node)).ShouldBe(2);
     }
 
+    /// <summary>Without the library, logins would only be slower, and no other test would notice that.</summary>
+    [SlowFact]
+    public async Task A_node_hashes_a_chosen_password_with_libsodium()
+    {
+        Process node = Start("serve", "--config", ServeFile().Path);
+        await UntilLeader();
+
+        using var user = new StringContent("""{"password":"correct horse"}""", null, "application/json");
+        (await Client.PutAsync("/v1/users/anna", user, Cancelled)).EnsureSuccessStatusCode();
+
+        (await File.ReadAllTextAsync($"/proc/{node.Id}/maps", Cancelled)).ShouldContain("libsodium");
+    }
+
     [SlowFact]
     public async Task A_crashing_node_ends_when_nobody_reads_its_output()
     {
