@@ -150,7 +150,8 @@ public sealed class BatchWriter
 
     private byte[] CompleteWithLarge()
     {
-        // The log keeps an entry for seconds, so the garbage collector would move it twice. A still larger array never moves.
+        // The log keeps an entry for seconds, so the garbage collector would move it twice. A larger entry is not pinned,
+        // because the heap of pinned objects is never compacted, not even if memory is short.
         int length = _writer.Count + _largeBytes;
         byte[] payload = GC.AllocateUninitializedArray<byte>(length, pinned: length <= DefaultMaxBytes);
         ReadOnlySpan<byte> small = _writer.Written.Span;
