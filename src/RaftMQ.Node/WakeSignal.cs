@@ -24,7 +24,7 @@ internal sealed class WakeSignal
 
     private readonly AutoResetEvent? _event = FutexCall is null ? new(false) : null;
 
-    /// <summary>One word, which is 1 while the signal is set. The kernel knows the word by its address, so it is pinned.</summary>
+    /// <summary>1 while the signal is set. The kernel knows this word by its address, so the array is pinned.</summary>
     private readonly int[] _isSet = GC.AllocateArray<int>(1, pinned: true);
 
     /// <summary>Ends the current or the next <see cref="Wait"/>. Thread-safe.</summary>
