@@ -47,7 +47,9 @@ internal sealed class Bounds(Episode episode, TimeSpan electionTimeout)
     /// <summary>Describes the violations that count on any machine, however busy.</summary>
     public IEnumerable<string> ViolationsIn(EpisodeReport report)
     {
-        if (!report.IsAnotherTerm && episode.PlannedFaults.FirstOrDefault(HasToDepose) is { } plannedFault)
+        // If a follower fails together with the leader, the rest may be too few for an election. The leader then goes on.
+        bool lacksVoters = report.StopsTheMajority && episode.PlannedFaults.Count(each => each.Fault.StopsANode) > 1;
+        if (!report.IsAnotherTerm && !lacksVoters && episode.PlannedFaults.FirstOrDefault(HasToDepose) is { } plannedFault)
         {
             yield return $"{plannedFault}: the leader did not change";
         }
