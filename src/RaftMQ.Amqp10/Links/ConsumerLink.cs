@@ -35,12 +35,14 @@ internal sealed class ConsumerLink : OutgoingLink, IConsumer
         : base(session, attach)
     {
         _queue = queue.Name;
+        DefaultOutcome = Dispositions.OutcomeOf(source.DefaultOutcome) ?? Outcome.Released;
+
+        // Other clients use the capability alone, to have the queue created.
+        IsOfJms = source.IsJmsQueue && DefaultOutcome == Outcome.Failed;
 
         // A quorum queue of RabbitMQ 4.2 counts a release against its delivery limit.
-        IsOfJms = source.IsJmsQueue;
         _released = queue.Settings.Type == QueueType.Quorum && !IsOfJms ? SettleOutcome.Nack : SettleOutcome.Release;
         IsOfStream = queue.Settings.IsStream;
-        DefaultOutcome = Dispositions.OutcomeOf(source.DefaultOutcome) ?? Outcome.Released;
         SendsSettled = attach.SenderSettleMode == SettleModes.Settled;
         _subscription = Broker.Consumers.CreateSubscription(this, session.Settlements);
     }

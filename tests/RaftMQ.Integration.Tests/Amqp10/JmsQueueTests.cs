@@ -125,7 +125,7 @@ public sealed class JmsQueueTests : Amqp10Test
     {
         await DeclareAsync("orders", ("x-queue-type", "quorum"), ("x-delivery-limit", 1));
         await FillAsync(1, "orders");
-        RawLink link = await AttachAsync(Session, "source", "orders", "queue");
+        RawLink link = await Session.AttachReceiverAsync(null, ("source", SourceOf("JMS")));
         await link.FlowAsync(5);
 
         for (int i = 0; i < 5; i++)
@@ -138,19 +138,20 @@ public sealed class JmsQueueTests : Amqp10Test
 
     /// <summary>Spring's <c>JmsTemplate</c> takes one message of its prefetch, and then closes the consumer.</summary>
     [Theory]
-    [InlineData("detach", "queue", 0u)]
-    [InlineData("end", "queue", 0u)]
-    [InlineData("close", "queue", 0u)]
-    [InlineData("crash", "queue", 1u)]
-    [InlineData("detach", "other", 1u)]
-    [InlineData("end", "other", 1u)]
-    [InlineData("close", "other", 1u)]
-    public async Task The_prefetch_of_a_JMS_consumer_fails_only_in_a_crash(string end, string capability, uint failures)
+    [InlineData("detach", "JMS", 0u)]
+    [InlineData("end", "JMS", 0u)]
+    [InlineData("close", "JMS", 0u)]
+    [InlineData("crash", "JMS", 1u)]
+    [InlineData("detach", "only the capability", 1u)]
+    [InlineData("end", "only the capability", 1u)]
+    [InlineData("close", "only the capability", 1u)]
+    [InlineData("detach", "only the default outcome", 1u)]
+    public async Task The_prefetch_of_a_JMS_consumer_fails_only_in_a_crash(string end, string source, uint failures)
     {
         await DeclareAsync("orders", ("x-queue-type", "quorum"));
         await FillAsync(3, "orders");
         RawSession session = await BeginAsync();
-        RawLink link = await AttachAsync(session, "source", "orders", capability);
+        RawLink link = await session.AttachReceiverAsync(null, ("source", SourceOf(source)));
         await link.FlowAsync(1_000);
         await session.AcceptAsync((await link.ReceiveAsync(3))[0]);
         await WhenCountsAsync(ready: 0, unacked: 2, "orders");
@@ -236,6 +237,11 @@ public sealed class JmsQueueTests : Amqp10Test
     private static RawMessage ToJmsQueue(string queue) => RawMessage.Of(
         RawMessage.AnnotationsSection(("x-opt-jms-dest", (sbyte)0)), new Composite("properties", ("to", queue)),
         RawMessage.Data("m"));
+
+    /// <summary>The source of a JMS consumer has the capability "queue", and a failure as its default outcome.</summary>
+    private static Composite SourceOf(string kind) => new(
+        "source", ("address", "orders"), ("capabilities", kind == "only the default outcome" ? "other" : "queue"),
+        ("default-outcome", kind == "only the capability" ? Released : new Composite("modified", ("delivery-failed", true))));
 
     private static Task<RawLink> AttachAsync(RawSession session, string terminus, string address, string capability)
     {
