@@ -26,7 +26,7 @@ internal static class Refusals
 
     /// <inheritdoc cref="MessageMapping.IsStateOfBridge"/>
     public static MqttException OfBridgeState(Problem problem) =>
-        new(ReasonCode.NotAuthorized, $"the state of a bridge was dropped: {problem.Text}") { IsRoutine = true };
+        new(ReasonCode.NotAuthorized, $"the state of a bridge was dropped: {problem.Text}") { IsRoutine = true, Cause = problem };
 
     /// <returns>Null if the exception is no refusal.</returns>
     public static MqttException? Of(Exception error) =>

@@ -327,6 +327,7 @@ internal sealed class Publishes : IPublishListener, IDisposable
             await Publisher.WaitAsync();
         }
 
+        RefusalCounters.RecordPublish(_connection.Protocol, refusal.Cause?.Reason ?? Reason.BadValue);
         _connection.Record(refusal);
         _refusals.Add(BytesOf(refusal));
         Enqueue(pending with { Refusal = refusal });

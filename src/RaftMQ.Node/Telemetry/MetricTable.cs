@@ -51,8 +51,8 @@ public static class MetricTable
         "raftmq.connections.blocked", "{connection}", "Connections whose publishes this node has paused");
 
     public static readonly Metric Refusals = Counter(
-        "raftmq.refusals", "{refusal}", "HTTP requests and AMQP publishes that were refused, by their code", Signals.Protocol,
-        ErrorType);
+        "raftmq.refusals", "{refusal}", "HTTP requests and publishes of AMQP or MQTT that were refused, by their code",
+        Signals.Protocol, ErrorType);
 
     public static readonly Metric AmqpErrors = Counter(
         "raftmq.amqp.errors", "{error}", "AMQP channels and connections that the node has closed, by their reply code",

@@ -1,6 +1,8 @@
+using System.Diagnostics.Metrics;
 using System.Text;
 using RaftMQ.Integration.Tests.Amqp;
 using RaftMQ.Integration.Tests.Mqtt.Wire;
+using RaftMQ.Node.Telemetry;
 using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Operations;
 using static RaftMQ.Integration.Tests.Mqtt.Device;
@@ -56,6 +58,33 @@ public sealed class BridgeAndToolTests : MqttTest
         await bridge.ExpectAsync("20 [ 00 00 ]", "40 [ 0001 ]", "40 [ 0002 ]");
         await watcher.ExpectAsync("30 [ 't' 00 02 ]");
         Errors.ShouldContain(error => error.Code == 0x95);
+    }
+
+    /// <summary>The bridge gets an acknowledgement, so only the broker can tell that the message is gone.</summary>
+    [Fact]
+    public async Task A_dropped_message_of_a_bridge_is_counted()
+    {
+        await Cluster.DoAsync(new ChangeLimits(new LimitChanges().Set(EngineLimit.MaxMessageBytes, 0x1000)));
+        Device bridge = await OpenAsync();
+        long counted = 0;
+        using var listener = new MeterListener { InstrumentPublished = ListenToRefusals };
+        listener.SetMeasurementEventCallback<long>((_, messages, tags, _) => Interlocked.Add(
+            ref counted, tags is [{ Value: "mqtt" }, { Value: "message-too-large" }] ? messages : 0));
+        listener.Start();
+
+        await bridge.SendAsync($"10 [ 'MQTT' 84 00 0000 'b' ] 32 [ 't' 0001 {new string('1', 0x4000)} ]");
+        await bridge.ExpectAsync("20 [ 00 00 ]", "40 [ 0001 ]");
+
+        // All tests of this process share the counter, so it may be higher.
+        Interlocked.Read(ref counted).ShouldBeGreaterThanOrEqualTo(1);
+
+        static void ListenToRefusals(Instrument instrument, MeterListener listener)
+        {
+            if (instrument.Name == MetricTable.Refusals.Name)
+            {
+                listener.EnableMeasurementEvents(instrument);
+            }
+        }
     }
 
     [Fact]
