@@ -1,5 +1,3 @@
-using RaftMQ.Storage.Snapshots;
-
 namespace RaftMQ.Cli.Backups;
 
 /// <summary>Downloads a backup from a running node. Each part is checked when it arrives, and each wait has a timeout.</summary>
@@ -58,7 +56,7 @@ internal sealed class BackupDownload(Uri node, CommandCredentials credentials) :
         Func<Memory<byte>, Task<int>> readAsync, Stream file, CancellationToken cancellation)
     {
         using ProgressLine? progress = ProgressLine.OfTerminal();
-        var check = new TransferCheck(CheckState);
+        var check = new TransferCheck(StateCheck.For);
         byte[] buffer = new byte[PieceBytes];
         int head = 0;
         int count;
@@ -78,6 +76,13 @@ internal sealed class BackupDownload(Uri node, CommandCredentials credentials) :
             progress?.Report(new RecoveryProgress(bytes, 0));
         }
 
+        if (check is { IsComplete: true, ChecksState: false })
+        {
+            progress?.Erase();
+            await CommandConsole.Error.WriteLineAsync(
+                "raftmq: only the checksums of this backup are verified, because this program does not support its version");
+        }
+
         return check.IsComplete ? bytes : throw new FormatException("it ends too early");
     }
 
@@ -92,18 +97,6 @@ internal sealed class BackupDownload(Uri node, CommandCredentials credentials) :
         {
             return EntryText.Printable(text);
         }
-    }
-
-    private static IStateCheck? CheckState(SnapshotMetadata metadata)
-    {
-        IStateCheck? check = StateCheck.For(metadata);
-        if (check is null)
-        {
-            CommandConsole.Error.WriteLine(
-                "raftmq: only the checksums of this backup are verified, because this program does not support its version");
-        }
-
-        return check;
     }
 
     private Task<HttpResponseMessage> GetAsync(string path, CancellationToken cancellation) =>

@@ -17,6 +17,9 @@ public sealed class TransferCheck
 
     public bool IsComplete { get; private set; }
 
+    /// <summary>False if only the checksums are verified, for example because a later release has written the snapshot.</summary>
+    public bool ChecksState { get; private set; }
+
     /// <summary>Adds the next piece.</summary>
     /// <exception cref="FormatException">The data is damaged.</exception>
     /// <exception cref="StorageRefusedException">The checksums are right, but the state cannot be restored.</exception>
@@ -52,7 +55,9 @@ public sealed class TransferCheck
         {
             if (type == FrameType.Header)
             {
-                _state = _checkState?.Invoke(TransferFrame.ReadHeader(payload));
+                _state = _checkState is not null && TransferFrame.ReadHeaderOfAnyFormat(payload) is { } metadata
+                    ? _checkState(metadata) : null;
+                ChecksState = _state is not null;
             }
             else if (type == FrameType.State)
             {

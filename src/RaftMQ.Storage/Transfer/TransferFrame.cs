@@ -85,11 +85,17 @@ internal static class TransferFrame
     }
 
     /// <exception cref="FormatException">The payload is no header of a snapshot.</exception>
-    public static SnapshotMetadata ReadHeader(ReadOnlySpan<byte> payload)
+    public static SnapshotMetadata ReadHeader(ReadOnlySpan<byte> payload) =>
+        ReadHeaderOfAnyFormat(payload) ?? throw new FormatException("the snapshot has the format of a later release");
+
+    /// <returns>Null if the header is intact, but has a format that this program does not know.</returns>
+    /// <exception cref="FormatException">The payload is no header of a snapshot.</exception>
+    public static SnapshotMetadata? ReadHeaderOfAnyFormat(ReadOnlySpan<byte> payload)
     {
+        uint otherVersion = 0;
         bool isWhole = payload.Length >= SnapshotHeader.FixedBytes && SnapshotHeader.LengthOf(payload) == payload.Length;
-        SnapshotMetadata? metadata = isWhole ? SnapshotHeader.Read(payload, out _, out _) : null;
-        return metadata ?? throw new FormatException("the snapshot has no valid header");
+        SnapshotMetadata? metadata = isWhole ? SnapshotHeader.Read(payload, out _, out otherVersion) : null;
+        return metadata is null && otherVersion == 0 ? throw new FormatException("the snapshot has no valid header") : metadata;
     }
 
     /// <summary>Reads a part of a log entry.</summary>
