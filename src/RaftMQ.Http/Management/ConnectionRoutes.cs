@@ -77,8 +77,12 @@ internal static class ConnectionRoutes
     {
         ClientList found =
             await context.Monitor().Clients.ListConsumerDetailsAsync(context.HasHost() ? (await context.HostAsync()).Id : null);
-        await ManagementResponse.SendAsync(
-            context, ClientJson.ConsumersOf(context, found), each => each.Consumer.Tag, ClientJson.Of);
+
+        // As in RabbitMQ, only the role monitor sees the consumers of other users in this list.
+        Caller caller = context.Session().Caller;
+        IEnumerable<ListedConsumerDetails> visible = ClientJson.ConsumersOf(context, found)
+            .Where(each => caller.Role >= UserRole.Monitor || each.Channel.Connection.User == caller.Login.User);
+        await ManagementResponse.SendAsync(context, visible, each => each.Consumer.Tag, ClientJson.Of);
     }
 
     private static async Task CloseAsync(HttpContext context)
