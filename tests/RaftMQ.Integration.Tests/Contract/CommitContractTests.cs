@@ -26,7 +26,7 @@ public sealed class CommitContractTests
         // The node publishes its status after it has replied.
         await burst;
         await Eventually.TrueAsync(() => Syncs() > before, () => "the node has counted no sync");
-        await way.CheckAsync(Rule.SharedCommits, () => Task.Run(() => (Syncs() - before).ShouldBeInRange(1, way.MaxSyncs)));
+        (Syncs() - before).ShouldBeInRange(1, way.MaxSyncs);
 
         long Syncs() => scene.Cluster.QueuesOf(1).Status.LogSyncs;
     }

@@ -45,33 +45,7 @@ internal abstract class Driver
     private string NameOf(Way way) => $"{Name}: {way.Name}";
 }
 
-internal abstract record Way(string Name)
-{
-    /// <summary>The rule that this way is known to break, and what is missing; null for none.</summary>
-    public (Rule Rule, string Missing)? Gap { get; init; }
-
-    /// <summary>Checks a rule. A known gap is an expected failure, and must still fail.</summary>
-    public async Task CheckAsync(Rule rule, Func<Task> check)
-    {
-        if (Gap is not { } gap || gap.Rule != rule)
-        {
-            await check();
-            return;
-        }
-
-        (await Record.ExceptionAsync(check)).ShouldBeOfType<ShouldAssertException>($"remove the gap \"{gap.Missing}\"");
-        TestContext.Current.TestOutputHelper?.WriteLine($"expected failure: {gap.Missing}");
-    }
-}
-
-/// <summary>The rules in which a way can have a gap.</summary>
-internal enum Rule
-{
-    SharedCommits,
-    TopicPermissions,
-    Counters,
-    Export,
-}
+internal abstract record Way(string Name);
 
 /// <param name="BeginAsync">Opens a connection, and sends as much as the protocol allows without logging in.</param>
 internal sealed record UnfinishedHandshake(string Name, Func<Scene, Task<(Stream Connection, int SentBytes)>> BeginAsync)

@@ -1,5 +1,4 @@
 using RaftMQ.Queues.Operations;
-using RaftMQ.Server;
 using RaftMQ.Server.Hosting;
 
 namespace RaftMQ.Integration.Tests.Contract;
@@ -60,13 +59,5 @@ public sealed class DriverTests
         }
 
         Enum.GetValues<OperationKind>().Except(covered).Except(WithoutWay).ShouldBeEmpty();
-    }
-
-    [Fact]
-    public void No_expected_failure_remains_in_the_next_release()
-    {
-        IEnumerable<Way> ways = Driver.All.SelectMany(driver => (Way[])[.. driver.Stores, .. driver.Reads, .. driver.Bursts]);
-
-        ways.ShouldAllBe(way => way.Gap == null || ProgramVersion.Number == "0.2.0");
     }
 }

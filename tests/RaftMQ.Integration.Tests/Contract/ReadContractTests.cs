@@ -38,15 +38,12 @@ public sealed class ReadContractTests
         await Eventually.TrueAsync(
             async () => (counts = await scene.ReadAsync(state => state.CountsOf(queue)!.Value)).Total == left, () => $"{counts}");
         int acked = way.Consumes is null || payload is null ? 0 : 1;
-        await way.CheckAsync(Rule.Counters, async () =>
-        {
-            counts.Counters.Accepted.ShouldBe((uint)acked);
-            string trace = "";
-            await Eventually.TrueAsync(
-                async () => (trace = (await scene.AdminAsync(HttpMethod.Get, $"/v1/trace?id={id}")).Body)
-                    .Split(["\"kind\":\"acked\"", "\"cause\":\"without-ack\""], StringSplitOptions.None).Length == 1 + acked,
-                () => trace);
-        });
+        counts.Counters.Accepted.ShouldBe((uint)acked);
+        string trace = "";
+        await Eventually.TrueAsync(
+            async () => (trace = (await scene.AdminAsync(HttpMethod.Get, $"/v1/trace?id={id}")).Body)
+                .Split(["\"kind\":\"acked\"", "\"cause\":\"without-ack\""], StringSplitOptions.None).Length == 1 + acked,
+            () => trace);
     }
 
     [SlowTheory]
@@ -82,7 +79,7 @@ public sealed class ReadContractTests
 
         string? payload = await way.TryAsync(scene, () => PublishAsync(scene));
 
-        await way.CheckAsync(Rule.TopicPermissions, () => Task.Run(() => payload.ShouldBeNull()));
+        payload.ShouldBeNull();
     }
 
     [Theory]

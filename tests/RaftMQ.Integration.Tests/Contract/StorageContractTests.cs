@@ -207,7 +207,7 @@ public sealed class StorageContractTests
 
         await new TestBroker(scene.Cluster).MigrateAsync(target);
 
-        await way.CheckAsync(Rule.Export, async () => (await StateAsync(target.Cluster)).ShouldBe(before));
+        (await StateAsync(target.Cluster)).ShouldBe(before);
     }
 
     private static bool Applies(Limit limit, Stored what) => limit switch
