@@ -409,7 +409,7 @@ public sealed record Reason(string Token, int Status, string Title, string Advic
 
     /// <summary>No user has this name.</summary>
     public static readonly Reason NoSuchUser = Add(
-        "no-such-user", 404, "the user does not exist", "create it with raftmq user add");
+        "no-such-user", 404, "the user does not exist", "raftmq user list shows the users, and raftmq user add adds one");
 
     /// <summary>A user of this name exists already.</summary>
     public static readonly Reason UserExists = Add(
