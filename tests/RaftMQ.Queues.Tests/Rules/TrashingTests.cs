@@ -104,6 +104,23 @@ public sealed class TrashingTests
     }
 
     [Fact]
+    public void An_unacked_message_of_a_deleted_queue_is_delivered_again_after_the_restore()
+    {
+        _engine.Declare("orders");
+        _engine.Publish("orders", "m");
+        Delivery first = _engine.Receive("orders", leaseMs: 60_000).ShouldHaveSingleItem();
+        _engine.Do(new DeleteQueue(Orders));
+        _engine.Declare("orders");
+
+        _engine.Do(new RestoreTrash(1, Orders)).Restored.ShouldBe(new(1, IsComplete: true));
+
+        Delivery second = _engine.Receive("orders", max: 5).ShouldHaveSingleItem();
+        second.IsRedelivered.ShouldBeTrue();
+        _engine.Settle(first, SettleOutcome.Accept).ShouldNotBe(SettleResult.Done);
+        _engine.Settle(second, SettleOutcome.Accept).ShouldBe(SettleResult.Done);
+    }
+
+    [Fact]
     public void Only_the_drops_of_a_change_go_to_the_trash_and_return_when_the_limit_is_gone()
     {
         _engine.Declare("orders", QueueSettings.Default with { Overflow = QueueOverflow.DropOldest });
