@@ -4,7 +4,7 @@ namespace RaftMQ.Queues;
 /// Names everything that depends on the cluster version (docs/decisions/0014). Other code reads a property of this type, and
 /// never compares versions. So the old behaviour is easy to find, and to delete when its version is no longer supported.
 /// </summary>
-/// <param name="Version">The cluster version. Release 0.2.0 has version 2.</param>
+/// <param name="Version">The cluster version. Release 0.2.0 has version 2, and release 0.3.0 has version 3.</param>
 public readonly record struct ClusterFeatures(int Version)
 {
     public static ClusterFeatures Newest => new(3);

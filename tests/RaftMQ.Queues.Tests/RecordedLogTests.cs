@@ -20,6 +20,7 @@ public sealed class RecordedLogTests
     /// <param name="cutLogs">The logs that have an operation of cluster version 1. They are compared only up to it.</param>
     [Theory]
     [InlineData("0.2.0", 2, 5)]
+    [InlineData("0.3.0", 3, 0)]
     public void The_logs_of_a_release_give_their_recorded_state_hashes_work_and_snapshots(
         string release, int clusterVersion, int cutLogs)
     {

@@ -2,7 +2,7 @@
 """Usage: tests/formats/record.py PROGRAM
 
 Records the data folder and the backups of a release in the folder of its version. PROGRAM is its raftmq.
-It never replaces a file. It needs pika, faketime, and the ports 18080 to 18083 of the loopback interface.
+It never replaces a file. It needs pika, Qpid Proton, faketime, and the ports 18080 to 18083 of the loopback interface.
 """
 import json
 import os
@@ -17,6 +17,8 @@ import zipfile
 from pathlib import Path
 
 import pika
+import proton
+import proton.utils
 
 FILES = ["folder.zip", "plain.backup", "encrypted.backup", "client.json"]
 CLIENT = "127.0.0.1:18080"
@@ -134,12 +136,36 @@ def add_device(host):
     return device
 
 
+def add_trash_and_link(host):
+    """Returns a connection of AMQP 1.0 whose link has credit, and holds a message with an annotation and a note."""
+    def ask(request, body=None):
+        return send(f"{request}?vhost={host}", body)
+
+    send(f"PUT /v1/vhosts/{host}")
+    for queue in ["purged", "deleted"]:
+        ask(f"PUT /v1/queues/{queue}", {"maxMessages": 7})
+        ask("POST /v1/exchanges/amq.direct/bindings", {"queue": queue, "routingKey": "k"})
+    ask("POST /v1/exchanges/amq.direct/messages", {"body": "by mistake", "routingKey": "k"})
+    ask("POST /v1/queues/purged/purge")
+    ask("DELETE /v1/queues/deleted")
+
+    ask("PUT /v1/queues/values", {})
+    connection = proton.utils.BlockingConnection(
+        "amqp://guest:guest@127.0.0.1:18082", allowed_mechs="PLAIN", virtual_host=f"vhost:{host}")
+    connection.create_sender("/queues/values").send(
+        proton.Message(body=proton.int32(42), durable=True, subject="answer", annotations={proton.symbol("x-color"): "red"}))
+    receipt = ask("POST /v1/queues/values/receive", {})["messages"][0]["receipt"]
+    ask("POST /v1/queues/values/settle", {"outcome": "release", "receipts": [receipt], "notes": {"x-why": "busy"}})
+    connection.create_receiver("/queues/values", credit=5).receive(timeout=60)
+    return connection
+
+
 def compact(data):
     """Fills the first segment, so that the node replaces it with a snapshot and a file of bodies."""
     send("PUT /v1/queues/filler", {})
     for _ in range(24):
         send("POST /v1/queues/filler/messages", {"body": "x" * 900_000})
-        send("POST /v1/queues/filler/purge")
+        send("POST /v1/queues/filler/purge?permanent=true")
     until(lambda: any(data.glob("*.bodies")) and not (data / "0000000001.wal").exists())
 
 
@@ -164,7 +190,7 @@ def record(program, work):
             send(f"PUT /v1/vhosts/{host}")
             send(f"PATCH /v1/vhosts/{host}/limits", {"maxQueues": 50})
             client[host] = {"token": add_user(host), "receipt": add_queues(host)}
-            connections += [add_consumer(host), add_device(f"{host}-mqtt")]
+            connections += [add_consumer(host), add_device(f"{host}-mqtt"), add_trash_and_link(f"{host}-trash")]
             if host == "snapshot":
                 compact(data)
         (work / "client.json").write_text(json.dumps(client, indent=2) + "\n")

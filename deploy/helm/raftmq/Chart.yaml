@@ -1,7 +1,7 @@
 apiVersion: v2
 name: raftmq
 description: One cluster (a cell) of RaftMQ, a replicated, durable message broker
-version: 0.2.0
-appVersion: 0.2.0
+version: 0.3.0
+appVersion: 0.3.0
 # The action "sleep" of preStop needs 1.30.
 kubeVersion: ">=1.30.0-0"

@@ -5,6 +5,7 @@ using System.Text.Json.Nodes;
 using RaftMQ.Integration.Tests.Cli;
 using RaftMQ.Integration.Tests.Mqtt;
 using RaftMQ.Server;
+using RaftMQ.Testing.Amqp10;
 using RaftMQ.Testing.Processes;
 
 namespace RaftMQ.Integration.Tests.Server.Formats;
@@ -52,6 +53,7 @@ public sealed class ReleasedFormatTests : IAsyncDisposable
 
         await RequireContentsAsync(version);
 
+        _host = "tail";
         await PostAsync("queues/orders/messages", new { body = "new" });
         await _cluster!.Embedded.Nodes[0].RestartAsync();
         (await ReceiveAsync("orders")).ShouldBe("new");
@@ -145,6 +147,7 @@ public sealed class ReleasedFormatTests : IAsyncDisposable
             await RequireRoutesAsync();
             await RequirePoliciesAsync();
             await (version == Upgraded ? Task.CompletedTask : RequireDeviceAsync($"{host}-mqtt"));
+            await (version is Upgraded or "0.2.0" ? Task.CompletedTask : RequireTrashAndLinkAsync($"{host}-trash"));
         }
 
         (await LogInAsync("Basic", Convert.ToBase64String("snapshot:password of the fixture"u8))).ShouldBe("snapshot");
@@ -257,6 +260,28 @@ public sealed class ReleasedFormatTests : IAsyncDisposable
         await device.SendAsync("3D [ 'config' 0007 00 01 ]");
         await device.ExpectAsync("50 [ 0007 ]");
         (await RetainedAsync()).ShouldStartWith("config bright");
+    }
+
+    /// <summary>What cluster version 3 has added.</summary>
+    private async Task RequireTrashAndLinkAsync(string host)
+    {
+        _host = host;
+        JsonNode entries = (await GetAsync("trash"))["entries"]!;
+        Values(entries, "cause queue messages").ShouldBe("queue-deleted deleted 1, purged purged 1");
+        await PostAsync($"trash/{entries[0]!["id"]}/restore", new { });
+        await PostAsync($"trash/{entries[1]!["id"]}/restore", new { });
+        await PostAsync("exchanges/amq.direct/messages", new { body = "new", routingKey = "k" });
+        Values((await GetAsync("queues/deleted"))["settings"], "maxMessages").ShouldBe("7");
+        (await ReceiveAsync("deleted")).ShouldBe("by mistake, new");
+        (await ReceiveAsync("purged")).ShouldBe("by mistake, new");
+
+        // A link of the recorded process held this message.
+        using RawAmqp10Client client = RawAmqp10Client.Connect(_cluster!.PortOf(1));
+        await client.OpenAsync(RawAmqp10Client.Plain("guest", "guest"), ("hostname", $"vhost:{host}"));
+        RawLink link = await (await client.BeginAsync()).ReceiverAsync("/queues/values", credit: 1);
+        RawMessage message = (await link.ReceiveAsync()).Message;
+        (message.Value, message.Properties.Text("subject")).ShouldBe((42, "answer"));
+        (message.Annotations["x-color"], message.Annotations["x-why"]).ShouldBe(("red", "busy"));
     }
 
     private async Task<string> ReceiveAsync(string queue, string fields = "body") => Values(
