@@ -108,8 +108,8 @@ internal sealed class IdleWait(EmbeddedBroker broker)
                 return now;
             }
 
-            // No client is to blame for the messages of a lost node. The cluster takes them back when it gives the node up.
-            began = forConsumers && now.IsHeldAtLostNode ? Clock.GetTimestamp() : began;
+            // No client is to blame for the consumers of a lost node. The cluster ends them when it gives the node up.
+            began = forConsumers && now.HasConsumersAtLostNode ? Clock.GetTimestamp() : began;
 
             // The wait for a consumer that may have left ends by itself, so it must not fail the test.
             bool awaitsReturn = forConsumers && now is { Held: 0, AwaitedQueues: [_, ..] };
@@ -194,6 +194,12 @@ internal sealed class IdleWait(EmbeddedBroker broker)
             return $"{NameOf(reader)} has not acked all messages of a stream; {Advice}";
         }
 
+        // Such a consumer would get the next message that becomes due, and that delivery would count as a failure.
+        if (now.HasConsumersAtLostNode)
+        {
+            return "a lost node still has consumers";
+        }
+
         if (before.Held + now.Held > 0 || before.Delivered != now.Delivered)
         {
             return "consumers keep getting messages";
@@ -240,11 +246,16 @@ internal sealed class IdleWait(EmbeddedBroker broker)
             AwaitedQueues = [.. _expected.Keys.Where(state.CanReceiveFrom)],
             BusyReader = Array.Find(
                 readers, each => each.At.Unacked > 0 || each.At.Offset < state.FindStream(each.At.Stream)?.NextOffset).Client,
-            IsHeldAtLostNode = all.Held > 0 && state.Counts().Where(queue => queue.Counts.Held > 0)
-                .Select(queue => state.Messages(queue.Name, MessageState.Held).FirstOrDefault().Holder)
-                .Any(holder => !Holder.IsReceive(holder) && state.FindRun(Holder.RunOf(holder)) is { } run
-                    && !broker.Reachable.Any(node => node.Id == run.Node)),
+            HasConsumersAtLostNode = HasConsumersAtLostNode(state),
         };
+    }
+
+    private bool HasConsumersAtLostNode(QueueEngine state)
+    {
+        uint[] lostRuns =
+            [.. state.LiveRuns.Where(run => !broker.Reachable.Any(node => node.Id == run.Node)).Select(run => run.Id)];
+        return lostRuns.Length > 0 && state.Counts().SelectMany(queue => state.ConsumersOf(queue.Name))
+            .Any(consumer => lostRuns.Contains(Holder.RunOf(consumer.Id)));
     }
 
     private async Task<TimeoutException> TimeoutAsync(
@@ -285,6 +296,6 @@ internal sealed record Checkpoint(long TimeMs, long DueMs, long Held, long Deliv
     /// <summary>A client whose consumer of a stream has unacked messages, or has not reached the end; null for none.</summary>
     public required IListedClient? BusyReader { get; init; }
 
-    /// <summary>Whether unacked messages belong to a consumer at a node that is killed or cut off.</summary>
-    public required bool IsHeldAtLostNode { get; init; }
+    /// <summary>Whether the state still has consumers of a node that is killed or cut off.</summary>
+    public required bool HasConsumersAtLostNode { get; init; }
 }

@@ -1,5 +1,7 @@
+using System.Collections.Concurrent;
 using System.Text;
 using RabbitMQ.Client;
+using RabbitMQ.Client.Events;
 using RaftMQ.Embedded;
 
 namespace RaftMQ.Integration.Tests.Embedded;
@@ -55,6 +57,36 @@ public sealed class DelayedRetryTests
             headers["x-acquired-count"].ShouldBe(1L);
             headers.ContainsKey("x-delivery-count").ShouldBe(TextOf(message)[0] != 'n', "a nack is no failure");
         }
+    }
+
+    [Fact]
+    public async Task A_message_that_becomes_due_right_after_a_kill_does_not_go_to_the_consumer_of_the_dead_node()
+    {
+        await using EmbeddedBroker broker = await EmbeddedBroker.StartAsync(new() { Nodes = 3 });
+        EmbeddedNode leader = broker.Leader;
+        await using IConnection doomed = await Clients.ConnectAsync(leader.AmqpUri);
+        IChannel channel = await doomed.ConfirmingChannelAsync();
+        await channel.DeclareAsync(
+            "jobs", new() { ["x-queue-type"] = "quorum", ["x-delayed-retry-type"] = "all", ["x-delayed-retry-min"] = 600_000 });
+        await channel.PublishAsync("jobs", "m");
+        await channel.BasicRejectAsync((await GetAllAsync(channel)).ShouldHaveSingleItem().DeliveryTag, requeue: true);
+        await channel.BasicConsumeAsync("jobs", autoAck: false, new AsyncEventingBasicConsumer(channel));
+        await using IConnection survivor = await Clients.ConnectAsync(broker.Nodes.First(node => node != leader).AmqpUri);
+        channel = await survivor.CreateChannelAsync();
+        var worker = new AsyncEventingBasicConsumer(channel);
+        ConcurrentQueue<object?> failures = [];
+        worker.ReceivedAsync += async (_, delivery) =>
+        {
+            failures.Enqueue(delivery.BasicProperties.Headers!["x-delivery-count"]);
+            await channel.BasicAckAsync(delivery.DeliveryTag, multiple: false);
+        };
+        Dictionary<string, object?> asSecondChoice = new() { ["x-priority"] = -1 };
+        await channel.BasicConsumeAsync("jobs", autoAck: false, "worker", asSecondChoice, worker);
+
+        await leader.KillAsync();
+        await broker.AdvanceTimeAsync(TimeSpan.FromMinutes(15));
+
+        failures.ShouldBe([1L]);
     }
 
     private static string TextOf(BasicGetResult message) => Encoding.UTF8.GetString(message.Body.Span);
