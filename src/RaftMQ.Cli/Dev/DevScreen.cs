@@ -60,6 +60,21 @@ internal sealed class DevScreen(TextWriter output, bool isTerminal)
         }
     }
 
+    /// <summary>Adds a warning to the table if variables have settings that the nodes of <c>dev</c> do not get.</summary>
+    /// <param name="variables">The names of all variables of the environment.</param>
+    public void IgnoredSettings(IEnumerable<string> variables)
+    {
+        string[] ignored =
+        [
+            .. Settings.Accepted.Where(setting => setting.Key != Logs.LevelKey).Select(setting => setting.Variable)
+                .Except(ClientVariables.All).Intersect(variables),
+        ];
+        if (ignored.Length > 0)
+        {
+            _warnings.Add($"WARNING: dev ignores {string.Join(", ", ignored)}. To choose settings, use raftmq serve.");
+        }
+    }
+
     public void DemoStarted(DevPlan plan)
     {
         string url = $"http://{plan.ClientAddress(plan.Nodes[0].Id)}";

@@ -29,6 +29,23 @@ public sealed class DevScreenTests
     }
 
     [Theory]
+    [InlineData("RAFTMQ_SECURITY_GUEST", true)]
+    [InlineData("RAFTMQ_LOG_LEVEL", false)]
+    [InlineData("RAFTMQ_URL", false)]
+    [InlineData("RAFTMQ_PASSWORD", false)]
+    [InlineData("PATH", false)]
+    public void The_table_names_a_setting_that_the_nodes_do_not_get(string variable, bool isNamed)
+    {
+        string text = Shown(isTerminal: false, screen =>
+        {
+            screen.IgnoredSettings([variable]);
+            screen.Table(Plan, [new NodeView(1, "Leader", 3)], "/data");
+        });
+
+        text.Contains($"WARNING: dev ignores {variable}.").ShouldBe(isNamed);
+    }
+
+    [Theory]
     [InlineData("Follower", "Leader", true)]
     [InlineData(NodeView.Hidden, NodeView.Hidden, true)]
     [InlineData(NodeView.NotRunning, "Leader", false)]
