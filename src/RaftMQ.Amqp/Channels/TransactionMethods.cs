@@ -44,7 +44,12 @@ internal static class TransactionMethods
         }
         catch (ProblemException refused) when (transaction.UncommittedPublishes > 0)
         {
-            throw channel.Connection.RefusalOf(refused.Problem, $"exchange '{string.Join("' or '", transaction.Exchanges)}'");
+            // The engine does not say which exchange it means.
+            IEnumerable<Utf8Text> suspects =
+                transaction.Exchanges.Where(name => refused.Problem.Reason != Reason.NoSuchExchange || CanBeDeleted(name));
+            throw channel.Connection.RefusalOf(refused.Problem, $"exchange '{string.Join("' or '", suspects)}'");
         }
     }
+
+    private static bool CanBeDeleted(Utf8Text exchange) => !exchange.IsEmpty && !exchange.Bytes.Span.StartsWith("amq."u8);
 }

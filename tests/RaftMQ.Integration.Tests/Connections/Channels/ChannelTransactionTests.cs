@@ -31,6 +31,21 @@ public sealed class ChannelTransactionTests : ChannelTest
         await WhenReadyAsync("a", 2);
     }
 
+    [Fact]
+    public async Task A_commit_does_not_blame_a_predefined_exchange_for_a_deleted_one()
+    {
+        await Channel.ExchangeDeclareAsync("gone", "direct");
+        await Channel.TxSelectAsync();
+        foreach (string exchange in (string[])["", "gone", "amq.direct"])
+        {
+            await Channel.BasicPublishAsync(exchange, "k", new byte[1]);
+        }
+
+        await Channel.ExchangeDeleteAsync("gone");
+
+        (await RefusalAsync(Channel.TxCommitAsync())).ShouldBe("404 NOT_FOUND - no exchange 'gone' in vhost '/'");
+    }
+
     [Theory]
     [InlineData(0)]
     [InlineData(1)]
