@@ -272,7 +272,11 @@ internal sealed class Restoring(
     private bool HasSuccessor(Queue target, Message message, Origin? origin) => target.Traits.Keys == ReplacingKey.Topic
         ? lastValues.HasNewerRetained(target.Host.Id, origin!.RoutingKey, -1)
         : origin is { LastValue.Key: { IsEmpty: false } key }
-            && lastValues.Waiting(target, key).Any(waiting => waiting.Message.Entry > message.Entry);
+            && lastValues.Waiting(target, key).Any(waiting => IsNewer(waiting.Message, message));
+
+    /// <summary>One log entry can have a publish, a purge, and the next publish.</summary>
+    private static bool IsNewer(in Message message, in Message other) =>
+        message.Entry > other.Entry || (message.Entry == other.Entry && message.Offset > other.Offset);
 
     private static long LastTimeMsOf(Queue stream) =>
         stream.Messages.TryGetReadyBefore(ulong.MaxValue, out StoredMessage last) ? last.Message.PublishedMs : 0;

@@ -204,6 +204,17 @@ public sealed class TrashingTests
         (_engine.Queue("orders").Ready, Entries.Single().Lost).ShouldBe((1, 1));
     }
 
+    [Fact]
+    public void A_newer_message_of_the_same_log_entry_also_keeps_an_older_one_from_returning()
+    {
+        byte[] keyed = Request.Encode(
+            new Publish(MessageContent.For(Orders, default)) { Key = new MessageKey(Utf8Text.Of("x"), User: 0) });
+        _engine.Declare("orders");
+        _engine.DoTogether(keyed, Request.Encode(new PurgeQueue(Orders)), keyed);
+
+        _engine.Do(new RestoreTrash(1, Orders)).Restored.ShouldBe(new Restored(0, IsComplete: true));
+    }
+
     [SlowFact]
     public void Deleted_empty_queues_do_not_push_out_an_entry_with_messages()
     {

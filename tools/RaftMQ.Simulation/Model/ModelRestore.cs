@@ -138,7 +138,8 @@ internal sealed class ModelRestore(ModelEngine engine, RestoreTrash restore, Mod
         }
 
         if (target.Role != QueueRole.Retained && Prepare(old).Holder != Holder.Parked
-            && target.FoundBy(old.Origin?.Key ?? default).Any(waiting => waiting.Id.Entry > old.Id.Entry))
+            && target.FoundBy(old.Origin?.Key ?? default)
+                .Any(waiting => (waiting.Id.Entry, waiting.Id.Offset).CompareTo((old.Id.Entry, old.Id.Offset)) > 0))
         {
             entry.Lost++;
             return false;
