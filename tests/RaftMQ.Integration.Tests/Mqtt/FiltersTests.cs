@@ -49,6 +49,20 @@ public sealed class FiltersTests : MqttTest
     }
 
     [Theory]
+    [InlineData("t", "+")]
+    [InlineData("+", "t")]
+    public async Task An_own_message_does_not_name_the_subscription_with_No_Local(string plain, string noLocal)
+    {
+        Device device = await SubscriberAsync("a", plain, 0);
+        await device.SendAsync($"82 [ 0002 [ 0B 07 ] '{noLocal}' 04 ]");
+        await device.ExpectAsync("90 [ 0002 00 00 ]");
+
+        await device.SendAsync("30 [ 't' 00 01 ]");
+
+        await device.ExpectAsync("30 [ 't' 00 01 ]");
+    }
+
+    [Theory]
     [InlineData("t")]
     [InlineData("+")]
     [InlineData("$share/g/t")]
