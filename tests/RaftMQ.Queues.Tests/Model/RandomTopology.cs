@@ -141,7 +141,8 @@ internal sealed class RandomTopology(int seed, RandomChoices random, ModelEngine
         }
 
         // GetHashCode differs from process to process, so it would give a seed another history in each run.
-        int ofName = declare.Queue.ToString().Aggregate((int)declare.Queue.VirtualHost, (sum, letter) => ((31 * sum) + letter) % 9_973);
+        int ofName = declare.Queue.ToString()
+            .Aggregate((int)declare.Queue.VirtualHost, (sum, letter) => ((31 * sum) + letter) % 9_973);
         var own = new Random(random.OneIn(4) ? random.Next(int.MaxValue) : seed + ofName);
         string arguments = $"{Limits[own.Next(Limits.Length)]} {OtherKeys[own.Next(OtherKeys.Length)]}";
         QueueDeclaration declaration = Written.Queue((QueueType)own.Next(2), arguments);
