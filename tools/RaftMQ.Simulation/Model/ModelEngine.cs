@@ -294,6 +294,13 @@ internal sealed class ModelEngine
             return completion;
         }
 
+        // A virtual host that is being deleted may not grow, and only the engine knows whether new settings need more memory.
+        if (completion.Refusal == Refusal.NoSuchVirtualHost && operation is ChangeQueue change
+            && !Exchanges.HasVirtualHost(change.Queue.VirtualHost))
+        {
+            return completion;
+        }
+
         RequestResult result = request.Key.IsEmpty ? Do(operation) : Keys.DoOnce(request, operation);
         int work = Work;
         Pools.MarkCalledQueues();
