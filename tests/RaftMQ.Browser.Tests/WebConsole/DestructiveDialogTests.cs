@@ -145,7 +145,7 @@ public sealed class DestructiveDialogTests(Chromium chromium, SharedCluster shar
 
         await tab.BeginAsync("Unbind unrouted from brief");
         await Expect(tab.Dialog()).ToContainTextAsync("this exchange will be deleted");
-        (await tab.Dialog().Locator(".note").InnerTextAsync()).ShouldContain("the routing key \"two  spaces\"");
+        (await tab.Dialog().Locator("p.note").InnerTextAsync()).ShouldContain("the routing key \"two  spaces\"");
         await tab.FinishAsync("Unbound");
 
         await Expect(tab.Row("brief")).ToHaveCountAsync(0);
