@@ -19,7 +19,12 @@ internal sealed class TopicProbe(World world) : Actor(world)
     /// <summary>The subscription options of each filter. The lowest two bits are the QoS.</summary>
     private readonly SortedDictionary<string, int> _filters = new(StringComparer.Ordinal);
 
+    /// <summary>The retained messages of all rounds.</summary>
     private readonly SortedDictionary<string, PublishPacket> _retained = new(StringComparer.Ordinal);
+
+    /// <summary>The topics whose last publish was not confirmed.</summary>
+    private readonly HashSet<string> _uncertainTopics = [];
+
     private readonly List<PublishPacket> _expected = [];
     private MqttConnection? _connection;
     private string _prefix = "";
@@ -30,7 +35,6 @@ internal sealed class TopicProbe(World world) : Actor(world)
         {
             // A broken connection leaves the state unknown, so each round has new topics and a new client id.
             _prefix = $"p{World.Stamp()}";
-            _retained.Clear();
             _filters.Clear();
             _expected.Clear();
             var login = new MqttLogin(_prefix, IsVersion5: Random.Percent(60)) { IsPersistent = true };
@@ -51,6 +55,8 @@ internal sealed class TopicProbe(World world) : Actor(world)
 
             await BackOffAsync();
         }
+
+        await ReadRetainedWithQos0Async();
     }
 
     public override void CheckIdle() => World.Require(
@@ -74,7 +80,7 @@ internal sealed class TopicProbe(World world) : Actor(world)
         }
 
         var connection = new MqttConnection(World, machine, login);
-        connection.OnPublish = packet => OnPublish(connection, packet);
+        connection.OnPublish = packet => OnPublish(connection, packet, qos: 1);
         connection.OnRelease = id => connection.Acknowledge(Packet.PubComp, id);
         _connection = connection;
         if (!await connection.OpenAsync())
@@ -97,6 +103,36 @@ internal sealed class TopicProbe(World world) : Actor(world)
         }
 
         return connection;
+    }
+
+    /// <summary>
+    /// QoS 0 promises no delivery during a fault or at a limit. Afterwards, a new subscriber must get the retained messages of
+    /// all rounds, also those that are older than the node's process.
+    /// </summary>
+    private async Task ReadRetainedWithQos0Async()
+    {
+        while (World.Phase < Phase.Unlimited)
+        {
+            await World.SleepAsync(1_000);
+        }
+
+        if (World.Plan.IsMemoryScarce || await FindNodeAsync() is not { } machine)
+        {
+            return;
+        }
+
+        string[] topics = [.. _retained.Keys.Where(topic => !_uncertainTopics.Contains(topic)).Take(4)];
+        var connection = new MqttConnection(World, machine, new MqttLogin($"p{World.Stamp()}", IsVersion5: Random.Percent(60)));
+        connection.OnPublish = packet => OnPublish(connection, packet, qos: 0);
+        _connection = connection;
+        _expected.Clear();
+        await connection.OpenAsync();
+        foreach (string topic in topics.TakeWhile(_ => connection.IsOpen))
+        {
+            PublishPacket retained = _retained[topic];
+            _expected.Add(connection.Login.IsVersion5 ? retained : retained with { Content = new(retained.Content.Body) });
+            await connection.ChangeFilterAsync(topic, options: 0);
+        }
     }
 
     /// <returns>Whether the connection has ended as planned.</returns>
@@ -178,16 +214,20 @@ internal sealed class TopicProbe(World world) : Actor(world)
         }
 
         int? reason = null;
+        _uncertainTopics.Add(topic);
         connection.Publish(packet, code => reason = code);
         await connection.UntilAsync(() => reason is not null || !connection.IsOpen);
         World.Require(reason != NoSubscribers || matching.Length == 0, Rule.Model, "a publish finds no subscriber", packet);
-        return reason < FirstError;
+        return reason < FirstError && _uncertainTopics.Remove(topic);
     }
 
-    private void OnPublish(MqttConnection connection, PublishPacket packet)
+    private void OnPublish(MqttConnection connection, PublishPacket packet, int qos)
     {
-        World.Require(packet.Qos == 1, Rule.Model, "a message has a wrong QoS", packet);
-        connection.Acknowledge(Packet.PubAck, packet.Id);
+        World.Require(packet.Qos == qos, Rule.Model, "a message has a wrong QoS", packet);
+        if (qos > 0)
+        {
+            connection.Acknowledge(Packet.PubAck, packet.Id);
+        }
 
         // The acknowledgements of the last connection may have been late.
         if (!packet.IsDuplicate)
