@@ -11,7 +11,7 @@ public sealed class NodeMonitor
     private const int MaxRefusals = 20;
 
     private readonly MessageBroker _broker;
-    private readonly IQueueService _queues;
+    private readonly PacedNode _queues;
 
     public NodeMonitor(MessageBroker broker, ILogger logger)
     {
@@ -20,7 +20,7 @@ public sealed class NodeMonitor
         // Scrapes and overviews must not delay the reads of logins, so they have their own name. No user has a control character.
         _queues = broker.Node.For("\0monitor");
         Tap = new TailTap(broker.Clock);
-        Tails = new TailStreams(broker, _queues, this, Tap);
+        Tails = new TailStreams(broker, this, Tap);
         Journal = new EventJournal(_queues, broker.Configuration, logger, Tap);
         long heapBytes = broker.Configuration.Replica.Heap.Bytes;
         History = new Sampler(_queues, broker.Clients.Counts, broker.Clock, Sampler.BudgetOf(heapBytes));
@@ -28,7 +28,10 @@ public sealed class NodeMonitor
         OwnIds = new OwnIds(_queues, broker.Memory);
         Overviews = new OverviewSampler(_queues, Poll, OwnIds, Observe);
         Streams = new OverviewStreams(_queues, this, Overviews, History);
-        Clients = new ClusterClients(broker, new NodeClients(_queues, broker.Clients, History, Node, broker.Options));
+
+        // Clients decide how often connections are listed, also at other nodes. That must not delay the node's own surveys.
+        PacedNode listing = _queues.For("\0connections");
+        Clients = new ClusterClients(broker, new NodeClients(listing, broker.Clients, History, Node, broker.Options));
     }
 
     public EventJournal Journal { get; }

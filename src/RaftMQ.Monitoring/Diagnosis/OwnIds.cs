@@ -69,7 +69,7 @@ internal sealed class OwnIds(IQueueService queues, ByteBudget budget)
 
     private async Task ReadAsync(NamedMessage named)
     {
-        using Reservation memory = budget.Reserve(holder: null, MemoryUse.Listing);
+        using Reservation memory = budget.Reserve(holder: null, MemoryUse.Outgoing);
         ReadResult<IReadOnlyList<ReceivedMessage>> read =
             await queues.ReadMessagesAsync(engine => Find(engine, named), memory, ReadConsistency.Local, CancellationToken.None);
         if (read.Value is [var message])

@@ -77,7 +77,7 @@ public sealed class StatisticsSession
     public async Task<long?> ReadHeadTimestampAsync(QueueName queue)
     {
         await _session.RequireVisibleAsync(queue.VirtualHost);
-        using Reservation memory = _session.Broker.Memory.Reserve(_session.Connection.Memory, MemoryUse.Listing);
+        using Reservation memory = _session.Broker.Memory.Reserve(_session.Connection.Memory, MemoryUse.Outgoing);
         ReadResult<IReadOnlyList<ReceivedMessage>> read = await BrokerSession.WithinAsync(
             memory, () => _session.Node.ReadMessagesAsync(Find, memory, ReadConsistency.Local, Aborted), Aborted);
         return read.Value is [var head] && MessageProperties.TryRead(head.Content.Properties, out MessageProperties properties)

@@ -3,7 +3,7 @@ using System.Net.ServerSentEvents;
 namespace RaftMQ.Monitoring.Status;
 
 /// <summary>Streams the overview to clients each second, and limits the number of streams.</summary>
-internal sealed class OverviewStreams(IQueueService queues, NodeMonitor monitor, OverviewSampler sampler, Sampler history)
+internal sealed class OverviewStreams(PacedNode queues, NodeMonitor monitor, OverviewSampler sampler, Sampler history)
 {
     private const int MaxStreams = 64;
     private const int MaxStreamsOfUser = 16;
@@ -23,8 +23,8 @@ internal sealed class OverviewStreams(IQueueService queues, NodeMonitor monitor,
         CancellationToken cancellation)
     {
         WatchedQueue? watched = queue is null ? null
-            : new(await FindAsync(caller, queue, virtualHost, cancellation), virtualHost, new LocalReads(queues, ReadTimeout),
-                queues.Clock);
+            : new(await FindAsync(caller, queue, virtualHost, cancellation), virtualHost,
+                new LocalReads(queues.For(caller.Login.User), ReadTimeout), queues.Clock);
         Admit(caller.Login.User, caller.Role >= UserRole.Monitor ? MaxStreams : MaxStreams - ReservedStreams);
         try
         {

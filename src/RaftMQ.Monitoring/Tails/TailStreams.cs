@@ -3,7 +3,7 @@ using System.Net.ServerSentEvents;
 namespace RaftMQ.Monitoring.Tails;
 
 /// <summary>Serves the tails of this node: limits their number, checks their rights, and streams their events.</summary>
-internal sealed class TailStreams(MessageBroker broker, IQueueService queues, NodeMonitor monitor, TailTap tap)
+internal sealed class TailStreams(MessageBroker broker, NodeMonitor monitor, TailTap tap)
 {
     public const int MaxTails = 32;
     public const int MaxTailsOfUser = 8;
@@ -18,7 +18,6 @@ internal sealed class TailStreams(MessageBroker broker, IQueueService queues, No
         "no-leader", "this node has lost its leader or is stalled, so it shows no new messages until it has caught up");
 
     private readonly RemoteTails _remote = new(broker, tap);
-    private readonly LocalReads _reads = new(queues, TimeSpan.FromSeconds(0.8));
     private readonly Lock _gate = new();
 
     /// <summary>The user of each open tail.</summary>
@@ -150,6 +149,7 @@ internal sealed class TailStreams(MessageBroker broker, IQueueService queues, No
         yield return new(new TailStart(monitor.Node, ScopeOf(tail.Filter)), "start");
         Problem? end = null;
         bool wasCurrent = true;
+        var reads = new LocalReads(session.Node, TimeSpan.FromSeconds(0.8));
         for (int checks = 1; end is null; checks++)
         {
             using var interval = new CancellationTokenSource(RightsWatch.Interval, broker.Clock);
@@ -167,7 +167,7 @@ internal sealed class TailStreams(MessageBroker broker, IQueueService queues, No
             }
 
             cancellation.ThrowIfCancellationRequested();
-            end = await WhyEndedAsync(session, tail.Filter);
+            end = await WhyEndedAsync(session, tail.Filter, reads);
             foreach (TailItem item in end?.Reason == Reason.NotPermitted ? [] : tail.TakeAll())
             {
                 if (EventOf(item, session.Caller, tail.Filter) is { } next)
@@ -202,15 +202,14 @@ internal sealed class TailStreams(MessageBroker broker, IQueueService queues, No
         _ => null,
     };
 
-    private async Task<Problem?> WhyEndedAsync(BrokerSession session, TailFilter filter)
+    private async Task<Problem?> WhyEndedAsync(BrokerSession session, TailFilter filter, LocalReads reads)
     {
         if (monitor.Draining.IsCancellationRequested)
         {
             return new Problem(Reason.Stopping, $"node {monitor.Node} is stopping");
         }
 
-        ReadResult<SourceState>? read =
-            await _reads.ReadAsync(state => SourceState.Of(state, filter, session.Caller.Login.User));
+        ReadResult<SourceState>? read = await reads.ReadAsync(state => SourceState.Of(state, filter, session.Caller.Login.User));
         return MissingRight(session.Caller, filter)
             ?? (read is { Outcome: RequestOutcome.Replied, Value: { } source } ? ProblemOf(source, session, filter) : null);
     }
