@@ -153,7 +153,7 @@ public sealed class BudgetTests
         // The first message fits into the share, and the second one is borrowed.
         var budget = new ByteBudget(150_000, TimeProvider.System);
         Reservation[] memory =
-            [.. Enumerable.Range(0, 4).Select(_ => budget.Open(1_000, new MeteredClient()).Reserve(MemoryUse.Consuming))];
+            [.. Enumerable.Range(0, 4).Select(_ => budget.Open(1_000, new MeteredClient()).Reserve(MemoryUse.Outgoing))];
         ValueTask<OperationResult> ReceiveAsync(string queue, int client) =>
             cluster[1].SubmitAsync(Ask.Receive(queue) with { BodyReservation = memory[client].ForPayloads }, Never);
         await ReceiveAsync("large", 0);

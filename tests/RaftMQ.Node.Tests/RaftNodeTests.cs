@@ -233,7 +233,7 @@ public sealed class RaftNodeTests
         (await Should.ThrowAsync<BackupEndedException>(node.BackupAsync(Never).ToListAsync(Never).AsTask()))
             .Outcome.ShouldBe(RequestOutcome.Stopping);
         (await node.ChangeAsync(new LeadershipTransfer(null), Never)).Outcome.ShouldBe(ChangeOutcome.NotLeader);
-        using Reservation memory = new ByteBudget(1_000, TimeProvider.System).Reserve(null, MemoryUse.Listing);
+        using Reservation memory = new ByteBudget(1_000, TimeProvider.System).Reserve(null, MemoryUse.Outgoing);
         (await node.ReadMessagesAsync(_ => [], memory, ReadConsistency.Local, Never)).Outcome.ShouldBe(RequestOutcome.Stopping);
     }
 

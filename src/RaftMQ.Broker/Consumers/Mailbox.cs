@@ -33,7 +33,7 @@ internal sealed class Mailbox : IDisposable
     {
         _client = client;
         _context = context;
-        _memory = client.Memory.Reserve(MemoryUse.Consuming);
+        _memory = client.Memory.Reserve(MemoryUse.Outgoing);
         _deliverAll = DeliverAll;
     }
 

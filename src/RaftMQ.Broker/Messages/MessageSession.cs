@@ -78,7 +78,7 @@ public sealed class MessageSession(BrokerSession session)
     /// </param>
     public async Task ReceiveAsync(QueueName queue, ReceiveOptions options, Func<ReceiveResult, Task> send, string? key = null)
     {
-        using Reservation? memory = session is ConnectedSession ? null : session.Connection.Memory?.Reserve(MemoryUse.Consuming);
+        using Reservation? memory = session is ConnectedSession ? null : session.Connection.Memory?.Reserve(MemoryUse.Outgoing);
         OperationResult received = await ProblemException.WantingAsync(queue, ReceiveWithinAsync(memory, queue, options, key));
         var result = new ReceiveResult(received.Messages, received.Reply.Received.ReadyCount);
         await (session is ConnectedSession ? send(result)

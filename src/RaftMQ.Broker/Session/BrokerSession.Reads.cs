@@ -41,8 +41,7 @@ public partial class BrokerSession
     /// <summary>Returns an empty reservation for payloads. HTTP disposes it at the latest with the response.</summary>
     internal Reservation ReservePayloads()
     {
-        Reservation memory =
-            Broker.Memory.Reserve(Connection.Memory, this is ConnectedSession ? MemoryUse.Consuming : MemoryUse.Listing);
+        Reservation memory = Broker.Memory.Reserve(Connection.Memory, MemoryUse.Outgoing);
         Connection.FreeAfterResponse(memory);
         return memory;
     }

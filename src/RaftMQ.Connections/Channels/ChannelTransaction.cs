@@ -24,7 +24,7 @@ public sealed class ChannelTransaction(
 
     /// <summary>
     /// The memory of the settled delivery tags. It is reserved in the same category as the memory of unsettled tags. In a
-    /// category that may borrow memory, the tags could grow without a bound.
+    /// category that may overcommit, the tags could grow without a bound.
     /// </summary>
     private Reservation? _tagMemory;
     private long _bytes;
@@ -87,7 +87,7 @@ public sealed class ChannelTransaction(
             // Reserve the memory before the list grows, because a single doubling of the list may exceed the heap.
             int capacity = Math.Max(2 * _settled.Capacity, count);
             _tagMemory!.Resize(((long)capacity * SettlementBytes) + _detailBytes);
-            if (memory.Level == MemoryLevel.Evicted)
+            if (memory.IsEvicted)
             {
                 return false;
             }

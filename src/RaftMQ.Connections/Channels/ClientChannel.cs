@@ -74,7 +74,7 @@ public abstract class ClientChannel : IClientChannel
     /// so deliveries stop only when the table is about to grow.
     /// </summary>
     public bool MustPauseDeliveries =>
-        _connection.Memory.Level >= MemoryLevel.Scarce && Unsettled.Count >= Window && Unsettled.FreePlaces < 2 * Window;
+        _connection.Memory.IsScarce && Unsettled.Count >= Window && Unsettled.FreePlaces < 2 * Window;
 
     /// <summary>The memory of the channel's consumers.</summary>
     protected abstract long ConsumerBytes { get; }

@@ -137,7 +137,7 @@ public sealed class UnsettledMessages(ByteBudget.Holder memory, ConnectedSession
         ConnectionInvariant.Require(!isFound || tag >= _lowest, "all tags below the lowest tag are settled");
         int capacity = _byTag.Capacity;
         if (_byTag.Count < capacity / 4 && capacity > ScarceKeptCapacity
-            && (capacity > KeptCapacity || memory.Level >= MemoryLevel.Scarce))
+            && (capacity > KeptCapacity || memory.IsScarce))
         {
             _byTag.TrimExcess(2 * _byTag.Count);
             CountCapacity();
@@ -157,7 +157,7 @@ public sealed class UnsettledMessages(ByteBudget.Holder memory, ConnectedSession
 
         int capacity = Math.Max(2 * _byTag.Count, _byTag.Count + messages);
         _memory.Resize((long)capacity * PlaceBytes);
-        bool mayGrow = memory.Level != MemoryLevel.Evicted;
+        bool mayGrow = !memory.IsEvicted;
         _byTag.EnsureCapacity(mayGrow ? capacity : 0);
         CountCapacity();
         return mayGrow;

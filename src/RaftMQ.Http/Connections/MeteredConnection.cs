@@ -132,7 +132,7 @@ public sealed class MeteredConnection : IMeteredClient, IDisposable
 
         // Only during the request: a client whose idle connection is closed loses nothing.
         Memory.IsEssential = RouteConventions.IsEssential(context);
-        if (Memory is { Level: MemoryLevel.Stopped, IsEssential: false })
+        if (Memory is { IsStopped: true, IsEssential: false })
         {
             throw Overloaded(Memory.Shortage);
         }
@@ -154,7 +154,7 @@ public sealed class MeteredConnection : IMeteredClient, IDisposable
         }
 
         // The body of a settlement must not wait behind uploads.
-        _bodyMemory ??= Memory.Reserve(Memory.IsEssential ? MemoryUse.Consuming : MemoryUse.Incoming);
+        _bodyMemory ??= Memory.Reserve(Memory.IsEssential ? MemoryUse.Outgoing : MemoryUse.Incoming);
         _bodyMemory.AnnouncedBytes = BodyCopies * _contentLength;
         return _bodyMemory.AddAsync(bytes, aborted);
     }
@@ -169,7 +169,7 @@ public sealed class MeteredConnection : IMeteredClient, IDisposable
     {
         lock (_gate)
         {
-            return _listReserved ??= (_listMemory ??= Memory.Reserve(MemoryUse.Listing)).AddAsync(_listBytes, aborted);
+            return _listReserved ??= (_listMemory ??= Memory.Reserve(MemoryUse.Outgoing)).AddAsync(_listBytes, aborted);
         }
     }
 
@@ -180,11 +180,11 @@ public sealed class MeteredConnection : IMeteredClient, IDisposable
         lock (_gate)
         {
             _responseBytes += bytes;
-            _listMemory ??= Memory.Reserve(MemoryUse.Listing);
+            _listMemory ??= Memory.Reserve(MemoryUse.Outgoing);
             long due = _responseBytes - _listMemory.Bytes;
 
             // A scrape reserves nothing in advance, because it must not wait. One scrape gets through even under pressure.
-            bool isStopped = _listReserved is not null && Memory.Level == MemoryLevel.Stopped;
+            bool isStopped = _listReserved is not null && Memory.IsStopped;
             if (due > 0 && (isStopped || !_listMemory.TryAdd(due)))
             {
                 throw Overloaded(Memory.Shortage);
@@ -387,10 +387,10 @@ public sealed class MeteredConnection : IMeteredClient, IDisposable
 
         private async ValueTask<FlushResult> WaitForClientAsync(Task<FlushResult> flush, long heldBytes)
         {
-            // If the budget has admitted a receive, its buffers count as Consuming, which causes no eviction. Later receives wait
+            // If the budget has admitted a receive, its buffers count as Outgoing, which causes no eviction. Later receives wait
             // for that memory instead.
-            bool isAdmitted = connection.Memory.BytesOf(MemoryUse.Consuming) > FixedBytes;
-            using Reservation memory = connection.Memory.Reserve(isAdmitted ? MemoryUse.Consuming : MemoryUse.Buffered);
+            bool isAdmitted = connection.Memory.BytesOf(MemoryUse.Outgoing) > FixedBytes;
+            using Reservation memory = connection.Memory.Reserve(isAdmitted ? MemoryUse.Outgoing : MemoryUse.Buffered);
             memory.Add(heldBytes + BytesOf(_context.Response.Headers));
             connection._waitsForClient = true;
             try

@@ -5,12 +5,8 @@ namespace RaftMQ.Node.Limits;
 /// connection is a <see cref="Holder"/> of <see cref="Reservation"/>s, and belongs to a <see cref="Tenant"/>. Thread-safe.
 /// </summary>
 /// <remarks>
-/// When memory runs out, the budget takes three steps, and each only if the one before does not help:
-/// <list type="number">
-/// <item>Large connections wait, while small ones go on (<see cref="Fits"/>).</item>
-/// <item>One waiting connection borrows beyond the limit, so that its message completes (<see cref="TryBorrow"/>).</item>
-/// <item>Connections are evicted: stalled ones, and those whose memory could not wait (ByteBudget.Waiting.cs).</item>
-/// </list>
+/// A reservation grows if it <see cref="Fits"/> into the share of its tenant, or if its connection has a permit of the
+/// <see cref="OvercommitSemaphore"/>. Otherwise it waits. Only then may a connection be evicted (ByteBudget.Eviction.cs).
 /// </remarks>
 /// <param name="guaranteedBytes">The <see cref="Limit"/> while the heap has no bytes to spare.</param>
 public sealed partial class ByteBudget(long guaranteedBytes, TimeProvider clock)
@@ -21,15 +17,20 @@ public sealed partial class ByteBudget(long guaranteedBytes, TimeProvider clock)
     /// <summary>How many connections a tenant may open under pressure. Consumers and operators must still get in.</summary>
     public const int MaxConnectionsUnderPressure = 32;
 
-    /// <summary>How many tenants may borrow for the same use at the same time. Under pressure, only one may.</summary>
-    private const int MaxBorrowers = 4;
-
     private readonly Lock _gate = new();
     private readonly Dictionary<Tenant, Account> _accounts = [];
-    private readonly List<Loan> _loans = [];
+    private readonly OvercommitSemaphore _overcommit = new();
     private readonly MemoryUsage _all = new();
     private readonly AsyncSignal _changed = new();
-    private long _chargedBytes;
+
+    /// <summary>In the order of arrival. A waiter that fits overtakes those that do not.</summary>
+    private readonly LinkedList<Waiter> _waiters = [];
+
+    /// <summary>The <see cref="UsedBytes"/> of the connections that are not evicted.</summary>
+    private long _accountedBytes;
+
+    /// <summary>What was freed since the waiters were last served. The end of a permit counts as the whole limit.</summary>
+    private long _freedBytes;
     private int _holderCount;
 
     /// <summary>Rises with each change of <see cref="IsUnderPressure"/>, so it is odd under pressure.</summary>
@@ -46,13 +47,13 @@ public sealed partial class ByteBudget(long guaranteedBytes, TimeProvider clock)
 
     public TimeProvider Clock => clock;
 
-    /// <summary>The bytes of all connections beyond their fixed costs. Loans and evicted connections count, too.</summary>
+    /// <summary>The bytes of all connections beyond their fixed costs, also if they are overcommitted or evicted.</summary>
     public long UsedBytes { get; private set; }
 
     /// <summary>Whether all holders and reservations are disposed.</summary>
-    public bool IsEmpty => _holderCount == 0 && _all.WithFixed == 0 && UsedBytes == 0 && _chargedBytes == 0;
+    public bool IsEmpty => _holderCount == 0 && _all.WithFixed == 0 && UsedBytes == 0 && _accountedBytes == 0;
 
-    /// <summary>Whether the measured heap is near its limit. See <see cref="MemoryLevel.Stopped"/>.</summary>
+    /// <summary>Whether the measured heap is near its limit. See <see cref="Holder.IsStopped"/>.</summary>
     public bool IsUnderPressure
     {
         get => _pressureEpoch % 2 == 1;
@@ -63,6 +64,7 @@ public sealed partial class ByteBudget(long guaranteedBytes, TimeProvider clock)
                 _pressureEpoch += value == IsUnderPressure ? 0 : 1;
                 long largest = _accounts.Values.Max(account => (long?)account.Usage.WithFixed) ?? 0;
                 _largestTenantBytes = value ? Math.Max(_largestTenantBytes, largest) : 0;
+                _overcommit.IsUnderPressure = value;
                 ServeWaiters();
                 _changed.Pulse();
             }
@@ -90,6 +92,9 @@ public sealed partial class ByteBudget(long guaranteedBytes, TimeProvider clock)
     /// <summary>Whether the heap could be exhausted before its next measurement.</summary>
     internal Func<bool> IsHeapAlmostGone { get; set; } = () => false;
 
+    /// <summary>The sum of <see cref="Account.ChargedBytes"/>.</summary>
+    private long ChargedBytes => _accountedBytes - _overcommit.BytesOf(account: null);
+
     /// <summary>The bytes of all reservations of one use.</summary>
     public long BytesOf(MemoryUse use) => _all[use];
 
@@ -104,50 +109,47 @@ public sealed partial class ByteBudget(long guaranteedBytes, TimeProvider clock)
         return (holder ?? own!).Reserve(use);
     }
 
-    /// <summary>
-    /// Closes the largest connections of the one tenant that holds the most, with fixed costs and loans. Choosing the tenant
-    /// first protects a single large connection from a neighbour with thousands of small ones.
-    /// </summary>
-    /// <param name="count">How many to close. At least a sixteenth of the tenant's connections is closed.</param>
-    /// <param name="sparesSmallTenants">Whether to spare those with less than a tenth of what the largest one has held.</param>
-    /// <returns>How many were closed, and whether another call could close more.</returns>
-    public (int Closed, bool IsAnyLeft) EndLargestHolders(int count, bool sparesSmallTenants = false)
-    {
-        lock (_gate)
-        {
-            IEnumerable<Account> tenants =
-                _accounts.Values.Where(account => !sparesSmallTenants || account.Usage.WithFixed >= _largestTenantBytes / 10);
-            HashSet<Holder> all = tenants.MaxBy(account => account.Usage.WithFixed)?.Holders ?? [];
-            Holder[] largest = [.. all.OrderByDescending(holder => holder.Usage.WithFixed).Take(Math.Max(count, all.Count / 16))];
-            Array.ForEach(largest, holder => holder.Evict(isShed: true));
-            ServeWaiters();
-            return (largest.Length, tenants.Any());
-        }
-    }
-
     /// <inheritdoc cref="Reservation.TryAdd"/>
     internal bool TryAdd(Reservation reservation, long bytes, bool isOptional)
     {
         lock (_gate)
         {
             bool isAdded = TryBook(reservation, bytes, isOptional);
-            Holder holder = reservation.Holder;
-            if (!isOptional && holder.Account is { } account)
+            if (!isOptional)
             {
-                var demand = new Demand(account.Tenant, reservation.Use);
-                if (!isAdded)
-                {
-                    _refusedAt[demand] = clock.GetTimestamp();
-                    StartTimer();
-                }
-                else if (holder.Usage[reservation.Use] > holder.FixedBytes)
-                {
-                    _refusedAt.Remove(demand);
-                }
+                OnRequest(reservation, isAdded);
             }
 
             return isAdded;
         }
+    }
+
+    /// <inheritdoc cref="Reservation.AddAsync"/>
+    internal async Task AddAsync(Reservation reservation, long bytes, CancellationToken cancellation)
+    {
+        LinkedListNode<Waiter> waiter;
+        lock (_gate)
+        {
+            if (TryBook(reservation, bytes, isOptional: false))
+            {
+                return;
+            }
+
+            Account account = (reservation.IsDisposed ? null : reservation.Holder.Account)
+                ?? throw new OperationCanceledException("the connection was evicted, or has ended");
+            account.WaiterCount++;
+            waiter = _waiters.AddLast(new Waiter(reservation, bytes, account));
+            StartTimer();
+        }
+
+        using CancellationTokenRegistration registration = cancellation.Register(() =>
+        {
+            lock (_gate)
+            {
+                EndWait(waiter, isServed: false);
+            }
+        });
+        await waiter.Value.Served.Task;
     }
 
     /// <summary>Adds or releases bytes without a check.</summary>
@@ -198,32 +200,35 @@ public sealed partial class ByteBudget(long guaranteedBytes, TimeProvider clock)
             return false;
         }
 
-        bool hasSpace = holder.Usage[reservation.Use] + bytes <= holder.FixedBytes || (isOptional
-            ? holder.Level == MemoryLevel.Ample && LoanOf(holder, reservation.Use) is null && Fits(reservation, bytes, 0)
-            : TryAdmit(reservation, bytes));
-        if (hasSpace)
+        bool isWithinFixedCost = holder.Usage[reservation.Use] + bytes <= holder.FixedBytes;
+        if (isWithinFixedCost || (isOptional ? !holder.IsScarce && Fits(reservation, bytes) : TryAdmit(reservation, bytes)))
         {
             Book(reservation, bytes);
+            return true;
         }
 
-        return hasSpace;
+        return false;
     }
 
-    /// <summary>Whether a reservation may grow, within the share or with a loan.</summary>
+    /// <summary>Whether a reservation may grow, within the share or with a permit.</summary>
     private bool TryAdmit(Reservation reservation, long bytes)
     {
-        Loan? loan = LoanOf(reservation.Holder, reservation.Use);
-        if (!Fits(reservation, bytes, loan?.Bytes ?? 0))
+        Permit? permit = _overcommit.Find(reservation.Holder, reservation.Use);
+        if (Fits(reservation, bytes + (permit?.Bytes ?? 0)))
         {
-            return loan is null ? TryBorrow(reservation) : MayBorrowMore(loan, reservation);
+            Release(permit);
+            return true;
         }
 
-        if (loan is not null)
+        if (permit is null)
         {
-            EndLoan(loan);
+            return _overcommit.TryAcquire(reservation.Holder, reservation.Use);
         }
 
-        return true;
+        // A permit covers one message or transaction of any size, and an eighth of the limit for other channels. It also covers
+        // the memory that no client uses: a connection that interleaves many channels completes no message before the end.
+        return permit.Bytes - reservation.Bytes <= permit.LargestReservationBytes + (Limit / 8)
+            || (UsedBytes < Limit && !permit.Account.IsStopped);
     }
 
     /// <summary>
@@ -231,115 +236,90 @@ public sealed partial class ByteBudget(long guaranteedBytes, TimeProvider clock)
     /// the geometric mean of its size and the share. Of 256 MiB, a message of 16 MiB leaves 64 MiB, and one of 1 MiB leaves
     /// 16 MiB. So large uploads cannot take the space of smaller messages.
     /// </summary>
-    /// <param name="borrowedBytes">The loan of the connection. It must fit, too.</param>
-    private bool Fits(Reservation reservation, long bytes, long borrowedBytes)
+    private bool Fits(Reservation reservation, long bytes)
     {
         Holder holder = reservation.Holder;
         Account account = holder.Account!;
-        long moreBytes = bytes + borrowedBytes;
-        double size = Math.Max(holder.ChargedBytes + moreBytes, reservation.AnnouncedBytes);
 
         // A worker may publish its result before it acknowledges its input. Its acknowledgements could end the pressure, so its
         // publish must pass.
         bool mayHelp = holder.IsEssential && reservation.Use == MemoryUse.Incoming && !IsHeapAlmostGone();
-        return (account.Level != MemoryLevel.Stopped || mayHelp)
-            && account.FreeBytesOf(reservation.Use) >= moreBytes - (LoanOf(account, reservation.Use)?.Bytes ?? 0)
-            && account.ShareBytes - account.ChargedBytes - moreBytes >= Math.Sqrt(size * account.ShareBytes);
-    }
-
-    /// <summary>
-    /// Lets one connection of each tenant go beyond the limit. Otherwise half-received messages could fill the memory, and would
-    /// wait for each other forever. A loan counts against no share, so a slow borrower does not stop the small connections.
-    /// </summary>
-    private bool TryBorrow(Reservation reservation)
-    {
-        Holder holder = reservation.Holder;
-        if (LoanOf(holder.Account!, reservation.Use) is not null || AreAllLent(reservation.Use))
+        if (account.IsStopped && !mayHelp)
         {
             return false;
         }
 
-        _loans.Add(new Loan(holder, reservation.Use));
-        holder.Account!.ShortageCount++;
-        return true;
+        long share = account.ShareBytes;
+        double size = Math.Max(holder.UsedBytes - _overcommit.BytesOf(holder) + bytes, reservation.AnnouncedBytes);
+        return share - account.ChargedBytes - bytes >= Math.Sqrt(size * share);
     }
-
-    /// <summary>
-    /// A loan covers one message or transaction of any size, and an eighth of the limit for other channels. It also covers the
-    /// memory that no client uses: a connection that interleaves the frames of many channels completes no message before the end.
-    /// </summary>
-    /// <param name="growing">The reservation that asks. It holds the frame that is arriving, or a whole request body.</param>
-    private bool MayBorrowMore(Loan loan, Reservation growing) =>
-        loan.Bytes - growing.Bytes <= loan.LargestReservationBytes + (Limit / 8)
-        || (UsedBytes < Limit && loan.Account.Level != MemoryLevel.Stopped);
-
-    private bool AreAllLent(MemoryUse use) => _loans.Count(loan => loan.Use == use) >= (IsUnderPressure ? 1 : MaxBorrowers);
 
     private void Book(Reservation reservation, long bytes)
     {
         Invariant.Require(reservation.Bytes + bytes >= 0, "a reservation releases at most what it holds");
-        Holder holder = reservation.Holder;
-        long chargedBefore = _chargedBytes;
         reservation.Bytes += bytes;
-        holder.Change(reservation.Use, bytes);
-        if (LoanOf(holder, reservation.Use) is { } loan)
+        reservation.Holder.Change(reservation.Use, bytes);
+        _freedBytes += Math.Max(0, -bytes);
+        if (_overcommit.Find(reservation.Holder, reservation.Use) is { } permit)
         {
-            loan.LargestReservationBytes = Math.Max(loan.LargestReservationBytes, reservation.Bytes);
-            if (loan.Bytes <= 0)
+            permit.LargestReservationBytes = Math.Max(permit.LargestReservationBytes, reservation.Bytes);
+            Release(permit.Bytes <= 0 ? permit : null);
+        }
+    }
+
+    private void Release(Permit? permit)
+    {
+        if (permit is not null)
+        {
+            _overcommit.Release(permit);
+            _freedBytes += Limit;
+        }
+    }
+
+    /// <summary>
+    /// To serve the waiters means to check all of them. So small releases are added up first, until the next tick at the latest.
+    /// </summary>
+    private void ServeWaitersIfFreed()
+    {
+        if (_freedBytes > Limit / 1_024)
+        {
+            ServeWaiters();
+        }
+    }
+
+    private void ServeWaiters()
+    {
+        do
+        {
+            _freedBytes = 0;
+            for (LinkedListNode<Waiter>? waiter = _waiters.First, next; waiter is not null; waiter = next)
             {
-                EndLoan(loan);
+                next = waiter.Next;
+                (Reservation reservation, long bytes, _) = waiter.Value;
+                if (reservation.IsDisposed || reservation.Holder.Account is null)
+                {
+                    EndWait(waiter, isServed: false);
+                }
+                else if (TryBook(reservation, bytes, isOptional: false))
+                {
+                    EndWait(waiter, isServed: true);
+                }
             }
         }
-
-        holder.Recharge();
-        _freedBytes += Math.Max(0, chargedBefore - _chargedBytes);
+        while (_freedBytes > 0);
     }
 
-    private void EndLoan(Loan loan)
+    private void EndWait(LinkedListNode<Waiter> waiter, bool isServed)
     {
-        _loans.Remove(loan);
-        loan.Account.ShortageCount--;
-        _hasLoanEnded = true;
-    }
-
-    private Loan? LoanOf(Holder holder, MemoryUse use)
-    {
-        foreach (Loan loan in _loans)
+        if (waiter.List is not null)
         {
-            if (loan.Holder == holder && loan.Use == use)
-            {
-                return loan;
-            }
+            _waiters.Remove(waiter);
+            waiter.Value.Account.WaiterCount--;
+            _ = isServed ? waiter.Value.Served.TrySetResult() : waiter.Value.Served.TrySetCanceled();
         }
-
-        return null;
     }
 
-    private Loan? LoanOf(Account account, MemoryUse use)
-    {
-        foreach (Loan loan in _loans)
-        {
-            if (loan.Account == account && loan.Use == use)
-            {
-                return loan;
-            }
-        }
-
-        return null;
-    }
-
-    private long BorrowedBytesOf(Holder holder)
-    {
-        long bytes = 0;
-        foreach (Loan loan in _loans)
-        {
-            bytes += loan.Holder == holder ? loan.Bytes : 0;
-        }
-
-        return bytes;
-    }
-
-    /// <summary>The connections of one tenant that are not evicted.</summary>
+    /// <summary>The connections of one tenant that are not evicted. The properties need no lock.</summary>
     internal sealed class Account(Tenant tenant, ByteBudget budget)
     {
         public Tenant Tenant => tenant;
@@ -350,56 +330,32 @@ public sealed partial class ByteBudget(long guaranteedBytes, TimeProvider clock)
 
         public HashSet<Holder> Holders { get; } = [];
 
-        /// <inheritdoc cref="Holder.ChargedBytes"/>
-        public long ChargedBytes { get; set; }
+        /// <summary>The sum of <see cref="Holder.UsedBytes"/>.</summary>
+        public long UsedBytes { get; set; }
 
-        /// <summary>The number of loans and of waiting reservations.</summary>
-        public int ShortageCount { get; set; }
+        /// <summary>Overcommitted bytes count against no share, so a slow upload does not stop the small connections.</summary>
+        public long ChargedBytes => UsedBytes - budget._overcommit.BytesOf(this);
+
+        public int WaiterCount { get; set; }
 
         /// <summary>
         /// 90 % of what the other tenants leave free. At least 1/64 of the limit, even if the others exceed their shares.
         /// </summary>
         public long ShareBytes =>
-            Math.Max(SharedLimit.ShareOf(budget.Limit, budget._chargedBytes - ChargedBytes), budget.Limit / 64);
+            Math.Max(SharedLimit.ShareOf(budget.Limit, budget.ChargedBytes - ChargedBytes), budget.Limit / 64);
 
-        public MemoryLevel Level
-        {
-            get
-            {
-                bool isLarge = Usage.WithFixed >= Math.Max(budget.NegligibleBytes, budget._largestTenantBytes / 2);
-                if ((budget.IsUnderPressure && isLarge)
-                    || (Usage.WithoutFixed > budget.NegligibleBytes && budget.IsHeapAlmostGone()))
-                {
-                    return MemoryLevel.Stopped;
-                }
+        /// <inheritdoc cref="Holder.IsScarce"/>
+        public bool IsScarce =>
+            budget.IsUnderPressure || WaiterCount > 0 || budget._overcommit.Has(this) || UsedBytes > ShareBytes / 2 || IsStopped;
 
-                bool isScarce = budget.IsUnderPressure || ShortageCount > 0 || ChargedBytes > ShareBytes / 2;
-                return isScarce ? MemoryLevel.Scarce : MemoryLevel.Ample;
-            }
-        }
-
-        /// <summary>What is left of the part of the share that a use may take.</summary>
-        public long FreeBytesOf(MemoryUse use) =>
-            use is MemoryUse.Paused or MemoryUse.Listing ? (ShareBytes / 4) - Usage[use] : long.MaxValue;
+        /// <inheritdoc cref="Holder.IsStopped"/>
+        public bool IsStopped =>
+            (budget.IsUnderPressure && Usage.WithFixed >= Math.Max(budget.NegligibleBytes, budget._largestTenantBytes / 2))
+            || (Usage.WithoutFixed > budget.NegligibleBytes && budget.IsHeapAlmostGone());
     }
 
-    /// <summary>
-    /// A loan covers all growth of one use of a connection. The loan ends when that use has shrunk to its earlier size.
-    /// </summary>
-    private sealed class Loan(Holder holder, MemoryUse use)
+    private sealed record Waiter(Reservation Reservation, long Bytes, Account Account)
     {
-        private readonly long _ownBytes = holder.Usage[use];
-
-        public Holder Holder => holder;
-
-        public Account Account { get; } = holder.Account!;
-
-        public MemoryUse Use => use;
-
-        public long BeganAt { get; } = holder.Budget.Clock.GetTimestamp();
-
-        public long Bytes => holder.Usage[use] - _ownBytes;
-
-        public long LargestReservationBytes { get; set; }
+        public Promise Served { get; } = new();
     }
 }

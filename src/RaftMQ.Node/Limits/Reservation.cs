@@ -26,8 +26,8 @@ public sealed class Reservation : IDisposable
     /// </summary>
     public long AnnouncedBytes { get; set; }
 
-    /// <summary>Whether the tenant has used up the part of its share that this use may take. Lock-free.</summary>
-    public bool IsAtLimit => Holder.Account is { } account && account.Usage[Use] > 0 && account.FreeBytesOf(Use) <= 0;
+    /// <summary>Whether this use has a quarter of the tenant's share. Lock-free.</summary>
+    public bool IsAtLimit => Holder.Account is { } account && account.Usage[Use] >= Math.Max(1, account.ShareBytes / 4);
 
     /// <summary>Lets the replica enlarge this reservation to the size of the payloads that it is about to load.</summary>
     public IBodyReservation ForPayloads => _payloads ??= new Payloads(this);
@@ -91,7 +91,7 @@ public sealed class Reservation : IDisposable
     }
 }
 
-/// <summary>What a <see cref="Reservation"/> pays for. Each use has its own loans, so uploads never stop deliveries.</summary>
+/// <summary>What a <see cref="Reservation"/> pays for. Each direction has its own permits, so uploads stop no delivery.</summary>
 public enum MemoryUse
 {
     /// <summary>
@@ -109,11 +109,8 @@ public enum MemoryUse
     /// <summary>Bytes that have arrived and are not submitted yet: frames, messages, transactions and request bodies.</summary>
     Incoming,
 
-    /// <summary>What empties the queues: messages on their way to a client, and the bodies of settlements.</summary>
-    Consuming,
-
-    /// <summary>Responses that grow with the state. They may take a quarter of the tenant's share.</summary>
-    Listing,
+    /// <summary>Messages and lists on their way to a client. Settlements count here, too, so that they wait for no upload.</summary>
+    Outgoing,
 }
 
 /// <summary>The bytes of each use: of one connection, one tenant, or the whole node.</summary>

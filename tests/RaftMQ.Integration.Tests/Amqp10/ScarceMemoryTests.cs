@@ -42,8 +42,8 @@ public sealed class ScarceMemoryTests : Amqp10Test
         await PublishLargeAsync(1, Budget * 3 / 4);
         RawLink link = await BeginWithWindowOfOneAsync();
         await link.NextAsync("transfer");
-        await TestCluster.EventuallyAsync(() => Memory.BytesOf(MemoryUse.Consuming) == 0);
-        using (await TakeAllLoansAsync())
+        await TestCluster.EventuallyAsync(() => Memory.BytesOf(MemoryUse.Outgoing) == 0);
+        using (await TakeAllPermitsAsync())
         {
             // The rest of the message enters the outbox, and waits there for memory.
             await link.Session.FlowAsync(("incoming-window", 1_000));
@@ -62,7 +62,7 @@ public sealed class ScarceMemoryTests : Amqp10Test
         await PublishLargeAsync(1, Budget / 8);
         RawLink browser;
         using (TakeMostOfTheShare())
-        using (await TakeAllLoansAsync())
+        using (await TakeAllPermitsAsync())
         {
             RawLink impatient = await Session.ReceiverAsync(null, 1, Browse);
             browser = await Session.ReceiverAsync(null, 1, Browse);
@@ -142,33 +142,33 @@ public sealed class ScarceMemoryTests : Amqp10Test
         await (await (await OpenAsync()).BeginAsync(("incoming-window", 1))).ReceiverAsync(Queue, 1, attach);
 
     /// <summary>Makes memory scarce for the tenant of the test's clients, until the result is disposed.</summary>
-    private Loans TakeMostOfTheShare()
+    private Permits TakeMostOfTheShare()
     {
         ByteBudget.Holder holder = Memory.Open(fixedBytes: 0, new MeteredClient());
         holder.TryJoin(new Tenant(QueueName.Of("q").VirtualHost));
         Reservation most = holder.Reserve(MemoryUse.Incoming);
         most.Add(Budget * 2 / 3);
-        holder.Level.ShouldBe(MemoryLevel.Scarce);
+        holder.IsScarce.ShouldBeTrue();
         return [most, holder];
     }
 
-    /// <summary>Four other tenants borrow, so that no large read can begin until the result is disposed.</summary>
-    private async Task<IDisposable> TakeAllLoansAsync()
+    /// <summary>Four other tenants overcommit, so that no large read can begin until the result is disposed.</summary>
+    private async Task<IDisposable> TakeAllPermitsAsync()
     {
-        var loans = new Loans();
+        var permits = new Permits();
         for (int i = 0; i < 4; i++)
         {
             ByteBudget.Holder holder = Memory.Open(fixedBytes: 0, new MeteredClient());
             holder.TryJoin(new Tenant(User: $"other{i}"));
-            Reservation loan = holder.Reserve(MemoryUse.Consuming);
-            loans.AddRange([loan, holder]);
-            await loan.AddAsync(2 * Budget, default);
+            Reservation permit = holder.Reserve(MemoryUse.Outgoing);
+            permits.AddRange([permit, holder]);
+            await permit.AddAsync(2 * Budget, default);
         }
 
-        return loans;
+        return permits;
     }
 
-    private sealed class Loans : List<IDisposable>, IDisposable
+    private sealed class Permits : List<IDisposable>, IDisposable
     {
         public void Dispose() => ForEach(each => each.Dispose());
     }

@@ -109,13 +109,13 @@ public abstract class ConnectionTest : IAsyncLifetime
     /// <summary>Lets another connection of the tenant use more than half of the memory, until the result is disposed.</summary>
     protected Reservation MakeMemoryScarce(bool isScarce = true)
     {
-        Reservation used = Own(OpenNeighbour().Reserve(MemoryUse.Listing));
+        Reservation used = Own(OpenNeighbour().Reserve(MemoryUse.Outgoing));
         used.Add(isScarce ? Broker.Memory.Limit * 6 / 10 : 0);
         return used;
     }
 
     /// <summary>
-    /// Lets other connections use all memory and the tenant's loan, until the result is disposed. Only the fixed cost is left.
+    /// Lets other connections use all memory and the tenant's permit, until the result is disposed. Only the fixed cost is left.
     /// </summary>
     protected Reservation UseUpMemory()
     {

@@ -9,11 +9,8 @@ namespace RaftMQ.Integration.Tests.Contract;
 internal sealed class Amqp10Driver : Driver
 {
     private const string Sink = $"/queues/{Scene.Sink}";
-    private const int LargeBytes = 1_000_000;
 
-    private static readonly RawMessage Large = RawMessage.Of(RawMessage.Data(new byte[LargeBytes]));
-
-    private static readonly Composite StreamFromFirst = new(
+    public static readonly Composite StreamFromFirst = new(
         "source", ("address", $"/queues/{Scene.Stream}"),
         ("filter", SymbolMap(("from", new Described(new Symbol("rabbitmq:stream-offset-spec"), "first")))));
 
@@ -26,7 +23,7 @@ internal sealed class Amqp10Driver : Driver
         new("half of a frame", async scene =>
         {
             byte[] start = [.. RawAmqp10Client.SaslHeader, 0, 0, 0x1F, 0xF0, 2, 1, 0, 0, .. new byte[8_100]];
-            Stream connection = await scene.OpenAsync(PortOf(scene));
+            Stream connection = await scene.OpenAsync(scene.AmqpPort);
             await connection.WriteAsync(start);
             return (connection, start.Length);
         }),
@@ -34,26 +31,26 @@ internal sealed class Amqp10Driver : Driver
 
     public override Hold[] Holds =>
     [
-        new("half of a message", MemoryUse.Incoming, scene => ManyTimesAsync(async () =>
-            await SendUnfinishedAsync(await (await BeginAsync(scene)).SenderAsync(Sink)))),
+        new("half of a message", MemoryUse.Incoming, scene => ManyTimesAsync(scene, async () =>
+            await SendUnfinishedAsync(scene, await (await BeginAsync(scene)).SenderAsync(Sink)))),
         new("half of a message on many links", MemoryUse.Incoming, async scene =>
         {
             RawSession session = await BeginAsync(scene);
-            for (int sent = 0; sent < Scene.FloodBytes; sent += LargeBytes)
+            for (int sent = 0; sent < scene.FloodBytes; sent += scene.LargeBytes)
             {
-                await SendUnfinishedAsync(await session.SenderAsync(Sink));
+                await SendUnfinishedAsync(scene, await session.SenderAsync(Sink));
             }
         }),
-        new("an open transaction", MemoryUse.Incoming, scene => ManyTimesAsync(async () =>
+        new("an open transaction", MemoryUse.Incoming, scene => ManyTimesAsync(scene, async () =>
         {
             RawSession session = await BeginAsync(scene);
             RawTransaction transaction = await RawTransaction.DeclareAsync(session);
-            await (await session.SenderAsync(Sink)).SendAsync(Large, ("state", transaction.State()));
+            await (await session.SenderAsync(Sink)).SendAsync(LargeOf(scene), ("state", transaction.State()));
         })),
         new("behind a paused publish", MemoryUse.Paused, async scene =>
         {
             // The whole flood stays within the first credit.
-            var message = RawMessage.Of(RawMessage.Data(new byte[Scene.FloodBytes / Scene.Many]));
+            var message = RawMessage.Of(RawMessage.Data(new byte[scene.FloodBytes / Scene.Many]));
             RawLink link = await (await BeginAsync(scene)).SenderAsync(Sink);
             for (int i = 0; i < Scene.Many; i++)
             {
@@ -70,14 +67,14 @@ internal sealed class Amqp10Driver : Driver
                 "attach", ("name", Scene.LongName(1)), ("handle", 0), ("role", false), ("source", new Composite("source")),
                 ("target", new Composite("target")), ("initial-delivery-count", 0));
             byte[] piece = RawFrames.Of(attach, new Composite("detach", ("handle", 0), ("closed", true)));
-            return scene.FloodAsync(PortOf(scene), RawFrames.Opening(Scene.User, Scene.Password), piece);
+            return scene.FloodAsync(scene.AmqpPort, RawFrames.Opening(Scene.User, Scene.Password), piece);
         })
         {
             StopsTheReader = true,
         },
-        new("unread messages", MemoryUse.Consuming, async scene => await (await BeginAsync(scene)).ReceiverAsync(Sink, 100))
+        new("unread messages", MemoryUse.Outgoing, async scene => await (await BeginAsync(scene)).ReceiverAsync(Sink, 100))
         {
-            PrepareAsync = scene => ManyTimesAsync(() => scene.FillSinkAsync(1, LargeBytes)),
+            PrepareAsync = scene => scene.FillWithLargeAsync(),
         },
     ];
 
@@ -209,10 +206,10 @@ internal sealed class Amqp10Driver : Driver
             scene, Topic(1), RawMessage.Of(RawMessage.AnnotationsSection((name, value)), RawMessage.Data(Scene.Payload)))),
     ];
 
-    /// <summary>Connects <see cref="Scene.User"/>.</summary>
-    public static async Task<RawAmqp10Client> OpenAsync(Scene scene, params (string, object?)[] open)
+    /// <summary>Connects <see cref="Stage.User"/>.</summary>
+    public static async Task<RawAmqp10Client> OpenAsync(Stage scene, params (string, object?)[] open)
     {
-        var client = new RawAmqp10Client(await scene.OpenAsync(PortOf(scene)));
+        var client = new RawAmqp10Client(await scene.OpenAsync(scene.AmqpPort));
         return await client.OpenAsync(RawAmqp10Client.Plain(Scene.User, Scene.Password), open);
     }
 
@@ -230,18 +227,16 @@ internal sealed class Amqp10Driver : Driver
         }
     }
 
-    private static Uri PortOf(Scene scene) => scene.Cluster.Embedded.Nodes[0].AmqpUri;
-
     private static string Topic(int number) => $"/exchanges/amq.topic/t.{number}";
 
     private static Composite JmsQueue(string name) => new("target", ("address", name), ("capabilities", "queue"));
 
-    private static async Task<RawSession> BeginAsync(Scene scene) => await (await OpenAsync(scene)).BeginAsync();
+    private static async Task<RawSession> BeginAsync(Stage scene) => await (await OpenAsync(scene)).BeginAsync();
 
     /// <summary>Sends the same frames in the sessions from 1 on, and discards the replies.</summary>
-    private static async Task<Stream> BeginManyAsync(Scene scene, params Composite[] frames)
+    private static async Task<Stream> BeginManyAsync(Stage scene, params Composite[] frames)
     {
-        Stream connection = await scene.SendAndDiscardAsync(PortOf(scene), RawFrames.Opening(Scene.User, Scene.Password));
+        Stream connection = await scene.SendAndDiscardAsync(scene.AmqpPort, RawFrames.Opening(Scene.User, Scene.Password));
         for (int channel = 1; channel <= Scene.Many; channel++)
         {
             await SendAsync(connection, channel, [RawFrames.Begin(), .. frames]);
@@ -253,13 +248,15 @@ internal sealed class Amqp10Driver : Driver
     private static Task SendAsync(Stream connection, int channel, params Composite[] frames) =>
         connection.WriteAsync(RawFrames.Of(channel, frames)).AsTask();
 
-    private static Task ManyTimesAsync(Func<Task> sendLarge) =>
-        Task.WhenAll(Enumerable.Range(0, Scene.FloodBytes / LargeBytes).Select(_ => sendLarge()));
+    private static RawMessage LargeOf(Stage scene) => RawMessage.Of(RawMessage.Data(new byte[scene.LargeBytes]));
 
-    private static async Task SendUnfinishedAsync(RawLink link)
+    private static Task ManyTimesAsync(Stage scene, Func<Task> sendLarge) =>
+        Task.WhenAll(Enumerable.Range(0, scene.FloodBytes / scene.LargeBytes).Select(_ => sendLarge()));
+
+    private static async Task SendUnfinishedAsync(Stage scene, RawLink link)
     {
         await link.BeginTransferAsync([], ("more", true));
-        foreach (byte[] part in Large.Bytes[..^100].Chunk(100_000))
+        foreach (byte[] part in LargeOf(scene).Bytes[..^100].Chunk(100_000))
         {
             await link.TransferAsync(part, ("more", true));
         }

@@ -25,7 +25,7 @@ internal sealed class AmqpDriver : Driver
         new("half of a frame", async scene =>
         {
             byte[] start = [.. "AMQP"u8, 0, 0, 9, 1, 1, 0, 0, 0, 0, 0x1F, 0xF0, .. new byte[8_100]];
-            Stream connection = await scene.OpenAsync(PortOf(scene));
+            Stream connection = await scene.OpenAsync(scene.AmqpPort);
             await connection.WriteAsync(start);
             return (connection, start.Length);
         }),
@@ -34,16 +34,16 @@ internal sealed class AmqpDriver : Driver
     public override Hold[] Holds =>
     [
         new("half of a message", MemoryUse.Incoming, scene => scene.FloodUnfinishedAsync(
-            PortOf(scene), _ => AddMessage(Opening(), 1_000_000).Written[..^100].ToArray())),
+            scene.AmqpPort, _ => AddMessage(Opening(), scene.LargeBytes).Written[..^100].ToArray())),
         new("an open transaction", MemoryUse.Incoming, scene =>
         {
             FrameWriter start = Opening();
             start.Add(1, AmqpMethod.TxSelect);
-            byte[] open = AddMessage(start, 1_000_000).Written.ToArray();
-            return scene.FloodUnfinishedAsync(PortOf(scene), _ => open);
+            byte[] open = AddMessage(start, scene.LargeBytes).Written.ToArray();
+            return scene.FloodUnfinishedAsync(scene.AmqpPort, _ => open);
         }),
         new("behind a paused publish", MemoryUse.Paused, scene =>
-            scene.FloodAsync(PortOf(scene), Opening().Written, AddMessage(new FrameWriter(), 2_000).Written))
+            scene.FloodAsync(scene.AmqpPort, Opening().Written, AddMessage(new FrameWriter(), 2_000).Written))
         {
             PrepareAsync = scene => scene.FillVirtualHostAsync(),
             StopsTheReader = true,
@@ -52,19 +52,19 @@ internal sealed class AmqpDriver : Driver
         {
             var declare = new FrameWriter();
             declare.Add(1, AmqpMethod.BasicCancel, Scene.LongName(1), None);
-            return scene.FloodAsync(PortOf(scene), Opening().Written, declare.Written);
+            return scene.FloodAsync(scene.AmqpPort, Opening().Written, declare.Written);
         })
         {
             StopsTheReader = true,
         },
-        new("unread messages", MemoryUse.Consuming, async scene =>
+        new("unread messages", MemoryUse.Outgoing, async scene =>
         {
             FrameWriter start = Opening();
             start.Add(1, AmqpMethod.BasicConsume, Ticket, Scene.Sink, "", None, NoArguments);
-            await (await scene.OpenAsync(PortOf(scene))).WriteAsync(start.Written);
+            await (await scene.OpenAsync(scene.AmqpPort)).WriteAsync(start.Written);
         })
         {
-            PrepareAsync = scene => Task.WhenAll(Enumerable.Range(0, 48).Select(_ => scene.FillSinkAsync(1, 1_000_000))),
+            PrepareAsync = scene => scene.FillWithLargeAsync(),
         },
     ];
 
@@ -191,9 +191,7 @@ internal sealed class AmqpDriver : Driver
         }
     }
 
-    private static Uri PortOf(Scene scene) => scene.Cluster.Embedded.Nodes[0].AmqpUri;
-
-    private static FrameWriter Opening() => RawClient.WithChannel(0, Scene.User, Scene.Password);
+    internal static FrameWriter Opening() => RawClient.WithChannel(0, Scene.User, Scene.Password);
 
     private static FrameWriter AddMessage(FrameWriter frames, int bytes, ushort channel = 1)
     {
@@ -202,7 +200,7 @@ internal sealed class AmqpDriver : Driver
         return frames;
     }
 
-    private static Task OnManyChannelsAsync(Scene scene, Action<FrameWriter, ushort> use)
+    private static Task OnManyChannelsAsync(Stage scene, Action<FrameWriter, ushort> use)
     {
         FrameWriter frames = Opening();
         for (ushort channel = 2; channel < 2 + Scene.Many; channel++)
@@ -211,7 +209,7 @@ internal sealed class AmqpDriver : Driver
             use(frames, channel);
         }
 
-        return scene.SendAndDiscardAsync(PortOf(scene), frames.Written);
+        return scene.SendAndDiscardAsync(scene.AmqpPort, frames.Written);
     }
 
     private static async Task<bool> TryAsync(Scene scene, AmqpMethod method, params object[] arguments) =>

@@ -4,7 +4,7 @@ namespace RaftMQ.Integration.Tests.Contract;
 
 /// <summary>
 /// What a protocol tells the contract: all ways in which its clients make the broker hold, store or read something. The rules
-/// are in the tests beside this file, and know no protocol. All clients are those of <see cref="Scene.User"/>.
+/// are in the tests beside this file, and know no protocol. All clients are those of <see cref="Stage.User"/>.
 /// </summary>
 internal abstract class Driver
 {
@@ -54,38 +54,38 @@ internal sealed record UnfinishedHandshake(string Name, Func<Scene, Task<(Stream
     : Way(Name);
 
 /// <param name="Use">The use under which the broker must count the memory.</param>
-/// <param name="FloodAsync">Sends about <see cref="Scene.FloodBytes"/>, and reads nothing. It may never end.</param>
-internal sealed record Hold(string Name, MemoryUse Use, Func<Scene, Task> FloodAsync) : Way(Name)
+/// <param name="FloodAsync">Sends about <see cref="Stage.FloodBytes"/>, and reads nothing. It may never end.</param>
+internal sealed record Hold(string Name, MemoryUse Use, Func<Stage, Task> FloodAsync) : Way(Name)
 {
     /// <summary>Runs before the flood.</summary>
-    public Func<Scene, Task> PrepareAsync { get; init; } = _ => Task.CompletedTask;
+    public Func<Stage, Task> PrepareAsync { get; init; } = _ => Task.CompletedTask;
 
     /// <summary>Whether the node must stop reading. Otherwise it must only bound the memory.</summary>
     public bool StopsTheReader { get; init; }
 }
 
 /// <param name="AddAsync">
-/// Makes the node hold <see cref="Scene.Many"/> more small things. It gets a number for new names. The test measures the heap of
+/// Makes the node hold <see cref="Stage.Many"/> more small things. It gets a number for new names. The test measures the heap of
 /// the whole process, so the client must keep next to nothing.
 /// </param>
-internal sealed record Pile(string Name, Func<Scene, int, Task> AddAsync) : Way(Name)
+internal sealed record Pile(string Name, Func<Stage, int, Task> AddAsync) : Way(Name)
 {
     /// <summary>Runs once, before the first things.</summary>
-    public Func<Scene, Task> PrepareAsync { get; init; } = _ => Task.CompletedTask;
+    public Func<Stage, Task> PrepareAsync { get; init; } = _ => Task.CompletedTask;
 }
 
 /// <param name="TryAsync">Stores one more thing, with a new name from the number. Returns false if the broker refuses it.</param>
 internal sealed record Store(string Name, Stored What, Func<Scene, int, Task<bool>> TryAsync) : Way(Name);
 
 /// <param name="TryAsync">
-/// Publishes a message with one header, a name and a value, for <see cref="Scene.Sink"/>. The value is a number or a string.
+/// Publishes a message with one header, a name and a value, for <see cref="Stage.Sink"/>. The value is a number or a string.
 /// Returns false if the broker refuses the message.
 /// </param>
 internal sealed record HeaderPublish(string Name, Func<Scene, string, object, Task<bool>> TryAsync) : Way(Name);
 
 internal enum Stored
 {
-    /// <summary><see cref="Scene.Payload"/> for <see cref="Scene.Sink"/>, through the topic <c>t/NUMBER</c>.</summary>
+    /// <summary><see cref="Scene.Payload"/> for <see cref="Stage.Sink"/>, through the topic <c>t/NUMBER</c>.</summary>
     TopicMessage,
 
     /// <summary>The same, but the broker may accept it while it refuses publishes.</summary>
@@ -103,7 +103,7 @@ internal enum Stored
 
 /// <param name="TryAsync">
 /// Calls <c>publish</c> once, and returns the payload that the client then gets; null for none. That message has the topic
-/// <c>t/1</c>, is retained, and also goes to <see cref="Scene.Sink"/> and <see cref="Scene.Stream"/>.
+/// <c>t/1</c>, is retained, and also goes to <see cref="Stage.Sink"/> and <see cref="Stage.Stream"/>.
 /// </param>
 internal sealed record Read(string Name, Func<Scene, Func<Task>, Task<string?>> TryAsync) : Way(Name)
 {
@@ -117,7 +117,7 @@ internal sealed record Read(string Name, Func<Scene, Func<Task>, Task<string?>> 
     public bool MayGetNothing { get; init; }
 }
 
-/// <param name="RunAsync">Does <see cref="Scene.Many"/> things at once, and waits for their results.</param>
+/// <param name="RunAsync">Does <see cref="Stage.Many"/> things at once, and waits for their results.</param>
 internal sealed record Burst(string Name, Func<Scene, Task> RunAsync) : Way(Name)
 {
     /// <summary>Runs before the syncs are counted.</summary>

@@ -12,7 +12,7 @@ internal sealed class HttpDriver : Driver
     private const string Sink = $"/v1/queues/{Scene.Sink}";
     private const string Topics = "/v1/exchanges/amq.topic";
 
-    private static readonly string Login =
+    public static readonly string Login =
         $"Host: localhost\r\nAuthorization: Basic {Convert.ToBase64String(Bytes($"{Scene.User}:{Scene.Password}"))}\r\n";
 
     private static readonly MqttConnect Victim = new(IsV5: true, "victim") { IsLasting = true };
@@ -26,7 +26,7 @@ internal sealed class HttpDriver : Driver
         new("headers", async scene =>
         {
             byte[] head = Bytes($"GET /v1/queues?{new string('q', 4_000)} HTTP/1.1\r\nCookie: {new string('c', 16_000)}");
-            Stream connection = await scene.OpenAsync(scene.Cluster.Urls[0]);
+            Stream connection = await scene.OpenAsync(scene.HttpPort);
             await connection.WriteAsync(head);
             return (connection, head.Length);
         }),
@@ -34,18 +34,19 @@ internal sealed class HttpDriver : Driver
 
     public override Hold[] Holds =>
     [
-        new("half of a body", MemoryUse.Incoming, scene => scene.FloodUnfinishedAsync(scene.Cluster.Urls[0], _ =>
-            Bytes($"POST {Sink}/messages?raw=true HTTP/1.1\r\n{Login}Content-Length: 1000000\r\n\r\n".PadRight(1_000_000)))),
-        new("unread messages", MemoryUse.Consuming, scene => scene.FloodUnfinishedAsync(scene.Cluster.Urls[0], _ =>
-            Bytes($"POST {Sink}/receive HTTP/1.1\r\n{Login}Content-Length: 0\r\n\r\n".PadRight(1_000_000, '\n'))))
+        new("half of a body", MemoryUse.Incoming, scene => scene.FloodUnfinishedAsync(scene.HttpPort, _ =>
+            Bytes($"POST {Sink}/messages?raw=true HTTP/1.1\r\n{Login}Content-Length: {scene.LargeBytes}\r\n\r\n"
+                .PadRight(scene.LargeBytes)))),
+        new("unread messages", MemoryUse.Outgoing, scene => scene.FloodUnfinishedAsync(scene.HttpPort, _ =>
+            Bytes($"POST {Sink}/receive HTTP/1.1\r\n{Login}Content-Length: 0\r\n\r\n".PadRight(scene.LargeBytes, '\n'))))
         {
-            PrepareAsync = scene => Task.WhenAll(Enumerable.Range(0, 48).Select(_ => scene.FillSinkAsync(1, 1_000_000))),
+            PrepareAsync = scene => scene.FillWithLargeAsync(),
         },
     ];
 
     public override Pile[] Piles =>
     [
-        new("long polls", (scene, _) => scene.SendOnManySocketsAsync(scene.Cluster.Urls[0], _ => Bytes(
+        new("long polls", (scene, _) => scene.SendOnManySocketsAsync(scene.HttpPort, _ => Bytes(
             $"POST {Sink}/receive HTTP/1.1\r\n{Login}Content-Type: application/json\r\nContent-Length: 16\r\n\r\n"
             + """{"waitMs":60000}"""))),
     ];
@@ -163,7 +164,7 @@ internal sealed class HttpDriver : Driver
             new { routing_key = "t.1", payload = "m", properties = new { headers = Header(name, value) } })),
         new("raw publish", async (scene, name, value) =>
         {
-            Stream connection = await scene.OpenAsync(scene.Cluster.Urls[0]);
+            Stream connection = await scene.OpenAsync(scene.HttpPort);
             await connection.WriteAsync(Bytes(
                 $"POST {Sink}/messages?raw=true HTTP/1.1\r\n{Login}RaftMQ-Header-{name}: {value}\r\nContent-Length: 1\r\n\r\nm"));
             return await IsOkAsync(connection);
@@ -172,7 +173,7 @@ internal sealed class HttpDriver : Driver
 
     public override async Task<bool> LogInAsync(Scene scene, bool isLarge = false)
     {
-        Stream connection = await scene.OpenAsync(scene.Cluster.Urls[0]);
+        Stream connection = await scene.OpenAsync(scene.HttpPort);
         await connection.WriteAsync(
             Bytes($"GET {Sink} HTTP/1.1\r\n{Login}Cookie: {new string('c', isLarge ? 15_000 : 1)}\r\n\r\n"));
         return await IsOkAsync(connection);

@@ -21,7 +21,7 @@ internal sealed class MqttDriver(bool isV5) : Driver
 
     public override UnfinishedHandshake[] Handshakes =>
     [
-        new("half of a CONNECT", async scene => await BeginAsync(await scene.OpenAsync(PortOf(scene)))),
+        new("half of a CONNECT", async scene => await BeginAsync(await scene.OpenAsync(scene.MqttPort))),
         new("the same over WebSocket", async scene =>
         {
             ClientWebSocket socket = scene.Keep(new ClientWebSocket());
@@ -33,24 +33,27 @@ internal sealed class MqttDriver(bool isV5) : Driver
 
     public override Hold[] Holds =>
     [
-        new("half of a PUBLISH", MemoryUse.Incoming, scene => scene.FloodUnfinishedAsync(
-            PortOf(scene), n => [.. Connect($"d{n}").Encode(), .. _packets.Publish("t/1", new string('x', 1_000_000))[..^1]])),
-        new("the filters of large SUBSCRIBE packets", MemoryUse.Incoming, scene => scene.FloodUnfinishedAsync(
-            PortOf(scene),
-            n => [.. Connect($"d{n}").Encode(), .. _packets.Subscribe(0, Enumerable.Repeat(Scene.LongName(1), 700))])),
+        new("half of a PUBLISH", MemoryUse.Incoming, scene =>
+            FloodAfterConnectAsync(scene, _packets.Publish("t/1", new string('x', scene.LargeBytes))[..^1])),
+        new("the filters of large SUBSCRIBE packets", MemoryUse.Incoming, scene =>
+            FloodAfterConnectAsync(scene, _packets.Subscribe(0, Enumerable.Repeat(Scene.LongName(1), 700)))),
         BehindPausedPublish("behind a paused publish", "t/1"),
 
         // MQTT 3 cannot refuse a message without closing the connection.
         .. isV5 ? [BehindPausedPublish("refusals behind a paused publish", "$SYS/refused")] : (Hold[])[],
-        new("unread messages", MemoryUse.Consuming, async scene =>
-            await (await scene.OpenAsync(PortOf(scene))).WriteAsync(Lasting.Encode()))
+        new("unread messages", MemoryUse.Outgoing, async scene =>
+            await (await scene.OpenAsync(scene.MqttPort)).WriteAsync(Lasting.Encode()))
         {
             PrepareAsync = async scene =>
             {
                 await LeaveSessionAsync(scene, ["big"]);
-                RawMqttClient publisher = scene.Keep(await RawMqttClient.ConnectAsync(scene.Cluster, Connect("publisher")));
-                await publisher.SendAsync(Enumerable.Repeat(_packets.Publish("big", new string('x', 1_000_000)), 48));
-                await publisher.SkipAsync(PacketType.PubAck, 48);
+                RawMqttClient publisher = scene.Keep((await RawMqttClient.TryConnectAsync(scene.MqttPort, Connect("sender")))!);
+                byte[] large = _packets.Publish("big", new string('x', scene.LargeBytes));
+                for (long bytes = large.Length; bytes <= scene.FloodBytes; bytes += large.Length)
+                {
+                    MqttPacket reply = (await publisher.CallAsync(large))!;
+                    reply.Type.ShouldBe(PacketType.PubAck, System.Text.Encoding.UTF8.GetString(reply.Body));
+                }
             },
         },
     ];
@@ -58,9 +61,9 @@ internal sealed class MqttDriver(bool isV5) : Driver
     public override Pile[] Piles =>
     [
         new("subscribed devices", (scene, round) => scene.SendOnManySocketsAsync(
-            PortOf(scene), n => [.. Connect($"d{round}-{n}").Encode(), .. _packets.Subscribe(1, [$"devices/{round}/{n}"])])),
+            scene.MqttPort, n => [.. Connect($"d{round}-{n}").Encode(), .. _packets.Subscribe(1, [$"devices/{round}/{n}"])])),
         new("devices with a paused publish", (scene, round) => scene.SendOnManySocketsAsync(
-            PortOf(scene), n => [.. Connect($"d{round}-{n}").Encode(), .. _packets.Publish("t/1", "m")]))
+            scene.MqttPort, n => [.. Connect($"d{round}-{n}").Encode(), .. _packets.Publish("t/1", "m")]))
         {
             PrepareAsync = scene => scene.FillVirtualHostAsync(),
         },
@@ -180,8 +183,6 @@ internal sealed class MqttDriver(bool isV5) : Driver
         return await scene.KeepAsync(RawMqttClient.TryConnectAsync(scene.Cluster, connect)) is not null;
     }
 
-    private static Uri PortOf(Scene scene) => scene.Cluster.Embedded.MqttUri;
-
     private static IEnumerable<string> Filters(string form) =>
         Enumerable.Range(0, Scene.Many).Select(number => form.Replace("{0}", $"{number}", StringComparison.Ordinal));
 
@@ -213,8 +214,11 @@ internal sealed class MqttDriver(bool isV5) : Driver
 
     private MqttConnect Connect(string clientId) => new(isV5, clientId) { User = Scene.User, Password = Scene.Password };
 
+    private Task FloodAfterConnectAsync(Stage scene, byte[] packet) =>
+        scene.FloodUnfinishedAsync(scene.MqttPort, number => [.. Connect($"d{number}").Encode(), .. packet]);
+
     private Hold BehindPausedPublish(string name, string topic) => new(name, MemoryUse.Paused, scene => scene.FloodAsync(
-        PortOf(scene), (byte[])[.. Connect("device").Encode(), .. _packets.Publish("t/1", "paused")],
+        scene.MqttPort, (byte[])[.. Connect("device").Encode(), .. _packets.Publish("t/1", "paused")],
         _packets.Publish(topic, new string('x', 2_000))))
     {
         PrepareAsync = scene => scene.FillVirtualHostAsync(),
@@ -255,9 +259,9 @@ internal sealed class MqttDriver(bool isV5) : Driver
         return await scene.MqttAsync(Lasting) is { } client ? await AcceptAsync(client) : null;
     }
 
-    private async Task LeaveSessionAsync(Scene scene, IEnumerable<string> filters, int qos = 1)
+    private async Task LeaveSessionAsync(Stage scene, IEnumerable<string> filters, int qos = 1)
     {
-        using (RawMqttClient? client = await RawMqttClient.TryConnectAsync(scene.Cluster, Lasting))
+        using (RawMqttClient? client = await RawMqttClient.TryConnectAsync(scene.MqttPort, Lasting))
         {
             await (client?.CallAsync(_packets.Subscribe(qos, filters)) ?? Task.CompletedTask);
         }

@@ -1,4 +1,3 @@
-using System.Net.Sockets;
 using RaftMQ.Broker;
 using RaftMQ.Integration.Tests.Mqtt;
 using RaftMQ.Integration.Tests.Rules;
@@ -11,27 +10,11 @@ using RaftMQ.Testing.Http;
 
 namespace RaftMQ.Integration.Tests.Contract;
 
-/// <summary>
-/// One node for one case of the contract. <see cref="User"/> is no administrator, and may do everything in the default virtual
-/// host. A second virtual host has the queue of a bystander.
-/// </summary>
-internal sealed class Scene : IAsyncDisposable
+/// <summary>A node in the process of the test, for one case of the contract.</summary>
+internal sealed class Scene : Stage, IAsyncDisposable
 {
-    public const string User = "tenant";
-    public const string Password = "correct horse";
-
-    /// <summary>The queue and the stream that get the messages of all topics <c>t/#</c>.</summary>
-    public const string Sink = "sink";
-    public const string Stream = "log";
-
-    public const int Many = 1_000;
-
-    /// <summary>Far more than the budget for clients and the buffers of the operating system together.</summary>
-    public const int FloodBytes = 48 << 20;
-
     public const int ClientBytes = 24 << 20;
 
-    private readonly List<IDisposable> _clients = [];
     private Task<RawChannel>? _amqp;
     private Task<RawAmqp10Client>? _amqp10;
     private Task<RawMqttClient?>? _mqtt;
@@ -47,6 +30,16 @@ internal sealed class Scene : IAsyncDisposable
     public static string Payload { get; } = new('p', 900);
 
     public TestCluster Cluster { get; }
+
+    public override int LargeBytes => 1_000_000;
+
+    public override int FloodBytes => 48 << 20;
+
+    public override Uri HttpPort => Cluster.Urls[0];
+
+    public override Uri AmqpPort => Cluster.Embedded.Nodes[0].AmqpUri;
+
+    public override Uri MqttPort => Cluster.Embedded.MqttUri;
 
     public MessageBroker Broker => Cluster.BrokerOf(1);
 
@@ -66,44 +59,12 @@ internal sealed class Scene : IAsyncDisposable
             NodeOptions node = plan.Node with { ClientBytes = ClientBytes, LendsFreeHeap = false };
             return (configure ?? (same => same))(plan with { Node = node });
         }));
-        await scene.AdminAsync(HttpMethod.Put, $"/api/users/{User}", new { password = Password, tags = "policymaker" });
-        await scene.PermitAsync(".*");
-        await scene.AdminAsync(HttpMethod.Put, "/api/vhosts/other", new { });
-        await scene.AdminAsync(HttpMethod.Put, "/v1/queues/bystander?vhost=other");
-        await scene.AdminAsync(HttpMethod.Put, $"/v1/queues/{Sink}");
-        await scene.AdminAsync(HttpMethod.Put, $"/v1/queues/{Stream}", new { type = "stream" });
-        await scene.BindAsync(Sink);
+        await scene.SetUpAsync();
         return scene;
     }
 
     /// <summary>A new name that fills most of the 255 bytes that a name may have.</summary>
     public static string LongName(int number) => $"{number}".PadRight(200, 'n');
-
-    public Task<Reply> PermitAsync(string pattern) =>
-        AdminAsync(HttpMethod.Put, $"/api/permissions/%2F/{User}", new { configure = pattern, write = pattern, read = pattern });
-
-    public Task<Reply> BindAsync(string queue) =>
-        AdminAsync(HttpMethod.Post, "/v1/exchanges/amq.topic/bindings", new { queue, routingKey = "t.#" });
-
-    /// <summary>Sends a request of the administrator that must succeed.</summary>
-    public async Task<Reply> AdminAsync(HttpMethod method, string path, object? body = null, string? key = null)
-    {
-        Reply reply = await Admin.Send(method, path, body is null ? null : FreshHost.JsonOf(body), key);
-        reply.Status.ShouldBeLessThan(300, $"{method} {path}: {reply.Body}");
-        return reply;
-    }
-
-    /// <summary>Puts messages into <see cref="Sink"/>, at most <see cref="Many"/>.</summary>
-    public Task<Reply> FillSinkAsync(int messages, int bytes = 1) => AdminAsync(
-        HttpMethod.Post, $"/v1/queues/{Sink}/messages",
-        new { messages = Enumerable.Repeat(new { body = new string('x', bytes) }, messages) });
-
-    /// <summary>Lets the default virtual host store no further message.</summary>
-    public async Task FillVirtualHostAsync()
-    {
-        await FillSinkAsync(1);
-        await AdminAsync(HttpMethod.Patch, "/v1/vhosts/%2F/limits", new { maxMessages = 1 });
-    }
 
     /// <summary>The other virtual host can store a message, and can consume it.</summary>
     public async Task BystanderWorksAsync()
@@ -130,45 +91,13 @@ internal sealed class Scene : IAsyncDisposable
     /// <summary>Lets the next way connect again. Some refusals close the connection.</summary>
     public void ForgetClients() => (_mqtt, _amqp, _amqp10) = (null, null, null);
 
-    /// <summary>Closes all clients except those of HTTP, and waits until their sessions have ended.</summary>
-    public Task CloseClientsAsync()
+    public override Task CloseClientsAsync()
     {
-        lock (_clients)
-        {
-            _clients.ForEach(client => client.Dispose());
-        }
-
+        DisposeClients();
         return Eventually.TrueAsync(async () => await UsedAsync(Resource.Consumers) == 0, () => "a consumer is left");
     }
 
-    /// <summary>Opens a socket that buffers little, so that the test notices when the node stops reading.</summary>
-    public async Task<NetworkStream> OpenAsync(Uri port)
-    {
-        TcpClient socket = Keep(new TcpClient { NoDelay = true, SendBufferSize = 64 * 1024, ReceiveBufferSize = 16 * 1024 });
-        await socket.ConnectAsync("127.0.0.1", port.Port);
-        return socket.GetStream();
-    }
-
-    /// <summary>Opens a socket, sends bytes, and discards all that the node sends.</summary>
-    public async Task<NetworkStream> SendAndDiscardAsync(Uri port, ReadOnlyMemory<byte> bytes)
-    {
-        NetworkStream stream = await OpenAsync(port);
-        _ = stream.CopyToAsync(System.IO.Stream.Null, bufferSize: 256);
-        await stream.WriteAsync(bytes);
-        return stream;
-    }
-
-    /// <summary>Opens <see cref="Many"/> sockets in turn.</summary>
-    public async Task SendOnManySocketsAsync(Uri port, Func<int, byte[]> bytesOfConnection)
-    {
-        for (int number = 0; number < Many; number++)
-        {
-            await (await OpenAsync(port)).WriteAsync(bytesOfConnection(number));
-        }
-    }
-
-    /// <summary>Waits until the node has stopped changing what it counts for clients.</summary>
-    public async Task WhenCalmAsync()
+    public override async Task WhenCalmAsync()
     {
         long before = -1;
         for (int calmRounds = 0; calmRounds < 10;)
@@ -181,47 +110,15 @@ internal sealed class Scene : IAsyncDisposable
         }
     }
 
-    /// <summary>Sends the start of a conversation, and then one piece again and again, up to <see cref="FloodBytes"/>.</summary>
-    public async Task FloodAsync(Uri port, ReadOnlyMemory<byte> start, ReadOnlyMemory<byte> piece)
-    {
-        NetworkStream stream = await OpenAsync(port);
-        await stream.WriteAsync(start);
-        byte[] pieces = [.. Enumerable.Repeat(piece.ToArray(), 1 + (64 * 1024 / piece.Length)).SelectMany(each => each)];
-        for (int sent = 0; sent < FloodBytes; sent += pieces.Length)
-        {
-            await stream.WriteAsync(pieces);
-        }
-    }
-
-    /// <summary>Sends the same unfinished message on many connections, up to <see cref="FloodBytes"/>.</summary>
-    public Task FloodUnfinishedAsync(Uri port, Func<int, byte[]> bytesOfConnection) => Task.WhenAll(
-        Enumerable.Range(0, FloodBytes / bytesOfConnection(0).Length)
-            .Select(async number => await (await OpenAsync(port)).WriteAsync(bytesOfConnection(number))));
-
-    /// <summary>Closes the client at the end of the case.</summary>
-    public T Keep<T>(T client)
-        where T : IDisposable
-    {
-        lock (_clients)
-        {
-            _clients.Add(client);
-            return client;
-        }
-    }
-
-    public async Task<T?> KeepAsync<T>(Task<T?> connecting)
-        where T : class, IDisposable => await connecting is { } client ? Keep(client) : null;
-
     /// <summary>The end of the cluster also checks that the clients have left no memory in the books.</summary>
     public async ValueTask DisposeAsync()
     {
-        lock (_clients)
-        {
-            _clients.ForEach(client => client.Dispose());
-        }
-
+        DisposeClients();
         await Http.DisposeAsync();
         await Admin.DisposeAsync();
         Cluster.Logs.Lines.ShouldNotContain(line => line.Contains("internal error", StringComparison.Ordinal));
     }
+
+    protected override Task<Reply> SendAsAdminAsync(HttpMethod method, string path, string? json, string? key) =>
+        Admin.Send(method, path, json, key);
 }

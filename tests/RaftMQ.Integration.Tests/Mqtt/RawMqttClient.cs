@@ -21,10 +21,13 @@ internal sealed class RawMqttClient(bool isV5) : IDisposable
     public Queue<MqttPacket> Pushed { get; } = new();
 
     /// <returns>Null if the broker refuses the client.</returns>
-    public static async Task<RawMqttClient?> TryConnectAsync(TestCluster cluster, MqttConnect connect)
+    public static Task<RawMqttClient?> TryConnectAsync(TestCluster cluster, MqttConnect connect) =>
+        TryConnectAsync(cluster.Embedded.MqttUri, connect);
+
+    public static async Task<RawMqttClient?> TryConnectAsync(Uri port, MqttConnect connect)
     {
         var client = new RawMqttClient(connect.IsV5);
-        await client._socket.ConnectAsync("127.0.0.1", cluster.Embedded.MqttUri.Port);
+        await client._socket.ConnectAsync("127.0.0.1", port.Port);
         if (await client.CallAsync(connect.Encode()) is { Type: PacketType.ConnAck, Body: [var flags, 0, ..] })
         {
             client.IsResumed = flags == 1;

@@ -1,13 +1,4 @@
-using RaftMQ.Node.Limits;
-
 namespace RaftMQ.Node.Tests.Limits;
-
-internal static class HolderLevels
-{
-    public static bool IsEvicted(this ByteBudget.Holder holder) => holder.Level == MemoryLevel.Evicted;
-
-    public static bool IsStopped(this ByteBudget.Holder holder) => holder.Level == MemoryLevel.Stopped;
-}
 
 /// <summary>A clock with one timer, which fires on the thread of the test.</summary>
 internal sealed class ManualClock : TimeProvider

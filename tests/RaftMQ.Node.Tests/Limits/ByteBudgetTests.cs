@@ -21,7 +21,7 @@ public sealed class ByteBudgetTests
 
         Begin(1).TryGrow(20).ShouldBeTrue();
 
-        large.Count(upload => upload.IsWaiting).ShouldBe(7, "one has the loan");
+        large.Count(upload => upload.IsWaiting).ShouldBe(7, "one has the permit");
         _memory.UsedBytes.ShouldBeGreaterThan(Limit);
     }
 
@@ -51,12 +51,11 @@ public sealed class ByteBudgetTests
     }
 
     [Fact]
-    public void Slow_uploads_that_fill_the_share_do_not_stop_deliveries_and_lists()
+    public void Slow_uploads_that_fill_the_share_do_not_stop_deliveries()
     {
         FillWithUploads(host: 1, count: 8);
 
-        Begin(1, MemoryUse.Consuming).TryGrow(5_000).ShouldBeTrue();
-        Begin(1, MemoryUse.Listing).TryGrow(5_000).ShouldBeTrue();
+        Begin(1, MemoryUse.Outgoing).TryGrow(5_000).ShouldBeTrue();
     }
 
     /// <summary>Half-received messages never wait for each other forever, and the memory stays bounded meanwhile.</summary>
@@ -77,7 +76,7 @@ public sealed class ByteBudgetTests
             (Upload Upload, int Bytes)[] ready = [.. open.Where(each => !each.Upload.IsWaiting)];
             ready.ShouldNotBeEmpty("deadlock");
             (Upload upload, int bytes) = ready[random.Next(ready.Length)];
-            upload.Holder.IsEvicted().ShouldBeFalse();
+            upload.Holder.IsEvicted.ShouldBeFalse();
             if (upload.Memory.Bytes < bytes)
             {
                 upload.TryGrow(Math.Min(random.Next(1, 30), bytes - upload.Memory.Bytes));
@@ -99,28 +98,28 @@ public sealed class ByteBudgetTests
     [InlineData(0, true)]
     [InlineData(500, true)]
     [InlineData(1_000, false)]
-    public void A_borrower_is_evicted_for_a_waiter_only_if_it_has_stalled(int bytesPerSecond, bool isEvicted)
+    public void An_upload_with_the_permit_is_evicted_for_a_waiter_only_if_it_has_stalled(int bytesPerSecond, bool isEvicted)
     {
         Upload[] uploads = FillWithUploads(host: 1, count: 3);
-        Upload borrower = uploads.Single(upload => !upload.IsWaiting);
+        Upload admitted = uploads.Single(upload => !upload.IsWaiting);
 
-        Pass(ByteBudget.StallTime * 1.1, () => borrower.Client.TransferredBytes += bytesPerSecond / 10);
+        Pass(ByteBudget.StallTime * 1.1, () => admitted.Client.TransferredBytes += bytesPerSecond / 10);
 
-        uploads.Where(upload => upload.Holder.IsEvicted()).ShouldBe(isEvicted ? [borrower] : []);
+        uploads.Where(upload => upload.Holder.IsEvicted).ShouldBe(isEvicted ? [admitted] : []);
     }
 
     [Fact]
     public void Time_in_which_a_client_waits_for_the_node_does_not_count()
     {
         Upload[] uploads = FillWithUploads(host: 1, count: 3);
-        Upload borrower = uploads.Single(upload => !upload.IsWaiting);
+        Upload admitted = uploads.Single(upload => !upload.IsWaiting);
 
-        borrower.Client.WaitsForClient = false;
+        admitted.Client.WaitsForClient = false;
         Pass(10 * ByteBudget.StallTime);
-        borrower.Client.WaitsForClient = true;
+        admitted.Client.WaitsForClient = true;
         Pass(ByteBudget.StallTime / 2);
 
-        uploads.ShouldAllBe(upload => !upload.Holder.IsEvicted());
+        uploads.ShouldAllBe(upload => !upload.Holder.IsEvicted);
     }
 
     [Fact]
@@ -132,7 +131,7 @@ public sealed class ByteBudgetTests
 
         Pass(10 * ByteBudget.StallTime);
 
-        stalled.Holder.IsEvicted().ShouldBeFalse();
+        stalled.Holder.IsEvicted.ShouldBeFalse();
     }
 
     [Fact]
@@ -145,7 +144,7 @@ public sealed class ByteBudgetTests
 
         Pass(ByteBudget.StallTime * 1.1, () => moving.Client.TransferredBytes += 1_000);
 
-        (stalled.Count(upload => upload.Holder.IsEvicted()), publisher.IsWaiting).ShouldBe((2, false));
+        (stalled.Count(upload => upload.Holder.IsEvicted), publisher.IsWaiting).ShouldBe((2, false));
     }
 
     [Fact]
@@ -157,7 +156,7 @@ public sealed class ByteBudgetTests
 
         Pass(3 * ByteBudget.StallTime, () => Array.ForEach(uploads, upload => upload.Client.TransferredBytes += 1_000));
 
-        idle.Holder.IsEvicted().ShouldBeFalse();
+        idle.Holder.IsEvicted.ShouldBeFalse();
     }
 
     [Fact]
@@ -169,24 +168,24 @@ public sealed class ByteBudgetTests
 
         Pass(3 * ByteBudget.StallTime, () => Array.ForEach(uploads, upload => upload.Client.TransferredBytes += 1_000));
 
-        idle.Holder.IsEvicted().ShouldBeFalse();
+        idle.Holder.IsEvicted.ShouldBeFalse();
     }
 
     [Fact]
     public void A_refused_request_gets_the_memory_of_a_stalled_client_when_it_is_repeated()
     {
-        Upload stalled = Begin(1, MemoryUse.Listing), scrape = Begin(1, MemoryUse.Listing);
+        Upload stalled = Begin(1, MemoryUse.Outgoing), scrape = Begin(1, MemoryUse.Outgoing);
         (stalled.Memory.TryAdd(500), scrape.Memory.TryAdd(500)).ShouldBe((true, false));
 
         Pass(ByteBudget.ReaderStallTime * 0.9);
-        stalled.Holder.IsEvicted().ShouldBeFalse();
+        stalled.Holder.IsEvicted.ShouldBeFalse();
         Pass(ByteBudget.ReaderStallTime * 0.2);
 
-        (stalled.Holder.IsEvicted(), scrape.Memory.TryAdd(500)).ShouldBe((true, true));
+        (stalled.Holder.IsEvicted, scrape.Memory.TryAdd(500)).ShouldBe((true, true));
     }
 
     [Fact]
-    public void A_slow_upload_gives_its_loan_to_a_fast_one_that_waits()
+    public void A_slow_upload_gives_its_permit_to_a_fast_one_that_waits()
     {
         Upload slow = Begin(1), fast = Begin(1);
         (slow.Memory.AnnouncedBytes, fast.Memory.AnnouncedBytes) = (Limit, Limit);
@@ -196,7 +195,7 @@ public sealed class ByteBudgetTests
 
         (fast.IsWaiting, fast.TryGrow(Limit), slow.TryGrow(10)).ShouldBe((false, true, false));
         fast.End();
-        (slow.IsWaiting, slow.Holder.IsEvicted()).ShouldBe((false, false));
+        (slow.IsWaiting, slow.Holder.IsEvicted).ShouldBe((false, false));
     }
 
     [Fact]
@@ -230,7 +229,7 @@ public sealed class ByteBudgetTests
     }
 
     [Fact]
-    public async Task A_connection_that_needs_more_than_any_loan_is_evicted()
+    public async Task A_connection_that_needs_more_than_any_permit_is_evicted()
     {
         Upload upload = Begin(1);
         ByteBudget.Holder holder = upload.Holder;
@@ -244,11 +243,11 @@ public sealed class ByteBudgetTests
         // While the node still works on one of its messages, the connection may get by.
         upload.Client.WaitsForClient = false;
         Pass(ByteBudget.StallTime * 3);
-        holder.IsEvicted().ShouldBeFalse();
+        holder.IsEvicted.ShouldBeFalse();
         upload.Client.WaitsForClient = true;
         Pass(ByteBudget.StallTime * 1.1);
 
-        holder.IsEvicted().ShouldBeTrue();
+        holder.IsEvicted.ShouldBeTrue();
         await Should.ThrowAsync<OperationCanceledException>(grown);
     }
 
@@ -257,7 +256,7 @@ public sealed class ByteBudgetTests
     {
         ByteBudget.Holder large = Open(1, 600), medium = Open(1, 390), last = Open(1, 20);
 
-        (large.IsEvicted(), medium.IsEvicted(), last.IsEvicted()).ShouldBe((true, false, false));
+        (large.IsEvicted, medium.IsEvicted, last.IsEvicted).ShouldBe((true, false, false));
     }
 
     [Fact]
@@ -265,9 +264,9 @@ public sealed class ByteBudgetTests
     {
         ByteBudget.Holder[] many = [.. Enumerable.Range(0, 9).Select(_ => Open(1, 100))];
 
-        Open(2, 150).IsEvicted().ShouldBeFalse();
+        Open(2, 150).IsEvicted.ShouldBeFalse();
 
-        many.Count(account => account.IsEvicted()).ShouldBe(1);
+        many.Count(account => account.IsEvicted).ShouldBe(1);
     }
 
     [Fact]
@@ -276,21 +275,21 @@ public sealed class ByteBudgetTests
         Upload[] uploads = [.. Enumerable.Range(0, 30).Select(_ => Begin(1))];
         Array.ForEach(uploads, upload => upload.Memory.Add(100));
 
-        Open(1, 20).IsEvicted().ShouldBeFalse();
+        Open(1, 20).IsEvicted.ShouldBeFalse();
 
-        uploads.ShouldAllBe(upload => !upload.Holder.IsEvicted());
+        uploads.ShouldAllBe(upload => !upload.Holder.IsEvicted);
     }
 
     [Fact]
     public void Optional_memory_is_given_only_while_the_tenant_has_half_of_its_share_free()
     {
-        Reservation cache = Open(1, 0).Reserve(MemoryUse.Consuming);
+        Reservation cache = Open(1, 0).Reserve(MemoryUse.Outgoing);
         cache.TryAdd(100, isOptional: true).ShouldBeTrue();
         Open(1, 360);
 
         cache.TryAdd(1, isOptional: true).ShouldBeFalse();
 
-        Open(2, 0).Reserve(MemoryUse.Consuming).TryAdd(100, isOptional: true).ShouldBeTrue();
+        Open(2, 0).Reserve(MemoryUse.Outgoing).TryAdd(100, isOptional: true).ShouldBeTrue();
     }
 
     [Theory]
@@ -301,12 +300,12 @@ public sealed class ByteBudgetTests
         FillWithUploads(host: 1, count: 8);
         _memory.IsUnderPressure = isUnderPressure;
 
-        Open(1, 0).Reserve(MemoryUse.Consuming).TryAdd(400).ShouldBeTrue("a message of any size");
-        Open(1, 0, fixedBytes: 50).Reserve(MemoryUse.Consuming).TryAdd(50).ShouldBeTrue("a small one of each connection");
+        Open(1, 0).Reserve(MemoryUse.Outgoing).TryAdd(400).ShouldBeTrue("a message of any size");
+        Open(1, 0, fixedBytes: 50).Reserve(MemoryUse.Outgoing).TryAdd(50).ShouldBeTrue("a small one of each connection");
     }
 
     [Fact]
-    public void Under_pressure_a_worker_can_send_its_result_while_a_paused_publisher_has_the_loan()
+    public void Under_pressure_a_worker_can_send_its_result_while_a_paused_publisher_has_the_permit()
     {
         Upload publisher = Begin(1), other = Begin(1), worker = Begin(1);
         worker.Holder.IsEssential = true;
@@ -318,22 +317,22 @@ public sealed class ByteBudgetTests
     [Fact]
     public void A_refused_list_evicts_no_idle_transaction()
     {
-        Upload transaction = Begin(1), list = Begin(1, MemoryUse.Listing);
+        Upload transaction = Begin(1), list = Begin(1, MemoryUse.Outgoing);
         list.Client.WaitsForClient = false;
-        (transaction.TryGrow(400), list.TryGrow(500), Begin(1, MemoryUse.Listing).Memory.TryAdd(500))
+        (transaction.TryGrow(400), list.TryGrow(500), Begin(1, MemoryUse.Outgoing).Memory.TryAdd(500))
             .ShouldBe((true, true, false));
 
         Pass(3 * ByteBudget.StallTime);
 
-        transaction.Holder.IsEvicted().ShouldBeFalse();
+        transaction.Holder.IsEvicted.ShouldBeFalse();
     }
 
     [Fact]
     public void Slow_downloads_of_large_messages_leave_space_for_small_ones()
     {
-        Enumerable.Range(0, 100).Count(_ => Begin(1, MemoryUse.Consuming).Memory.TryAdd(60)).ShouldBe(12);
+        Enumerable.Range(0, 100).Count(_ => Begin(1, MemoryUse.Outgoing).Memory.TryAdd(60)).ShouldBe(12);
 
-        Enumerable.Range(0, 100).Count(_ => Begin(1, MemoryUse.Consuming).Memory.TryAdd(4)).ShouldBeGreaterThan(40);
+        Enumerable.Range(0, 100).Count(_ => Begin(1, MemoryUse.Outgoing).Memory.TryAdd(4)).ShouldBeGreaterThan(40);
     }
 
     [Fact]
@@ -392,7 +391,7 @@ public sealed class ByteBudgetTests
 
         _memory.EndLargestHolders(1).ShouldBe((1, true));
 
-        many.Append(single).Select(holder => holder.IsEvicted()).ShouldBe([false, false, true, false]);
+        many.Append(single).Select(holder => holder.IsEvicted).ShouldBe([false, false, true, false]);
         (_memory.EndLargestHolders(10), _memory.EndLargestHolders(10)).ShouldBe(((1, true), (2, false)));
         Array.ForEach([.. many, single], holder => holder.Dispose());
         (_memory.UsedBytes, _memory.BytesOf(MemoryUse.Fixed)).ShouldBe((0, 0));
@@ -425,18 +424,18 @@ public sealed class ByteBudgetTests
             Open(1, 0).IsEssential = true;
         }
 
-        (publishers.Count(holder => holder.IsEvicted()), earlier.IsEvicted()).ShouldBe((5, false));
+        (publishers.Count(holder => holder.IsEvicted), earlier.IsEvicted).ShouldBe((5, false));
     }
 
     [Fact]
     public void Under_pressure_only_the_large_tenants_must_not_grow()
     {
         ByteBudget.Holder[] tenants = [Open(1, 0, fixedBytes: 800), Open(2, 0, fixedBytes: 401), Open(3, 0, fixedBytes: 399)];
-        tenants.ShouldAllBe(holder => !holder.IsStopped());
+        tenants.ShouldAllBe(holder => !holder.IsStopped);
 
         _memory.IsUnderPressure = true;
 
-        tenants.Select(holder => holder.IsStopped()).ShouldBe([true, true, false]);
+        tenants.Select(holder => holder.IsStopped).ShouldBe([true, true, false]);
     }
 
     [Fact]
@@ -447,7 +446,7 @@ public sealed class ByteBudgetTests
 
         _memory.IsUnderPressure = true;
 
-        (equal.Count(holder => holder.IsStopped()), small.IsStopped()).ShouldBe((20, false));
+        (equal.Count(holder => holder.IsStopped), small.IsStopped).ShouldBe((20, false));
     }
 
     /// <summary>Returns a connection that holds memory that cannot wait.</summary>
@@ -470,7 +469,7 @@ public sealed class ByteBudgetTests
         return new Upload(holder, client, holder.Reserve(use));
     }
 
-    /// <summary>Lets uploads grow in turn, until all of them wait except for the borrower.</summary>
+    /// <summary>Lets uploads grow in turn, until all of them wait except for the one with the permit.</summary>
     private Upload[] FillWithUploads(uint host, int count)
     {
         Upload[] uploads = [.. Enumerable.Range(0, count).Select(_ => Begin(host))];

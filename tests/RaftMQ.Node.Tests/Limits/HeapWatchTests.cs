@@ -78,10 +78,10 @@ public sealed class HeapWatchTests : IDisposable
         tenants[1].Reserve(MemoryUse.Incoming).Add(_heap.LimitBytes / 110);
 
         (_heap.LivePercent, _heap.GarbagePercent) = (50, 34);
-        tenants.Select(tenant => tenant.IsStopped()).ShouldBe([false, false]);
+        tenants.Select(tenant => tenant.IsStopped).ShouldBe([false, false]);
         _heap.GarbagePercent = 36;
         Pass(10);
-        tenants.Select(tenant => tenant.IsStopped()).ShouldBe([true, false]);
+        tenants.Select(tenant => tenant.IsStopped).ShouldBe([true, false]);
     }
 
     [Fact]
@@ -91,7 +91,7 @@ public sealed class HeapWatchTests : IDisposable
 
         Measure(75);
 
-        (_budget.IsUnderPressure, idle.IsStopped()).ShouldBe((true, false));
+        (_budget.IsUnderPressure, idle.IsStopped).ShouldBe((true, false));
     }
 
     [Fact]
@@ -107,7 +107,7 @@ public sealed class HeapWatchTests : IDisposable
         Measure(59);
         (_budget.IsUnderPressure, _told[^1].HeadroomBytes).ShouldBe((false, null));
 
-        connections.ShouldAllBe(connection => !connection.IsEvicted());
+        connections.ShouldAllBe(connection => !connection.IsEvicted);
         _log.Lines.Count.ShouldBe(2);
     }
 
@@ -118,17 +118,17 @@ public sealed class HeapWatchTests : IDisposable
         Measure(72);
 
         Pass(9_000);
-        connections.ShouldAllBe(connection => !connection.IsEvicted());
+        connections.ShouldAllBe(connection => !connection.IsEvicted);
         Pass(30_000);
 
-        connections.Select(connection => connection.IsEvicted()).ShouldBe([false, false, false, true, true, true]);
+        connections.Select(connection => connection.IsEvicted).ShouldBe([false, false, false, true, true, true]);
     }
 
     [Fact]
     public void From_80_percent_each_measurement_closes_twice_as_many_of_the_largest_connections()
     {
         ByteBudget.Holder[] connections = Open(20);
-        int Closed() => connections.Count(connection => connection.IsEvicted());
+        int Closed() => connections.Count(connection => connection.IsEvicted);
 
         ((int[])[80, 80, 80, 79, 80]).Select(percent =>
         {
@@ -136,7 +136,7 @@ public sealed class HeapWatchTests : IDisposable
             return Closed();
         }).ShouldBe([1, 3, 7, 7, 8]);
 
-        connections[^8..].ShouldAllBe(connection => connection.IsEvicted());
+        connections[^8..].ShouldAllBe(connection => connection.IsEvicted);
     }
 
     [Fact]
@@ -148,7 +148,7 @@ public sealed class HeapWatchTests : IDisposable
 
         Array.ForEach([80, 80, 80, 80], Measure);
 
-        (greedy.Count(each => each.IsEvicted()), neighbours.Count(each => each.IsEvicted())).ShouldBe((4, 1));
+        (greedy.Count(each => each.IsEvicted), neighbours.Count(each => each.IsEvicted)).ShouldBe((4, 1));
     }
 
     [Fact]
@@ -161,10 +161,10 @@ public sealed class HeapWatchTests : IDisposable
         greedy.Dispose();
 
         Array.ForEach([85, 85, 86], Measure);
-        (neighbour.IsStopped(), neighbour.IsEvicted()).ShouldBe((false, false));
+        (neighbour.IsStopped, neighbour.IsEvicted).ShouldBe((false, false));
 
         Measure(88);
-        neighbour.IsEvicted().ShouldBeTrue();
+        neighbour.IsEvicted.ShouldBeTrue();
     }
 
     [Fact]
@@ -173,15 +173,15 @@ public sealed class HeapWatchTests : IDisposable
         ByteBudget.Holder[] first = Open(2);
         Measure(85);
         Measure(85);
-        first.ShouldAllBe(connection => connection.IsEvicted());
+        first.ShouldAllBe(connection => connection.IsEvicted);
 
         ByteBudget.Holder consumer = Open(1)[0];
         Measure(85);
         Measure(86);
-        consumer.IsEvicted().ShouldBeFalse();
+        consumer.IsEvicted.ShouldBeFalse();
 
         Measure(88);
-        consumer.IsEvicted().ShouldBeTrue();
+        consumer.IsEvicted.ShouldBeTrue();
     }
 
     [Fact]

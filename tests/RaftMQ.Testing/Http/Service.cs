@@ -46,7 +46,7 @@ internal sealed class Service(TestCluster cluster, uint node = 1) : IAsyncDispos
     public MessageBroker Broker => Api.Access;
 
     /// <summary>The memory of the messages that were received and are not sent yet.</summary>
-    public long ReceivedBytes => Broker.Memory.BytesOf(RaftMQ.Node.Limits.MemoryUse.Consuming);
+    public long ReceivedBytes => Broker.Memory.BytesOf(RaftMQ.Node.Limits.MemoryUse.Outgoing);
 
     public NodeMonitor Monitor => Api.Monitor;
 

@@ -30,7 +30,7 @@ public sealed class ConnectionMemoryTests
         }
 
         replies.ShouldBeInRange(1_000, Limit / 2 / 100);
-        account.Level.ShouldBe(MemoryLevel.Scarce);
+        account.IsScarce.ShouldBeTrue();
 
         outbox.Complete();
         await outbox.RunAsync(PipeWriter.Create(Stream.Null), (_, _) => throw new NotSupportedException(), _ => { });

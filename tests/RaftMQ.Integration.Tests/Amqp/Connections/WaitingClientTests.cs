@@ -210,7 +210,7 @@ public sealed class WaitingClientTests
 
         using ByteBudget.Holder neighbour = cluster.BrokerOf(1).Memory.Open(0, new MeteredClient());
         neighbour.TryJoin(new Tenant(VirtualHost: 0));
-        await TestCluster.EventuallyAsync(() => neighbour.Level == MemoryLevel.Scarce);
+        await TestCluster.EventuallyAsync(() => neighbour.IsScarce);
     }
 
     private static Task<TestCluster> StartAsync() =>
@@ -257,8 +257,8 @@ public sealed class WaitingClientTests
         {
             using ByteBudget.Holder stalled = budget.Open(0, new MeteredClient { WaitsForClient = true });
             using ByteBudget.Holder waiting = budget.Open(0, new MeteredClient());
-            using Reservation borrowed = stalled.Reserve(MemoryUse.Listing), wanted = waiting.Reserve(MemoryUse.Listing);
-            borrowed.TryAdd(ClientBytes / 4).ShouldBeTrue();
+            using Reservation unread = stalled.Reserve(MemoryUse.Outgoing), wanted = waiting.Reserve(MemoryUse.Outgoing);
+            unread.TryAdd(ClientBytes).ShouldBeTrue();
             await cluster.Clock.AdvanceUntilAsync(wanted.AddAsync(ClientBytes, default), TimeSpan.FromMilliseconds(500));
         }
     }

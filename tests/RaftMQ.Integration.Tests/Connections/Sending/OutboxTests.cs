@@ -33,7 +33,7 @@ public sealed class OutboxTests : IDisposable
         _outbox = new Outbox(_memory, PieceBytes, _clock);
     }
 
-    private long UsedBytes => _memory.BytesOf(MemoryUse.Buffered) + _memory.BytesOf(MemoryUse.Consuming);
+    private long UsedBytes => _memory.BytesOf(MemoryUse.Buffered) + _memory.BytesOf(MemoryUse.Outgoing);
 
     public void Dispose()
     {
@@ -99,7 +99,7 @@ public sealed class OutboxTests : IDisposable
             _outbox.Send(new Message(i, 1), payload);
         }
 
-        _memory.BytesOf(MemoryUse.Consuming).ShouldBeInRange(4_000_000, 4_001_000);
+        _memory.BytesOf(MemoryUse.Outgoing).ShouldBeInRange(4_000_000, 4_001_000);
         _outbox.HasSpace.ShouldBeTrue();
     }
 
@@ -146,7 +146,7 @@ public sealed class OutboxTests : IDisposable
         await TestCluster.EventuallyAsync(() =>
         {
             _clock.Advance(TimeSpan.FromMilliseconds(500));
-            return _memory.BytesOf(MemoryUse.Consuming) == 0;
+            return _memory.BytesOf(MemoryUse.Outgoing) == 0;
         });
         others.Resize(0);
         _areMessagesGone = isGone;
@@ -178,7 +178,7 @@ public sealed class OutboxTests : IDisposable
     {
         using Reservation others = MakeMemoryScarce();
         _outbox.Send(new Message(1, 1), new byte[100_000]);
-        (_memory.BytesOf(MemoryUse.Consuming), _outbox.HasUnsentReplies).ShouldBe((0L, false));
+        (_memory.BytesOf(MemoryUse.Outgoing), _outbox.HasUnsentReplies).ShouldBe((0L, false));
         _outbox.CountUntilSent((16 * 1024) - 96);
         (_outbox.HasSpace, _outbox.HasUnsentReplies).ShouldBe((true, true));
 
@@ -222,7 +222,7 @@ public sealed class OutboxTests : IDisposable
         using Reservation others = MakeMemoryScarce();
         _ = RunAsync();
 
-        await TestCluster.EventuallyAsync(() => _loaded.Count == 5 && _memory.BytesOf(MemoryUse.Consuming) == 0);
+        await TestCluster.EventuallyAsync(() => _loaded.Count == 5 && _memory.BytesOf(MemoryUse.Outgoing) == 0);
         _loads.ShouldBe([(2, 3_984L), (1, 1_992L), (1, 100_192L), (1, 202L)]);
     }
 
@@ -233,8 +233,8 @@ public sealed class OutboxTests : IDisposable
         others.Resize(100_000_000);
         using ByteBudget.Holder neighbour = _budget.Open(0, new MeteredClient());
         neighbour.TryJoin(new Tenant(1));
-        using Reservation loan = neighbour.Reserve(MemoryUse.Consuming);
-        loan.TryAdd(1_000).ShouldBeTrue();
+        using Reservation permit = neighbour.Reserve(MemoryUse.Outgoing);
+        permit.TryAdd(1_000).ShouldBeTrue();
         _outbox.Send(new byte[] { 7 });
         _outbox.Send(new Message(1, 100_000), default);
         Task sending = RunAsync();
@@ -262,7 +262,7 @@ public sealed class OutboxTests : IDisposable
 
         _clock.Advance(TimeSpan.FromMilliseconds(ms));
 
-        _memory.BytesOf(MemoryUse.Consuming).ShouldBe(keeps ? 2 * (250 + 32) : 0);
+        _memory.BytesOf(MemoryUse.Outgoing).ShouldBe(keeps ? 2 * (250 + 32) : 0);
     }
 
     [Theory]
@@ -296,7 +296,7 @@ public sealed class OutboxTests : IDisposable
     {
         _outbox.Send(new Message(1, 1), new byte[entryBytes].AsMemory(0, bytes));
 
-        _memory.BytesOf(MemoryUse.Consuming).ShouldBe(32 + (isCopied ? bytes : entryBytes));
+        _memory.BytesOf(MemoryUse.Outgoing).ShouldBe(32 + (isCopied ? bytes : entryBytes));
         _ = RunAsync();
         await ReadAsync(1);
         await TestCluster.EventuallyAsync(() => UsedBytes == 0 && !_outbox.IsBlocked);
@@ -343,9 +343,9 @@ public sealed class OutboxTests : IDisposable
 
         _ = _outbox.RunAsync(_socket.Writer, (wanted, _) => LoadSlowlyAsync(wanted), _aborts.Enqueue);
 
-        _memory.BytesOf(MemoryUse.Consuming).ShouldBe(250 + 192);
+        _memory.BytesOf(MemoryUse.Outgoing).ShouldBe(250 + 192);
         _clock.Advance(TimeSpan.FromMilliseconds(500));
-        _memory.BytesOf(MemoryUse.Consuming).ShouldBe(0);
+        _memory.BytesOf(MemoryUse.Outgoing).ShouldBe(0);
 
         Task<MessageContent?[]> LoadSlowlyAsync(Delivery[] deliveries)
         {
@@ -356,7 +356,7 @@ public sealed class OutboxTests : IDisposable
 
     private Reservation MakeMemoryScarce()
     {
-        Reservation others = _memory.Reserve(MemoryUse.Listing);
+        Reservation others = _memory.Reserve(MemoryUse.Paused);
         others.Add(60_000_000);
         return others;
     }
@@ -365,7 +365,7 @@ public sealed class OutboxTests : IDisposable
 
     private Task<MessageContent?[]> LoadAsync(Delivery[] deliveries)
     {
-        _loads.Enqueue((deliveries.Length, _memory.BytesOf(MemoryUse.Consuming)));
+        _loads.Enqueue((deliveries.Length, _memory.BytesOf(MemoryUse.Outgoing)));
         Array.ForEach(deliveries, delivery => _loaded.Enqueue(delivery.Position));
         MessageContent? content = _areMessagesGone ? null : new MessageContent(default, default, new byte[1]);
         return Task.FromResult<MessageContent?[]>([.. deliveries.Select(_ => content)]);

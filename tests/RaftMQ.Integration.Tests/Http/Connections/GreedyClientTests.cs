@@ -17,7 +17,7 @@ public sealed class GreedyClientTests : IAsyncDisposable
 {
     private const int Bindings = 100;
 
-    /// <summary>A list reserves a fifth of this budget. The first user gets two lists: one of its share, and a loan.</summary>
+    /// <summary>A list reserves a fifth of this budget. The first user gets three: two of its share, and a permit.</summary>
     private const long FiveListsBytes = 64_000_000;
 
     private static readonly string[] Users = ["eve", "bob", "carol", "dan"];
@@ -40,6 +40,7 @@ public sealed class GreedyClientTests : IAsyncDisposable
         await StartWithLargeListAsync();
         TcpClient unread = await BeginReadingAsync("eve", path);
         await BeginReadingAsync("eve", path);
+        await BeginReadingAsync("eve", path);
         Task<Reply> own = _node.As("eve").Get("/v1/queues");
 
         (await _node.As("bob").Get(path)).Json.GetRawText().Length.ShouldBeGreaterThan(Bindings * 96_000);
@@ -55,12 +56,12 @@ public sealed class GreedyClientTests : IAsyncDisposable
     public async Task A_client_that_does_not_read_gives_way_to_a_waiting_list(string waiting)
     {
         await StartWithLargeListAsync();
-        foreach (string user in Users.Prepend("eve"))
+        foreach (string user in Users.Prepend("eve").Prepend("eve"))
         {
             await BeginReadingAsync(user, "/v1/bindings");
         }
 
-        _node.Access.Memory.BytesOf(MemoryUse.Listing).ShouldBeGreaterThanOrEqualTo(FiveListsBytes);
+        _node.Access.Memory.BytesOf(MemoryUse.Outgoing).ShouldBeGreaterThanOrEqualTo(FiveListsBytes);
         (await _node.Clock.AdvanceUntilAsync(_node.As(waiting).Get("/v1/queues"), TimeSpan.FromSeconds(1)))
             .Status.ShouldBe(200);
     }
@@ -160,14 +161,14 @@ public sealed class GreedyClientTests : IAsyncDisposable
         (await PublishAsync("eve", 900_000)).Status.ShouldBe(200);
         using ByteBudget.Holder stalled = _node.Access.Memory.Open(0, new MeteredClient { WaitsForClient = true });
         stalled.TryJoin(new Tenant(User: "eve"));
-        using Reservation unread = stalled.Reserve(MemoryUse.Consuming);
+        using Reservation unread = stalled.Reserve(MemoryUse.Outgoing);
         unread.Add(1_000_000);
-        unread.TryAdd(1_000_000).ShouldBeTrue("the stalled client has the loan");
+        unread.TryAdd(1_000_000).ShouldBeTrue("the stalled client has the permit");
 
         Task<Reply> receive = _node.As("eve").Post("/v1/queues/jobs/receive", """{"waitMs":1000}""", key);
 
         Reply reply = await _node.Clock.AdvanceUntilAsync(receive, TimeSpan.FromMilliseconds(500));
-        (reply.Status, stalled.Level).ShouldBe((200, MemoryLevel.Evicted));
+        (reply.Status, stalled.IsEvicted).ShouldBe((200, true));
         reply.Json.GetProperty("messages")[0].GetProperty("body").GetString()!.Length.ShouldBe(900_000);
     }
 
@@ -178,9 +179,9 @@ public sealed class GreedyClientTests : IAsyncDisposable
         (await PublishAsync("eve", 900_000)).Status.ShouldBe(200);
         using ByteBudget.Holder reader = _node.Access.Memory.Open(0, new MeteredClient());
         reader.TryJoin(new Tenant(User: "eve"));
-        using Reservation unread = reader.Reserve(MemoryUse.Consuming);
+        using Reservation unread = reader.Reserve(MemoryUse.Outgoing);
         unread.Add(1_000_000);
-        unread.TryAdd(1_000_000).ShouldBeTrue("the reader has the loan");
+        unread.TryAdd(1_000_000).ShouldBeTrue("the reader has the permit");
         int Receives() => _node.Http.Node.Submitted.Count(kind => kind == OperationKind.Receive);
         Task<Reply> poll = _node.As("eve").Post("/v1/queues/jobs/receive", """{"waitMs":20000}""");
         await _node.Http.Node.Polled.WaitAsync(_limit.Token);
@@ -351,7 +352,7 @@ public sealed class GreedyClientTests : IAsyncDisposable
         Reply received = await _node.As("eve").Post("/v1/queues/jobs/receive");
 
         string receipt = received.Json.GetProperty("messages")[0].GetProperty("receipt").GetString()!;
-        await UntilAsync(() => Task.FromResult(_node.Access.Memory.BytesOf(MemoryUse.Consuming) == 0));
+        await UntilAsync(() => Task.FromResult(_node.Access.Memory.BytesOf(MemoryUse.Outgoing) == 0));
         string settle = $$"""{"outcome":"accept","receipts":["{{receipt}}"]}""".PadRight(100_000);
         (await _node.As("eve").Post("/v1/queues/jobs/settle", settle)).Status.ShouldBe(200);
     }
@@ -429,7 +430,7 @@ public sealed class GreedyClientTests : IAsyncDisposable
         }
     }
 
-    /// <summary>A body counts twice, so this upload exceeds what one connection may take, and has its user's loan.</summary>
+    /// <summary>A body counts twice, so this upload exceeds what one connection may take, and has its user's permit.</summary>
     private async Task<TcpClient> StartWithFullUploadAsync(int restBytes = 1_000)
     {
         await StartAsync(clientBytes: 2_400_000);

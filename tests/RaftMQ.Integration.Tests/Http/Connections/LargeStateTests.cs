@@ -149,7 +149,7 @@ public sealed class LargeStateTests(LargeState state) : IClassFixture<LargeState
         await node.Put("/v1/users/other", """{"password":"correct horse"}""");
         node.Login = "other:correct horse";
         await using Stream list = await _http.GetStreamAsync($"http://{node.Address}/api/queues");
-        await TestCluster.EventuallyAsync(() => node.Broker.Memory.BytesOf(MemoryUse.Listing) > LargeState.ClientBytes / 5);
+        await TestCluster.EventuallyAsync(() => node.Broker.Memory.BytesOf(MemoryUse.Outgoing) > LargeState.ClientBytes / 5);
 
         for (int second = 0; second < 20; second++)
         {

@@ -17,7 +17,7 @@ public sealed class LargeBodyTests
     private readonly ByteBudget _budget = new(1_800_000, TimeProvider.System);
 
     [Fact]
-    public async Task A_body_beyond_the_budget_and_the_loan_waits_until_memory_is_released()
+    public async Task A_body_beyond_the_budget_and_the_permit_waits_until_memory_is_released()
     {
         Upload[] uploads = [.. Enumerable.Range(0, 3).Select(_ => new Upload(_budget, contentLength: MaxBytes))];
         await Task.WhenAll(uploads.Select(upload => upload.WriteAsync(MaxBytes, last: true)));
