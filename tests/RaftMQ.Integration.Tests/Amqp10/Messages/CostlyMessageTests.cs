@@ -51,7 +51,7 @@ public sealed class CostlyMessageTests : Amqp10Test
     }
 
     [Fact]
-    public void Random_and_damaged_messages_allocate_no_more_than_a_multiple_of_their_size()
+    public void Random_and_damaged_messages_cost_no_more_than_a_multiple_of_their_size()
     {
         var random = new Random(2);
         int converted = 0;
@@ -60,15 +60,39 @@ public sealed class CostlyMessageTests : Amqp10Test
             object? value = random.Next(4) == 0 ? ArraysOfZeros(random.Next(1, 30)) : RandomValues.Any(random, depth: 4);
             byte[] valid = WithAnnotation(value).Bytes;
             byte[] bytes = round % 2 == 0 ? valid : RandomValues.Damage(random, valid);
-            long before = GC.GetAllocatedBytesForCurrentThread();
 
-            converted += TryConvertBothWays(bytes) ? 1 : 0;
-
-            (GC.GetAllocatedBytesForCurrentThread() - before).ShouldBeLessThan(
-                (256 * bytes.Length) + 65_536, Convert.ToHexString(bytes));
+            converted += ParserCost.Require(bytes, allocatedPerByte: 256, TryConvertBothWays) ? 1 : 0;
         }
 
         converted.ShouldBeInRange(1_000, 2_900);
+    }
+
+    [Fact]
+    public void Thousands_of_a_random_value_cost_no_more_than_a_multiple_of_their_size()
+    {
+        var random = new Random(3);
+        int converted = 0;
+        for (int round = 0; round < 120; round++)
+        {
+            var value = new Encoded(Amqp10Codec.Encode(RandomValues.Any(random, depth: round % 3)));
+            int[] many = [.. Enumerable.Range(0, 60_000 / (8 + Amqp10Codec.Encode(value).Length))];
+            List<object?> list = [.. many.Select(_ => value)];
+            RawMessage message = random.Next(5) switch
+            {
+                0 => WithAnnotation(list),
+                1 => RawMessage.Of(RawMessage.ValueSection(list)),
+                2 => RawMessage.Of(RawMessage.AnnotationsSection([.. many.Select(Named)]), RawMessage.Data("m")),
+                3 => RawMessage.Of(RawMessage.ApplicationPropertiesSection([.. many.Select(Named)]), RawMessage.Data("m")),
+                _ => RawMessage.Of([.. many.Select(_ => new Described(0x76UL, new List<object?> { value }))]),
+            };
+            byte[] bytes = round % 4 == 0 ? RandomValues.Damage(random, message.Bytes) : message.Bytes;
+
+            converted += ParserCost.Require(bytes, allocatedPerByte: 256, TryConvertBothWays) ? 1 : 0;
+
+            (string, object?) Named(int number) => ($"x-{number}", value);
+        }
+
+        converted.ShouldBeInRange(50, 119);
     }
 
     private static bool TryConvertBothWays(byte[] bytes)

@@ -121,21 +121,33 @@ public sealed class ValidPacketTests
         {
             (MqttVersion version, string packet) = Valid[random.Next(Valid.Length)];
             byte[] bytes = Damaged(Packets.Bytes(packet), random);
-            long before = GC.GetAllocatedBytesForCurrentThread();
-            try
-            {
-                Packets.Read(bytes, i % 5 == 0 ? (MqttVersion)random.Next(3, 6) : version);
-            }
-            catch (MqttException error)
-            {
-                (error.Message.Length < 200 && MqttText.IsAllowed(error.Message)).ShouldBeTrue(error.Message);
-                refused++;
-            }
+            MqttVersion readAs = i % 5 == 0 ? (MqttVersion)random.Next(3, 6) : version;
 
-            (GC.GetAllocatedBytesForCurrentThread() - before).ShouldBeLessThan((64 * bytes.Length) + 65_536);
+            refused += ParserCost.Require(bytes, allocatedPerByte: 64, input => IsRefused(input, readAs)) ? 1 : 0;
         }
 
         refused.ShouldBeInRange(Inputs / 4, Inputs * 19 / 20);
+    }
+
+    [Fact]
+    public void Thousands_of_a_random_part_cost_no_more_than_a_multiple_of_their_size()
+    {
+        const int Inputs = 300;
+        var random = new Random(2);
+        int refused = 0;
+        for (int i = 0; i < Inputs; i++)
+        {
+            (MqttVersion version, string packet) = Valid[random.Next(Valid.Length)];
+            string[] words = packet.Split(' ', StringSplitOptions.RemoveEmptyEntries);
+            int start = random.Next(1, words.Length);
+            string[] part = [.. words.Skip(start).Take(random.Next(1, 4)).TakeWhile(word => word is not ("[" or "]"))];
+            string[] pumped = [.. words[..start], .. Enumerable.Repeat(part, 5_000).SelectMany(each => each), .. words[start..]];
+            byte[] bytes = Packets.Bytes(string.Join(' ', pumped));
+
+            refused += ParserCost.Require(bytes, allocatedPerByte: 64, input => IsRefused(input, version)) ? 1 : 0;
+        }
+
+        refused.ShouldBeInRange(Inputs / 10, Inputs * 9 / 10);
     }
 
     [Theory]
@@ -196,6 +208,20 @@ public sealed class ValidPacketTests
     public void A_text_has_no_control_characters_and_no_non_characters_at_any_place(bool isAllowed, int[] codePoints) =>
         codePoints.Select(char.ConvertFromUtf32).SelectMany(each => (string[])[$"{each}a", $"é{each}", $"a😀b{each}"])
             .ShouldAllBe(text => MqttText.IsAllowed(text) == isAllowed && IsAllowedInUtf8(text) == isAllowed);
+
+    private static bool IsRefused(byte[] bytes, MqttVersion version)
+    {
+        try
+        {
+            Packets.Read(bytes, version);
+            return false;
+        }
+        catch (MqttException error)
+        {
+            (error.Message.Length < 200 && MqttText.IsAllowed(error.Message)).ShouldBeTrue(error.Message);
+            return true;
+        }
+    }
 
     private static bool IsAllowedInUtf8(string text) => MqttText.IsAllowed(System.Text.Encoding.UTF8.GetBytes(text));
 
