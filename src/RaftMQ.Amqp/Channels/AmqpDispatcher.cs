@@ -66,7 +66,7 @@ internal sealed class AmqpDispatcher(AmqpConnection connection, AmqpHandler hand
 
         // Update the counts before channel.close-ok, so that a client at its limit can open a channel again at once.
         Remove(channel);
-        if (method == AmqpMethod.ChannelClose && !channel.HasUnreportedPublishes)
+        if (method == AmqpMethod.ChannelClose && !channel.HasOpenOutcomes)
         {
             channel.Reply(AmqpMethod.ChannelCloseOk);
         }

@@ -57,10 +57,10 @@ public abstract class ClientChannel : IClientChannel
     public bool HasEnded { get; private set; }
 
     /// <summary>
-    /// Whether the channel has ended while its publishes were paused, because the connection ends. They may still get results, so
-    /// the client must not be told that the channel is closed.
+    /// Whether the channel has ended while its publishes were paused or its settlements were retried, because the connection
+    /// ends. Their outcome is open, so the client must not be told that the channel is closed.
     /// </summary>
-    public bool HasUnreportedPublishes { get; private set; }
+    public bool HasOpenOutcomes { get; private set; }
 
     /// <summary>Whether no further message is sent to the client.</summary>
     public bool HasStopped =>
@@ -116,6 +116,16 @@ public abstract class ClientChannel : IClientChannel
     /// </summary>
     /// <param name="isRead">Whether the client reads all that the node has written, because the connection is not lost.</param>
     public virtual Task EndWithConnectionAsync(bool isRead) => FlushAndFreeAsync(isRead);
+
+    /// <summary>
+    /// Completes when the submitted settlements are executed, or the connection ends. The reply to a close confirms them. A node
+    /// that is cut off cannot execute them, and so closes the connection with an error instead.
+    /// </summary>
+    public async Task WhenSettledAsync()
+    {
+        await Settlements.FlushAsync();
+        HasOpenOutcomes |= !await Settlements.WaitForRetriesAsync(maxLeft: 0);
+    }
 
     /// <summary>Returns all messages that the client has not settled to their queues.</summary>
     public virtual void ReturnAll(SettleOutcome outcome = SettleOutcome.Close)
@@ -180,14 +190,14 @@ public abstract class ClientChannel : IClientChannel
         await EndConsumersAsync();
         ReturnAll();
         Settlements.Send();
-        await Settlements.FlushAsync();
+        await WhenSettledAsync();
     }
 
     private async Task FlushAndFreeAsync(bool isRead)
     {
         HasEnded = true;
         DropUnfinished();
-        HasUnreportedPublishes = !await Publisher.FlushAsync();
+        HasOpenOutcomes = !await Publisher.FlushAsync();
         Publisher.Complete();
         if (isRead)
         {

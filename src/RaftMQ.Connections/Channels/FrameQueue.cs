@@ -21,8 +21,8 @@ internal sealed class FrameQueue(Reservation memory)
     private int _length;
     private int _nextBlockBytes = MinBlockBytes;
 
-    /// <summary>Takes effect before the frames that are still in the queue.</summary>
-    public CloseRequest? CloseRequest { get; set; }
+    /// <summary>They take effect before the frames that are still in the queue.</summary>
+    public List<CloseRequest>? CloseRequests { get; set; }
 
     /// <summary>The number of the frame that is being executed. All frames of the channel with lower numbers are done.</summary>
     public long Current { get; set; }
@@ -64,6 +64,12 @@ internal sealed class FrameQueue(Reservation memory)
         _length += bytes;
     }
 
+    public bool TryTakeCloseRequest(out CloseRequest? request)
+    {
+        request = CloseRequests?.FirstOrDefault();
+        return request is not null && CloseRequests!.Remove(request);
+    }
+
     /// <summary>Takes the oldest block. The caller must <see cref="Return"/> it.</summary>
     public bool TryTake(out ArraySegment<byte> block)
     {
@@ -95,5 +101,16 @@ internal sealed class FrameQueue(Reservation memory)
     }
 }
 
-/// <summary>A request to close a busy channel, from an operator or after a timeout.</summary>
-internal sealed record CloseRequest(IClientChannel Channel, ChannelCloseReason Reason);
+/// <summary>A request to close a channel, from an operator or after a timeout.</summary>
+internal sealed record CloseRequest(IClientChannel Channel, ChannelCloseReason Reason)
+{
+    /// <summary>
+    /// A request may end only one link of the channel, so it must not replace a request with another reason. It replaces its own
+    /// repetition, which bounds the list.
+    /// </summary>
+    public void AddTo(List<CloseRequest> requests)
+    {
+        requests.RemoveAll(each => each.Reason.Text == Reason.Text && each.Reason.Late?.Queue == Reason.Late?.Queue);
+        requests.Add(this);
+    }
+}

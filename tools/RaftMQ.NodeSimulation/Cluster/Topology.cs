@@ -73,7 +73,10 @@ internal sealed class Topology
     /// <summary>Whether a limit may pause publishers.</summary>
     public bool MayBeFull { get; set; }
 
-    public bool HasClosedChannel { get; set; }
+    public bool HasClosedChannel => ClosedChannels.Count > 0;
+
+    /// <summary>The channels that the operator has asked to close.</summary>
+    public HashSet<object> ClosedChannels { get; } = [];
 
     /// <summary>When the last client has begun to drain the queues.</summary>
     public long DrainedFrom { get; set; } = World.Never;

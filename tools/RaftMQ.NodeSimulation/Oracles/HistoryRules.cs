@@ -74,7 +74,8 @@ internal sealed class HistoryRules(World world)
         }
 
         // As in RabbitMQ, an error ends only its own channel. A client that is leaving may not see the error any more.
-        bool mayBeInvalid = result.IsAbandoned || result.Route.MayBeMissingSince != World.Never;
+        bool mayBeInvalid = result.IsAbandoned || result.Route.MayBeMissingSince != World.Never
+            || world.Topology.ClosedChannels.Contains(result.Publisher);
         return (mayBeInvalid && result.Publisher != job.Consumer.Channel)
             || (result.State == PublishState.Refused && !result.IsAbandoned);
     }

@@ -90,7 +90,7 @@ internal sealed class Operator(World world)
         if (world.Random.Percent(50) && connection is AmqpConnection amqp && world.TryPick(amqp.Channels, out IChannel? channel))
         {
             number = channel.Number;
-            _topology.HasClosedChannel = true;
+            _topology.ClosedChannels.Add(channel);
         }
         else
         {

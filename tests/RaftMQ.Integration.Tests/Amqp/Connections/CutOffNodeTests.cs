@@ -142,6 +142,33 @@ public sealed class CutOffNodeTests
         new ArgumentReader((await client.ReadAsync(AmqpMethod.ConnectionClose)).Arguments).Short().ShouldBe((ushort)320);
     }
 
+    [Theory]
+    [InlineData(0)]
+    [InlineData(1)]
+    public async Task No_close_is_confirmed_whose_acknowledgements_the_node_could_not_execute(ushort channel)
+    {
+        await using TestCluster cluster = await TestCluster.StartAsync();
+        using var client = new RawConnection(cluster);
+        FrameWriter frames = RawClient.WithChannel();
+        frames.Add(1, AmqpMethod.QueueDeclare, (ushort)0, "a", (byte)2, 0U);
+        frames.Add(1, AmqpMethod.BasicPublish, (ushort)0, "", "a", (byte)0);
+        frames.Content(1, [0, 0], "m"u8, 4_096);
+        frames.Add(1, AmqpMethod.BasicGet, (ushort)0, "a", (byte)0);
+        await client.SendAsync(frames.Written);
+        await client.ReadAsync(AmqpMethod.BasicGetOk);
+        cluster.Node.IsRefusing = true;
+        var last = new FrameWriter();
+        last.Add(1, AmqpMethod.BasicAck, 1UL, (byte)0);
+        last.Add(channel, channel == 0 ? AmqpMethod.ConnectionClose : AmqpMethod.ChannelClose, (ushort)200, "", 0U);
+
+        await client.SendAsync(last.Written);
+        await TestCluster.EventuallyAsync(() => cluster.Node.Refused >= 4);
+        cluster.Node.Status.Permit!.End();
+
+        (await client.ReadAsync(AmqpMethod.ChannelCloseOk, AmqpMethod.ConnectionCloseOk, AmqpMethod.ConnectionClose))
+            .Method.ShouldBe(AmqpMethod.ConnectionClose);
+    }
+
     private static Task<TestCluster> StartAsync() => TestCluster.StartAsync(
         3, options => options with
         {

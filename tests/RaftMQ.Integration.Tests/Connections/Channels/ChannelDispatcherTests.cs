@@ -72,6 +72,23 @@ public sealed class ChannelDispatcherTests : ConnectionTest
         Channels.Executed.ShouldBe(["1 Hold", "1 late"]);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_close_request_is_not_replaced_by_one_with_another_reason(bool isBusy)
+    {
+        await RunAsync(1, Kind.Open);
+        Send(1, isBusy ? Kind.Hold : Kind.Data);
+
+        Channels.RequestClose(1, new("operator"));
+        await (isBusy ? Channels.OnReadAsync() : ValueTask.CompletedTask);
+        Channels.RequestClose(1, new("late"));
+        await Channels.OnReadAsync();
+        await ReleaseAsync();
+
+        Channels.Executed.Last().ShouldBe("1 operator");
+    }
+
     [Fact]
     public async Task A_close_request_for_a_busy_channel_spares_the_next_channel_of_that_number()
     {
