@@ -105,7 +105,9 @@ public sealed class HeapWatch : IDisposable
 
     private void Check()
     {
-        _budget.FreeHeapBytes = StateBytes is null ? 0 : Percent(ForClientsAndQueues) - StateBytes();
+        // A connection that waits for memory has a full socket buffer, which is about as large as its fixed cost.
+        long ofConnections = 2 * _budget.BytesOf(MemoryUse.Fixed);
+        _budget.FreeHeapBytes = StateBytes is null ? 0 : Percent(ForClientsAndQueues) - StateBytes() - ofConnections;
         (long collection, long liveBytes) = _heap.LastFullCollection;
         (long usedBytes, long nowMs) = (_heap.UsedBytes, _budget.Clock.NowMs());
         if (collection != _lastCollection)

@@ -109,7 +109,9 @@ public enum MemoryUse
     /// <summary>Bytes that have arrived and are not submitted yet: frames, messages, transactions and request bodies.</summary>
     Incoming,
 
-    /// <summary>Messages and lists on their way to a client. Settlements count here, too, so that they wait for no upload.</summary>
+    /// <summary>
+    /// Messages and lists on their way to a client. Settlements count here, too, so that they wait for no upload.
+    /// </summary>
     Outgoing,
 }
 

@@ -13,6 +13,9 @@ internal sealed class Pod : Stage, IDisposable
     /// <summary>The large messages of a queue that is prepared for <see cref="Repeats"/>.</summary>
     private const int LargeMessages = 8;
 
+    /// <summary>The end of the node's log explains a failure. Most other lines only say that the flood was refused.</summary>
+    private const int LastLines = 30;
+
     private readonly Machine _machine = Machine.OnLoopback(1)[0] with
     {
         Amqp = FreePorts.TakeAddress(),
@@ -134,8 +137,8 @@ internal sealed class Pod : Stage, IDisposable
         DisposeClients();
         _neighbour?.Dispose();
         _admin.Dispose();
-        IEnumerable<string> warnings = _cluster.Outputs().Split('\n').Where(line => line.Contains(" warn ")).TakeLast(10);
-        TestContext.Current.TestOutputHelper?.WriteLine(string.Join('\n', warnings.Prepend("the node's last warnings:")));
+        IEnumerable<string> lines = _cluster.Outputs().Split('\n').Where(line => !line.Contains("(user tenant"));
+        TestContext.Current.TestOutputHelper?.WriteLine(string.Join('\n', lines.TakeLast(LastLines)));
         _cluster.Dispose();
     }
 

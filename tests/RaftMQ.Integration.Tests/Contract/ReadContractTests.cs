@@ -146,7 +146,7 @@ public sealed class ReadContractTests
         return stored.Text("id")!;
     }
 
-    /// <summary>Permits all topics and filters of <see cref="Scene.User"/> except <c>t/1</c>.</summary>
+    /// <summary>Permits all topics and filters of <see cref="Stage.User"/> except <c>t/1</c>.</summary>
     internal static Task ForbidTopicAsync(Scene scene) => scene.AdminAsync(
         HttpMethod.Put, $"/api/topic-permissions/%2F/{Scene.User}",
         new { exchange = "amq.topic", write = @"^(?!t\.1$)", read = @"^(?!t\.1$)" });

@@ -45,7 +45,7 @@ internal sealed class Scene : Stage, IAsyncDisposable
 
     public Service Admin { get; }
 
-    /// <summary>The HTTP client of <see cref="User"/>.</summary>
+    /// <summary>The HTTP client of <see cref="Stage.User"/>.</summary>
     public Service Http { get; }
 
     /// <summary>For each group of client errors: the queue in whose diagnosis it appears, or null.</summary>
@@ -77,14 +77,14 @@ internal sealed class Scene : Stage, IAsyncDisposable
 
     public Task<long> UsedAsync(Resource resource) => ReadAsync(state => state.Used(0, resource));
 
-    /// <summary>The one AMQP channel of <see cref="User"/>.</summary>
+    /// <summary>The one AMQP channel of <see cref="Stage.User"/>.</summary>
     public Task<RawChannel> AmqpAsync() =>
         _amqp ??= KeepAsync<RawChannel>(RawChannel.OpenAsync(Cluster, "/", User, Password)!)!;
 
-    /// <summary>The one client of AMQP 1.0 of <see cref="User"/>.</summary>
+    /// <summary>The one client of AMQP 1.0 of <see cref="Stage.User"/>.</summary>
     public Task<RawAmqp10Client> Amqp10Async() => _amqp10 ??= Amqp10Driver.OpenAsync(this);
 
-    /// <summary>The one MQTT client of <see cref="User"/> that the ways share; null if the broker has refused it.</summary>
+    /// <summary>The one MQTT client of <see cref="Stage.User"/> that the ways share; null if the broker has refused it.</summary>
     public Task<RawMqttClient?> MqttAsync(MqttConnect connect) =>
         _mqtt ??= KeepAsync(RawMqttClient.TryConnectAsync(Cluster, connect));
 

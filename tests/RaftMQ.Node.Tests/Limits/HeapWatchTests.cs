@@ -198,6 +198,11 @@ public sealed class HeapWatchTests : IDisposable
             clock.Advance(TimeSpan.FromSeconds(1));
             return Math.Round(100.0 * budget.Limit / _heap.LimitBytes, 1);
         }).ShouldBe([40, 30, 12.5]);
+
+        stateBytes = 0;
+        using ByteBudget.Holder connections = budget.Open((int)(_heap.LimitBytes / 20), new MeteredClient());
+        clock.Advance(TimeSpan.FromSeconds(1));
+        Math.Round(100.0 * budget.Limit / _heap.LimitBytes, 1).ShouldBe(30);
     }
 
     public void Dispose() => _watch.Dispose();

@@ -139,11 +139,13 @@ public sealed class ConsumerTests : ChannelTest
         await ConsumeAsync("a", "me");
 
         Cluster.Node.IsRefusing = true;
-        await Channel.CloseAsync();
+        Task closed = Channel.CloseAsync();
+        await TestCluster.EventuallyAsync(() => Cluster.Node.Refused >= 2);
         Cluster.Node.IsRefusing = false;
 
+        await closed;
         await OpenChannelAsync();
-        await TestCluster.EventuallyAsync(() => Channel.ConsumerCountAsync("a").Result == 0);
+        (await Channel.ConsumerCountAsync("a")).ShouldBe(0u);
     }
 
     [Fact]
@@ -156,10 +158,12 @@ public sealed class ConsumerTests : ChannelTest
         Cluster.Node.Submitted.Clear();
 
         await Channel.BasicAckAsync(1, multiple: false);
-        await Channel.CloseAsync();
+        Task closed = Channel.CloseAsync();
+        await TestCluster.EventuallyAsync(() => Cluster.Node.Refused >= 4);
 
         Cluster.Node.Submitted.Distinct().ShouldBe([Queues.Operations.OperationKind.Settle]);
         Cluster.Node.IsRefusing = false;
+        await closed;
         await TestCluster.EventuallyAsync(() => Cluster.QueuesOf(1).Status.MessageCount == 0);
     }
 

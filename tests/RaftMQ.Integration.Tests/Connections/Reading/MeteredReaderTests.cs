@@ -136,6 +136,22 @@ public sealed class MeteredReaderTests : ConnectionTest
     }
 
     [Fact]
+    public async Task A_client_that_has_disconnected_is_not_read_on_beyond_the_share_of_its_tenant()
+    {
+        Own(Connection.Memory.Reserve(MemoryUse.Incoming)).Add(100_000);
+        UseUpMemory();
+        Own(Accept().Memory.Reserve(MemoryUse.Incoming)).Add(Broker.Memory.Limit);
+        Task<ReadResult> read = SendAndReadAsync(1);
+        await AdvanceUntilAsync(() => Connection.IsBlocked);
+
+        Socket.Disconnect();
+
+        await AdvanceUntilAsync(() => read.IsCompleted);
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => read);
+        Connection.Input.HasUnhandledBytes.ShouldBeFalse();
+    }
+
+    [Fact]
     public async Task A_parsed_frame_gets_no_memory_if_its_client_disconnects_while_it_waits()
     {
         UseUpMemory();
