@@ -12,6 +12,9 @@ public readonly record struct ClusterFeatures(int Version)
 
     // Version 4
 
+    /// <summary>Whether long queues are packed into blocks (src/RaftMQ.Queues/README.md#packed-blocks).</summary>
+    public bool PacksMessages => Version >= 4;
+
     /// <summary>Whether <see cref="Transaction.UsesHeadroom"/> and <see cref="Transaction.IsPipelined"/> exist.</summary>
     public bool HasHeadroom => Version >= 4;
 

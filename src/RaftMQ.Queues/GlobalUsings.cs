@@ -8,6 +8,7 @@ global using System.Numerics;
 global using System.Runtime.CompilerServices;
 global using System.Runtime.InteropServices;
 global using System.Text;
+global using RaftMQ.Queues.Blocks;
 global using RaftMQ.Queues.Entries;
 global using RaftMQ.Queues.Events;
 global using RaftMQ.Queues.Limits;

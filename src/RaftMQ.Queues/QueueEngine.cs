@@ -36,6 +36,7 @@ public sealed partial class QueueEngine
             if (hasNewDefaults)
             {
                 VersionRaise.RenewDefaults(_state);
+                Packing.Reindex(_state);
             }
         }
     }
@@ -108,7 +109,8 @@ public sealed partial class QueueEngine
     /// </summary>
     public long NextAdvanceMs =>
         _state.VirtualHosts.FirstDeleted is not null || _state.Topology.FirstDeleted is not null
-        || _state.Queues.PendingCleanup.Count > 0 ? 0
+        || _state.Queues.PendingCleanup.Count > 0
+        || _state.Queues.FirstToPack is not null || _state.Trash.FirstToPack is not null ? 0
         : Math.Min(_state.Queues.NextDueMs, Math.Min(_state.RequestKeys.NextDropMs, Trashing.NextDueMs(_state)));
 
     internal EngineState State => _state;
@@ -508,5 +510,5 @@ public sealed partial class QueueEngine
     private ExchangeInfo InfoOf(Exchange exchange) => exchange.ToInfo(_state.Queues.Find(exchange.DelayQueue));
 
     private static bool HasMessagesToReceive(Queue? queue) =>
-        queue is { IsPaused: false } && queue.Messages.Ready + queue.Messages.Isolated > 0;
+        queue is { IsPaused: false } && (queue.AwaitsMemory ? 0 : queue.Messages.Ready) + queue.Messages.Isolated > 0;
 }

@@ -17,6 +17,7 @@ internal static class DerivedState
             yield return string.Join(',', queue.Filters.OrderBy(each => each.Value.Id).Select(each => (each.Key, each.Value.Id)));
             yield return state.Queues.FirstOwnedFrom(queue.Owner)?.Id ?? 0;
             yield return new { messages.Ready, messages.Held, messages.Delayed, messages.Isolated, messages.Parked };
+            yield return new { messages.Packed, messages.BodyBytes, messages.Shared, messages.MemoryBytes };
             yield return new
             {
                 messages.Blocked,
@@ -44,6 +45,7 @@ internal static class DerivedState
         }
 
         yield return new { state.Trash.Use, state.Trash.SnapshotBytes, Oldest = state.Trash.Oldest?.Id };
+        yield return new { Queue = state.Queues.FirstToPack?.Id, Entry = state.Trash.FirstToPack?.Id };
         foreach (HostTrash host in state.Trash.Hosts)
         {
             yield return new { host.Use, Kept = string.Join(',', host.Kept), Notices = string.Join(',', host.Notices) };

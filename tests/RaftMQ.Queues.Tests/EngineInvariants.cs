@@ -91,7 +91,13 @@ internal sealed class EngineInvariants
     {
         Message[] messages = [.. engine.State.Queues.InOrder.Concat(engine.State.Queues.PendingCleanup)
             .SelectMany(queue => queue.Messages.InOrder(), (_, stored) => stored.Message)];
-        long bytes = messages.DistinctBy(message => (message.Entry, message.Offset)).Sum(message => message.Length);
+        Message[] bodies = [.. messages.DistinctBy(message => (message.Entry, message.Offset))];
+
+        // Packing takes the flag from the last copy of a body. Only a copy from the trash can then count that body again.
+        Message[] counted = engine.Limits.BlockPositions == EngineLimits.Default.BlockPositions ? bodies
+            : [.. messages.Where(each => each.IsShared).DistinctBy(each => (each.Entry, each.Offset)),
+                .. messages.Where(each => !each.IsShared)];
+        long bytes = counted.Sum(message => message.Length);
         (engine.Used(Resource.Messages), engine.MessageBytes).ShouldBe((messages.Length, bytes), "Q2: totals are the sums");
         TrashEntry[] kept = [.. engine.State.Trash.InOrder.Where(entry => entry.Queue is not null)];
         Message[] trashed = [.. kept.SelectMany(entry => entry.Queue!.Messages.InOrder(), (_, stored) => stored.Message)];
@@ -103,12 +109,15 @@ internal sealed class EngineInvariants
     }
 
     /// <summary>
-    /// Above the limit only a few consumers, keys and virtual hosts are added. An entry may raise the limit for a while.
+    /// Above the limit only a few consumers, keys and virtual hosts are added. An entry may raise the limit for a while. A queue
+    /// with blocks has paid for some unpacked messages in advance, and these count a second time.
     /// </summary>
     private void CheckMemory(QueueEngine engine)
     {
         long limit = Math.Max(engine.Limits.MaxMemoryBytes, _recordBefore!.Limits.MaxMemoryBytes);
-        engine.MemoryBytes.ShouldBeLessThanOrEqualTo(
+        long prepaid = engine.State.Queues.InOrder.Count(queue => queue.Messages.Packed > 0)
+            * (engine.Limits.BlockPositions + 1L) * Footprint.Unpacked;
+        (engine.MemoryBytes - prepaid).ShouldBeLessThanOrEqualTo(
             Math.Max(limit, _memoryBefore) + Footprint.VirtualHost, "Q13: the state does not grow beyond its limit");
     }
 
@@ -146,11 +155,12 @@ internal sealed class EngineInvariants
 
         // The messages behind the owed retained messages of a session must wait.
         ulong firstOwed = queue.Scans.First?.NextSequence ?? ulong.MaxValue;
-        bool hasReady = queue.Messages.Ready > 0 && (queue.Scans.First is null
+        bool hasReady = queue.Messages.Ready > 0 && !queue.AwaitsMemory && (queue.Scans.First is null
             || messages.Any(message => message.Holder == 0 && Position.SequenceOf(message.Position) < firstOwed));
         (!queue.IsPaused && !queue.Settings.SingleActiveConsumer && hasReady && !queue.HasWork
             && queue.Consumers.Ids().Any(id => state.Consumers.Find(id)!.IsFree))
             .ShouldBeFalse("Q9: no ready message waits beside a free consumer");
+        queue.Indexed.NeedsPacking.ShouldBe(queue.Messages.NeedsPacking, "Q9: a queue that needs packing is known");
         queue.Indexed.HasWork.ShouldBe(queue.HasWork, "Q9: a queue with work is known");
         state.Queues.AwaitingFirstMessage(queue.Host.Id).Contains(queue)
             .ShouldBe(queue.AwaitsFirstMessage, "the diagnosis finds each consumer that has never got a message");

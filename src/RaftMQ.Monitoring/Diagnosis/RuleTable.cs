@@ -32,6 +32,7 @@ internal static class RuleTable
         WaitRules.Stalled,
         WaitRules.NoConsumer,
         WaitRules.Growing,
+        WaitRules.FillsMemory,
         LossRules.Parked,
         LossRules.NoRetention,
         new("stream", Targets.Stream, (in _) => Normal, Sentences.Stream)

@@ -34,6 +34,9 @@ internal static class WaitRules
 
     private const int NoticeableBacklog = 100;
 
+    /// <summary>A queue that will fill the memory within this time is a warning. It covers a night.</summary>
+    private const int ForecastMs = 12 * 60 * MinuteMs;
+
     public static Rule Paused { get; } = new("paused", Targets.Queues, IsPaused, Sentences.Paused)
     {
         Bit = 0,
@@ -92,6 +95,13 @@ internal static class WaitRules
             Message = q => NamedMessage.Of(q, MessageState.Blocking),
             Advice = q => [new("to see what blocks the groups", $"peek {q.Argument} --state blocking")],
         },
+        new("blocked", Targets.Queues, (in q) => If(q.Queue.AwaitsMemory, Warning), Sentences.AwaitsMemory)
+        {
+            Bit = 29,
+            Title = "Deliveries wait for memory",
+            Scope = RuleScope.All,
+            Advice = _ => [new("let the consumers ack, lower their prefetch, or give the smallest node more memory")],
+        },
     ];
 
     public static Rule Stalled { get; } = new("stalled-consumer", Targets.Queues, IsStalled, Sentences.Stalled)
@@ -135,6 +145,17 @@ internal static class WaitRules
         Advice = _ => [new("start more consumers, or make them faster")],
     };
 
+    public static Rule FillsMemory { get; } =
+        new("growing", Targets.AllQueues, (in q) => If(MsUntilFull(q) < ForecastMs, Warning), Sentences.FillsMemory)
+        {
+            Bit = 30,
+            Title = "Backlog fills the memory",
+            Scope = RuleScope.All,
+            Since = q => q.PublishedDateOfFirst(MessageState.Ready),
+            Weight = q => q.Queue.MemoryBytes,
+            Advice = _ => [new("consume or delete the queue, or give it a limit")],
+        };
+
     public static Rule Unacked { get; } = new("unacked", Targets.Queues, HasUnacked, Sentences.Unacked)
     {
         Bit = 13,
@@ -177,6 +198,28 @@ internal static class WaitRules
         && q.Backlog >= Math.Max(growth.LastBacklog * (1 - GrowingShare), growth.FirstBacklog + Facts.SteadyCount)
         && q.WaitMs >= Math.Max(MinuteMs, 2 * growth.UsualWaitMs)
         && q.NowMs - q.Activity.SettledAtMs < Math.Max(MinuteMs, 2 * q.Activity.LongestJob.DurationMs) ? growth : null;
+
+    /// <summary>
+    /// When a queue that only grows will have filled the memory of its virtual host, at its mean rate so far. Null if messages
+    /// leave the queue or no longer arrive, or if a limit of the queue comes first.
+    /// </summary>
+    public static long? MsUntilFull(in Facts q)
+    {
+        bool isConsumed = !q.Settings.IsStream && q.Activity.SettledAtMs > 0 && q.NowMs - q.Activity.SettledAtMs < LongMs;
+        if (q.Counts.Ready < NoticeableBacklog || isConsumed || q.NowMs - q.Activity.Arrivals.LastMs > MinuteMs
+            || q.AgeOfFirstMs(MessageState.Ready) is not (>= LongMs and var ageMs))
+        {
+            return null;
+        }
+
+        QueueEngine engine = q.Moment.Engine;
+        long used = engine.Used(q.Name.VirtualHost, Resource.MemoryBytes);
+        long share = SharedLimit.ShareOf(engine.Limits.MaxMemoryBytes, engine.Used(Resource.MemoryBytes) - used);
+        double growth = 1 + ((double)Math.Max(0, share - used) / q.Queue.MemoryBytes);
+        bool isBounded = q.Settings.TimeToLiveMs < growth * ageMs || q.Settings.MaxMessages < growth * q.Counts.Total
+            || q.Settings.MaxBytes < growth * q.Counts.Bytes;
+        return isBounded ? null : (long)((growth - 1) * ageMs);
+    }
 
     private static AdviceStep[] CheckConsumers(Facts q) =>
     [

@@ -6,7 +6,7 @@ namespace RaftMQ.Monitoring.Status;
 /// <param name="IsReached">Whether further requests for the resource are refused, for the virtual host or for one of its
 /// users.</param>
 /// <param name="Node">The node that has the limit; null for a limit of the cluster.</param>
-/// <param name="Remark">Names the user with the highest usage, for the text of the problem.</param>
+/// <param name="Remark">Names the user or the queue with the highest usage, for the text of the problem.</param>
 internal sealed record LimitUse(
     Resource Resource, uint VirtualHost, long Used, long Limit, bool IsOwn, bool IsReached, uint? Node = null, string Remark = "")
 {
@@ -69,6 +69,20 @@ internal sealed record LimitUse(
     public static IEnumerable<LimitUse> Largest(IEnumerable<LimitUse> uses) => uses
         .GroupBy(use => (use.Resource, use.IsOwn, use.Node))
         .SelectMany(same => same.OrderByDescending(use => use.Used).Take(MaxNamed));
+
+    /// <summary>Names the queue that takes most of the memory, the messages or the bytes.</summary>
+    public LimitUse WithLargestQueue(HostSurvey host, Func<QueueName, bool> maySee)
+    {
+        (QueueName Name, long Amount) largest = Resource switch
+        {
+            Resource.MemoryBytes => host.LargestByMemory,
+            Resource.Messages => host.LargestByMessages,
+            Resource.Bytes => host.LargestByBytes,
+            _ => default,
+        };
+        bool isNamed = largest.Amount > 0 && largest.Amount >= Used / 10 && maySee(largest.Name);
+        return isNamed ? this with { Remark = $", {largest.Amount:N0} of them for the queue {largest.Name}" } : this;
+    }
 
     public OverviewProblem ToProblem(string hostName)
     {

@@ -136,7 +136,8 @@ internal sealed class OverviewSample(long timeMs, ClusterSurvey cluster, NodeSta
     public bool IsStale => isHanging || !cluster.Own.IsCurrent;
 
     /// <summary>All problems except the findings of queues and exchanges, as a user with the role monitor sees them.</summary>
-    public IEnumerable<OverviewProblem> Problems => ProblemsOfNodes.Concat(LimitsFor(_ => true).Select(each => each.Problem));
+    public IEnumerable<OverviewProblem> Problems =>
+        ProblemsOfNodes.Concat(LimitsFor(_ => true, _ => true).Select(each => each.Problem));
 
     public IEnumerable<OverviewProblem> ProblemsOfNodes => _ofMembers.Prepend(_refusal).OfType<OverviewProblem>();
 
@@ -155,7 +156,7 @@ internal sealed class OverviewSample(long timeMs, ClusterSurvey cluster, NodeSta
         IEnumerable<OverviewProblem> problems =
         [
             .. ofNodes.Select(problem => Seen(problem, FirstSeen.Of(problem))),
-            .. LimitsFor(caller.MaySee).Select(each => Seen(each.Problem, FirstSeen.Of(each.Use))),
+            .. LimitsFor(caller.MaySee, queue => caller.MaySee(queue)).Select(each => Seen(each.Problem, FirstSeen.Of(each.Use))),
             .. queues?.Summarize(caller, maySee, Severity.Warning, FirstSeen) ?? [],
         ];
         ClusterReport own = cluster.Own.Cluster;
@@ -184,7 +185,7 @@ internal sealed class OverviewSample(long timeMs, ClusterSurvey cluster, NodeSta
     /// </summary>
     public IReadOnlyList<LimitAlarm> AlarmsFor(Caller caller) =>
     [
-        .. LimitsFor(caller.MaySee).Where(each => each.Use.IsAlarm).Select(each => new LimitAlarm(
+        .. LimitsFor(caller.MaySee, queue => caller.MaySee(queue)).Where(each => each.Use.IsAlarm).Select(each => new LimitAlarm(
             each.Use.Node, ResourceRow.Of(each.Use.Resource).Name, each.Problem.Vhost!, each.Use.Used, each.Use.Limit,
             each.Problem.Text)),
     ];
@@ -192,15 +193,19 @@ internal sealed class OverviewSample(long timeMs, ClusterSurvey cluster, NodeSta
     private static OverviewProblem Seen(OverviewProblem problem, long firstSeenMs) =>
         problem with { SinceMs = firstSeenMs, MayBeOlder = true };
 
-    private IEnumerable<(LimitUse Use, OverviewProblem Problem)> LimitsFor(Func<uint, bool> maySee)
+    private IEnumerable<(LimitUse Use, OverviewProblem Problem)> LimitsFor(
+        Func<uint, bool> maySeeHost, Func<QueueName, bool> maySeeQueue)
     {
         if (queues is null)
         {
             return [];
         }
 
-        IEnumerable<LimitUse> visible = Limits.Where(use => queues.Hosts.ContainsKey(use.VirtualHost) && maySee(use.VirtualHost));
-        return LimitUse.Largest(visible).Select(use => (use, use.ToProblem(queues.Hosts[use.VirtualHost].Host.Name.ToString())));
+        IEnumerable<LimitUse> visible =
+            Limits.Where(use => queues.Hosts.ContainsKey(use.VirtualHost) && maySeeHost(use.VirtualHost));
+        return from use in LimitUse.Largest(visible)
+               let host = queues.Hosts[use.VirtualHost]
+               select (use, use.WithLargestQueue(host, maySeeQueue).ToProblem($"{host.Host.Name}"));
     }
 }
 

@@ -166,7 +166,7 @@ internal sealed record QueueSurvey(Dictionary<uint, HostSurvey> Hosts, LimitUse[
         }
 
         HostSurvey host = Hosts[queue.Name.VirtualHost];
-        host.Count(counts);
+        host.Count(queue, counts);
         Mqtt = queue.Role switch
         {
             QueueRole.Session when queue.HasOwner => Mqtt with { Online = Mqtt.Online + 1 },
@@ -225,7 +225,19 @@ internal sealed class HostSurvey(VirtualHostInfo host, long diskBytes, HostStati
     /// <summary>The notices and warnings that are not muted.</summary>
     public Dictionary<FindingKind, WorstFindings> Findings { get; } = [];
 
-    public void Count(in MessageCounts counts) => Counts = Counts.Plus(counts);
+    public (QueueName Name, long Amount) LargestByMemory { get; private set; }
+
+    public (QueueName Name, long Amount) LargestByMessages { get; private set; }
+
+    public (QueueName Name, long Amount) LargestByBytes { get; private set; }
+
+    public void Count(in QueueView queue, in MessageCounts counts)
+    {
+        Counts = Counts.Plus(counts);
+        LargestByMemory = queue.MemoryBytes > LargestByMemory.Amount ? (queue.Name, queue.MemoryBytes) : LargestByMemory;
+        LargestByMessages = counts.Total > LargestByMessages.Amount ? (queue.Name, counts.Total) : LargestByMessages;
+        LargestByBytes = counts.Bytes > LargestByBytes.Amount ? (queue.Name, counts.Bytes) : LargestByBytes;
+    }
 
     public void Judge(in Facts facts, bool withTexts)
     {

@@ -53,4 +53,7 @@ public enum EngineLimit : byte
 
     /// <summary>Needs <see cref="ClusterFeatures.HasTrash"/>.</summary>
     MaxTrashBytes = 23,
+
+    /// <summary>Needs <see cref="ClusterFeatures.PacksMessages"/>.</summary>
+    BlockPositions = 24,
 }

@@ -31,7 +31,7 @@ public sealed record EngineLimits
     /// <summary>The highest value of a limit on messages or bytes: 2⁵³, which JSON can represent exactly.</summary>
     public const long Highest = 1L << 53;
 
-    internal const EngineLimit Last = EngineLimit.MaxTrashBytes;
+    internal const EngineLimit Last = EngineLimit.BlockPositions;
 
     private const int HighestMaxQueues = 1_000_000;
     private const int HighestMaxKeys = 64_000_000;
@@ -134,6 +134,11 @@ public sealed record EngineLimits
     public long MaxTrashBytes { get; init; } = Highest;
 
     /// <summary>
+    /// How many consecutive positions a new block covers. Default 128. Only tests lower it, so that short queues have blocks.
+    /// </summary>
+    public int BlockPositions { get; init; } = Block.MaxPositions;
+
+    /// <summary>
     /// The maximum total size of the messages of one transaction, in bytes. A single message may be larger. A node needs several
     /// times the size of an entry in memory to write the entry, so the limit depends on the voter with the least memory. The
     /// limit is 3 MiB if that voter has 192 MiB, and is never more than 16 MiB.
@@ -168,6 +173,7 @@ public sealed record EngineLimits
         EngineLimit.RetryJitterPercent => RetryJitterPercent,
         EngineLimit.TrashMs => TrashMs,
         EngineLimit.MaxTrashBytes => MaxTrashBytes,
+        EngineLimit.BlockPositions => BlockPositions,
         _ => throw new ArgumentOutOfRangeException(nameof(limit), limit, "there is no such limit"),
     };
 
@@ -188,6 +194,7 @@ public sealed record EngineLimits
             or EngineLimit.MaxTrashBytes => new ValueRange(0, Highest),
         EngineLimit.MaxWorkPerRequest or EngineLimit.MaxWorkPerEntry => new ValueRange(1, MaxSteps),
         EngineLimit.RetryJitterPercent => new ValueRange(0, 100),
+        EngineLimit.BlockPositions => new ValueRange(1, Block.MaxPositions),
         _ => ValueRange.Empty,
     };
 
@@ -217,6 +224,7 @@ public sealed record EngineLimits
         EngineLimit.RetryJitterPercent => this with { RetryJitterPercent = (int)value },
         EngineLimit.TrashMs => this with { TrashMs = value },
         EngineLimit.MaxTrashBytes => this with { MaxTrashBytes = value },
+        EngineLimit.BlockPositions => this with { BlockPositions = (int)value },
         EngineLimit.MaxBytes => this with { MaxBytes = value },
         _ => throw new ArgumentOutOfRangeException(nameof(limit), limit, "not a limit"),
     };

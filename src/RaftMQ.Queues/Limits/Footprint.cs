@@ -9,8 +9,8 @@ namespace RaftMQ.Queues.Limits;
 internal static class Footprint
 {
     /// <summary>
-    /// The bytes for one message in one queue. A ready message counts as much as a delivered message, so that a delivery never
-    /// increases the size of the state.
+    /// The bytes for one message in one queue, unless it is packed. A ready message counts as much as a delivered message, so
+    /// that its delivery does not increase the size of the state.
     /// </summary>
     public const int Message = 128;
 
@@ -22,6 +22,24 @@ internal static class Footprint
 
     /// <summary>The number of messages in each queue that get the extra bytes of <see cref="EarlyMessage"/>.</summary>
     public const int EarlyMessages = 32;
+
+    /// <summary>The bytes for the table of a queue's ready blocks, and again for that of its parked blocks.</summary>
+    public const int Blocks = 1_024;
+
+    /// <summary>The bytes for a block of packed messages, not counting its encoding.</summary>
+    public const int Block = 128;
+
+    /// <summary>
+    /// The bytes for each separate range of the log that a block needs. A node lists these ranges for each snapshot. Finished
+    /// lists share their memory, so a range is in memory twice.
+    /// </summary>
+    public const int BodyPart = 16;
+
+    /// <summary>
+    /// The bytes that must be free to unpack a message. A queue with blocks pays so much in advance for each position of one
+    /// block.
+    /// </summary>
+    public const int Unpacked = 1_024;
 
     /// <summary>
     /// The bytes for the reference from a message to its <see cref="Origin"/>. The origin itself counts once for consecutive

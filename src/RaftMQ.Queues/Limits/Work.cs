@@ -13,6 +13,9 @@ public static class Work
     /// <summary>Delivering, settling, returning or removing a message.</summary>
     public const int Message = 8;
 
+    /// <summary>Moving a message into a block, or out of it.</summary>
+    public const int Packing = 8;
+
     /// <summary>Adding a message to one queue.</summary>
     public const int Copy = 16;
 
@@ -31,7 +34,7 @@ public static class Work
     /// <summary>Adding or removing a queue, an exchange or a binding, or computing the settings of a queue.</summary>
     public const int Definition = 40;
 
-    /// <summary>Finding the next retained topic that may match a filter.</summary>
+    /// <summary>Finding a message in its block, or the next retained topic that may match a filter.</summary>
     public const int Seek = 24;
 
     /// <summary>Visiting an exchange, or a word of a topic pattern.</summary>

@@ -174,6 +174,8 @@ public readonly record struct Message : IPageValue
     /// </summary>
     internal Message Returned(Flag flags) => WithFlags(Flag.Alone | Flag.RemoveAtDeadline, flags);
 
+    internal Message Unshared() => WithFlags(Flag.Shared, Flag.None);
+
     internal Message WithoutTimeToLive() => this with { BodyWord = BodyLength };
 
     internal Message WithFailures(int failures) =>

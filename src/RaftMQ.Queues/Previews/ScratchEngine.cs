@@ -47,7 +47,8 @@ public sealed class ScratchEngine
         CapturedState state = snapshot.Captured;
         long borrowed = BytesOf(state.RequestKeys) + state.QueuesWithTrash.Sum(queue =>
             (queue.Ready.Count * Footprint.Message) + (queue.Held.Count * (Footprint.Message - IndexBytes))
-            + (queue.Origins.Count * Footprint.OriginReference) + BytesOf(queue.Ids));
+            + (queue.Origins.Count * Footprint.OriginReference) + BytesOf(queue.Ids)
+            + queue.PackedMemoryBytes);
         return state.Engine.MemoryBytes - borrowed;
 
         static long BytesOf(CapturedKeys[] keys) => keys.Sum(generation => generation.Records.Count) * Footprint.Key;

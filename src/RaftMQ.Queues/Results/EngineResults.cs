@@ -84,6 +84,12 @@ public sealed class EngineResults
     /// <summary>For each entry of routine drops that was needed: whether the trash had room to open it.</summary>
     internal List<bool> TrashRoom { get; } = [];
 
+    /// <summary>The messages whose shared body became their own when they were packed. The model has no blocks.</summary>
+    internal List<(int Place, MessageHandle Handle)> Unshared { get; } = [];
+
+    /// <summary>Whether a packed message has found no memory. The reference model cannot follow from there.</summary>
+    internal bool LacksMemoryToUnpack { get; set; }
+
     /// <summary>A range of <see cref="Requests"/>, without a copy.</summary>
     public ReadOnlySpan<RequestResult> RequestsAt(Range places) => CollectionsMarshal.AsSpan(_requests)[places];
 
@@ -99,6 +105,8 @@ public sealed class EngineResults
         NoteLimits.Clear();
         EvictedTrash.Clear();
         TrashRoom.Clear();
+        Unshared.Clear();
+        LacksMemoryToUnpack = false;
         _requests.Clear();
         _deliveries.Clear();
         _settled.Clear();

@@ -5,7 +5,8 @@ namespace RaftMQ.Queues.Rules;
 /// request changed is served after the request.
 /// </summary>
 internal sealed class Dispatcher(
-    EngineState state, RequestScope scope, MessageMoves moves, QueueRemoval removal, PrefetchSharing sharing, Trashing trashing)
+    EngineState state, RequestScope scope, MessageMoves moves, QueueRemoval removal, PrefetchSharing sharing, Trashing trashing,
+    Packing packing)
 {
     public void ServeChanged(int work)
     {
@@ -78,7 +79,11 @@ internal sealed class Dispatcher(
                 return TryGiveUpOne(queue);
             }
 
-            Deliver(queue, ready, free, Message.Flag.None);
+            if (packing.TryUnpackHead(queue, ready))
+            {
+                Deliver(queue, ready, free, Message.Flag.None);
+            }
+
             return true;
         }
 
@@ -106,26 +111,25 @@ internal sealed class Dispatcher(
 
     private bool TryGiveUpOne(Queue queue)
     {
-        if (queue.IsOverfull)
+        if (queue is { IsOverfull: true, MayGiveUp: true })
         {
             // RabbitMQ evicts the head of the queue, even if the head has the highest priority. Blocked messages are evicted,
             // too. Otherwise one stuck group would push out all other groups.
             queue.TryGetVictim(out StoredMessage victim);
-            moves.Detach(queue, victim);
-            if (queue.Settings.DeadLetters is not null)
+            if (queue.Settings.DeadLetters is null)
             {
-                moves.GiveUp(queue, victim.Position, victim.Message, DeathReason.QueueFull);
+                moves.Detach(queue, victim);
+                moves.Drop(queue, victim.Position, victim.Message, DropReason.OverLimit);
             }
             else
             {
-                moves.Drop(queue, victim.Position, victim.Message, DropReason.OverLimit);
+                moves.TryGiveUpReady(queue, victim, DeathReason.QueueFull);
             }
         }
-        else if (queue is { Settings.Type: QueueType.Classic, HeadCannotWait: true })
+        else if (queue is { Settings.Type: QueueType.Classic, HeadCannotWait: true, MayGiveUp: true })
         {
             queue.Messages.TryGetHead(out StoredMessage late);
-            moves.Detach(queue, late);
-            moves.GiveUp(queue, late.Position, late.Message, DeathReason.Expired);
+            moves.TryGiveUpReady(queue, late, DeathReason.Expired);
         }
         else if (queue.NextDeadLetterMs == 0)
         {

@@ -83,7 +83,13 @@ internal sealed class HostAndPolicyChanges(
 
     public RequestResult Execute(ChangeLimits change)
     {
+        int blockPositions = state.Limits.BlockPositions;
         state.Limits = change.Changes.ApplyTo(state.Limits);
+        if (state.Limits.BlockPositions != blockPositions)
+        {
+            Packing.Reindex(state);
+        }
+
         return default;
     }
 

@@ -6,7 +6,7 @@ namespace RaftMQ.Queues.Rules;
 /// </summary>
 internal sealed class Imports(
     EngineState state, RequestScope scope, Space space, Arrivals arrivals, Grouping grouping, LastValues lastValues,
-    MessageMoves moves)
+    MessageMoves moves, Packing packing)
 {
     /// <summary>An import leaves a thousand billion offsets below the highest one for the stream's own messages.</summary>
     private const long HighestImportedOffset = ExportedMessage.MaxOffset - (1L << 40);
@@ -122,6 +122,11 @@ internal sealed class Imports(
     /// </summary>
     private bool TryLease(Queue queue, in StoredMessage stored, long untilMs)
     {
+        if (stored.State == MessageState.Ready && packing.Check(queue, stored).IsRefused)
+        {
+            return false;
+        }
+
         if (stored.Holder == Holder.Migration)
         {
             queue.Messages.Extend(stored, untilMs);

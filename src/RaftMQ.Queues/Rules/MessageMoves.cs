@@ -6,7 +6,7 @@ namespace RaftMQ.Queues.Rules;
 /// </summary>
 internal sealed class MessageMoves(
     EngineState state, RequestScope scope, DeadLetters deadLetters, Grouping grouping, PrefetchSharing sharing,
-    WaitingLists waiting, Trashing trashing, RoutineDrops routineDrops)
+    WaitingLists waiting, Trashing trashing, RoutineDrops routineDrops, Packing packing)
 {
     /// <summary>
     /// Removes a message from the ready set or from its holder. The message is then <em>detached</em>: the caller must add it
@@ -14,8 +14,8 @@ internal sealed class MessageMoves(
     /// </summary>
     public void Detach(Queue queue, in StoredMessage stored)
     {
-        scope.Work += Work.Message;
-        queue.Messages.Remove(stored);
+        bool wasPacked = queue.Messages.Remove(stored);
+        scope.Work += Work.Message + (wasPacked ? Work.Packing : 0);
         if (Holder.IsQueue(stored.Holder))
         {
             waiting.Remove(queue, stored);
@@ -149,6 +149,20 @@ internal sealed class MessageMoves(
         {
             GiveUpNow(queue, position, message.DeadOf(reason), isDiscarded, route: null);
         }
+    }
+
+    /// <summary>Detaches and gives up a message that has expired or is over a limit.</summary>
+    /// <returns>False if the message is packed, and has no memory to wait as a dead letter.</returns>
+    public bool TryGiveUpReady(Queue queue, in StoredMessage stored, DeathReason reason)
+    {
+        if (queue.Settings.DeadLetters is not null && !packing.TryUnpackHead(queue, stored))
+        {
+            return false;
+        }
+
+        Detach(queue, stored);
+        GiveUp(queue, stored.Position, stored.Message, reason);
+        return true;
     }
 
     /// <summary>Tries to send the first dead letter that waits in a queue.</summary>

@@ -5,7 +5,8 @@ namespace RaftMQ.Queues.Rules;
 /// and <see cref="ChangeMessage"/>, which does the same for one message.
 /// </summary>
 internal sealed class Purging(
-    EngineState state, RequestScope scope, MessageMoves moves, DeadLetters deadLetters, QueueChanges queues, Trashing trashing)
+    EngineState state, RequestScope scope, MessageMoves moves, DeadLetters deadLetters, QueueChanges queues, Trashing trashing,
+    Packing packing)
 {
     private enum Treatment
     {
@@ -71,6 +72,7 @@ internal sealed class Purging(
         RequestResult result = change.Action switch
         {
             _ when stored.State == MessageState.Held => new() { Refusal = Refusal.MessageHeld },
+            not MessageAction.Delete when packing.Check(queue, stored) is { IsRefused: true } full => full,
             MessageAction.Move => Move(queue, stored, new(change.Target.Bytes, queue.Name.VirtualHost)),
             MessageAction.Redrive when queue.IsDelayQueue => MakeDue(queue, stored),
             MessageAction.Redrive when stored.Holder != Holder.Parked => RetryNow(queue, stored),
@@ -161,6 +163,11 @@ internal sealed class Purging(
     /// <param name="entry">The entry of the trash that takes a removed message; null for none.</param>
     private bool TryTreat(Queue queue, in StoredMessage stored, Treatment treatment, TrashEntry? entry)
     {
+        if (treatment is Treatment.SendBack or Treatment.Redrive && packing.Check(queue, stored).IsRefused)
+        {
+            return false;
+        }
+
         if (treatment == Treatment.SendBack)
         {
             return queue.Messages.OriginOf(stored.Position, stored.Message) is { Deaths.Count: > 0 }

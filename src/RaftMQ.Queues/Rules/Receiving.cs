@@ -1,6 +1,6 @@
 namespace RaftMQ.Queues.Rules;
 
-internal sealed class Receiving(EngineState state, RequestScope scope, MessageMoves moves, Grouping grouping)
+internal sealed class Receiving(EngineState state, RequestScope scope, MessageMoves moves, Grouping grouping, Packing packing)
 {
     public RequestResult Execute(in Receive receive)
     {
@@ -70,7 +70,8 @@ internal sealed class Receiving(EngineState state, RequestScope scope, MessageMo
         (int count, long bytes) = (0, 0);
         for (; work > 0 && count < receive.MaxMessages && queue.Messages.TryGetHead(out StoredMessage ready); work--)
         {
-            if (count > 0 && receive.MaxBytes > 0 && bytes + ready.Message.Length > receive.MaxBytes)
+            bool isTooLarge = count > 0 && receive.MaxBytes > 0 && bytes + ready.Message.Length > receive.MaxBytes;
+            if (isTooLarge || !packing.TryUnpackHead(queue, ready))
             {
                 return;
             }
@@ -87,8 +88,10 @@ internal sealed class Receiving(EngineState state, RequestScope scope, MessageMo
             work > 0 && queue.Messages.TryGetHead(out StoredMessage next) && moves.IsExpired(queue, next.Message);
             work--)
         {
-            moves.Detach(queue, next);
-            moves.GiveUp(queue, next.Position, next.Message, DeathReason.Expired);
+            if (!moves.TryGiveUpReady(queue, next, DeathReason.Expired))
+            {
+                return;
+            }
         }
     }
 

@@ -10,12 +10,14 @@ internal sealed class RequestRules
     private readonly RequestScope _scope;
     private readonly KeyedRequests _keys;
     private readonly Dispatcher _dispatcher;
+    private readonly Packing _packing;
     private readonly Router _router;
     private readonly DeadLetters _deadLetters;
 
     public RequestRules(EngineState state, RequestScope scope)
     {
         (_state, _scope) = (state, scope);
+        _packing = new Packing(state, scope);
         var grouping = new Grouping(state, scope);
         var waiting = new WaitingLists(state, scope);
         (_router, var space, var arrivals) = (new Router(state), new Space(state), new Arrivals(state, scope, grouping, waiting));
@@ -27,30 +29,30 @@ internal sealed class RequestRules
         Trashing = new Trashing(state, scope);
         var routineDrops = new RoutineDrops(state, scope, Trashing);
         Restoring = new Restoring(state, scope, arrivals, grouping, lastValues);
-        Moves = new MessageMoves(state, scope, _deadLetters, grouping, sharing, waiting, Trashing, routineDrops);
+        Moves = new MessageMoves(state, scope, _deadLetters, grouping, sharing, waiting, Trashing, routineDrops, _packing);
         lastValues.Moves = Moves;
         var wills = new Wills(state, scope, arrivals, Moves);
         var removal = new QueueRemoval(state, scope, sharing, wills, Trashing, routineDrops);
         var cleanup = new Cleanup(state, scope, removal, waiting, Trashing);
-        _dispatcher = new Dispatcher(state, scope, Moves, removal, sharing, Trashing);
+        _dispatcher = new Dispatcher(state, scope, Moves, removal, sharing, Trashing, _packing);
         _keys = new KeyedRequests(state, scope);
         var replacements = new Replacements(state, scope, _router, lastValues);
         RetainedCopies = new RetainedCopies(state, scope, arrivals, Moves, recipients);
         Publishing = new Publishing(
             state, scope, _router, space, arrivals, deduplication, replacements, recipients, RetainedCopies, routineDrops);
-        Receiving = new Receiving(state, scope, Moves, grouping);
+        Receiving = new Receiving(state, scope, Moves, grouping, _packing);
         Subscribing = new Subscribing(state, scope, Moves, sharing, _dispatcher);
-        Settling = new Settling(state, scope, Moves, Subscribing, recipients, new Noting(state, scope, space));
+        Settling = new Settling(state, scope, Moves, Subscribing, recipients, new Noting(state, scope, space), _packing);
         Queues = new QueueChanges(state, scope, removal, Trashing);
         Topology = new TopologyChanges(state, scope, removal, arrivals);
         state.Topology.OnDeleted = Topology.OnDeleted;
         Accounts = new AccountChanges(state, scope);
         Hosts = new HostAndPolicyChanges(state, scope, Accounts, cleanup, Trashing);
         Transactions = new Transactions(state, scope, Settling, Publishing, space);
-        Purging = new Purging(state, scope, Moves, _deadLetters, Queues, Trashing);
+        Purging = new Purging(state, scope, Moves, _deadLetters, Queues, Trashing, _packing);
         Claims = new Claims(state, scope, Subscribing, Settling, removal, wills);
         Filters = new Filters(state, scope, RetainedCopies);
-        Imports = new Imports(state, scope, space, arrivals, grouping, lastValues, Moves);
+        Imports = new Imports(state, scope, space, arrivals, grouping, lastValues, Moves, _packing);
         SessionMoves = new SessionMoves(state, scope, Claims, Filters, RetainedCopies, Imports, removal, wills);
         state.Topology.OnLastMemberLeft = Filters.OnLastMemberLeft;
         Runs = new Runs(state, scope, Subscribing, removal, Claims);
@@ -151,6 +153,7 @@ internal sealed class RequestRules
             ? _state.Limits.WorkPerAdvance
             : int.CreateSaturating(_state.Limits.WorkPerRequest + ((long)_state.Limits.WorkPerMessage * _scope.Messages)));
         Trashing.EndRequest();
+        _packing.Continue();
         return result;
     }
 }

@@ -2,7 +2,8 @@ namespace RaftMQ.Queues.Rules;
 
 /// <summary>Executes <see cref="Settle"/>. Only a stale fence refuses the request. Each receipt has its own result.</summary>
 internal sealed class Settling(
-    EngineState state, RequestScope scope, MessageMoves moves, Subscribing subscribing, Recipients recipients, Noting noting)
+    EngineState state, RequestScope scope, MessageMoves moves, Subscribing subscribing, Recipients recipients, Noting noting,
+    Packing packing)
 {
     public RequestResult Execute(in Settle settle)
     {
@@ -77,9 +78,16 @@ internal sealed class Settling(
     private SettleResult SettleOne(Queue queue, in Settle settle, Receipt receipt)
     {
         SettleResult result = Check(queue, settle, receipt, out StoredMessage stored);
+        scope.Work += result != SettleResult.Gone && queue.Messages.IsPacked(stored) ? Work.Seek : 0;
         if (result != SettleResult.Done)
         {
             return result;
+        }
+
+        // A late receipt may name a message that has been packed since its lease has ended.
+        if (settle.Outcome != SettleOutcome.Accept && packing.Check(queue, stored).IsRefused)
+        {
+            return SettleResult.Stale;
         }
 
         if (settle.Outcome == SettleOutcome.Extend)

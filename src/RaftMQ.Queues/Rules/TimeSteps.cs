@@ -106,10 +106,14 @@ internal sealed class TimeSteps(
             {
                 moves.SendNextDeadLetter(queue);
             }
-            else if (queue.Messages.TryGetNextToExpire(out StoredMessage ready) && moves.IsExpired(queue, ready.Message))
+            else if (queue.AwaitsMemory && queue.Messages.UnpackRetryAtMs <= state.NowMs)
             {
-                moves.Detach(queue, ready);
-                moves.GiveUp(queue, ready.Position, ready.Message, DeathReason.Expired);
+                queue.Messages.UnpackRetryAtMs = 0;
+            }
+            else if (queue.MayGiveUp && queue.Messages.TryGetNextToExpire(out StoredMessage ready)
+                && moves.IsExpired(queue, ready.Message))
+            {
+                moves.TryGiveUpReady(queue, ready, DeathReason.Expired);
             }
             else if (queue.UnusedAtMs <= state.NowMs && queue.UsedAtMs < _servingSinceMs
                 && (queue.Claim is null || !state.Features.SubtractsOutages))

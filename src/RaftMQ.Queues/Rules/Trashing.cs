@@ -143,34 +143,17 @@ internal sealed class Trashing(EngineState state, RequestScope scope)
 
     public void Add(TrashEntry entry, in StoredMessage stored, Origin? origin, GroupMember? member)
     {
-        Trash.MarkChanged(entry);
-        if (entry.Queue?.Messages is not { } messages)
+        if (entry.Queue?.Messages is { } messages)
         {
-            CountLost(entry, 1);
-            return;
-        }
-
-        scope.Work += Work.Copy;
-        (ulong position, Message message) = (stored.Position, stored.Message);
-        messages.CountNew(message);
-        if (member is not null)
-        {
-            messages.AddGroup(position, member.Value);
-        }
-
-        if (origin is not null)
-        {
-            messages.AddOrigin(position, origin);
-        }
-
-        if (stored.Holder == 0)
-        {
-            messages.AddReady(position, message);
+            scope.Work += Work.Copy;
+            Store(messages, stored, origin, member);
         }
         else
         {
-            messages.AddHeld(position, message, stored.Holder, stored.UntilMs);
+            CountLost(entry, 1);
         }
+
+        Trash.MarkChanged(entry);
     }
 
     /// <summary>Empties a deleted queue in constant time, and closes its entry. No message may have a shared body.</summary>
@@ -270,6 +253,30 @@ internal sealed class Trashing(EngineState state, RequestScope scope)
         }
     }
 
+    private static void Store(QueueMessages messages, in StoredMessage stored, Origin? origin, GroupMember? member)
+    {
+        (ulong position, Message message) = (stored.Position, stored.Message);
+        messages.CountNew(message);
+        if (member is not null)
+        {
+            messages.AddGroup(position, member.Value);
+        }
+
+        if (origin is not null)
+        {
+            messages.AddOrigin(position, origin);
+        }
+
+        if (stored.Holder == 0)
+        {
+            messages.AddReady(position, message);
+        }
+        else
+        {
+            messages.AddHeld(position, message, stored.Holder, stored.UntilMs);
+        }
+    }
+
     /// <summary>
     /// Selects the resource of which the trash uses too much: memory, disk space or entries. Null if the trash is within its
     /// limits.
@@ -288,7 +295,8 @@ internal sealed class Trashing(EngineState state, RequestScope scope)
         (Math.Min(state.Limits.MaxMemoryBytes, state.Limits.MemoryCeilingBytes) / 4 * 3) - state.MemoryBytes;
 
     /// <summary>What the messages of a queue add to <see cref="TrashUse.DiskBytes"/> at least.</summary>
-    private static long DiskBytesOf(Queue queue) => queue.Messages.Bytes + (2 * queue.Messages.Count * SnapshotSize.Message);
+    private static long DiskBytesOf(Queue queue) => queue.Messages.Bytes
+        + (2 * (((queue.Messages.Count - queue.Messages.Packed) * SnapshotSize.Message) + queue.Messages.PackedSnapshotBytes));
 
     private static (long?, long?, long?, long?, QueueOverflow, bool) LimitsOf(QueueSettings settings) => (
         settings.MaxMessages, settings.MaxBytes, settings.MaxParked, settings.IsStream ? settings.TimeToLiveMs : null,

@@ -6,6 +6,15 @@ internal sealed class CapturedQueue(Queue queue)
 
     public CapturedPages<ulong, Message> Ready { get; } = queue.Messages.CaptureReady();
 
+    public CapturedBlocks? PackedReady { get; } = queue.Messages.CaptureBlocks(holder: 0);
+
+    public CapturedBlocks? PackedParked { get; } = queue.Messages.CaptureBlocks(Holder.Parked);
+
+    public long PackedMemoryBytes { get; } = queue.Messages.PackedMemoryBytes;
+
+    public IEnumerable<(ulong Start, Block Block)> Blocks =>
+        (PackedReady?.Blocks.Items() ?? []).Concat(PackedParked?.Blocks.Items() ?? []);
+
     public CapturedPages<ulong, Hold> Held { get; } = queue.Messages.CaptureHeld();
 
     public CapturedPages<ulong, OriginPages.Reference> Origins { get; } = queue.Messages.CaptureOrigins();

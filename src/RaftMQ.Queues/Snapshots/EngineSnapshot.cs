@@ -30,7 +30,10 @@ public sealed class EngineSnapshot : IDisposable
 
     internal CapturedState Captured => _captured;
 
-    /// <summary>All messages of all queues and of the trash. Their contents must stay in the log.</summary>
+    /// <summary>
+    /// All messages of all queues and of the trash. Their contents must stay in the log. One item may cover the contents of many
+    /// packed messages.
+    /// </summary>
     public IEnumerable<Message> Messages()
     {
         // Not LINQ: with millions of messages, its iterators took a fifth of the time to load a snapshot.
@@ -47,6 +50,14 @@ public sealed class EngineSnapshot : IDisposable
             foreach ((_, Hold hold) in queue.Held.Items())
             {
                 yield return hold.Message;
+            }
+
+            foreach ((ulong start, Block block) in queue.Blocks)
+            {
+                foreach (Message content in block.Contents(start))
+                {
+                    yield return content;
+                }
             }
         }
     }

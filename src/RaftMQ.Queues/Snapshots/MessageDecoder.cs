@@ -62,6 +62,20 @@ internal sealed class MessageDecoder(EngineState state, Queue queue)
         queue.Messages.AppendOrigin(position, _origin, beginsGroup: length > 0);
     }
 
+    /// <summary>Call this after all ordinary messages.</summary>
+    public void AddBlock(PackedMessages packed, ulong start, in Block block)
+    {
+        if (_all.MayContainAny(start, start + (ulong)packed.Positions))
+        {
+            for (ulong position = start; position < start + (ulong)packed.Positions; position++)
+            {
+                Require(!block.Has(start, position) || !_all.Contains(position), "a packed message is there twice");
+            }
+        }
+
+        queue.Messages.AddBlock(packed, start, block);
+    }
+
     private Message ReadMessage(ref MessageDelta delta, ref PayloadReader reader, out ulong position)
     {
         Message message = delta.Read(ref reader, out position);
@@ -91,6 +105,9 @@ internal sealed class MessageDecoder(EngineState state, Queue queue)
 
         public bool Contains(ulong position) =>
             _bitmaps.TryGet(position / Bitmap.Positions, out Bitmap bitmap) && (bitmap.Bits & BitOf(position)) != 0;
+
+        public bool MayContainAny(ulong from, ulong below) =>
+            _bitmaps.TryGetFrom(from / Bitmap.Positions, out ulong key, out _) && key * Bitmap.Positions < below;
 
         public bool TryAdd(ulong position)
         {

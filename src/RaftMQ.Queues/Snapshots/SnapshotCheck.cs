@@ -7,9 +7,10 @@ namespace RaftMQ.Queues.Snapshots;
 /// accounts stay in memory.
 /// </summary>
 /// <param name="stateHash">The hash that the state must have.</param>
-public sealed class SnapshotCheck(ulong stateHash, ClusterFeatures features)
+/// <param name="checkedUpTo">The last entry of an earlier snapshot that has passed. Its blocks are not decoded again.</param>
+public sealed class SnapshotCheck(ulong stateHash, ClusterFeatures features, ulong checkedUpTo = 0)
 {
-    private readonly SnapshotDecoder _decoder = new(features, isDryRun: true);
+    private readonly SnapshotDecoder _decoder = new(features, isDryRun: true) { VerifiedUpTo = checkedUpTo };
 
     /// <summary>Checks the next chunk of <see cref="EngineSnapshot.Encode"/>.</summary>
     /// <exception cref="FormatException">A restore would fail.</exception>

@@ -3,9 +3,9 @@ namespace RaftMQ.Queues.Snapshots;
 /// <summary>
 /// Writes a captured state in chunks. The layout: the format (1 byte); the engine's record; the counts of the next seven lists;
 /// runs, virtual hosts, policies, exchanges, consumers, queues and bindings; the generations of request keys. The record of a
-/// queue is followed by its groups, stored offsets, packet ids, ready messages, held messages, origins and deduplication ids.
-/// Deleted queues that still wait for cleanup follow the other queues. Users, permissions and tokens are last, if there have ever
-/// been any. No record crosses the end of a chunk.
+/// queue is followed by its groups, stored offsets, packet ids, ready messages, held messages, origins, blocks and deduplication
+/// ids. Deleted queues that still wait for cleanup follow the other queues. Users, permissions and tokens are last, if there have
+/// ever been any. No record crosses the end of a chunk.
 /// </summary>
 internal sealed class SnapshotEncoder(CapturedState state, ClusterFeatures features, int chunkBytes)
 {
@@ -295,9 +295,33 @@ internal sealed class SnapshotEncoder(CapturedState state, ClusterFeatures featu
             yield return default;
         }
 
-        foreach (Step step in Records(queue.Ids))
+        if (features.PacksMessages)
+        {
+            _writer.Flags(queue.PackedReady is not null, queue.PackedParked is not null);
+        }
+
+        foreach (Step step in Records(queue.PackedReady).Concat(Records(queue.PackedParked)).Concat(Records(queue.Ids)))
         {
             yield return step;
+        }
+    }
+
+    private IEnumerable<Step> Records(CapturedBlocks? packed)
+    {
+        if (packed is null)
+        {
+            yield break;
+        }
+
+        BlockRecords.WriteHead(_writer, packed);
+        foreach ((ulong start, Block block) in packed.Blocks.Items())
+        {
+            BlockRecords.Write(_writer, start, block);
+            for (int at = 0; at < block.Encoded.Length; at += BlockRecords.PieceBytes)
+            {
+                _writer.Bytes(block.Encoded.AsSpan(at, Math.Min(block.Encoded.Length - at, BlockRecords.PieceBytes)));
+                yield return default;
+            }
         }
     }
 

@@ -15,6 +15,12 @@ internal static class SnapshotSize
     /// <summary>The position and the length before an origin. The origin itself is written once for a group.</summary>
     public const int OriginReference = 12;
 
+    /// <summary>What precedes the blocks of a holder.</summary>
+    public const int Blocks = 2 + 9 + 9;
+
+    /// <summary>Without its encoding.</summary>
+    public const int Block = 8 + 16 + 4;
+
     public const int GroupMember = 10 + 8;
 
     /// <summary>Without the name of the reader.</summary>

@@ -9,9 +9,16 @@ internal sealed class EngineMemory(CaptureVersions versions, bool storesItems)
     /// <summary>See <see cref="QueueEngine.Features"/>. Each queue needs it here for its default settings.</summary>
     public ClusterFeatures Features { get; set; } = ClusterFeatures.Newest;
 
+    /// <inheritdoc cref="EngineLimits.BlockPositions"/>
+    public int BlockPositions { get; set; } = EngineLimits.Default.BlockPositions;
+
+    public BlockWriter BlockWriter { get; } = new();
+
     public CaptureVersions Versions { get; } = versions;
 
     public PageStore<ulong, Message> Ready { get; } = new(versions, MaxFreeItems, storesItems);
+
+    public PageStore<ulong, Block> Blocks { get; } = new(versions, MaxFreeItems / 16, storesItems);
 
     public PageStore<ulong, Hold> Held { get; } = new(versions, MaxFreeItems, storesItems);
 

@@ -30,7 +30,15 @@ internal sealed class EngineState
 
     public long MemoryBytesWithTrash => MemoryBytes + Trash.Use.MemoryBytes;
 
-    public EngineLimits Limits { get; set; } = new();
+    public EngineLimits Limits
+    {
+        get;
+        set
+        {
+            field = value;
+            Memory.BlockPositions = value.BlockPositions;
+        }
+    } = new();
 
     /// <inheritdoc cref="QueueEngine.Features"/>
     public ClusterFeatures Features

@@ -32,6 +32,7 @@ internal static class HashSeeds
     public const int RetainedScan = 25;
     public const int Trash = 26;
     public const int Import = 27;
+    public const int Block = 28;
 
     private const int KindBits = 8;
 

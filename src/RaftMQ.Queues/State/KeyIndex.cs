@@ -10,6 +10,8 @@ internal sealed class KeyIndex
 
     private readonly SortedSet<Entry> _entries = new(Order);
 
+    public bool IsEmpty => _entries.Count == 0;
+
     public void Add(MessageKey key, ulong position) => _entries.Add(new Entry(key, position));
 
     public void Remove(MessageKey key, ulong position) => _entries.Remove(new Entry(key, position));

@@ -14,6 +14,8 @@ internal sealed class OriginPages(EngineMemory memory, VirtualHostState host, ui
 
     public ulong Hash { get; private set; }
 
+    public long MemoryBytes => _memoryBytes;
+
     /// <summary>Null until a message of the queue has had a key.</summary>
     public KeyIndex? Keys { get; private set; }
 

@@ -66,8 +66,17 @@ internal sealed class Queue(
         }
     } = RetainedScans.None;
 
+    /// <summary>
+    /// Whether the next packed message has found no memory. Until a message leaves its state or a timer ends, the queue delivers
+    /// and dead-letters no ready message.
+    /// </summary>
+    public bool AwaitsMemory => Messages.UnpackRetryAtMs != 0;
+
+    /// <summary>Whether ready messages may expire or be evicted now. A message that is only dropped needs no memory.</summary>
+    public bool MayGiveUp => !AwaitsMemory || Settings.DeadLetters is null;
+
     /// <summary>Whether a ready message may leave. In a session, newer messages wait for the retained ones.</summary>
-    public bool HasDeliverable => Messages.Ready > 0 && (Claim is null || Scans.First is not { } scan
+    public bool HasDeliverable => Messages.Ready > 0 && !AwaitsMemory && (Claim is null || Scans.First is not { } scan
         || (Messages.TryGetHead(out StoredMessage head) && Position.SequenceOf(head.Position) < scan.NextSequence));
 
     /// <summary>The bindings of an MQTT session by their <see cref="SessionFilter.Text"/>; derived.</summary>
@@ -287,8 +296,8 @@ internal sealed class Queue(
     public bool HasWork => Consumers.FirstEnded != 0 || Consumers.FirstCalled != 0
         || (Messages.Isolated > 0 && Consumers.Next(this, idle: true) != 0)
         || (HasDeliverable && Consumers.Next(this, idle: false) != 0)
-        || IsOverfull || NextDeadLetterMs == 0 || HasTooManyParked || (Settings.Type == QueueType.Classic && HeadCannotWait)
-        || NextWaiter is not null;
+        || ((IsOverfull || (Settings.Type == QueueType.Classic && HeadCannotWait)) && MayGiveUp)
+        || NextDeadLetterMs == 0 || HasTooManyParked || NextWaiter is not null;
 
     /// <summary>The first message on the waiting list of this queue, if the queue has space for it.</summary>
     public Waiter? NextWaiter => memory.WaitingLists.TryGetFirst(id, out Waiter first, out long bodyLength)
@@ -371,8 +380,8 @@ internal sealed class Queue(
         || (Settings.Type == QueueType.Classic ? Consumers.Subscribed + Messages.Leased : Consumers.Count + Messages.Held) > 0;
 
     /// <summary>
-    /// The log time of the queue's earliest deadline, in milliseconds: the end of a hold, the retry of a dead letter, or the
-    /// expiry of a message or of the queue.
+    /// The log time of the queue's earliest deadline, in milliseconds: the end of a hold, the retry of a dead letter or of a
+    /// packed head, or the expiry of a message or of the queue.
     /// </summary>
     public long NextDeadlineMs
     {
@@ -384,8 +393,10 @@ internal sealed class Queue(
                 due = Math.Min(due, held.UntilMs);
             }
 
+            due = AwaitsMemory ? Math.Min(due, Messages.UnpackRetryAtMs) : due;
+
             // A message has expired when log time is after its deadline.
-            return Messages.TryGetNextToExpire(out StoredMessage next)
+            return MayGiveUp && Messages.TryGetNextToExpire(out StoredMessage next)
                 && next.Message.DeadlineMs(StoredTimeToLiveMs) is < long.MaxValue and var expiry
                 ? Math.Min(due, expiry + 1)
                 : due;

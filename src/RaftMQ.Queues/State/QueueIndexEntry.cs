@@ -15,4 +15,7 @@ internal readonly record struct QueueIndexEntry(long DueMs, long OldIdsMs, bool 
 
     /// <inheritdoc cref="Queue.AwaitsFirstMessage"/>
     public bool AwaitsFirstMessage { get; init; }
+
+    /// <inheritdoc cref="QueueMessages.NeedsPacking"/>
+    public bool NeedsPacking { get; init; }
 }

@@ -4,11 +4,8 @@ namespace RaftMQ.Queues.State;
 /// The messages of a queue. Each message is either ready or held, and keeps its position in both states. The indexes by deadline
 /// and by holder are derived from the held messages.
 /// </summary>
-internal sealed class QueueMessages(EngineMemory memory, VirtualHostState host, uint queue, bool isDelayQueue)
+internal sealed partial class QueueMessages(EngineMemory memory, VirtualHostState host, uint queue, bool isDelayQueue)
 {
-    /// <summary>The maximum number of groups that a list of blocking messages compares.</summary>
-    private const int MaxListedGroups = 2_000;
-
     private readonly SortedPages<ulong, Message> _ready = new(memory.Ready, HashSeeds.Of(HashSeeds.Ready, queue));
     private readonly SortedPages<ulong, Hold> _held = new(memory.Held, HashSeeds.Of(HashSeeds.Held, queue));
     private readonly PairSet _deadlines = new(memory.Indexes);
@@ -36,11 +33,11 @@ internal sealed class QueueMessages(EngineMemory memory, VirtualHostState host, 
     /// <summary>The ready messages by the end of their time to live. Null without <see cref="IndexExpiries"/>.</summary>
     private PairSet? _expiries;
 
-    public long Count => _ready.Count + _held.Count;
+    public long Count => _ready.Count + _held.Count + Packed;
 
-    public long Bytes => _ready.Bytes + _held.Bytes;
+    public long Bytes => _ready.Bytes + _held.Bytes + (_packedReady?.Bytes ?? 0) + (_packedParked?.Bytes ?? 0);
 
-    public long Ready => _ready.Count;
+    public long Ready => _ready.Count + (_packedReady?.Count ?? 0);
 
     public long Delayed => _heldByQueue[Holder.Delayed];
 
@@ -48,14 +45,14 @@ internal sealed class QueueMessages(EngineMemory memory, VirtualHostState host, 
 
     public long Blocked => _heldByQueue[Holder.Blocked];
 
-    public long Parked => _heldByQueue[Holder.Parked];
+    public long Parked => _heldByQueue[Holder.Parked] + (_packedParked?.Count ?? 0);
 
     public long DeadLetters => _heldByQueue[Holder.DeadLetter];
 
     /// <summary>How many dead letters have found no queue with space, and are retried.</summary>
     public long Retried => _heldByQueue[Holder.Retried];
 
-    public long Held => _held.Count - Delayed - Isolated - Blocked - Parked - DeadLetters - Retried;
+    public long Held => _held.Count - Delayed - Isolated - Blocked - _heldByQueue[Holder.Parked] - DeadLetters - Retried;
 
     /// <summary>How many messages a receive holds with a lease.</summary>
     public long Leased { get; private set; }
@@ -67,13 +64,13 @@ internal sealed class QueueMessages(EngineMemory memory, VirtualHostState host, 
     public long Waiting => Ready + Delayed + Isolated + Blocked;
 
     /// <summary>The total body size of all messages, in bytes.</summary>
-    public long BodyBytes => _bodyBytes.Sum() + HeldBodyBytes;
+    public long BodyBytes => _bodyBytes.Sum() + HeldBodyBytes + (_packedReady?.BodyBytes ?? 0) + (_packedParked?.BodyBytes ?? 0);
 
     /// <summary>The total body size of the messages that clients hold, in bytes.</summary>
     public long HeldBodyBytes { get; private set; }
 
-    /// <summary>The <see cref="Footprint"/> of all messages, without their origins.</summary>
-    public long MemoryBytes => BytesOf(_counted) + QueueGroups.BytesOf(Groups?.Count ?? 0);
+    /// <summary>The <see cref="Footprint"/> of all messages, without the origins of ordinary ones.</summary>
+    public long MemoryBytes => BytesOf(_counted) + PackedMemoryBytes + QueueGroups.BytesOf(Groups?.Count ?? 0);
 
     /// <summary>
     /// How many messages count their bodies together with other messages. None does in the trash, so that an eviction takes
@@ -87,13 +84,14 @@ internal sealed class QueueMessages(EngineMemory memory, VirtualHostState host, 
     /// <inheritdoc cref="OriginPages.Keys"/>
     public KeyIndex? Keys => _origins.Keys;
 
-    public ulong Hash => _ready.Hash + _held.Hash + _origins.Hash + (Groups?.Hash ?? 0);
+    public ulong Hash => _ready.Hash + _held.Hash + _origins.Hash + (Groups?.Hash ?? 0)
+        + (_packedReady?.Hash ?? 0) + (_packedParked?.Hash ?? 0);
 
     /// <summary>
     /// The total body size of the messages of one holder, in bytes. The holder is one of <see cref="Holder.Delayed"/> to
     /// <see cref="Holder.Retried"/>, or 0 for the ready messages.
     /// </summary>
-    public long BodyBytesOf(ulong holder) => _bodyBytes[holder];
+    public long BodyBytesOf(ulong holder) => _bodyBytes[holder] + (PackedOf(holder)?.BodyBytes ?? 0);
 
     /// <summary>Lets each ready message expire at its own time, and not only as the head. The queue must be empty.</summary>
     public void IndexExpiries() => _expiries = new PairSet(memory.Indexes);
@@ -130,7 +128,202 @@ internal sealed class QueueMessages(EngineMemory memory, VirtualHostState host, 
         }
     }
 
-    public void Remove(in StoredMessage stored)
+    /// <summary>Detaches a message. It keeps its origin, and counts as an ordinary message until <see cref="Forget"/>.</summary>
+    /// <returns>Whether the message was packed.</returns>
+    public bool Remove(in StoredMessage stored)
+    {
+        // The message may free memory, or return as the head.
+        UnpackRetryAtMs = 0;
+        if (IsPacked(stored))
+        {
+            Unpack(PackedOf(stored.Holder)!, stored);
+            return true;
+        }
+
+        RemoveOrdinary(stored);
+        return false;
+    }
+
+    /// <summary>
+    /// Adds a new message to the resource usage of the virtual host. <see cref="Forget"/> subtracts the message again.
+    /// </summary>
+    public void CountNew(in Message message)
+    {
+        CountOrdinary(message, 1);
+        CountShared(message, 1);
+    }
+
+    /// <summary>Stores the group of a message. Call this before the message is blocked.</summary>
+    public void AddGroup(ulong position, GroupMember member) =>
+        (Groups ??= new QueueGroups(memory, host, queue)).Add(position, member);
+
+    public void AddOrigin(ulong position, Origin origin) => _origins.Add(position, origin);
+
+    /// <inheritdoc cref="OriginPages.Replace"/>
+    public void ReplaceOrigin(ulong position, Origin origin) => _origins.Replace(position, origin);
+
+    /// <inheritdoc cref="OriginPages.BytesOfReplacing"/>
+    public long BytesOfReplacingOrigin(ulong position, Origin origin) => _origins.BytesOfReplacing(position, origin);
+
+    /// <inheritdoc cref="OriginPages.Append"/>
+    public void AppendOrigin(ulong position, Origin origin, bool beginsGroup) => _origins.Append(position, origin, beginsGroup);
+
+    /// <summary>The origin of a message; null if the message was published directly to the queue by name.</summary>
+    public Origin? OriginOf(ulong position, in Message message) =>
+        message.HasOrigin ? _origins.Find(position) ?? PackedWith(position)?.OriginOf(position) : null;
+
+    /// <summary>
+    /// Subtracts a message that has left the queue from the usage of the virtual host, and removes its origin and group.
+    /// </summary>
+    public void Forget(ulong position, in Message message)
+    {
+        CountOrdinary(message, -1);
+        CountShared(message, -1);
+        Groups?.Remove(position);
+        if (message.HasOrigin)
+        {
+            _origins.Remove(position);
+        }
+    }
+
+    /// <summary>Removes all messages at once. No message may have a shared body.</summary>
+    public void Clear()
+    {
+        CountAll(-1);
+        _ready.Clear();
+        _held.Clear();
+        _deadlines.Clear();
+        _expiries?.Clear();
+        _byHolder.Clear();
+        _origins.Clear();
+        Groups?.Clear();
+        _packedReady = null;
+        _packedParked = null;
+        Array.Clear(_heldByQueue);
+        Array.Clear(_bodyBytes);
+        (_counted, HeldBodyBytes, Leased) = (0, 0, 0);
+    }
+
+    /// <summary>Lets all messages count for another virtual host or ledger. No message may have a shared body.</summary>
+    public void MoveTo(VirtualHostState other)
+    {
+        CountAll(-1);
+        host = other;
+        CountAll(1);
+        _origins.MoveTo(other);
+        Groups?.MoveTo(other);
+    }
+
+    /// <summary>Moves the deadline of a held message. The message must already have a deadline.</summary>
+    public void Extend(in StoredMessage stored, long untilMs)
+    {
+        _deadlines.Remove((ulong)stored.UntilMs, stored.Position);
+        _deadlines.Add((ulong)untilMs, stored.Position);
+        _held.Replace(stored.Position, new Hold(stored.Message, stored.Holder, untilMs));
+    }
+
+    public bool TryGet(ulong position, out StoredMessage stored)
+    {
+        if (_held.TryGet(position, out Hold hold))
+        {
+            stored = new StoredMessage(position, hold.Message, hold.Holder, hold.UntilMs);
+            return true;
+        }
+
+        if (PackedWith(position) is { } packed)
+        {
+            stored = packed.Get(position);
+            return true;
+        }
+
+        bool isReady = _ready.TryGet(position, out Message message);
+        stored = new StoredMessage(position, message, 0, 0);
+        return isReady;
+    }
+
+    /// <summary>Finds the head: the ready message that leaves next.</summary>
+    public bool TryGetHead(out StoredMessage head) => TryGetReadyFrom(0, out head);
+
+    /// <summary>Finds the only ready message that can expire next. That is the head, unless expiries are indexed.</summary>
+    public bool TryGetNextToExpire(out StoredMessage next)
+    {
+        next = default;
+        return _expiries is null ? TryGetHead(out next) : _expiries.TryGetFirst(out Pair first) && TryGet(first.Second, out next);
+    }
+
+    public bool TryGetReadyOrBlocked(ulong position, out StoredMessage stored)
+    {
+        bool isReady = TryGetReadyFrom(position, out stored);
+        if (Blocked > 0 && TryGetFirstOf(Holder.Blocked, position, out StoredMessage blocked)
+            && (!isReady || blocked.Position < stored.Position))
+        {
+            stored = blocked;
+            return true;
+        }
+
+        return isReady;
+    }
+
+    public bool TryGetReadyFrom(ulong position, out StoredMessage stored) => TryGetFirstOf(0, position, out stored);
+
+    /// <summary>Finds the last ready message before a position.</summary>
+    public bool TryGetReadyBefore(ulong position, out StoredMessage stored)
+    {
+        bool found = _ready.TryGetBefore(position, out ulong place, out Message message);
+        if (_packedReady?.LastBefore(position) is { } last && (!found || last > place))
+        {
+            stored = _packedReady.Get(last);
+            return true;
+        }
+
+        stored = new StoredMessage(place, message, 0, 0);
+        return found;
+    }
+
+    /// <summary>Finds the first message of a holder at or after a position. The holder 0 stands for ready messages.</summary>
+    public bool TryGetFirstOf(ulong holder, ulong position, out StoredMessage stored)
+    {
+        bool isFound = TryGetOrdinary(holder, position, out stored);
+        return OrPacked(PackedOf(holder), position, isFound, ref stored);
+    }
+
+    public bool TryGetFirstDeadline(out StoredMessage stored)
+    {
+        stored = default;
+        return _deadlines.TryGetFirst(out Pair pair) && TryGet(pair.Second, out stored);
+    }
+
+    public CapturedPages<ulong, Message> CaptureReady() => _ready.Capture();
+
+    public CapturedPages<ulong, Hold> CaptureHeld() => _held.Capture();
+
+    public CapturedPages<ulong, OriginPages.Reference> CaptureOrigins() => _origins.Capture();
+
+    /// <inheritdoc cref="SortedPages{TKey, TValue}.Borrow"/>
+    public void Borrow(CapturedQueue lender)
+    {
+        _ready.Borrow(lender.Ready);
+        _held.Borrow(lender.Held);
+        _origins.Borrow(lender.Origins);
+    }
+
+    public ulong ComputeHash() => _ready.ComputeHash() + _held.ComputeHash() + _origins.ComputeHash()
+        + (Groups?.ComputeHash() ?? 0) + (_packedReady?.ComputeHash() ?? 0) + (_packedParked?.ComputeHash() ?? 0);
+
+    /// <summary>Finds the first message at or after a position, whoever holds it.</summary>
+    public bool TryGetFrom(ulong position, out StoredMessage stored)
+    {
+        bool isFound = TryGetReadyFrom(position, out stored);
+        if (_held.TryGetFrom(position, out ulong place, out Hold hold) && (!isFound || place < stored.Position))
+        {
+            stored = new StoredMessage(place, hold.Message, hold.Holder, hold.UntilMs);
+            isFound = true;
+        }
+
+        return OrPacked(_packedParked, position, isFound, ref stored);
+    }
+
+    private void RemoveOrdinary(in StoredMessage stored)
     {
         if (stored.Holder == 0)
         {
@@ -163,264 +356,18 @@ internal sealed class QueueMessages(EngineMemory memory, VirtualHostState host, 
         }
     }
 
-    /// <summary>
-    /// Adds a new message to the resource usage of the virtual host. <see cref="Forget"/> subtracts the message again.
-    /// </summary>
-    public void CountNew(in Message message) => CountInHost(message, 1);
-
-    /// <summary>Stores the group of a message. Call this before the message is blocked.</summary>
-    public void AddGroup(ulong position, GroupMember member) =>
-        (Groups ??= new QueueGroups(memory, host, queue)).Add(position, member);
-
-    public void AddOrigin(ulong position, Origin origin) => _origins.Add(position, origin);
-
-    /// <inheritdoc cref="OriginPages.Replace"/>
-    public void ReplaceOrigin(ulong position, Origin origin) => _origins.Replace(position, origin);
-
-    /// <inheritdoc cref="OriginPages.BytesOfReplacing"/>
-    public long BytesOfReplacingOrigin(ulong position, Origin origin) => _origins.BytesOfReplacing(position, origin);
-
-    /// <inheritdoc cref="OriginPages.Append"/>
-    public void AppendOrigin(ulong position, Origin origin, bool beginsGroup) => _origins.Append(position, origin, beginsGroup);
-
-    /// <summary>The origin of a message; null if the message was published directly to the queue by name.</summary>
-    public Origin? OriginOf(ulong position, in Message message) => message.HasOrigin ? _origins.Find(position) : null;
-
-    /// <summary>
-    /// Subtracts a message that has left the queue from the usage of the virtual host, and removes its origin and group.
-    /// </summary>
-    public void Forget(ulong position, in Message message)
+    private bool TryGetOrdinary(ulong holder, ulong position, out StoredMessage stored)
     {
-        CountInHost(message, -1);
-        Groups?.Remove(position);
-        if (message.HasOrigin)
+        if (holder != 0)
         {
-            _origins.Remove(position);
-        }
-    }
-
-    /// <summary>Removes all messages at once. No message may have a shared body.</summary>
-    public void Clear()
-    {
-        CountAll(-1);
-        _ready.Clear();
-        _held.Clear();
-        _deadlines.Clear();
-        _expiries?.Clear();
-        _byHolder.Clear();
-        _origins.Clear();
-        Groups?.Clear();
-        Array.Clear(_heldByQueue);
-        Array.Clear(_bodyBytes);
-        (_counted, HeldBodyBytes, Leased) = (0, 0, 0);
-    }
-
-    /// <summary>Lets all messages count for another virtual host or ledger. No message may have a shared body.</summary>
-    public void MoveTo(VirtualHostState other)
-    {
-        CountAll(-1);
-        host = other;
-        CountAll(1);
-        _origins.MoveTo(other);
-        Groups?.MoveTo(other);
-    }
-
-    /// <summary>Moves the deadline of a held message. The message must already have a deadline.</summary>
-    public void Extend(in StoredMessage stored, long untilMs)
-    {
-        _deadlines.Remove((ulong)stored.UntilMs, stored.Position);
-        _deadlines.Add((ulong)untilMs, stored.Position);
-        _held.Replace(stored.Position, new Hold(stored.Message, stored.Holder, untilMs));
-    }
-
-    public bool TryGet(ulong position, out StoredMessage stored)
-    {
-        if (_held.TryGet(position, out Hold hold))
-        {
-            stored = new StoredMessage(position, hold.Message, hold.Holder, hold.UntilMs);
-            return true;
+            stored = default;
+            return _byHolder.TryGetWithin(holder, position, out Pair pair) && TryGet(pair.Second, out stored);
         }
 
-        bool isReady = _ready.TryGet(position, out Message message);
-        stored = new StoredMessage(position, message, 0, 0);
-        return isReady;
-    }
-
-    /// <summary>Finds the head: the ready message that leaves next.</summary>
-    public bool TryGetHead(out StoredMessage head) => TryGetReadyFrom(0, out head);
-
-    /// <summary>Finds the only ready message that can expire next. That is the head, unless expiries are indexed.</summary>
-    public bool TryGetNextToExpire(out StoredMessage next)
-    {
-        next = default;
-        return _expiries is null ? TryGetHead(out next) : _expiries.TryGetFirst(out Pair first) && TryGet(first.Second, out next);
-    }
-
-    public bool TryGetReadyOrBlocked(ulong position, out StoredMessage stored)
-    {
-        bool isReady = TryGetReadyFrom(position, out stored);
-        if (Blocked > 0 && TryGetFirstOf(Holder.Blocked, position, out StoredMessage blocked)
-            && (!isReady || blocked.Position < stored.Position))
-        {
-            stored = blocked;
-            return true;
-        }
-
-        return isReady;
-    }
-
-    public bool TryGetReadyFrom(ulong position, out StoredMessage stored)
-    {
         bool found = position == 0 ? _ready.TryGetFirst(out ulong place, out Message message)
             : _ready.TryGetFrom(position, out place, out message);
         stored = new StoredMessage(place, message, 0, 0);
         return found;
-    }
-
-    /// <summary>Finds the last ready message before a position.</summary>
-    public bool TryGetReadyBefore(ulong position, out StoredMessage stored)
-    {
-        bool found = _ready.TryGetBefore(position, out ulong place, out Message message);
-        stored = new StoredMessage(place, message, 0, 0);
-        return found;
-    }
-
-    /// <summary>Finds the first message of a holder at or after a position.</summary>
-    public bool TryGetFirstOf(ulong holder, ulong position, out StoredMessage stored)
-    {
-        stored = default;
-        return _byHolder.TryGetWithin(holder, position, out Pair pair) && TryGet(pair.Second, out stored);
-    }
-
-    public bool TryGetFirstDeadline(out StoredMessage stored)
-    {
-        stored = default;
-        return _deadlines.TryGetFirst(out Pair pair) && TryGet(pair.Second, out stored);
-    }
-
-    public CapturedPages<ulong, Message> CaptureReady() => _ready.Capture();
-
-    public CapturedPages<ulong, Hold> CaptureHeld() => _held.Capture();
-
-    public CapturedPages<ulong, OriginPages.Reference> CaptureOrigins() => _origins.Capture();
-
-    /// <inheritdoc cref="SortedPages{TKey, TValue}.Borrow"/>
-    public void Borrow(CapturedQueue lender)
-    {
-        _ready.Borrow(lender.Ready);
-        _held.Borrow(lender.Held);
-        _origins.Borrow(lender.Origins);
-    }
-
-    /// <summary>All messages by position. Do not change the queue during the enumeration.</summary>
-    public IEnumerable<StoredMessage> InOrder()
-    {
-        for (ulong from = 0; TryGetFrom(from, out StoredMessage next); from = next.Position + 1)
-        {
-            yield return next;
-        }
-    }
-
-    /// <summary>The messages in one state. Do not change the queue during the enumeration.</summary>
-    /// <param name="after">Where the list continues. It costs one lookup, however many messages come before it.</param>
-    public IEnumerable<StoredMessage> In(MessageState state, MessageCursor? after = null) => state switch
-    {
-        MessageState.Delayed => InSections([Holder.Retried, Holder.DeadLetter, Holder.Delayed], after),
-        MessageState.Parked => InSections([Holder.Parked], after),
-        MessageState.Blocked => InSections([Holder.Blocked], after),
-        MessageState.Blocking => Blocking(),
-        MessageState.Held => HeldByOthers(after),
-        _ => InSections([Holder.Isolated, 0], after),
-    };
-
-    /// <summary>The messages of a delay queue: first those that are overdue and have no deadline, then by deadline.</summary>
-    public IEnumerable<StoredMessage> ByDeadline(MessageCursor? after)
-    {
-        foreach (StoredMessage overdue in InSections([Holder.Parked, Holder.DeadLetter], after))
-        {
-            yield return overdue;
-        }
-
-        Pair at = after is { Section: >= MessageCursor.FirstDeadline }
-            ? new Pair(after.Section - MessageCursor.FirstDeadline, after.Last.Position) : default;
-        while (_deadlines.TryGetFrom(at.First, at.Second + 1, out at) && TryGet(at.Second, out StoredMessage held))
-        {
-            yield return held;
-        }
-    }
-
-    public ulong ComputeHash() => _ready.ComputeHash() + _held.ComputeHash() + _origins.ComputeHash()
-        + (Groups?.ComputeHash() ?? 0);
-
-    /// <summary>The messages of one holder by position. Do not change the queue during the enumeration.</summary>
-    public IEnumerable<StoredMessage> HeldBy(ulong holder, ulong from = 0)
-    {
-        for (; TryGetFirstOf(holder, from, out StoredMessage next); from = next.Position + 1)
-        {
-            yield return next;
-        }
-    }
-
-    private static ulong StartOf(ulong holder, MessageCursor? after) => holder == after?.Section ? after.Last.Position + 1 : 0;
-
-    /// <summary>The messages of some holders, one holder after the other. The holder 0 stands for the ready messages.</summary>
-    private IEnumerable<StoredMessage> InSections(ulong[] holders, MessageCursor? after) => holders
-        .SkipWhile(holder => after is not null && holder != after.Section)
-        .SelectMany(holder => holder == 0 ? InReadyOrder(StartOf(holder, after)) : HeldBy(holder, StartOf(holder, after)));
-
-    private IEnumerable<StoredMessage> InReadyOrder(ulong from)
-    {
-        for (; TryGetReadyFrom(from, out StoredMessage next); from = next.Position + 1)
-        {
-            yield return next;
-        }
-    }
-
-    /// <summary>
-    /// The oldest active message of each group that has blocked messages. The group of the first blocked message comes first, and
-    /// costs no scan. Some other groups follow, the oldest message first.
-    /// </summary>
-    private IEnumerable<StoredMessage> Blocking()
-    {
-        if (!TryGetFirstOf(Holder.Blocked, 0, out StoredMessage blocked))
-        {
-            yield break;
-        }
-
-        ulong first = Groups!.Find(blocked.Position)!.Value.Group;
-        IEnumerable<ulong> others = Groups.BlockedGroups().Where(group => group != first).Take(MaxListedGroups)
-            .Select(group => Groups.FirstActive(group)!.Value).OrderBy(Position.SequenceOf);
-        foreach (ulong position in others.Prepend(Groups.FirstActive(first)!.Value))
-        {
-            TryGet(position, out StoredMessage active);
-            yield return active;
-        }
-    }
-
-    /// <summary>The messages that a consumer or a receive request holds.</summary>
-    private IEnumerable<StoredMessage> HeldByOthers(MessageCursor? after)
-    {
-        ulong first = Math.Max(Holder.Retried + 1, after?.Section ?? 0);
-        for (ulong holder = first; _byHolder.TryGetFrom(holder, 0, out Pair pair); holder = pair.First + 1)
-        {
-            foreach (StoredMessage stored in HeldBy(pair.First, StartOf(pair.First, after)))
-            {
-                yield return stored;
-            }
-        }
-    }
-
-    /// <summary>Finds the first message at or after a position, whoever holds it.</summary>
-    public bool TryGetFrom(ulong position, out StoredMessage stored)
-    {
-        bool isReady = TryGetReadyFrom(position, out stored);
-        if (_held.TryGetFrom(position, out ulong place, out Hold hold) && (!isReady || place < stored.Position))
-        {
-            stored = new StoredMessage(place, hold.Message, hold.Holder, hold.UntilMs);
-            return true;
-        }
-
-        return isReady;
     }
 
     private void CountAll(int sign)
@@ -430,20 +377,34 @@ internal sealed class QueueMessages(EngineMemory memory, VirtualHostState host, 
         host.InDelayQueues += isDelayQueue ? sign * Count : 0;
         host.Count(Resource.Bytes, sign * Bytes);
         host.CountSize(sign * BytesOf(_counted), sign * ((_counted * SnapshotSize.Message) + (_held.Count * SnapshotSize.Hold)));
+        host.CountSize(sign * PackedMemoryBytes, sign * PackedSnapshotBytes);
     }
 
-    private void CountInHost(in Message message, int sign)
+    private void CountOrdinary(in Message message, int sign)
     {
         host.Count(Resource.Messages, sign);
         host.InDelayQueues += isDelayQueue ? sign : 0;
         host.CountSize(BytesOf(_counted + sign) - BytesOf(_counted), sign * SnapshotSize.Message);
         _counted += sign;
-        bool isShared = message.IsShared && !host.IsLedger;
-        Shared += isShared ? sign : 0;
-        if (!isShared || memory.SharedBodies.Count(message, sign))
+        host.Count(Resource.Bytes, sign * (long)message.Length);
+    }
+
+    /// <summary>Each message has counted its bytes. Of the copies of a body, only one may do that.</summary>
+    private void CountShared(in Message message, int sign)
+    {
+        if (!message.IsShared || host.IsLedger)
         {
-            host.Count(Resource.Bytes, sign * (long)message.Length);
-            host.CountSize(isShared ? sign * Footprint.SharedBody : 0, 0);
+            return;
+        }
+
+        Shared += sign;
+        if (memory.SharedBodies.Count(message, sign))
+        {
+            host.CountSize(sign * Footprint.SharedBody, 0);
+        }
+        else
+        {
+            host.Count(Resource.Bytes, -sign * (long)message.Length);
         }
     }
 

@@ -18,6 +18,7 @@ internal sealed class QueueTable(EngineMemory memory)
     private readonly PairSet _withoutHeaders = new(memory.Indexes);
     private readonly PairSet _sessionEnds = new(memory.Indexes);
     private readonly PairSet _awaitingFirstMessage = new(memory.Indexes);
+    private readonly PairSet _toPack = new(memory.Indexes);
 
     /// <summary>The queues that changed since the hash was read last.</summary>
     private readonly HashSet<Queue> _changed = [];
@@ -38,6 +39,8 @@ internal sealed class QueueTable(EngineMemory memory)
 
     /// <summary>The log time at which the next offline MQTT session expires, in milliseconds.</summary>
     public long NextSessionEndMs => First(_sessionEnds);
+
+    public Queue? FirstToPack => _toPack.TryGetFirst(out Pair pair) ? _byId[(uint)pair.Second] : null;
 
     public Queue? Find(QueueName name) => _byName.GetValueOrDefault(name);
 
@@ -164,6 +167,7 @@ internal sealed class QueueTable(EngineMemory memory)
             new(queue.NextDeadlineMs, queue.Ids.NextDropMs, queue.HasWork, needsHeaders, sessionEndsMs)
             {
                 AwaitsFirstMessage = queue.AwaitsFirstMessage,
+                NeedsPacking = queue.Messages.NeedsPacking,
             });
     }
 
@@ -289,6 +293,7 @@ internal sealed class QueueTable(EngineMemory memory)
         long host = queue.Host.Id;
         Move(_withoutHeaders, before.NeedsHeaders ? host : long.MaxValue, now.NeedsHeaders ? host : long.MaxValue, queue.Id);
         Move(_withWork, before.HasWork ? host : long.MaxValue, now.HasWork ? host : long.MaxValue, queue.Id);
+        Move(_toPack, before.NeedsPacking ? 0 : long.MaxValue, now.NeedsPacking ? 0 : long.MaxValue, queue.Id);
         Move(
             _awaitingFirstMessage, before.AwaitsFirstMessage ? host : long.MaxValue,
             now.AwaitsFirstMessage ? host : long.MaxValue, queue.Id);

@@ -8,6 +8,10 @@ internal sealed class SharedBodies(PageStore<Pair, SharedBodies.Copies> store)
 {
     private readonly SortedPages<Pair, Copies> _copies = new(store, seed: 0);
 
+    /// <summary>Whether no other message in a queue has the body of this one.</summary>
+    public bool IsLast(in Message message) =>
+        _copies.TryGet(new Pair(message.Entry, message.Offset), out Copies copies) && copies.Count == 1;
+
     /// <summary>Counts a message that enters a queue (1) or leaves it (−1).</summary>
     /// <returns>Whether the message is the first with this body, or was the last.</returns>
     public bool Count(in Message message, int sign)

@@ -18,6 +18,9 @@ internal sealed class TrashTable
 
     /// <summary>The entries that changed since the hash was read last.</summary>
     private readonly HashSet<TrashEntry> _changed = [];
+
+    /// <summary>The ids of the entries whose messages have <see cref="QueueMessages.NeedsPacking"/>.</summary>
+    private readonly SortedSet<uint> _toPack = [];
     private ulong _hash;
     private int _kept;
 
@@ -33,6 +36,8 @@ internal sealed class TrashTable
 
     /// <summary>The virtual hosts that have entries, by id.</summary>
     public IEnumerable<HostTrash> Hosts => _hosts.Values;
+
+    public TrashEntry? FirstToPack => _toPack.Count == 0 ? null : _entries[_toPack.Min];
 
     public int HostCount => _hosts.Count;
 
@@ -103,6 +108,7 @@ internal sealed class TrashTable
         _entries.Remove(entry.Id);
         Oldest = _entries.Values.FirstOrDefault();
         _changed.Remove(entry);
+        _toPack.Remove(entry.Id);
         _hash -= entry.Hash;
         HostTrash host = Of(entry.Removal.Queue.VirtualHost)!;
         host.Notices.Remove(entry.Id);
@@ -117,6 +123,14 @@ internal sealed class TrashTable
     {
         entry.Captured = null;
         _changed.Add(entry);
+        if (entry.Queue?.Messages.NeedsPacking == true)
+        {
+            _toPack.Add(entry.Id);
+        }
+        else
+        {
+            _toPack.Remove(entry.Id);
+        }
     }
 
     /// <summary>The sum of the hashes of all entries. Only entries that changed since the last call are hashed.</summary>

@@ -34,6 +34,12 @@ public readonly struct QueueView
 
     public bool IsPaused => _queue.IsPaused;
 
+    /// <inheritdoc cref="Queue.AwaitsMemory"/>
+    public bool AwaitsMemory => _queue.AwaitsMemory;
+
+    /// <summary>What the messages count towards <see cref="EngineLimits.MaxMemoryBytes"/>.</summary>
+    public long MemoryBytes => _queue.Messages.MemoryBytes;
+
     public QueueRole Role => _queue.Role;
 
     /// <summary>Whether a connection owns the queue. An MQTT session without an owner is offline.</summary>

@@ -60,11 +60,13 @@ internal sealed class SnapshotUpkeep
 
     public void Begin(SnapshotSave save, int chunkBytes)
     {
+        LogIndex previous = _live is [.., var newest] ? newest.Snapshot.Index : LogIndex.Zero;
         _live.Add((save.Metadata.Last, new LiveBodies()));
         IsSnapshotUrgent |= save.FreesSpace;
         _pacedOffset = _folder.Log.EndOffset;
         _toList = save.State.Messages().GetEnumerator();
-        Snapshots.Begin(save.Metadata, StateCheck.Checked(save.Metadata, save.State.Encode(chunkBytes)), save.FreesSpace);
+        IEnumerable<ReadOnlyMemory<byte>> chunks = StateCheck.Checked(save.Metadata, save.State.Encode(chunkBytes), previous);
+        Snapshots.Begin(save.Metadata, chunks, save.FreesSpace);
     }
 
     /// <summary>
@@ -184,6 +186,11 @@ internal sealed class SnapshotUpkeep
             {
                 _toList.Dispose();
                 _toList = null;
+                if (_live is [.., var previous, _])
+                {
+                    live.ShareWith(previous.Live);
+                }
+
                 return;
             }
 

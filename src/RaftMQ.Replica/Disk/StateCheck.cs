@@ -9,11 +9,11 @@ public sealed class StateCheck : IStateCheck
     private readonly SnapshotMetadata _metadata;
     private readonly SnapshotCheck _queues;
 
-    private StateCheck(SnapshotMetadata metadata)
+    private StateCheck(SnapshotMetadata metadata, LogIndex checkedUpTo = default)
     {
         RestoredState.RequireConfigurations(metadata);
         _metadata = metadata;
-        _queues = new SnapshotCheck(metadata.StateHash, RestoredState.FeaturesOf(metadata));
+        _queues = new SnapshotCheck(metadata.StateHash, RestoredState.FeaturesOf(metadata), checkedUpTo.Value);
     }
 
     /// <inheritdoc cref="StateCheckFactory"/>
@@ -32,9 +32,11 @@ public sealed class StateCheck : IStateCheck
     /// Passes the chunks of a new snapshot on. If the snapshot could not be restored, the enumeration throws a
     /// <see cref="FormatException"/> before it ends.
     /// </summary>
-    internal static IEnumerable<ReadOnlyMemory<byte>> Checked(SnapshotMetadata metadata, IEnumerable<ReadOnlyMemory<byte>> chunks)
+    /// <param name="checkedUpTo">The last entry of the previous snapshot.</param>
+    internal static IEnumerable<ReadOnlyMemory<byte>> Checked(
+        SnapshotMetadata metadata, IEnumerable<ReadOnlyMemory<byte>> chunks, LogIndex checkedUpTo = default)
     {
-        var check = new StateCheck(metadata);
+        var check = new StateCheck(metadata, checkedUpTo);
         using IEnumerator<ReadOnlyMemory<byte>> encoder = chunks.GetEnumerator();
         while (check.TryAddNext(encoder))
         {

@@ -24,6 +24,11 @@ internal sealed class SnapshotScheduler(ReplicaContext context, DiskCapacity cap
     private const int BacklogShare = 64;
 
     /// <summary>
+    /// Each snapshot also writes and checks all queues, exchanges and bindings. Each of them delays it so much.
+    /// </summary>
+    private const int LogBytesPerDefinition = 8 * 1024;
+
+    /// <summary>
     /// The usual limit for the log between two snapshots of a large backlog, as a multiple of
     /// <see cref="ReplicaOptions.SnapshotLogBytes"/>. This limits the startup time.
     /// </summary>
@@ -133,6 +138,10 @@ internal sealed class SnapshotScheduler(ReplicaContext context, DiskCapacity cap
     /// <summary>Roughly the bytes of the log that the queues and the trash refer to.</summary>
     private long LiveBytes => context.Machine.MessageBytes + context.Machine.TrashUse.Bytes;
 
+    private long Definitions =>
+        context.Machine.Used(Resource.Queues) + context.Machine.Used(Resource.Exchanges)
+        + context.Machine.Used(Resource.Bindings);
+
     /// <summary>Roughly the number of bytes that a new snapshot would free.</summary>
     private long ReclaimableBytes => _newest.HoldsBack(Now);
 
@@ -151,7 +160,8 @@ internal sealed class SnapshotScheduler(ReplicaContext context, DiskCapacity cap
             long usual = context.Options.SnapshotLogBytes;
             long soonest = usual / SmallStateShare;
             long longest = Math.Max(MaxBacklogFactor * usual, LargeSnapshotFactor * bytes);
-            long ofBacklog = Math.Min(Math.Min(LiveBytes / 2, BacklogShare * bytes), longest);
+            long ofMessages = Math.Min(LiveBytes / 2, BacklogShare * bytes);
+            long ofBacklog = Math.Min(ofMessages + (Definitions * LogBytesPerDefinition), longest);
             return Math.Max(Math.Max(bytes, ofBacklog), Math.Clamp(SmallStateShare * bytes, soonest, Math.Max(soonest, usual)));
         }
     }

@@ -38,6 +38,22 @@ public sealed class LiveBodies
         }
     }
 
+    /// <summary>
+    /// Replaces each page by the equal page of another list, so that an old backlog is in memory once. Add nothing to either list
+    /// afterwards.
+    /// </summary>
+    public void ShareWith(LiveBodies other)
+    {
+        for (int at = 0; at < _pages.Count; at++)
+        {
+            int found = other.PositionOf(new LogIndex(_pages[at].First));
+            if (found >= 0 && other._pages[found].HasSameParts(_pages[at]))
+            {
+                _pages[at] = other._pages[found];
+            }
+        }
+    }
+
     /// <summary>Returns how many bytes the parts in a range of entries would need in a body file.</summary>
     public long BytesIn(LogIndex first, LogIndex last) =>
         In(first, last).Sum(part => (long)WriteAheadLog.SpaceFor(part.Length));

@@ -45,6 +45,10 @@ internal sealed class LivePage(ulong first)
         Replace(from, to, added);
     }
 
+    public bool HasSameParts(LivePage other) => First == other.First
+        && MemoryMarshal.AsBytes(_parts.AsSpan(0, Count))
+            .SequenceEqual(MemoryMarshal.AsBytes(other._parts.AsSpan(0, other.Count)));
+
     /// <summary>Returns the position of the first part at or after this entry.</summary>
     public int PositionOf(LogIndex entry) =>
         entry.Value <= First ? 0

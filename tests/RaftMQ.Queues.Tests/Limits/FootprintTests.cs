@@ -20,7 +20,6 @@ public sealed class FootprintTests
 {
     private const int RequestsPerBatch = 100;
 
-
     private readonly QueueEngine _engine = new();
     private readonly BatchWriter _writer = new();
     private EngineResults _results = new();
@@ -49,7 +48,7 @@ public sealed class FootprintTests
     }
 
     [SlowTheory]
-    [InlineData(1, 200_000, false)]
+    [InlineData(1, 1_000_000, false)]
     [InlineData(5_000, 5_000, false)]
     [InlineData(5_000, 5_000, true)]
     public void The_engine_estimates_the_memory_of_the_trash(int queues, int messages, bool deletes)
@@ -67,6 +66,43 @@ public sealed class FootprintTests
         long taken = GC.GetTotalMemory(forceFullCollection: true) - before;
         _engine.TrashUse.Messages.ShouldBe(messages);
         _engine.MemoryBytesWithTrash.ShouldBeInRange(taken, 7 * taken / 2);
+    }
+
+    /// <summary>Each message is alone in its entry. The pod's 302 MB then hold ten million messages of the usual kinds.</summary>
+    [SlowTheory]
+    [InlineData(8, 1, 30)]
+    [InlineData(100_000, 1, 40)]
+    [InlineData(8, 10, 50)]
+    [InlineData(8, 255, 220)]
+    public void The_engine_estimates_the_memory_of_blocks(int keys, int priorities, int maxBytesOfEach)
+    {
+        const int Messages = 200_000;
+        var random = new Random(1);
+        Send(1, _ => Request.Encode(new DeclareQueue(Name(0), QueueSettings.Default with { MaxPriority = priorities - 1 })));
+        Send(1, _ => Request.Encode(new Bind(0, Utf8Text.Of("amq.fanout"), new Utf8Text(Name(0).Utf8), default)));
+
+        // The first messages also fill the router's cache, whose size is fixed.
+        PublishAll();
+        (long before, long countedBefore) = (GC.GetTotalMemory(forceFullCollection: true), _engine.MemoryBytes);
+
+        PublishAll();
+
+        long taken = GC.GetTotalMemory(forceFullCollection: true) - before;
+        long counted = _engine.MemoryBytes - countedBefore;
+        long ofLists = (long)Messages * Footprint.BodyPart;
+        TestContext.Current.TestOutputHelper!.WriteLine($"{counted / Messages} counted, {taken / Messages} taken");
+        (counted - ofLists).ShouldBeInRange(taken, 2 * taken);
+        counted.ShouldBeLessThan((long)maxBytesOfEach * Messages);
+
+        void PublishAll()
+        {
+            for (int i = 0; i < Messages; i++)
+            {
+                Utf8Text key = Utf8Text.Of($"order.{random.Next(keys)}");
+                var content = new MessageContent("amq.fanout"u8.ToArray(), key.Bytes, default);
+                Send(1, _ => Request.Encode(new Publish(content) { Priority = (byte)random.Next(priorities) }));
+            }
+        }
     }
 
     [SlowTheory]

@@ -46,6 +46,9 @@ internal sealed class Comparison
     /// </summary>
     public bool HasKeyCollision { get; private set; }
 
+    /// <summary>The model also cannot follow if a packed message finds no memory, because it has no blocks.</summary>
+    public bool IsBeyondModel => HasKeyCollision || _results.LacksMemoryToUnpack;
+
     public List<CommittedEntry> Entries { get; } = [];
 
     /// <summary>Sets the cluster version for the following entries.</summary>
@@ -81,6 +84,11 @@ internal sealed class Comparison
         _engine.Apply(entry, _results);
         _ledger.ShouldAgreeWith(_engine);
         _invariants.AfterEntry(_engine, entry.Payload, _results, _engine);
+        if (IsBeyondModel)
+        {
+            return null;
+        }
+
         ModelResults expected = Model.Apply(entry, _results);
         HasKeyCollision = _results.Requests.Zip(expected.Requests)
             .Any(pair => pair.First.Refusal != Refusal.KeyReused && pair.Second.Refusal == Refusal.KeyReused);
@@ -116,7 +124,7 @@ internal sealed class Comparison
     /// <summary>Restores what <see cref="Capture"/> kept, and applies the entries since then to the copy.</summary>
     public void Restore(int chunkBytes)
     {
-        if (_capture is null || HasKeyCollision)
+        if (_capture is null || IsBeyondModel)
         {
             return;
         }

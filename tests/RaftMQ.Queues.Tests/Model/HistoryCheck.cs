@@ -31,14 +31,14 @@ internal sealed class HistoryCheck(int seed)
         Log = comparison.Entries;
         Difference = DifferenceIn(() =>
         {
-            for (int i = 0; !comparison.HasKeyCollision && (i < StepsPerHistory || IsTimeDue(comparison)); i++)
+            for (int i = 0; !comparison.IsBeyondModel && (i < StepsPerHistory || IsTimeDue(comparison)); i++)
             {
                 i.ShouldBeLessThan(MaxStepsToTheEnd, "what is due comes to an end");
                 Steps.Add(i < StepsPerHistory ? history.Next(IsTimeDue(comparison)) : HistoryStep.Alone(default(AdvanceTime)));
                 reached.Count(Apply(comparison, Steps[i], i), comparison);
             }
 
-            (comparison.HasKeyCollision
+            (comparison.IsBeyondModel
                 || comparison.Model.Queues.TrueForAll(queue => !queue.HasWork && queue.WakeMs > comparison.NowMs))
                 .ShouldBeTrue("nothing is left to do");
         });
@@ -98,7 +98,7 @@ internal sealed class HistoryCheck(int seed)
         var comparison = new Comparison();
         string? difference = DifferenceIn(() =>
         {
-            for (int i = 0; i < steps.Count && !comparison.HasKeyCollision; i++)
+            for (int i = 0; i < steps.Count && !comparison.IsBeyondModel; i++)
             {
                 Apply(comparison, steps[i], i);
             }

@@ -44,6 +44,15 @@ internal sealed class RandomHistory
         };
     }
 
+    /// <summary>About half of the histories have tiny blocks, so that each rule meets packed messages.</summary>
+    private int? BlockPositions => (_seed % 11) switch
+    {
+        < 3 => 1,
+        3 => 2,
+        4 => 4,
+        _ => null,
+    };
+
     /// <summary>The next entry. A batch may be lost, repeated, or overtaken by the next one.</summary>
     public HistoryStep Next(bool isTimeDue)
     {
@@ -51,6 +60,12 @@ internal sealed class RandomHistory
         if (_model.Runs.Count < Nodes)
         {
             return HistoryStep.Alone(new OpenRun((uint)_model.Runs.Count + 1, 0, 1) { LostAfterMs = 10_000 });
+        }
+
+        if (BlockPositions is { } positions && _model.Features.PacksMessages && _model.Limits.BlockPositions != positions
+            && _hasPlanned && _planned.Count == 0 && _model.Queues.Count > 0)
+        {
+            return HistoryStep.Alone(new ChangeLimits(new LimitChanges().Set(EngineLimit.BlockPositions, positions)));
         }
 
         if (_planned.Count == 0)

@@ -21,7 +21,7 @@ public sealed class UndoTests
         {
             var comparison = new Comparison();
             var history = new RandomHistory(seed, comparison.Model);
-            for (int step = 1; step <= 5 * StepsPerTrial && !comparison.HasKeyCollision; step++)
+            for (int step = 1; step <= 5 * StepsPerTrial && !comparison.IsBeyondModel; step++)
             {
                 comparison.Apply(history.Next(isTimeDue: comparison.Engine.NextAdvanceMs <= comparison.NowMs));
                 outcomes.AddRange(step % StepsPerTrial == 0 ? Try(comparison, $"seed {seed}, step {step}") : []);
@@ -42,7 +42,7 @@ public sealed class UndoTests
             .MaxBy(each => each.Waiting.Count());
         if (queue?.Waiting.Any() != true || model.Queues.Exists(each => each.HasWork || each.HeldBy(Holder.Retried).Any())
             || !model.Exchanges.HasVirtualHost(queue.Name.VirtualHost) || !model.Runs.Exists(run => !run.HasEnded)
-            || model.Trash.Entries.Exists(entry => entry.IsOpen) || comparison.HasKeyCollision)
+            || model.Trash.Entries.Exists(entry => entry.IsOpen) || comparison.IsBeyondModel)
         {
             return [];
         }

@@ -31,7 +31,9 @@ public sealed class SnapshotCheckTests
             for (int i = 0; i < bytes.Length; i++)
             {
                 byte[] changed = [.. bytes[..i], (byte)(bytes[i] ^ (1 << (seed % 3))), .. bytes[(i + 1)..]];
-                Exception? ofCheck = Record.Exception(() => Check(snapshot, [changed]).Complete());
+                Exception? ofCheck = Record.Exception(() => Check(snapshot, [changed], checkedUpTo: ulong.MaxValue).Complete());
+                Exception? withBlocks = Record.Exception(() => Check(snapshot, [changed]).Complete());
+                (withBlocks?.GetType()).ShouldBe(ofCheck?.GetType(), $"seed {seed}, byte {i}");
                 Exception? ofRestore =
                     Record.Exception(() => QueueEngine.Restore([changed], snapshot.StateHash, snapshot.Features));
                 (ofCheck?.Message).ShouldBe(ofRestore?.Message, $"seed {seed}, byte {i}");
@@ -66,9 +68,9 @@ public sealed class SnapshotCheckTests
         check.Complete().LastIndex.ShouldBe(engine.LastIndex);
     }
 
-    private static SnapshotCheck Check(EngineSnapshot snapshot, ReadOnlyMemory<byte>[] chunks)
+    private static SnapshotCheck Check(EngineSnapshot snapshot, ReadOnlyMemory<byte>[] chunks, ulong checkedUpTo = 0)
     {
-        var check = new SnapshotCheck(snapshot.StateHash, snapshot.Features);
+        var check = new SnapshotCheck(snapshot.StateHash, snapshot.Features, checkedUpTo);
         Array.ForEach(chunks, check.Add);
         return check;
     }

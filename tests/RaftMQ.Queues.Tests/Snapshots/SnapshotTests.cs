@@ -89,7 +89,11 @@ public sealed class SnapshotTests
         using EngineSnapshot snapshot = engine.Capture();
 
         Encode(snapshot).Sum(chunk => (double)chunk.Length).ShouldBeLessThan(10.0 * Messages);
-        snapshot.Messages().Count().ShouldBe(Messages);
+        Message[] contents = [.. snapshot.Messages()];
+        contents.Length.ShouldBeLessThan(Messages / 20, "neighbours in a block are listed together");
+        engine.Messages(Name).Count(stored => contents.Any(content => content.Entry == stored.Message.Entry
+            && stored.Message.Offset >= content.Offset
+            && stored.Message.Offset + stored.Message.Length <= content.Offset + content.Length)).ShouldBe(Messages);
     }
 
     [Fact]

@@ -69,6 +69,35 @@ public sealed class SnapshotSchedulerTests
     }
 
     [Fact]
+    public void A_gigabyte_of_large_messages_beside_ten_thousand_queues_causes_at_most_fifteen_snapshots()
+    {
+        var node = new SingleNode(SingleNode.Options with { SnapshotLogBytes = ReplicaOptions.Default.SnapshotLogBytes });
+        var snapshots = new SnapshotScheduler(node.Context, new DiskCapacity(node.Context), new ContentLoader(node.Context));
+        snapshots.OnApplied(node.FirstEntry);
+        for (int queue = 0; queue < 10_000; queue++)
+        {
+            snapshots.OnApplied(node.Apply(Ask.Create($"q{queue}")));
+        }
+
+        // The scheduler sees only the size of an entry, so one entry stands for all.
+        var large = node.Apply(Ask.Publish("q0", new byte[64 * 1024]));
+        int saved = 0;
+        for (int i = 0; i < 16 * 1024; i++)
+        {
+            node.Apply(Ask.Pop("q1"));
+            snapshots.OnApplied(large);
+            snapshots.Update(isWanted: false);
+            if (node.Work.OfType<SnapshotSave>().Skip(saved).FirstOrDefault() is { } save)
+            {
+                saved++;
+                snapshots.OnSaved(new SnapshotSavedInput(save.State.Encode(1 << 20).Sum(chunk => (long)chunk.Length)));
+            }
+        }
+
+        saved.ShouldBeInRange(4, 15);
+    }
+
+    [Fact]
     public void The_next_snapshot_waits_until_the_one_before_is_saved()
     {
         Save();

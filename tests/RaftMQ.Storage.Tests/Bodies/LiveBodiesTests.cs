@@ -13,6 +13,35 @@ public sealed class LiveBodiesTests
     private const int SmallestGap = 256;
 
     [Theory]
+    [InlineData(0)]
+    [InlineData(70_001)]
+    public void A_list_shares_only_equal_pages_with_an_older_one(int changedEntry)
+    {
+        const int Entries = 200_000;
+        LiveBodies older = ListOf(changed: 0);
+        long before = GC.GetTotalMemory(forceFullCollection: true);
+        LiveBodies newer = ListOf(changedEntry);
+        long alone = GC.GetTotalMemory(forceFullCollection: true) - before;
+
+        newer.ShareWith(older);
+
+        (GC.GetTotalMemory(forceFullCollection: true) - before).ShouldBeLessThan(alone / 4);
+        newer.In(LogIndex.Zero, new LogIndex(Entries)).ShouldBe(ListOf(changedEntry).In(LogIndex.Zero, new LogIndex(Entries)));
+        older.Count.ShouldBe(Entries);
+
+        static LiveBodies ListOf(int changed)
+        {
+            var live = new LiveBodies();
+            for (int entry = 1; entry <= Entries; entry++)
+            {
+                live.Add(new LogIndex((ulong)entry), offset: 10, length: entry == changed ? 200 : 100);
+            }
+
+            return live;
+        }
+    }
+
+    [Theory]
     [InlineData(1, 50, 200_000, 2_000)]
     [InlineData(2, 5_000, 300, 200_000)]
     [InlineData(3, 5_000, 1, 8_000_000)]

@@ -24,6 +24,7 @@ internal sealed class NodePlan
     private readonly HashSet<FaultKind> _faults;
     private readonly int _maxRequests = 16_384;
     private readonly long _tailBytes = 8 << 20;
+    private readonly int _blockPositions;
 
     public NodePlan(SimulationOptions options, RandomSource random)
     {
@@ -43,6 +44,7 @@ internal sealed class NodePlan
             : NetworkConditions.Healthy;
         Amqp = new AmqpOptions { Node = 0, HeartbeatSeconds = random.OneOf([0, 4]) };
         Mqtt = new MqttOptions();
+        _blockPositions = random.Fork(117).OneOf([2, 4, 4, EngineLimits.Default.BlockPositions]);
         if (IsOn(FaultKind.Settings))
         {
             _maxRequests = random.OneOf([32, 256, 16_384]);
@@ -96,7 +98,11 @@ internal sealed class NodePlan
         Clock = clock,
         MaxRequests = _maxRequests,
         ClientBytes = MemoryBytes,
-        Replica = ReplicaOptions.Default with { SnapshotLogBytes = 512 * 1024 },
+        Replica = ReplicaOptions.Default with
+        {
+            SnapshotLogBytes = 512 * 1024,
+            Limits = ReplicaOptions.Default.Limits with { BlockPositions = _blockPositions },
+        },
         Wal = new WalOptions
         {
             SegmentBytes = 640 * 1024,

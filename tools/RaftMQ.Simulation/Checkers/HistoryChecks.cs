@@ -23,7 +23,7 @@ public static class HistoryChecks
             return new HistoryResult([(HistoryCheck.LogOrder, problem)], 0, 0, 0);
         }
 
-        if (replay.HasKeyCollision)
+        if (replay.IsBeyondModel)
         {
             return new HistoryResult([], 0, 0, SkippedByWgl: topics.Count);
         }

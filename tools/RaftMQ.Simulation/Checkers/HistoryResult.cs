@@ -22,7 +22,7 @@ public enum HistoryCheck
 /// The number of topics that the linearizability search checked. Topics without a publish are not counted.
 /// </param>
 /// <param name="SkippedByWgl">
-/// The number of topics that were not checked, because of <see cref="Replay.HasKeyCollision"/>.
+/// The number of topics that were not checked, because of <see cref="Replay.IsBeyondModel"/>.
 /// </param>
 public sealed record HistoryResult(
     IReadOnlyList<(HistoryCheck Check, Finding Finding)> Findings, long Messages, int CheckedByWgl, int SkippedByWgl)

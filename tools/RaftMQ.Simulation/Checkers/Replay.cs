@@ -34,7 +34,7 @@ internal sealed class Replay
             _engine.Features = history.FeaturesAt(entry.Index);
             Model.Features = _engine.Features;
             Apply(entry);
-            if (Problem is not null || HasKeyCollision)
+            if (Problem is not null || IsBeyondModel)
             {
                 return;
             }
@@ -54,9 +54,10 @@ internal sealed class Replay
 
     /// <summary>
     /// Whether the engine mistook a request for a retry of a different request with the same key. The engine stores only a 15-bit
-    /// hash of a request, so this happens for one in 32,768 reused keys. The replay stops at the collision.
+    /// hash of a request, so this happens for one in 32,768 reused keys. Or a packed message has found no
+    /// memory, which the model does not count. The replay stops at either event.
     /// </summary>
-    public bool HasKeyCollision { get; private set; }
+    public bool IsBeyondModel { get; private set; }
 
     public IReadOnlyList<AppliedRequest> At(ulong index) => _byIndex.GetValueOrDefault(index, []);
 
@@ -90,10 +91,16 @@ internal sealed class Replay
     private void Apply(in CommittedEntry entry)
     {
         _engine.Apply(entry, _results);
+        if (_results.LacksMemoryToUnpack)
+        {
+            IsBeyondModel = true;
+            return;
+        }
+
         ModelResults expected = Model.Apply(entry, _results);
-        HasKeyCollision = _results.Requests.Zip(expected.Requests)
+        IsBeyondModel = _results.Requests.Zip(expected.Requests)
             .Any(pair => pair.First.Refusal != Refusal.KeyReused && pair.Second.Refusal == Refusal.KeyReused);
-        if (HasKeyCollision)
+        if (IsBeyondModel)
         {
             return;
         }

@@ -219,6 +219,7 @@ internal sealed class RandomSettings
         {
             MaxWorkPerEntry = work.Percent(35) ? work.OneOf<int>([100, 1_000, 4_000]) : standard.MaxWorkPerEntry,
             MaxWorkPerRequest = work.Percent(10) ? 250 : standard.MaxWorkPerRequest,
+            BlockPositions = _random.Fork(117).OneOf([1, 2, 4, 4, standard.BlockPositions]),
         };
 
         // Sometimes make all work budgets small at once, because work stays pending for a long time only if all are small.

@@ -139,6 +139,14 @@ internal sealed class ModelEngine
             }
 
             Results.Requests.Add(Apply(request));
+            foreach ((_, MessageHandle handle) in results.Unshared.Where(each => each.Place == request.Place))
+            {
+                List<ModelMessage> messages = Queues.Find(queue => queue.Id == handle.QueueId)?.Messages ?? [];
+                if (messages.FindIndex(message => message.Position == handle.Position) is >= 0 and var at)
+                {
+                    messages[at] = messages[at] with { IsShared = false };
+                }
+            }
         }
 
         return Results;

@@ -24,7 +24,8 @@ internal sealed class ModelLimits(ModelEngine engine)
             (binding.VirtualHost, engine.Exchanges.AmountOf(binding.VirtualHost, binding.Exchange, binding.RoutingKey))),
         Resource.Consumers => engine.Queues.Select(queue => (queue.Name.VirtualHost, (long)queue.Consumers.Count)),
         Resource.Messages => Messages.Select(each => (each.VirtualHost, 1L)),
-        Resource.Bytes => Messages.DistinctBy(each => each.Message.Id)
+        Resource.Bytes => Messages.Where(each => each.Message.IsShared).DistinctBy(each => each.Message.Id)
+            .Concat(Messages.Where(each => !each.Message.IsShared))
             .Select(each => (each.VirtualHost, (long)each.Message.Length)),
         Resource.Offsets => engine.Queues.Select(queue => (queue.Name.VirtualHost, (long)queue.Offsets.Count)),
         Resource.Policies => engine.Policies.All.Select(policy => (policy.VirtualHost, 1L)),

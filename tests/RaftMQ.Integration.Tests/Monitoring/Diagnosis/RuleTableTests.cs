@@ -39,8 +39,8 @@ public sealed class RuleTableTests : IAsyncLifetime
         string.Join(' ', alarming.Select(rule => $"{rule.Bit}:{rule.FormerState ?? rule.State}")).ShouldBe(
             "0:paused 24:shared-client-id 26:losing 1:losing 25:session-full 19:unconfirmed 12:reader-overtaken 20:deleted "
             + "23:purged 21:unbound 27:stopped 28:stopped 22:dead-letters 2:no-dead-letter-route 3:full 4:failing "
-            + "18:expiry-blocked 8:blocked-group 5:stalled-consumer 7:no-consumer 9:growing 10:parked 11:no-retention "
-            + "13:at-prefetch 14:no-subscriber 15:exchange-overdue 16:exchange-deleted");
+            + "18:expiry-blocked 8:blocked-group 29:blocked 5:stalled-consumer 7:no-consumer 9:growing 30:growing "
+            + "10:parked 11:no-retention 13:at-prefetch 14:no-subscriber 15:exchange-overdue 16:exchange-deleted");
         alarming.ShouldAllBe(rule => rule.Title != null);
     }
 
@@ -616,6 +616,43 @@ public sealed class RuleTableTests : IAsyncLifetime
     }
 
     [Theory]
+    [InlineData("{}", 5_000_000, true)]
+    [InlineData("{}", 500_000_000, false)]
+    [InlineData("""{"maxMessages":10000}""", 5_000_000, false)]
+    [InlineData("""{"maxMessages":10000000}""", 5_000_000, true)]
+    [InlineData("""{"timeToLiveMs":3600000}""", 5_000_000, false)]
+    public async Task A_queue_that_will_fill_the_memory_is_named_hours_before(string settings, long memoryBytes, bool warns)
+    {
+        await LimitMemoryAsync(memoryBytes);
+        await FillAsync(settings, 500);
+        await _service.SkipTimeAsync(10 * 60_000);
+
+        await PublishAsync(500);
+
+        (await WarningsAsync()).Count(text => Regex.IsMatch(text, @"^growing jobs: .* is full in about [5-7] hours"))
+            .ShouldBe(warns ? 1 : 0);
+    }
+
+    [Fact]
+    public async Task A_full_memory_names_its_largest_queue_and_the_queue_that_cannot_unpack()
+    {
+        await FillAsync("{}", 1_000);
+        for (int i = 0; i < 9; i++)
+        {
+            await PublishAsync(1_000);
+        }
+
+        await _service.Post($"{Jobs}/receive", """{"maxMessages":1000,"visibilityTimeoutMs":600000}""");
+        await LimitMemoryAsync((await _service.Node.ReadAsync(state => state.MemoryBytes, default)).Value);
+
+        await _service.Post($"{Jobs}/receive", "{}");
+
+        string[] warnings = await WarningsAsync();
+        warnings.ShouldContain(text => Regex.IsMatch(text, "^limit .* of them for the queue jobs, and gets no more"));
+        warnings.ShouldContain(text => text.StartsWith("blocked jobs: the memory is full", StringComparison.Ordinal));
+    }
+
+    [Theory]
     [InlineData("state", "jobs old young empty")]
     [InlineData("age", "old young jobs empty")]
     public async Task Queues_are_sorted_by_their_state_and_age(string sort, string expected)
@@ -636,6 +673,9 @@ public sealed class RuleTableTests : IAsyncLifetime
 
     private ValueTask<OperationResult> SubmitAsync<T>(T operation)
         where T : IOperation => _service.Node.SubmitAsync(QueueRequest.Of(operation), CancellationToken.None);
+
+    private async Task LimitMemoryAsync(long bytes) =>
+        await SubmitAsync(new ChangeLimits(new LimitChanges().Set(EngineLimit.MaxMemoryBytes, bytes)));
 
     private async Task BindAsync(string key) =>
         await SubmitAsync(new Bind(0, Utf8Text.Of("amq.topic"), Utf8Text.Of("jobs"), Utf8Text.Of(key)));
