@@ -1,5 +1,6 @@
 using System.CommandLine;
 using RaftMQ.Bench;
+using RaftMQ.Bench.Backlogs;
 using RaftMQ.Bench.Comparison;
 using RaftMQ.Bench.Flows;
 using RaftMQ.Bench.Micro;
@@ -9,6 +10,7 @@ var root = new RootCommand("Measures RaftMQ and other AMQP and MQTT brokers. Nee
 {
     FlowCommand.Build(),
     CompareCommand.Build(),
+    BacklogCommand.Build(),
     MqttCommand.Build(),
     MicroCommand.Build(),
 };

@@ -32,6 +32,9 @@ internal sealed partial class NodeMeter
 
     private string ProcessFolder => $"/proc/{_cluster.ProcessIdOf(_node)}";
 
+    public static long PeakResidentBytes(Cluster cluster, int node) =>
+        1024 * Field(File.ReadAllText($"/proc/{cluster.ProcessIdOf(node)}/status"), "VmHWM");
+
     /// <summary>Call this about once a second: the time of a thread cannot be read after the thread has ended.</summary>
     public void Sample()
     {

@@ -69,6 +69,24 @@ internal abstract class BrokerConnection : IDisposable
         _unread = new ReadOnlySequence<byte>(_input, 0, kept + count);
     }
 
+    /// <summary>Waits until the socket has sent or received something. Returns false if that takes too long.</summary>
+    public bool TryExchange(TimeSpan timeout)
+    {
+        Flush();
+        bool isSent = _wire.IsEmpty;
+        if (!_socket.Poll(timeout, isSent ? SelectMode.SelectRead : SelectMode.SelectWrite))
+        {
+            return false;
+        }
+
+        if (isSent || _socket.Available > 0)
+        {
+            Receive();
+        }
+
+        return true;
+    }
+
     /// <summary>Closes the connection in order, so that the broker has got all acknowledgements.</summary>
     public abstract void Close();
 
@@ -97,20 +115,12 @@ internal abstract class BrokerConnection : IDisposable
         }
     }
 
-    /// <summary>Waits until the socket has sent or received something.</summary>
     /// <param name="awaited">The frame that the error names.</param>
     protected void Exchange<T>(T awaited)
     {
-        Flush();
-        bool isSent = _wire.IsEmpty;
-        if (!_socket.Poll(ReplyTimeout, isSent ? SelectMode.SelectRead : SelectMode.SelectWrite))
+        if (!TryExchange(ReplyTimeout))
         {
             throw new BenchFailedException($"{Name} has not sent {awaited} within {ReplyTimeout.TotalSeconds} s");
-        }
-
-        if (isSent || _socket.Available > 0)
-        {
-            Receive();
         }
     }
 

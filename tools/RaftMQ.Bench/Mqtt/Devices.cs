@@ -95,6 +95,13 @@ internal static class Devices
         return areBack && present == count && wills.All(times => times == 1);
     }
 
+    /// <summary>Creates the sessions of devices that are offline. Each subscribes to <c>commands/INDEX</c>.</summary>
+    public static void CreateSessions(RaftMqCluster cluster, int count)
+    {
+        using var fleet = new Fleet(cluster.MqttAddressOf(0));
+        fleet.Connect(Enumerable.Range(0, count).Select(index => Device(index)));
+    }
+
     private static MqttClient Device(int index, bool hasWill = false, string? password = null) => new($"device-{index}")
     {
         Filter = $"commands/{index}",
